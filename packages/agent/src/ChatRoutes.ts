@@ -9,6 +9,8 @@
  * | `POST /` | the request of the protocol |
  * | `GET /` | lists the user's chats. Takes `limit`, and as `after` the JSON of the last chat of the page before |
  * | `GET /ID/messages` | returns the history, as messages of the protocol |
+ * | `GET /ID/files/MESSAGE/INDEX` | returns an attachment |
+ * | `PATCH /ID`, `DELETE /ID` | sets the `title` of the chat; deletes it |
  * | `POST /ID/stop` | stops the chat. A client that only aborts its request stops nothing |
  *
  * @since 0.3.0

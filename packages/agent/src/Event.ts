@@ -52,6 +52,7 @@ export type Detail =
       readonly key?: string
       /** These are as in the `Message` of `Chat.Event`. */
       readonly files?: ReadonlyArray<{ readonly mediaType: string; readonly fileName?: string; readonly url?: string }>
+      readonly shown?: Schema.Json
       readonly replaces?: number
       readonly regenerated?: true
       readonly call?: {

@@ -28,6 +28,8 @@ interface Conversation {
   readonly reading: Reading
   /** The options that the AI SDK passed to the programs that run now. They belong to one turn, so they share their messages and context. */
   readonly outer: () => ToolExecutionOptions<any>
+  /** Makes the value of a call from that of its `execute`. Default: what the model would read. */
+  readonly toValue?: typeof valueOf
 }
 
 export interface RunCode {
@@ -66,7 +68,7 @@ export const innerTool = async (
   name: string,
   definition: Callable,
   options: Options<any>,
-  { around, outer, reading }: Conversation,
+  { around, outer, reading, toValue = valueOf }: Conversation,
   more: Pick<ToolOptions<string, StandardSchema>, "approver" | "toModelOutput" | "wholeInPrograms"> = {}
 ): Promise<Tool> => {
   const { contextSchema, inputSchema, needsApproval = false } = definition
@@ -96,7 +98,7 @@ export const innerTool = async (
       new Arrival({ tool: name, input: params, execute, options: { ...outer(), toolCallId } }, undefined, reading),
     inProgram: {
       output,
-      valueOf: (arrival, value) => valueOf(definition, arrival, value),
+      valueOf: (arrival, value) => toValue(definition, arrival, value),
       checks: {
         parameters: parametersOf(inputSchema, input),
         ...(needsApproval === false ? {} : { approval }),

@@ -181,11 +181,13 @@ it.each(
     [{ user: undefined }, "user is required"],
     [{ log: undefined }, "log is required"],
     [{ model: "openai/gpt-5" }, "model must be a model of the AI SDK"],
-    [{ system: "Be nice" }, 'unknown option "system"'],
+    [{ sytem: "Be nice" }, 'unknown option "sytem"'],
+    [{ abortSignal: AbortSignal.abort() }, "an answer outlives its request"],
+    [{ stopWhen: 5 }, "stopWhen must be a function"],
     [{ tools: { pay }, contracts: { py: "readOnly" } }, 'unknown tool in contracts "py"'],
     [{ tools: { pay }, settings: { pay: { approver: "reviewer" } } }, "give it needsApproval"],
     [{ tools: { pay: promiseTool({ name: "py", contract: contract.readOnly, execute: () => 1 }) } }, "use one name"],
-    [{ log: "postgres://db/chats" }, "pass cluster"],
+    [{ log: "postgres://db/chats", cluster: {} }, "pass cluster"],
     [{ log: "mysql://db/chats" }, "log must be the name of a file"],
     [{ maxTurns: 0 }, "maxTurns"]
   ].map(([wrong, words]) => [words as string, wrong as object] as const)

@@ -457,7 +457,7 @@ describe("an edit", () => {
     assert.deepStrictEqual(linesOf(await app.history()), ["user: B", "assistant: Done."])
   })
 
-  it("needs the files again after a reload, but a regeneration does not", async () => {
+  it("keeps the files after a reload, and so does a regeneration", async () => {
     const app = await open([["A"], ["B"]])
     const file = {
       type: "file",
@@ -471,7 +471,9 @@ describe("an edit", () => {
     await shows(app, chat, ["file: a.png", "user: Look", "assistant: B"])
     assert.include(app.read(), "aGFsbG8=")
     await chat.sendMessage({ messageId: chat.messages[0]!.id, parts: chat.messages[0]!.parts })
-    assert.include(chat.error!.message, "attach it again")
+    assert.isUndefined(chat.error)
+    assert.lengthOf(app.model.doStreamCalls, 3)
+    assert.include(app.read(), "aGFsbG8=")
   })
 })
 

@@ -12,13 +12,24 @@ type Fields = { readonly [key: string]: unknown }
 /** The SDK throws these before it sends anything. */
 const aboutInput = /^AI_(UnsupportedFunctionality|InvalidPrompt|InvalidArgument|InvalidDataContent)Error$/
 
+const keyLike = /\b(?:sk-|xai-|gsk_|vck_|AIza)[\w*-]{8,}|(?<=Bearer |[?&](?:api_?)?key=|key provided: )[\w*.~+/-]{8,}/g
+
+/** Some providers quote the key that they refuse, and the error is stored and printed. */
+const withoutKeys = (text: string): string =>
+  Object.entries(process.env)
+    .reduce(
+      (rest, [name, key = ""]) => (/API_KEY$/.test(name) && key.length >= 8 ? rest.replaceAll(key, "<key>") : rest),
+      text
+    )
+    .replaceAll(keyLike, "<key>")
+
 /** A log stores the error, so it keeps no other headers: they may be cookies. */
 const httpOf = (status: number, { responseBody, responseHeaders }: Fields): typeof AiError.HttpContext.Type => {
   const all = Object.entries(Predicate.isObject(responseHeaders) ? responseHeaders : {})
   const headers = Object.fromEntries(all.filter(([name]) => /^retry-after|request-id$/.test(name)))
   return {
     response: { status, headers: headers as Record<string, string> },
-    ...(typeof responseBody === "string" ? { body: responseBody } : {})
+    ...(typeof responseBody === "string" ? { body: withoutKeys(responseBody) } : {})
   }
 }
 
@@ -49,5 +60,6 @@ const wrap = (reason: AiError.AiErrorReason): AiError.AiError =>
 export const errorOf = (error: unknown, now: number): AiError.AiError => {
   const fields = Predicate.isObjectKeyword(error) ? (error as Fields) : { message: error }
   const { message } = fields
-  return wrap(reasonOf(fields, typeof message === "string" ? message : Inspectable.toStringUnknown(error, 0), now))
+  const description = typeof message === "string" ? message : Inspectable.toStringUnknown(error, 0)
+  return wrap(reasonOf(fields, withoutKeys(description), now))
 }

@@ -4,6 +4,7 @@
 import type * as Sdk from "@ai-sdk/provider"
 import { mustBe } from "@toolscope/core/internal/shared/mistakes"
 import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { identity } from "effect/Function"
 import * as Layer from "effect/Layer"
@@ -40,6 +41,9 @@ const noApprovals = {
   message: "a tool of the provider asks for an approval: turn that off, or pass the tool to the agent"
 }
 
+/** `effect/ai` forbids all calls if a toolkit is empty, because it does not know the provider's tools. */
+const LeavesChoice = Context.Reference<boolean>("@toolscope/agent/LeavesChoice", { defaultValue: () => false })
+
 const failWith = (error: unknown): Effect.Effect<never, AiError.AiError> =>
   Effect.flatMap(Clock.currentTimeMillis, (now) => Effect.fail(errorOf(error, now)))
 
@@ -52,8 +56,10 @@ export const layerOf = (
   const streamText = (options: LanguageModel.ProviderOptions) =>
     Effect.gen(function* () {
       const abortSignal = yield* Effect.abortSignal
+      const toolChoice = (yield* LeavesChoice) ? "auto" : options.toolChoice
       const { stream } = yield* Effect.tryPromise({
-        try: async () => model.doStream({ ...settings, ...requestOf(options, provided), abortSignal }),
+        try: async () =>
+          model.doStream({ ...settings, ...requestOf({ ...options, toolChoice }, provided), abortSignal }),
         catch: identity
       })
       const read = reader(model.provider)
@@ -76,7 +82,10 @@ export const layerOf = (
     )
   const service = Effect.map(LanguageModel.make({ generateText, streamText }), (made): LanguageModel.LanguageModel => {
     const checkedParts = made.streamText as (options: unknown) => Stream.Stream<Response.AnyPart, unknown, unknown>
-    const parts = (options: unknown) => Stream.flattenIterable(Stream.map(checkedParts(options), unpacked))
+    const parts = (options: { readonly toolChoice?: unknown; readonly toolkit?: unknown }) =>
+      Stream.flattenIterable(Stream.map(checkedParts(options), unpacked)).pipe(
+        Stream.provideService(LeavesChoice, options.toolkit !== undefined && options.toolChoice === undefined)
+      )
     return { ...made, streamText: parts as never }
   })
   return Model.make(model.provider.split(".")[0]!, model.modelId, Layer.effect(LanguageModel.LanguageModel, service))

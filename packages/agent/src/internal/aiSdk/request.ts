@@ -4,7 +4,8 @@
 import type * as Sdk from "@ai-sdk/provider"
 import * as Predicate from "effect/Predicate"
 import { AiTool, type LanguageModel, type Prompt } from "../effectAi.ts"
-import { carriedIn } from "./carried.ts"
+import { carriedIn, outputOf } from "./carried.ts"
+import { ownIn } from "../provider/passed.ts"
 
 type Options = { readonly [provider: string]: unknown }
 
@@ -25,23 +26,28 @@ const dataOf = (data: Prompt.FilePart["data"]): Sdk.SharedV4FileData => {
   return /^[a-z][a-z\d+.-]{0,30}:/i.test(text) ? { type: "url", url: new URL(text) } : { type: "data", data: text }
 }
 
-const contentOf = (
-  part: Prompt.TextPart | Prompt.FilePart
-): Sdk.LanguageModelV4TextPart | Sdk.LanguageModelV4FilePart =>
-  part.type === "text"
-    ? { type: "text", text: part.text, ...optionsOf(part.options) }
-    : {
-        type: "file",
-        mediaType: part.mediaType,
-        data: dataOf(part.data),
-        ...(part.fileName === undefined ? {} : { filename: part.fileName }),
-        ...optionsOf(part.options)
-      }
+const contentOf = (part: Prompt.TextPart | Prompt.FilePart): object => {
+  const options = optionsOf(part.options)
+  if (part.type === "text") return carriedIn(part.options) ?? { type: "text", text: part.text, ...options }
+  const { data, fileName, mediaType } = part
+  return {
+    type: "file",
+    mediaType,
+    data: dataOf(data),
+    ...(fileName !== undefined && { filename: fileName }),
+    ...options
+  }
+}
 
-export const outputOf = (result: unknown, isFailure: boolean): Sdk.LanguageModelV4ToolResultOutput =>
-  typeof result === "string"
-    ? { type: isFailure ? "error-text" : "text", value: result }
-    : { type: isFailure ? "error-json" : "json", value: (result ?? null) as Sdk.JSONValue }
+/** A single text may stand for an output of another `form`, which the `toModelOutput` of an AI SDK tool has chosen. */
+const outputIn = ({ isFailure, modelOutput, options, result }: Prompt.ToolResultPart): object => {
+  if (modelOutput === undefined) return { ...outputOf(result, isFailure), ...(ownIn(options, "form") as object) }
+  const [only, second] = modelOutput
+  const form = ownIn(only?.options ?? {}, "form") as { readonly type: string } | undefined
+  if (form === undefined || only?.type !== "text" || second !== undefined)
+    return { type: "content", value: modelOutput.map(contentOf) }
+  return { ...form, value: form.type.endsWith("json") ? (JSON.parse(only.text) as unknown) : only.text }
+}
 
 const partsOf = (part: Prompt.Part): ReadonlyArray<object> => {
   const options = optionsOf(part.options)
@@ -55,23 +61,33 @@ const partsOf = (part: Prompt.Part): ReadonlyArray<object> => {
       const { id, name, params, providerExecuted } = part
       return [{ type: "tool-call", toolCallId: id, toolName: name, input: params, providerExecuted, ...options }]
     }
-    case "tool-result": {
-      const { id, isFailure, modelOutput, name, result } = part
-      const output = modelOutput ? { type: "content", value: modelOutput.map(contentOf) } : outputOf(result, isFailure)
-      return [{ type: "tool-result", toolCallId: id, toolName: name, output, ...options }]
-    }
+    case "tool-result":
+      return [{ type: "tool-result", toolCallId: part.id, toolName: part.name, output: outputIn(part), ...options }]
     default:
       // approvals concern only the application
       return []
   }
 }
 
-const messagesOf = ({ content }: Prompt.Prompt): Sdk.LanguageModelV4Prompt =>
-  content.flatMap((message) => {
-    const content = message.role === "system" ? message.content : message.content.flatMap(partsOf)
-    const made = { role: message.role, content, ...optionsOf(message.options) }
-    return content.length === 0 ? [] : [made as Sdk.LanguageModelV4Message]
-  })
+/** A user's reply to an approval of the provider is a message of ours, and has the role of a tool in the SDK. */
+const isReply = (part: object): boolean => "type" in part && part.type === "tool-approval-response"
+
+export const messagesOf = ({ content }: Pick<Prompt.Prompt, "content">): Sdk.LanguageModelV4Prompt => {
+  const messages: Array<{ readonly role: string; readonly content: string | ReadonlyArray<object> }> = []
+  for (const message of content) {
+    const common = { role: message.role, ...optionsOf(message.options) }
+    if (message.role === "system") {
+      messages.push({ ...common, content: message.content })
+      continue
+    }
+    const parts = message.content.flatMap(partsOf)
+    messages.push(
+      { role: "tool", content: parts.filter(isReply) },
+      { ...common, content: parts.filter((part) => !isReply(part)) }
+    )
+  }
+  return messages.filter(({ content }) => content.length > 0) as Sdk.LanguageModelV4Prompt
+}
 
 const toolOf = (tool: AiTool.Any): Sdk.LanguageModelV4FunctionTool | Sdk.LanguageModelV4ProviderTool => {
   const name = tool.name as string
@@ -81,8 +97,8 @@ const toolOf = (tool: AiTool.Any): Sdk.LanguageModelV4FunctionTool | Sdk.Languag
     type: "function",
     name,
     inputSchema: AiTool.getJsonSchema(tool),
-    ...(description === undefined || description === "" ? {} : { description }),
-    ...(strict === undefined ? {} : { strict })
+    ...(description && { description }),
+    ...(strict !== undefined && { strict })
   }
 }
 

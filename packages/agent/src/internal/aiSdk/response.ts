@@ -5,10 +5,14 @@ import type * as Sdk from "@ai-sdk/provider"
 import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import * as Base64 from "effect/encoding/Base64"
 import type { Response } from "../effectAi.ts"
-import { asJson, carrying } from "./carried.ts"
-import { outputOf } from "./request.ts"
+import { type Chunk, passing } from "../provider/passed.ts"
+import { asJson, type Carried, carrying, outputOf } from "./carried.ts"
 
-type Given = Exclude<Sdk.LanguageModelV4StreamPart, { readonly type: "error" | "tool-approval-request" }>
+/** `createChats` adds the parts that it has converted for the page and for the next request. */
+export type Given =
+  | Exclude<Sdk.LanguageModelV4StreamPart, { readonly type: "error" | "tool-approval-request" }>
+  | { readonly type: "toolscope-chunk"; readonly chunk: Chunk }
+  | { readonly type: "toolscope-carried"; readonly part: object }
 type Made = Response.StreamPartEncoded
 
 const parsedOr = (text: string): unknown => {
@@ -39,18 +43,24 @@ const warn = (provider: string, warning: Sdk.SharedV4Warning): void => {
 export const reader = (provider: string): ((part: Given) => ReadonlyArray<Made>) => {
   /** The arguments so far, by the id of their call. */
   const streamed = new Map<string, string>()
+  /** A repair may change the name with which a call began. */
+  const names = new Map<string, string>()
   // Gemini sends arguments as values, so the SDK has rounded their long integers before it writes them as text
   const isRewritten = /google|vertex/.test(provider) && !provider.includes("anthropic")
-  const endOfArguments = (id: string, input: string): ReadonlyArray<Made> => {
+  const endOfArguments = (id: string, name: string, input: string): ReadonlyArray<Made> => {
     const text = streamed.get(id)
     if (text === undefined) return []
-    const isVerbatim = !isRewritten && (text === input || (text === "" && input === "{}"))
+    const isVerbatim = !isRewritten && names.get(id) === name && (text === input || (text === "" && input === "{}"))
     return [{ type: "tool-params-end", id, metadata: isVerbatim ? {} : { toolscope: { isRewritten: true } } }]
   }
   return (part) => {
     const metadata = asJson(("providerMetadata" in part ? part.providerMetadata : undefined) ?? {})
     const providerOptions = metadata as Sdk.SharedV4ProviderOptions
     switch (part.type) {
+      case "toolscope-chunk":
+        return [passing(part.chunk)]
+      case "toolscope-carried":
+        return carrying(part.part as Carried)
       case "stream-start":
         for (const warning of part.warnings) warn(provider, warning)
         return []
@@ -67,6 +77,7 @@ export const reader = (provider: string): ((part: Given) => ReadonlyArray<Made>)
       case "tool-input-start": {
         const { id, providerExecuted = false, toolName: name } = part
         streamed.set(id, "")
+        names.set(id, name)
         return [{ type: "tool-params-start", id, name, providerExecuted }]
       }
       case "tool-input-delta":
@@ -77,7 +88,7 @@ export const reader = (provider: string): ((part: Given) => ReadonlyArray<Made>)
         const input = parsedOr(part.input)
         if (!providerExecuted)
           return [
-            ...endOfArguments(toolCallId, part.input),
+            ...endOfArguments(toolCallId, toolName, part.input),
             { type: "tool-call", id: toolCallId, name: toolName, params: input, metadata }
           ]
         return [
@@ -116,8 +127,7 @@ export const reader = (provider: string): ((part: Given) => ReadonlyArray<Made>)
       // any part shows the agent that the model is alive
       case "ping":
         return [{ type: "response-metadata" }]
-      case "tool-input-end":
-      case "raw":
+      default:
         return []
     }
   }

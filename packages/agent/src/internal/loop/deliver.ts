@@ -49,7 +49,7 @@ const take = Effect.fnUntraced(function* (
   }
   for (const [i, { content, number }] of messages.entries()) {
     const message = read(content)
-    const { again, key, signal } = message
+    const { again, answered, key, signal } = message
     const target = targetOf(state, message)
     if (target !== undefined && !betweenAnswers) {
       state.deferred.push(...messages.slice(i))
@@ -61,7 +61,8 @@ const take = Effect.fnUntraced(function* (
     if (signal === "halt" || signal === "withdraw" || (key !== undefined && state.keys.has(key))) continue
     if (again === true && target === undefined) continue
     if (key !== undefined) state.keys.add(key)
-    if (signal !== "note") [isNew, state.isHalted] = [true, false]
+    if (answered !== undefined) state.isHalted = !isNew
+    else if (signal !== "note") [isNew, state.isHalted] = [true, false]
     const isPerson = signal === undefined && key?.startsWith(backgroundKey) !== true
     if (betweenAnswers && isPerson && again !== true) run.guard.hear(number)
     let { context, text } = message
@@ -81,10 +82,17 @@ const take = Effect.fnUntraced(function* (
     const heard = { number, text, ...(key === undefined ? {} : { key }) }
     state.heard.push(heard)
     tell(run, state, state.turns + 1, { _tag: "Message", ...heard, ...extrasOf(message, parts, target) })
+    if (answered === undefined) continue
+    flush()
+    state.history = Ai.Prompt.concat(state.history, answered)
   }
   flush()
   return isNew
 })
+
+/** A log stores a URL as text. */
+const isAddress = (data: Ai.Prompt.FilePart["data"]): boolean =>
+  !(data instanceof Uint8Array) && /^(?!data:)[a-z][a-z\d+.-]{0,30}:/i.test(String(data))
 
 const extrasOf = (message: Message, parts: ReadonlyArray<Part>, target: Said | undefined): Partial<Heard> => {
   const files = parts.flatMap((part) =>
@@ -93,13 +101,13 @@ const extrasOf = (message: Message, parts: ReadonlyArray<Part>, target: Said | u
           {
             mediaType: part.mediaType,
             ...(part.fileName === undefined ? {} : { fileName: part.fileName }),
-            ...(part.data instanceof URL && part.data.protocol !== "data:" ? { url: part.data.href } : {})
+            ...(isAddress(part.data) && { url: String(part.data) })
           }
         ]
       : []
   )
   return {
-    ...Struct.pick(message, ["call"]),
+    ...Struct.pick(message, ["call", "shown"]),
     ...(files.length === 0 ? {} : { files }),
     ...(target === undefined ? {} : { replaces: target.number }),
     ...(message.again === true ? { regenerated: true } : {})

@@ -24,6 +24,7 @@ import { Incoming, type IncomingCall } from "../provider/incoming.ts"
 import { fanoutName } from "../provider/names.ts"
 import type { Watch } from "../provider/request.ts"
 import { currentRules } from "../rules.ts"
+import { narrowed } from "../tools/agentTools.ts"
 import { CallIds } from "../tools/toolkit.ts"
 import { keyOf, readTurn } from "../turn/readTurn.ts"
 import type { Run, State } from "./runState.ts"
@@ -149,7 +150,8 @@ export class EarlyReads {
   }
 
   private start(request: Request, call: Ai.ModelCall, key: string): Effect.Effect<Started | undefined> {
-    const { options, session, tools } = this.run
+    const { model, options, session } = this.run
+    const tools = narrowed(this.run.tools, model.follower?.steps.decided().active)
     return Effect.gen({ self: this }, function* () {
       const [planned] = (yield* readTurn(tools, [call], currentRules)).planned
       // the rule of a toolkit may read the conversation, which lacks this answer

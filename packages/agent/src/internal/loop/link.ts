@@ -6,18 +6,26 @@ import type * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
 import type * as Schema from "effect/Schema"
 import type { Event } from "../../Event.ts"
+import type { Prompt } from "../effectAi.ts"
 import type { Written } from "../model/callModel.ts"
+import type { Page, Steps } from "../model/steps.ts"
+import type { Chunk } from "../provider/passed.ts"
+
+/** `createChats` passes messages, which may have options for the provider. */
+export type Instructions = string | ReadonlyArray<Pick<Prompt.SystemMessage, "content" | "options">> | undefined
 
 export interface Link {
   readonly observe: (event: Event, limits: Excerpt.Limits) => void
   /** Without a piece: the model begins its answer again. */
-  readonly onWritten: (turn: number, piece?: Written) => void
+  readonly onWritten: (turn: number, piece?: Written | Chunk) => void
+  readonly page: Page
+  readonly makeSteps: ((page: Page) => Steps) | undefined
   /** Whether the list of tools may need a message's context, and so cannot be read before the first one. */
   readonly isPersonal: boolean
   /** Returns the same object while the context stays equal. */
   readonly servicesFor: (context: Schema.Json | undefined) => Effect.Effect<Context.Context<never>>
   /** The system message of the next turn. Needs those services. */
-  readonly instructions: Effect.Effect<string | undefined, never, any>
+  readonly instructions: Effect.Effect<Instructions, never, any>
   /** The tool that runs if the model calls this one directly. */
   readonly direct: (tool: Tool.Any) => Tool.Any
   /** Ends the background calls of the answers from message `from` to message `to`. Safe to repeat. */

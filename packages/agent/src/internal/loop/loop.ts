@@ -17,6 +17,7 @@ import { endingOf, mayRunCalls } from "../provider/ending.ts"
 import { fanoutName } from "../provider/names.ts"
 import type { Watch } from "../provider/request.ts"
 import { rulesOf } from "../rules.ts"
+import { narrowed } from "../tools/agentTools.ts"
 import { withVerdicts } from "../tools/approvalRules.ts"
 import { readTurn } from "../turn/readTurn.ts"
 import { readMore } from "../turn/resultLimits.ts"
@@ -27,7 +28,8 @@ import { converse } from "./converse.ts"
 import { deliver } from "./deliver.ts"
 import { EarlyReads } from "./earlyReads.ts"
 import type { Sink } from "./eventSinks.ts"
-import type { Link } from "./link.ts"
+import { followed } from "./followed.ts"
+import type { Instructions, Link } from "./link.ts"
 import { continuesAfter, stopFor } from "./messages.ts"
 import { addNote, answerWith, isFromPerson, offerOf, withValue } from "./output.ts"
 import { addResults, commonOf, countTokens, type Run, type State } from "./runState.ts"
@@ -54,7 +56,7 @@ export const begin = (
     const state = stateOf(history)
     if (from !== undefined) continueAt(from, run, state)
     continuing?.onOpen?.(run, state)
-    const ended = Effect.flatMap(converse(run, state, loop(run, state)), (end) => withValue(run, end))
+    const ended = Effect.flatMap(converse(run, state, followed(run, loop(run, state))), (end) => withValue(run, end))
     return yield* toEnd(run, state, ended)
   }).pipe(Effect.tapError(warnInTool), Effect.provideService(WarnsByDefault, true), (run) =>
     inAgentSpan(options.name, run)
@@ -104,7 +106,8 @@ export const loop = (run: Run, state: State, since?: number): Effect.Effect<End.
       const isClosing = state.turns >= last
       const [cut, context] = [run.texts.size, contextOf(state)]
       yield* asUser(run, state, refreshTools(run, more))
-      if (yield* deliver(run, state)) {
+      const isNew = yield* deliver(run, state)
+      if (isNew) {
         state.refusals = 0
         run.refusals.reset()
       }
@@ -115,6 +118,13 @@ export const loop = (run: Run, state: State, since?: number): Effect.Effect<End.
         return new End.Stopped({ ...commonOf(run, state), by: { source: "user", reason: whyHalted } })
       if (isClosing) addNote(state, closingNote)
       const instructions = run.link && (yield* asUser(run, state, run.link.instructions))
+      const steps = run.model.follower?.steps
+      if (steps !== undefined)
+        yield* asUser(
+          run,
+          state,
+          Effect.sync(() => steps.onTurn(state.turns + 1, state.history, isNew))
+        )
       const end = yield* takeTurn(run, state, isClosing, instructions)
       if (end === "stoppedForMessage") continue
       const { tokens, usage } = commonOf(run, state)
@@ -131,7 +141,7 @@ const takeTurn = (
   run: Run,
   state: State,
   isClosing: boolean,
-  instructions: string | undefined
+  instructions: Instructions
 ): Effect.Effect<End.End | "stoppedForMessage" | undefined, RunError, any> => {
   // the application's plan may leave any call out
   const isEarly = run.options.early === true && run.options.plan === undefined && !isClosing
@@ -146,12 +156,18 @@ const takeTurn = (
   return early === undefined ? taken : Effect.ensuring(taken, early.end)
 }
 
+const withInstructions = (instructions: Instructions, history: Ai.Prompt.Prompt): Ai.Prompt.Prompt => {
+  if (instructions === undefined) return history
+  const all = typeof instructions === "string" ? [{ content: instructions }] : instructions
+  return Ai.Prompt.fromMessages([...all.map((one) => Ai.Prompt.systemMessage(one)), ...history.content])
+}
+
 /** Calls the model. Returns an end if that failed. */
 const ask = (
   run: Run,
   state: State,
   isClosing: boolean,
-  instructions: string | undefined,
+  instructions: Instructions,
   watch: Watch | undefined
 ): Effect.Effect<Ai.Answer | End.End, RunError, any> => {
   const { emit, model, session } = run
@@ -170,14 +186,14 @@ const ask = (
       offerOf(run, isClosing),
       model,
       turn,
-      instructions === undefined
-        ? state.history
-        : Ai.Prompt.fromMessages([Ai.Prompt.systemMessage({ content: instructions }), ...state.history.content]),
+      withInstructions(instructions, state.history),
       onText,
       run.options.chat === true ? stopFor(state) : undefined,
       watch
     ),
     (answer) => {
+      run.model.follower?.steps.onAnswer(answer)
+      if (answer.isUnasked === true) return new End.Answered({ ...commonOf(run, state), text: "" })
       state.turns = turn
       countTokens(state, session.reports().at(-1), answer.usage)
       state.history = Ai.Prompt.concat(state.history, answer.messages)
@@ -235,7 +251,7 @@ const afterAnswer = (
     const hasPlan = run.options.plan !== undefined || (tools.hasFanout && calls.some(({ name }) => name === fanoutName))
     const direct = hasPlan ? undefined : run.link?.direct
     const turn = {
-      ...(yield* readTurn(tools, calls, rulesOf(answer), run.options.fanout, direct)),
+      ...(yield* readTurn(narrowed(tools, answer.active), calls, rulesOf(answer), run.options.fanout, direct)),
       hiding: answer.hiding,
       early
     }

@@ -24,6 +24,10 @@ export const Message = Schema.Struct({
   key: Schema.optionalKey(Schema.String),
   signal: Schema.optionalKey(Signal),
   context: Schema.optionalKey(Schema.Json),
+  /** JSON for pages, which the model never reads. */
+  shown: Schema.optionalKey(Schema.Json),
+  /** The answer that an imported message already has. Its calls are history, and never run. */
+  answered: Schema.optionalKey(Ai.Messages),
   /** The number of an earlier message, which this one drops together with all that followed it. */
   replaces: Schema.optionalKey(Schema.Int),
   /** Says the replaced message again, and is no new word of a person. */
@@ -43,12 +47,20 @@ export type Message = typeof Message.Type
 const readMessage = Schema.decodeUnknownOption(Message)
 const writeMessage = Schema.encodeSync(Message)
 
-export const messageOf = (content: Tool.ModelOutput, { key, stop }: SendOptions): Schema.Json => {
+export const messageOf = (
+  content: Tool.ModelOutput,
+  { answered, key, stop }: SendOptions & Pick<Message, "answered">
+): Schema.Json => {
   // omit unset options: `undefined` or `null` would make the whole `Message` invalid, so both options would be lost
   const options = { ...(stop === true ? { stop } : {}), ...(key == null ? {} : { key }) }
   if (typeof content === "string") return { text: content, ...options }
-  const parts = content.map((part) => (part.type === "text" ? Ai.textPart(part.text) : Ai.Prompt.filePart(part)))
-  return writeMessage({ text: textOf(parts), parts, ...options }) as unknown as Schema.Json
+  const parts = content.map((part) => (part.type === "text" ? Ai.Prompt.textPart(part) : Ai.Prompt.filePart(part)))
+  return writeMessage({
+    text: textOf(parts),
+    parts,
+    ...options,
+    ...(answered && { answered })
+  }) as unknown as Schema.Json
 }
 
 /** The message with the result of a background call. The heading keeps the texts that the model reads only in part. */

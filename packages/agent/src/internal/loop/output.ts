@@ -35,6 +35,10 @@ const jsonIn = (text: string): string => {
   return first !== undefined && second === undefined ? first[1]! : text
 }
 
+/** The JSON of an answer that fits its schema. */
+export const jsonOfAnswer = (text: string): Schema.Json =>
+  ExactJson.toJson(ExactJson.parse(jsonIn(text))) as Schema.Json
+
 /** Fails with the reason why the text does not fit. */
 const read = (output: Output, text: string): Effect.Effect<Result.Result<unknown, string>> => {
   const fault = faultOf(jsonIn(text))

@@ -117,6 +117,7 @@ export const addResults = (run: Run, state: State, all: ReadonlyArray<Ai.Result>
     run.texts
   )
   state.history = Ai.withResults(state.history, results)
+  run.model.follower?.steps.onResults(all, results)
   run.emit?.(state.turns, { _tag: "Results", results })
   return Effect.succeed(undefined)
 }

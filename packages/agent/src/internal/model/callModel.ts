@@ -9,10 +9,12 @@ import type * as Context from "effect/Context"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
+import * as Record from "effect/Record"
 import * as Schema from "effect/Schema"
 import type { Shorten } from "../options/agent.ts"
 import * as Ai from "../provider/ai.ts"
 import { namesOf } from "../provider/names.ts"
+import { type Chunk, chunkIn } from "../provider/passed.ts"
 import type { Repair } from "../provider/readCalls.ts"
 import { request, type Watch } from "../provider/request.ts"
 import { respectingPause, retryModel } from "../provider/retries.ts"
@@ -22,7 +24,8 @@ import { withFallback } from "./fallback.ts"
 import { charged, type Price, priceIn } from "./price.ts"
 import { afterOverflow, shortened, type Summaries, type Write } from "./shorten.ts"
 import { asChat } from "./spans.ts"
-import { keepingText } from "./stoppedAnswer.ts"
+import { Asking, type Steps } from "./steps.ts"
+import { keepingText, unasked } from "./stoppedAnswer.ts"
 import { unusable } from "./summarize.ts"
 
 /** A piece of the arguments of a call that the model is writing. */
@@ -46,7 +49,9 @@ export interface ModelOptions extends Price {
   /** Called when a provider is asked, but not if the answer comes from the log. */
   readonly onAsk: () => void
   /** Called without a piece before each attempt. */
-  readonly onWritten: ((turn: number, piece?: Written) => void) | undefined
+  readonly onWritten: ((turn: number, piece?: Written | Chunk) => void) | undefined
+  /** Follows the current answer, in a chat of `createChats`. */
+  follower?: { readonly steps: Steps; readonly flush: () => Promise<void> }
 }
 
 /** Receives the text while the model writes it. */
@@ -90,7 +95,7 @@ const addUsage = (sum: Ai.Usage, { inputTokens, outputTokens }: Ai.Usage): Ai.Us
   outputTokens: sum.outputTokens + outputTokens
 })
 
-const noTools = { hasFanout: false, names: namesOf([]), forModel: Ai.offer([], []) }
+const noTools = { hasFanout: false, names: namesOf([]), forModel: Ai.offer([], []), isClosing: true }
 
 /** Writes summaries within the call of the model. Adds their usage to `written`. */
 const writer =
@@ -98,7 +103,9 @@ const writer =
   (prompt) =>
     Effect.gen(function* () {
       const answer = yield* charged(price, prompt, noTools.forModel, (onWritten) =>
-        request(prompt, prompt, noTools, undefined, (_, delta) => onWritten(delta))
+        request(prompt, prompt, noTools, undefined, (_, delta) => onWritten(delta)).pipe(
+          Effect.provideService(Asking, undefined)
+        )
       )
       written.push(answer.usage)
       // half a summary would replace the conversation for good
@@ -147,14 +154,24 @@ const callOne = (
   onText: OnText,
   /** Only in a chat, where a stopped answer keeps its text. */
   stopFor?: Session.FanoutOptions["stopFor"],
-  watch?: Watch
+  watch: Watch = (ask) => ask()
 ): Called =>
   Effect.flatMap(Ai.LanguageModel.LanguageModel, (provider) => {
     let hasEmitted = false
     let soFar = ""
     const inChat = <E, R>(answer: Effect.Effect<Ai.Answer, E, R>) =>
       stopFor === undefined ? answer : keepingText(answer, () => soFar)
-    const { shorten, summaries } = options
+    const { follower, shorten, summaries } = options
+    let hasPassed = false
+    const passingOn: Watch = (ask) =>
+      watch((onPart) =>
+        ask((part) => {
+          const chunk = chunkIn(part)
+          if (chunk === undefined) return onPart?.(part)
+          hasPassed = true
+          options.onWritten?.(turn, chunk)
+        })
+      )
     const before = summaries.latest
     const written: Array<Ai.Usage> = []
     const write = writer(options, written)
@@ -169,7 +186,9 @@ const callOne = (
           onText?.(_tag, delta)
         }
         const shorter = shorten && afterOverflow(history, shorten, summaries, write)
-        return request(history, prompt, tools, options.repair, onPart, shorter, watch)
+        return request(history, prompt, tools, options.repair, onPart, shorter, passingOn).pipe(
+          Effect.provideService(Asking, follower?.steps)
+        )
       })
     )
     // the log stores a tally, so a replay knows that no other model took over
@@ -185,10 +204,15 @@ const callOne = (
           options.onAsk()
           options.onWritten?.(turn)
           soFar = ""
+          if (follower !== undefined && !(yield* Effect.promise(() => follower.steps.mayAsk())))
+            return yield* Effect.as(Attempt.spend(Record.map(options.ceiling, () => 0)), unasked)
           const received = yield* Effect.onError(respectingPause(provider, asked), noteShown)
+          // a replay repeats only the text of an answer
+          if (hasPassed && follower !== undefined) yield* Effect.promise(follower.flush)
           const usage = written.reduce(addUsage, received.usage)
           return {
             ...received,
+            ...follower?.steps.decided(),
             ...hidingIn(tools.byName, received.calls),
             usage,
             ...(summaries.latest === before ? {} : { summary: summaries.latest! })

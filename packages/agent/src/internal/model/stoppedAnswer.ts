@@ -16,6 +16,9 @@ const answerOf = (text: string): Ai.Answer => ({
   rules: currentRules
 })
 
+/** Stands in the log where the application has ended an answer. */
+export const unasked: Ai.Answer = { ...answerOf(""), finish: "stop", messages: Ai.Prompt.empty, isUnasked: true }
+
 /**
  * Makes a handler return the text so far when a person or the program stops it. Use this as the whole handler: only
  * such an uninterruptible region keeps its value after a stop.

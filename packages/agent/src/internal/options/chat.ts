@@ -35,6 +35,12 @@ export interface Options<
   R = never,
   B extends ToolList = ReadonlyArray<Tool.Any>
 > extends Omit<AgentOptions<T>, "chat" | "output" | "session"> {
+  /**
+   * The schema of every answer, as for an agent. The `Ended` event of an answer has its JSON as `value`.
+   *
+   * @since 0.4.0
+   */
+  readonly output?: Schema.Codec<any, any>
   /** `Chat.local`, or `ChatHost.make` of `@toolscope/cluster`. */
   readonly host: Effect.Effect<Host, E, R>
   /**
@@ -72,7 +78,7 @@ export interface Options<
    * @since 0.3.0
    */
   readonly limits?: {
-    /** The characters of a message's text and context. Default 4,000,000, which is about a million tokens. */
+    /** The characters of a message's text, context, metadata and data parts. Default 4,000,000, which is about a million tokens. */
     readonly message?: number
     /** The bytes of all files of a message. Default 50,000,000. */
     readonly files?: number
@@ -125,7 +131,7 @@ export interface WithServices<S, R> {
   readonly services: (current: Current) => Layer.Layer<S, unknown, R>
 }
 
-export type Settings = Options<any, any, any> & Partial<WithServices<never, any>>
+export type Settings = Omit<Options<any, any, any>, "output"> & Partial<WithServices<never, any>>
 
 /** The options that the service passes on to its agent. */
 export const ofAgent = (settings: Settings): AgentOptions<any> =>

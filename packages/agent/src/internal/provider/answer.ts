@@ -75,6 +75,12 @@ export const Answer = Schema.Struct({
   summary: Schema.optionalKey(Summary),
   /** The tools that these calls may use, and whose values a model must not read. A deploy may remove such a tool with its `toModelOutput`. */
   hiding: Schema.optionalKey(Schema.Array(Schema.String)),
+  /** The only tools that these calls may use, if the application has chosen some for this turn. */
+  active: Schema.optionalKey(Schema.Array(Schema.String)),
+  /** The facts about this turn that the callbacks of `createChats` read, and that `messages` lacks. */
+  step: Schema.optionalKey(Schema.Json),
+  /** The application has ended the answer, so the model was not asked. */
+  isUnasked: Schema.optionalKey(Schema.Boolean),
   /** The version of the rules under which the calls are read. */
   rules: Schema.optionalKey(Rules)
 })
@@ -180,7 +186,10 @@ const writtenIn = (received: ReadonlyArray<Response.AnyPart>) => {
     const call = part.type === "tool-params-delta" ? written.findLast(({ id }) => id === part.id) : undefined
     if (call !== undefined && part.type === "tool-params-delta") call.text += part.delta
   }
-  return written
+  // xAI says only at the end of a call that it has run it
+  return written.filter(
+    ({ id }) => !received.some((part) => part.type === "tool-call" && part.providerExecuted && part.id === id)
+  )
 }
 
 /**

@@ -9,6 +9,7 @@ import { Prompt } from "../effectAi.ts"
 import { changed } from "./changed.ts"
 import { type Names, uniqueIds } from "./names.ts"
 import { isBlank, wellFormed } from "./text.ts"
+import { ownIn } from "./passed.ts"
 
 type Message = Prompt.Message
 type Call = Prompt.ToolCallPart
@@ -16,7 +17,12 @@ type Result = Prompt.ToolResultPart
 
 const isCall = (part: Prompt.Part): part is Call => part.type === "tool-call" && !part.providerExecuted
 const isResult = (part: Prompt.Part): part is Result => part.type === "tool-result" && !part.providerExecuted
-const isSaid = (part: Prompt.Part): boolean => part.type !== "text" || !isBlank(part.text)
+const carriedType = ({ options }: Prompt.Part): unknown => (ownIn(options, "carried") as Prompt.Part | undefined)?.type
+/** Gemini signs an empty text, and wants that signature back. */
+const isSigned = ({ options }: Prompt.Part): boolean =>
+  Object.values(options).some((one) => "thoughtSignature" in Object(one))
+const isSaid = (part: Prompt.Part): boolean => part.type !== "text" || !isBlank(part.text) || isSigned(part)
+const isThought = (part: Prompt.Part): boolean => (carriedType(part) ?? part.type) === "reasoning"
 
 const noOutput = "(no output)"
 
@@ -43,7 +49,7 @@ const withoutBlanks = (message: Message): Message | null => {
     }
     case "assistant": {
       const content = message.content.filter(isSaid)
-      return content.every(({ type }) => type === "reasoning") ? null : changed(message, { content })
+      return content.every(isThought) ? null : changed(message, { content })
     }
     case "tool":
       return changed(message, { content: message.content.map((part) => (isResult(part) ? withOutput(part) : part)) })

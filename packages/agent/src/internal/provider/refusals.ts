@@ -7,6 +7,8 @@ import { AiError } from "../effectAi.ts"
 
 /** The words that ask for each change of form, the most specific first. */
 const forms = {
+  noReferences: /\bitem with id\b[^\n]{0,200}not found/i,
+  noOpenCalls: /without a corresponding [`'"]?\w+_tool_result/i,
   maxDescription:
     /description['"\]]*:? (string |is )?too long|too long - '[\w.]*description'|description[^.]{0,60}(exceeds|at most|less than or equal to)/i,
   shortIds: /call.?ids?\b[^\n]{0,160}(length (of )?9|(9|nine) characters)/i,

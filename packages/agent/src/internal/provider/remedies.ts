@@ -9,6 +9,7 @@ import { loosened, withShortDescriptions, withoutPatterns } from "./loose.ts"
 import { blamesContent, causesOfForm, descriptionLimitIn } from "./refusals.ts"
 import { alternating, withInstructions, withOneSystem, withoutSystem, withShortIds } from "./roles.ts"
 import { unansweredIn, withoutTexts } from "./unanswered.ts"
+import { withoutOpenCalls, withoutReferences } from "./hosted.ts"
 
 /** Stored in the options of an answer. */
 export interface Remedies {
@@ -25,6 +26,10 @@ export interface Remedies {
   readonly noSystem?: true
   /** Call ids are nine letters and digits. */
   readonly shortIds?: true
+  /** Earlier answers are sent whole, because the provider no longer has them. */
+  readonly noReferences?: true
+  /** The provider's calls that a message has overtaken are left out. */
+  readonly noOpenCalls?: true
   /** Patterns are only described. */
   readonly noPatterns?: true
   /** A longer description of a tool moves into the instructions. */
@@ -69,6 +74,8 @@ type Tools = Toolkit.WithHandler<AiTools>
 
 /** Applies the changes of form to a request. */
 export const inForm = (prompt: Prompt.Prompt, tools: Tools, made: Remedies): readonly [Prompt.Prompt, Tools] => {
+  if (made.noOpenCalls) prompt = withoutOpenCalls(prompt)
+  if (made.noReferences) prompt = withoutReferences(prompt)
   if (made.isLoose) tools = loosened(tools)
   if (made.noPatterns) tools = withoutPatterns(tools)
   if (made.maxDescription !== undefined) {

@@ -14,9 +14,10 @@ import { AgUi } from "./agUiSchema.ts"
 import { AgUiStream } from "./agUiStream.ts"
 import { browserTool } from "./browser.ts"
 import { callsOf, type Exchanges, hasFailed } from "./exchanges.ts"
-import { bodyOf, ChatId, eventStream, type Protocol, type Refusal, refuse } from "./http.ts"
+import { bodyOf, ChatId, contextWith, eventStream, OnPost, type Protocol, type Refusal, refuse } from "./http.ts"
 import { exchangesOf } from "./readExchanges.ts"
-import { fileAt, follow, reply, type Reply, type SaidPart, say, type Target, type Turn } from "./turns.ts"
+import type { Said } from "./said.ts"
+import { follow, reply, type Reply, say, type Target, type Turn } from "./turns.ts"
 
 const Body = Schema.Struct({ ...AgUi.RunAgentInput.fields, threadId: ChatId })
 
@@ -46,21 +47,16 @@ export const withToolsIn = (
   return [...own, ...declared.filter(({ name }) => taken.size < taken.add(name).size).map(toolOf)]
 }
 
-const saidIn = Effect.fnUntraced(function* ({
-  content
-}: AgUi.UserMessage): Effect.fn.Return<ReadonlyArray<SaidPart>, Refusal> {
-  if (typeof content === "string") return [{ type: "text", text: content }]
-  const parts: Array<SaidPart> = []
-  for (const part of content) {
-    if (part.type === "text") {
-      parts.push({ type: "text", text: part.text })
-      continue
-    }
-    const { mimeType = part.type === "document" ? "application/pdf" : `${part.type}/*`, type, value } = part.source
-    if (type === "file") return yield* refuse(400, "the source of a file must be data or a URL")
-    parts.push(type === "data" ? { type: "file", mediaType: mimeType, data: value } : yield* fileAt(value, mimeType))
-  }
-  return parts
+const partOf = (part: AgUi.ContentPart): Said["parts"][number] => {
+  if (part.type === "text") return { type: "text", text: part.text }
+  const { mimeType = part.type === "document" ? "application/pdf" : `${part.type}/*`, type, value } = part.source
+  const urls = { data: `data:;base64,${value.replace(/^data:[^,]*;base64,/, "")}`, url: value, file: "file:" }
+  return { type: "file", mediaType: mimeType, url: urls[type] }
+}
+
+const saidIn = ({ content, id }: AgUi.UserMessage): Said => ({
+  id,
+  parts: typeof content === "string" ? [{ type: "text", text: content }] : content.map(partOf)
 })
 
 /** The messages of the user after the last answer. A failed answer does not count, so that a run tries it again. */
@@ -117,6 +113,7 @@ export const agUi: Protocol = {
   post: Effect.fnUntraced(function* (visit) {
     const input = yield* bodyOf(visit, Body)
     const { messages, runId, threadId, tools } = input
+    yield* OnPost.useSync((tell) => tell(threadId, visit.owner))
     const wrong = tools.find((tool): boolean => !isDeclared(tool))
     if (wrong !== undefined)
       return yield* refuse(
@@ -125,9 +122,11 @@ export const agUi: Protocol = {
       )
     const exchanges = yield* exchangesOf(visit, threadId)
     const given = { tools, context: input.context, state: input.state ?? null } as Schema.JsonObject
-    const turn: Turn = { ...visit, id: threadId, exchanges, context: Object.assign({}, visit.context, { agUi: given }) }
+    const said = newIn(messages, exchanges).map(saidIn)
+    const fields = Predicate.isObject(input.forwardedProps) ? (input.forwardedProps as Schema.JsonObject) : {}
+    const context = said.length === 0 ? visit.context : yield* contextWith(visit, threadId, fields)
+    const turn: Turn = { ...visit, id: threadId, exchanges, context: { ...context, agUi: given } }
     const replies = yield* repliesIn(input, exchanges)
-    const said = newIn(messages, exchanges).map((message) => ({ id: message.id, parts: saidIn(message) }))
     yield* reply(turn, replies)
     let target: Target | undefined = exchanges.last && (() => exchanges.last)
     for (const one of said) if (one === said.at(-1) || !exchanges.keys.has(one.id)) target = yield* say(turn, one)

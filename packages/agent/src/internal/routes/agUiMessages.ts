@@ -6,7 +6,7 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import type { AgUi } from "./agUiSchema.ts"
 import type { Call, Exchange, Part } from "./exchanges.ts"
-import { dataOfNote, errorOfCall, isFailure, metadataOf, valueOf } from "./wording.ts"
+import { dataOfNote, errorOfCall, isFailure, metadataOf, outputOf } from "./wording.ts"
 
 const parse = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Unknown))
 
@@ -21,7 +21,7 @@ const argumentsOf = ({ params, written }: Call): string =>
 const resultOf = (call: Call, showErrors: boolean): ReadonlyArray<AgUi.Message> => {
   if (call.end === undefined) return []
   const { change, outcome } = call.end
-  const result = valueOf(call.tool, call.end, showErrors)
+  const result = outputOf(call, call.end, showErrors)
   const value = typeof result === "string" ? result : JSON.stringify(result)
   const content = isFailure(outcome) ? errorOfCall(call.end, showErrors) : value
   const { warning } = metadataOf(call, showErrors)
@@ -70,5 +70,15 @@ export const answerOf = ({ answerId, parts }: Exchange, showErrors: boolean): Re
     ]
   })
 
+const importedIn = ({ answerId, shown: { answers = [] } }: Exchange): ReadonlyArray<AgUi.Message> =>
+  answers.map(({ parts }, i) => {
+    const texts = parts.filter(({ type }) => type === "text").map(({ text }) => text as string)
+    return { id: `${answerId}-imported-${i}`, role: "assistant", content: texts.join("\n") }
+  })
+
 export const messagesOf = (exchanges: ReadonlyArray<Exchange>, showErrors: boolean): ReadonlyArray<AgUi.Message> =>
-  exchanges.flatMap((exchange) => [userMessageOf(exchange), ...answerOf(exchange, showErrors)])
+  exchanges.flatMap((exchange) => [
+    ...(exchange.shown.isHidden === true ? [] : [userMessageOf(exchange)]),
+    ...importedIn(exchange),
+    ...answerOf(exchange, showErrors)
+  ])

@@ -9,8 +9,11 @@
 import * as Predicate from "effect/Predicate"
 import type * as Schema from "effect/Schema"
 import { backgroundKey } from "../loop/signals.ts"
+import type { Chunk } from "../provider/passed.ts"
 import type { ChatEvent } from "../service/events/chatEvent.ts"
 import { browserParams } from "./browser.ts"
+import { merged } from "./chunks.ts"
+import { type Shown, shownIn } from "./shown.ts"
 
 export type EventOf<Tag extends ChatEvent["_tag"]> = Extract<ChatEvent, { readonly _tag: Tag }>
 
@@ -18,11 +21,21 @@ interface Placed {
   readonly id: string
   /** The parts of one answer of the model share a step. */
   readonly step: string
+  /** The cursor at which a block began. */
+  readonly since?: number
 }
 
 export interface Text extends Placed {
   readonly kind: "text" | "reasoning"
   readonly text: string
+  /** Present if the model has marked this text as a block. `fields` are those of its chunks, such as `providerMetadata`. */
+  readonly block?: { readonly fields: Schema.JsonObject; readonly isOpen: boolean }
+}
+
+/** A part that only the page understands: a source, a file, a provider's call, a data part. */
+export interface Passed extends Placed {
+  readonly kind: "passed"
+  readonly chunks: ReadonlyArray<Chunk>
 }
 
 export interface Call extends Placed {
@@ -32,6 +45,12 @@ export interface Call extends Placed {
   readonly written: string
   /** Absent until the model has finished the call. */
   readonly params?: Schema.Json
+  /** Further fields of the chunk with its input, such as `title`. */
+  readonly fields?: Schema.JsonObject
+  /** The chunk with its latest early value. */
+  readonly early?: Chunk
+  /** The chunk with its whole value, if the model reads something else. */
+  readonly whole?: Chunk
   readonly progress?: Omit<EventOf<"Progress">, "_tag" | "cursor" | "id" | "tool">
   readonly inner?: ReadonlyArray<Pick<EventOf<"Inner">, "call" | "state" | "tool">>
   /** The latest question that the user can answer for this call. */
@@ -62,7 +81,13 @@ export interface Note extends Placed {
   readonly message: EventOf<"Message">
 }
 
-export type Part = Text | Call | Note
+export type Part = Text | Call | Note | Passed
+
+export interface Transient {
+  readonly cursor: number
+  readonly chunk: Chunk
+  readonly before: Transient | undefined
+}
 
 export interface Exchange {
   /** The id of the user's message. An edit or a regeneration keeps it. */
@@ -70,6 +95,15 @@ export interface Exchange {
   readonly answerId: string
   readonly message: EventOf<"Message">
   readonly parts: Map<string, Part>
+  /** The number of the message that has brought the files, and its `shown`. A regeneration keeps both. */
+  readonly filesIn: number
+  readonly shown: Shown
+  /** The texts that edits have replaced. */
+  readonly earlier: ReadonlyArray<string>
+  /** The application's metadata of the answer. */
+  metadata?: Schema.Json
+  /** The data parts that no history shows, the latest first. */
+  transient?: Transient
   /** Absent while the agent works. */
   end: EventOf<"Ended"> | undefined
 }
@@ -127,13 +161,67 @@ export class Exchanges {
 
   private begin(message: EventOf<"Message">): void {
     const { key, number, replaces } = message
+    const own = shownIn(message)
+    if (this.last !== undefined) {
+      for (const chunk of own.replies ?? []) this.pass(this.last, chunk, message.cursor)
+      if (own.replies !== undefined) return void (this.last.end = undefined)
+      delete this.last.transient
+    }
     const at = this.all.findLastIndex((one) => one.message.number === replaces)
     const dropped = at < 0 ? [] : this.all.splice(at)
     const [replaced] = dropped
     this.forget(dropped.flatMap(callsOf))
     if (key !== undefined) this.keys.add(key)
     const id = replaced?.id ?? key ?? `message-${number}`
-    this.all.push({ id, answerId: `answer-${number}`, message, parts: new Map(), end: undefined })
+    const kept = message.regenerated && replaced
+    const { answers: _, ...unanswered } = kept?.shown ?? {}
+    const said = {
+      filesIn: kept?.filesIn ?? number,
+      shown: kept ? unanswered : own,
+      earlier: replaced ? [...replaced.earlier, replaced.message.text] : []
+    }
+    this.all.push({ id, answerId: `answer-${number}`, message, ...said, parts: new Map(), end: undefined })
+  }
+
+  /** Adds a chunk to the part that it concerns, or makes it a part. */
+  private pass(exchange: Exchange, chunk: Chunk, cursor: number): void {
+    const { id: own, toolCallId, type, ...fields } = chunk
+    const [{ parts }, { step }] = [exchange, this]
+    if (type === "message-metadata")
+      return void (exchange.metadata = merged(exchange.metadata, chunk["messageMetadata"] ?? {}))
+    if (chunk["transient"] === true) return void (exchange.transient = { cursor, chunk, before: exchange.transient })
+    if (typeof toolCallId === "string") return this.passToCall(exchange, toolCallId, chunk)
+    const [, kind, phase] = /^(text|reasoning)-(start|delta|end)$/.exec(type) ?? []
+    if (kind !== "text" && kind !== "reasoning") {
+      const id = type.startsWith("data-") && typeof own === "string" ? `${type} ${own}` : `passed-${cursor}`
+      return void parts.set(id, { kind: "passed", id, step: parts.get(id)?.step ?? step, chunks: [chunk] })
+    }
+    // the `Text` and `Reasoning` events that follow continue this block
+    const id = (this.writing = `${kind}-${step}-${own as string}`)
+    const { block, since = cursor, text = "" } = (parts.get(id) ?? {}) as Partial<Text>
+    const { delta: _, ...more } = fields
+    parts.set(id, {
+      kind,
+      id,
+      step,
+      since,
+      text,
+      block: { fields: { ...block?.fields, ...more }, isOpen: phase !== "end" }
+    })
+  }
+
+  private passToCall(last: Exchange, id: string, chunk: Chunk): void {
+    const { providerExecuted, toolCallId: _id, toolName: tool, type, ...fields } = chunk
+    const isInput = type.startsWith("tool-input")
+    // the result of a postponed call, or of one in the background, may follow a later message
+    const { parts } = (isInput ? undefined : this.all.findLast(({ parts }) => parts.has(id))) ?? last
+    const had = parts.get(id)
+    const { step } = this
+    if (had?.kind === "passed") parts.set(id, { ...had, chunks: [...had.chunks, chunk] })
+    else if (!isInput) this.update(id, () => (chunk["preliminary"] === true ? { early: chunk } : { whole: chunk }))
+    else if (providerExecuted === true) parts.set(id, { kind: "passed", id, step, chunks: [chunk] })
+    else if (had?.kind === "call") parts.set(id, { ...had, fields: { ...had.fields, ...fields } })
+    else if (typeof tool === "string") parts.set(id, { kind: "call", id, step, tool, written: "", fields })
   }
 
   /** The background calls of dropped answers end. An earlier call keeps its open question. */
@@ -187,18 +275,24 @@ export class Exchanges {
         const open = parts.get(this.writing ?? "")
         const begun = open?.kind === kind && open.step === step ? open : undefined
         const id = (this.writing = begun?.id ?? `${kind}-${event.cursor}`)
-        return void parts.set(id, { kind, id, step, text: (begun?.text ?? "") + event.delta })
+        return void parts.set(id, { ...begun, kind, id, step, text: (begun?.text ?? "") + event.delta })
       }
+      case "Passed":
+        this.enter(exchange, event.turn)
+        return this.pass(exchange, event.chunk, event.cursor)
+      case "Shown":
+        return this.pass(exchange, event.chunk, event.cursor)
       case "Discarded":
         return this.drop(exchange, (part) => part.step === `turn-${event.turn}` && part.kind !== "call")
       case "Writing":
       case "Called": {
         const { id, tool } = event
         const step = this.enter(exchange, event.turn)
-        const { written = "" } = (parts.get(id) ?? {}) as Partial<Call>
+        const had = (parts.get(id) ?? {}) as Partial<Call>
+        const { written = "" } = had
         const given = event._tag === "Called" ? { written, params: event.params } : { written: written + event.delta }
         if (!parts.has(id)) this.writing = undefined
-        return void parts.set(id, { kind: "call", id, step, tool, ...given })
+        return void parts.set(id, { ...had, kind: "call", id, step, tool, ...given })
       }
       case "Progress": {
         const { _tag, cursor: _cursor, id, tool: _tool, ...progress } = event

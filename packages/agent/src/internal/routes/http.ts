@@ -2,6 +2,7 @@
  * The HTTP that both protocols share: the user, the body, refusals, server-sent events, and the routes beside the main one.
  */
 import type { Log, QuestionError } from "@toolscope/core"
+import * as Context from "effect/Context"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import * as HttpRouter from "effect/http/HttpRouter"
@@ -14,6 +15,7 @@ import * as Stream from "effect/Stream"
 import type { Service } from "../service/methods.ts"
 import type { Exchanges } from "./exchanges.ts"
 import { exchangesOf } from "./readExchanges.ts"
+import { responseWith } from "./files.ts"
 
 /**
  * The user of a request.
@@ -33,6 +35,17 @@ export interface User {
 export interface Options<E = never, R = never> {
   /** Authenticates every request, before its body is read. `undefined` gives 401. */
   readonly user: (request: HttpServerRequest.HttpServerRequest) => Effect.Effect<User | undefined, E, R>
+  /**
+   * Checks the application's own fields in the request of a message, such as the choice of a model picker; in AG-UI, its
+   * `forwardedProps`. The result is stored as `body` in the context of the message, and a failure is the response.
+   * Default: those fields are ignored, because they may hold credentials.
+   *
+   * @since 0.4.0
+   */
+  readonly body?: (
+    fields: Schema.JsonObject,
+    from: { readonly id: string; readonly user: User; readonly request: HttpServerRequest.HttpServerRequest }
+  ) => Effect.Effect<Schema.Json | undefined, { readonly status: number; readonly message: string }>
   /** The path of the main route. The others lie below it. */
   readonly path?: `/${string}`
   /**
@@ -62,6 +75,9 @@ export interface Visit {
   readonly context: Schema.JsonObject | undefined
   readonly showErrors: boolean
   readonly maxBodyBytes: number
+  /** The path of the main route, without a slash at its end. */
+  readonly base: string
+  readonly body: Options["body"]
 }
 
 /** The router refuses longer parameters, so a longer id could be used but not resumed. */
@@ -83,11 +99,43 @@ const responseTo = (failure: Failure): Effect.Effect<HttpServerResponse.HttpServ
   return Effect.as(Effect.logError("a request to a chat has failed", failure), unavailable)
 }
 
+/** Tells `createChats` which chat a request of a protocol concerns, before it starts any work. */
+export const OnPost = Context.Reference<(chat: string, owner: string) => void>("@toolscope/agent/OnPost", {
+  defaultValue: () => () => {}
+})
+
+/** The context of a message whose request has these further fields. */
+export const contextWith = Effect.fnUntraced(function* (
+  { body, context, owner, request }: Visit,
+  id: string,
+  fields: Schema.JsonObject
+): Effect.fn.Return<Schema.JsonObject | undefined, Refusal> {
+  if (body === undefined) return context
+  const from = { id, request, user: { id: owner, ...(context && { context }) } }
+  const kept = yield* Effect.catch(body(fields, from), ({ message, status }) => refuse(status, message))
+  return kept === undefined ? context : { ...context, body: kept }
+})
+
+const isJson = ({ headers }: HttpServerRequest.HttpServerRequest): boolean =>
+  /^application\/json\s*(;|$)/i.test(headers["content-type"] ?? "")
+
+/** Whether another site has sent a request for which a browser does not ask the consent of CORS. */
+const isForged = (request: HttpServerRequest.HttpServerRequest): boolean => {
+  const {
+    authorization = "",
+    host = URL.parse(request.originalUrl)?.host,
+    origin,
+    "sec-fetch-site": site
+  } = request.headers
+  if (isJson(request) || /^bearer /i.test(authorization)) return false
+  if (site !== undefined) return site !== "same-origin" && site !== "none"
+  return origin !== undefined && URL.parse(origin)?.host !== host
+}
+
 export const bodyOf = <A>({ maxBodyBytes, request }: Visit, schema: Schema.Codec<A, any>): Effect.Effect<A, Refusal> =>
   Effect.gen(function* () {
     // a form of another site cannot send this type without the consent of CORS
-    if (!/^application\/json\s*(;|$)/i.test(request.headers["content-type"] ?? ""))
-      return yield* refuse(415, "the content type must be application/json")
+    if (!isJson(request)) return yield* refuse(415, "the content type must be application/json")
     const tooLarge = refuse(413, `the request has more than ${maxBodyBytes} bytes: raise maxBodyBytes`)
     if (Number(request.headers["content-length"]) > maxBodyBytes) return yield* tooLarge
     let size = 0
@@ -142,6 +190,24 @@ const list = ({ chat, owner, request }: Visit): Response => {
       )
 }
 
+const stop = ({ chat, owner, request }: Visit, id: string): Response =>
+  isForged(request)
+    ? refuse(403, "a request from another site must have the content type application/json")
+    : Effect.as(chat.stop(id, { owner }), HttpServerResponse.empty())
+
+const rename = (visit: Visit, id: string): Response =>
+  Effect.flatMap(bodyOf(visit, Schema.Struct({ title: Schema.String })), ({ title }) =>
+    Effect.as(visit.chat.rename(id, title, { owner: visit.owner }), HttpServerResponse.empty())
+  )
+
+type Params = Readonly<Record<string, string | undefined>>
+
+const file = ({ chat, owner }: Visit, id: string, { index, message }: Params): Response =>
+  Effect.flatMap(chat.files(id, { owner }), (files) => {
+    const found = files.get(Number(message))?.[Number(index)]
+    return found === undefined ? refuse(404, "the chat has no such file") : Effect.succeed(responseWith(found))
+  })
+
 export interface Protocol {
   readonly path: `/${string}`
   readonly post: (visit: Visit) => Response
@@ -152,24 +218,39 @@ export interface Protocol {
 export const routesOf = <E, R>(
   { chat, closed }: Pick<Visit, "chat" | "closed">,
   protocol: Protocol,
-  { maxBodyBytes = 128 * 2 ** 20, path = protocol.path, showErrors = false, user }: Options<E, R>
+  { body, maxBodyBytes = 128 * 2 ** 20, path = protocol.path, showErrors = false, user }: Options<E, R>
 ): ReadonlyArray<HttpRouter.Route<E, Exclude<R, HttpRouter.Provided>>> => {
   if (typeof user !== "function") throw new TypeError("user is required: pass a function that authenticates a request")
   if (typeof path !== "string" || !path.startsWith("/")) throw new TypeError(`path must begin with "/", got ${path}`)
   if (!(maxBodyBytes > 0)) throw new TypeError(`maxBodyBytes must be a positive number, got ${maxBodyBytes}`)
-  const route = (method: "GET" | "POST", below: string, handle: (visit: Visit, id: string) => Response) =>
+  const base = path.replace(/\/$/, "")
+  const route = (
+    method: "DELETE" | "GET" | "PATCH" | "POST",
+    below: string,
+    handle: (visit: Visit, id: string, params: Params) => Response
+  ) =>
     HttpRouter.route(
       method,
-      (path.replace(/\/$/, "") + below || "/") as HttpRouter.PathInput,
+      (base + below || "/") as HttpRouter.PathInput,
       Effect.fnUntraced(function* (request: HttpServerRequest.HttpServerRequest) {
         const found = yield* user(request)
         if (found == null) return HttpServerResponse.text("sign in to use the chat", { status: 401 })
         // without an owner, the service would act for the application
         if (typeof found.id !== "string" || found.id === "")
           return yield* Effect.die(new TypeError("user must return an id that is a non-empty string, or nothing"))
-        const { id = "" } = yield* HttpRouter.params
-        const visit = { chat, closed, request, owner: found.id, context: found.context, showErrors, maxBodyBytes }
-        return yield* Effect.catch(handle(visit, id), responseTo)
+        const { id = "", ...params } = yield* HttpRouter.params
+        const visit = {
+          chat,
+          closed,
+          request,
+          owner: found.id,
+          context: found.context,
+          showErrors,
+          maxBodyBytes,
+          base,
+          body
+        }
+        return yield* Effect.catch(handle(visit, id, params), responseTo)
       })
     )
   return [
@@ -180,7 +261,10 @@ export const routesOf = <E, R>(
         HttpServerResponse.jsonUnsafe(protocol.messages(exchanges, visit, id), { headers: unshared })
       )
     ),
-    route("POST", "/:id/stop", ({ owner }, id) => Effect.as(chat.stop(id, { owner }), HttpServerResponse.empty())),
+    route("GET", "/:id/files/:message/:index", file),
+    route("POST", "/:id/stop", stop),
+    route("PATCH", "/:id", rename),
+    route("DELETE", "/:id", ({ owner }, id) => Effect.as(chat.delete(id, { owner }), HttpServerResponse.empty())),
     ...(protocol.resume === undefined ? [] : [route("GET", "/:id/stream", protocol.resume)])
   ] as never
 }

@@ -8,22 +8,14 @@ import * as Hash from "effect/Hash"
 import type * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { callsOf, type Exchange, type Exchanges, hasFailed, type Question } from "./exchanges.ts"
-import { type Failure, type Refusal, refuse, type Visit } from "./http.ts"
+import { type Failure, refuse, type Visit } from "./http.ts"
+import { isUnchanged, resolved, type Said, type SaidPart, textIn } from "./said.ts"
 
 /** A request about one chat. */
 export interface Turn extends Visit {
   readonly id: string
   readonly exchanges: Exchanges
 }
-
-/** A message of the user. */
-export interface Said {
-  readonly id: string
-  /** Read only for a message that will be stored: after a reload, the files of the others have no content. */
-  readonly parts: Effect.Effect<ReadonlyArray<SaidPart>, Refusal>
-}
-
-export type SaidPart = Exclude<Tool.ModelOutput, string>[number]
 
 export type Reply = { readonly question: Question } & (
   { readonly answer: Schema.Json } | { readonly denied: string | undefined }
@@ -33,17 +25,6 @@ export type Reply = { readonly question: Question } & (
 export type Target = () => Exchange | undefined
 
 type Give = (turn: Turn, said: Said) => Effect.Effect<Target, Failure>
-
-/** An address goes to the provider as it is. Other schemes could name files of the server. */
-export const fileAt = (url: string, mediaType: string, fileName?: string): Effect.Effect<SaidPart, Refusal> => {
-  if (url === "")
-    return refuse(400, "the history has no content for a file of this message: attach it again, or remove it")
-  const [head] = /^data:[^,]*;base64,/.exec(url) ?? []
-  if (head === undefined && !(/^https?:\/\//i.test(url) && URL.canParse(url)))
-    return refuse(400, "the URL of a file must be a data URL in base64, or begin with http:// or https://")
-  const data = head === undefined ? new URL(url) : url.slice(head.length)
-  return Effect.succeed({ type: "file", mediaType, data, ...(fileName === undefined ? {} : { fileName }) })
-}
 
 const withId =
   ({ all }: Exchanges, id: string): Target =>
@@ -57,10 +38,13 @@ const replacing =
 
 const actingAs = ({ context, owner }: Turn) => ({ owner, ...(context === undefined ? {} : { context }) })
 
+const shownBy = ({ shown = {} }: Said): { readonly shown?: Schema.Json } =>
+  Object.keys(shown).length === 0 ? {} : { shown }
+
 const contentOf = (parts: ReadonlyArray<SaidPart>): Tool.ModelOutput =>
   parts.length === 1 && parts[0]!.type === "text" ? parts[0]!.text : parts
 
-/** Sends a message, unless the chat has it. A message whose answer has failed is answered again. */
+/** Sends a message, unless the chat has it. A known id with another content is an edit. A message whose answer has failed is answered again. */
 export const say: Give = Effect.fnUntraced(function* (turn, said) {
   const { chat, exchanges, id } = turn
   const target = withId(exchanges, said.id)
@@ -69,6 +53,11 @@ export const say: Give = Effect.fnUntraced(function* (turn, said) {
     return yield* refuse(400, 'the id of a message must not begin with "toolscope/"')
   if (known === undefined && exchanges.keys.has(said.id))
     return yield* refuse(409, "an edit or a regeneration has dropped this message: load the history again")
+  if (known !== undefined && !(yield* isUnchanged(turn, known, said))) {
+    // a late copy of the first request must not undo an edit
+    if (!known.earlier.includes(textIn(said))) return yield* edit(turn, said)
+    return yield* refuse(409, "an edit has replaced this text: load the history again, or send its messageId")
+  }
   if (known !== undefined && !(known === exchanges.last && hasFailed(known))) return target
   // a client cannot repeat the key of an edit or a regeneration, and may no longer have the files
   if (known !== undefined && (known.message.key !== said.id || known.message.files !== undefined))
@@ -76,7 +65,7 @@ export const say: Give = Effect.fnUntraced(function* (turn, said) {
   // the agent would leave the message unread, and no history would show it
   if (exchanges.last && callsOf(exchanges.last).some(({ end, waitsForReviewer }) => !end && waitsForReviewer === true))
     return yield* refuse(409, "the answer waits for a reviewer: write again after that decision, or stop the chat")
-  yield* chat.send(id, contentOf(yield* said.parts), { ...actingAs(turn), key: said.id })
+  yield* chat.send(id, contentOf(yield* resolved(turn, said)), { ...actingAs(turn), ...shownBy(said), key: said.id })
   if (known !== undefined) known.end = undefined
   return target
 })
@@ -86,20 +75,21 @@ export const edit: Give = Effect.fnUntraced(function* (turn, said) {
   const known = withId(exchanges, said.id)()
   if (known === undefined) return yield* say(turn, said)
   const { key: before = "", number } = known.message
-  const parts = yield* said.parts
-  const digest = ` to ${Hash.string(JSON.stringify(parts))}`
+  const parts = yield* resolved(turn, said)
+  const digest = ` to ${Hash.string(JSON.stringify([...parts, ...Object.values(shownBy(said))]))}`
   const target = withId(exchanges, said.id)
   if (known === exchanges.last && before.endsWith(digest) && !hasFailed(known)) return target
   const key = `edit of ${number}${digest}`
-  yield* chat.send(id, contentOf(parts), { ...actingAs(turn), key, replaces: number })
+  yield* chat.send(id, contentOf(parts), { ...actingAs(turn), ...shownBy(said), key, replaces: number })
   return () => (exchanges.keys.has(key) ? target() : undefined)
 })
 
-/** `useChat` also regenerates to try again, so the message may never have arrived. */
+/** `useChat` also regenerates to try again, so the message may never have arrived. Many pages edit in this way too. */
 export const regenerate: Give = Effect.fnUntraced(function* (turn, said) {
   const { chat, exchanges, id } = turn
   const known = withId(exchanges, said.id)()
   if (known === undefined) return yield* say(turn, said)
+  if (!(yield* isUnchanged(turn, known, said))) return yield* edit(turn, said)
   const replaced = yield* chat.regenerate(id, { ...actingAs(turn), message: known.message.number })
   // an earlier number: the service has joined the regeneration that we know
   return replaced === known.message.number ? replacing(exchanges, known) : withId(exchanges, said.id)

@@ -2,9 +2,10 @@
  * Renders exchanges as the messages of `useChat`, and their changes as the chunks of its stream.
  */
 import type * as Schema from "effect/Schema"
-import type { Call, Exchange, Exchanges, Part } from "./exchanges.ts"
+import { type Fields, fieldsOfInput, merged, partOfChunks } from "./chunks.ts"
+import type { Call, Exchange, Exchanges, Part, Text } from "./exchanges.ts"
 import type { Renderer } from "./turns.ts"
-import { dataOfNote, errorOfCall, errorOfEnd, isFailure, metadataOf, valueOf } from "./wording.ts"
+import { dataOfNote, errorOfCall, errorOfEnd, isFailure, metadataOf, outputOf } from "./wording.ts"
 
 export type Chunk = { readonly type: string } & Readonly<Record<string, unknown>>
 
@@ -17,7 +18,7 @@ interface Approval {
 type State =
   | { readonly state: "input-streaming" | "input-available" | "approval-requested" | "approval-responded" }
   | { readonly state: "output-denied" }
-  | { readonly state: "output-available"; readonly output: Schema.Json }
+  | { readonly state: "output-available"; readonly output: Schema.Json; readonly preliminary?: true }
   | { readonly state: "output-error"; readonly errorText: string }
 
 const approvalOf = ({ question }: Call): Approval | undefined => {
@@ -27,7 +28,10 @@ const approvalOf = ({ question }: Call): Approval | undefined => {
 }
 
 const stateOf = (call: Call, showErrors: boolean): State => {
-  const { end, params } = call
+  const { early, end, params, question } = call
+  const isRunning = (end?.outcome ?? "Running") === "Running" && params !== undefined && question?.state !== "open"
+  if (early !== undefined && isRunning)
+    return { state: "output-available", output: early["output"] ?? null, preliminary: true }
   const approval = approvalOf(call)
   if (end === undefined) {
     if (approval !== undefined) return { state: "approved" in approval ? "approval-responded" : "approval-requested" }
@@ -36,24 +40,25 @@ const stateOf = (call: Call, showErrors: boolean): State => {
   if (approval?.approved === false) return { state: "output-denied" }
   return isFailure(end.outcome)
     ? { state: "output-error", errorText: errorOfCall(end, showErrors) }
-    : { state: "output-available", output: valueOf(call.tool, end, showErrors) }
+    : { state: "output-available", output: outputOf(call, end, showErrors) }
 }
 
 /** `useChat` hands every other call to `onToolCall`, and posts again when it has a result. */
 const isOfServer = ({ end, question }: Call): boolean =>
   end !== undefined || question?.state !== "open" || question.kind === "approval"
 
-const metadataOfAnswer = ({ end }: Exchange, exchanges: Exchanges): Schema.JsonObject =>
-  end === undefined ? {} : { end: end.end, background: exchanges.running, ...(end.tokens && { tokens: end.tokens }) }
+/** The application's fields win over ours. */
+const metadataOfAnswer = ({ end, metadata = {} }: Exchange, exchanges: Exchanges): Schema.Json =>
+  merged(end && { end: end.end, background: exchanges.running, ...(end.tokens && { tokens: end.tokens }) }, metadata)
 
-const partOf = (part: Part, showErrors: boolean): Chunk => {
+const partOf = (part: Part, showErrors: boolean): Fields => {
   if (part.kind === "note") return { type: "data-background", id: part.id, data: dataOfNote(part, showErrors) }
-  if (part.kind !== "call") return { type: part.kind, text: part.text, state: "done" }
+  if (part.kind === "passed") return partOfChunks(part.chunks)
+  if (part.kind !== "call") return { type: part.kind, text: part.text, ...part.block?.fields, state: "done" }
   const approval = approvalOf(part)
   return {
-    type: `tool-${part.tool}`,
+    ...fieldsOfInput({ input: part.params, ...part.fields, toolName: part.tool }),
     toolCallId: part.id,
-    input: part.params,
     ...stateOf(part, showErrors),
     ...(approval && { approval }),
     providerExecuted: isOfServer(part),
@@ -61,31 +66,55 @@ const partOf = (part: Part, showErrors: boolean): Chunk => {
   }
 }
 
-export const messagesOf = (exchanges: Exchanges, showErrors: boolean): ReadonlyArray<object> =>
-  exchanges.all.flatMap((exchange) => {
-    const { files = [], text } = exchange.message
-    const said = [
-      ...files.map(({ fileName, mediaType, url = "" }) => ({ type: "file", mediaType, filename: fileName, url })),
-      ...(text === "" && files.length > 0 ? [] : [{ type: "text", text }])
-    ]
-    const parts = [...exchange.parts.values()].flatMap((part, i, all) => [
-      ...(part.step === all[i - 1]?.step ? [] : [{ type: "step-start" }]),
-      partOf(part, showErrors)
-    ])
-    const answer = { id: exchange.answerId, role: "assistant", metadata: metadataOfAnswer(exchange, exchanges), parts }
-    return [{ id: exchange.id, role: "user", parts: said }, ...(parts.length === 0 ? [] : [answer])]
-  })
+/** Returns the URL of an attachment whose bytes the log has. */
+export type UrlOf = (message: number, index: number) => string
+
+const saidIn = ({ filesIn, message: { files = [], text }, shown }: Exchange, urlOf: UrlOf): ReadonlyArray<Fields> => {
+  const attached = files.map(({ fileName, mediaType, url }, i) => ({
+    type: "file",
+    mediaType,
+    filename: fileName,
+    url: url ?? urlOf(filesIn, i)
+  }))
+  if (shown.parts !== undefined)
+    return shown.parts.map((part) => ({ ...part, ...(part.type === "file" && attached.shift()) }))
+  return text === "" && files.length > 0 ? attached : [...attached, { type: "text", text }]
+}
+
+export const messagesOf = (exchanges: Exchanges, showErrors: boolean, urlOf: UrlOf): ReadonlyArray<object> => {
+  const messages: Array<object> = []
+  for (const exchange of exchanges.all) {
+    const { answers = [], isHidden = false, metadata } = exchange.shown
+    if (!isHidden) messages.push({ id: exchange.id, role: "user", metadata, parts: saidIn(exchange, urlOf) })
+    messages.push(...answers)
+    const parts: Array<Fields> = []
+    let step: string | undefined
+    for (const part of exchange.parts.values()) {
+      if (part.step !== step) parts.push({ type: "step-start" })
+      step = part.step
+      parts.push(partOf(part, showErrors))
+    }
+    if (parts.length > 0)
+      messages.push({
+        id: exchange.answerId,
+        role: "assistant",
+        metadata: metadataOfAnswer(exchange, exchanges),
+        parts
+      })
+  }
+  return messages
+}
 
 /** Each chunk resets the state of its part, so a change repeats the way from the input to the present state. */
 const chunksOfCall = (call: Call, before: Call | undefined, isInStep: boolean, showErrors: boolean): Array<Chunk> => {
-  const { id: toolCallId, params: input, tool: toolName, written } = call
+  const { fields, id: toolCallId, params: input, tool: toolName, written } = call
   const common = { toolCallId, providerExecuted: isOfServer(call), toolMetadata: metadataOf(call, showErrors) }
+  const chunks: Array<Chunk> = []
   if (input === undefined) {
     const inputTextDelta = written.slice(before?.written.length)
-    return [
-      ...(before === undefined ? [{ type: "tool-input-start", toolName, ...common }] : []),
-      ...(inputTextDelta === "" ? [] : [{ type: "tool-input-delta", toolCallId, inputTextDelta }])
-    ]
+    if (before === undefined) chunks.push({ ...fields, type: "tool-input-start", toolName, ...common })
+    if (inputTextDelta !== "") chunks.push({ type: "tool-input-delta", toolCallId, inputTextDelta })
+    return chunks
   }
   const { state, ...result } = stateOf(call, showErrors)
   const { approved, id: approvalId, requestReason: reason } = approvalOf(call) ?? {}
@@ -93,7 +122,7 @@ const chunksOfCall = (call: Call, before: Call | undefined, isInStep: boolean, s
   const isHandedOver = before !== undefined && !isOfServer(before) && !isOfServer(call)
   // in an earlier step, this chunk would add a second part
   const needsInput = before?.params === undefined || (isInStep && !isHandedOver && !("output" in result))
-  const chunks: Array<Chunk> = needsInput ? [{ type: "tool-input-available", toolName, input, ...common }] : []
+  if (needsInput) chunks.push({ input, ...fields, type: "tool-input-available", toolName, ...common })
   if (approvalId !== undefined && (!isAsked || state === "approval-requested"))
     chunks.push({ type: "tool-approval-request", approvalId, toolCallId, reason })
   if (approved !== undefined) chunks.push({ type: "tool-approval-response", approvalId, approved })
@@ -101,6 +130,9 @@ const chunksOfCall = (call: Call, before: Call | undefined, isInStep: boolean, s
   else if (state.startsWith("output")) chunks.push({ type: `tool-${state}`, ...result, ...common })
   return chunks
 }
+
+/** A second attempt of the model may use the ids of the first. */
+const isRewritten = (before: Part, now: Part): boolean => before.since !== now.since
 
 const finishReasons: Readonly<Record<string, string>> = {
   Answered: "stop",
@@ -116,8 +148,11 @@ export class UiStream implements Renderer<Chunk> {
   private readonly sent: Map<string, Part>
   /** The step that the client has begun last. */
   private step: string | undefined
-  /** The text or reasoning that has not ended. */
-  private open: Part | undefined
+  /** The texts and the reasoning that have not ended. */
+  private readonly open = new Map<string, Text>()
+  private metadata: Schema.Json | undefined
+  /** The cursor up to which the client needs no transient parts. */
+  private cursor: number
   private hasStarted = false
 
   /** `had`: the parts of the message that the response continues. Their calls may be out of date. */
@@ -126,26 +161,42 @@ export class UiStream implements Renderer<Chunk> {
     this.showErrors = showErrors
     this.sent = new Map(had.map((part) => [part.id, part.kind === "call" ? { ...part } : part]))
     this.step = had.at(-1)?.step
+    // a page that joins a running answer builds its state from the start
+    this.cursor = had.length === 0 && exchanges.last?.end === undefined ? 0 : exchanges.cursor
   }
 
-  update({ answerId, parts }: Exchange): ReadonlyArray<Chunk> {
+  update({ answerId, metadata, parts, transient }: Exchange): ReadonlyArray<Chunk> {
     const chunks: Array<Chunk> = this.hasStarted ? [] : [{ type: "start", messageId: answerId }]
     this.hasStarted = true
+    if (metadata !== this.metadata)
+      chunks.push({ type: "message-metadata", messageMetadata: (this.metadata = metadata) })
+    const fresh: Array<Chunk> = []
+    for (let one = transient; one !== undefined && one.cursor > this.cursor; one = one.before) fresh.push(one.chunk)
+    for (const chunk of fresh.reverse()) chunks.push(chunk)
+    this.cursor = this.exchanges.cursor
     const { sent } = this
     const inStep = [...sent.values()].filter(({ step }) => step === this.step)
     const isGone = (part: Part) => {
       const now = parts.get(part.id)
-      return now === undefined || (now.kind === "call" && !now.written.startsWith((part as Call).written))
+      return (
+        now?.kind !== part.kind ||
+        isRewritten(part, now) ||
+        (now.kind === "call" && !now.written.startsWith((part as Call).written))
+      )
     }
     if (inStep.some(isGone)) {
       for (const { id } of inStep) sent.delete(id)
-      this.open = undefined
+      this.open.clear()
       chunks.push({ type: "reset-step" })
     }
     for (const part of parts.values()) {
       const before = sent.get(part.id)
       if (before === part) continue
-      if (before === undefined) chunks.push(...this.endText(), ...this.enter(part.step))
+      if (before === undefined)
+        chunks.push(
+          ...this.endText(({ block, step }) => block === undefined || step !== part.step),
+          ...this.enter(part.step)
+        )
       sent.set(part.id, part)
       chunks.push(...this.chunksOf(part, before))
     }
@@ -153,28 +204,32 @@ export class UiStream implements Renderer<Chunk> {
   }
 
   private chunksOf(part: Part, before: Part | undefined): ReadonlyArray<Chunk> {
-    if (part.kind === "note") return [partOf(part, this.showErrors)]
+    if (part.kind === "note") return [partOf(part, this.showErrors) as Chunk]
+    if (part.kind === "passed")
+      return part.chunks.slice(part.chunks.indexOf((before as typeof part | undefined)?.chunks.at(-1) as never) + 1)
     if (part.kind === "call") return chunksOfCall(part, before as Call, part.step === this.step, this.showErrors)
-    const { id, kind, text } = part
-    const start = this.open?.id === id ? [] : [...this.endText(), { type: `${kind}-start`, id }]
-    this.open = part
-    return [
-      ...start,
-      { type: `${kind}-delta`, id, delta: text.slice((before as typeof part | undefined)?.text.length) }
-    ]
+    const { block, id, kind, text } = part
+    const chunks: Array<Chunk> = []
+    const delta = text.slice((before as Text | undefined)?.text.length)
+    if (!this.open.has(id))
+      chunks.push({ type: `${kind}-start`, id, providerMetadata: block?.fields["providerMetadata"] })
+    this.open.set(id, part)
+    if (delta !== "") chunks.push({ type: `${kind}-delta`, id, delta })
+    if (block?.isOpen === false) chunks.push(...this.endText((one) => one === part))
+    return chunks
   }
 
   private enter(step: string): ReadonlyArray<Chunk> {
     const before = this.step
     this.step = step
     if (step === before) return []
-    return [...(before === undefined ? [] : [{ type: "finish-step" }]), { type: "start-step" }]
+    return before === undefined ? [{ type: "start-step" }] : [{ type: "finish-step" }, { type: "start-step" }]
   }
 
-  private endText(): ReadonlyArray<Chunk> {
-    const { open } = this
-    this.open = undefined
-    return open === undefined ? [] : [{ type: `${open.kind}-end`, id: open.id }]
+  private endText(which = (_: Text): boolean => true): ReadonlyArray<Chunk> {
+    const ended = [...this.open.values()].filter(which)
+    for (const { id } of ended) this.open.delete(id)
+    return ended.map(({ block, id, kind }) => ({ ...block?.fields, type: `${kind}-end`, id }))
   }
 
   finish(exchange: Exchange): ReadonlyArray<Chunk> {

@@ -7,14 +7,21 @@ import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { callsOf, type Exchange, type Part } from "./exchanges.ts"
-import { bodyOf, ChatId, eventStream, type Protocol, type Refusal, refuse, type Visit } from "./http.ts"
+import { bodyOf, ChatId, contextWith, eventStream, OnPost, type Protocol, refuse, type Visit } from "./http.ts"
 import { exchangesOf } from "./readExchanges.ts"
-import { edit, fileAt, follow, regenerate, reply, type Reply, type SaidPart, say, type Turn } from "./turns.ts"
+import { pathOfFile } from "./files.ts"
+import { replyToProvider } from "./providerApprovals.ts"
+import { saidIn } from "./said.ts"
+import { edit, follow, regenerate, reply, type Reply, say, type Turn } from "./turns.ts"
 import { type Chunk, messagesOf, UiStream } from "./uiMessages.ts"
 
 const text = Schema.optionalKey(Schema.String)
 
-const UiPart = Schema.Struct({
+/** Keeps the fields that we do not know. They come from JSON text, so they need no check. */
+const open = <F extends Schema.Struct.Fields>(fields: F) =>
+  Schema.StructWithRest(Schema.Struct(fields), [Schema.Record(Schema.String, Schema.Any)])
+
+const UiPart = open({
   type: Schema.String,
   text,
   url: text,
@@ -32,26 +39,18 @@ const UiPart = Schema.Struct({
 const UiMessage = Schema.Struct({
   id: Schema.String.check(Schema.isMinLength(1), Schema.isMaxLength(200)),
   role: Schema.String,
+  metadata: Schema.optionalKey(Schema.Json),
   parts: Schema.Array(UiPart)
 })
 type UiMessage = typeof UiMessage.Type
 
 /** Many applications send only the last `message`, as the manual of the AI SDK suggests. */
-const Body = Schema.Struct({
+const Body = open({
   id: ChatId,
   messages: Schema.optionalKey(Schema.Array(UiMessage)),
   message: Schema.optionalKey(UiMessage),
   trigger: Schema.optionalKey(Schema.Literals(["submit-message", "regenerate-message"])),
   messageId: Schema.optionalKey(Schema.NullOr(Schema.String))
-})
-
-const saidIn = Effect.fnUntraced(function* (message: UiMessage): Effect.fn.Return<ReadonlyArray<SaidPart>, Refusal> {
-  const parts: Array<SaidPart> = []
-  for (const { filename, mediaType = "application/octet-stream", text = "", type, url = "" } of message.parts) {
-    if (type === "text") parts.push({ type, text })
-    if (type === "file") parts.push(yield* fileAt(url, mediaType, filename))
-  }
-  return parts.length === 0 ? yield* refuse(400, "the message has neither text nor files") : parts
 })
 
 const repliesIn = ({ exchanges }: Turn, exchange: Exchange, { parts }: UiMessage): ReadonlyArray<Reply> =>
@@ -111,12 +110,20 @@ export const useChat = (): Protocol => {
 
   return {
     path: "/api/chat",
-    messages: (exchanges, { showErrors }, id) => {
+    messages: (exchanges, { base, showErrors }, id) => {
       remember(id, exchanges.cursor)
-      return messagesOf(exchanges, showErrors)
+      return messagesOf(exchanges, showErrors, (...place) => base + pathOfFile(id, ...place))
     },
     post: Effect.fnUntraced(function* (visit) {
-      const { id, message: only, messageId, messages = only ? [only] : [], trigger } = yield* bodyOf(visit, Body)
+      const {
+        id,
+        message: only,
+        messageId,
+        messages = only ? [only] : [],
+        trigger,
+        ...fields
+      } = yield* bodyOf(visit, Body)
+      yield* OnPost.useSync((tell) => tell(id, visit.owner))
       const isRegenerated = trigger === "regenerate-message"
       const named = isRegenerated ? undefined : messages.find((one) => one.id === messageId)
       const message = named ?? (isRegenerated ? messages.findLast(({ role }) => role === "user") : messages.at(-1))
@@ -124,7 +131,9 @@ export const useChat = (): Protocol => {
       const { exchanges, showErrors } = turn
       if (message?.role === "user") {
         const give = isRegenerated ? regenerate : named === undefined ? say : edit
-        const target = yield* give(turn, { id: message.id, parts: saidIn(message) })
+        if (!message.parts.some(({ type }) => /^(text$|file$|data-)/.test(type)))
+          return yield* refuse(400, "the message has neither text nor files")
+        const target = yield* give({ ...turn, context: yield* contextWith(visit, id, fields) }, saidIn(message))
         return answer(turn, follow(turn, target, new UiStream(exchanges, showErrors)))
       }
       if (message?.role !== "assistant") return yield* refuse(400, "the request has no new message of the user")
@@ -132,6 +141,7 @@ export const useChat = (): Protocol => {
       if (exchange === undefined) return yield* refuse(409, "the chat has no such answer: load the history again")
       const replies = repliesIn(turn, exchange, message)
       yield* reply(turn, replies)
+      yield* replyToProvider(turn, exchange, message.parts, fields)
       const stream = new UiStream(exchanges, showErrors, partsIn(exchange, message))
       const chunks = follow(turn, () => exchange, stream, replies)
       return exchange === exchanges.last ? answer(turn, chunks) : respond(chunks)
@@ -144,7 +154,8 @@ export const useChat = (): Protocol => {
         part.kind === "note" ||
         (part.kind === "call" && part.question?.state === "open" && part.question.kind === "browser")
       const isSent = last?.end !== undefined && delivered.get(id) === cursor && ![...last.parts.values()].some(isWanted)
-      if (last === undefined || isSent) return HttpServerResponse.empty({ headers: { "cache-control": "no-store" } })
+      if (last === undefined || last.shown.answers !== undefined || isSent)
+        return HttpServerResponse.empty({ headers: { "cache-control": "no-store" } })
       return answer(
         turn,
         follow(turn, () => last, new UiStream(turn.exchanges, visit.showErrors))

@@ -77,6 +77,10 @@ export const valueOf = (tool: string, end: End, showErrors: boolean): Schema.Jso
   return showErrors || (tool !== fanoutName && tool !== "run_code") ? value : withoutErrors(value)
 }
 
+/** The value of a call that has one, as the page gets it. */
+export const outputOf = ({ tool, whole }: Call, end: End, showErrors: boolean): Schema.Json =>
+  whole !== undefined && end.outcome === "Succeeded" ? (whole["output"] ?? null) : valueOf(tool, end, showErrors)
+
 /** Returns `undefined` unless the answer has failed. */
 export const errorOfEnd = ({ end, why }: EventOf<"Ended">, showErrors: boolean): string | undefined => {
   if (end !== "ModelFailed" && end !== "Failed") return undefined
@@ -97,9 +101,10 @@ export const dataOfNote = ({ message: { call, text } }: Note, showErrors: boolea
 
 /** The facts about a call for which neither protocol has a field. */
 export const metadataOf = (
-  { end, inner, progress, standsIn, waitsForReviewer }: Call,
+  { end, fields, inner, progress, standsIn, waitsForReviewer }: Call,
   showErrors: boolean
 ): Fields => ({
+  ...(fields?.["toolMetadata"] as Fields | undefined),
   ...(end === undefined ? {} : { outcome: end.outcome }),
   ...(end?.change && { change: end.change }),
   ...(end?.warning === undefined ? {} : { warning: showErrors ? end.warning : true }),

@@ -10,6 +10,7 @@ import * as Schema from "effect/Schema"
 import type { End } from "../../End.ts"
 import type { Link } from "../loop/link.ts"
 import { begin } from "../loop/loop.ts"
+import { jsonOfAnswer } from "../loop/output.ts"
 import { backgroundKey, BeforeFinished, Waiting, withdraw } from "../loop/signals.ts"
 import type { Options } from "../options/agent.ts"
 import type { Place, Store } from "../options/host.ts"
@@ -64,13 +65,17 @@ export const answerChat = Effect.fnUntraced(function* (
     onInterrupt: "handOver"
   }).pipe(Effect.exit, writer.during)
   const { transcript } = writer
-  const rest = (end: string, why?: string, tokens?: End["tokens"]) => {
-    writer.add(transcript.ofEnd(end, why, tokens))
+  const rest = (end: string, why?: string, tokens?: End["tokens"], value?: Schema.Json) => {
+    writer.add(transcript.ofEnd(end, why, tokens, value))
     return Effect.as(writer.flush, "rests" as const)
   }
   if (Exit.isSuccess(exit)) {
     const end = exit.value
-    return yield* rest(end._tag, end._tag === "ModelFailed" ? end.error.message : undefined, end.tokens)
+    if (end._tag !== "ModelFailed")
+      return yield* rest(end._tag, undefined, end.tokens, "value" in end ? jsonOfAnswer(end.text) : undefined)
+    // the error itself may hold the request
+    yield* Effect.logError(`the model of the chat ${JSON.stringify(chat)} has failed: ${end.error.message}`)
+    return yield* rest(end._tag, end.error.message, end.tokens)
   }
   const error = Option.getOrUndefined(Cause.findErrorOption(exit.cause))
   if (error?._tag === "LogError" && mayPass(error)) return yield* error

@@ -42,11 +42,18 @@ const bytesOf = (data: unknown): number =>
   data instanceof Uint8Array ? data.length : Math.floor((String(data).length * 3) / 4)
 
 /** Checks the sizes before the message is encoded, so that a refusal is quick. */
-export const checkSizes = (limits: Limits, message: Tool.ModelOutput, context: unknown, key?: string): Stored<void> => {
+export const checkSizes = (
+  limits: Limits,
+  message: Tool.ModelOutput,
+  context: unknown,
+  key?: string,
+  shown?: unknown
+): Stored<void> => {
   const parts = Array.isArray(message) ? (message as ReadonlyArray<unknown>).filter(Predicate.isObject) : []
   const texts = [message, key, ...parts.flatMap(({ fileName, mediaType, text }) => [fileName, mediaType, text])]
-  const characters = sum(texts.filter(Predicate.isString).map(({ length }) => length)) + lengthOf(context)
-  const bytes = sum(parts.map(({ data }) => (data === undefined ? 0 : bytesOf(data))))
+  const characters =
+    sum(texts.filter(Predicate.isString).map(({ length }) => length)) + lengthOf(context) + lengthOf(shown)
+  const bytes = sum(parts.map(({ data = "" }) => bytesOf(data)))
   return Effect.andThen(checkSize(limits, "message", characters), checkSize(limits, "files", bytes))
 }
 
@@ -55,15 +62,19 @@ const isJson = Schema.is(Schema.Json)
 /** Dies on the mistakes of the application. An owner that is empty or null must not pass for no owner, who may do everything. */
 export const checkUser = (
   method: string,
-  { context, owner }: { readonly owner?: unknown; readonly context?: unknown }
+  {
+    context = null,
+    owner,
+    shown = null
+  }: { readonly owner?: unknown; readonly context?: unknown; readonly shown?: unknown }
 ): Effect.Effect<void> => {
-  const mistake =
-    owner !== undefined && (typeof owner !== "string" || owner === "")
-      ? mustBe("owner", "a string that is not empty", owner)
-      : context !== undefined && !isJson(context)
-        ? "context must be JSON: pass ids, and make clients from them with the option services"
-        : undefined
-  return mistake === undefined ? Effect.void : Effect.die(new TypeError(`Chat.${method}: ${mistake}`))
+  const die = (mistake: string): Effect.Effect<never> => Effect.die(new TypeError(`Chat.${method}: ${mistake}`))
+  if (owner !== undefined && (typeof owner !== "string" || owner === ""))
+    return die(mustBe("owner", "a string that is not empty", owner))
+  if (!isJson(context))
+    return die("context must be JSON: pass ids, and make clients from them with the option services")
+  if (!isJson(shown)) return die("shown must be JSON")
+  return Effect.void
 }
 
 export const checkWhole = (
@@ -71,12 +82,12 @@ export const checkWhole = (
   name: string,
   value: number | undefined,
   least: number
-): Effect.Effect<void> =>
-  value === undefined || (Number.isSafeInteger(value) && value >= least)
-    ? Effect.void
-    : Effect.die(
-        new RangeError(`Chat.${method}: ${name} must be a whole number of at least ${least}, got ${String(value)}`)
-      )
+): Effect.Effect<void> => {
+  if (value === undefined || (Number.isSafeInteger(value) && value >= least)) return Effect.void
+  return Effect.die(
+    new RangeError(`Chat.${method}: ${name} must be a whole number of at least ${least}, got ${String(value)}`)
+  )
+}
 
 /** Returns the message as the mailbox stores it. A key of ours would make the agent skip the result of a background call. */
 export const checkMessage = (id: string, message: Tool.ModelOutput, options: SendOptions): Stored<Schema.Json> => {
@@ -122,8 +133,8 @@ export const checkService = (settings: Settings): Effect.Effect<void, PlanError.
           : (["limits", "an object with message, files or answer", name, false] as const)
       )
     ] as const
-    const faults = rules.flatMap(([name, expected, value, holds]) =>
-      holds ? [] : badSetting(name, mustBe(name, expected, value))
-    )
+    const faults = rules
+      .filter((rule) => !rule[3])
+      .map(([name, expected, value]) => badSetting(name, mustBe(name, expected, value)))
     if (faults.length > 0) yield* new PlanError.PlanError({ faults })
   })

@@ -15,6 +15,8 @@ import type { Requests, Store } from "../options/host.ts"
 import { current, servicesOf } from "./current.ts"
 import { dropCalls } from "./rewinds.ts"
 import { patiently, type Writer } from "./events/writer.ts"
+import { MakeSteps } from "../model/steps.ts"
+import { pageOf } from "./events/page.ts"
 
 interface Around {
   readonly log: Store
@@ -46,6 +48,8 @@ export const linkOf = Effect.fnUntraced(function* (
   })
   return {
     observe: writer.observe,
+    page: yield* pageOf(writer),
+    makeSteps: yield* MakeSteps,
     onWritten: (turn, piece) => writer.add(writer.transcript.ofWritten(turn, piece)),
     isPersonal: owner !== undefined || services !== undefined,
     servicesFor: (context) =>

@@ -4,9 +4,11 @@
  * - **An owner reaches only their own.** Every method that is given an `owner` checks it before it reads or stores anything else.
  */
 import { type Log, QuestionError, Session } from "@toolscope/core"
+import { allMessages } from "@toolscope/core/internal/shared/chats"
 import * as Effect from "effect/Effect"
 import type * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
+import { read } from "../loop/messages.ts"
 import { halt } from "../loop/signals.ts"
 import type { Settings } from "../options/chat.ts"
 import type { Requests, Store } from "../options/host.ts"
@@ -62,11 +64,11 @@ export const makeMethods = ({ feed, lists, log, requests }: Parts, settings: Set
   })
 
   const send: Service["send"] = Effect.fnUntraced(function* (id, message, options = {}) {
-    const { context, key, owner, replaces } = options
+    const { context, key, owner, replaces, shown } = options
     yield* checkId(id)
     yield* checkUser("send", options)
     yield* checkWhole("send", "replaces", replaces, 1)
-    yield* checkSizes(limits, message, context, key)
+    yield* checkSizes(limits, message, context, key, "answered" in options ? undefined : shown)
     const { stop, ...written } = (yield* checkMessage(id, message, options)) as { text: string; stop?: true }
     yield* checkOpen(id)
     if (owner !== undefined && replaces === undefined) yield* lists.claim(id, owner, written.text)
@@ -74,6 +76,7 @@ export const makeMethods = ({ feed, lists, log, requests }: Parts, settings: Set
     const stops = stop === true && (owner === undefined || !(yield* waitsForReviewer(log, id)))
     return yield* post(id, {
       ...written,
+      ...(shown !== undefined && { shown }),
       ...(stops ? { stop } : {}),
       ...(context === undefined ? {} : { context }),
       ...(replaces === undefined ? {} : { replaces: yield* editedBy(id, replaces, key) })
@@ -198,6 +201,29 @@ export const makeMethods = ({ feed, lists, log, requests }: Parts, settings: Set
       yield* checkWhole("history", "after", options.after, 0)
       return (yield* admit("history", id, options)) ? yield* feed.all(id, options.after ?? 0) : []
     }),
+    rename: Effect.fnUntraced(function* (id, title, options = {}) {
+      if (typeof title !== "string") return yield* Effect.die(new TypeError("Chat.rename: title must be a string"))
+      const owner = (yield* admit("rename", id, options)) ? yield* ownerOf(log, id) : undefined
+      yield* checkOpen(id)
+      yield* owner === undefined ? refuse(id, "only a chat with an owner has a title") : lists.rename(id, owner, title)
+    }),
+    adopt: Effect.fnUntraced(function* (id, owner) {
+      yield* checkId(id)
+      yield* checkUser("adopt", { owner: owner || null })
+      yield* checkOpen(id)
+      if (!(yield* exists(log, id))) return yield* refuse(id, "there is no such chat")
+      const first = (yield* feed.after(id, 0)).find((event) => event._tag === "Message")
+      yield* lists.give(id, owner, first?.text ?? "")
+    }),
+    files: Effect.fnUntraced(function* (id, options = {}) {
+      const messages = (yield* admit("files", id, options)) ? yield* allMessages(log, id) : []
+      return new Map(
+        messages.map(({ content, number }) => [
+          number,
+          read(content).parts?.filter((part) => part.type === "file") ?? []
+        ])
+      )
+    }) as Service["files"],
     list: Effect.fnUntraced(function* (options) {
       yield* checkUser("list", { owner: options.owner || null })
       yield* checkWhole("list", "limit", options.limit, 1)

@@ -28,11 +28,13 @@ export interface AsOwner {
  */
 export interface Listed {
   readonly id: string
-  /** The first 100 characters of its first message. */
+  /** The first 100 characters of its first message, until it is renamed. */
   readonly title: string
   /** Milliseconds since 1970. */
   readonly createdAt: number
 }
+
+export type Attachment = Extract<Exclude<Tool.ModelOutput, string>[number], { readonly type: "file" }>
 
 export interface ListOptions {
   readonly owner: string
@@ -60,18 +62,20 @@ interface From extends AsOwner {
 export interface Service {
   /**
    * Stores a message and returns its number, without waiting for the answer. The first message begins the chat, and gives it its `owner`;
-   * a chat that began without one never gets one.
+   * a chat that began without one gets one only from `adopt`.
    *
    * If the agent is working, the model reads the message before its next turn. If the agent only waits for people, their
    * questions are withdrawn, and the model learns that; but a message waits for a reviewer. A `key` must not begin with `toolscope/` (`InvalidId`). Dies if the
    * message is neither a string nor a list of parts.
    *
-   * With `replaces`, the message is an edit of the user's message with that number: see `regenerate`.
+   * With `replaces`, the message is an edit of the user's message with that number: see `regenerate`. `shown` is JSON for
+   * your pages: the `Message` event has it, and the model does not.
    */
   readonly send: (
     id: string,
     message: Tool.ModelOutput,
-    options?: SendOptions & WithContext & { readonly replaces?: number | undefined }
+    options?: SendOptions &
+      WithContext & { readonly replaces?: number | undefined; readonly shown?: Schema.Json | undefined }
   ) => Effect.Effect<number, Log.LogError>
   /**
    * Lets the model answer a message of the user again (default: the last), or joins a regeneration that is running. Returns
@@ -124,4 +128,25 @@ export interface Service {
    * @since 0.3.0
    */
   readonly list: (options: ListOptions) => Effect.Effect<ReadonlyArray<Listed>, Log.LogError>
+  /**
+   * Sets the title in the owner's list, cut to 100 characters. Fails with a `LogError` (`InvalidId`) if the chat has no owner.
+   *
+   * @since 0.4.0
+   */
+  readonly rename: (id: string, title: string, options?: AsOwner) => Effect.Effect<void, Log.LogError>
+  /**
+   * Gives an owner to a chat that began without one. Fails with a `LogError` (`InvalidId`) if the chat does not exist, or has another.
+   *
+   * @since 0.4.0
+   */
+  readonly adopt: (id: string, owner: string) => Effect.Effect<void, Log.LogError>
+  /**
+   * Returns the attachments with their content, by the number of the message that brought them. Reads the chat's whole log.
+   *
+   * @since 0.4.0
+   */
+  readonly files: (
+    id: string,
+    options?: AsOwner
+  ) => Effect.Effect<ReadonlyMap<number, ReadonlyArray<Attachment>>, Log.LogError>
 }

@@ -1,11 +1,11 @@
 /**
  * Records who owns a chat, and lists the chats of each owner.
  *
- * - **The first message decides.** A chat that began without an owner never gets one, so nobody can take it.
+ * - **The first message decides.** A chat that began without an owner gets one only from the application, so nobody can take it.
  * - **Listed first.** A chat is in its owner's list before it has that owner, so a crash hides no chat.
  */
 import type { Log } from "@toolscope/core"
-import { listEntryOf, listOf, ownerIn } from "@toolscope/core/internal/shared/chats"
+import { listEntryOf, listOf, ownerIn, titleEntryOf } from "@toolscope/core/internal/shared/chats"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -46,7 +46,7 @@ export const checkOwner = Effect.fnUntraced(function* (
 const Entry = Schema.Struct({ id: Schema.String, title: Schema.String, createdAt: Schema.Number, owner: Schema.String })
 const isEntry = Schema.is(Entry)
 
-const titleLength = 100
+const titleOf = (text: string): string => text.trim().slice(0, 100).toWellFormed()
 
 /** The lists of one service. */
 export class Lists {
@@ -64,10 +64,16 @@ export class Lists {
 
   /** Makes `owner` the owner of a new chat, whose first message has this text. Fails for the chat of another. */
   claim(id: string, owner: string, text: string): Stored<void> {
+    return Effect.flatMap(checkOwner(this.log, id, owner), (isOwn) =>
+      isOwn ? Effect.void : this.give(id, owner, text)
+    )
+  }
+
+  /** Fails if the chat has another owner. */
+  give(id: string, owner: string, text: string): Stored<void> {
     return Effect.gen({ self: this }, function* () {
       const { log } = this
-      if (yield* checkOwner(log, id, owner)) return
-      const title = text.trim().slice(0, titleLength).toWellFormed()
+      const title = titleOf(text)
       const createdAt = yield* Clock.currentTimeMillis
       yield* log.post(this.mailboxOf(owner), listEntryOf(id, { id, title, createdAt, owner }))
       if ((yield* log.post(controlOf(id), record("owner", owner))) || (yield* ownerOf(log, id)) === owner) return
@@ -76,19 +82,27 @@ export class Lists {
     })
   }
 
+  /** An entry cannot change, so the title is a second one. A crash in between brings back the first title. */
+  rename(id: string, owner: string, title: string): Stored<void> {
+    const [mailbox, entry] = [this.mailboxOf(owner), titleEntryOf(id, titleOf(title))]
+    return Effect.asVoid(Effect.andThen(this.log.drop(mailbox, entry), this.log.post(mailbox, entry)))
+  }
+
   remove(id: string, owner: string | undefined): Stored<void> {
     return owner === undefined ? Effect.void : this.log.drop(this.mailboxOf(owner), listEntryOf(id))
   }
 
   page({ after, limit = 50, owner }: ListOptions): Stored<ReadonlyArray<Listed>> {
-    return Effect.map(this.log.mail(this.mailboxOf(owner)), (mail) =>
-      mail
-        .flatMap(({ reply }) => ("answer" in reply && isEntry(reply.answer) ? [reply.answer] : []))
+    return Effect.map(this.log.mail(this.mailboxOf(owner)), (mail) => {
+      const values = new Map(mail.map(({ question, reply }) => [question, "answer" in reply ? reply.answer : null]))
+      const renamed = (id: string) => values.get(titleEntryOf(id).question) as string | undefined
+      return [...values.values()]
+        .filter(isEntry)
         .filter((entry) => entry.owner === owner && (after === undefined || newestFirst(after, entry) < 0))
         .sort(newestFirst)
         .slice(0, limit)
-        .map(({ createdAt, id, title }) => ({ id, title, createdAt }))
-    )
+        .map(({ createdAt, id, title }) => ({ id, title: renamed(id) ?? title, createdAt }))
+    })
   }
 }
 

@@ -163,7 +163,7 @@ export const toolsOf = (
       if (name === Excerpt.toolName) return { name, description, schema, isStrict }
       return { name, description, schema: addPolicy(schema, isStrict, isFirst), isStrict }
     })
-    if (declarations.plans) offered.push(fanoutTool)
+    if (declarations.plans && tools.length > 0) offered.push(fanoutTool)
     const rankOf = ({ name }: Offered) => (added.some((tool) => tool.name === name) ? order.indexOf(name) : -1)
     const names = namesOf(offered.map(({ name }) => name))
     const shaped = toolsFor(
@@ -185,6 +185,12 @@ export const toolsOf = (
     cache?.set(variant, made)
     return { ...made, approvalContext }
   })
+
+/** The tools that the calls of one turn may use, also inside a plan. */
+export const narrowed = (tools: AgentTools, active: ReadonlyArray<string> | undefined): AgentTools =>
+  active === undefined
+    ? tools
+    : { ...tools, byName: new Map([...tools.byName].filter(([name]) => active.includes(name))) }
 
 /** The tool of code mode. */
 const programsOver = (

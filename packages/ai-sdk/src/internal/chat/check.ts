@@ -8,11 +8,14 @@ import {
   expecting
 } from "@toolscope/adapter/internal/shared/portable"
 import { isTool } from "@toolscope/core/Tool"
-import { isObject } from "effect/Predicate"
+import { isFunction, isObject, isString } from "effect/Predicate"
+import * as Struct from "effect/Struct"
 import { type Callable, hidesValue } from "../inProgram.ts"
 import type { ChatsOptions } from "./types.ts"
+import { aliases, callbacks, ofRequests, refused } from "./steps/options.ts"
 
 export const ofService = [
+  "closingAnswer",
   "declares",
   "early",
   "fanout",
@@ -33,14 +36,56 @@ export const ofService = [
 const expectBoolean = expecting("true or false", (u) => typeof u === "boolean")
 const expectObject = expecting("an object", isObject)
 
-const own = {
-  model: expecting('a model of the AI SDK, such as anthropic("claude-sonnet-4-5"), or a list of them', (u) =>
-    Array.isArray(u) ? u.length > 0 && u.every(isObject) : isObject(u)
+const expectFunctions = expecting("a function or a list of them", (u) => [u].flat().every(isFunction))
+const expectNames = expecting("a list of the names of tools", (u) => Array.isArray(u) && u.every(isString))
+const expectWhole = (least: number) =>
+  expecting(`a whole number of at least ${least}`, (u) => Number.isInteger(u) && (u as number) >= least)
+
+export const areModels = (u: unknown): boolean => (Array.isArray(u) ? u.length > 0 && u.every(isObject) : isObject(u))
+
+const ofSteps = {
+  ...Object.fromEntries([...callbacks, "messageMetadata"].map((name) => [name, expectFunction])),
+  ...Object.fromEntries(ofRequests.map((name) => [name, expecting("a number", Number.isFinite)])),
+  activeTools: expectNames,
+  experimental_transform: expectFunctions,
+  headers: expectObject,
+  include: expectObject,
+  maxRetries: expectWhole(0),
+  output: expecting(
+    "an output of the AI SDK, such as Output.object({ schema })",
+    (u) => isObject(u) && "parseCompleteOutput" in u
   ),
+  providerOptions: expectObject,
+  reasoning: expecting("a string", isString),
+  runtimeContext: expectObject,
+  sendReasoning: expectBoolean,
+  sendSources: expectBoolean,
+  stopSequences: expecting("a list of strings", Array.isArray),
+  stopWhen: expectFunctions,
+  telemetry: expectObject,
+  toolCallConcurrency: expectWhole(1),
+  toolChoice: expecting('"auto", "none", "required" or { type: "tool", toolName }', (u) =>
+    isObject(u) ? isString(u["toolName"]) : /^(auto|none|required)$/.test(String(u))
+  ),
+  toolOrder: expectNames
+}
+
+const own = {
+  ...ofSteps,
+  model: expecting(
+    'a model of the AI SDK, such as anthropic("claude-sonnet-4-5"), a list of them, or a function',
+    (u) => isFunction(u) || areModels(u)
+  ),
+  body: expectFunction,
+  title: expectFunction,
+  showValues: expectBoolean,
   modelSettings: expectObject,
   tools: expecting("an object of tools by name", (u) => isObject(u) && Object.values(u).every(isObject)),
   offer: expectFunction,
-  instructions: expecting("a string or a function", (u) => typeof u === "string" || typeof u === "function"),
+  instructions: expecting(
+    "a string, system messages or a function",
+    (u) => isString(u) || isFunction(u) || [u].flat().every((one) => isObject(one) && isString(one["content"]))
+  ),
   user: expectFunction,
   log: expecting(
     'the name of a file, or a URL that begins with "postgres://"',
@@ -51,7 +96,7 @@ const own = {
   maxBytes: undefined,
   drain: expectDuration,
   code: expectFunction,
-  mcp: expectObject,
+  mcp: expecting("an object or a function", (u) => isObject(u) || isFunction(u)),
   clientTools: expectBoolean,
   inbox: expectObject,
   path: expecting('a path that begins with "/"', (u) => typeof u === "string" && u.startsWith("/")),
@@ -98,15 +143,43 @@ const wrongTogether = (options: ChatsOptions): ReadonlyArray<string> => {
     model === undefined && "model is required",
     user === undefined && "user is required: pass a function that returns { id } for a request, or nothing for 401",
     log === "" && 'log is required: pass the name of a file, such as "chats.db"',
-    isPostgres(log) && cluster?.address === undefined && "with PostgreSQL, pass cluster: { address: { host, port } }",
+    isPostgres(log) &&
+      cluster !== undefined &&
+      !isObject(cluster.address) &&
+      "cluster needs an address: pass cluster: { address: { host, port } }, or leave it out",
     !isPostgres(log) && log.includes("://") && 'log must be the name of a file, or begin with "postgres://"',
     !isPostgres(log) && cluster !== undefined && 'cluster needs a log that begins with "postgres://"',
     ...Object.entries(tools).flatMap(([name, tool]) => wrongInTool(name, tool, options))
   ].filter((why) => why !== false)
 }
 
-export const check = (options: ChatsOptions): void => {
-  if (!isObject(options satisfies object)) throw new TypeError("createChats(): options must be an object")
+/** `stopWhen` replaces the default of `maxTurns`, but a condition that never holds must still end. */
+const maxStepsWithCondition = 1_000
+
+/** Gives each setting the one name under which the service reads it. */
+const normalized = (options: ChatsOptions): ChatsOptions => {
+  const { fanout, maxRetries: retries, modelSettings, stopWhen, toolCallConcurrency: concurrency } = options
+  return {
+    ...(stopWhen && { maxTurns: maxStepsWithCondition }),
+    ...options,
+    ...(concurrency !== undefined && { fanout: { concurrency, ...fanout } }),
+    modelSettings: {
+      ...(Struct.pick(options, ofRequests) as object),
+      ...(retries !== undefined && { retries }),
+      ...modelSettings
+    }
+  }
+}
+
+export const check = (given: ChatsOptions): ChatsOptions => {
+  if (!isObject(given satisfies object)) throw new TypeError("createChats(): options must be an object")
+  const renamed = Object.entries(aliases).flatMap(([old, name]) =>
+    old in given ? [[name, Reflect.get(given, old)] as const] : []
+  )
+  const options = { ...Object.fromEntries(renamed), ...Struct.omit(given, Struct.keys(aliases)) } as ChatsOptions
+  const impossible = Object.keys(options).find((key) => Object.hasOwn(refused, key))
+  if (impossible !== undefined)
+    throw new TypeError(`createChats(): remove the option ${impossible}, because ${refused[impossible]!}`)
   const known: ReadonlyArray<string> = [...Object.keys(own), "contracts", "settings", ...ofService]
   const unknown = Object.keys(options).find((key) => !known.includes(key))
   if (unknown !== undefined)
@@ -117,4 +190,5 @@ export const check = (options: ChatsOptions): void => {
     tools: Object.keys(options.tools ?? {}),
     together: () => wrongTogether(options)
   })
+  return normalized(options)
 }

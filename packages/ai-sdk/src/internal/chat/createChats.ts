@@ -3,14 +3,13 @@
  */
 /// <reference lib="esnext.disposable" preserve="true" />
 import { Chat, ChatRoutes } from "@toolscope/agent"
+import { importChat, MakeSteps, readMessages } from "@toolscope/agent/internal/shared/chats"
 import { CallError, Tool } from "@toolscope/core"
 import type { InboxEntry } from "@toolscope/promise"
+import type { ToolSet, UIMessage } from "ai"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as HttpEffect from "effect/http/HttpEffect"
-import * as HttpRouter from "effect/http/HttpRouter"
-import * as HttpServerRequest from "effect/http/HttpServerRequest"
 import * as Layer from "effect/Layer"
 import * as Scope from "effect/Scope"
 import * as Struct from "effect/Struct"
@@ -18,8 +17,14 @@ import { check, ofService } from "./check.ts"
 import { contextOf } from "./context.ts"
 import { modelOf, ofModelCalls } from "./models.ts"
 import { hostOf, mcpToolsOf } from "./optional.ts"
+import { handlerOf } from "./handler.ts"
+import { importedFrom } from "./imports.ts"
+import { instructionsOf, OwnServers, servicesOf } from "./perChat.ts"
+import { slotOf } from "./reload.ts"
+import { Follower, type Shared } from "./steps/follower.ts"
+import { detached, Stores } from "./stores.ts"
 import { convert } from "./tools.ts"
-import type { ChatModels, Chats, ChatsOptions, ChatTools } from "./types.ts"
+import type { ChatModels, Chats, ChatsOptions, ChatTools, FixedModels } from "./types.ts"
 import { Verdicts } from "./verdicts.ts"
 
 /** The service offers its background tools to every chat, so we refuse the call instead. */
@@ -31,26 +36,25 @@ const unlessWithheld = (tool: Tool.Any, offer: NonNullable<ChatsOptions["offer"]
     })
   )
 
-export const serviceOf = Effect.fnUntraced(function* (options: ChatsOptions) {
-  const {
-    clientTools = true,
-    code,
-    inbox: { onPerson, ...inbox } = {},
-    instructions,
-    modelSettings = {},
-    offer
-  } = options
+const definitionsIn = ({ tools = {} }: ChatsOptions): Shared["definitions"] =>
+  new Map(Object.entries(tools as ToolSet).filter(([, tool]) => !Tool.isTool(tool)))
+
+export const serviceOf = Effect.fnUntraced(function* (options: ChatsOptions, stores: Stores = new Stores()) {
+  const { clientTools = true, code, inbox: { onPerson, ...inbox } = {}, modelSettings = {}, offer } = options
   const verdicts = new Verdicts()
   const { background, provided, tools } = yield* Effect.promise(() => convert(options, verdicts))
-  const ofServers = yield* mcpToolsOf(options.mcp)
+  const ofServers = yield* mcpToolsOf(typeof options.mcp === "function" ? undefined : options.mcp)
   const listed = Effect.gen(function* () {
-    const own = [...tools, ...(yield* ofServers)]
+    const own = [...tools, ...(yield* ofServers), ...(yield* yield* OwnServers)]
     // a client must not take the name of a tool in the background either
     const all = clientTools ? yield* ChatRoutes.withBrowserTools([...background, ...own]) : [...background, ...own]
     const chat = contextOf(yield* Chat.current)
     return all.slice(background.length).filter(({ name }) => offer?.(name, chat) ?? true)
   })
-  const model = modelOf(options, provided, verdicts)
+  const layerOf = (model: FixedModels) => modelOf({ ...options, model }, provided, verdicts)
+  const model = typeof options.model === "function" ? Layer.empty : layerOf(options.model)
+  // a program may call every tool that it is given
+  const isActive = ({ name }: { readonly name: string }): boolean => options.activeTools?.includes(name) ?? true
   const settings = {
     strict: false,
     ...Struct.pick(options, ofService),
@@ -58,51 +62,61 @@ export const serviceOf = Effect.fnUntraced(function* (options: ChatsOptions) {
     tools: listed,
     background: offer === undefined ? background : background.map((tool) => unlessWithheld(tool, offer)),
     model: Struct.pick(modelSettings, ofModelCalls),
-    ...(code && { code }),
+    ...(code && { code: (all: Parameters<typeof code>[0]) => code(all.filter(isActive)) }),
     inbox: {
       ...inbox,
       ...(onPerson && { onPerson: (entry: InboxEntry) => Effect.tryPromise(() => Promise.resolve(onPerson(entry))) })
     },
-    ...(instructions !== undefined && {
-      instructions:
-        typeof instructions === "string"
-          ? instructions
-          : (current: Chat.Current) => Effect.promise(async () => instructions(contextOf(current)))
-    })
+    ...instructionsOf(options, stores),
+    ...servicesOf(options, stores, layerOf)
   } as unknown as Chat.Options<readonly [], Error, Scope.Scope, readonly []>
-  return yield* Effect.provideContext(Chat.make(settings), yield* Layer.build(model))
+  const made = Promise.withResolvers<Chat.Service>()
+  const rename: Shared["rename"] = async (chat, title) => run((await made.promise).rename(chat, title))
+  const shared = { options, stores, rename, definitions: definitionsIn(options) }
+  const service = yield* Chat.make(settings).pipe(
+    Effect.provideService(MakeSteps, (page) => new Follower(shared, page)),
+    Effect.provideContext(yield* Layer.build(model as ReturnType<typeof layerOf>))
+  )
+  made.resolve(service)
+  return service
 })
 
 const start = Effect.fnUntraced(function* (options: ChatsOptions) {
-  const service = yield* serviceOf(options)
-  const { path = "/api/chat" } = options
-  const shared = {
-    ...Struct.pick(options, ["maxBodyBytes", "showErrors"]),
-    user: (request: HttpServerRequest.HttpServerRequest) =>
-      Effect.flatMap(Effect.orDie(HttpServerRequest.toWeb(request)), (web) =>
-        Effect.promise(async () => (await options.user(web)) ?? undefined)
-      )
-  }
-  const routes = Layer.merge(
-    ChatRoutes.useChat({ ...shared, path }),
-    ChatRoutes.agUi({ ...shared, path: `${path.replace(/\/$/, "")}/ag-ui` as `/${string}` })
-  )
-  const app = yield* HttpRouter.toHttpEffect(Layer.provide(routes, Layer.succeed(Chat.Chat, service)))
-  const handler = HttpEffect.toWebHandler(
-    Effect.tapDefect(app, (defect) => Effect.logError("a request to a chat has failed", defect))
-  )
-  return { handler, service }
+  const stores = new Stores()
+  const service = yield* serviceOf(options, stores)
+  return { handler: yield* handlerOf(service, options, stores), service }
 })
 
 /** Rejects with the error itself, which the application can read. */
 const run = async <A>(effect: Effect.Effect<A, unknown>): Promise<A> => {
-  const exit = await Effect.runPromiseExit(effect)
+  const exit = await detached(() => Effect.runPromiseExit(effect))
   if (Exit.isFailure(exit)) throw Cause.squash(exit.cause)
   return exit.value
 }
 
+interface Running {
+  /** Returns `undefined` once the service is closing. */
+  readonly started: () => Promise<Effect.Success<ReturnType<typeof start>>> | undefined
+  readonly close: () => Promise<void>
+}
+
+/** Starts at the first use, once the service that it replaces has closed. */
+const runningOf = (options: ChatsOptions, replaced: Promise<void> | undefined): Running => {
+  const scope = Scope.makeUnsafe()
+  const end = Scope.close(scope, Exit.void)
+  let closing: Promise<void> | undefined
+  let starting: ReturnType<Running["started"]>
+  const begin = () =>
+    Promise.allSettled([replaced]).then(() => run(Effect.onError(Scope.provide(start(options), scope), () => end)))
+  return {
+    started: () => (closing === undefined ? (starting ??= begin()) : undefined),
+    close: () => (closing ??= Promise.allSettled([starting]).then(() => run(end)))
+  }
+}
+
 /**
- * Starts the chats of an application, and continues those that were unfinished. Call it once in a process.
+ * Starts the chats of an application, and continues those that were unfinished. Call it once in a process. With
+ * `NODE_ENV=development`, it replaces the service that the same module has made on the same log.
  *
  * The promise rejects with a `TypeError` if an option is missing, misspelt or wrong, and with the cause if the log or an MCP server
  * cannot be used. During `next build`, which loads every route, nothing starts before the first request.
@@ -119,25 +133,33 @@ const run = async <A>(effect: Effect.Effect<A, unknown>): Promise<A> => {
  * @since 0.3.0
  */
 export const createChats = async <TOOLS extends ChatTools>(given: ChatsOptions<TOOLS, ChatModels>): Promise<Chats> => {
-  const options = given as ChatsOptions
-  check(options)
-  const scope = Scope.makeUnsafe()
-  let closing: Promise<void> | undefined
-  const close = () => (closing ??= run(Scope.close(scope, Exit.void)))
-  let starting: Promise<Effect.Success<ReturnType<typeof start>>> | undefined
-  const started = () =>
-    (starting ??= run(Effect.onError(Scope.provide(start(options), scope), () => Scope.close(scope, Exit.void))))
+  const options = check(given as ChatsOptions)
+  const slot = slotOf<Running>(options, createChats)
+  const { close, started } = (slot.current = runningOf(options, slot.current?.close()))
   // a build must not continue the chats of the server, and would be killed in the middle of their calls
   if (process.env["NEXT_PHASE"] !== "phase-production-build") await started()
-  const ask = async (request: (service: Chat.Service) => Effect.Effect<void, unknown>) => {
-    if (closing !== undefined) throw new Error("the chats were closed")
-    return run(request((await started()).service))
+  const ask = async <A>(request: (service: Chat.Service) => Effect.Effect<A, unknown>): Promise<A> => {
+    const running = await slot.current!.started()
+    if (running === undefined) throw new Error("the chats were closed")
+    return run(request(running.service))
   }
   return {
     fetch: async (request) =>
-      closing === undefined
-        ? (await started()).handler(request)
-        : new Response("the server is shutting down: try again", { status: 503 }),
+      (await slot.current!.started())?.handler(request) ??
+      new Response("the server is shutting down: try again", { status: 503 }),
+    messages: async (chat, { owner } = {}) =>
+      JSON.parse(
+        JSON.stringify(await ask((service) => readMessages(service, chat, owner, options.showErrors === true)))
+      ) as Array<UIMessage>,
+    import: async (chat, messages, whose) => {
+      const { owner, title } = { ...whose }
+      if (typeof owner !== "string") throw new TypeError("chats.import(): pass { owner }, the id of the chat's user")
+      const imported = await importedFrom(messages, Object.fromEntries(definitionsIn(options)))
+      await ask((service) => importChat(service, chat, owner, imported))
+      if (title !== undefined) await ask((service) => service.rename(chat, title))
+    },
+    adopt: (chat, owner) => ask((service) => service.adopt(chat, owner)),
+    rename: (chat, title) => ask((service) => service.rename(chat, title)),
     answer: (chat, question, answer, options) => ask((service) => service.answer(chat, question, answer, options)),
     deny: (chat, question, options) => ask((service) => service.deny(chat, question, options)),
     delete: (chat) => ask((service) => service.delete(chat)),

@@ -5,22 +5,25 @@ import { Agent, AiSdkModel } from "@toolscope/agent"
 import * as Arr from "effect/Array"
 import * as ExecutionPlan from "effect/ExecutionPlan"
 import * as Struct from "effect/Struct"
-import type { ChatModels, ChatsOptions, ChatTools, ListedModel } from "./types.ts"
+import type { ChatsOptions, FixedModels, ListedModel } from "./types.ts"
 import type { Verdicts } from "./verdicts.ts"
+import { stepping } from "./steps/model.ts"
 
 const ofPrices = ["ceiling", "charge"] as const
 
 export const ofModelCalls = [...ofPrices, "limit", "retries", "timeout"] as const
 
 export const modelOf = (
-  { model, modelSettings = {} }: ChatsOptions<ChatTools, ChatModels>,
+  { model, modelSettings = {} }: Pick<ChatsOptions, "modelSettings"> & { readonly model: FixedModels },
   tools: NonNullable<AiSdkModel.Options["tools"]>,
   verdicts: Verdicts
 ): ReturnType<typeof AiSdkModel.layer> => {
   const [first, ...others] = Arr.ensure<AiSdkModel.Model | ListedModel>(model).map((entry) => {
     const { model, ...own } = "model" in entry && !("doStream" in entry) ? entry : { model: entry as AiSdkModel.Model }
     const settings = { ...Struct.omit({ ...modelSettings, ...own }, ofModelCalls), tools }
-    return { provide: Agent.priced(AiSdkModel.layer(verdicts.watching(model), settings), Struct.pick(own, ofPrices)) }
+    return {
+      provide: Agent.priced(AiSdkModel.layer(verdicts.watching(stepping(model)), settings), Struct.pick(own, ofPrices))
+    }
   })
   return others.length === 0 ? first!.provide : Agent.fallback(ExecutionPlan.make(first!, ...others))
 }

@@ -3,14 +3,13 @@
  */
 import { ChatRoutes } from "@toolscope/agent"
 import * as Tool from "@toolscope/core/Tool"
-import type { ModelOutput } from "@toolscope/promise"
-import * as Option from "effect/Option"
-import * as Schema from "effect/Schema"
+import type { Arrival, Inside } from "../arrival.ts"
 import { innerTool } from "../code.ts"
 import { type Callable, hidesValue } from "../inProgram.ts"
 import { Reading } from "../reading.ts"
 import { makeAround } from "../scope.ts"
-import { currentChat } from "./context.ts"
+import { inChat, inOwnRequest, optionsFor, valueOf } from "./steps/calls.ts"
+import { contentOf } from "./steps/outputs.ts"
 import type { ChatsOptions } from "./types.ts"
 import type { Verdicts } from "./verdicts.ts"
 
@@ -21,39 +20,18 @@ export interface Converted {
   readonly provided: { readonly [name: string]: object }
 }
 
-const readContent = Schema.decodeUnknownOption(
-  Schema.NonEmptyArray(
-    Schema.Union([
-      Schema.Struct({ type: Schema.Literal("text"), text: Schema.String }),
-      Schema.Struct({
-        type: Schema.Literals(["file", "file-data", "image-data", "media"]),
-        mediaType: Schema.String,
-        data: Schema.Union([
-          Schema.String,
-          Schema.Struct({ data: Schema.String }),
-          Schema.Struct({ url: Schema.URLFromString })
-        ])
-      })
-    ])
-  )
-)
-
-/** The value is what `toModelOutput` has made. Content becomes texts and files, and any other value becomes text. */
-const contentOf = (value: unknown): ModelOutput =>
-  Option.getOrUndefined(readContent(value))?.map((part) => {
-    if (part.type === "text") return part
-    const { data, mediaType } = part
-    return { type: "file", mediaType, data: typeof data === "string" ? data : "url" in data ? data.url : data.data }
-  }) ?? (typeof value === "string" ? value : JSON.stringify(value ?? null))
-
 const isProvided = (tool: object): boolean => "isProviderExecuted" in tool && tool.isProviderExecuted === true
 
 export const convert = async (options: ChatsOptions, verdicts: Verdicts): Promise<Converted> => {
   const { contracts = {}, settings = {}, tools = {} } = options
+  const around = makeAround()
   const conversation = {
-    around: makeAround(),
+    around: {
+      ...around,
+      run: <A>(inside: Inside, run: () => A) => inOwnRequest(inside.arrival, () => around.run(inside, run))
+    },
     reading: new Reading({}),
-    outer: () => ({ toolCallId: "", messages: [], context: currentChat() })
+    toValue: (definition: Callable, arrival: Arrival, value: unknown) => valueOf(options, definition, arrival, value)
   }
   const toolOf = async (name: string, given: object): Promise<Tool.Any> => {
     if (Tool.isTool(given)) return given
@@ -65,9 +43,9 @@ export const convert = async (options: ChatsOptions, verdicts: Verdicts): Promis
     }
     const made = (await innerTool(
       name,
-      definition,
+      inChat(name, definition, options),
       { contracts, settings } as never,
-      conversation,
+      { ...conversation, outer: () => optionsFor(name) },
       more
     )) as unknown as Tool.Any
     if ((given as Partial<Callable>).execute !== undefined) return made

@@ -5,9 +5,11 @@
 import type { Agent, AiSdkModel, Chat, ChatRoutes } from "@toolscope/agent"
 import type { SqliteLog } from "@toolscope/durable"
 import type { Contract, Duration, InboxEntry, Json, Tool as PromiseTool } from "@toolscope/promise"
-import type { Tool } from "ai"
+import type { Instructions, Tool, UIMessage } from "ai"
 import type { Code, MadeOfTools, Preset, Settings } from "../types.ts"
 import type { ChatContext } from "./context.ts"
+import type { StepOptions } from "./steps/options.ts"
+import type { ChatWriter } from "./writer.ts"
 
 /**
  * Tools by name: those of the AI SDK, and those of `@toolscope/promise`.
@@ -37,12 +39,17 @@ export interface ListedModel extends Agent.Price, Omit<AiSdkModel.Options, "tool
   readonly model: AiSdkModel.Model
 }
 
+export type FixedModels = AiSdkModel.Model | ReadonlyArray<AiSdkModel.Model | ListedModel>
+
+type PerChat<A> = (chat: ChatContext) => A | PromiseLike<A>
+
 /**
- * One model, or several in the order in which they are asked.
+ * One model, or several in the order in which they are asked. A function chooses them whenever a chat runs, and may fetch the
+ * user's credentials: nothing of its result is stored.
  *
  * @since 0.4.0
  */
-export type ChatModels = AiSdkModel.Model | ReadonlyArray<AiSdkModel.Model | ListedModel>
+export type ChatModels = FixedModels | PerChat<FixedModels>
 
 type Service = Chat.Options<readonly []>
 
@@ -52,23 +59,24 @@ interface Address {
 }
 
 /**
- * Options that are not explained here are those of `Chat.layer` and `ChatRoutes`.
+ * Options that are not explained here are those of `streamText`, `Chat.layer` and `ChatRoutes`.
  *
  * @since 0.3.0
  */
 export interface ChatsOptions<TOOLS extends ChatTools = ChatTools, MODEL extends ChatModels = AiSdkModel.Model>
   extends
-    Omit<Service, "background" | "code" | "host" | "inbox" | "instructions" | "model" | "strict" | "tools">,
-    Omit<ChatRoutes.Options, "user">,
+    Omit<Service, "background" | "code" | "host" | "inbox" | "instructions" | "model" | "output" | "strict" | "tools">,
+    Omit<ChatRoutes.Options, "body" | "user">,
+    StepOptions,
     SqliteLog.Options {
   /** A model of the AI SDK, such as `anthropic("claude-sonnet-4-5")`. In a list, each model takes over the failed calls of those before it. */
   readonly model: MODEL
   /** The settings of each request, as in `streamText`, and the agent's `timeout`, `retries` and price for the model. */
   readonly modelSettings?: Omit<AiSdkModel.Options, "tools"> & Service["model"]
   /**
-   * A tool without `execute` runs in the browser. `execute` and `needsApproval` get a {@link ChatContext} as `context`, no
-   * `messages`, and a `toolCallId` that is unique among all chats. If a tool has `toModelOutput`, clients get its
-   * result as text too, so it hides fields from both.
+   * A tool without `execute` runs in the browser. `execute` and `needsApproval` get a {@link ChatContext} as `context`,
+   * and a `toolCallId` that is unique among all chats. If a tool has `toModelOutput`, clients get its
+   * result as text too, so it hides fields from both, unless you set `showValues`.
    *
    * An asynchronous `needsApproval` counts as `true` inside a plan or a program, and for a background call that another machine
    * of a cluster runs.
@@ -80,22 +88,46 @@ export interface ChatsOptions<TOOLS extends ChatTools = ChatTools, MODEL extends
   /** Says which tools the model gets in this chat, including those of MCP servers. It always sees `background` tools, but a call of one that you withhold fails. Default: all. */
   readonly offer?: (tool: string, chat: ChatContext) => boolean
   /** The system message. A function is called before each turn. */
-  readonly instructions?: string | ((chat: ChatContext) => string | PromiseLike<string>)
+  readonly instructions?: Instructions | PerChat<Instructions>
+  /**
+   * Checks your own fields in the request of a message, such as the choice of a model picker. The result is stored, and is the
+   * `body` of the {@link ChatContext}. A `Response` that you throw refuses the message with its status and text; any other error gives 400.
+   * Default: those fields are ignored, because they may hold credentials.
+   *
+   * @since 0.4.0
+   */
+  readonly body?: (fields: { readonly [field: string]: Json }, chat: ChatContext) => unknown
+  /**
+   * Makes the title of a chat from its first message, while the model answers. Default: the start of that message.
+   *
+   * @since 0.4.0
+   */
+  readonly title?: (first: {
+    readonly text: string
+    readonly chat: ChatContext
+    readonly writer: ChatWriter
+  }) => string | PromiseLike<string>
+  /**
+   * Sends the page the whole value of a tool that has `toModelOutput`, as `streamText` does. Default `false`.
+   *
+   * @since 0.4.0
+   */
+  readonly showValues?: boolean
   /**
    * Authenticates a request, and must not read its body. Returning nothing gives 401. `id` owns the chats that it begins.
    * Tools get the fields of `context` in their own. It is stored with each message, so put no credentials there.
    */
   readonly user: (request: Request) => User | PromiseLike<User>
-  /** An SQLite file, or the URL `postgres://…` for several machines. That needs `@toolscope/cluster`, and the option `cluster`. */
+  /** An SQLite file, or the URL `postgres://…`, which any number of instances may share. That needs `@effect/sql-pg`. */
   readonly log: string
-  /** The address at which other machines reach this one, and the one on which it listens if that differs. */
+  /** Spreads the chats over many machines, and needs `@toolscope/cluster`. The address at which other machines reach this one, and the one on which it listens if that differs. */
   readonly cluster?: { readonly address: Address; readonly listen?: Address; readonly lease?: Duration }
   /** How long running calls get to finish in {@link Chats.close}. Default 2 seconds, and 15 on a cluster. */
   readonly drain?: Duration
   /** Turns on code mode: pass `codeTool` of `@toolscope/code/promise`. */
   readonly code?: Code
-  /** MCP servers, as `{ mcpServers: { … } }`. All users share them. Needs `@toolscope/mcp`. */
-  readonly mcp?: object
+  /** MCP servers, as `{ mcpServers: { … } }`. All users share them. The servers of a function are connected whenever a chat runs, and are not stored. Needs `@toolscope/mcp`. */
+  readonly mcp?: object | PerChat<object | undefined>
   /** Lets the model use the tools that an AG-UI client declares. Default `true`. */
   readonly clientTools?: boolean
   /** Whether the model writes parameters in strict mode. Default `false`, as in the AI SDK. */
@@ -125,6 +157,35 @@ export interface Chats extends AsyncDisposable {
     question: string,
     options?: { readonly by?: string; readonly reason?: string }
   ) => Promise<void>
+  /**
+   * Returns the messages that the page gets, with attachments as data URLs. With an `owner`, rejects for the chat of another user.
+   *
+   * @since 0.4.0
+   */
+  readonly messages: (chat: string, options?: { readonly owner?: string }) => Promise<Array<UIMessage>>
+  /**
+   * Stores a conversation that began elsewhere. No call in it ever runs: an unfinished one becomes an error. Safe to repeat, but rejects
+   * if the chat has other messages.
+   *
+   * @since 0.4.0
+   */
+  readonly import: (
+    chat: string,
+    messages: ReadonlyArray<UIMessage>,
+    options: { readonly owner: string; readonly title?: string }
+  ) => Promise<void>
+  /**
+   * Gives an owner to a chat that has none, such as one of release 0.2.
+   *
+   * @since 0.4.0
+   */
+  readonly adopt: (chat: string, owner: string) => Promise<void>
+  /**
+   * Sets the title in the owner's list.
+   *
+   * @since 0.4.0
+   */
+  readonly rename: (chat: string, title: string) => Promise<void>
   /** Stops a chat and deletes it. Its id cannot be used again. */
   readonly delete: (chat: string) => Promise<void>
   /** Hands the running chats over to the next start, or to another process. Later requests get 503. */

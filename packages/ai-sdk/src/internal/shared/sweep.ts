@@ -23,6 +23,5 @@ export const chatOf = Effect.fnUntraced(function* (
   const isScripted = scripted.script !== undefined || scripted.stubborn !== undefined
   const model = (isScripted ? undefined : given.model) ?? scriptedModel(scripted, yield* Harness)
   const options = { log: ":memory:", user: () => undefined, ...given, model } as ChatsOptions
-  check(options)
-  return yield* Effect.provideService(serviceOf(options), SweptLog, log)
+  return yield* Effect.provideService(serviceOf(check(options)), SweptLog, log)
 })

@@ -9,6 +9,8 @@ import type { Json } from "effect/Schema"
 import type { Log, LogError, Mail } from "../../Log.ts"
 import { forgetBookmark } from "../program/bookmarks.ts"
 import { digest } from "../run/looseEnds.ts"
+import type { Tick } from "../log/encode.ts"
+import type { Message } from "../log/mailbox.ts"
 
 export { Shelf } from "../data/shelf.ts"
 export { takenBefore } from "../log/mailbox.ts"
@@ -55,6 +57,8 @@ export const record = (name: string, value: unknown = null): Mail => ({
 
 export const listEntryOf = (chat: string, value?: unknown): Mail => record(`chat ${chat}`, value)
 
+export const titleEntryOf = (chat: string, title?: string): Mail => record(`title ${chat}`, title)
+
 export const deleted: Mail = record("deleted")
 
 /** Follows `deleted` when nothing of the chat runs any more, so that its sessions may be removed. */
@@ -86,6 +90,14 @@ export const unfinishedCallsIn = (chat: string, control: ReadonlyArray<Mail>): R
   )
 }
 
+/** Every message that the chat has taken from its mailbox. */
+export const allMessages = (log: Log, chat: string): Effect.Effect<ReadonlyArray<Message>, LogError> =>
+  Effect.map(log.read(chat), (ticks) =>
+    (ticks as unknown as ReadonlyArray<Tick>).flatMap(({ input }) =>
+      input?.kind === "messages" ? (input.value as unknown as ReadonlyArray<Message>) : []
+    )
+  )
+
 /** Whether a chat service has stored anything beside this session. */
 export const isChat = Effect.fnUntraced(function* (
   log: Pick<Store, "mail">,
@@ -107,7 +119,8 @@ export const removeChat = Effect.fnUntraced(function* (
   const control = yield* log.mail(controlOf(chat))
   for (const session of backgroundSessionsIn(chat, control)) yield* log.remove(session)
   const owner = ownerIn(control)
-  if (owner !== undefined) yield* log.drop(listOf(service, owner), listEntryOf(chat))
+  if (owner !== undefined)
+    for (const entry of [listEntryOf(chat), titleEntryOf(chat)]) yield* log.drop(listOf(service, owner), entry)
   let pages = 0
   while ((yield* log.mail(eventPageOf(chat, pages))).length > 0) pages++
   while (pages-- > 0) yield* log.remove(eventPageOf(chat, pages))

@@ -50,6 +50,8 @@ import { ownerOf } from "../owners.ts"
 import { guardOfCall } from "../repeats.ts"
 import { shownOf } from "../events/transcript.ts"
 import { openWriter, type Writer } from "../events/writer.ts"
+import { Scene } from "../../model/steps.ts"
+import { pageOf } from "../events/page.ts"
 
 interface Ended {
   readonly told: Told
@@ -195,6 +197,7 @@ export const runBackgroundCall = Effect.fnUntraced(function* (
       Effect.andThen(Effect.logError(`the services of ${session} cannot be made`, cause), servicesOf(undefined, user))
     ),
     Effect.flatMap((services) => Effect.provideContext(resultOf(place, call, settings, writer), services)),
+    Effect.provideService(Scene, { page: yield* pageOf(writer), background: call }),
     Effect.provideService(Keeper, keeperOf(settings, session, user.owner)),
     Effect.scoped
   )

@@ -5,6 +5,7 @@
  * @since 0.2.0
  */
 import * as Schema from "effect/Schema"
+import { Chunk } from "../../provider/passed.ts"
 import { Change } from "../../turn/fate.ts"
 
 const event = <const Tag extends string, const Fields extends Schema.Struct.Fields>(tag: Tag, fields: Fields) =>
@@ -38,6 +39,8 @@ export const ChatEvent = Schema.Union([
         })
       )
     ),
+    /** The `shown` with which it was sent. */
+    shown: Schema.optionalKey(Schema.Json),
     /** An edit or a regeneration. Remove the message with this number, and everything after it. */
     replaces: Schema.optionalKey(Schema.Int),
     regenerated: Schema.optionalKey(Schema.Literal(true)),
@@ -49,7 +52,11 @@ export const ChatEvent = Schema.Union([
   /** The model writes. */
   event("Text", { turn: Schema.Int, delta: Schema.String }),
   event("Reasoning", { turn: Schema.Int, delta: Schema.String }),
-  /** The model begins this turn again, after a crash, an error or a stop. Remove the turn's text, reasoning and unfinished calls. */
+  /** Anything else that a model of `createChats` writes, as a chunk of the AI SDK's UI message stream: a source, a file, a provider's call. */
+  event("Passed", { turn: Schema.Int, chunk: Chunk }),
+  /** Such a chunk from the application: a data part, metadata, or an early or whole value of a call. */
+  event("Shown", { chunk: Chunk, key: Schema.optionalKey(Schema.String) }),
+  /** The model begins this turn again, after a crash, an error or a stop. Remove the turn's text, reasoning, `Passed` chunks and unfinished calls. */
   event("Discarded", { turn: Schema.Int }),
   /** The model writes the arguments of a call, if its provider streams them. The call counts only if `Called` follows with its id. */
   event("Writing", { turn: Schema.Int, ...ofCall, delta: Schema.String }),
@@ -102,6 +109,8 @@ export const ChatEvent = Schema.Union([
   event("Ended", {
     end: Schema.String,
     why: Schema.optionalKey(Schema.String),
+    /** The JSON of the answer, with the option `output`. */
+    value: Schema.optionalKey(Schema.Json),
     tokens: Schema.optionalKey(Schema.Struct({ input: Schema.Number, output: Schema.Number }))
   })
 ])

@@ -12,6 +12,7 @@ import { toolOfReport } from "../../loop/observe.ts"
 import { backgroundKey } from "../../loop/signals.ts"
 import type { Written } from "../../model/callModel.ts"
 import type { Result } from "../../provider/ai.ts"
+import type { Chunk } from "../../provider/passed.ts"
 import { outputOfCall } from "../../tools/modelOutput.ts"
 import { type Change, changeOf } from "../../turn/fate.ts"
 import { bound } from "../../turn/resultLimits.ts"
@@ -27,9 +28,15 @@ export const coversLastAnswer = (events: ReadonlyArray<ChatEvent>): boolean =>
 const identityOf = (event: Draft): string | undefined => {
   if (event._tag === "Called" || event._tag === "Settled" || event._tag === "Result")
     return `${event._tag} ${event.turn} ${event.id}`
+  if (event._tag === "Shown") return event.key && `Shown ${event.key}`
   if (event._tag === "Inner") return `Inner ${event.state} ${event.id} ${event.call}`
   return event._tag === "Asked" || event._tag === "Closed" ? `${event._tag} ${event.question}` : undefined
 }
+
+type Piece = Extract<Draft, { readonly _tag: "Passed" | "Reasoning" | "Writing" }>
+
+const isPiece = (event: Draft): event is Piece =>
+  event._tag === "Passed" || event._tag === "Reasoning" || event._tag === "Writing"
 
 const json = (value: unknown): Schema.Json => JSON.parse(JSON.stringify(value ?? null)) as Schema.Json
 
@@ -37,7 +44,7 @@ const json = (value: unknown): Schema.Json => JSON.parse(JSON.stringify(value ??
 export const shownOf = ({ modelOutput: parts, result }: Pick<Result, "modelOutput" | "result">): Schema.Json =>
   parts?.map((part) => (part.type === "text" ? part.text : `[a file: ${part.mediaType}]`)).join("\n") ?? json(result)
 
-const hasCaveat = Schema.is(
+export const hasCaveat = Schema.is(
   Schema.Struct({ outcome: Schema.Literal("Succeeded"), message: Schema.String, value: Schema.Unknown })
 )
 
@@ -73,14 +80,16 @@ export class Transcript {
   private readonly reasoned = new Set<number>()
   /** The turns of which clients have any reasoning or arguments. */
   private readonly thought = new Set<number>()
-  /** The turn that the model writes, and its text in this run. */
-  private writing: { readonly turn: number; text: string } | undefined
+  /** The turns of which clients have chunks. */
+  private readonly passed = new Set<number>()
+  /** The turn that the model writes, and its text in this run. `isLevel`: clients have exactly that text. */
+  private writing: { readonly turn: number; text: string; isLevel?: boolean } | undefined
   private last: Draft | undefined
 
   constructor(stored: ReadonlyArray<ChatEvent>) {
     for (const event of stored) {
       this.admit(event)
-      if (event._tag === "Reasoning" || event._tag === "Writing") this.reasoned.add(event.turn)
+      if (isPiece(event)) this.reasoned.add(event.turn)
     }
   }
 
@@ -90,15 +99,18 @@ export class Transcript {
     if (identity !== undefined && this.known.has(identity)) return []
     if (identity !== undefined) this.known.add(identity)
     if (event._tag === "Message") [this.read, this.keyRead] = [event.number, event.key]
-    if (event._tag === "Reasoning" || event._tag === "Writing") this.thought.add(event.turn)
+    if (isPiece(event)) this.thought.add(event.turn)
+    if (event._tag === "Passed") this.passed.add(event.turn)
     if (event._tag === "Text") this.shown.set(event.turn, (this.shown.get(event.turn) ?? "") + event.delta)
     if (event._tag === "Discarded") {
       this.shown.delete(event.turn)
       this.reasoned.delete(event.turn)
       this.thought.delete(event.turn)
+      this.passed.delete(event.turn)
+      if (this.writing !== undefined) this.writing.isLevel = false
     }
     // background calls cause these while the agent is not running
-    if (!["Asked", "Closed", "Inner", "Progress"].includes(event._tag)) this.last = event
+    if (!["Asked", "Closed", "Inner", "Progress", "Shown"].includes(event._tag)) this.last = event
     return [event]
   }
 
@@ -107,23 +119,30 @@ export class Transcript {
     if (this.writing === undefined) return []
     const { text, turn } = this.writing
     const shown = this.shown.get(turn) ?? ""
+    this.writing.isLevel = text.startsWith(shown)
     if (shown === text || (mayBeAhead && shown.startsWith(text))) return []
-    if (text.startsWith(shown)) return this.admit({ _tag: "Text", turn, delta: text.slice(shown.length) })
+    if (this.writing.isLevel) return this.admit({ _tag: "Text", turn, delta: text.slice(shown.length) })
     return [...this.admit({ _tag: "Discarded", turn }), ...this.catchUp(false)]
   }
 
   /** Admits a piece of reasoning or of arguments. The pieces of an earlier attempt cannot be continued. */
-  private ofPiece(piece: Extract<Draft, { readonly _tag: "Reasoning" | "Writing" }>): ReadonlyArray<Draft> {
+  private ofPiece(piece: Piece): ReadonlyArray<Draft> {
     const { turn } = piece
     const again = this.reasoned.has(turn) ? [...this.admit({ _tag: "Discarded", turn }), ...this.catchUp(true)] : []
     return [...again, ...this.admit(piece)]
   }
 
-  ofWritten(turn: number, piece: Written | undefined): ReadonlyArray<Draft> {
+  ofWritten(turn: number, piece: Written | Chunk | undefined): ReadonlyArray<Draft> {
+    if (piece !== undefined && "type" in piece) return this.ofPiece({ _tag: "Passed", turn, chunk: piece })
     if (piece !== undefined)
       return this.ofPiece({ _tag: "Writing", turn, id: piece.id, tool: piece.name, delta: piece.delta })
+    if (this.passed.has(turn)) return this.admit({ _tag: "Discarded", turn })
     if (this.thought.has(turn)) this.reasoned.add(turn)
     return []
+  }
+
+  ofShown(chunk: Chunk, key?: string): ReadonlyArray<Draft> {
+    return this.admit({ _tag: "Shown", chunk, ...(key !== undefined && { key }) })
   }
 
   /** `call` names the inner call within the call `id`. */
@@ -180,6 +199,7 @@ export class Transcript {
           "text",
           "key",
           "files",
+          "shown",
           "replaces",
           "regenerated",
           "call"
@@ -196,7 +216,8 @@ export class Transcript {
         // finished answers are repeated without `TurnBegan`, and their events are stored
         if (this.writing?.turn !== turn) return []
         this.writing.text += event.delta
-        return this.catchUp(true)
+        if (this.writing.isLevel !== true) return this.catchUp(true)
+        return event.delta === "" ? [] : this.admit({ _tag: "Text", turn, delta: event.delta })
       case "Reasoning":
         return this.ofPiece({ _tag: "Reasoning", turn, delta: event.delta })
       case "Started":
@@ -274,8 +295,14 @@ export class Transcript {
   }
 
   /** A run in which nothing happened has no end of its own, unless it failed. */
-  ofEnd(end: string, why?: string, tokens?: End["tokens"]): ReadonlyArray<Draft> {
+  ofEnd(end: string, why?: string, tokens?: End["tokens"], value?: Schema.Json): ReadonlyArray<Draft> {
     if (why === undefined && this.last?._tag === "Ended" && this.last.end === end) return []
-    return this.admit({ _tag: "Ended", end, ...(why === undefined ? {} : { why }), ...(tokens && { tokens }) })
+    return this.admit({
+      _tag: "Ended",
+      end,
+      ...(why === undefined ? {} : { why }),
+      ...(tokens && { tokens }),
+      ...(value !== undefined && { value })
+    })
   }
 }

@@ -1,0 +1,42 @@
+/**
+ * The answers of an imported conversation, from the types of the AI SDK into those of `effect/ai`.
+ */
+import type * as Sdk from "@ai-sdk/provider"
+import { Prompt } from "../effectAi.ts"
+import { asJson, resultOf } from "./carried.ts"
+
+type Part = Exclude<Sdk.LanguageModelV4Message["content"], string>[number]
+
+const partOf = (part: Part, isInAnswer: boolean): Prompt.Part => {
+  const options = asJson(part.providerOptions ?? {})
+  if (part.type === "text" || part.type === "reasoning") return Prompt.makePart(part.type, { text: part.text, options })
+  if (part.type === "file" && part.data.type === "data")
+    return Prompt.filePart({ mediaType: part.mediaType, data: part.data.data, options })
+  if (part.type !== "tool-call" && part.type !== "tool-result")
+    return Prompt.reasoningPart({ text: "", options: { toolscope: { carried: asJson(part) } } })
+  const call = { id: part.toolCallId, name: part.toolName }
+  if (part.type === "tool-call")
+    return Prompt.toolCallPart({
+      ...call,
+      params: part.input ?? {},
+      providerExecuted: part.providerExecuted === true,
+      options
+    })
+  const result = resultOf(asJson(part.output) as typeof part.output)
+  return Prompt.toolResultPart({
+    ...call,
+    ...result,
+    providerExecuted: isInAnswer,
+    options: { ...options, ...result.options }
+  })
+}
+
+/** Leaves out the replies to approvals, because the provider would act on them. */
+export const promptOf = (messages: Sdk.LanguageModelV4Prompt): Prompt.Prompt =>
+  Prompt.fromMessages(
+    messages.flatMap(({ content, role }) => {
+      if (role !== "assistant" && role !== "tool") return []
+      const parts = content.filter(({ type }) => type !== "tool-approval-response")
+      return Prompt.makeMessage(role, { content: parts.map((part) => partOf(part, role === "assistant")) as never })
+    })
+  )

@@ -1,0 +1,49 @@
+/**
+ * Lets `createChats` follow the turns of an answer, and write to the chat's page.
+ *
+ * - **Decided inside the call of the model.** A replay skips that call, so it asks the application nothing again. The stored
+ *   answer has the decisions.
+ */
+import * as Context from "effect/Context"
+import type { End } from "../../End.ts"
+import type * as Ai from "../provider/ai.ts"
+import type { Chunk } from "../provider/passed.ts"
+
+export interface Page {
+  /** Only the first chunk with each `key` is stored. */
+  readonly write: (chunk: Chunk, key?: string) => void
+  /** Resolves when the chunks so far are stored. Call it before a result, because a replay skips the code behind that. */
+  readonly flush: () => Promise<void>
+}
+
+/** Follows one answer. A replay repeats only the methods that begin with `on`. All run with the services of the user. */
+export interface Steps {
+  /** `isNew`: the agent has read a message since the turn before. */
+  readonly onTurn: (turn: number, history: Ai.Prompt.Prompt, isNew: boolean) => void
+  readonly onAnswer: (answer: Ai.Answer) => void
+  /** `whole` has the values of which the model reads an excerpt. */
+  readonly onResults: (whole: ReadonlyArray<Ai.Result>, read: ReadonlyArray<Ai.Result>) => void
+  /** Runs before each attempt of the model. `false` ends the answer without it. */
+  readonly mayAsk: () => Promise<boolean>
+  readonly decided: () => Pick<Ai.Answer, "active" | "step">
+  /** Without an end, a later run continues the answer. */
+  readonly end: (end: End | undefined) => Promise<void>
+}
+
+const optional = <A>(name: string): Context.Reference<A | undefined> =>
+  Context.Reference<A | undefined>(`@toolscope/agent/${name}`, { defaultValue: () => undefined })
+
+/** Read when a chat begins to run. */
+export const MakeSteps = optional<(page: Page) => Steps>("MakeSteps")
+
+/** Present in the requests for a chat's own answer, but not in those of its summaries and sub-agents. */
+export const Asking = optional<Steps>("Asking")
+
+/** The surroundings of a chat's calls, at any depth. `background` names a call that runs outside the turns. */
+export interface Scene {
+  readonly page: Page
+  readonly steps?: Steps
+  readonly background?: { readonly id: string; readonly tool: string }
+}
+
+export const Scene = optional<Scene>("Scene")

@@ -1,0 +1,25 @@
+/**
+ * Parts that Toolscope need not understand. Those for a page are chunks of the AI SDK's UI message stream, and are stored
+ * as they came. Those for the provider travel in the options of a part without text.
+ */
+import * as Predicate from "effect/Predicate"
+import * as Schema from "effect/Schema"
+import type { Response } from "../effectAi.ts"
+
+export const Chunk = Schema.StructWithRest(Schema.Struct({ type: Schema.String }), [Schema.JsonObject])
+export type Chunk = typeof Chunk.Type
+
+/** Our own field in the options of a part. Providers read only the options that have their name. */
+export const ownIn = (options: { readonly [provider: string]: unknown }, field: string): unknown => {
+  const own = options["toolscope"]
+  return Predicate.isObject(own) ? own[field] : undefined
+}
+
+/** A chunk keeps its place among the texts of an answer, because it travels in the same stream. */
+export const passing = (chunk: Chunk): Response.StreamPartEncoded => ({
+  type: "response-metadata",
+  metadata: { toolscope: { chunk } }
+})
+
+export const chunkIn = (part: Response.AnyPart): Chunk | undefined =>
+  part.type === "response-metadata" ? (ownIn(part.metadata, "chunk") as Chunk | undefined) : undefined

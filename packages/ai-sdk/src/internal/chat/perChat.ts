@@ -1,0 +1,75 @@
+/**
+ * The options that depend on the user and on the request's body. Their functions run whenever a chat does, so the log has none of
+ * their credentials.
+ */
+import type { Chat } from "@toolscope/agent"
+import { asJson } from "@toolscope/agent/internal/shared/chats"
+import type { Tool } from "@toolscope/core"
+import * as Arr from "effect/Array"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import { isFunction } from "effect/Predicate"
+import { areModels } from "./check.ts"
+import { type ChatContext, contextOf } from "./context.ts"
+import { mcpToolsOf } from "./optional.ts"
+import type { Stores } from "./stores.ts"
+import type { ChatModels, ChatsOptions, ChatTools, FixedModels } from "./types.ts"
+
+type Options = ChatsOptions<ChatTools, ChatModels>
+type Listing = Effect.Effect<ReadonlyArray<Tool.Any>>
+
+/** The tools of the user's own MCP servers. */
+export const OwnServers: Context.Reference<Listing> = Context.Reference<Listing>(
+  "@toolscope/ai-sdk/internal/OwnServers",
+  { defaultValue: () => Effect.succeed([]) }
+)
+
+const valueOf = <A>(
+  option: (chat: ChatContext) => A | PromiseLike<A>,
+  current: Chat.Current,
+  stores: Stores
+): Effect.Effect<A> => {
+  const chat = contextOf(current)
+  return Effect.promise(async () => stores.of(chat)(() => option(chat)))
+}
+
+export const instructionsOf = ({ instructions }: Options, stores: Stores): object => {
+  if (instructions === undefined) return {}
+  if (typeof instructions === "string") return { instructions }
+  const read = typeof instructions === "function" ? instructions : () => instructions
+  return {
+    instructions: (current: Chat.Current) =>
+      Effect.map(valueOf(read, current, stores), (given) =>
+        typeof given === "object"
+          ? Arr.ensure(given).map(({ content, providerOptions = {} }) => ({
+              content,
+              options: asJson(providerOptions)
+            }))
+          : given
+      )
+  }
+}
+
+export const servicesOf = (
+  { mcp, model }: Options,
+  stores: Stores,
+  layerOf: (models: FixedModels) => Layer.Layer<never>
+): object => {
+  if (!isFunction(model) && !isFunction(mcp)) return {}
+  const chosen = (models: FixedModels): Layer.Layer<never> => {
+    if (areModels(models)) return layerOf(models)
+    throw new TypeError(
+      `createChats(): the function model must return a model of the AI SDK or a list of them, got ${typeof models}`
+    )
+  }
+  return {
+    services: (current: Chat.Current) =>
+      Layer.merge(
+        typeof model === "function" ? Layer.unwrap(Effect.map(valueOf(model, current, stores), chosen)) : Layer.empty,
+        isFunction(mcp)
+          ? Layer.effect(OwnServers, Effect.flatMap(valueOf(mcp as () => object, current, stores), mcpToolsOf))
+          : Layer.empty
+      )
+  }
+}

@@ -1,0 +1,156 @@
+/**
+ * Gives a call of an AI SDK tool what `streamText` gives it: the messages, the id that the page has, the callbacks around
+ * `execute`, and a page for its early values.
+ */
+import { resultJson } from "@toolscope/adapter/internal/shared/portable"
+import { CallIds, type Chunk, Scene } from "@toolscope/agent/internal/shared/chats"
+import { Attempt } from "@toolscope/core"
+import type { ToolExecutionOptions } from "ai"
+import * as Fiber from "effect/Fiber"
+import type { Arrival } from "../../arrival.ts"
+import { contextOf } from "../../execute.ts"
+import { type Callable, hidesValue } from "../../inProgram.ts"
+import { currentChat } from "../context.ts"
+import type { ChatsOptions } from "../types.ts"
+import { writerFor, writerKey } from "../writer.ts"
+import { isUnique } from "./callIds.ts"
+import type { Follower } from "./follower.ts"
+import { storedOutput } from "./outputs.ts"
+import { transformedValue } from "./transforms.ts"
+
+interface Place {
+  readonly page: Scene["page"] | undefined
+  readonly follower: Follower | undefined
+  /** The id of the call on the page. A call inside a plan, a program or a tool has none. */
+  readonly id: string | undefined
+  hasWritten: boolean
+}
+
+const placeKey = Symbol("@toolscope/ai-sdk/place")
+type Given = ToolExecutionOptions<unknown>
+
+const placeIn = (options: Given): Place => Reflect.get(options, placeKey) as Place
+
+/** Reads the running fiber, so call it before any `await`. */
+export const optionsFor = (tool: string): Given => {
+  const fiber = Fiber.getCurrent()
+  const { background, page, steps } = fiber?.getRef(Scene) ?? {}
+  const follower = steps as Follower | undefined
+  const own = fiber?.getRef(CallIds).get(fiber.getRef(Attempt.Current)?.call ?? "") ?? ""
+  const call = background ?? { id: own, tool: follower?.turn.calls.get(own) }
+  const place: Place = { page, follower, id: call.tool === tool ? call.id : undefined, hasWritten: false }
+  return Object.assign(
+    { toolCallId: "", messages: follower?.messages ?? [], context: currentChat() },
+    { [placeKey]: place }
+  )
+}
+
+const write = (place: Place, chunk: Chunk, key?: string): void => {
+  place.hasWritten = true
+  place.page?.write(chunk, key)
+}
+
+const show = (place: Place, value: unknown, more?: object): void => {
+  if (place.id !== undefined)
+    write(place, { type: "tool-output-available", toolCallId: place.id, output: resultJson(value), ...more } as Chunk)
+}
+
+const idIn = (options: Given): string => {
+  const { follower, id = "" } = placeIn(options)
+  return follower !== undefined && isUnique(id) ? id : options.toolCallId
+}
+
+const withCallbacks = async (
+  { generation }: Follower,
+  toolName: string,
+  input: unknown,
+  options: Given,
+  execute: () => Promise<unknown>
+): Promise<unknown> => {
+  const { context: toolContext, messages, toolCallId } = options
+  const call = { toolCallId, toolName, input }
+  const event = { callId: generation.callId, toolCall: { type: "tool-call", ...call }, messages, toolContext }
+  await generation.resume(messages)
+  await generation.notify("onToolExecutionStart", event)
+  const since = performance.now()
+  const ended = (end: object) =>
+    generation.notify("onToolExecutionEnd", {
+      ...event,
+      toolOutput: { ...call, ...end },
+      toolExecutionMs: performance.now() - since
+    })
+  try {
+    // a stop may have come during the callbacks
+    options.abortSignal?.throwIfAborted()
+    const output = await (generation.telemetry.executeTool?.({ ...event, toolCallId, execute } as never) ?? execute())
+    await ended({ type: "tool-result", output })
+    return output
+  } catch (error) {
+    await ended({ type: "tool-error", error })
+    throw error
+  }
+}
+
+/** The callbacks about the input of the model's own calls have run while it wrote them. */
+export const inChat = (toolName: string, definition: Callable, settings: ChatsOptions): Callable => {
+  const { onInputAvailable, onInputStart, ...rest } = definition
+  const mayShow = settings.showValues === true || !hidesValue(definition)
+  const run = async (input: unknown, options: Given): Promise<unknown> => {
+    const place = placeIn(options)
+    if (place.id === undefined && (onInputStart ?? onInputAvailable) !== undefined) {
+      await onInputStart?.call(definition, options)
+      await onInputAvailable?.call(definition, { ...options, input })
+    }
+    const answer = definition.execute(input, options)
+    if (!(Symbol.asyncIterator in Object(answer))) return answer
+    let [output, done]: [unknown, number] = [undefined, 0]
+    for await (output of answer as AsyncIterable<unknown>) {
+      options.abortSignal?.throwIfAborted()
+      contextOf(options)?.progress({ done: ++done })
+      const part = {
+        type: "tool-result",
+        toolCallId: options.toolCallId,
+        toolName,
+        input,
+        output,
+        preliminary: true
+      } as const
+      if (mayShow) show(place, await transformedValue(part, settings), { preliminary: true })
+    }
+    return output
+  }
+  const execute = (input: unknown, given: Given): Promise<unknown> => {
+    const place = placeIn(given)
+    const { follower } = place
+    const writer = writerFor({ write: (chunk, key) => write(place, chunk, key) }, given.toolCallId)
+    const options = { ...given, toolCallId: idIn(given), [writerKey]: writer }
+    if (follower === undefined) return run(input, options)
+    // without callbacks, `execute` starts in the fiber of its call, which `currentChat` needs
+    const isWatched = follower.generation.watchesCalls
+    return isWatched
+      ? withCallbacks(follower, toolName, input, options, () => run(input, options))
+      : run(input, options)
+  }
+  return { ...rest, execute }
+}
+
+/** Enters the context of the chat's request before the contexts that Toolscope itself keeps for a call. */
+export const inOwnRequest = <A>({ options }: Arrival, run: () => A): A =>
+  placeIn(options).follower?.within(run) ?? run()
+
+/** The value that the log stores. A replay skips the call, so everything that it has shown is stored first. */
+export const valueOf = async (
+  settings: ChatsOptions,
+  definition: Callable,
+  { input, options, tool }: Arrival,
+  returned: unknown
+): Promise<unknown> => {
+  const place = placeIn(options)
+  const call = { toolCallId: idIn(options), toolName: tool, input }
+  const output = await transformedValue({ type: "tool-result", ...call, output: returned }, settings)
+  const isHidden = hidesValue(definition)
+  if (place.id !== undefined) place.follower?.generation.values.set(place.id, output)
+  if (isHidden && settings.showValues === true) show(place, output)
+  if (place.hasWritten) await place.page?.flush()
+  return isHidden ? storedOutput(await definition.toModelOutput!({ ...call, output }), place.id !== undefined) : output
+}

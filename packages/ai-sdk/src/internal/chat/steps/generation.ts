@@ -1,0 +1,218 @@
+/**
+ * A `Generation` stands for one call of `streamText`: the steps that answer one message, and their callbacks.
+ *
+ * - **A replay is silent.** A step is reported right before the next call of the model, or at the end. So a stored answer shows that the
+ *   steps before it were reported, and only a crash in between reports one twice.
+ * - **A callback cannot fail the answer**, as in the SDK. The options that decide something can.
+ */
+import {
+  type Answer,
+  asJson,
+  type Chunk,
+  type Page,
+  type Prompt,
+  type Result
+} from "@toolscope/agent/internal/shared/chats"
+import { generateId, type Instructions, type ModelMessage, type ToolSet } from "ai"
+import { createRestrictedTelemetryDispatcher } from "ai/internal"
+import * as Arr from "effect/Array"
+import * as Effect from "effect/Effect"
+import * as Struct from "effect/Struct"
+import type { ChatContext } from "../context.ts"
+import type { ChatsOptions } from "../types.ts"
+import { type Content, modelMessagesOf, outputsOf, type Part, type Step, stepOf, summaryOf } from "./results.ts"
+
+type Telemetry = ReturnType<typeof createRestrictedTelemetryDispatcher<ToolSet, ChatContext, any>>
+type Name = keyof Telemetry & keyof ChatsOptions
+type Callback = ((event: never) => unknown) | undefined
+
+export const quietly = async (name: string, callback: Callback, event: unknown): Promise<void> => {
+  try {
+    await callback?.(event as never)
+  } catch (error) {
+    Effect.runSync(Effect.logError(`createChats(): ${name} has thrown`, error))
+  }
+}
+
+export class Generation {
+  readonly callId = `call-${generateId()}`
+  readonly chat: ChatContext
+  readonly telemetry: Telemetry
+  readonly steps: Array<Step> = []
+  /** The values of `execute` by the ids of their calls, before `toModelOutput`. */
+  readonly values = new Map<string, unknown>()
+  /** `prepareStep` changes these for the later steps too. `messages` stand for the first `replaces` of the conversation. */
+  readonly carried: {
+    runtimeContext: ChatContext
+    instructions?: Instructions
+    messages?: Array<ModelMessage>
+    replaces?: number
+  }
+  private readonly options: ChatsOptions
+  private readonly page: Page
+  /** The answer that is no step yet, because its results may follow. `at` is its place in the conversation. */
+  private open:
+    | {
+        readonly answer: Answer
+        readonly at: number
+        readonly request: Step["request"]
+        outputs: ReadonlyArray<Content & Part>
+      }
+    | undefined
+  private unreported: { readonly step: Step; readonly outputs: ReadonlyArray<Part> } | undefined
+  /** Whether the telemetry of this process has seen the start. */
+  private isTraced = false
+
+  constructor(options: ChatsOptions, page: Page, chat: ChatContext) {
+    const { runtimeContext, telemetry } = options
+    this.options = options
+    this.page = page
+    this.chat = chat
+    this.carried = { runtimeContext: { ...runtimeContext, ...chat } }
+    this.telemetry = createRestrictedTelemetryDispatcher<ToolSet, ChatContext, any>({
+      ...(telemetry && { telemetry }),
+      includeRuntimeContext: telemetry?.includeRuntimeContext,
+      includeToolsContext: telemetry?.includeToolsContext
+    })
+  }
+
+  get watchesCalls(): boolean {
+    const { options } = this
+    const {
+      integrations = Reflect.get(globalThis, "AI_SDK_TELEMETRY_INTEGRATIONS") as [] | undefined,
+      isEnabled = true
+    } = options.telemetry ?? {}
+    return (
+      (options.onToolExecutionStart ?? options.onToolExecutionEnd) !== undefined ||
+      (isEnabled && Arr.ensure(integrations ?? []).length > 0)
+    )
+  }
+
+  async notify(name: Name, event: object): Promise<void> {
+    await Promise.all([quietly(name, this.options[name], event), quietly("telemetry", this.telemetry[name], event)])
+  }
+
+  /** Shows a part of the stream to `onChunk` and `messageMetadata`. */
+  async observe(part: Part): Promise<void> {
+    const { messageMetadata, onChunk } = this.options
+    if (onChunk !== undefined) await quietly("onChunk", onChunk, { chunk: part })
+    if (messageMetadata === undefined) return
+    const write = async (): Promise<void> => {
+      const metadata = await messageMetadata({ part, chat: this.chat })
+      if (metadata != null) this.page.write(asJson({ type: "message-metadata", messageMetadata: metadata }) as Chunk)
+    }
+    await quietly("messageMetadata", write, undefined)
+  }
+
+  /** Each run of the chat is a trace of its own, but the application hears only of the first start. */
+  async start(event: object): Promise<void> {
+    if (this.isTraced) return
+    this.isTraced = true
+    const whole = { operationId: "ai.streamText", maxRetries: 0, ...event }
+    if (this.steps.length > 0 || this.open !== undefined) return quietly("telemetry", this.telemetry.onStart, whole)
+    await this.notify("onStart", whole)
+    await this.observe({ type: "start" })
+  }
+
+  /** A call that continues after an approval or a restart needs a step around its span. */
+  async resume(messages: ReadonlyArray<ModelMessage>): Promise<void> {
+    if (this.isTraced) return
+    const { model } = { model: { provider: "", modelId: "" }, ...(this.open?.answer.step as object) }
+    const event = {
+      ...model,
+      callId: this.callId,
+      messages,
+      runtimeContext: this.carried.runtimeContext,
+      toolsContext: {}
+    }
+    await this.start(event)
+    await quietly("telemetry", this.telemetry.onStepStart, {
+      ...event,
+      stepNumber: this.steps.length,
+      steps: this.steps
+    })
+  }
+
+  onAnswer(answer: Answer, at: number, request: Step["request"]): void {
+    this.unreported = undefined
+    if (answer.isUnasked !== true) this.open = { answer, at, request, outputs: [] }
+  }
+
+  onResults(results: ReadonlyArray<Result>): void {
+    if (this.open !== undefined) this.open.outputs = outputsOf(this.open.answer, results, this.values)
+  }
+
+  /** Makes a step of the last answer, whose results `history` now has. */
+  closeStep(history: Prompt.Prompt): void {
+    if (this.open === undefined) return
+    const { answer, at, outputs, request } = this.open
+    const content = history.content.slice(at, at + 2).filter(({ role }) => role !== "user")
+    const place = {
+      callId: this.callId,
+      stepNumber: this.steps.length,
+      runtimeContext: this.carried.runtimeContext,
+      request
+    }
+    const step = stepOf(answer, outputs, { ...place, messages: modelMessagesOf({ content }) })
+    this.steps.push(step)
+    this.unreported = { step, outputs }
+    this.open = undefined
+  }
+
+  async report(): Promise<void> {
+    const { outputs = [], step } = this.unreported ?? {}
+    this.unreported = undefined
+    if (step === undefined) return
+    for (const output of outputs) await this.observe(output)
+    await this.observe({
+      type: "finish-step",
+      ...Struct.pick(step, ["finishReason", "performance", "providerMetadata", "rawFinishReason", "response", "usage"])
+    })
+    await this.notify("onStepEnd", step)
+  }
+
+  async isStopped(): Promise<boolean> {
+    if (this.steps.length === 0) return false
+    const verdicts = Arr.ensure(this.options.stopWhen ?? []).map(async (holds) => holds({ steps: [...this.steps] }))
+    return (await Promise.all(verdicts)).some(Boolean)
+  }
+
+  async finish(stoppedBy: "model" | "stop-condition"): Promise<void> {
+    await this.report()
+    const last = this.steps.at(-1)
+    if (last === undefined) return this.abort()
+    const summary = summaryOf(this.steps, stoppedBy)
+    const { finishReason, rawFinishReason, text } = last
+    await this.observe({ type: "finish", finishReason, rawFinishReason, stoppedBy, totalUsage: summary.usage })
+    const parsed = this.options.output?.parseCompleteOutput({ text }, last)
+    await this.notify("onEnd", {
+      ...summary,
+      ...(parsed && { output: (await parsed.catch(() => undefined)) as unknown })
+    })
+  }
+
+  async abort(): Promise<void> {
+    await this.report()
+    await this.observe({ type: "abort" })
+    await this.notify("onAbort", { callId: this.callId, steps: this.steps })
+  }
+
+  /** The steps before the failure have cost tokens, so `onEnd` still gets them. */
+  async fail(error: unknown): Promise<void> {
+    await this.report()
+    await this.observe({ type: "error", error })
+    await this.notify("onError", { callId: this.callId, error })
+    if (this.steps.length > 0)
+      await quietly("onEnd", this.options.onEnd, { ...summaryOf(this.steps, "model"), finishReason: "error" })
+  }
+
+  /** Ends the spans of an answer that a later run continues. */
+  async pause(history: Prompt.Prompt): Promise<void> {
+    if (!this.isTraced) return
+    if (this.open === undefined)
+      return quietly("telemetry", this.telemetry.onAbort, { callId: this.callId, steps: this.steps })
+    this.closeStep(history)
+    await quietly("telemetry", this.telemetry.onStepEnd, this.steps.at(-1))
+    await quietly("telemetry", this.telemetry.onEnd, summaryOf(this.steps, "model"))
+  }
+}

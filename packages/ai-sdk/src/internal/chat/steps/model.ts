@@ -1,0 +1,190 @@
+/**
+ * Makes each request of a chat through the SDK's own call of a model, so that its options, converters and telemetry apply.
+ */
+import type { AiSdkModel } from "@toolscope/agent"
+import { Asking } from "@toolscope/agent/internal/shared/chats"
+import {
+  experimental_streamLanguageModelCall as callModel,
+  type Instructions,
+  type ModelMessage,
+  type SystemModelMessage
+} from "ai"
+import { createDefaultDownloadFunction, mergeObjects, resolveLanguageModel } from "ai/internal"
+import * as Fiber from "effect/Fiber"
+import { isNotUndefined } from "effect/Predicate"
+import * as Record from "effect/Record"
+import * as Struct from "effect/Struct"
+import { providerIds } from "./callIds.ts"
+import type { Follower } from "./follower.ts"
+import { activeIn, inputForProvider, type Model, type Request, toolSetOf } from "./offer.ts"
+import { ofRequests, refused } from "./options.ts"
+import { Relay } from "./relay.ts"
+import { Written } from "./written.ts"
+
+const instructionsIn = (system: Array<SystemModelMessage>): Instructions | undefined =>
+  system.length > 1 || system[0]?.providerOptions !== undefined ? system : system[0]?.content
+
+/** Another attempt would only repeat a mistake of the application. */
+const mistake = (message: string, cause?: unknown): Error =>
+  Object.assign(new Error(message, { cause }), { isRetryable: false })
+
+/** Calls `prepareStep` once in a turn, however many attempts that has. */
+const prepare = async (
+  { generation: { carried, steps }, shared: { options }, turn }: Follower,
+  model: Model,
+  { prompt }: Request
+) => {
+  const first = prompt.findIndex(({ role }) => role !== "system")
+  const initialInstructions = instructionsIn(prompt.slice(0, first) as Array<SystemModelMessage>)
+  const whole = prompt.slice(first) as Array<ModelMessage>
+  // a summary has shortened the conversation
+  if ((carried.replaces ?? 0) > whole.length) Object.assign(carried, { messages: [], replaces: 0 })
+  const now = () => ({
+    instructions: carried.instructions ?? initialInstructions,
+    messages: [...(carried.messages ?? []), ...whole.slice(carried.replaces)],
+    runtimeContext: carried.runtimeContext,
+    toolsContext: {}
+  })
+  const ask = async () => {
+    const responseMessages = steps.flatMap(({ response }) => response.messages)
+    const initialMessages = whole.slice(0, whole.length - responseMessages.length)
+    const given = await options.prepareStep?.({
+      ...now(),
+      model,
+      steps: [...steps],
+      stepNumber: steps.length,
+      initialInstructions,
+      initialMessages,
+      responseMessages
+    })
+    const { messages, runtimeContext, ...rest } = given ?? {}
+    const instructions = given?.instructions ?? (rest as { readonly system?: Instructions }).system
+    const wrong = Object.keys(rest).find((key) => Object.hasOwn(refused, key))
+    if (wrong !== undefined) throw new Error(`it returned ${wrong}, but ${refused[wrong]!}`)
+    if (options.code !== undefined && given?.activeTools !== undefined)
+      throw new Error("activeTools cannot change inside a program of code mode: use offer")
+    Object.assign(
+      carried,
+      Record.filter({ instructions, messages, runtimeContext }, isNotUndefined),
+      messages && { replaces: whole.length }
+    )
+    return given
+  }
+  const given = await (turn.prepared ??= ask().catch((cause: unknown) =>
+    Promise.reject(mistake(`prepareStep has failed: ${String(cause)}`, cause))
+  ))
+  return { given: given ?? {}, ...now() }
+}
+
+/** Undoes what the agent has changed in the calls of earlier answers. A result returns with the options of its call, as in the SDK. */
+const forProvider = (
+  prompt: Request["prompt"],
+  { shared: { definitions } }: Follower,
+  provider: string
+): Request["prompt"] => {
+  const idOf = providerIds()
+  const optionsOf = new Map<string, unknown>()
+  const readsSignatures = /google|vertex|gateway/.test(provider) && !provider.includes("anthropic")
+  return prompt.map((message) => {
+    if (message.role === "system" || message.role === "user") return message
+    const content = message.content.flatMap((part): object => {
+      if (part.type === "text") return part.text.trim() === "" && !readsSignatures ? [] : part
+      if (part.type !== "tool-call" && part.type !== "tool-result") return part
+      const toolCallId = idOf(part.toolCallId)
+      if (part.type === "tool-result")
+        return { ...part, toolCallId, providerOptions: part.providerOptions ?? optionsOf.get(toolCallId) }
+      if (part.providerExecuted === true) return part
+      optionsOf.set(toolCallId, part.providerOptions)
+      return { ...part, toolCallId, input: inputForProvider(definitions.get(part.toolName), part.input) }
+    })
+    return { ...message, content } as typeof message
+  })
+}
+
+const ask = async (follower: Follower, own: Model, request: Request): Promise<{ readonly stream: ReadableStream }> => {
+  const {
+    generation,
+    shared: { definitions, options },
+    turn
+  } = follower
+  const { callId, steps, telemetry } = generation
+  const { given, ...prompt } = await prepare(follower, own, request)
+  const model = given.model === undefined ? own : resolveLanguageModel(given.model)
+  const { modelId, provider } = model
+  const activeTools = given.activeTools ?? (options.code === undefined ? options.activeTools : undefined)
+  const { tools: all = [], prompt: _, toolChoice: closing, ...base } = request
+  if (activeTools !== undefined) turn.active = [...activeTools, "toolscope_read_more"]
+  const tools = toolSetOf(activeTools === undefined ? all : activeIn(all, activeTools), definitions)
+  const toolChoice = closing?.type === "none" ? "none" : (given.toolChoice ?? options.toolChoice)
+  const settings = {
+    ...base,
+    ...Record.filter(Struct.pick(given as Record<string, unknown>, ofRequests), isNotUndefined),
+    ...Struct.pick(prompt, ["instructions", "messages"]),
+    providerOptions: mergeObjects(base.providerOptions, given.providerOptions),
+    toolOrder: given.toolOrder ?? options.toolOrder,
+    output: options.output,
+    toolChoice,
+    tools,
+    callId
+  }
+  const event = { ...Struct.omit(settings, ["abortSignal"]), ...prompt, activeTools, modelId, provider }
+  await generation.start(event)
+  const written = new Written(follower, provider)
+  let isSent = false
+  const doStream: Model["doStream"] = async (sent) => {
+    isSent = true
+    const result = await model.doStream({ ...sent, prompt: forProvider(sent.prompt, follower, provider) })
+    return { ...result, stream: result.stream.pipeThrough(written.tap()) }
+  }
+  // the address of a user's file goes to the provider as it is
+  const download: typeof options.experimental_download = async (files) =>
+    isSent ? createDefaultDownloadFunction()(files) : files.map(() => null)
+  const result = await callModel({
+    ...settings,
+    model: {
+      specificationVersion: "v4",
+      modelId,
+      provider,
+      doStream,
+      supportedUrls: (model as Partial<Model>).supportedUrls ?? {}
+    },
+    allowSystemInMessages: true,
+    download: options.experimental_download ?? download,
+    includeRawChunks: options.include?.rawChunks,
+    repairToolCall: options.repairToolCall && written.repairing(options.repairToolCall),
+    executeLanguageModelCallInTelemetryContext: telemetry.executeLanguageModelCall,
+    onLanguageModelCallStart: (start: object) => generation.notify("onLanguageModelCallStart", start),
+    onLanguageModelCallEnd: (end: object) => generation.notify("onLanguageModelCallEnd", end),
+    onStart: async ({ promptMessages }: { readonly promptMessages: unknown }) => {
+      if (turn.started !== undefined) return
+      turn.started = { ...event, promptMessages, stepNumber: steps.length, steps: [...steps] }
+      await generation.notify("onStepStart", turn.started)
+    }
+  } as unknown as Parameters<typeof callModel>[0])
+  const { requestBody, requestMessages } = options.include ?? {}
+  turn.request = {
+    ...(requestBody && { body: result.request?.body }),
+    ...(requestMessages && { messages: prompt.messages })
+  }
+  const relay = new Relay(follower, written, { tools, model: { modelId, provider }, abortSignal: request.abortSignal })
+  return { stream: ReadableStream.from(relay.partsOf(result.stream)) }
+}
+
+/** Summaries and sub-agents use the model as it is. */
+export const stepping = (model: AiSdkModel.Model): AiSdkModel.Model => {
+  if (typeof model.doStream !== "function") return model
+  const { modelId, provider, specificationVersion } = model
+  const doStream = (request: never): PromiseLike<unknown> => {
+    const follower = Fiber.getCurrent()?.getRef(Asking) as Follower | undefined
+    if (follower === undefined) return model.doStream(request)
+    const { turn } = follower
+    turn.error = undefined
+    return follower
+      .within(() => ask(follower, model as Model, request))
+      .catch((error: unknown) => {
+        turn.error = error
+        throw error
+      })
+  }
+  return { modelId, provider, specificationVersion, doStream }
+}

@@ -39,7 +39,7 @@ const layers = [
     "Excerpt",
     "Judgement"
   ],
-  ["tool", "Tool", "Toolset", "Commit", "Question", "QuestionError", "Questions"],
+  ["tool", "Authorize", "Tool", "Toolset", "Commit", "Question", "QuestionError", "Questions"],
   ["decision", "Decision"],
   ["plan", "Plan", "PlanError", "PlanDocument", "StrictSchema"],
   ["admission"],

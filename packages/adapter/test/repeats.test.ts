@@ -34,8 +34,10 @@ describe("a repeat of a change in doubt", () => {
       onRepeat: async ({ warning }: any) => (warnings.push(warning), answers.shift())
     })
     await pay()
-    const outcomes = [await pay(), await pay(), await pay()].map(({ outcome }) => outcome)
-    assert.deepStrictEqual([outcomes, keys.length], [["Denied", "Succeeded", "Denied"], 2])
+    const outcomes = [await pay(), await pay(), await pay({ prompt: () => 2 }), await pay({ prompt: () => 2 })].map(
+      ({ outcome }) => outcome
+    )
+    assert.deepStrictEqual([outcomes, keys.length], [["Denied", "Denied", "Succeeded", "Denied"], 2])
     assert.include(warnings[0], `may have happened (key ${keys[0]})`)
   })
 

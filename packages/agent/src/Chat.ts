@@ -25,7 +25,7 @@ import { makeService } from "./internal/service/service.ts"
 export { ChatEvent as Event } from "./internal/service/events/chatEvent.ts"
 export type { Current, Options, WithServices } from "./internal/options/chat.ts"
 export type { Host, Requests, Store } from "./internal/options/host.ts"
-export type { Listed, Service } from "./internal/service/methods.ts"
+export type { Allowance, Listed, Service } from "./internal/service/methods.ts"
 
 /**
  * The chats of an application. Provide it with {@link layer}.

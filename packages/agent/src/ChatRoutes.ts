@@ -11,6 +11,8 @@
  * | `GET /ID/messages` | returns the history, as messages of the protocol |
  * | `GET /ID/files/MESSAGE/INDEX` | returns an attachment |
  * | `PATCH /ID`, `DELETE /ID` | sets the `title` of the chat; deletes it |
+ * | `GET /ID/allowances` | lists the tools that the user has allowed for the whole chat |
+ * | `POST /ID/revoke` | takes `{ tool }`, and ends that allowance |
  * | `POST /ID/stop` | stops the chat. A client that only aborts its request stops nothing |
  *
  * @since 0.3.0

@@ -132,7 +132,7 @@ describe("a toolkit of effect/ai", () => {
         inTime
       )
       const asked = end._tag === "Suspended" ? end.questions.map(({ call }) => call) : []
-      assert.deepStrictEqual(asked, ["/always", "/byParams", "/hangs", "/dies"])
+      assert.deepStrictEqual(asked, ["/always", "/byParams", "/dies", "/hangs"])
     })
   )
 

@@ -10,3 +10,4 @@
 export type * from "./internal/data/formats.ts"
 export type { RunEvent } from "./internal/data/runEvent.ts"
 export type * from "./internal/data/inboxFormat.ts"
+export type * from "./internal/data/authorizeFormat.ts"

@@ -266,10 +266,14 @@ const lastAttemptDidNothing = ({ contract: { commit, failure }, error, outcome }
 }
 
 /** The question that ended the call is the one that was not answered, or else an approval that was answered with no. */
-const denialOf = ({ calls, id }: Format.CallReport, questions: ReadonlyArray<Format.Question>): string | undefined => {
+const denialOf = (
+  { calls, denial, id }: Format.CallReport,
+  questions: ReadonlyArray<Format.Question>
+): string | undefined => {
   const inner = calls?.findLast(({ outcome }) => outcome === "Denied")
   if (inner !== undefined)
     return denialOf(inner, inner.calls ? questions : questions.filter(({ runId }) => runId === inner.runId))
+  if (denial !== undefined) return denial
   const own = questions.filter(({ call }) => call === id)
   const refused = own.findLast(({ state }) => state !== "answered") ?? own.find(({ kind }) => kind === "approval")
   if (refused === undefined) return undefined

@@ -11,7 +11,7 @@
  * | `Cancelled` | was stopped, and no change remains |
  * | `Unknown` | gave no answer, and changed something or may have: check before you repeat it |
  * | `Skipped` | never started |
- * | `Denied` | was refused by a person, or nobody answered in time |
+ * | `Denied` | was refused by a person or by `authorize`, or nobody answered in time |
  * | `Suspended` | still waits for a person's answer |
  *
  * @since 0.1.0

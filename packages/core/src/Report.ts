@@ -108,6 +108,7 @@ export const callToJson = (call: CallReport): Json["calls"][number] => {
       ? { value: maskModelAnswer(tool, encodeValue(outcome.value)) as Schema.Json }
       : {}),
     ...("error" in outcome ? { error: json.error(outcome.error, encodeError) } : {}),
+    ...(outcome._tag === "Denied" && outcome.why !== undefined ? { denial: outcome.why } : {}),
     ...rest,
     ...(afterStop === undefined ? {} : { afterStop: json.error(afterStop, encodeError) }),
     ...(calls === undefined ? {} : { calls: calls.map((inner) => ({ ...callToJson(inner), runId: inner.runId })) })

@@ -5,6 +5,7 @@
  */
 export * as AtomicError from "./AtomicError.ts"
 export * as Attempt from "./Attempt.ts"
+export * as Authorize from "./Authorize.ts"
 export * as Budget from "./Budget.ts"
 export * as CallError from "./CallError.ts"
 export * as Commit from "./Commit.ts"

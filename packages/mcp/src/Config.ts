@@ -68,7 +68,7 @@ const respelled = (own: unknown): unknown => {
  * A configuration from JSON.
  *
  * Unknown keys are refused, because an ignored filter could offer a forbidden tool; a few harmless ones of other
- * clients, such as `description`, `autoApprove` and `timeout`, are ignored. Filters that Toolscope cannot apply are
+ * clients, such as `description` and `timeout`, are ignored. Filters that Toolscope cannot apply are
  * refused too: an excluded pattern such as `delete_*`, or a filter for the whole file.
  *
  * `serverUrl` and `httpUrl` mean the same as `url`, and the types `streamable-http` and `streamableHttp` the same as

@@ -27,6 +27,7 @@ import {
 } from "@modelcontextprotocol/server"
 import { serveStdio } from "@modelcontextprotocol/server/stdio"
 import type { Report, Tool } from "@toolscope/core"
+import type * as Authorize from "@toolscope/core/Authorize"
 import { version } from "@toolscope/support/version"
 import * as Data from "effect/Data"
 import * as Deferred from "effect/Deferred"
@@ -78,6 +79,12 @@ export interface Options {
   readonly approvalExpires?: Duration.Input
   /** Starts no call with side effects while an approval of the same request is open. Reads continue. Default `false`. */
   readonly approveFirst?: boolean
+  /**
+   * Allows or denies each call, or asks the user of the host.
+   *
+   * @since 0.4.0
+   */
+  readonly authorize?: Authorize.Rule
   /**
    * Whether a call that is equal to one in doubt needs the approval of the host's user. If the host cannot ask, the first
    * such call is refused. Default `true`.
@@ -317,7 +324,7 @@ const sharedOf = (
     }
     const requests = new Requests(
       yield* Effect.context(),
-      Struct.pick(options, ["approval", "approvalExpires", "approveFirst"]),
+      Struct.pick(options, ["approval", "approvalExpires", "approveFirst", "authorize"]),
       options.onReport
     )
     const { holdRepeats = true } = options

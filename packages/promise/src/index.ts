@@ -14,7 +14,9 @@
  */
 export type {
   Amounts,
+  Authorization,
   Budget,
+  CallToAuthorize,
   Change,
   ContractData,
   Duration,
@@ -72,6 +74,7 @@ export type {
 export type {
   Answers,
   Approval,
+  Authorize,
   Ask,
   Asked,
   AskForResult,

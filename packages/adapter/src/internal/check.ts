@@ -111,6 +111,7 @@ const sharedOptions: Rules = {
   despite: expectFunction,
   holdRepeats: expecting('true, false or "message"', (u) => typeof u === "boolean" || u === "message"),
   onRepeat: expectFunction,
+  authorize: expectFunction,
   onEvent: expectFunction,
   drain: expectFinite,
   undo: expectFinite,

@@ -19,5 +19,16 @@ export const askingRepeats =
     return asked.answer(question.id, isAllowed === true)
   }
 
+/** Answers the approvals that `authorize` demands. The question of a paused call must stay open. */
+export const askingApprovals = ({ authorize, onApproval }: Options): OnQuestion | undefined =>
+  (authorize ?? onApproval) &&
+  (async (question, { answer, deny, signal }) => {
+    if (question.kind !== "approval") return
+    if (onApproval === undefined)
+      return deny(question.id, { reason: "it needs an approval, and the application has no onApproval" })
+    const isAllowed: unknown = await onApproval(question, { signal })
+    return answer(question.id, isAllowed === true)
+  })
+
 /** The guard of each turn that has one, by its `TurnState`. That type is public, and a guard is not. */
 export const guardsOfTurns: WeakMap<object, Guard> = new WeakMap()

@@ -32,6 +32,8 @@ export class Guards {
     const { guard, prompts } = this.entryOf(conversation)
     const name = typeof prompt === "object" && prompt !== null ? nameOf(prompt) : prompt
     if (!prompts.has(name)) guard.hear()
+    // without messages, a denial would last for good
+    if (prompt === undefined) guard.memory.written++
     prompts.add(name)
     return guard
   }

@@ -2,14 +2,15 @@
  * `Turns`: calls join a turn, the turn runs as one fan-out in the session of its conversation, and every call gets one result.
  */
 import { checkSessionOptions, type Contract, Excerpt, type Tool } from "@toolscope/promise"
+import { asOwn } from "@toolscope/promise/internal/shared/authorize"
 import type { Guard } from "@toolscope/promise/internal/shared/repeats"
 import { currentCall, Joined, joiningTool } from "./attempt.ts"
 import { asWrite, checkIdentity, contractOf } from "./bridge.ts"
 import { reportTo } from "./callbacks.ts"
-import { check, expecting } from "./check.ts"
+import { check, expectFunction, expecting } from "./check.ts"
 import { defined, openConversation, type TurnState } from "./conversation.ts"
 import { Gather } from "./gather.ts"
-import { askingRepeats, guardsOfTurns } from "./guardOf.ts"
+import { askingApprovals, askingRepeats, guardsOfTurns } from "./guardOf.ts"
 import { Guards } from "./guards.ts"
 import { earlierResult, isKnown, onceKeyOf, remember } from "./once.ts"
 import { Room, shorten } from "./room.ts"
@@ -84,14 +85,27 @@ export class Turns {
 
   constructor(where: string, options: Options = {}, framework: Framework = {}) {
     const further = Object.fromEntries((framework.options ?? []).map((name) => [name, undefined]))
-    check(where, options, { options: further, settings: { result: expectSchema }, tools: framework.tools })
+    check(where, options, {
+      options: { ...further, onApproval: expectFunction },
+      settings: { result: expectSchema },
+      tools: framework.tools
+    })
     this.where = where
     this.options = options
     this.framework = framework
-    const { budget, limits, loop = Infinity, onEvent, retryRatio } = options
+    const { authorize, budget, limits, loop = Infinity, onEvent, retryRatio } = options
     // a paused call asks a question that must stay open
-    const asking = options.onRepeat && ({ onQuestion: askingRepeats(options), questions: "suspend" } as const)
-    const ofSession = { tools: [], keep: 0, loop, ...asking, ...defined({ budget, limits, onEvent, retryRatio }) }
+    const approving = askingApprovals(options)
+    const asking =
+      (options.onRepeat ?? approving) &&
+      ({ onQuestion: askingRepeats(options, approving), questions: "suspend" } as const)
+    const ofSession = {
+      tools: [],
+      keep: 0,
+      loop,
+      ...asking,
+      ...defined({ authorize, budget, limits, onEvent, retryRatio })
+    }
     try {
       checkSessionOptions(ofSession)
       for (const name of Object.keys({ ...options.contracts, ...options.settings })) this.toolOf(name)
@@ -267,7 +281,7 @@ export class Turns {
       const stated = this.approved.has(name) ? asWrite(contractOf(said)) : contractOf(said)
       const contract = "tools" in stated ? stated : (this.framework.contractOf?.(stated, said !== undefined) ?? stated)
       made = joiningTool(name, contract, own(this.options.settings, name) ?? {}, (key) => this.byKey.get(key)!)
-      this.tools.set(name, made)
+      this.tools.set(name, name === Excerpt.toolName ? asOwn(made) : made)
     }
     return made
   }

@@ -2,6 +2,7 @@
  * The options that all adapters share, and the results of calls.
  */
 import type {
+  Authorize,
   Amounts,
   CallReport,
   Contract,
@@ -126,6 +127,18 @@ export interface Options extends TurnOptions, Pick<SessionOptions, "budget" | "l
    * @since 0.4.0
    */
   readonly onRepeat?: (question: Question, asked: { readonly signal: AbortSignal }) => boolean | PromiseLike<boolean>
+  /**
+   * Allows or denies each call at any depth, or asks a person through `onApproval`. `params` are the input that the framework has passed on.
+   *
+   * @since 0.4.0
+   */
+  readonly authorize?: Authorize
+  /**
+   * Asks a person about a call while its turn waits. Only `true` lets the call run. Default: `"ask"` denies the call.
+   *
+   * @since 0.4.0
+   */
+  readonly onApproval?: (question: Question, asked: { readonly signal: AbortSignal }) => boolean | PromiseLike<boolean>
   /** Called after each turn. We never wait for it, and only log its errors. */
   readonly onReport?: (turn: Turn) => unknown
   /**

@@ -1,8 +1,10 @@
 /**
  * Approvals, which the AI SDK keeps in the messages. Messages may be sent twice, so we claim an approval before its call starts.
  */
+import { jsonOf } from "@toolscope/adapter/internal/shared/portable"
 import type { Contract } from "@toolscope/promise"
-import type { ModelMessage, ToolApprovalRequest } from "ai"
+import type { ModelMessage, ToolApprovalRequest, ToolCallPart } from "ai"
+import * as Equal from "effect/Equal"
 import type { Result } from "./arrival.ts"
 import type { ApprovalResponse } from "./types.ts"
 
@@ -78,3 +80,24 @@ export const remembered = (approval: string): Promise<Result> | undefined => res
 /** True if the contract alone requires an approval. */
 export const asksByContract = (contract: Contract): boolean =>
   contract.effect !== "none" && contract.compensate === undefined
+
+export const deniedBefore = "a person has already refused this call, and has not written since"
+
+/** Whether a person has denied an equal call since their last message. A call that they have approved beside it still runs. */
+export const wasDenied = (
+  messages: ReadonlyArray<ModelMessage>,
+  call: { readonly toolCallId: string; readonly toolName: string; readonly input: unknown }
+): boolean => {
+  const since = messages.slice(messages.findLastIndex(({ role }) => role === "user") + 1)
+  const [calls, asked] = [new Map<string, ToolCallPart>(), new Map<string, ToolCallPart | undefined>()]
+  for (const { content } of since)
+    for (const part of typeof content === "string" ? [] : content) {
+      if (part.type === "tool-call") calls.set(part.toolCallId, part)
+      if (part.type === "tool-approval-request" && part.isAutomatic !== true)
+        asked.set(part.approvalId, calls.get(part.toolCallId))
+      const denied = part.type === "tool-approval-response" && !part.approved ? asked.get(part.approvalId) : undefined
+      if (denied?.toolName === call.toolName && Equal.equals(jsonOf(denied.input), jsonOf(call.input)))
+        return !approvalsIn(messages).has(call.toolCallId)
+    }
+  return false
+}

@@ -10,6 +10,7 @@ import {
 import type { ToolSet } from "ai"
 import { isObject } from "effect/Predicate"
 import { type Callable, notHonoured } from "./inProgram.ts"
+import { wrongToolApproval } from "./toolApproval.ts"
 import type { Options } from "./types.ts"
 
 const expectBoolean = expecting("true or false", (u) => typeof u === "boolean")
@@ -21,6 +22,7 @@ const ownOptions = {
   approvalExpires: expectDuration,
   approveFirst: expectBoolean,
   signal: expecting("an AbortSignal", (u) => u instanceof AbortSignal),
+  toolApproval: undefined,
   id: undefined,
   keep: undefined,
   onQuestion: expectFunction
@@ -32,7 +34,11 @@ export const check = (tools: ToolSet, options: Options<any>): void => {
     options: ownOptions,
     settings: { approvalExpires: expectDuration, streams: expectBoolean },
     tools: Object.keys(tools),
-    together: () => [...wrongContracts(tools, options), ...(options.code ? wrongWithCode(tools, options) : [])]
+    together: () => [
+      ...wrongToolApproval({ tools, toolApproval: options.toolApproval }),
+      ...wrongContracts(tools, options),
+      ...(options.code ? wrongWithCode(tools, options) : [])
+    ]
   })
 }
 

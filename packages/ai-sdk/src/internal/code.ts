@@ -2,7 +2,15 @@
  * Code mode: the model gets one tool, `run_code`, whose programs call the application's tools. The AI SDK never sees those calls, so we check their
  * input and ask for their approvals ourselves.
  */
-import type { StandardResult, StandardSchema, Tool, ToolOptions } from "@toolscope/promise"
+import type {
+  Authorization,
+  CallToAuthorize,
+  StandardResult,
+  StandardSchema,
+  Tool,
+  ToolOptions
+} from "@toolscope/promise"
+import { approvalBy } from "@toolscope/promise/internal/shared/authorize"
 import { asSchema, type FlexibleSchema, jsonSchema, type ToolExecutionOptions } from "ai"
 import { Arrival } from "./arrival.ts"
 import { contractOf, type Definition, issuesOf, toTool } from "./execute.ts"
@@ -19,6 +27,7 @@ import {
 } from "./inProgram.ts"
 import type { Reading } from "./reading.ts"
 import type { Around } from "./scope.ts"
+import { checkedContext, isCovered } from "./toolApproval.ts"
 import type { Options } from "./types.ts"
 
 export const runCodeName = "run_code"
@@ -27,7 +36,7 @@ interface Conversation {
   readonly around: Around
   readonly reading: Reading
   /** The options that the AI SDK passed to the programs that run now. They belong to one turn, so they share their messages and context. */
-  readonly outer: () => ToolExecutionOptions<any>
+  readonly outer: (call?: CallToAuthorize) => ToolExecutionOptions<any>
   /** Makes the value of a call from that of its `execute`. Default: what the model would read. */
   readonly toValue?: typeof valueOf
 }
@@ -71,24 +80,26 @@ export const innerTool = async (
   { around, outer, reading, toValue = valueOf }: Conversation,
   more: Pick<ToolOptions<string, StandardSchema>, "approver" | "toModelOutput" | "wholeInPrograms"> = {}
 ): Promise<Tool> => {
-  const { contextSchema, inputSchema, needsApproval = false } = definition
+  const { inputSchema, needsApproval = false } = definition
   const outputSchema = hidesValue(definition) ? undefined : definition.outputSchema
   const [input, output] = await Promise.all([jsonSchemaOf(inputSchema), jsonSchemaOf(outputSchema)])
   const execute: Definition["execute"] = (given, options) =>
     given instanceof Unchecked || needsPreparing(definition)
       ? executePrepared(name, definition, given, options)
       : definition.execute(given, options)
-  // a call is admitted synchronously, so a rule or a schema that needs time counts as yes
-  const approval = (params: unknown): boolean => {
-    if (typeof needsApproval !== "function") return needsApproval === true
-    if (params instanceof Unchecked) return true
-    const given = outer()
-    const checked = contextSchema === undefined ? { value: given.context } : checkOf(contextSchema)(given.context)
-    const asks: unknown =
-      "value" in checked ? needsApproval.call(definition, params, { ...given, context: checked.value }) : checked
-    if (asks instanceof Promise) asks.catch(() => {})
-    return Boolean(asks)
+  const rule = async (call: CallToAuthorize): Promise<Authorization> => {
+    const given = outer(call)
+    const [input, context] = [await decoded(call.params), await checkedContext(definition, given.context)]
+    const asks = await (needsApproval as (...args: Array<unknown>) => unknown).call(definition, input, {
+      ...given,
+      context
+    })
+    return asks ? "ask" : "allow"
   }
+  // a tool with a rule counts as a write, even if `toolApproval` replaces that rule
+  const isReplaced = isCovered(options.toolApproval, name)
+  const approval =
+    typeof needsApproval === "function" && !isReplaced ? approvalBy(rule) : () => needsApproval === true && !isReplaced
   const expires = limitOf(options, name)
   return toTool(name, definition, {
     contract: contractOf(options.contracts?.[name], false),
@@ -141,6 +152,10 @@ class Unchecked {
   }
 }
 
+/** The input of a call, once its schema has checked it. */
+export const decoded = async (params: unknown): Promise<unknown> =>
+  params instanceof Unchecked ? params.checked() : params
+
 /** Yields, so that it can pass on the values of a streaming tool. */
 async function* executePrepared(
   name: string,
@@ -148,7 +163,7 @@ async function* executePrepared(
   given: unknown,
   options: ToolExecutionOptions<any>
 ): AsyncIterable<unknown> {
-  const input = given instanceof Unchecked ? await given.checked() : given
+  const input = await decoded(given)
   const answer = definition.execute(input, await prepare(name, definition, input, options))
   if (Symbol.asyncIterator in Object(answer)) yield* answer as AsyncIterable<unknown>
   else yield answer

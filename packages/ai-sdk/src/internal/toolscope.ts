@@ -14,17 +14,18 @@ import {
 } from "@toolscope/adapter/internal/shared/portable"
 import { Excerpt, type Contract, type SessionOptions, type Tool } from "@toolscope/promise"
 import type { FlexibleSchema, ToolExecutionOptions, ToolSet } from "ai"
-import { approvalsIn, asksByContract } from "./approvals.ts"
+import { approvalsIn } from "./approvals.ts"
 import { ApproveFirst } from "./approveFirst.ts"
 import { Arrival, type Requested } from "./arrival.ts"
+import { Asker } from "./asker.ts"
 import { contractOf, derivedContract, isStreaming, toTool, type Definition } from "./execute.ts"
 import { callerOf, wrapCaller } from "./callers.ts"
 import { check } from "./check.ts"
 import { jsonSchemaOf, runCodeName, runCodeOf } from "./code.ts"
 import { Digits } from "./exactIntegers.ts"
-import { asking, limitOf, needsToolApproval } from "./expiry.ts"
 import { Order } from "./order.ts"
 import { Reading } from "./reading.ts"
+import { Rulings } from "./rulings.ts"
 import { makeAround } from "./scope.ts"
 import { streamed } from "./stream.ts"
 import { ClaimingTurns } from "./claimingTurns.ts"
@@ -114,7 +115,10 @@ export const toolscope: {
   const given = Object.fromEntries(
     ofSession.flatMap((key) => (options[key] === undefined ? [] : [[key, options[key]]]))
   )
+  const { authorize, toolApproval } = options
+  const rulings = (authorize ?? toolApproval) && new Rulings({ authorize, toolApproval, tools: all }, contracts, byKey)
   const sessionOptions: SessionOptions = {
+    ...(rulings && { authorize: rulings.rule }),
     tools: [...bridged.values()],
     ...given,
     // a suspended turn could never continue, and would keep the effects of an unfinished `atomic`
@@ -150,13 +154,14 @@ export const toolscope: {
     }
     return arrival
   }
+  const asker = new Asker({ tools, contracts, options, gather, order, rulings })
   const wrapped = Object.fromEntries(
     Object.entries(tools).map(([name, definition]) => {
-      if (!isExecutable(definition)) return [name, definition]
+      if (!isExecutable(definition)) return [name, asker.ofClient(name, definition)]
       const digits = new Digits()
       const join = (definition: Executable) => ({
-        ...wrap(name, definition, options, { approveFirst, gather, order, reading }, (requested) =>
-          arrive(requested, digits.refusalOf(requested.input))
+        ...wrap(name, definition, options, { approveFirst, asker, gather, order, reading }, (requested) =>
+          arrive(requested, digits.refusalOf(requested.input) ?? asker.refusalOf(requested.options))
         ),
         ...(definition.inputSchema === undefined ? {} : { inputSchema: digits.watching(definition.inputSchema) })
       })
@@ -188,17 +193,7 @@ export const toolscope: {
   }
   return {
     tools: bridged.size === 0 ? wrapped : { ...wrapped, [Excerpt.toolName]: reading.readMore },
-    toolApproval: async ({ messages, toolCall, toolsContext }: any) => {
-      const { input, toolCallId, toolName } = toolCall as { input: unknown; toolCallId: string; toolName: string }
-      const contract = contracts.get(toolName)
-      const context: unknown = toolsContext?.[toolName]
-      const asks =
-        (contract !== undefined && asksByContract(contract)) ||
-        (await needs(tools[toolName], input, { toolCallId, messages, context }))
-      if (!order.asks(messages as object, toolCallId, asks)) return undefined
-      gather.withdraw(messages as object, toolCallId)
-      return asking(limitOf(options, toolName))
-    },
+    toolApproval: asker.toolApproval,
     signal: aborted.signal,
     stopped: () => options.signal?.aborted === true,
     drained,
@@ -223,6 +218,7 @@ const isExecutable = (definition: unknown): definition is Executable =>
 /** The state that the tools of one conversation share. */
 interface Conversation {
   readonly approveFirst: ApproveFirst | undefined
+  readonly asker: Asker
   readonly gather: Gather<object, Arrival>
   readonly order: Order
   readonly reading: Reading
@@ -232,7 +228,7 @@ const wrap = (
   name: string,
   definition: Executable,
   options: Options<any>,
-  { approveFirst, gather, order, reading }: Conversation,
+  { approveFirst, asker, gather, order, reading }: Conversation,
   arrive: (requested: Requested) => Arrival
 ): object => ({
   ...definition,
@@ -243,16 +239,7 @@ const wrap = (
     order.announce(given.messages, { toolCallId: given.toolCallId, toolName: name, input: given.input })
     return definition.onInputAvailable?.(given)
   },
-  ...(definition.needsApproval === undefined && !order.hasResource(name)
-    ? {}
-    : {
-        needsApproval: async (input: unknown, given: { readonly messages: object; readonly toolCallId: string }) => {
-          const asks = order.asks(given.messages, given.toolCallId, await needs(definition, input, given))
-          if (asks && limitOf(options, name) !== Infinity) throw new TypeError(`toolscope(): ${needsToolApproval}`)
-          if (asks) gather.withdraw(given.messages, given.toolCallId)
-          return asks
-        }
-      }),
+  ...asker.ofServer(name, definition),
   execute: executeOf(options.settings?.[name]?.streams ?? isStreaming(definition.execute), (requested) =>
     arrive({
       ...requested,
@@ -272,11 +259,3 @@ const executeOf = (streams: boolean, arrive: (requested: Omit<Requested, "execut
         if (result._tag === "Error") throw result.error
         return result.value
       }
-
-/** True if the tool itself requires an approval. */
-const needs = async (definition: unknown, input: unknown, given: object): Promise<boolean> => {
-  const { needsApproval } = (definition ?? {}) as { readonly needsApproval?: unknown }
-  return typeof needsApproval === "function"
-    ? Boolean(await needsApproval.call(definition, input, given))
-    : needsApproval === true
-}

@@ -3,6 +3,7 @@
  */
 /// <reference lib="esnext.disposable" preserve="true" />
 import type {
+  Authorize,
   Amounts,
   Contract,
   Duration,
@@ -18,6 +19,7 @@ import type {
   Usage
 } from "@toolscope/promise"
 import type {
+  ModelMessage,
   InferToolInput,
   InferToolOutput,
   Tool,
@@ -198,6 +200,19 @@ export interface Options<TOOLS extends ToolSet> extends Pick<
    * @since 0.4.0
    */
   readonly onRepeat?: (question: Question, asked: { readonly signal: AbortSignal }) => boolean | PromiseLike<boolean>
+  /**
+   * Allows or denies each call at any depth, or asks a person. A direct call asks through the AI SDK. A call inside another
+   * one, and one for a reviewer, asks through `onQuestion`.
+   *
+   * @since 0.4.0
+   */
+  readonly authorize?: Authorize<ModelMessage>
+  /**
+   * The `toolApproval` of the AI SDK. Given here, it covers the calls of programs too.
+   *
+   * @since 0.4.0
+   */
+  readonly toolApproval?: ToolApprovalConfiguration<NoInfer<TOOLS>, any>
   /** Says what each tool does to the world. */
   readonly contracts?: Contracts<TOOLS>
   /** How the calls of each tool run. */

@@ -17,9 +17,10 @@ import { type Call, longTime, parameters, type Path, planOf, settle, type Setup,
 const byName = <A>(tools: ReadonlyArray<Spec>, make: (spec: Spec) => A) =>
   Object.fromEntries(tools.map((spec) => [spec.name, make(spec)]))
 
-const optionsOf = ({ budget, isAtomic, resultLimits, tools }: Setup) => ({
+const optionsOf = ({ authorize, budget, isAtomic, resultLimits, tools }: Setup) => ({
   contracts: byName(tools, ({ contract }) => contract),
   settings: byName(tools, ({ cost, timeout = longTime }) => ({ timeout, ...(cost && { cost }) })),
+  ...(authorize && { authorize }),
   ...(budget && { budget }),
   ...(resultLimits && { resultLimits }),
   ...(isAtomic && { plan: (calls: ReadonlyArray<{ plan: Plan }>) => atomic(all(calls.map(({ plan }) => plan))) })
@@ -35,9 +36,7 @@ const aiToolOf = ({ execute, toModelOutput }: Spec) =>
 const openAiSdk = async (setup: Setup) => {
   const stop = new AbortController()
   const ts = await toolscope<ToolSet>(byName(setup.tools, aiToolOf), { ...optionsOf(setup), signal: stop.signal })
-  const toolApproval = byName(setup.tools, ({ approval }) =>
-    approval ? ("user-approval" as const) : ("not-applicable" as const)
-  )
+  const toolApproval = byName(setup.tools, ({ approval }) => (approval ? ("user-approval" as const) : undefined))
   const messages: Array<ModelMessage> = []
   let read = ""
   let approvalId: string | undefined
@@ -97,7 +96,9 @@ export const aiSdk: Path = {
 
 export const turns: Path = {
   open: async (setup) => {
-    const turns = new Turns("paths", optionsOf(setup))
+    const open: Array<(approved: boolean) => void> = []
+    const onApproval = () => new Promise<boolean>((resolve) => open.push(resolve))
+    const turns = new Turns("paths", { ...optionsOf(setup), ...(setup.authorize && { onApproval }) })
     const stop = new AbortController()
     let read = ""
     const join = async (turn: object, { call, params }: Call, i: number) => {
@@ -118,6 +119,7 @@ export const turns: Path = {
       },
       read: () => read,
       stop: () => (stop.abort(), settle()),
+      approve: (isApproved) => (open.pop()!(isApproved), settle()),
       [Symbol.asyncDispose]: () => (stop.abort(), turns.drained())
     }
   }
@@ -126,11 +128,13 @@ export const turns: Path = {
 /** The host calls a single tool by its name, and several with `fanout`. */
 export const gateway: Path = {
   fixedLimit: 4 * 1024 * 1024,
-  open: async ({ isAtomic, tools }) => {
+  open: async ({ authorize, isAtomic, tools }) => {
     const scope = Scope.makeUnsafe()
     const [ours, theirs] = InMemoryTransport.createLinkedPair()
-    await Effect.runPromise(Scope.provide(Gateway.serve(ours, { tools: tools.map(toolOf) }), scope))
-    const asks = tools.some(({ approval }) => approval !== undefined)
+    await Effect.runPromise(
+      Scope.provide(Gateway.serve(ours, { tools: tools.map(toolOf), ...(authorize && { authorize }) }), scope)
+    )
+    const asks = authorize !== undefined || tools.some(({ approval }) => approval !== undefined)
     const host = new Client({ name: "host", version: "1.0.0" }, { capabilities: asks ? { elicitation: {} } : {} })
     const open: Array<(approved: boolean) => void> = []
     if (asks)

@@ -94,6 +94,7 @@ const limitsOf = ({ resultLimits }: Setup) => (resultLimits === undefined ? {} :
 const optionsOf = (route: Route, setup: Setup) => ({
   ...route.options(setup.tools.map(toolOf), setup),
   ...limitsOf(setup),
+  ...(setup.authorize && { authorize: setup.authorize }),
   ...(setup.budget && { session: { budget: setup.budget } }),
   ...(setup.answer && { model: { ceiling: setup.answer.price, charge: () => setup.answer!.price } })
 })

@@ -3,7 +3,7 @@
  * brings the model's calls to those tools.
  */
 import type { Budget, Inbox, Tool } from "@toolscope/core"
-import { type Contract, type ExecuteContext, tool } from "@toolscope/promise"
+import { type Authorize, type Contract, type ExecuteContext, tool } from "@toolscope/promise"
 import * as z from "zod"
 
 /** A tool, in terms that every path can translate. */
@@ -32,6 +32,7 @@ export const call = (name: string, id = "a"): Call => ({ call: name, params: { i
 
 export interface Setup {
   readonly tools: ReadonlyArray<Spec>
+  readonly authorize?: Authorize
   /** The calls of a turn stand or fall together. */
   readonly isAtomic?: boolean
   readonly budget?: { readonly costs: Budget.Amounts }

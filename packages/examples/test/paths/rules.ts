@@ -123,6 +123,48 @@ const stricter = (spec: Spec): Spec => ({ ...spec, parameters: parameters.extend
 
 export const rules: ReadonlyArray<Rule> = [
   {
+    name: "authorize decides once about each read and write, tells the model its reason, and fails closed",
+    cells: everywhere,
+    check: async (path, { did, write }) => {
+      const seen: Array<string> = []
+      await using chat = await path.open({
+        tools: [write("pay"), read("look", () => did.push("look"))],
+        authorize: async ({ params, tool }) => {
+          if (tool === "steps" || tool === "clerk") return "allow"
+          const { id } = parameters.parse(params)
+          seen.push(id)
+          await sleep(20)
+          if (id === "throws") throw new Error("password")
+          return id === "allowed" ? "allow" : { decision: "deny", reason: "not today" }
+        }
+      })
+      await chat.turn(call("look", "denied"))
+      assert.include(chat.read(), "not today")
+      await chat.turn(call("pay", "throws"))
+      assert.include(chat.read(), "could not decide")
+      assert.notInclude(chat.read(), "password")
+      await chat.turn(call("pay", "allowed"))
+      assert.deepStrictEqual([did, seen], [["pay"], ["denied", "throws", "allowed"]])
+    }
+  },
+  {
+    name: "authorize asks a person, and decides again after the yes",
+    cells: everywhere,
+    check: async (path, { did, write }) => {
+      let hasRole = true
+      const authorize = ({ tool }: { tool: string }) => (tool !== "pay" ? "allow" : hasRole ? "ask" : "deny")
+      await using chat = await path.open({ tools: [write("pay")], authorize })
+      await chat.turn(call("pay", "a"))
+      assert.isEmpty(did)
+      await chat.approve!(true)
+      await chat.turn(call("pay", "b"))
+      hasRole = false
+      await chat.approve!(true)
+      assert.deepStrictEqual(did, ["pay"])
+      assert.include(chat.read(), "does not allow")
+    }
+  },
+  {
     name: "a call that needs an approval runs once after a yes, and never after a no",
     cells: { ...everywhere, turns: "the framework asks, and its adapter's tests cover that" },
     check: async (path, { did, write }) => {

@@ -114,6 +114,24 @@ describe("a tool of a server", () => {
     })
   )
 
+  it.live("asks for approvals as the keys of other clients say, and refuses a mode that we do not know", () =>
+    Effect.gen(function* () {
+      const entry = (more: object) => ({ ...server("plain", newFile(), { toolscope: { trust: true } }), ...more })
+      const tools = yield* McpTools.connect(
+        config({ listed: entry({ alwaysAllow: ["image"] }), writes: entry({ default_tools_approval_mode: "writes" }) })
+      )
+      const asking = tools.filter(({ approval, name }) => approval === "always" && /__(image|texts)$/.test(name))
+      assert.deepStrictEqual(
+        asking.map(({ name }) => name),
+        ["listed__texts", "writes__image"]
+      )
+      const error = yield* Effect.flip(
+        McpTools.connect(config({ odd: entry({ default_tools_approval_mode: "never" }) }))
+      )
+      assert.include(error.message, "/mcpServers/odd/default_tools_approval_mode")
+    })
+  )
+
   it.live("has the operator's contract, else the hints of a trusted server, else the most careful contract", () =>
     Effect.gen(function* () {
       const tools = yield* McpTools.connect(

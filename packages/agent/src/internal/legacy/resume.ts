@@ -36,7 +36,6 @@ export const resumed = (
     const run = yield* open(Struct.omit(options, ["answers", "deny", "by"]), stored.history, reader)
     const state = { ...stateOf(stored.history), ...Struct.pick(stored, ["turns", "input", "output"]) }
     yield* refreshTools(run)
-    run.tools.approvalContext.messages = state.history.content
     const dropped = new Map(stored.refused.map(({ id, told }) => [id, told as unknown as Explanation]))
     // the snapshot has the settings of the turn, so the application's cannot conflict with the model's
     const turn = without(yield* readTurn(run.tools, stored.asked, rulesOf(stored)), dropped)

@@ -67,6 +67,7 @@ export const skipTo = (run: Run, state: State, replayed: Replayed): void => {
   for (const epochs of state.dropped) holdDropped(run, epochs)
   state.history = Ai.Prompt.fromMessages(state.history.content.concat(replayed.messages))
   run.guard.hear(replayed.heard)
+  run.guard.memory.written = state.said.findLast(({ isPerson }) => isPerson)?.number ?? replayed.heard
   state.keys = new Set(replayed.keys)
   for (const [id, text] of replayed.texts) run.texts.set(id, text)
   for (const name of replayed.loaded) run.loaded.add(name)

@@ -65,6 +65,7 @@ const take = Effect.fnUntraced(function* (
     else if (signal !== "note") [isNew, state.isHalted] = [true, false]
     const isPerson = signal === undefined && key?.startsWith(backgroundKey) !== true
     if (betweenAnswers && isPerson && again !== true) run.guard.hear(number)
+    if (isPerson) run.guard.memory.written = number
     let { context, text } = message
     let parts = saidIn(message.parts ?? [Ai.textPart(text)])
     if (target !== undefined) {

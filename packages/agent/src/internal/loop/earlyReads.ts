@@ -19,12 +19,13 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { Detail } from "../../Event.ts"
 import { withCallIds } from "../model/spans.ts"
-import * as Ai from "../provider/ai.ts"
+import type * as Ai from "../provider/ai.ts"
 import { Incoming, type IncomingCall } from "../provider/incoming.ts"
 import { fanoutName } from "../provider/names.ts"
 import type { Watch } from "../provider/request.ts"
 import { currentRules } from "../rules.ts"
 import { narrowed } from "../tools/agentTools.ts"
+import { underRule } from "../tools/approvalRules.ts"
 import { CallIds } from "../tools/toolkit.ts"
 import { keyOf, readTurn } from "../turn/readTurn.ts"
 import type { Run, State } from "./runState.ts"
@@ -154,9 +155,7 @@ export class EarlyReads {
     const tools = narrowed(this.run.tools, model.follower?.steps.decided().active)
     return Effect.gen({ self: this }, function* () {
       const [planned] = (yield* readTurn(tools, [call], currentRules)).planned
-      // the rule of a toolkit may read the conversation, which lacks this answer
-      const isRuled = Ai.isToolkit(options.tools) && typeof planned?.tool?.approval === "function"
-      if (planned === undefined || isRuled || this.request !== request) return undefined
+      if (planned === undefined || this.request !== request) return undefined
       const path = `/${key}`
       const place = { id: call.id, call: path, tool: call.name }
       const ids = new Map([[path, call.id]])
@@ -174,7 +173,7 @@ export class EarlyReads {
         }
       }
       const ahead = startAhead(session, key, planned.plan, options.fanout ?? {}, observer)
-      yield* Effect.provideService(withCallIds(ids, ahead), CallIds, ids)
+      yield* Effect.provideService(withCallIds(ids, underRule(options, ahead)), CallIds, ids)
       return started
     })
   }

@@ -18,7 +18,6 @@ import { fanoutName } from "../provider/names.ts"
 import type { Watch } from "../provider/request.ts"
 import { rulesOf } from "../rules.ts"
 import { narrowed } from "../tools/agentTools.ts"
-import { withVerdicts } from "../tools/approvalRules.ts"
 import { readTurn } from "../turn/readTurn.ts"
 import { readMore } from "../turn/resultLimits.ts"
 import { refuseAll } from "../turn/results.ts"
@@ -246,7 +245,6 @@ const afterAnswer = (
     }
     emit?.(state.turns, { _tag: "Called", calls })
     state.calls = rulesOf(answer) > 2 ? calls : undefined
-    tools.approvalContext.messages = state.history.content
     // a plan, of the model or of the application, needs the real ends of its calls
     const hasPlan = run.options.plan !== undefined || (tools.hasFanout && calls.some(({ name }) => name === fanoutName))
     const direct = hasPlan ? undefined : run.link?.direct
@@ -260,5 +258,5 @@ const afterAnswer = (
       const why = `your answer was cut off (${finish}), so this call may be incomplete. Make fewer or shorter calls at a time.`
       return yield* addResults(run, state, refuseAll({ ...turn, refused: new Map() }, why))
     }
-    return yield* withVerdicts(turn.planned, state.history.content, runTurn(run, state, turn))
+    return yield* runTurn(run, state, turn)
   })

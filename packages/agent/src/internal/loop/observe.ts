@@ -2,6 +2,7 @@
  * Runs the fan-out of a turn to its report, and emits everything that happens to its calls.
  */
 import type { Budget, FanoutError, Journal, Question, Report, Tool } from "@toolscope/core"
+import { Messages } from "@toolscope/core/internal/shared/authorize"
 import { headStartsKey } from "@toolscope/core/internal/shared/headStarts"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -11,6 +12,7 @@ import * as Struct from "effect/Struct"
 import type { Detail, OfCall } from "../../Event.ts"
 import { PriceAround } from "../model/price.ts"
 import { withCallIds } from "../model/spans.ts"
+import { underRule } from "../tools/approvalRules.ts"
 import { CallIds } from "../tools/toolkit.ts"
 import { ChildRuns } from "../turn/innerCalls.ts"
 import type { Places } from "../turn/places.ts"
@@ -23,7 +25,7 @@ export const toolOfReport: WeakMap<Report.CallReport, Tool.Any> = new WeakMap()
 
 /** `fanout` runs in the session of the run. */
 export const observe = <E>(
-  { price, session, sink }: Run,
+  { options, price, session, sink }: Run,
   state: State,
   turn: Turn,
   { byPath, tools }: Places,
@@ -39,7 +41,12 @@ export const observe = <E>(
   const reported = Effect.flatMap(
     receiving(
       sink && passOn,
-      withCallIds(ids, fanout).pipe(Effect.provideService(CallIds, ids), Effect.provideService(PriceAround, price))
+      withCallIds(ids, fanout).pipe(
+        Effect.provideService(CallIds, ids),
+        Effect.provideService(Messages, Effect.succeed(state.history.content)),
+        (calls) => underRule(options, calls),
+        Effect.provideService(PriceAround, price)
+      )
     ),
     () => {
       const report = session.reports().at(-1)

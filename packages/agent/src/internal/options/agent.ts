@@ -2,6 +2,7 @@
  * The options of an agent, and of the tools that `Agent` makes.
  */
 import { type Budget, type Plan, type PlanError, Session, type SessionError, type Tool } from "@toolscope/core"
+import type * as Authorize from "@toolscope/core/Authorize"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
@@ -215,6 +216,12 @@ export interface Options<T extends AnyTools, A = never> {
    * agent's `tools` are an Effect. In a durable program, open your own session inside the program.
    */
   readonly session?: Session.Session | Session.Options
+  /**
+   * Allows or denies each call at any depth, or asks a person. No read starts `early` under a rule. For a rule with services, use `Authorize.layer`.
+   *
+   * @since 0.4.0
+   */
+  readonly authorize?: Authorize.Rule<never, Prompt.Message>
   /** Settings for the tool calls of every turn. */
   readonly fanout?: Session.FanoutOptions
   readonly model?: {

@@ -19,7 +19,7 @@ export interface Current {
   readonly owner: string | undefined
   /**
    * The `context` of the last message of a person that the agent has read. A background call keeps the one with which it
-   * started.
+   * started. After an approval, calls get the owner's newest one.
    */
   readonly context: Schema.Json | undefined
 }
@@ -85,6 +85,13 @@ export interface Options<
     /** The characters of an answer as JSON, or of the reason of a denial. Default 10,000,000. */
     readonly answer?: number
   }
+  /**
+   * The tools whose approval the owner may answer with `{ approved: true, always: true }`, for the rest of the chat. That
+   * covers neither a reviewer's approval nor a held repeat. Default: none.
+   *
+   * @since 0.4.0
+   */
+  readonly allowAlways?: boolean | ReadonlyArray<string>
   /** Services that share a log need different names, and different ids for their chats. Default `"Chat"`. */
   readonly serviceName?: string
   /** The options of each chat's session. Its budget covers the whole chat, including its background calls. */
@@ -135,4 +142,13 @@ export type Settings = Omit<Options<any, any, any>, "output"> & Partial<WithServ
 
 /** The options that the service passes on to its agent. */
 export const ofAgent = (settings: Settings): AgentOptions<any> =>
-  Struct.omit(settings, ["background", "host", "inbox", "instructions", "limits", "serviceName", "services"])
+  Struct.omit(settings, [
+    "allowAlways",
+    "background",
+    "host",
+    "inbox",
+    "instructions",
+    "limits",
+    "serviceName",
+    "services"
+  ])

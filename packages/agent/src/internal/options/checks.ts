@@ -39,6 +39,7 @@ const checkedElsewhere: Check = () => undefined
 const fatal = {
   maxTurns: rule("a whole number of at least 1", (u) => (u as number) > 0),
   shorten: aFunction,
+  authorize: aFunction,
   output: rule("a Schema of effect", Schema.isSchema),
   "model.ceiling": (u, name) => wrongAmounts(u)?.replace(/^/, `${name}: `),
   "model.charge": aFunction,

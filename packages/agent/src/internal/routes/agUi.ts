@@ -72,6 +72,7 @@ const readApproval = Schema.decodeUnknownOption(
     Schema.Boolean,
     Schema.Struct({
       approved: Schema.Boolean,
+      always: Schema.optionalKey(Schema.Unknown),
       editedArgs: Schema.optionalKey(Schema.Json),
       reason: Schema.optionalKey(Schema.String)
     })
@@ -92,8 +93,9 @@ const repliesIn = Effect.fnUntraced(function* (
     else if (given === undefined)
       return yield* refuse(400, `the payload for ${interruptId} must be { approved: boolean }`)
     else {
-      const { approved, editedArgs: params, reason } = Predicate.isBoolean(given) ? { approved: given } : given
-      const answer = params === undefined ? true : { approved: true, params }
+      const { always, approved, editedArgs: params, reason } = Predicate.isBoolean(given) ? { approved: given } : given
+      const more = { ...(params !== undefined && { params }), ...(always === true && { always }) }
+      const answer = Object.keys(more).length === 0 || { approved: true, ...more }
       replies.push(approved ? { question, answer } : { question, denied: reason })
     }
   }

@@ -73,6 +73,7 @@ export interface Question extends Omit<EventOf<"Asked">, "kind"> {
   /** `browser`: the client runs a tool, and answers with its result. */
   readonly kind: "approval" | "browser" | "question"
   readonly state: "open" | EventOf<"Closed">["state"]
+  readonly reason?: string | undefined
 }
 
 /** The result of a background call, or a note about a loose end. */
@@ -354,7 +355,7 @@ export class Exchanges {
     if (call !== undefined) exchange!.parts.set(call.id, { ...call, ...change(call) })
   }
 
-  private close(last: Exchange, { question: id, state }: EventOf<"Closed">): void {
+  private close(last: Exchange, { question: id, reason, state }: EventOf<"Closed">): void {
     const question = this.open.get(id)
     if (question === undefined) return
     this.open.delete(id)
@@ -364,7 +365,7 @@ export class Exchanges {
     const isOwn = question.id === undefined || (asker !== undefined && asker.end === undefined)
     if (last.end?.end === "Suspended" && isOwn) last.end = undefined
     if (question.approver === "reviewer") return this.review(question.id, false)
-    const closed = { question: { ...question, state } }
+    const closed = { question: { ...question, state, reason } }
     this.update(question.id, (call) => (call.question?.question === id ? closed : {}))
     const outcome = state === "answered" ? "Answered" : state === "withdrawn" ? "Cancelled" : "Denied"
     this.update(id, () => ({ ...closed, end: { outcome, result: undefined } }))

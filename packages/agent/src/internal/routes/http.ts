@@ -265,6 +265,14 @@ export const routesOf = <E, R>(
     route("POST", "/:id/stop", stop),
     route("PATCH", "/:id", rename),
     route("DELETE", "/:id", ({ owner }, id) => Effect.as(chat.delete(id, { owner }), HttpServerResponse.empty())),
+    route("GET", "/:id/allowances", ({ owner }, id) =>
+      Effect.map(chat.allowances(id, { owner }), (all) => HttpServerResponse.jsonUnsafe(all, { headers: unshared }))
+    ),
+    route("POST", "/:id/revoke", (visit, id) =>
+      Effect.flatMap(bodyOf(visit, Schema.Struct({ tool: Schema.String })), ({ tool }) =>
+        Effect.as(chat.revoke(id, tool, { owner: visit.owner }), HttpServerResponse.empty())
+      )
+    ),
     ...(protocol.resume === undefined ? [] : [route("GET", "/:id/stream", protocol.resume)])
   ] as never
 }

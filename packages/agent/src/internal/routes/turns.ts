@@ -7,6 +7,8 @@ import * as Effect from "effect/Effect"
 import * as Hash from "effect/Hash"
 import type * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
+import * as Struct from "effect/Struct"
+import { ofMessage } from "../service/approvals/principal.ts"
 import { callsOf, type Exchange, type Exchanges, hasFailed, type Question } from "./exchanges.ts"
 import { type Failure, refuse, type Visit } from "./http.ts"
 import { isUnchanged, resolved, type Said, type SaidPart, textIn } from "./said.ts"
@@ -102,10 +104,11 @@ export const reply = (turn: Turn, replies: ReadonlyArray<Reply>): Effect.Effect<
     (one) => {
       const { chat, id, owner } = turn
       const { question } = one.question
+      const signed = { by: owner, owner, context: turn.context && Struct.omit(turn.context, ofMessage) }
       const given =
         "answer" in one
-          ? chat.answer(id, question, one.answer, { by: owner, owner })
-          : chat.deny(id, question, { by: owner, owner, ...(one.denied === undefined ? {} : { reason: one.denied }) })
+          ? chat.answer(id, question, one.answer, signed)
+          : chat.deny(id, question, { ...signed, ...(one.denied === undefined ? {} : { reason: one.denied }) })
       return Effect.catchIf(
         given,
         ({ reason }) => ["AlreadyAnswered", "Withdrawn", "UnknownQuestion"].includes(reason._tag),

@@ -13,6 +13,7 @@ interface Approval {
   readonly id: string
   readonly requestReason: string
   readonly approved?: boolean
+  readonly reason?: string | undefined
 }
 
 type State =
@@ -24,7 +25,9 @@ type State =
 const approvalOf = ({ question }: Call): Approval | undefined => {
   if (question?.kind !== "approval" || question.state === "withdrawn") return undefined
   const asked = { id: question.question, requestReason: question.prompt }
-  return question.state === "open" ? asked : { ...asked, approved: question.state === "answered" }
+  return question.state === "open"
+    ? asked
+    : { ...asked, approved: question.state === "answered", reason: question.reason }
 }
 
 const stateOf = (call: Call, showErrors: boolean): State => {
@@ -125,7 +128,8 @@ const chunksOfCall = (call: Call, before: Call | undefined, isInStep: boolean, s
   if (needsInput) chunks.push({ input, ...fields, type: "tool-input-available", toolName, ...common })
   if (approvalId !== undefined && (!isAsked || state === "approval-requested"))
     chunks.push({ type: "tool-approval-request", approvalId, toolCallId, reason })
-  if (approved !== undefined) chunks.push({ type: "tool-approval-response", approvalId, approved })
+  if (approved !== undefined)
+    chunks.push({ type: "tool-approval-response", approvalId, approved, reason: call.question?.reason })
   if (state === "output-denied") chunks.push({ type: "tool-output-denied", toolCallId })
   else if (state.startsWith("output")) chunks.push({ type: `tool-${state}`, ...result, ...common })
   return chunks

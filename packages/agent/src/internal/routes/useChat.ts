@@ -58,7 +58,9 @@ const repliesIn = ({ exchanges }: Turn, exchange: Exchange, { parts }: UiMessage
     if (state === "approval-responded" && approval?.approved !== undefined) {
       const question = exchanges.open.get(approval.id)
       if (question?.kind !== "approval") return []
-      return [approval.approved ? { question, answer: true } : { question, denied: approval.reason }]
+      // a response of `useChat` has no other field
+      const answer = approval.reason === "always" ? { approved: true, always: true } : true
+      return [approval.approved ? { question, answer } : { question, denied: approval.reason }]
     }
     const { question } = callsOf(exchange).find(({ id }) => id === toolCallId) ?? {}
     if (question?.state !== "open" || question.kind === "approval") return []

@@ -14,9 +14,12 @@ import type { Current } from "../options/chat.ts"
 import type { Store } from "../options/host.ts"
 import type { Stored } from "./records.ts"
 
-const InChat = Context.Reference<Current | undefined>("@toolscope/agent/Chat/Current", {
-  defaultValue: () => undefined
-})
+export const InChat: Context.Reference<Current | undefined> = Context.Reference<Current | undefined>(
+  "@toolscope/agent/Chat/Current",
+  {
+    defaultValue: () => undefined
+  }
+)
 
 export const currentUnsafe = (): Current => {
   const found = Fiber.getCurrent()?.getRef(InChat)
@@ -30,17 +33,22 @@ export const current: Effect.Effect<Current> = Effect.sync(currentUnsafe)
 
 export type MakeServices = (current: Current) => Layer.Layer<never, unknown, any>
 
+/** The services that were made for each user. */
+export const madeFor: WeakMap<Current, Context.Context<never>> = new WeakMap()
+
 /** The layer gets a memo of its own, or two users would share the services of a layer that is defined once. */
 export const servicesOf = (
   make: MakeServices | undefined,
   user: Current
 ): Effect.Effect<Context.Context<never>, never, Scope.Scope> => {
   const own = Context.make(InChat, user)
-  if (make === undefined) return Effect.succeed(own)
+  const noted = (made: Context.Context<never>) => (madeFor.set(user, made), made)
+  if (make === undefined) return Effect.succeed(noted(own))
   return Effect.flatMap(Effect.scope, (scope) =>
     Layer.buildWithMemoMap(make(user), Layer.makeMemoMapUnsafe(), scope)
   ).pipe(
     Effect.map((made) => Context.merge(Context.omit(Layer.CurrentMemoMap)(made), Context.add(own, Remade, made))),
+    Effect.map(noted),
     Effect.provideContext(own),
     Effect.orDie
   ) as Effect.Effect<Context.Context<never>, never, Scope.Scope>
@@ -48,14 +56,19 @@ export const servicesOf = (
 
 /** The context under which the run at this place began, for its late undos and probes. */
 export const contextAt = (log: Store, chat: string, place: string): Stored<Schema.Json | undefined> =>
-  Effect.map(log.read(chat), (ticks) => {
-    const contexts = new Map<number, Schema.Json | undefined>()
-    const keys = new Set<string>()
-    for (const { content, number } of takenBefore(ticks, place)) {
-      const { again, context, key, replaces, signal } = read(content)
-      if (signal !== undefined) continue
-      if (key !== undefined && (key.startsWith(backgroundKey) || keys.size === keys.add(key).size)) continue
-      contexts.set(number, again === true && context === undefined ? contexts.get(replaces!) : context)
-    }
-    return [...contexts.values()].at(-1)
-  })
+  Effect.map(log.read(chat), (ticks) => lastContextIn(takenBefore(ticks, place))?.context)
+
+/** The number and the context of the last message of a person. */
+export const lastContextIn = (
+  messages: ReturnType<typeof takenBefore>
+): { readonly after: number; readonly context: Schema.Json | undefined } | undefined => {
+  const contexts = new Map<number, Schema.Json | undefined>()
+  const keys = new Set<string>()
+  for (const { content, number } of messages) {
+    const { again, context, key, replaces, signal } = read(content)
+    if (signal !== undefined) continue
+    if (key !== undefined && (key.startsWith(backgroundKey) || keys.size === keys.add(key).size)) continue
+    contexts.set(number, again === true && context === undefined ? contexts.get(replaces!) : context)
+  }
+  return Array.from(contexts, ([after, context]) => ({ after, context })).at(-1)
+}

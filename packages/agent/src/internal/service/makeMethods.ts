@@ -13,6 +13,8 @@ import { halt } from "../loop/signals.ts"
 import type { Settings } from "../options/chat.ts"
 import type { Requests, Store } from "../options/host.ts"
 import { unreadIn } from "./answerChat.ts"
+import { Allowances } from "./approvals/allowances.ts"
+import { noteContext } from "./approvals/newestContext.ts"
 import { chatOf, listCalls, markStop } from "./background/backgroundCalls.ts"
 import {
   checkAnswer,
@@ -41,6 +43,7 @@ interface Parts {
 
 export const makeMethods = ({ feed, lists, log, requests }: Parts, settings: Settings): Service => {
   const limits = { ...defaultLimits, ...settings.limits }
+  const allowances = new Allowances(log, settings)
 
   /** Returns `false` if an owner names a chat that does not exist yet, and may become somebody else's. */
   const admit = Effect.fnUntraced(function* (method: string, id: string, options: AsOwner) {
@@ -112,7 +115,7 @@ export const makeMethods = ({ feed, lists, log, requests }: Parts, settings: Set
   const reply = Effect.fnUntraced(function* (
     named: string,
     question: string,
-    options: AsOwner & { readonly by?: string; readonly reason?: string },
+    options: NonNullable<Parameters<Service["deny"]>[2]>,
     given: { readonly answer: Schema.Json } | undefined
   ): Effect.fn.Return<void, QuestionError.QuestionError | Log.LogError> {
     const { owner, by = owner, reason } = options
@@ -122,6 +125,7 @@ export const makeMethods = ({ feed, lists, log, requests }: Parts, settings: Set
     const isKnown = yield* admit(given === undefined ? "deny" : "answer", id, options)
     yield* checkSize(limits, "answer", lengthOf(given === undefined ? reason : given.answer))
     yield* checkOpen(id)
+    yield* checkSizes(limits, "", options.context)
     if (!isKnown) return yield* refusal(new QuestionError.UnknownQuestion({ id: question, open: [] }))
     const session = yield* askerOf(id, question)
     const signed = by === undefined ? {} : { by }
@@ -135,10 +139,15 @@ export const makeMethods = ({ feed, lists, log, requests }: Parts, settings: Set
         const open = all.flatMap(({ id, state }) => (state === "open" ? id : []))
         return yield* refusal(new QuestionError.UnknownQuestion({ id: question, open }))
       }
+      // first, because the reply may start its call at once
+      if ("context" in options && asked?.state === "open" && asked.approver === undefined)
+        yield* noteContext(log, feed, id, options.context)
       if (given === undefined)
         return yield* Session.deny(log, session, question, { ...signed, ...(reason === undefined ? {} : { reason }) })
       yield* checkAnswer(asked, given.answer)
+      const isAlways = yield* allowances.isMeant(asked, given.answer)
       yield* Session.answer(log, session, question, given.answer, signed)
+      if (isAlways) yield* allowances.grant(id, { tool: asked!.tool, ...signed })
     })
     if (!(yield* exists(log, session))) return yield* posted
     // also after a refusal: the work closes a question that has expired, and uses a reply whose sender crashed
@@ -185,6 +194,12 @@ export const makeMethods = ({ feed, lists, log, requests }: Parts, settings: Set
     regenerate,
     answer: (id, question, answer, options = {}) => reply(id, question, options, { answer }),
     deny: (id, question, options = {}) => reply(id, question, options, undefined),
+    allowances: Effect.fnUntraced(function* (id, options = {}) {
+      return (yield* admit("allowances", id, options)) ? yield* allowances.list(id) : []
+    }),
+    revoke: Effect.fnUntraced(function* (id, tool, options = {}) {
+      if (yield* admit("revoke", id, options)) yield* allowances.revoke(id, tool)
+    }),
     stop: Effect.fnUntraced(function* (id, options = {}) {
       if (yield* admit("stop", id, options)) yield* stop(id)
     }),

@@ -36,6 +36,18 @@ export interface Listed {
 
 export type Attachment = Extract<Exclude<Tool.ModelOutput, string>[number], { readonly type: "file" }>
 
+/**
+ * A tool that a person has allowed for the rest of a chat.
+ *
+ * @since 0.4.0
+ */
+export interface Allowance {
+  readonly tool: string
+  /** Milliseconds since 1970. */
+  readonly at: number
+  readonly by?: string
+}
+
 export interface ListOptions {
   readonly owner: string
   /** Default 50. */
@@ -91,19 +103,31 @@ export interface Service {
     id: string,
     options?: WithContext & { readonly message?: number | undefined }
   ) => Effect.Effect<number, Log.LogError>
-  /** Answers the `question` of an `Asked` event. Pass `true` to approve. Fails if the question is unknown or no longer open, or if the answer does not fit its `schema`. An `owner` is the default of `by`, and cannot answer for a reviewer. */
+  /** Answers the `question` of an `Asked` event. Pass `true` to approve. Fails if the question is unknown or no longer open, or if the answer does not fit its `schema`. An `owner` is the default of `by`, and cannot answer for a reviewer. Their `context` replaces that of their last message. */
   readonly answer: (
     id: string,
     question: string,
     answer: Schema.Json,
-    options?: AsOwner & { readonly by?: string }
+    options?: WithContext & { readonly by?: string }
   ) => Effect.Effect<void, QuestionError.QuestionError | Log.LogError>
   /** Refuses a question or an approval. Fails as `answer` does. */
   readonly deny: (
     id: string,
     question: string,
-    options?: AsOwner & { readonly by?: string; readonly reason?: string }
+    options?: WithContext & { readonly by?: string; readonly reason?: string }
   ) => Effect.Effect<void, QuestionError.QuestionError | Log.LogError>
+  /**
+   * Lists the tools that need no further approval of the owner: see the option `allowAlways`.
+   *
+   * @since 0.4.0
+   */
+  readonly allowances: (id: string, options?: AsOwner) => Effect.Effect<ReadonlyArray<Allowance>, Log.LogError>
+  /**
+   * Makes the next call of this tool ask again.
+   *
+   * @since 0.4.0
+   */
+  readonly revoke: (id: string, tool: string, options?: AsOwner) => Effect.Effect<void, Log.LogError>
   /**
    * Stops the model and all calls, including those in the background, withdraws their questions, and waits until the calls have ended. The text so far stays in the
    * conversation, and the next message continues it.

@@ -49,6 +49,11 @@ const agentOf = Effect.fnUntraced(function* (settings: Settings, limits: Limits)
     const message = "background needs a list of tools beside it: convert the toolkit with AiTools.fromToolkit"
     return yield* new PlanError.PlanError({ faults: [{ pointer: "/tools", _tag: "BadSetting", message }] })
   }
+  const { allowAlways = false } = settings
+  if (typeof allowAlways !== "boolean" && !Array.isArray(allowAlways)) {
+    const message = "allowAlways must be true, false or a list of the names of tools"
+    return yield* new PlanError.PlanError({ faults: [{ pointer: "/allowAlways", _tag: "BadSetting", message }] })
+  }
   const starters = background.map((tool) => starterOf(tool, limits))
   const add = (tools: ReadonlyArray<Tool.Any>) => [...tools, ...starters]
   const own = agent.tools as ReadonlyArray<Tool.Any> | Effect.Effect<ReadonlyArray<Tool.Any>>
@@ -90,7 +95,7 @@ export const makeService = Effect.fnUntraced(function* (options: Settings) {
       const { session } = options
       const budget = session?.budget && (yield* budgetAfter(session.budget, chat, control))
       const current = budget === undefined ? agent : { ...agent, session: { ...session, budget } }
-      const around = { log, chat, owner: ownerIn(control), requests, writer, guard, direct }
+      const around = { log, chat, control, owner: ownerIn(control), requests, writer, guard, direct }
       const next = yield* linkOf(around, options).pipe(
         Effect.flatMap((link) => answerChat(place, chat, current, writer, link)),
         Effect.scoped,

@@ -17,7 +17,6 @@ import { isToolkit, offer, type Offered } from "../provider/ai.ts"
 import { fanoutName, namesOf } from "../provider/names.ts"
 import type { Offer } from "../provider/request.ts"
 import { toolsFor } from "../provider/schemas.ts"
-import type { ApprovalContext } from "./approvalRules.ts"
 import { byTools } from "./listCache.ts"
 import { isLoader, withLoaded } from "./loaders.ts"
 import { readMoreDefinition } from "./readMore.ts"
@@ -49,8 +48,6 @@ export interface AgentTools extends Offer {
   readonly withPolicy: ReadonlySet<string>
   /** The schemas that the model is offered, by the tools' own names. */
   readonly schemas: ReadonlyMap<string, object>
-  /** The information that approval rules may read. */
-  readonly approvalContext: ApprovalContext
 }
 
 export interface Declarations {
@@ -119,7 +116,6 @@ export const toolsOf = (
     const listed = [...fixed, ...added, ...own]
     if (before?.listed.length === listed.length && listed.every((tool, i) => tool === before.listed[i])) return before
     warnOfTools(listed)
-    const approvalContext: ApprovalContext = { messages: undefined }
     const order = [...loaded]
     const cache = isToolkit(input) || declarations.code !== undefined ? undefined : madeFor(listed)
     const variant = [
@@ -129,8 +125,8 @@ export const toolsOf = (
       added.map(({ name }) => order.indexOf(name))
     ].join()
     const cached = cache?.get(variant)
-    if (cached !== undefined) return { ...cached, approvalContext }
-    const kit = isToolkit(input) ? yield* fromToolkit(input, approvalContext) : undefined
+    if (cached !== undefined) return cached
+    const kit = isToolkit(input) ? yield* fromToolkit(input) : undefined
     const given = [...(kit?.tools ?? []), ...listed]
     const { code } = declarations
     const tools =
@@ -179,11 +175,10 @@ export const toolsOf = (
       hasFanout: declarations.plans,
       schemas: new Map(offered.map(({ name }, i) => [name, shaped[i]!.schema])),
       names,
-      forModel: offer(shaped, provided),
-      approvalContext: { messages: undefined }
+      forModel: offer(shaped, provided)
     }
     cache?.set(variant, made)
-    return { ...made, approvalContext }
+    return made
   })
 
 /** The tools that the calls of one turn may use, also inside a plan. */

@@ -1,86 +1,54 @@
 /**
- * The `needsApproval` of a toolkit's tool may be an Effect, but the core admits a call synchronously. So the agent runs
- * the rules for the calls of a turn first, and the admission reads their verdicts. Any other call, such as one in a plan,
- * asks a person if its rule has to wait or needs the id of the call.
+ * The `needsApproval` of a toolkit's tool, as a rule that the core runs where it runs `authorize`.
  */
-import type { Tool } from "@toolscope/core"
+import { approvalBy, placesOfCalls, withRule } from "@toolscope/core/internal/shared/authorize"
+import type * as Tool from "@toolscope/core/Tool"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Equal from "effect/Equal"
-import * as Fiber from "effect/Fiber"
-import * as Schema from "effect/Schema"
-import type { AiTool, Prompt } from "../effectAi.ts"
-import type { Call } from "../options/agent.ts"
-import { withUnstoredPauses } from "./unstoredPauses.ts"
+import type { AiTool } from "../effectAi.ts"
+import type { Options } from "../options/agent.ts"
 
-/** The information that an approval rule may read besides the parameters. */
-export interface ApprovalContext {
-  messages: ReadonlyArray<Prompt.Message> | undefined
-}
+/** The provider's ids of the calls of a plan, by their paths. */
+export const CallIds: Context.Reference<ReadonlyMap<string, string>> = Context.Reference<ReadonlyMap<string, string>>(
+  "@toolscope/agent/CallIds",
+  { defaultValue: () => new Map() }
+)
 
-type Rule = Exclude<AiTool.Any["needsApproval"], boolean | undefined>
-
-interface Verdict {
-  readonly rule: Rule
-  readonly params: unknown
-  readonly asks: boolean
-}
-
-const Verdicts = Context.Reference<ReadonlyArray<Verdict>>("@toolscope/agent/Verdicts", { defaultValue: () => [] })
+/** The provider's id of the call that a rule has got, or else its path. */
+export const idOfCall = (call: object): Effect.Effect<string> =>
+  Effect.map(Effect.service(CallIds), (ids) => {
+    const { path } = placesOfCalls.get(call)!
+    return ids.get(path) ?? path
+  })
 
 /** By the `approval` that stands for them. */
-const rules = new WeakMap<object, Rule>()
+export const originalRules: WeakMap<object, AiTool.Any["needsApproval"]> = new WeakMap()
 
-export const approvalOf = (
-  { needsApproval: rule }: AiTool.Any,
-  context: ApprovalContext
-): Tool.Approval<unknown> | undefined => {
+export const approvalOf = ({ needsApproval: rule }: AiTool.Any): Tool.Approval<unknown> | undefined => {
   if (rule === undefined || rule === false) return undefined
   if (rule === true) return "always"
-  const unknowable = (what: string): never => {
-    throw new Error(`${what} is not known before the call is part of a plan`)
-  }
-  const options = {
-    get toolCallId() {
-      return unknowable("the id of the call")
-    },
-    get messages() {
-      return context.messages ?? unknowable("the conversation")
-    }
-  }
-  const approval = (params: unknown): boolean => {
-    const services = Fiber.getCurrent()?.context
-    const all = services === undefined ? [] : Context.get(services, Verdicts)
-    const known = all.filter((one) => one.rule === rule && Equal.equals(one.params, params))
-    if (known.length > 0) return known.some(({ asks }) => asks)
-    const answer = rule(params, options)
-    if (typeof answer === "boolean") return answer
-    const exit = services && Effect.runSyncExitWith(services)(withUnstoredPauses(answer))
-    return exit?._tag === "Success" ? exit.value : true
-  }
-  rules.set(approval, rule)
+  const approval = approvalBy(
+    Effect.fnUntraced(function* (call) {
+      const { messages, params } = call
+      const answer = rule(params, {
+        toolCallId: yield* idOfCall(call),
+        // an empty list could make the rule let a call through
+        get messages() {
+          if (messages.length === 0) throw new Error("the conversation is not known outside an agent")
+          return messages
+        }
+      })
+      const asks: unknown = Effect.isEffect(answer) ? yield* answer : answer
+      return asks === false ? "allow" : "ask"
+    })
+  )
+  originalRules.set(approval, rule)
   return approval
 }
 
-/** Runs the rules of these calls, and then the turn. A rule that fails here runs again at the admission, which reports it. */
-export const withVerdicts = <A, E, R>(
-  calls: ReadonlyArray<Call>,
-  messages: ReadonlyArray<Prompt.Message>,
-  turn: Effect.Effect<A, E, R>
-): Effect.Effect<A, E, R> => {
-  const judged = calls.flatMap(({ id, params: json, tool }) => {
-    const rule = typeof tool?.approval === "function" ? rules.get(tool.approval) : undefined
-    if (rule === undefined) return []
-    const schema = (Schema.isSchema(tool!.parameters) ? tool!.parameters : Schema.Json) as Schema.Codec<unknown>
-    const verdicts = Effect.gen(function* () {
-      const params = yield* Schema.decodeUnknownEffect(Schema.toCodecJson(schema))(json)
-      const answer = rule(params, { toolCallId: id, messages })
-      return [{ rule, params, asks: Effect.isEffect(answer) ? yield* Effect.timeout(answer, "30 seconds") : answer }]
-    })
-    return [Effect.catchCause(verdicts, () => Effect.succeed([]))]
-  })
-  if (judged.length === 0) return turn
-  return Effect.flatMap(withUnstoredPauses(Effect.all(judged, { concurrency: 16 })), (all) =>
-    Effect.provideService(turn, Verdicts, all.flat())
-  )
-}
+/** Puts the calls of an effect under the agent's option `authorize`. */
+export const underRule = <A, E, R>(
+  { authorize }: Pick<Options<any>, "authorize">,
+  calls: Effect.Effect<A, E, R>
+): Effect.Effect<A, E, R> =>
+  authorize == null ? calls : Effect.provideContext(calls, withRule(Context.empty(), authorize as never))

@@ -11,7 +11,7 @@ import * as Schema from "effect/Schema"
 import type { StandardSchemaV1 } from "effect/StandardSchema"
 import * as Stream from "effect/Stream"
 import { AiError, AiTool, type AiTools, type AnyToolkit, Toolkit } from "../effectAi.ts"
-import { type ApprovalContext, approvalOf } from "./approvalRules.ts"
+import { approvalOf, CallIds, originalRules } from "./approvalRules.ts"
 import { modelOutput, storedOutput } from "./modelOutput.ts"
 
 /** Annotates a tool of `effect/ai` with a contract. */
@@ -19,11 +19,7 @@ export const ContractOf: Context.Reference<Contract.Contract | undefined> = Cont
   Contract.Contract | undefined
 >("@toolscope/agent/Contract", { defaultValue: () => undefined })
 
-/** The provider's ids of the calls of a plan, by their paths. */
-export const CallIds: Context.Reference<ReadonlyMap<string, string>> = Context.Reference<ReadonlyMap<string, string>>(
-  "@toolscope/agent/CallIds",
-  { defaultValue: () => new Map() }
-)
+export { CallIds }
 
 const isAnnotated = (tool: AiTool.Any, key: { readonly key: string }): boolean =>
   tool.annotations.mapUnsafe.has(key.key)
@@ -101,10 +97,10 @@ const handleOf = (toolkit: AnyToolkit<any>): Effect.Effect<Handle, never, any> =
 }
 
 /** Converts a tool of a toolkit. Each attempt runs the handler through `handle`. */
-const fromAiTool = (handle: Handle, tool: AiTool.Any, context: ApprovalContext): Tool.Any => {
+const fromAiTool = (handle: Handle, tool: AiTool.Any): Tool.Any => {
   const raw = AiTool.isDynamic(tool) ? (tool as AiTool.AnyDynamic).jsonSchema : undefined
   const isUnchecked = raw !== undefined
-  const approval = approvalOf(tool, context)
+  const approval = approvalOf(tool)
   const isValidResult = Schema.is(tool.successSchema as Schema.Codec<unknown>)
   return Tool.make(tool.name as string, {
     description: AiTool.getDescription(tool) ?? "",
@@ -143,8 +139,7 @@ const fromAiTool = (handle: Handle, tool: AiTool.Any, context: ApprovalContext):
 
 /** Converts the tools that have handlers. Returns those that only the provider can run as `provided`. */
 export const fromToolkit = (
-  toolkit: AnyToolkit<any>,
-  context: ApprovalContext = { messages: undefined }
+  toolkit: AnyToolkit<any>
 ): Effect.Effect<
   { readonly tools: ReadonlyArray<Tool.Any>; readonly provided: ReadonlyArray<AiTool.Any> },
   never,
@@ -153,7 +148,7 @@ export const fromToolkit = (
   Effect.map(handleOf(toolkit), (handle) => {
     const all = Object.values(toolkit.tools as AiTools)
     return {
-      tools: all.filter(hasHandler).map((tool) => fromAiTool(handle, tool, context)),
+      tools: all.filter(hasHandler).map((tool) => fromAiTool(handle, tool)),
       provided: all.filter((tool) => !hasHandler(tool))
     }
   })
@@ -163,7 +158,7 @@ export const listOfToolkit = (where: string, toolkit: AnyToolkit<any>): Readonly
   const found = handleOf(toolkit)
   const handle: Handle = (...call) => Effect.flatMap(found, (handle) => handle(...call))
   return Object.values(toolkit.tools as AiTools).map((tool) => {
-    if (hasHandler(tool)) return fromAiTool(handle, tool, { messages: undefined })
+    if (hasHandler(tool)) return fromAiTool(handle, tool)
     throw new TypeError(`${where}: only the provider can run "${tool.name}", so no contract covers it: use Agent.run`)
   })
 }
@@ -187,7 +182,7 @@ export const toAiTool = (tool: Tool.Any): AiTool.Any => {
     success: Schema.isSchema(tool.success) ? tool.success : Schema.Unknown,
     failure: tool.failure,
     failureMode: "return",
-    needsApproval: needsApproval as AiTool.NeedsApproval<any>,
+    needsApproval: (originalRules.get(approval as object) ?? needsApproval) as AiTool.NeedsApproval<any>,
     ...(tool.toModelOutput === undefined ? {} : { toModelOutput: (value: unknown) => modelOutput(tool, value) ?? [] })
   } as const
   const made = Schema.isSchema(tool.parameters)

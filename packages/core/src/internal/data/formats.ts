@@ -222,6 +222,12 @@ export type CallReport = {
    * form of the tool's schema, with secrets masked.
    */
   readonly editedParams?: Json
+  /**
+   * The reason of a call that is `Denied`.
+   *
+   * @since 0.4.0
+   */
+  readonly denial?: string
   /** How many attempts were started. */
   readonly attempts: number
   readonly effects: ReadonlyArray<EffectReport>

@@ -28,7 +28,7 @@ import { reportOf } from "../report/summary.ts"
 import type { Instant } from "../run/event.ts"
 import type { Commands } from "../run/facts.ts"
 import { valueOf } from "../run/runState.ts"
-import { approve, checkRepeats } from "./questions/approvals.ts"
+import { clear, clearEarly } from "./questions/clearance.ts"
 import { asLeftovers } from "./undo/atomic.ts"
 import { isAtRest, isIdle, isRestingPause, waitsForPeople } from "./idle.ts"
 import { type Caller, type Engine, type LiveRun, placeOfAttempt } from "./liveRun.ts"
@@ -344,8 +344,8 @@ const stopCalls = ({ commands: { drops, settled, stops, timers, withdrawals }, l
 
 const startCalls = ({ commands: { approvals, checks, requests, resumes, starts }, live }: Applied): void => {
   const { calls } = live.run
-  for (const index of approvals) approve(live, calls.get(index)!.spec)
-  for (const index of checks) checkRepeats(live, calls.get(index)!.spec)
+  for (const index of approvals) clearEarly(live, calls.get(index)!.spec)
+  for (const index of checks) clear(live, calls.get(index)!.spec)
   for (const index of requests) {
     // an attempt with an open child run holds no permit of the session ("Waiting costs no permit")
     if (waiting.hasChildren(live, index)) waiting.resume(live, index)

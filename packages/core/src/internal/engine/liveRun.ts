@@ -42,6 +42,7 @@ import type { Retries } from "../run/retrySchedule.ts"
 import type { Run } from "../run/runState.ts"
 import type { Telemetry } from "../telemetry/spans.ts"
 import { warn } from "../telemetry/tracer.ts"
+import { Principal, type Rule, ruleBehind, rulesIn, withRule } from "../tool/rules.ts"
 import type { Running } from "../tool/running.ts"
 import type { Answering } from "./questions/answering.ts"
 import { type Attempt, suspension, type Waits } from "./attempt.ts"
@@ -180,6 +181,11 @@ export class RunContext {
   /** Milliseconds. */
   readonly approvalExpires: number
   readonly approveFirst: boolean
+  /** The rules of `authorize`. */
+  readonly rules: ReadonlyArray<Rule>
+  readonly principal: Principal | undefined
+  /** `false` if no call of the run can need a verdict. */
+  readonly mayBeRuled: boolean
   readonly questions: Questions.Policy | undefined
   readonly resumption: Resumption | undefined
   /** Whether a budget, a pace or a permit limits one of its calls. */
@@ -221,7 +227,9 @@ export class RunContext {
     this.headStarts = options[headStartsKey]
     this.top = parent?.top ?? place
     // an undo or a probe is no part of the calling attempt, which may have ended
-    const own = outsideAtomic(fiber.context)
+    const own = outsideAtomic(
+      options.authorize === undefined ? fiber.context : withRule(fiber.context, options.authorize)
+    )
     const services = caller === undefined ? flatFor(nodes.length, own) : Context.omit(Current)(own)
     // handlers need the plain clock, because the clock of a stored program logs every sleep
     this.services =
@@ -232,6 +240,12 @@ export class RunContext {
     this.approval = options.approval ?? parent?.approval
     this.approvalExpires = toMillis(options.approvalExpires ?? parent?.approvalExpires ?? Infinity)!
     this.approveFirst = options.approveFirst ?? parent?.approveFirst ?? false
+    this.rules = rulesIn(own, parent?.rules)
+    this.principal = fiber.getRef(Principal)
+    this.mayBeRuled =
+      this.rules.length > 0 ||
+      this.principal !== undefined ||
+      typical.some(({ tool }) => ruleBehind(tool.approval) !== undefined)
     this.questions = parent?.questions ?? fiber.getRef(Questions.Current)
     this.isAlone = session === undefined
     this.knownAdmission = permits === undefined ? session?.admission : new Admission(permits.permits, permits.waiting)
@@ -309,7 +323,9 @@ export class LiveRun {
   readonly orphans = new Set<number>()
   /** Hears of each change of an effect, if the run has a model or a log. */
   onUndo: ((effect: KnownEffect) => void) | undefined
-  /** By call: its running check for repeats. */
+  /** The calls that `authorize` has allowed since the last approval closed. */
+  allowed: Set<number> | undefined
+  /** By call: the running step of its clearance. */
   checks: Map<number, Fiber.Fiber<unknown>> | undefined
   /** The retry schedules that have been asked. */
   readonly retries = new Map<number, Retries>()
@@ -356,7 +372,7 @@ export class LiveRun {
     // a stored run may need grants because of limits that a deployment has since removed
     const isStored = engine.storage?.past.of(run.opening.place) !== undefined
     // an approver's edit may give a call a resource
-    const mayBeEdited = run.opening.approvals.size > 0
+    const mayBeEdited = run.opening.approvals.size > 0 || context.mayBeRuled
     this.member = context.isLimited || isStored || mayBeEdited ? new Member(context, this) : undefined
     this.bounds = { drain: context.limits.drain, undo: context.limits.undo, undoBy: Infinity }
   }

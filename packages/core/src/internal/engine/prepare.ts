@@ -24,6 +24,7 @@ import { linesOf } from "../run/lines.ts"
 import { Run } from "../run/runState.ts"
 import { Telemetry } from "../telemetry/spans.ts"
 import { toolsInside } from "../tool/composite.ts"
+import { isRuled } from "./questions/authorize.ts"
 import { assign, atomicOf, checkUndoable } from "./undo/atomic.ts"
 import { checkListed, compositeOf, givenUp, withInheritedLimits } from "./composite.ts"
 import { TickEngine } from "./engine.ts"
@@ -190,7 +191,12 @@ const openingOf = (identity: Identity, program: Compiled, context: RunContext, r
   const { budget, concurrency, drain, timeout, undo } = limits
   const approvals = approvalsOf(program, context)
   const settings = { rules: currentRules, drain, undo, timeout, concurrency, approvals, isShared }
-  const lines = linesOf(program, (resource) => context.admission.hasLimitOn(resource), approvals.size > 0)
+  const ruled = context.mayBeRuled ? program.calls().filter((spec) => isRuled(context, spec)) : []
+  const lines = linesOf(
+    program,
+    (resource) => context.admission.hasLimitOn(resource),
+    approvals.size + ruled.length > 0
+  )
   const own = {
     id,
     place,
@@ -201,6 +207,8 @@ const openingOf = (identity: Identity, program: Compiled, context: RunContext, r
     ...settings,
     ...(renewed && { renewed }),
     ...(lines && { lines }),
+    ...((approveFirst || lines) &&
+      ruled.length > 0 && { ruled: Object.fromEntries(ruled.map(({ index }) => [index, true as const])) }),
     ...(approveFirst && { approveFirst })
   }
   const isStep = compositeOf(caller) && program.callAt(0)?.node.options.isStep

@@ -134,7 +134,8 @@ export const refuse = (
   const attempt = call.attempts + (isTakenBack ? 0 : 1)
   const end = { _tag: "refused", ...defined({ error }) } as const
   const event = { type: "ended", node, attempt, end, refusal, result: "failure", acted: live.actedOf(node) } as const
-  live.pushEnd(live.attempts[node], { ...event, ...defined({ shortage, charged }) })
+  const heard = call.approval?.state === "denied" ? live.context.watch?.root.memory.written : undefined
+  live.pushEnd(live.attempts[node], { ...event, ...defined({ shortage, charged, heard }) })
 }
 
 /** Ends the wait of a call that is over, and withdraws its questions. */

@@ -32,6 +32,7 @@ import { asks, commit, notRepeated } from "./gate.ts"
 import { isPausing, isRestingPause } from "./idle.ts"
 import { closeByLateEnd, whenMayStart } from "./lateWork.ts"
 import type { Caller, LiveRun } from "./liveRun.ts"
+import { servicesFor } from "./questions/authorize.ts"
 import { afterOvertime, timeBefore, timeToUndo } from "./undo/overtime.ts"
 import { isPause } from "./places.ts"
 import { ask } from "./questions/questions.ts"
@@ -495,7 +496,8 @@ class InHandler implements Caller {
 
   servicesOver(change?: (ofRun: Services) => Services): Services {
     const { context, telemetry } = this.live
-    const ofRun = change?.(context.services) ?? context.services
+    const newest = servicesFor(context, this.own.spec)
+    const ofRun = change?.(newest) ?? newest
     const traced = telemetry?.within(this.call, ofRun) ?? ofRun
     return Context.addUnsafe(Context.addUnsafe(traced, Scope.Scope.key, this.scope), Current.key, this)
   }

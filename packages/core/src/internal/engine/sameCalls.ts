@@ -97,7 +97,12 @@ export const awaitTurn = Effect.fnUntraced(function* (
     yield* (first.changed ??= Latch.makeUnsafe()).await
     // a background call has a memory of its own, and the log may not have its end yet
     const { memory } = live.context.watch!.root
-    if (first.live.context.watch!.root.memory !== memory && !turns.has(first.call) && isRemembered(first.call))
+    if (
+      first.live.context.watch!.root.memory !== memory &&
+      !turns.has(first.call) &&
+      first.call.history.deniedAfter === undefined &&
+      isRemembered(first.call)
+    )
       memory.note(writeOf(first.live.engine.storage?.home.id, first.live.run, first.call))
   }
 })

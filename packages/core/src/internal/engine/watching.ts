@@ -18,6 +18,7 @@ import { isKnownWrite } from "../run/fate.ts"
 import { hasIdentity, identityOf } from "../tool/identity.ts"
 import { closeEntries } from "./closings.ts"
 import { type Caller, type Engine, type LiveRun, placeOfAttempt, type Request, type RunContext } from "./liveRun.ts"
+import { needsVerdict } from "./questions/authorize.ts"
 import { leaveTurn, stirTurn, takeTurn } from "./sameCalls.ts"
 
 /** The writes of each durable program, in which its agents find each other's doubts. */
@@ -91,7 +92,7 @@ export const repeatOf = ({ run }: LiveRun, spec: CallSpec): CallSpec["repeat"] =
   spec.repeat ?? run.opening.repeats?.[spec.index]
 
 /** Most writes concern nothing that we remember, and start in the instant of their turn. */
-const needsCheck = (live: LiveRun, call: CallFacts): boolean => {
+export const needsCheck = (live: LiveRun, call: CallFacts): boolean => {
   const { attempts, spec } = call
   const subject = attempts === 0 && mayBeHeld(live, spec) ? subjectIn(live, spec) : undefined
   if (subject === undefined) return false
@@ -112,15 +113,16 @@ const acts = ({ contract, node }: CallSpec): boolean => contract.effect !== "non
 let moments = 0
 
 /** Returns `undefined` if the run needs no screen. */
-export const screenOf = (live: LiveRun): Screen | undefined => {
+export const screenOf = (live: LiveRun): Partial<Screen> | undefined => {
   const { context, engine, run } = live
-  if ((context.watch ?? engine.storage) === undefined || !run.compiled.typical.some(acts)) return undefined
+  if ((context.watch ?? engine.storage) === undefined || !run.compiled.typical.some(acts))
+    return context.mayBeRuled ? { holds: (call) => needsVerdict(live, call) } : undefined
   const opened = ++moments
   const marksOf = ({ attempts, spec }: CallFacts, hasBegun = attempts > 0) =>
     hasBegun && acts(spec) && !isIgnored(live, spec) ? engine.storage?.lateWork.marks : undefined
   const begun = new Set<number>()
   return {
-    holds: (call) => needsCheck(live, call),
+    holds: (call) => needsVerdict(live, call) || needsCheck(live, call),
     started: (call) => {
       const marks = marksOf(call)
       marks?.started(run, call, Result.getOrUndefined(identityOf(call.spec.tool, call.spec, marks.user)))

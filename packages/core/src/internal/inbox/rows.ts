@@ -17,6 +17,7 @@ import { eventsOf } from "../log/signs.ts"
 import { readAtBookmark } from "../program/bookmarks.ts"
 import { restore } from "../program/readLog.ts"
 import { questionsOf } from "../program/storedQuestions.ts"
+import { secondApproval } from "../run/approvalRule.ts"
 import { callId, digest, entryId } from "../run/looseEnds.ts"
 import type { Run } from "../run/runState.ts"
 import {
@@ -218,24 +219,30 @@ const questionItems = (
     const at = Math.floor(askedAt)
     const of = history.at(run)
     const stored = { of, call: of.run.calls.get(of.nodeOf(asked.call))! }
-    const question = asked.params === undefined ? asked : { ...asked, params: maskedPlanOf(stored) }
+    const question =
+      asked.params === undefined || asked.id.endsWith(secondApproval)
+        ? asked
+        : { ...asked, params: maskedPlanOf(stored) }
     const id = digest(session, asked.id, askedAt)
     const entry = { id, kind, ...aboutCall(session, stored), at, question }
     const waiting = asked.state === "open" ? replies.get(`${askedAt} ${asked.id}`) : undefined
     const closed = closingOf(asked, closedAt.get(asked.id), waiting)
     const row = { keeper, expiresAt: never, personAt: never, due: never }
+    /** The service of a session that sleeps must wake it. */
+    const wakeFor = (untold: string, from: number) =>
+      keeper !== "" &&
+      records.get("told", id, untold) === undefined && { untold, due: Math.max(from, freeAt(records, id)) }
     if (closed === undefined)
       return {
         ...row,
+        ...(expiresAt < never && wakeFor("expired", Math.ceil(expiresAt))),
         state: "open",
         personAt: at,
         expiresAt: Math.ceil(expiresAt),
         entry: { ...entry, owner: "person" }
       }
     // a session may refuse a reply, and the next one is news again
-    const untold = digest(JSON.stringify(waiting?.reply ?? null))
-    const mustWake = waiting !== undefined && keeper !== "" && records.get("told", id, untold) === undefined
-    const news = mustWake ? { untold, due: Math.max(at, freeAt(records, id)) } : {}
+    const news = waiting && wakeFor(digest(JSON.stringify(waiting.reply)), at)
     return { ...row, ...news, state: "closed", entry: { ...entry, owner: "nobody", closed } }
   })
 }

@@ -39,7 +39,7 @@ export interface Tending {
   /** Milliseconds. */
   readonly probeFor: number
   readonly undoFor: number
-  /** Gets each entry that has passed to a person, each undo that was closed, and each question with a waiting reply. */
+  /** Gets each entry that has passed to a person, each undo that was closed, and each question that has a waiting reply or has expired. */
   readonly tell: (entry: InboxEntry) => Effect.Effect<unknown, unknown>
   readonly family?: Family | undefined
 }

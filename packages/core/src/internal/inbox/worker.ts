@@ -102,7 +102,7 @@ export const start = Effect.fnUntraced(function* <R>(
     tell: (entry) =>
       Effect.gen(function* () {
         yield* onNews?.(entry) ?? Effect.void
-        if (entry.owner === "person")
+        if (entry.owner === "person" && entry.question === undefined)
           yield* Effect.provideContext(onPerson?.(completed(entry)) ?? Effect.void, services)
       })
   }

@@ -104,6 +104,7 @@ const OpeningJson = Schema.Struct({
       Schema.Struct({ resource: Schema.String, readers: Schema.Array(Schema.Int), writers: Schema.Array(Schema.Int) })
     )
   ),
+  ruled: Schema.optionalKey(Schema.Record(Schema.String, Schema.Literal(true))),
   approveFirst: Schema.optionalKey(Schema.Literal(true))
 })
 

@@ -42,7 +42,7 @@ const approvalIdOf = (snapshot: Snapshot, call: string): string =>
  * snapshot cannot hold a rule that is a function, so the rule's demands remain unless the resume `hasRule` of its own.
  */
 export const openingOf = (snapshot: Snapshot, fresh: Opening, compiled: Compiled, hasRule: boolean): Opening => {
-  const { approveFirst: _first, lines: _lines, ...rest } = fresh
+  const { approveFirst: _first, lines: _lines, ruled: _ruled, ...rest } = fresh
   const prompts = new Map(snapshot.questions.map(({ id, prompt }) => [id, prompt]))
   const approvals = compiled.calls().flatMap(({ id, index }, i) => {
     const saved = snapshot.fanout.calls[i]
@@ -160,6 +160,7 @@ const applySteps = ({ fanout }: Snapshot, run: Run, stored: ReadonlyMap<number, 
 
 /** Applies the approval of a call at the point where the policies learned of it. */
 const approve = (run: Run, node: number, { approval, saved: { edit } }: Stored, now: Instant): void => {
+  if (approval === undefined && run.needsCheck(node)) run.note({ type: "cleared", call: node }, now)
   if (approval?.state !== "answered" || run.calls.get(node)!.approval !== undefined) return
   const reply: Reply = { _tag: "answer", json: approval.answer, ...defined({ edit }) }
   run.note({ type: "question", node, attempt: 0, ordinal: -1, question: approval }, now)

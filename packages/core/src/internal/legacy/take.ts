@@ -28,7 +28,7 @@ export const take = (live: LiveRun, { questions, time, used }: Moment): Snapshot
   const { context, run } = live
   const { approval, approvalExpires, limits } = context
   const { budget, drain, timeout, undo } = limits
-  const { approveFirst, concurrency, keys, lines, questionIds, rules } = run.opening
+  const { approveFirst, concurrency, keys, lines, questionIds, ruled, rules } = run.opening
   const calls = run.calls.values()
   const obstacles = [
     ...(isInScope(live) ? ["it was suspended inside Fanout.atomic, which undoes its changes"] : []),
@@ -55,7 +55,7 @@ export const take = (live: LiveRun, { questions, time, used }: Moment): Snapshot
       calls: calls.map((call) => takeCall(live, call)),
       deadlines: [...run.due.values()].flatMap(({ left, node }) => (left === undefined ? [] : [{ node, left }])),
       used,
-      opening: { rules, keys, questionIds, ...defined({ lines, approveFirst }) },
+      opening: { rules, keys, questionIds, ...defined({ lines, approveFirst, ruled }) },
       ...(obstacles.length === 0 ? {} : { obstacles })
     },
     questions

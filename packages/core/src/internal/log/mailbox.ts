@@ -40,10 +40,11 @@ export const lastIn = (ticks: ReadonlyArray<Json | Tick>): number => {
   return (input?.value as ReadonlyArray<Message> | undefined)?.at(-1)?.number ?? 0
 }
 
-/** The messages that the program had taken when it opened the run at this place, in order. */
-export const takenBefore = (stored: ReadonlyArray<Json | Tick>, place: string): ReadonlyArray<Message> => {
+/** The messages that the program had taken when it opened the run at this place, in order. Default: all. */
+export const takenBefore = (stored: ReadonlyArray<Json | Tick>, place?: string): ReadonlyArray<Message> => {
   const ticks = stored as ReadonlyArray<Tick>
-  const opened = ticks.findIndex(({ parts }) => parts.some(({ run }) => run === place))
+  const opened =
+    place === undefined ? ticks.length : ticks.findIndex(({ parts }) => parts.some(({ run }) => run === place))
   return ticks
     .slice(0, opened + 1)
     .flatMap(({ input }) => (input?.kind === "messages" ? (input.value as unknown as ReadonlyArray<Message>) : []))

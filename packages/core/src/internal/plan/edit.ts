@@ -18,7 +18,7 @@ export const editOf = (spec: CallSpec, given: unknown): codec.Checked<Edit> => {
     return Result.fail([{ pointer: "/params", message: "an inline Effect has no parameters: remove params" }])
   const { pointer, tool } = spec
   const { decodeExactly, mask } = codec.of(tool.parameters)
-  const planned = spec.plannedJson
+  const planned = spec.paramsJson
   // the planner never knew a secret that the person has typed, and a model reads the edit
   const hide = (json: unknown) => hideMarked(tool.parameters, mask(json) as Json)
   const from = (shown: unknown) => {

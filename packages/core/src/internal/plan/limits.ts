@@ -3,6 +3,7 @@ import type * as Duration from "effect/Duration"
 import { hasProperty } from "effect/Predicate"
 import type { Budget } from "../../Budget.ts"
 import type { Approval } from "../../Tool.ts"
+import type { Rule } from "../tool/rules.ts"
 import { limitsOfBudget } from "./budgets.ts"
 import { type Faults, mustBe } from "./faults.ts"
 import type { PermitLimits } from "./permits.ts"
@@ -55,6 +56,12 @@ export interface RunOptions extends Settings {
   /** Whether a person must agree before a call starts, in addition to what its tool says. Default `"never"`. */
   readonly approval?: Approval<unknown>
   /**
+   * Allows or denies each call at any depth, or asks a person. For a rule with services, use `Authorize.layer`.
+   *
+   * @since 0.4.0
+   */
+  readonly authorize?: Rule
+  /**
    * How long a person has to approve a call. After that, the call is `Denied`, and a late yes is refused. If a tool has
    * a limit too, the shorter one counts. Fan-outs inside handlers inherit it. Default: no limit.
    */
@@ -83,6 +90,8 @@ export const limitsOf = (options: RunOptions, faults: Faults): Limits => {
   const budget = options.budget === undefined ? undefined : limitsOfBudget(options.budget, faults)
   faults.whole("/concurrency", concurrency, 1)
   faults.approval("/approval", options.approval)
+  if (options.authorize !== undefined && typeof options.authorize !== "function")
+    faults.add("/authorize", "BadSetting", mustBe("authorize", "a function", options.authorize))
   faults.millis("/approvalExpires", options.approvalExpires, Infinity)
   if (options.approveFirst !== undefined && typeof options.approveFirst !== "boolean")
     faults.add("/approveFirst", "BadSetting", mustBe("approveFirst", "true or false", options.approveFirst))

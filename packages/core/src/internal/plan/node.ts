@@ -368,6 +368,8 @@ export interface Opening extends Identity {
   readonly approvals: ReadonlyMap<number, string>
   /** No call with side effects starts while an approval of the run is undecided. */
   readonly approveFirst?: true
+  /** The calls that get the verdict of `authorize` before their turn, because an "ask" would hold others back. */
+  readonly ruled?: Readonly<Record<number, true>>
   /** Does every attempt need a grant of the session, because its permits or budgets are limited? */
   readonly isShared: boolean
   /** The calls that keep their order on each resource. Rules 1 have none. */

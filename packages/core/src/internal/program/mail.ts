@@ -13,11 +13,26 @@ import * as Fiber from "effect/Fiber"
 import * as Semaphore from "effect/Semaphore"
 import type { Log, LogError, Mail, Opened } from "../../Log.ts"
 import { checkAnswer, type Question } from "../../Question.ts"
-import { AlreadyAnswered, QuestionError, Withdrawn } from "../../QuestionError.ts"
+import { AlreadyAnswered, ForReviewer, QuestionError, Withdrawn } from "../../QuestionError.ts"
 import { type Board, refuse, unknownAmong } from "../engine/questions/board.ts"
 import { runningIn } from "../log/mailbox.ts"
 import { whyClosed } from "../run/questions.ts"
+import { chatOf, ownerIn, readControl } from "../shared/chats.ts"
 import { readQuestions } from "./bookmarks.ts"
+
+/** A reviewer is somebody other than the owner of the chat, whichever program brings the reply. */
+const checkReviewer = (
+  log: Log,
+  session: string,
+  { approver, id }: Question,
+  by: string | undefined
+): Effect.Effect<void, QuestionError | LogError> => {
+  const { mail } = log
+  if (approver === undefined || by === undefined || mail === undefined) return Effect.void
+  return Effect.flatMap(readControl({ mail }, chatOf(session)), (control) =>
+    ownerIn(control) === by ? refuse(new ForReviewer({ id })) : Effect.void
+  )
+}
 
 export const post = (
   log: Log,
@@ -32,7 +47,10 @@ export const post = (
     if (why !== undefined) return refuse(why)
     const malformed = "answer" in mail.reply ? checkAnswer(asked, mail.reply.answer) : undefined
     if (malformed !== undefined) return refuse(malformed)
-    return Effect.flatMap(log.post(id, { ...mail, askedAt: asked.askedAt }), (isFirst) =>
+    const posted = Effect.andThen(checkReviewer(log, id, asked, mail.reply.by), () =>
+      log.post(id, { ...mail, askedAt: asked.askedAt })
+    )
+    return Effect.flatMap(posted, (isFirst) =>
       isFirst ? Effect.sync(() => runningIn(log, id)?.onReply?.()) : refuse(new AlreadyAnswered({ id: question }))
     )
   })

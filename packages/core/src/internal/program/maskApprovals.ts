@@ -3,6 +3,7 @@
  */
 import type { Json } from "effect/Schema"
 import { decodeOpening, type Opened, type Tick } from "../log/encode.ts"
+import { secondApproval } from "../run/approvalRule.ts"
 import type { Event, Note } from "../run/event.ts"
 
 type Part = Tick["parts"][number]
@@ -14,7 +15,10 @@ export const maskApprovals = (ticks: ReadonlyArray<Json | Tick>): ReadonlyArray<
     const hidden = masks.get(part.run)
     if (hidden === undefined || hidden.size === 0) return part
     const events = (part.events as unknown as ReadonlyArray<Event | Note>).map((event) =>
-      event.type === "question" && event.question.params !== undefined && hidden.has(event.node)
+      event.type === "question" &&
+      event.question.params !== undefined &&
+      !event.question.id.endsWith(secondApproval) &&
+      hidden.has(event.node)
         ? { ...event, question: { ...event.question, params: hidden.get(event.node) } }
         : event
     )

@@ -68,7 +68,7 @@ export class Guard {
 
   /** A person has written. Pass the `number` of the message if a replay may skip earlier ones. */
   hear(number: number = this.memory.heard + 1): void {
-    this.memory.heard = number
+    this.memory.heard = this.memory.written = number
     this.answers.clear()
   }
 

@@ -27,6 +27,8 @@ const isGone = ({ contract }: Write, closing: InboxClosing | undefined): boolean
 export class Memory {
   /** The number of the last message of a person. */
   heard = 0
+  /** The same, but a message in the middle of an answer counts too. */
+  written = 0
   /** The number of the last such message that has its answer. */
   answeredUpTo = 0
   /** By doubt: what a probe, a person or a repeat has found out since. */
@@ -34,6 +36,8 @@ export class Memory {
   private readonly writes = new Map<string, Write>()
   /** The ids of the writes with one tool and equal parameters, oldest first. */
   private readonly equal = new Map<string, Set<string>>()
+  /** By tool and parameters: the message after which a person has denied such a call. */
+  private readonly denied = new Map<string, number>()
   private readonly ownerOf = new Map<string, string>()
   /** The ids of the writes that may be in doubt, so that a decision need not look at the others. */
   private readonly suspects = new Set<string>()
@@ -52,6 +56,7 @@ export class Memory {
 
   /** Adds a write, or replaces it by its newer state. */
   note(write: Write): void {
+    if (write.deniedAfter !== undefined) return this.noteDenial(write, write.deniedAfter)
     const id = idOf(write)
     const before = this.writes.get(id)
     const { changes, end, params, repeat, tool, undos } = write
@@ -70,6 +75,17 @@ export class Memory {
     if (repeat !== undefined && end === "refused" && before?.end !== "refused")
       for (const name of repeat.doubts.map(nameOf)) if (!this.refused.has(name)) this.refused.set(name, repeat.heard)
     if (this.writes.size > most) this.forgetOldest()
+  }
+
+  private noteDenial({ params, tool }: Write, after: number): void {
+    const signature = signatureOf(tool, params)
+    this.denied.set(signature, Math.max(after, this.denied.get(signature) ?? 0))
+    if (this.denied.size > most) this.denied.delete(this.denied.keys().next().value!)
+  }
+
+  /** Whether a person has denied an equal call since their last message. */
+  isDenied(tool: string, params: string): boolean {
+    return this.denied.get(signatureOf(tool, params)) === this.written
   }
 
   noteUndo(undo: Undo): void {

@@ -49,6 +49,8 @@ export interface Write {
   readonly seen?: readonly [opened: number, ended: number]
   /** The last message of a person before its unexplained failure. */
   readonly heard?: number
+  /** The call never ran, because a person denied it after their message with this number. */
+  readonly deniedAfter?: number
   readonly restarts?: number
   /** Whether its tool is known to write. */
   readonly isKnown: boolean
@@ -71,9 +73,10 @@ const onlyStarts = ({ end }: CallFacts): boolean => end?._tag === "success" && i
 
 const wasHeld = ({ end }: CallFacts): boolean => end?._tag === "refused" && end.error?.reason._tag === "RepeatRefused"
 
-/** Whether a call has run, or was refused as a repeat. Any other call is no change. */
+/** Whether a call has run, was refused as a repeat, or was denied by a person. Any other call is no change. */
 export const isRemembered = (call: CallFacts): boolean =>
-  isWrite(call.spec) && (call.attempts > 0 || wasHeld(call)) && !onlyStarts(call)
+  (isWrite(call.spec) && (call.attempts > 0 || wasHeld(call)) && !onlyStarts(call)) ||
+  (call.history.deniedAfter !== undefined && !call.spec.node.inline)
 
 /** Whether a call that is over may hold another one back. */
 export const isTroubled = ({ effects, end, history }: CallFacts): boolean =>
@@ -105,6 +108,7 @@ export const writeOf = (session: string | undefined, run: Run, call: CallFacts):
       session,
       repeat: spec.repeat ?? opening.repeats?.[spec.index],
       heard: history.heard,
+      deniedAfter: history.deniedAfter,
       restarts: history.restarts
     }),
     place: opening.place,

@@ -7,6 +7,10 @@ import { describeError } from "../data/json.ts"
 import { warnOfThrow } from "../data/mistakes.ts"
 import { atOnce } from "../plan/faults.ts"
 import type { CallSpec } from "../plan/node.ts"
+import { ruleBehind } from "../tool/rules.ts"
+
+/** Ends the id of the approval that a reviewer gets after the owner's yes. It shows the edited parameters. */
+export const secondApproval = "?approval2"
 
 const riskOf = (contract: CallSpec["contract"]): string => {
   if (contract.effect === "none") return "It only reads."
@@ -34,9 +38,10 @@ const promptUnder = (spec: CallSpec, ofFanout: Approval<never> | undefined): str
   const { node, tool } = spec
   if (node.options.isStep === true) return undefined
   const asked = promptFor(spec)
+  const own = ruleBehind(tool.approval) === undefined ? tool.approval : undefined
   try {
     // the rule of a fan-out applies to the calls inside a tool made of tools
-    return requires(tool.approval, spec) || (tool.tools === undefined && requires(ofFanout, spec)) ? asked : undefined
+    return requires(own, spec) || (tool.tools === undefined && requires(ofFanout, spec)) ? asked : undefined
   } catch (error) {
     warnOfThrow(`the approval rule for "${tool.name}"`, "a person is asked", error)
     // a rule that throws allows nothing: ask a person, and say why
@@ -49,7 +54,9 @@ export const eitherRule = (
   a: Approval<never> | undefined,
   b: Approval<never> | undefined
 ): Approval<never> | undefined =>
-  a === undefined || a === b ? b : (params, contract) => [a, b].some((rule) => requires(rule, { contract, params }))
+  a === undefined || b === undefined || a === b
+    ? (a ?? b)
+    : (params, contract) => [a, b].some((rule) => requires(rule, { contract, params }))
 
 const requires = (
   rule: Approval<never> | undefined,

@@ -94,7 +94,7 @@ export interface Over {
   readonly probed?: ProbeAnswer
   /** Present if a change of the call is `unknown`, or a probe has not found it. */
   readonly fates?: Fates
-  /** With an unexplained fate: the number of the last message that a person had written. */
+  /** With an unexplained fate, or a person's denial: the number of the last message that a person had written. */
   readonly heard?: number
   /** Release 0.3 stored this in place of `fates`: the ordinals of the refused effects. */
   readonly answers?: ReadonlyArray<number>
@@ -251,11 +251,11 @@ export type RunNote =
   /** The outermost atomic scope around the run has succeeded, so no replay may undo the run. */
   | { readonly type: "kept" }
   | Discarded
-  /** After a restart, these calls have not started, and now need an approval. */
+  /** After a restart or a verdict, these calls have not started, and now need an approval. */
   | { readonly type: "approvalsAdded"; readonly prompts: ReadonlyArray<readonly [node: number, prompt: string]> }
   /** A check has found earlier changes that this call may repeat. */
   | { readonly type: "repeat"; readonly call: number; readonly repeat: Repeat }
-  /** Ends the hold that release 0.3 stored with the opening of a run. */
+  /** Ends a hold that was stored with the opening of a run. */
   | { readonly type: "cleared"; readonly call: number }
   /** The contracts changed across a restart. These replace the stored ones. `isShared`: the calls now need permits. */
   | {

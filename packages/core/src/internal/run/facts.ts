@@ -57,6 +57,8 @@ class History {
   /** Whether its fates follow the rule of release 0.4 or later. */
   isJudged = false
   heard: number | undefined
+  /** If a person has denied a model's call: the number of their last message then. */
+  deniedAfter: number | undefined
   /** How often the call has begun again after a crash, under that rule. */
   restarts: number | undefined
   /** When its last attempt with a change ended, in milliseconds since 1970. */
@@ -164,7 +166,7 @@ export class CallFacts {
   }
 
   get approval(): Question | undefined {
-    return [...this.history.questions.values()].find(({ kind }) => kind === "approval")
+    return [...this.history.questions.values()].findLast(({ kind }) => kind === "approval")
   }
 
   get conclusion(): Conclusion | undefined {
@@ -199,6 +201,7 @@ export class CallFacts {
     if (event.early !== undefined) this.startedAt = { ...this.startedAt!, time: event.early.startedAt }
     this.isRunning = false
     this.end = end
+    if (refusal === "denied") this.writable.deniedAfter = event.heard
     if (shortage !== undefined) this.writable.shortage = shortage
     // if the budget, a full queue or a write that was left behind refuses a retry, the call ends as its last attempt did
     const { last } = this.history

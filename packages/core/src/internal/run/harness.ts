@@ -6,6 +6,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { Contract, Done } from "../../Contract.ts"
 import type { CallSpec } from "../plan/node.ts"
+import { exempt } from "../tool/rules.ts"
 import type { Run } from "./runState.ts"
 
 export interface SiteCall {
@@ -49,10 +50,10 @@ export const siteCallOf = (run: Run, spec: CallSpec, drain: number): SiteCall =>
 
 type Remedy<A, R> = (done: Done) => Effect.Effect<A, unknown, R>
 
-/** Lets the harness of its fiber see an undo or a probe. */
+/** Lets the harness of its fiber see an undo or a probe, and frees its calls from `authorize`. */
 export const harnessed =
   <A, R>(kind: "undo" | "probe", remedy: Remedy<A, R>): Remedy<A, R> =>
   (done) =>
     Effect.withFiber(
       (fiber) => fiber.getRef(Harness)?.around({ kind, key: done.key }, () => remedy(done)) ?? remedy(done)
-    )
+    ).pipe(exempt)

@@ -40,12 +40,14 @@ export class Run {
   /** The prompts of the approvals that were added after a restart, by call. */
   private readonly addedApprovals = new Map<number, string>()
   private cleared: Set<number> | undefined
+  /** By call: whether its wait only leads from a check back to the queue, without an approval. */
+  private passing: Map<number, boolean> | undefined
   readonly due = new Map<number, Due>()
   /** Absent unless the journal has a reader. */
   trace: Trace | undefined
-  /** Absent unless the run has writes, and a model or a log. A replay has one that repeats the stored answers. */
+  /** Absent unless the run has rules, or writes and a model or a log. A replay has one that repeats the stored answers. */
   screen: Partial<Screen> | undefined
-  /** The calls that are being checked for repeats. Absent in most runs. */
+  /** The calls that are being cleared. Absent in most runs. */
   checking: Set<number> | undefined
   /** Absent unless the run may end in a snapshot. */
   steps: Steps | undefined
@@ -115,9 +117,10 @@ export class Run {
     return asks && this.calls.get(call)!.approval?.state !== "answered"
   }
 
-  /** Whether release 0.3 has held a call back as a repeat. Its check took the place of an approval. */
+  /** Whether a check takes the place of an approval: that of `authorize`, or of a repeat that release 0.3 has held. */
   needsCheck(call: number): boolean {
-    return (this.opening.repeats?.[call]?.then ?? "run") !== "run" && !this.isCleared(call)
+    const { repeats, ruled } = this.opening
+    return (ruled?.[call] === true || (repeats?.[call]?.then ?? "run") !== "run") && !this.isCleared(call)
   }
 
   isCleared(call: number): boolean {
@@ -208,6 +211,9 @@ export class Run {
       case "reply":
         if (note.reply._tag === "answer" && note.reply.edit !== undefined) this.edit(call.spec, note.reply.edit)
         break
+      case "question":
+        if (note.ordinal < 0) (this.passing ??= new Map()).set(note.node, false)
+        break
       case "strayed":
         this.isDrained = false
         break
@@ -274,8 +280,11 @@ export class Run {
     queued: (index) => {
       this.lines?.join(index)
       if (this.approveFirst !== undefined && this.needsApproval(index)) this.approveFirst.expect(index)
-      // for the journal, a recalled call has been queued all the time
-      if (this.approveFirst?.returns(index) !== true) this.trace?.queued(index, this.calls.queuedAttempt(index))
+      // for the journal, a call that was recalled or cleared has been queued all the time
+      const isPassing = this.passing?.get(index) === true
+      this.passing?.delete(index)
+      if (this.approveFirst?.returns(index) !== true && !isPassing)
+        this.trace?.queued(index, this.calls.queuedAttempt(index))
     },
     arm: (type, node) => {
       this.arm(type, node, this.compiled.nodes[node]!.millis)
@@ -413,6 +422,9 @@ export class Run {
   }
 
   private recordAsks(node: number): void {
+    const isChecked = this.checking?.has(node) ?? false
+    if ((isChecked || this.opening.ruled?.[node]) && !this.calls.get(node)!.isRunning && !this.passing?.has(node))
+      (this.passing ??= new Map()).set(node, true)
     if (this.checking?.delete(node) === true) this.approveFirst?.expect(node)
     this.approveFirst?.asks(node)
     this.screen?.paused?.(this.calls.get(node)!)

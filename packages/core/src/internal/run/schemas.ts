@@ -41,6 +41,7 @@ const callFields = {
   value: Schema.optionalKey(Schema.Json),
   error: Schema.optionalKey(ErrorJson),
   editedParams: Schema.optionalKey(Schema.Json),
+  denial: Schema.optionalKey(Schema.String),
   attempts: Schema.Int,
   effects: Schema.Array(
     Schema.Struct({

@@ -13,6 +13,7 @@ import * as Questions from "../../Questions.ts"
 import { amountsOf } from "../admission/account.ts"
 import { Admission } from "../admission/admission.ts"
 import { defined } from "../data/json.ts"
+import { isRuled } from "../engine/questions/authorize.ts"
 import { Board } from "../engine/questions/board.ts"
 import { compositeOf, withInheritedLimits } from "../engine/composite.ts"
 import { IsInRun, outsideAtomic } from "../engine/enclosing.ts"
@@ -103,11 +104,12 @@ const apart = ({ epoch, runId, shared: { id } }: Next): Placement => ({
   board: new Board()
 })
 
-/** Whether no person, budget or limit has a say in the one call of this run. */
-const isFree = ({ loops, shared: { account, admission, pace } }: Next, { run }: LiveRun): boolean => {
+/** Whether no person, rule, budget or limit has a say in the one call of this run. */
+const isFree = ({ loops, shared: { account, admission, pace } }: Next, { context, run }: LiveRun): boolean => {
   const spec = run.compiled.calls()[0]!
   return (
     run.opening.approvals.size === 0 &&
+    !isRuled(context, spec) &&
     account?.limitsAnyOf(amountsOf(spec, true)) !== true &&
     !admission.isLimited(spec, []) &&
     !(pace !== undefined && loops.hasFailed(spec)) &&

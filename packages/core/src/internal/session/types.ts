@@ -74,7 +74,7 @@ export interface Options {
  * @since 0.1.0
  */
 export interface FanoutOptions
-  extends Settings, Pick<RunOptions, "timeout" | "approval" | "approvalExpires" | "approveFirst"> {
+  extends Settings, Pick<RunOptions, "timeout" | "approval" | "approvalExpires" | "approveFirst" | "authorize"> {
   /**
    * Starts the fan-out although these calls were left behind and may still change something. Takes their
    * `LeftBehind.id`.

@@ -9,7 +9,7 @@ import * as Schema from "effect/Schema"
 import { isDeepStrictEqual } from "node:util"
 import { McpCallError } from "../../McpCallError.ts"
 import { type ServerReason, UnknownTools } from "../../McpError.ts"
-import { isOffered } from "../config/serverEntry.ts"
+import { isOffered, needsApproval } from "../config/serverEntry.ts"
 import { toModelOutput } from "../server/answer.ts"
 import { call } from "../server/call.ts"
 import type { Supervisor } from "../server/supervisor.ts"
@@ -164,6 +164,7 @@ export class Catalog {
         : Schema.Unknown) as typeof Schema.Unknown,
       failure: McpCallError,
       contract,
+      ...(needsApproval(supervisor.resolved.server, name, contract.effect !== "none") && { approval: "always" }),
       toModelOutput,
       execute: (params: unknown, context) => call({ supervisor, tool, contract, changed, isChecked }, params, context),
       catch: (rejection) => {

@@ -8,21 +8,13 @@ import { escapeToken } from "effect/JsonPointer"
 import * as SchemaIssue from "effect/SchemaIssue"
 import type { Filter, Server } from "./types.ts"
 import type { ConfigFault } from "../../McpError.ts"
+import { approvalFaults, approvalIn, approvalKeys } from "./approvalKeys.ts"
 import { urlFault } from "./variables.ts"
 
-/** Keys that only concern how another client shows the server, or asks its user. */
+/** Keys that only concern how another client shows or starts the server. */
 const harmless = new Set([
   ...["name", "title", "description", "icon", "version", "gallery", "note", "comment", "metadata", "dev"],
-  ...[
-    "alwaysAllow",
-    "autoApprove",
-    "autoStart",
-    "default_tools_approval_mode",
-    "required",
-    "trust",
-    "timeout",
-    "toolscope"
-  ]
+  ...["autoStart", "required", "timeout", "toolscope"]
 ])
 
 /** Numbers and booleans become text, as in an environment. */
@@ -31,7 +23,13 @@ const Strings = Schema.Record(
   Schema.Union([Schema.String, Schema.Number, Schema.BigInt, Schema.Boolean])
 )
 const Names = Schema.optionalKey(Schema.Array(Schema.String))
-const common = { disabled: Schema.optionalKey(Schema.Boolean), includeTools: Names, excludeTools: Names }
+const common = {
+  disabled: Schema.optionalKey(Schema.Boolean),
+  includeTools: Names,
+  excludeTools: Names,
+  approval: Schema.optionalKey(Schema.Literals(["always", "writes", "never"])),
+  autoApprove: Names
+}
 
 const StdioEntry = Schema.Struct({
   command: Schema.String.check(Schema.isNonEmpty()),
@@ -92,9 +90,9 @@ export const readServer = (
       message: `means the same as ${JSON.stringify(first)}: keep one of them`
     }))
   })
-  const unclear = [...twice, ...filterFaults(at, entry)]
+  const unclear = [...twice, ...filterFaults(at, entry), ...approvalFaults(at, entry)]
   if (unclear.length > 0) return Result.fail(unclear)
-  const known = ownKeys(entry)
+  const known = { ...ownKeys(entry), ...approvalIn(at, entry) }
   if (url === undefined && (transport === undefined || transport === "stdio")) {
     if (command === undefined) {
       return Result.fail([
@@ -143,7 +141,7 @@ const ownKeys = (entry: Record<string, unknown>): Record<string, unknown> => {
     names.map((name) => entry[name]).find((value) => value !== undefined)
   const [included, excluded] = [valueOf(include), valueOf(exclude)]
   const isAll = Array.isArray(included) && included.includes("*")
-  const read = new Set(["type", ...urls, ...include, ...exclude])
+  const read = new Set(["type", ...urls, ...include, ...exclude, ...approvalKeys])
   return {
     ...Object.fromEntries(Object.entries(rest).filter(([key]) => !harmless.has(key) && !read.has(key))),
     ...(enabled === false ? { disabled: true } : {}),
@@ -157,6 +155,12 @@ export const isOffered = ({ excludeTools = [], includeTools }: Filter, tool: str
   // some clients write the parameters behind the name
   const names = (list: ReadonlyArray<string>) => list.some((name) => name.replace(/\(.*\)$/, "") === tool)
   return !names(excludeTools) && (includeTools === undefined || names(includeTools))
+}
+
+export const needsApproval = ({ autoApprove = [], ...server }: Filter, tool: string, writes: boolean): boolean => {
+  const { approval = autoApprove.length > 0 ? "always" : "never" } = server
+  if (autoApprove.includes(tool) || autoApprove.includes("*")) return false
+  return approval === "always" || (approval === "writes" && writes)
 }
 
 /** Says what was expected, but not what was found, which may be secret. */

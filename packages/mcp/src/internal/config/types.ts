@@ -70,6 +70,18 @@ export interface Filter {
   /** Default: all. */
   readonly includeTools?: ReadonlyArray<string>
   readonly excludeTools?: ReadonlyArray<string>
+  /**
+   * Says which tools need a person's approval. Default `"always"` if `autoApprove` names a tool, otherwise `"never"`.
+   *
+   * @since 0.4.0
+   */
+  readonly approval?: "always" | "writes" | "never"
+  /**
+   * The tools that need no approval. Other clients also call this key `alwaysAllow`.
+   *
+   * @since 0.4.0
+   */
+  readonly autoApprove?: ReadonlyArray<string>
 }
 
 /**

@@ -1,25 +1,34 @@
 /**
  * Turns the options about questions into the service that the core reads: who is asked, and what happens when only questions remain.
  */
+import type { Authorization, CallToAuthorize } from "@toolscope/core/Format"
+import { ruleBehind, withRule } from "@toolscope/core/internal/shared/authorize"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Contract from "@toolscope/core/Contract"
 import type * as CoreError from "@toolscope/core/QuestionError"
 import * as Questions from "@toolscope/core/Questions"
 import type { Approval as CoreApproval } from "@toolscope/core/Tool"
+import { memoize } from "effect/Function"
 import { checkFunction, checkOptions, checkText, mustBe, wrong } from "../arguments.ts"
 import { asCallback, within } from "../asyncContext.ts"
 import { provideKey } from "../legacy/suspended.ts"
 import { handled } from "../promises.ts"
-import type { Answers, Approval, QuestionOptions } from "./question.ts"
+import type { Answers, Approval, Authorize, QuestionOptions } from "./question.ts"
 import { questionError } from "./questionErrorOf.ts"
 
-export const questionOptions = ["onQuestion", "questions", "key", "claim"] as const
+export const questionOptions = ["authorize", "onQuestion", "questions", "key", "claim"] as const
+
+const ruleOf = memoize(
+  (authorize: Authorize) => (call: CallToAuthorize) =>
+    asCallback((around) => Effect.promise(() => within(around, () => authorize(call)) as Promise<Authorization>))
+)
 
 export const provideQuestions = <A, E, R>(
   effect: Effect.Effect<A, E, R>,
   options: QuestionOptions
 ): Effect.Effect<A, E, R> => {
-  const { onQuestion, questions } = options
+  const { authorize, onQuestion, questions } = options
   const policy: Questions.Policy = {
     whenOnlyQuestionsRemain: questions ?? (onQuestion === undefined ? "suspend" : "wait"),
     asked:
@@ -34,7 +43,9 @@ export const provideQuestions = <A, E, R>(
               })
             )
   }
-  return Effect.provideService(provideKey(effect, options), Questions.Current, policy)
+  const ruled =
+    authorize === undefined ? effect : Effect.provideContext(effect, withRule(Context.empty(), ruleOf(authorize)))
+  return Effect.provideService(provideKey(ruled, options), Questions.Current, policy)
 }
 
 /** `answer` and `deny` as functions that return promises. `begin` decides when the core gets the reply. */
@@ -70,13 +81,13 @@ type Given = Effect.Effect<void, CoreError.QuestionError>
 
 /** An approval rule for the core. The rule sees the contract as data, and only `false` lets a call start without asking. */
 export const approvalOf = (rule: Approval<any>): CoreApproval<unknown> =>
-  typeof rule === "function"
+  typeof rule === "function" && ruleBehind(rule) === undefined
     ? (params, contract) => {
         const asks: unknown = rule(params, Contract.toData(contract))
         // the core reports a promise, and handles its rejection
         return asks instanceof Promise ? (asks as never) : asks !== false
       }
-    : rule
+    : (rule as CoreApproval<unknown>)
 
 export const checkApproval = (where: string, approval: unknown): void => {
   if (approval === undefined || typeof approval === "function") return
@@ -88,6 +99,7 @@ export const checkApproval = (where: string, approval: unknown): void => {
 export const checkQuestionOptions = (where: string, options: QuestionOptions): void => {
   const { claim, key, onQuestion, questions } = options
   checkFunction(where, "onQuestion", onQuestion)
+  checkFunction(where, "authorize", options.authorize)
   checkFunction(where, "claim", claim)
   checkText(where, "key", key)
   if (questions !== undefined && !["suspend", "wait"].includes(questions)) {

@@ -1,7 +1,7 @@
 /**
  * Questions to people: what a handler asks, and how somebody answers.
  */
-import type { ContractData, Duration, Question } from "@toolscope/core/Format"
+import type { Authorization, CallToAuthorize, ContractData, Duration, Question } from "@toolscope/core/Format"
 import type { SnapshotOptions } from "../legacy/snapshot.ts"
 import type { AnySchema, OutputOf } from "../tool/schema.ts"
 
@@ -98,6 +98,12 @@ export interface Asked extends Answers {
  */
 export interface QuestionOptions extends SnapshotOptions {
   /**
+   * Allows or denies each call at any depth, or asks a person.
+   *
+   * @since 0.4.0
+   */
+  readonly authorize?: Authorize
+  /**
    * Called with every question as it is asked. When a stored session continues, it is also called with those that are still open. The
    * function may answer later, and may answer any question by its id. If it throws or rejects, the question is denied, with the error as the
    * reason.
@@ -109,3 +115,12 @@ export interface QuestionOptions extends SnapshotOptions {
    */
   readonly questions?: "suspend" | "wait"
 }
+
+/**
+ * Decides whether a call may start. A throw, 30 seconds without an answer, or any other value denies the call.
+ *
+ * @since 0.4.0
+ */
+export type Authorize<Message = CallToAuthorize["messages"][number]> = (
+  call: CallToAuthorize<Message>
+) => Authorization | PromiseLike<Authorization>

@@ -119,7 +119,7 @@ const checkAsked = (
   if (call === undefined) return
   const say = (message: string, ...more: ReadonlyArray<Event | undefined>) =>
     complain(`${id} ${message}`, [...more, asked])
-  const suffix = asked.kind === "approval" ? "?approval" : /\?\d+$/.exec(id)?.[0]
+  const suffix = (asked.kind === "approval" ? /\?approval2?$/ : /\?\d+$/).exec(id)?.[0]
   if (suffix === undefined || !id.endsWith(`${asked.call}${suffix}`)) say(`does not name its call ${asked.call}`)
   // after a resume, a handler may ask something else under the same number
   const isSame = ({ prompt, schema }: typeof asked) => prompt === asked.prompt && Equal.equals(schema, asked.schema)
@@ -201,7 +201,7 @@ const startsOf = ({ attempts }: CallTrace) => attempts.flatMap((attempt) => (was
 const approvalOf = (run: Run, call: CallTrace): QuestionTrace | undefined =>
   questionsOf(run.whole)
     .get(run.id)
-    ?.find(({ events }) =>
+    ?.findLast(({ events }) =>
       events.some((e) => e.type === "question.asked" && e.kind === "approval" && e.call === call.id)
     )
 
@@ -214,7 +214,10 @@ const checkApproval = (run: Run, call: CallTrace, complain: Complain): void => {
       complain(`${call.id} started, but its approval was ${state}`, [...approval.events, started])
   }
   const reply = approval.events.findLast((event) => event.type === "question.answered")
-  if (reply !== undefined && call.report !== undefined && !Equal.equals(reply.editedParams, call.report.editedParams))
+  const edits = call.events.flatMap((event) =>
+    event.type === "question.answered" && event.editedParams !== undefined ? [event.editedParams] : []
+  )
+  if (reply !== undefined && call.report !== undefined && !Equal.equals(edits.at(-1), call.report.editedParams))
     complain(`the report of ${call.id} and the answer to its approval disagree about an edit`, approval.events)
   const [settled] = call.settled
   const state = settled === undefined ? undefined : stateAt(run, approval, settled)

@@ -5,6 +5,7 @@
  * - **No call slips past a stop.** A stop leaves a mark, and then reads the list. A call is listed, and then reads the marks.
  */
 import { Attempt, type Budget, Contract, type Log, type Question, Session, Tool } from "@toolscope/core"
+import { asOwn } from "@toolscope/core/internal/shared/authorize"
 import { backgroundSessionOf, chatOf } from "@toolscope/core/internal/shared/chats"
 import type { Guard } from "@toolscope/core/internal/shared/guard"
 import * as Clock from "effect/Clock"
@@ -57,7 +58,9 @@ const Entry = Schema.Struct({
   limits: Amounts,
   /** The number of the last message that could allow a repeat. */
   heard: Schema.optionalKey(Schema.Int),
-  /** The last such message that had its answer. */
+  /** The number of the last message of a person. */
+  written: Schema.optionalKey(Schema.Int),
+  /** The last message that could allow a repeat, and had its answer. */
   answeredUpTo: Schema.optionalKey(Schema.Int),
   /** The context of the message that the call serves. */
   context: Schema.optionalKey(Schema.Json),
@@ -223,6 +226,7 @@ const start = Effect.fnUntraced(function* (tool: Tool.Any, decoded: unknown, { b
     since: writer.cursor(),
     round,
     heard: guard.memory.heard,
+    written: guard.memory.written,
     answeredUpTo: guard.memory.answeredUpTo,
     ...(context === undefined ? {} : { context }),
     ...(tool.approver === undefined ? {} : { isReviewed: true }),
@@ -252,13 +256,13 @@ export const starterOf = (tool: Tool.Any, limits: Limits): Tool.Any =>
     contract: starting,
     cost: (decoded: unknown) => costOf(tool, decoded),
     handler: (decoded: unknown) => start(tool, decoded, limits)
-  })
+  }).pipe(asOwn)
 
 /** A direct call whose approval is for a reviewer runs in the background, so that the chat continues meanwhile. */
 export const directOf = (limits: Limits): ((tool: Tool.Any) => Tool.Any) =>
   memoize((tool: Tool.Any) => (tool.approver === "reviewer" ? starterOf(tool, limits) : tool))
 
-/** A question expires only while its session runs, so this runs the calls whose questions are overdue. */
+/** Runs the calls whose questions are overdue. The inbox does not wake those that release 0.3 has indexed. */
 export const wakeOverdue = Effect.fnUntraced(function* (log: Store, chat: string, requests: Requests) {
   const now = yield* Clock.currentTimeMillis
   const isOverdue = ({ expiresAt = Infinity, state }: Question.Question) => state === "open" && expiresAt <= now

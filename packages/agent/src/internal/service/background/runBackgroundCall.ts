@@ -5,6 +5,8 @@
  *   that message makes the agent read it once.
  */
 import { type Budget, type Log, Plan, Report, Session, type Tool } from "@toolscope/core"
+import { Messages, Principal } from "@toolscope/core/internal/shared/authorize"
+import { takenBefore } from "@toolscope/core/internal/shared/chats"
 import type { Guard } from "@toolscope/core/internal/shared/guard"
 import { Keeper } from "@toolscope/core/internal/shared/inbox"
 import { WarnsByDefault } from "@toolscope/core/internal/shared/mistakes"
@@ -26,6 +28,7 @@ import { withCallIds } from "../../model/spans.ts"
 import type { Settings } from "../../options/chat.ts"
 import type { Place, Requests } from "../../options/host.ts"
 import { type Result, textPart } from "../../provider/ai.ts"
+import { underRule } from "../../tools/approvalRules.ts"
 import { type Output, outputOfCall } from "../../tools/modelOutput.ts"
 import { caveatOf, explain, isSuccess, notRun } from "../../turn/explain.ts"
 import { type Change, changeOf } from "../../turn/fate.ts"
@@ -33,6 +36,8 @@ import { forStoredValue } from "../../turn/givenUpResults.ts"
 import { ChildRuns } from "../../turn/innerCalls.ts"
 import { bound, resultLimitsOf } from "../../turn/resultLimits.ts"
 import { hasFailedUndo, RepeatsUndos, withNotice } from "../../turn/undoNotice.ts"
+import { findNewest } from "../approvals/newestContext.ts"
+import { principalOf } from "../approvals/principal.ts"
 import {
   type BackgroundCall,
   chatOf,
@@ -49,7 +54,8 @@ import { keeperOf } from "../looseEnds.ts"
 import { ownerOf } from "../owners.ts"
 import { guardOfCall } from "../repeats.ts"
 import { shownOf } from "../events/transcript.ts"
-import { openWriter, type Writer } from "../events/writer.ts"
+import { openWriter, patiently, type Writer } from "../events/writer.ts"
+import { conversationIn } from "./conversation.ts"
 import { Scene } from "../../model/steps.ts"
 import { pageOf } from "../events/page.ts"
 
@@ -175,6 +181,36 @@ const resultOf = Effect.fnUntraced(function* (
   return yield* lost(error?.message ?? "its session has died")
 })
 
+/** Gives the rules of the chat its conversation and its owner. */
+const authorized = Effect.fnUntraced(function* <A>(
+  log: Place["log"],
+  feed: Feed,
+  call: BackgroundCall,
+  settings: Settings,
+  run: Effect.Effect<A, Log.LogError, any>
+): Effect.fn.Return<A, Log.LogError, any> {
+  const chat = chatOf(call.session)
+  const newest = findNewest(
+    log,
+    chat,
+    Effect.map(log.read(chat), (ticks) => takenBefore(ticks))
+  )
+  const principal = yield* principalOf({ chat, log, newest, written: () => 0 }, settings)
+  const questions = yield* Session.questions(log, call.session)
+  // the call must still be able to end if the services cannot be made
+  if (questions.some(({ kind, state }) => kind === "approval" && state === "answered"))
+    yield* Effect.ignoreCause(principal.refresh, { log: "Error" })
+  let known: ReturnType<typeof conversationIn> | undefined
+  const read = Effect.map(patiently(feed.all(chat, 0)), (all) => (known = conversationIn(all.slice(0, call.since))))
+  return yield* underRule(settings, run).pipe(
+    Effect.provideService(Principal, principal),
+    Effect.provideService(
+      Messages,
+      Effect.suspend(() => (known === undefined ? read : Effect.succeed(known)))
+    )
+  )
+})
+
 export const runBackgroundCall = Effect.fnUntraced(function* (
   place: Place,
   feed: Feed,
@@ -196,7 +232,9 @@ export const runBackgroundCall = Effect.fnUntraced(function* (
     Effect.catch((cause) =>
       Effect.andThen(Effect.logError(`the services of ${session} cannot be made`, cause), servicesOf(undefined, user))
     ),
-    Effect.flatMap((services) => Effect.provideContext(resultOf(place, call, settings, writer), services)),
+    Effect.flatMap((services) =>
+      Effect.provideContext(authorized(log, feed, call, settings, resultOf(place, call, settings, writer)), services)
+    ),
     Effect.provideService(Scene, { page: yield* pageOf(writer), background: call }),
     Effect.provideService(Keeper, keeperOf(settings, session, user.owner)),
     Effect.scoped

@@ -91,8 +91,12 @@ export const ChatEvent = Schema.Union([
     effectiveParams: Schema.optionalKey(Schema.Json),
     expiresAt: Schema.optionalKey(Schema.Number)
   }),
-  /** A question is no longer open. */
-  event("Closed", { question: Schema.String, state: Schema.Literals(["answered", "denied", "expired", "withdrawn"]) }),
+  /** A question is no longer open. `reason` explains a denial or an expiry, unless a reviewer has written it. */
+  event("Closed", {
+    question: Schema.String,
+    state: Schema.Literals(["answered", "denied", "expired", "withdrawn"]),
+    reason: Schema.optionalKey(Schema.String)
+  }),
   /** The result of a call, as the model reads it: the text of `toModelOutput`, if the tool has that. */
   event("Result", {
     turn: Schema.Int,

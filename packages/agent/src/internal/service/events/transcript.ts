@@ -273,7 +273,10 @@ export class Transcript {
   ofQuestions(questions: ReadonlyArray<Question.Question>, callOf?: ReadonlyMap<string, string>): ReadonlyArray<Draft> {
     return questions.flatMap(({ id: question, state, ...rest }) => {
       if (state !== "open") {
-        const closed = this.known.has(`Asked ${question}`) ? this.admit({ _tag: "Closed", question, state }) : []
+        const why = state === "withdrawn" || rest.approver !== undefined ? {} : Struct.pick(rest, ["reason"])
+        const closed = this.known.has(`Asked ${question}`)
+          ? this.admit({ _tag: "Closed", question, state, ...why })
+          : []
         // a client that has replied waits for the end of this run
         this.last = closed[0] ?? this.last
         return closed

@@ -4,14 +4,10 @@
  * - **What was shown runs.** A call runs with the values that its question showed, or with the approver's edit.
  * - **An edit is never dropped.** An answer whose edit is invalid, or in the wrong field, is refused. The question stays open.
  */
-import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
-import * as Effect from "effect/Effect"
-import * as Exit from "effect/Exit"
 import * as Result from "effect/Result"
 import type { Json } from "effect/Schema"
-import { CallError, Defect, Denied } from "../../../CallError.ts"
-import * as Decision from "../../../Decision.ts"
+import { CallError, Denied } from "../../../CallError.ts"
 import type { Question } from "../../../Question.ts"
 import * as codec from "../../data/codec.ts"
 import { effectiveOf } from "../../data/effective.ts"
@@ -21,76 +17,44 @@ import { editOf, isMask } from "../../plan/edit.ts"
 import { shownParams } from "../../plan/encode.ts"
 import { toMillis } from "../../plan/faults.ts"
 import type { CallSpec } from "../../plan/node.ts"
-import { promptFor } from "../../run/approvalRule.ts"
+import { secondApproval } from "../../run/approvalRule.ts"
 import type { CallFacts } from "../../run/facts.ts"
 import { answerSchemaOf, editIn, lookAlikesIn, Verdict } from "../../tool/approvalAnswer.ts"
 import type { Asker } from "./board.ts"
 import type { LiveRun } from "../liveRun.ts"
 import { IsAtGate, isInsideActing, putOnBoard, questionOf, restoreQuestion } from "./questions.ts"
 import { refuse } from "../recordEnd.ts"
-import { check, type Checked } from "../repeats.ts"
 import { closed, opened } from "./waiting.ts"
-import { repeatOf, subjectIn } from "../watching.ts"
 
-/** Asks whether a call may start. The approval of a model's write warns of the changes that it may repeat. */
-export const approve = (live: LiveRun, spec: CallSpec): void => {
-  if (live.run.promptOf(spec.index) !== undefined) return checkRepeats(live, spec, true)
-  // release 0.3 has held this call, and today's check follows when its turn comes
-  live.note({ type: "cleared", call: spec.index })
-  release(live, spec.index)
+export interface Asking {
+  readonly prompt: string
+  readonly warning?: string | undefined
+  readonly approver?: Question["approver"] | undefined
 }
 
-/** Starts a call, asks a person, or refuses the call, as its check decides. */
-export const checkRepeats = (live: LiveRun, spec: CallSpec, isBeforeApproval = false): void => {
-  const subject = subjectIn(live, spec)
-  if (subject === undefined)
-    return follow(live, spec, isBeforeApproval ? { _tag: "ask", lines: [], warning: undefined } : { _tag: "passed" })
-  const fiber = Effect.runForkWith(live.context.services)(check(live, subject, isBeforeApproval))
-  const checks = (live.checks ??= new Map()).set(spec.index, fiber)
-  fiber.addObserver((exit) => {
-    // a stop has ended the call meanwhile, or its next owner checks it again
-    if (!checks.delete(spec.index) || live.phase !== "open") return
-    follow(live, spec, Exit.isSuccess(exit) ? exit.value : failed(exit.cause))
-  })
-}
+/** Ends a call about which nobody is asked. */
+export const deny = (live: LiveRun, spec: CallSpec, why: string): void =>
+  refuse(live, spec, "denied", new CallError({ reason: new Denied({ expired: false, why }) }))
 
-const follow = (live: LiveRun, spec: CallSpec, found: Checked): void => {
-  const { run } = live
+/** With `always`, an earlier answer covers the question, which only the log and the report then show. */
+export const ask = (live: LiveRun, spec: CallSpec, asking: Asking, always?: { readonly by?: string }): void => {
+  const { caller, context, run } = live
   const { index: node } = spec
-  // an earlier decision about this call may have lent it a key
-  const repeat = found.repeat ?? (repeatOf(live, spec) && ({ then: "run", doubts: [], heard: 0 } as const))
-  if (repeat !== undefined) live.note({ type: "repeat", call: node, repeat })
-  if (found._tag === "refused") return refuse(live, spec, "blocked", found.error)
-  if (found._tag === "passed") return run.awaitsApprovals ? release(live, node) : live.push({ type: "passed", node })
-  // a snapshot has no place for the approval of a repeat
-  if (run.promptOf(node) === undefined) run.steps = undefined
-  ask(live, spec, [run.promptOf(node) ?? promptFor(spec), ...found.lines].join("\n"), found.warning)
-}
-
-const failed = (cause: Cause.Cause<never>): Checked => ({
-  _tag: "refused",
-  error: new CallError({ reason: new Defect({ defect: Cause.squash(cause) }) })
-})
-
-/** Returns a call that a check has cleared to the queue, where it waits for its resource and its permits. */
-export const release = (live: LiveRun, node: number): void => {
-  const phase = Decision.phase(live.run.core, node)
-  if (phase === "running") live.push({ type: "asks", node })
-  if (phase === "running" || phase === "waiting") live.push({ type: "answered", node })
-}
-
-const ask = (live: LiveRun, spec: CallSpec, prompt: string, warning: string | undefined): void => {
-  const { caller, context } = live
-  const { index: node } = spec
+  const call = run.calls.get(node)!
   const isActing = isInsideActing(caller) || Context.get(context.services, IsAtGate)
-  if (live.whenOnlyQuestionsRemain === "suspend" && isActing) {
-    const why = `nobody could be asked "${prompt}", because the handler around it may already have acted and cannot be suspended`
-    refuse(live, spec, "denied", new CallError({ reason: new Denied({ expired: false, why }) }))
-    return
+  if (live.whenOnlyQuestionsRemain === "suspend" && isActing && always === undefined) {
+    const why = "because the handler around it may already have acted and cannot be suspended"
+    return deny(live, spec, `nobody could be asked "${asking.prompt}", ${why}`)
   }
-  const question = noteQuestion(live, spec, prompt, warning)
-  opened(live, node, question.id)
-  putOnBoard(live, node, question.id, askerOf(live, spec))
+  // the call may have waited for its first approval
+  live.waits.delete(node)
+  const { id } = noteQuestion(live, spec, asking, call.approval === undefined ? "?approval" : secondApproval)
+  opened(live, node, id)
+  if (always === undefined) return putOnBoard(live, node, id, askerOf(live, spec))
+  const reply = { _tag: "answer", json: { approved: true, always: true }, ...always } as const
+  live.note({ type: "reply", node, question: id, reply })
+  context.board.remember(call.approval!, context.top, run.opening.place)
+  decideApproval(live, spec)
 }
 
 /** Puts an open approval back on the board after a restart. */
@@ -100,6 +64,8 @@ export const restoreApproval = (live: LiveRun, { approval, spec }: CallFacts): v
 /** Starts or refuses a call whose approval has closed. */
 export const decideApproval = (live: LiveRun, spec: CallSpec): void => {
   const { by, id, reason, state } = live.run.calls.get(spec.index)!.approval!
+  // "Again after a wait"
+  live.allowed = undefined
   if (state !== "answered") {
     const why = new Denied({ expired: state === "expired", ...defined({ by, why: reason }) })
     return refuse(live, spec, "denied", new CallError({ reason: why }))
@@ -108,18 +74,23 @@ export const decideApproval = (live: LiveRun, spec: CallSpec): void => {
   closed(live, spec.index, id, () => {})
 }
 
-const noteQuestion = (live: LiveRun, spec: CallSpec, prompt: string, warning: string | undefined): Question => {
+const noteQuestion = (
+  live: LiveRun,
+  spec: CallSpec,
+  { approver, prompt, warning }: Asking,
+  suffix: string
+): Question => {
   const { index: node, node: call, tool } = spec
-  const params = sanitize(shownParams(spec))
+  const params = sanitize(spec.edit === undefined ? shownParams(spec) : codec.shownOf(spec.edit))
   const effective = call.inline ? params : effectiveOf(tool.parameters, spec.params)
   const expires = Math.min(live.context.approvalExpires, toMillis(tool.approvalExpires ?? Infinity)!)
-  const question = questionOf(live, spec, "?approval", expires, {
+  const question = questionOf(live, spec, suffix, expires, {
     kind: "approval",
     prompt,
     schema: answerSchemaOf(call.inline ? undefined : tool.parameters),
     params,
     ...(isSame(effective, params) ? {} : { effectiveParams: effective }),
-    ...defined({ approver: tool.approver, warning })
+    ...defined({ approver, warning })
   })
   live.note({ type: "question", node, attempt: 0, ordinal: -1, question })
   return question
@@ -167,7 +138,12 @@ export const keepToShown = (live: LiveRun, { approval, spec }: CallFacts): void 
   if (Result.isSuccess(completed) && isShown(completed.success))
     live.run.compiled.revise(spec.index, { params: completed.success })
   else if (approval.state === "open" && !approval.prompt.endsWith(hasChanged))
-    noteQuestion(live, spec, approval.prompt + hasChanged, approval.warning)
+    noteQuestion(
+      live,
+      spec,
+      { ...approval, prompt: approval.prompt + hasChanged },
+      approval.id.slice(approval.id.lastIndexOf("?"))
+    )
 }
 
 /** An edit is decoded again by every replay. So it keeps the defaults that were shown, if the schema draws new ones. */

@@ -32,7 +32,8 @@ import { approvalOf } from "../../run/approvalRule.ts"
 import type { EffectFact, Event, Instant, Note, Over, ProbeAnswer } from "../../run/event.ts"
 import { actedOf, type CallFacts } from "../../run/facts.ts"
 import type { Run } from "../../run/runState.ts"
-import { approve, checkRepeats, decideApproval, keepToShown, release, restoreApproval } from "../questions/approvals.ts"
+import { decideApproval, keepToShown, restoreApproval } from "../questions/approvals.ts"
+import { clear, clearEarly, release } from "../questions/clearance.ts"
 import { isInScope } from "../undo/atomic.ts"
 import { earlierContracts, judgedBy, noteContracts, unsafeEffect, wasWithheld } from "../contracts.ts"
 import { askAgain } from "../decideRetry.ts"
@@ -183,12 +184,12 @@ const restoreStart = (live: LiveRun, call: CallFacts): void => {
   const phase = Decision.phase(run.core, node)
   if (phase === "stopping" || phase === "leaving") return refuse(live, spec, "stop")
   if (run.checking?.has(node) === true && !run.needsApproval(node) && (approval?.state ?? "answered") === "answered")
-    return checkRepeats(live, spec)
+    return clear(live, spec)
   // the process may have ended between a reply and what follows from it
   switch (approval?.state) {
     case undefined:
       if (run.promptOf(node) !== undefined || run.needsCheck(node)) {
-        if (phase === "running") return approve(live, spec)
+        if (phase === "running") return clearEarly(live, spec)
         if (phase === "waiting" && run.isCleared(node)) return live.push({ type: "answered", node })
       } else if (run.isCleared(node) || phase === "waiting") return release(live, node)
       break
@@ -199,6 +200,7 @@ const restoreStart = (live: LiveRun, call: CallFacts): void => {
     case "answered": {
       // the write of a model is checked again on its way back
       const returnsToQueue =
+        live.context.mayBeRuled ||
         mayBeHeld(live, spec) ||
         !run.isShared ||
         run.lines?.isBehind(node) === true ||

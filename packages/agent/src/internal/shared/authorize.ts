@@ -1,0 +1,1 @@
+export { idOfCall } from "../tools/approvalRules.ts"

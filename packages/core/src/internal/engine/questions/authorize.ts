@@ -1,0 +1,78 @@
+/**
+ * Gets the verdict of `authorize` about a call, before its first attempt. The tick stores what follows from the verdict,
+ * so a replay asks no rule.
+ *
+ * - **Again after a wait.** A verdict lasts until an approval of its run closes, or its process ends.
+ */
+import type * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Contract from "../../../Contract.ts"
+import type { CallToAuthorize, PlannedCall } from "../../../Format.ts"
+import type { CallSpec } from "../../plan/node.ts"
+import type { CallFacts } from "../../run/facts.ts"
+import { roleOf } from "../../tool/roles.ts"
+import { covers, isOwn, Messages, placesOfCalls, type Rule, ruleBehind, rulesIn } from "../../tool/rules.ts"
+import { allow, inTime, stricter, undecided, type Verdict, verdictOf, verdictOfTool } from "../../tool/verdicts.ts"
+import type { LiveRun, RunContext } from "../liveRun.ts"
+
+const isOfApplication = ({ node, tool }: CallSpec): boolean =>
+  node.options.isStep !== true && roleOf(tool) === undefined && !isOwn(tool)
+
+/** The services of a run, for the newest context of its chat's owner. The model stays that of the message. */
+export const servicesFor = ({ principal, services }: RunContext, spec: CallSpec): Context.Context<never> =>
+  principal === undefined || roleOf(spec.tool) !== undefined ? services : principal.renewed(services)
+
+const rulesFor = (context: RunContext, spec: CallSpec, wasAsked: boolean): ReadonlyArray<Rule> => {
+  const services = servicesFor(context, spec)
+  const isRenewed = services !== context.services
+  const rules = isRenewed ? rulesIn(services, context.rules) : context.rules
+  return rules.filter((rule) => covers(rule, spec.tool.name, wasAsked || isRenewed))
+}
+
+/** Whether a rule has a say in a call that nobody has approved. */
+export const isRuled = (context: RunContext, spec: CallSpec): boolean =>
+  isOfApplication(spec) && (ruleBehind(spec.tool.approval) !== undefined || rulesFor(context, spec, false).length > 0)
+
+export const needsVerdict = ({ allowed, context }: LiveRun, call: CallFacts): boolean => {
+  if (!context.mayBeRuled || call.attempts > 0 || allowed?.has(call.spec.index) === true) return false
+  if (call.approval === undefined) return isRuled(context, call.spec)
+  return context.principal !== undefined || context.rules.length > 0
+}
+
+const plannedOf = ({ contract, params, tool }: CallSpec): PlannedCall => ({
+  tool: tool.name,
+  params,
+  contract: Contract.toData(contract)
+})
+
+const specsAround = ({ caller }: LiveRun): ReadonlyArray<CallSpec> =>
+  caller === undefined ? [] : [caller.own.spec, ...specsAround(caller.live)]
+
+export const consult = Effect.fnUntraced(
+  function* (live: LiveRun, { approval, spec }: CallFacts): Effect.fn.Return<Verdict, unknown> {
+    const { context, run } = live
+    const { principal } = context
+    if (approval !== undefined && principal !== undefined) yield* inTime(principal.refresh)
+    const rules = isOfApplication(spec) ? rulesFor(context, spec, approval !== undefined) : []
+    const ofTool = approval === undefined ? ruleBehind(spec.tool.approval) : undefined
+    if (rules.length === 0 && ofTool === undefined) return allow
+    const services = servicesFor(context, spec)
+    const call: CallToAuthorize = {
+      ...plannedOf(spec),
+      around: specsAround(live).filter(isOfApplication).map(plannedOf),
+      // a large plan must not list its calls for each of them
+      get beside() {
+        const others = run.compiled.calls().filter(({ index }) => index !== spec.index)
+        return others.filter(({ tool }) => roleOf(tool) === undefined).map(plannedOf)
+      },
+      approval,
+      messages: yield* inTime(yield* Messages),
+      user: principal?.userIn(services)
+    }
+    placesOfCalls.set(call, { path: spec.id, key: spec.node.options.idempotencyKey })
+    const verdict = yield* Effect.setContext(verdictOf(rules, call), services)
+    if (verdict.decision === "deny" || ofTool === undefined) return verdict
+    return stricter(verdict, yield* Effect.setContext(verdictOfTool(ofTool, call), services))
+  },
+  (verdict, _, { spec }) => Effect.catchCause(verdict, (cause) => undecided(spec.tool.name, cause))
+)

@@ -1,0 +1,108 @@
+/**
+ * Finds the rules of `authorize` that apply to a call. Each rule is a service under a key of its own, so that no layer
+ * replaces the rule of another.
+ */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import { memoize } from "effect/Function"
+import type { Authorization, CallToAuthorize } from "../../Format.ts"
+
+/**
+ * Decides whether a call may start. A failure, 30 seconds without an answer, or any other value denies the call.
+ *
+ * @since 0.4.0
+ */
+export type Rule<R = never, Message = CallToAuthorize["messages"][number]> = (
+  call: CallToAuthorize<Message>
+) => Authorization | PromiseLike<Authorization> | Effect.Effect<Authorization, unknown, R>
+
+type Services = Context.Context<never>
+
+const prefix = "@toolscope/core/Authorize/"
+
+/** Saves the search for rules. `lifted`: those of the runs around do not apply. */
+const Rules = Context.Reference<"none" | "some" | "lifted">("@toolscope/core/Authorize", { defaultValue: () => "none" })
+
+const keyOf = memoize((_: Rule) => prefix + crypto.randomUUID())
+
+export const withRule = (services: Services, rule: Rule): Services =>
+  Context.add(Context.addUnsafe(services, keyOf(rule), rule), Rules, "some")
+
+const none: ReadonlyArray<Rule> = []
+
+/** A handler that replaces its services does not escape the rules `around` it. */
+export const rulesIn = (services: Services, around: ReadonlyArray<Rule> = none): ReadonlyArray<Rule> => {
+  const state = Context.get(services, Rules)
+  if (state !== "some") return state === "none" ? around : none
+  const own = [...services.mapUnsafe].flatMap(([key, rule]) => (key.startsWith(prefix) ? [rule as Rule] : []))
+  return [...new Set([...around, ...own])]
+}
+
+/** Lifts the rules from the calls that an undo, a probe or a rule makes. */
+export const exempt = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.withFiber(({ context }) => {
+    if (Context.get(context, Rules) !== "some") return effect
+    const others = Context.makeUnsafe<R>(new Map([...context.mapUnsafe].filter(([key]) => !key.startsWith(prefix))))
+    return Effect.setContext(effect, Context.add(others, Rules, "lifted"))
+  })
+
+/** Two copies of the core agree on these keys, and a copy of a tool keeps them. */
+const [ruleKey, coversKey, ownKey] = ["rule", "covers", "own"].map((name) => Symbol.for(prefix + name)) as [
+  symbol,
+  symbol,
+  symbol
+]
+
+/** The `approval` of a tool whose rule may wait. Code that cannot wait gets "ask". */
+export const approvalBy = (rule: Rule<never, any>): (() => boolean) => Object.assign(() => true, { [ruleKey]: rule })
+
+export const ruleBehind = (approval: unknown): Rule | undefined =>
+  typeof approval === "function" ? (Reflect.get(approval, ruleKey) as Rule | undefined) : undefined
+
+type Covers = (tool: string, hasWaited: boolean) => boolean
+
+/** Spares all other calls the rule, so that they can still start early. */
+export const onlyFor = <F extends object>(covers: Covers, rule: F): F => Object.assign(rule, { [coversKey]: covers })
+
+export const covers = (rule: Rule, ...call: Parameters<Covers>): boolean =>
+  (Reflect.get(rule, coversKey) as Covers | undefined)?.(...call) ?? true
+
+/** Marks a tool of Toolscope that only leads to other calls. The rules decide about those. */
+export const asOwn = <T extends object>(tool: T): T => Object.assign(tool, { [ownKey]: true })
+
+export const isOwn = (tool: object): boolean => ownKey in tool
+
+/** The path of a call, and the idempotency key that its plan has given it, if any. */
+export const placesOfCalls: WeakMap<object, { readonly path: string; readonly key: string | undefined }> = new WeakMap()
+
+/** Copies a call without reading `beside`, which takes as long as its plan is large. */
+export const amended = <Message>(
+  call: CallToAuthorize,
+  fields: Partial<CallToAuthorize<Message>>
+): CallToAuthorize<Message> =>
+  Object.defineProperties({} as CallToAuthorize<Message>, {
+    ...Object.getOwnPropertyDescriptors(call),
+    ...Object.getOwnPropertyDescriptors(fields)
+  })
+
+/** The conversation of the innermost agent. */
+export const Messages: Context.Reference<Effect.Effect<CallToAuthorize["messages"], unknown>> = Context.Reference(
+  "@toolscope/core/Messages",
+  { defaultValue: (): Effect.Effect<CallToAuthorize["messages"], unknown> => Effect.succeed([]) }
+)
+
+/** The owner of the chat in which a call runs. */
+export interface Principal {
+  readonly userIn: (services: Services) => CallToAuthorize["user"]
+  /** Looks for a newer context of the owner. */
+  readonly refresh: Effect.Effect<void, unknown>
+  /** Replaces the services that were made for an older context. Returns the same object if there are none. */
+  readonly renewed: (services: Services) => Services
+  /** Returns the person who has allowed this tool for the whole chat. */
+  readonly allowedBy: (tool: string) => Effect.Effect<{ readonly by?: string } | undefined>
+}
+
+export const Principal: Context.Reference<Principal | undefined> = Context.Reference<Principal | undefined>(
+  "@toolscope/core/Principal",
+  { defaultValue: () => undefined }
+)

@@ -1,0 +1,98 @@
+/**
+ * Runs the rules of `authorize` for one call.
+ *
+ * - **Fail closed.** A rule that fails, takes too long or returns anything else denies the call.
+ * - **The strictest wins.** A denial beats a reviewer, who beats the owner, who beats "allow".
+ */
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as Predicate from "effect/Predicate"
+import * as Schema from "effect/Schema"
+import type { Authorization, CallToAuthorize } from "../../Format.ts"
+import { describeError } from "../data/json.ts"
+import { warnOnce } from "../data/mistakes.ts"
+import { exempt, type Rule } from "./rules.ts"
+
+export type Verdict = Exclude<Authorization, string>
+
+export const allow: Verdict = { decision: "allow" }
+
+const Decision = Schema.Literals(["allow", "deny", "ask"])
+
+// a misspelt `approver` must not let the owner answer
+const decode = Schema.decodeUnknownEffect(
+  Schema.Struct({
+    decision: Decision,
+    reason: Schema.optional(Schema.String),
+    approver: Schema.optional(Schema.Literal("reviewer"))
+  }),
+  { onExcessProperty: "error" }
+)
+
+const read = (answer: unknown): Effect.Effect<Verdict, TypeError> =>
+  Effect.mapError(
+    decode(typeof answer === "string" ? { decision: answer } : answer),
+    ({ message }) =>
+      new TypeError(`return "allow", "deny", "ask" or { decision, reason, approver } from authorize: ${message}`)
+  )
+
+/** Calls a rule of any kind. */
+export const answerOf = <R>(rule: Rule<R>, call: CallToAuthorize): Effect.Effect<Authorization, unknown, R> =>
+  Effect.suspend(() => {
+    const answer = rule(call)
+    if (Effect.isEffect(answer)) return answer
+    return Predicate.isPromiseLike(answer) ? Effect.promise(() => answer) : Effect.succeed(answer)
+  })
+
+/** Leaves a rule that ignores its interruption, which would otherwise hold up its plan for good. */
+export const inTime = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E | Error> =>
+  Effect.acquireUseRelease(
+    Effect.forkDetach(effect, { startImmediately: true }),
+    (fiber): Effect.Effect<A, E | Error> =>
+      fiber.pollUnsafe() ??
+      Effect.timeoutOrElse(Fiber.join(fiber), {
+        duration: "30 seconds",
+        orElse: () => Effect.fail(new Error("no answer within 30 seconds"))
+      }),
+    (fiber) => Effect.sync(() => fiber.interruptUnsafe())
+  )
+
+/** The error may hold anything, so only the developer reads it. */
+export const undecided = (tool: string, cause: Cause.Cause<unknown>): Effect.Effect<Verdict> =>
+  Effect.sync(() => {
+    warnOnce(`authorize has failed for "${tool}", so the call is denied`, { cause })
+    return { decision: "deny", reason: "the application could not decide whether this call may run" }
+  })
+
+const run = (rule: Rule, call: CallToAuthorize): Effect.Effect<Verdict, unknown> =>
+  Effect.flatMap(inTime(exempt(answerOf(rule, call))), read)
+
+const rankOf = ({ approver, decision }: Verdict): number =>
+  ({ allow: 0, ask: approver === undefined ? 1 : 2, deny: 3 })[decision]
+
+export const stricter = (a: Verdict, b: Verdict): Verdict => {
+  if (rankOf(a) === rankOf(b)) return a.reason === undefined ? b : a
+  return rankOf(a) > rankOf(b) ? a : b
+}
+
+export const verdictOf = Effect.fnUntraced(function* (
+  rules: ReadonlyArray<Rule>,
+  call: CallToAuthorize
+): Effect.fn.Return<Verdict> {
+  let verdict = allow
+  for (const rule of rules) {
+    verdict = stricter(verdict, yield* Effect.catchCause(run(rule, call), (cause) => undecided(call.tool, cause)))
+    if (verdict.decision === "deny") break
+  }
+  return verdict
+})
+
+/** The `needsApproval` of a tool can only ask, so its failure asks too. */
+export const verdictOfTool = (rule: Rule, call: CallToAuthorize): Effect.Effect<Verdict> =>
+  Effect.catchCause(run(rule, call), (cause) =>
+    Effect.sync(() => {
+      warnOnce(`the approval rule for "${call.tool}" threw, so a person is asked`, { cause })
+      return { decision: "ask", reason: `The approval rule failed: ${describeError(Cause.squash(cause))}` }
+    })
+  )

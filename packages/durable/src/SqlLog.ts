@@ -367,11 +367,24 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
     const postAlways = posting(durably(sql))
     const postUnlessHeld = posting(sql`${durably(sql)} AND NOT ${isHeld(sql, "")}`)
 
-    const post = Effect.fnUntraced(function* (session: string, mail: Mail) {
-      const asked = mail.askedAt
-      const question = mailKey(sql, session, mail.question)
+    const encodeMail = (session: string, mail: Mail) => {
+      const [question, asked] = [mailKey(sql, session, mail.question), mail.askedAt]
       const encode = () => encryption.encode(JSON.stringify(mail), mailAt(session, question, asked))
-      const row = [session, question, asked, yield* Effect.try({ try: encode, catch: toLogError })]
+      return Effect.try({ try: () => ({ session, question, asked, body: encode() }), catch: toLogError })
+    }
+
+    const postAll = Effect.fnUntraced(function* (session: string, mail: Arr.NonEmptyReadonlyArray<Mail>) {
+      const rows = yield* Effect.forEach(mail, (one) => encodeMail(session, one))
+      const synced = isRemote ? sql`RETURNING ${durably(sql)}` : sql``
+      return yield* Effect.catchIf(
+        Effect.as(whenFree(sql`INSERT INTO toolscope_mail ${sql.insert(rows)} ${synced}`), true),
+        ({ reason }: SqlError) => ["ConstraintError", "UniqueViolation"].includes(reason._tag),
+        () => Effect.succeed(false)
+      )
+    })
+
+    const post = Effect.fnUntraced(function* (session: string, mail: Mail) {
+      const row = Object.values(yield* encodeMail(session, mail))
       const insert = advances(mail) ? sql.unsafe(postUnlessHeld, [...row, session]) : sql.unsafe(postAlways, row)
       // not after a lost connection: the reply may be stored, and would then pass for an earlier one
       const isFirst = countOf(yield* whenFree(insert.raw)) > 0
@@ -534,6 +547,7 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
     const whole = {
       ...checked,
       mail: Object.assign(checked.mail, { named: flow(named, use) }),
+      post: Object.assign(checked.post, { all: flow(postAll, use) }),
       page,
       [WritesKey]: writes,
       [PeekKey]: makePeek(sql),

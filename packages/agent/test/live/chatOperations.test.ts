@@ -5,6 +5,7 @@ import { assert, it } from "@effect/vitest"
 import { Agent, Chat, ScriptedModel } from "@toolscope/agent"
 import { CodeMode } from "@toolscope/code"
 import { Contract, Log, Tool } from "@toolscope/core"
+import { postAllOf } from "@toolscope/core/internal/shared/chats"
 import { SqliteLog } from "@toolscope/durable"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -89,6 +90,34 @@ it.live(
         "Text 100",
         "Ended Answered"
       ])
+    }),
+  20_000
+)
+
+it.live(
+  "so are events that share a statement",
+  () =>
+    Effect.gen(function* () {
+      const log = yield* SqliteLog.make(":memory:")
+      let losses = 0
+      const lost = Effect.fail(new Log.LogError({ reason: new Log.Unavailable({ cause: new Error("reset") }) }))
+      const all = (session: string, mail: ReadonlyArray<Log.Mail>) =>
+        Effect.tap(postAllOf(log)!(session, mail), () => (losses++ === 0 ? lost : Effect.void))
+      const host = Chat.local(Effect.succeed({ ...log, post: Object.assign(log.post.bind(log), { all }) }))
+      const model = ScriptedModel.layer([[{ call: "crawl" }, { call: "crawl" }], "Done."])
+      const chat = yield* Effect.provide(Chat.make({ host, tools: [Crawl] }), model)
+      yield* chat.send("c", "Go")
+      const events = brief(yield* until(chat, "Ended")).filter((tag) => tag !== "Settled")
+      assert.deepStrictEqual(events, [
+        "Message Go",
+        "Called",
+        "Called",
+        "Result",
+        "Result",
+        "Text Done.",
+        "Ended Answered"
+      ])
+      assert.isAbove(losses, 1)
     }),
   20_000
 )

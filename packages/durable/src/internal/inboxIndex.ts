@@ -4,6 +4,8 @@
  *
  * - **Newer rows win.** The rows of a session are replaced in the transaction that raises its `indexed` to the count of
  *   changes that we had seen before reading it. A slower process with an older count stores nothing.
+ * - **The owner first.** A worker leaves the session of another process alone for one round. That process has its
+ *   bookmark, and need not read all of it.
  * - **Filled in steps.** One stored position says which sessions from before the migration remain to be read.
  */
 import type { InboxEntry, InboxKind } from "@toolscope/core/Format"
@@ -24,6 +26,7 @@ import { type Log, LogError, Unreadable } from "@toolscope/core/Log"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import type { SqlClient } from "effect/sql/SqlClient"
+import { hostname } from "node:os"
 import type { RowCodec } from "../Encryption.ts"
 import { toLogError, use } from "./failure.ts"
 import { isHeld } from "./holds.ts"
@@ -200,13 +203,28 @@ export const makeIndex = (sql: SqlClient, log: Log, encryption: RowCodec): Index
     yield* use(inTransaction(sql, replace))
   })
 
-  const indexMarked = Effect.gen(function* () {
+  /** The marked sessions that the last round has left to their owners ("The owner first"). */
+  let left = new Set<string>()
+
+  const indexMarked = Effect.fnUntraced(function* (mayLeave: boolean) {
+    const before = left
+    if (mayLeave) left = new Set()
     for (let after = sql`true`; ;) {
-      const marked = yield* use(sql<{ readonly session: string; readonly changed: Whole }>`
-        SELECT session, changed FROM toolscope_inbox_sessions WHERE changed > indexed AND ${after}
+      const marked = yield* use(sql<{
+        readonly session: string
+        readonly changed: Whole
+        readonly elsewhere: 1 | null
+      }>`
+        SELECT session, changed, (SELECT 1 FROM toolscope_sessions
+          WHERE id = session AND pid <> 0 AND (host <> ${hostname()} OR pid <> ${process.pid})) AS elsewhere
+        FROM toolscope_inbox_sessions WHERE changed > indexed AND ${after}
         ORDER BY session LIMIT ${batch}`)
-      for (const { changed, session } of marked) {
+      for (const { changed, elsewhere, session } of marked) {
         if (unreadable.get(session) === changed) continue
+        if (mayLeave && elsewhere !== null && !before.has(session)) {
+          left.add(session)
+          continue
+        }
         const skip = (why: unknown) => {
           unreadable.set(session, changed)
           return Effect.logWarning(`toolscope: the inbox lacks the entries of session ${session}: ${String(why)}`)
@@ -250,7 +268,7 @@ export const makeIndex = (sql: SqlClient, log: Log, encryption: RowCodec): Index
     refresh: Effect.fnUntraced(function* (how) {
       do isFilled ||= yield* fillSome
       while (!isFilled && how === "all")
-      yield* indexMarked
+      yield* indexMarked(how === "some")
       return isFilled
     })
   }

@@ -157,3 +157,9 @@ export const readNamed = (
     ([session, own]) =>
       Effect.map(log.mail(session), (mail) => mail.filter(({ question }) => own.some(([, name]) => name === question)))
   ).pipe(Effect.map((found) => found.flat()))
+
+/** Stores all entries in one statement, or none if a name is taken. */
+type PostAll = (session: string, mail: ReadonlyArray<Mail>) => Effect.Effect<boolean, LogError>
+
+export const postAllOf = ({ post }: { readonly post: Log["post"] & { readonly all?: PostAll } }): PostAll | undefined =>
+  post.all

@@ -6,7 +6,7 @@
  *   with a random stamp, and cached events count only while the log has the last one with the same stamp.
  */
 import type { Log } from "@toolscope/core"
-import { eventPageOf, type MailName, readNamed, Shelf } from "@toolscope/core/internal/shared/chats"
+import { eventPageOf, type MailName, postAllOf, readNamed, Shelf } from "@toolscope/core/internal/shared/chats"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
@@ -170,16 +170,27 @@ export class EventLog {
     })
   }
 
-  /** Stores an event, and returns it as a reader would, unless its cursor is taken ("One event per cursor"). */
-  put(chat: string, cursor: number, draft: Draft): Stored<ChatEvent | undefined> {
-    const [mailbox, question] = nameOf(chat, cursor)
-    const [answer, stamp] = [JSON.parse(JSON.stringify(draft)) as Draft, crypto.randomUUID().slice(-12)]
-    return Effect.map(this.log.post(mailbox, { question, askedAt: 0, reply: { answer, by: stamp } }), (isFirst) => {
-      if (!isFirst) return undefined
-      const event = { ...answer, cursor }
+  /** The most events that one `put` can store at this cursor. */
+  roomAt(cursor: number): number {
+    return postAllOf(this.log) === undefined ? 1 : pageSize - ((cursor - 1) % pageSize)
+  }
+
+  /** Stores events from a cursor on, and returns them as a reader would. Stores none if that cursor is taken ("One event per cursor"). */
+  put(chat: string, cursor: number, drafts: ReadonlyArray<Draft>): Stored<ReadonlyArray<ChatEvent>> {
+    const [mailbox] = nameOf(chat, cursor)
+    const [copies, stamp] = [JSON.parse(JSON.stringify(drafts)) as ReadonlyArray<Draft>, crypto.randomUUID().slice(-12)]
+    const mail = copies.map((answer, i) => ({
+      question: nameOf(chat, cursor + i)[1],
+      askedAt: 0,
+      reply: { answer, by: stamp }
+    }))
+    const posted = mail.length === 1 ? this.log.post(mailbox, mail[0]!) : postAllOf(this.log)!(mailbox, mail)
+    return Effect.map(posted, (isFirst) => {
+      if (!isFirst) return []
+      const events = copies.map((draft, i) => ({ ...draft, cursor: cursor + i }))
       const before = cursor === 1 ? undefined : this.cache.get(chat)
-      this.add(chat, before ?? empty(), { events: [event], stamp })
-      return event
+      this.add(chat, before ?? empty(), { events, stamp })
+      return events
     })
   }
 

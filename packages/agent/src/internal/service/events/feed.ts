@@ -39,8 +39,8 @@ export class Feed extends EventLog {
   private readonly hasFollowers = Latch.makeUnsafe()
   /** While this is false, each follower polls for itself. */
   private isWatching = false
-  /** The number of looks that still come quickly. */
-  private quickLooks = 0
+  /** The chats to which another process has just written, with the number of quick looks that each still gets. */
+  private readonly lively = new Map<string, number>()
 
   private wake(chat: string, tell: (follower: Follower) => void): void {
     for (const follower of this.followers.get(chat) ?? []) {
@@ -49,13 +49,13 @@ export class Feed extends EventLog {
     }
   }
 
-  override put(chat: string, cursor: number, draft: Draft): Stored<ChatEvent | undefined> {
-    return Effect.map(super.put(chat, cursor, draft), (event) => {
+  override put(chat: string, cursor: number, drafts: ReadonlyArray<Draft>): Stored<ReadonlyArray<ChatEvent>> {
+    return Effect.map(super.put(chat, cursor, drafts), (events) => {
       this.wake(chat, (follower) => {
-        if (event !== undefined && follower.handed.length < maxHanded) follower.handed.push(event)
+        if (events.length > 0 && follower.handed.length < maxHanded) follower.handed.push(...events)
         else follower.mustRead = true
       })
-      return event
+      return events
     })
   }
 
@@ -74,13 +74,20 @@ export class Feed extends EventLog {
     const peek = (this.log as { readonly [PeekKey]?: Peek })[PeekKey]
     if (peek === undefined) return Effect.void
     const wakeAll = Effect.sync(() => this.followers.forEach((_, chat) => this.announce(chat)))
+    let looks = 0
     const look = Effect.suspend(() => {
+      const { lively } = this
+      const isForAll = lively.size === 0 || ++looks % 4 === 0
       const names: Array<MailName> = []
       for (const [chat, followers] of this.followers) {
+        if (!isForAll && !lively.has(chat)) continue
         const cursors = new Set([...followers].flatMap(({ waitsAt }) => waitsAt ?? []))
         if (cursors.size > 0) names.push([controlOf(chat), deleted.question])
         for (const at of cursors) names.push(nameOf(chat, at + 1))
       }
+      for (const [chat, left] of lively)
+        if (left > 1) lively.set(chat, left - 1)
+        else lively.delete(chat)
       return Effect.matchEffect(peek(names), {
         // each follower then meets the error itself
         onFailure: () => wakeAll,
@@ -89,7 +96,7 @@ export class Feed extends EventLog {
     })
     this.isWatching = true
     const stop = Effect.suspend(() => ((this.isWatching = false), wakeAll))
-    const pause = Effect.suspend(() => Effect.sleep(this.quickLooks-- > 0 ? quickPoll : poll))
+    const pause = Effect.suspend(() => Effect.sleep(this.lively.size > 0 ? quickPoll : poll))
     const round = this.hasFollowers.await.pipe(Effect.andThen(pause), Effect.andThen(look))
     return Effect.andThen(
       Effect.forkScoped(Effect.forever(round)),
@@ -134,7 +141,7 @@ export class Feed extends EventLog {
             const events = yield* this.after(chat, cursor)
             if (events.length > 0) {
               follower.mustRead = true
-              if (hasWaited) this.quickLooks = 8
+              if (hasWaited && this.isWatching) this.lively.set(chat, 8)
               return emit(events)
             }
             if (yield* isDeleted(this.log, chat)) return [events, Option.none<number>()] as const

@@ -2,7 +2,7 @@
  * Stores the events of one run in order, without making the run wait. Text that arrives during a write is joined, so a
  * fast model causes few writes.
  *
- * - **Stored once.** If the log's reply to a write is lost, we look whether the event at that cursor is ours.
+ * - **Stored once.** If the log's reply to a write is lost, we look whether the events at that cursor are ours.
  * - **One voice.** A writer that finds a part of an answer which it has not written has a rival, and writes nothing more.
  */
 import { type Excerpt, Log, Session } from "@toolscope/core"
@@ -103,17 +103,20 @@ export const openWriter = Effect.fnUntraced(function* (
   }
   /** The events that are being written. An interrupted write leaves the rest here for the next one. */
   const taken: Array<Draft> = []
-  /** The cursor of the last write, which may have succeeded without telling us. */
-  let tried: number | undefined
+  /** The cursor and the size of the last write, which may have succeeded without telling us. */
+  let tried: { readonly cursor: number; readonly count: number } | undefined
   let hasRival = false
   const tryFirst = Effect.gen(function* () {
-    const [draft, next] = [taken[0]!, cursor + 1]
-    const mayBeOurs = tried === next
-    tried = next
-    const others = (yield* feed.put(chat, next, draft)) === undefined ? yield* feed.after(chat, cursor) : undefined
-    if (others === undefined || (mayBeOurs && others[0] !== undefined && isSame(others[0], draft))) {
-      taken.shift()
-      cursor = next
+    const next = cursor + 1
+    const mayBeOurs = tried?.cursor === next
+    const drafts = taken.slice(0, mayBeOurs ? tried!.count : feed.roomAt(next))
+    tried = { cursor: next, count: drafts.length }
+    const others = (yield* feed.put(chat, next, drafts)).length === 0 ? yield* feed.after(chat, cursor) : undefined
+    if (
+      others === undefined ||
+      (mayBeOurs && drafts.every((draft, i) => i < others.length && isSame(others[i]!, draft)))
+    ) {
+      cursor += taken.splice(0, drafts.length).length
       return
     }
     hasRival = session === chat && others.some(({ _tag }) => !shared.includes(_tag))

@@ -27,7 +27,7 @@ import {
 } from "./inProgram.ts"
 import type { Reading } from "./reading.ts"
 import type { Around } from "./scope.ts"
-import { checkedContext, isCovered } from "./toolApproval.ts"
+import { isCovered } from "./toolApproval.ts"
 import type { Options } from "./types.ts"
 
 export const runCodeName = "run_code"
@@ -39,6 +39,8 @@ interface Conversation {
   readonly outer: (call?: CallToAuthorize) => ToolExecutionOptions<any>
   /** Makes the value of a call from that of its `execute`. Default: what the model would read. */
   readonly toValue?: typeof valueOf
+  /** Runs a `needsApproval`. */
+  readonly within?: <A>(run: () => A) => A
 }
 
 export interface RunCode {
@@ -77,7 +79,7 @@ export const innerTool = async (
   name: string,
   definition: Callable,
   options: Options<any>,
-  { around, outer, reading, toValue = valueOf }: Conversation,
+  { around, outer, reading, toValue = valueOf, within = (run) => run() }: Conversation,
   more: Pick<ToolOptions<string, StandardSchema>, "approver" | "toModelOutput" | "wholeInPrograms"> = {}
 ): Promise<Tool> => {
   const { inputSchema, needsApproval = false } = definition
@@ -89,10 +91,14 @@ export const innerTool = async (
       : definition.execute(given, options)
   const rule = async (call: CallToAuthorize): Promise<Authorization> => {
     const given = outer(call)
-    const [input, context] = [await decoded(call.params), await checkedContext(definition, given.context)]
-    const asks = await (needsApproval as (...args: Array<unknown>) => unknown).call(definition, input, {
-      ...given,
-      context
+    const { contextSchema } = definition
+    const asks = await within(async () => {
+      const checking: ReturnType<Check> =
+        contextSchema === undefined ? { value: given.context } : checkOf(contextSchema)(given.context)
+      const checked = "then" in checking ? await checking : checking
+      if (checked.issues !== undefined) throw new TypeError("its contextSchema refuses the context")
+      const ask = needsApproval as (...args: Array<unknown>) => unknown
+      return withDecoded(call.params, (input) => ask.call(definition, input, { ...given, context: checked.value }))
     })
     return asks ? "ask" : "allow"
   }
@@ -152,9 +158,12 @@ class Unchecked {
   }
 }
 
+/** Stays synchronous unless the schema is not, because a rule may call `currentChat`. */
+export const withDecoded = <A>(params: unknown, use: (input: unknown) => A | PromiseLike<A>): A | PromiseLike<A> =>
+  params instanceof Unchecked ? params.checked().then(use) : use(params)
+
 /** The input of a call, once its schema has checked it. */
-export const decoded = async (params: unknown): Promise<unknown> =>
-  params instanceof Unchecked ? params.checked() : params
+export const decoded = async (params: unknown): Promise<unknown> => withDecoded(params, (input) => input)
 
 /** Yields, so that it can pass on the values of a streaming tool. */
 async function* executePrepared(

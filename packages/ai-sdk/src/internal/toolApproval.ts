@@ -29,7 +29,7 @@ const entryOf = (toolApproval: unknown, name: string): unknown =>
 export const isCovered = (toolApproval: unknown, name: string): boolean =>
   typeof toolApproval === "function" || entryOf(toolApproval, name) != null
 
-export const checkedContext = async (
+const checkedContext = async (
   { contextSchema }: Pick<Callable, "contextSchema">,
   context: unknown
 ): Promise<unknown> => {

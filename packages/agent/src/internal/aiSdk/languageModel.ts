@@ -47,11 +47,30 @@ const LeavesChoice = Context.Reference<boolean>("@toolscope/agent/LeavesChoice",
 const failWith = (error: unknown): Effect.Effect<never, AiError.AiError> =>
   Effect.flatMap(Clock.currentTimeMillis, (now) => Effect.fail(errorOf(error, now)))
 
+/** The settings that restrict tools. A provider would ignore them. */
+export const ofTools: ReadonlyArray<string> = [
+  "activeTools",
+  "authorize",
+  "experimental_activeTools",
+  "experimental_prepareStep",
+  "needsApproval",
+  "offer",
+  "prepareStep",
+  "stopWhen",
+  "toolApproval",
+  "toolChoice"
+]
+
 export const layerOf = (
   given: unknown,
   { tools = {}, ...settings }: { readonly tools?: object }
 ): Layer.Layer<LanguageModel.LanguageModel> => {
   const model = checked(given)
+  const ignored = ofTools.find((key) => (Reflect.get(settings, key) ?? "auto") !== "auto")
+  if (ignored !== undefined)
+    throw new TypeError(
+      `AiSdkModel.layer: a model cannot apply ${ignored}: use the agent's options, such as tools and authorize`
+    )
   const provided = Object.entries(tools).map(providerToolOf)
   const streamText = (options: LanguageModel.ProviderOptions) =>
     Effect.gen(function* () {

@@ -3,6 +3,7 @@
  */
 export { asJson } from "../aiSdk/carried.ts"
 export { promptOf } from "../aiSdk/imported.ts"
+export { ofTools } from "../aiSdk/languageModel.ts"
 export { messagesOf } from "../aiSdk/request.ts"
 export type { Given as ModelPart } from "../aiSdk/response.ts"
 export type { Prompt } from "../effectAi.ts"

@@ -15,7 +15,7 @@ export const CallIds: Context.Reference<ReadonlyMap<string, string>> = Context.R
 )
 
 /** The provider's id of the call that a rule has got, or else its path. */
-export const idOfCall = (call: object): Effect.Effect<string> =>
+const idOfCall = (call: object): Effect.Effect<string> =>
   Effect.map(Effect.service(CallIds), (ids) => {
     const { path } = placesOfCalls.get(call)!
     return ids.get(path) ?? path

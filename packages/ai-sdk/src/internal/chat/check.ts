@@ -7,14 +7,17 @@ import {
   expectFunction,
   expecting
 } from "@toolscope/adapter/internal/shared/portable"
+import { ofTools } from "@toolscope/agent/internal/shared/chats"
 import { isTool } from "@toolscope/core/Tool"
 import { isFunction, isObject, isString } from "effect/Predicate"
 import * as Struct from "effect/Struct"
 import { type Callable, hidesValue } from "../inProgram.ts"
+import { isCovered, wrongToolApproval } from "../toolApproval.ts"
 import type { ChatsOptions } from "./types.ts"
 import { aliases, callbacks, ofRequests, refused } from "./steps/options.ts"
 
 export const ofService = [
+  "allowAlways",
   "closingAnswer",
   "declares",
   "early",
@@ -82,6 +85,8 @@ const own = {
   modelSettings: expectObject,
   tools: expecting("an object of tools by name", (u) => isObject(u) && Object.values(u).every(isObject)),
   offer: expectFunction,
+  authorize: expectFunction,
+  toolApproval: undefined,
   instructions: expecting(
     "a string, system messages or a function",
     (u) => isString(u) || isFunction(u) || [u].flat().every((one) => isObject(one) && isString(one["content"]))
@@ -129,7 +134,11 @@ const wrongInTool = (name: string, tool: object, options: ChatsOptions): Readonl
     ]
   return [
     typeof definition.description === "function" && `the description of ${name} must be a string`,
-    rest.approver !== undefined && !definition.needsApproval && `${name} has an approver: give it needsApproval`,
+    rest.approver !== undefined &&
+      !definition.needsApproval &&
+      !isCovered(options.toolApproval, name) &&
+      options.authorize === undefined &&
+      `${name} has an approver: give it needsApproval`,
     isObject(contract) &&
       "compensate" in contract &&
       hidesValue(tool as Callable) &&
@@ -149,6 +158,16 @@ const wrongTogether = (options: ChatsOptions): ReadonlyArray<string> => {
       "cluster needs an address: pass cluster: { address: { host, port } }, or leave it out",
     !isPostgres(log) && log.includes("://") && 'log must be the name of a file, or begin with "postgres://"',
     !isPostgres(log) && cluster !== undefined && 'cluster needs a log that begins with "postgres://"',
+    ...wrongToolApproval(
+      { tools, toolApproval: options.toolApproval },
+      (name) => "mcp" in options && name.includes("__")
+    ),
+    ...Object.entries<unknown>({ ...options.modelSettings }).map(
+      ([key, value]) =>
+        (value ?? "auto") !== "auto" &&
+        [...ofTools, "tools"].includes(key) &&
+        `modelSettings.${key} would not be applied: pass it beside model`
+    ),
     ...Object.entries(tools).flatMap(([name, tool]) => wrongInTool(name, tool, options))
   ].filter((why) => why !== false)
 }

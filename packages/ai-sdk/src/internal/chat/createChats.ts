@@ -4,7 +4,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { Chat, ChatRoutes } from "@toolscope/agent"
 import { importChat, MakeSteps, readMessages } from "@toolscope/agent/internal/shared/chats"
-import { CallError, Tool } from "@toolscope/core"
+import { Tool } from "@toolscope/core"
 import type { InboxEntry } from "@toolscope/promise"
 import type { ToolSet, UIMessage } from "ai"
 import * as Cause from "effect/Cause"
@@ -14,44 +14,33 @@ import * as Layer from "effect/Layer"
 import * as Scope from "effect/Scope"
 import * as Struct from "effect/Struct"
 import { check, ofService } from "./check.ts"
-import { contextOf } from "./context.ts"
 import { modelOf, ofModelCalls } from "./models.ts"
 import { hostOf, mcpToolsOf } from "./optional.ts"
 import { handlerOf } from "./handler.ts"
 import { importedFrom } from "./imports.ts"
 import { instructionsOf, OwnServers, servicesOf } from "./perChat.ts"
 import { slotOf } from "./reload.ts"
+import { Rules } from "./rules.ts"
 import { Follower, type Shared } from "./steps/follower.ts"
 import { detached, Stores } from "./stores.ts"
 import { convert } from "./tools.ts"
 import type { ChatModels, Chats, ChatsOptions, ChatTools, FixedModels } from "./types.ts"
-import { Verdicts } from "./verdicts.ts"
-
-/** The service offers its background tools to every chat, so we refuse the call instead. */
-const unlessWithheld = (tool: Tool.Any, offer: NonNullable<ChatsOptions["offer"]>): Tool.Any =>
-  Tool.guarded(tool, (reach) =>
-    Effect.gen(function* () {
-      if (offer(tool.name, contextOf(yield* Chat.current))) return yield* reach
-      return yield* Effect.fail(new CallError.NotReached({ why: "this user may not use the tool" }))
-    })
-  )
 
 const definitionsIn = ({ tools = {} }: ChatsOptions): Shared["definitions"] =>
   new Map(Object.entries(tools as ToolSet).filter(([, tool]) => !Tool.isTool(tool)))
 
 export const serviceOf = Effect.fnUntraced(function* (options: ChatsOptions, stores: Stores = new Stores()) {
-  const { clientTools = true, code, inbox: { onPerson, ...inbox } = {}, modelSettings = {}, offer } = options
-  const verdicts = new Verdicts()
-  const { background, provided, tools } = yield* Effect.promise(() => convert(options, verdicts))
+  const { clientTools = true, code, inbox: { onPerson, ...inbox } = {}, modelSettings = {} } = options
+  const rules = new Rules(options, stores)
+  const { background, provided, tools } = yield* Effect.promise(() => convert(options, rules))
   const ofServers = yield* mcpToolsOf(typeof options.mcp === "function" ? undefined : options.mcp)
   const listed = Effect.gen(function* () {
     const own = [...tools, ...(yield* ofServers), ...(yield* yield* OwnServers)]
     // a client must not take the name of a tool in the background either
     const all = clientTools ? yield* ChatRoutes.withBrowserTools([...background, ...own]) : [...background, ...own]
-    const chat = contextOf(yield* Chat.current)
-    return all.slice(background.length).filter(({ name }) => offer?.(name, chat) ?? true)
+    return yield* rules.offered(all.slice(background.length))
   })
-  const layerOf = (model: FixedModels) => modelOf({ ...options, model }, provided, verdicts)
+  const layerOf = (model: FixedModels) => modelOf({ ...options, model }, provided, rules)
   const model = typeof options.model === "function" ? Layer.empty : layerOf(options.model)
   // a program may call every tool that it is given
   const isActive = ({ name }: { readonly name: string }): boolean => options.activeTools?.includes(name) ?? true
@@ -60,7 +49,7 @@ export const serviceOf = Effect.fnUntraced(function* (options: ChatsOptions, sto
     ...Struct.pick(options, ofService),
     host: hostOf(options),
     tools: listed,
-    background: offer === undefined ? background : background.map((tool) => unlessWithheld(tool, offer)),
+    background: background.map(rules.unlessWithheld),
     model: Struct.pick(modelSettings, ofModelCalls),
     ...(code && { code: (all: Parameters<typeof code>[0]) => code(all.filter(isActive)) }),
     inbox: {
@@ -74,6 +63,7 @@ export const serviceOf = Effect.fnUntraced(function* (options: ChatsOptions, sto
   const rename: Shared["rename"] = async (chat, title) => run((await made.promise).rename(chat, title))
   const shared = { options, stores, rename, definitions: definitionsIn(options) }
   const service = yield* Chat.make(settings).pipe(
+    Effect.provideContext(rules.services),
     Effect.provideService(MakeSteps, (page) => new Follower(shared, page)),
     Effect.provideContext(yield* Layer.build(model as ReturnType<typeof layerOf>))
   )
@@ -162,6 +152,8 @@ export const createChats = async <TOOLS extends ChatTools>(given: ChatsOptions<T
     rename: (chat, title) => ask((service) => service.rename(chat, title)),
     answer: (chat, question, answer, options) => ask((service) => service.answer(chat, question, answer, options)),
     deny: (chat, question, options) => ask((service) => service.deny(chat, question, options)),
+    allowances: (chat) => ask((service) => service.allowances(chat)),
+    revoke: (chat, tool) => ask((service) => service.revoke(chat, tool)),
     delete: (chat) => ask((service) => service.delete(chat)),
     close,
     [Symbol.asyncDispose]: close

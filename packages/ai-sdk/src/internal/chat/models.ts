@@ -5,8 +5,8 @@ import { Agent, AiSdkModel } from "@toolscope/agent"
 import * as Arr from "effect/Array"
 import * as ExecutionPlan from "effect/ExecutionPlan"
 import * as Struct from "effect/Struct"
+import type { Rules } from "./rules.ts"
 import type { ChatsOptions, FixedModels, ListedModel } from "./types.ts"
-import type { Verdicts } from "./verdicts.ts"
 import { stepping } from "./steps/model.ts"
 
 const ofPrices = ["ceiling", "charge"] as const
@@ -16,13 +16,13 @@ export const ofModelCalls = [...ofPrices, "limit", "retries", "timeout"] as cons
 export const modelOf = (
   { model, modelSettings = {} }: Pick<ChatsOptions, "modelSettings"> & { readonly model: FixedModels },
   tools: NonNullable<AiSdkModel.Options["tools"]>,
-  verdicts: Verdicts
+  { narrowed }: Rules
 ): ReturnType<typeof AiSdkModel.layer> => {
   const [first, ...others] = Arr.ensure<AiSdkModel.Model | ListedModel>(model).map((entry) => {
     const { model, ...own } = "model" in entry && !("doStream" in entry) ? entry : { model: entry as AiSdkModel.Model }
     const settings = { ...Struct.omit({ ...modelSettings, ...own }, ofModelCalls), tools }
     return {
-      provide: Agent.priced(AiSdkModel.layer(verdicts.watching(stepping(model)), settings), Struct.pick(own, ofPrices))
+      provide: Agent.priced(AiSdkModel.layer(stepping(model, narrowed), settings), Struct.pick(own, ofPrices))
     }
   })
   return others.length === 0 ? first!.provide : Agent.fallback(ExecutionPlan.make(first!, ...others))

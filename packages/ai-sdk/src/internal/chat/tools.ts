@@ -8,10 +8,10 @@ import { innerTool } from "../code.ts"
 import { type Callable, hidesValue } from "../inProgram.ts"
 import { Reading } from "../reading.ts"
 import { makeAround } from "../scope.ts"
+import { optionsOfRule, type Rules } from "./rules.ts"
 import { inChat, inOwnRequest, optionsFor, valueOf } from "./steps/calls.ts"
 import { contentOf } from "./steps/outputs.ts"
 import type { ChatsOptions } from "./types.ts"
-import type { Verdicts } from "./verdicts.ts"
 
 export interface Converted {
   readonly tools: ReadonlyArray<Tool.Any>
@@ -22,7 +22,7 @@ export interface Converted {
 
 const isProvided = (tool: object): boolean => "isProviderExecuted" in tool && tool.isProviderExecuted === true
 
-export const convert = async (options: ChatsOptions, verdicts: Verdicts): Promise<Converted> => {
+export const convert = async (options: ChatsOptions, { within }: Rules): Promise<Converted> => {
   const { contracts = {}, settings = {}, tools = {} } = options
   const around = makeAround()
   const conversation = {
@@ -35,7 +35,7 @@ export const convert = async (options: ChatsOptions, verdicts: Verdicts): Promis
   }
   const toolOf = async (name: string, given: object): Promise<Tool.Any> => {
     if (Tool.isTool(given)) return given
-    const definition = verdicts.synchronous(name, given as Callable)
+    const definition = given as Callable
     const { approver } = settings[name] ?? {}
     const more = {
       ...(approver === undefined ? {} : { approver }),
@@ -44,8 +44,8 @@ export const convert = async (options: ChatsOptions, verdicts: Verdicts): Promis
     const made = (await innerTool(
       name,
       inChat(name, definition, options),
-      { contracts, settings } as never,
-      { ...conversation, outer: () => optionsFor(name) },
+      { contracts, settings, toolApproval: options.toolApproval } as never,
+      { ...conversation, within, outer: (call) => (call === undefined ? optionsFor(name) : optionsOfRule(call)) },
       more
     )) as unknown as Tool.Any
     if ((given as Partial<Callable>).execute !== undefined) return made

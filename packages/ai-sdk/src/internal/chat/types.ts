@@ -4,8 +4,16 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { Agent, AiSdkModel, Chat, ChatRoutes } from "@toolscope/agent"
 import type { SqliteLog } from "@toolscope/durable"
-import type { Contract, Duration, InboxEntry, Json, Tool as PromiseTool } from "@toolscope/promise"
-import type { Instructions, Tool, UIMessage } from "ai"
+import type {
+  Authorization,
+  CallToAuthorize,
+  Contract,
+  Duration,
+  InboxEntry,
+  Json,
+  Tool as PromiseTool
+} from "@toolscope/promise"
+import type { Instructions, ModelMessage, Tool, ToolApprovalConfiguration, ToolSet, UIMessage } from "ai"
 import type { Code, MadeOfTools, Preset, Settings } from "../types.ts"
 import type { ChatContext } from "./context.ts"
 import type { StepOptions } from "./steps/options.ts"
@@ -65,7 +73,10 @@ interface Address {
  */
 export interface ChatsOptions<TOOLS extends ChatTools = ChatTools, MODEL extends ChatModels = AiSdkModel.Model>
   extends
-    Omit<Service, "background" | "code" | "host" | "inbox" | "instructions" | "model" | "output" | "strict" | "tools">,
+    Omit<
+      Service,
+      "authorize" | "background" | "code" | "host" | "inbox" | "instructions" | "model" | "output" | "strict" | "tools"
+    >,
     Omit<ChatRoutes.Options, "body" | "user">,
     StepOptions,
     SqliteLog.Options {
@@ -77,16 +88,31 @@ export interface ChatsOptions<TOOLS extends ChatTools = ChatTools, MODEL extends
    * A tool without `execute` runs in the browser. `execute` and `needsApproval` get a {@link ChatContext} as `context`,
    * and a `toolCallId` that is unique among all chats. If a tool has `toModelOutput`, clients get its
    * result as text too, so it hides fields from both, unless you set `showValues`.
-   *
-   * An asynchronous `needsApproval` counts as `true` inside a plan or a program, and for a background call that another machine
-   * of a cluster runs.
    */
   readonly tools?: TOOLS
   /** Says what each tool of the AI SDK does to the world. Default: it changes the world for good, and is never repeated. */
   readonly contracts?: { readonly [K in keyof TOOLS]?: Preset | Contract | MadeOfTools }
   readonly settings?: { readonly [K in keyof TOOLS]?: ChatSettings }
-  /** Says which tools the model gets in this chat, including those of MCP servers. It always sees `background` tools, but a call of one that you withhold fails. Default: all. */
-  readonly offer?: (tool: string, chat: ChatContext) => boolean
+  /** Says which tools the model gets in this chat, including those of MCP servers and of the provider. It always sees `background` tools, but a call of one that you withhold fails. Default: all. */
+  readonly offer?: (tool: string, chat: ChatContext) => boolean | PromiseLike<boolean>
+  /**
+   * Allows or denies each call at any depth, or asks a person. Only `offer` covers the tools that the provider runs.
+   *
+   * @since 0.4.0
+   */
+  readonly authorize?: (
+    call: CallToAuthorize<ModelMessage>,
+    chat: ChatContext
+  ) => Authorization | PromiseLike<Authorization>
+  /**
+   * As in `streamText`, this replaces the `needsApproval` of the tools that it covers.
+   *
+   * @since 0.4.0
+   */
+  readonly toolApproval?: ToolApprovalConfiguration<
+    { [K in keyof TOOLS]: TOOLS[K] extends ToolSet[string] ? TOOLS[K] : ToolSet[string] },
+    ChatContext
+  >
   /** The system message. A function is called before each turn. */
   readonly instructions?: Instructions | PerChat<Instructions>
   /**
@@ -186,6 +212,18 @@ export interface Chats extends AsyncDisposable {
    * @since 0.4.0
    */
   readonly rename: (chat: string, title: string) => Promise<void>
+  /**
+   * Lists the tools that need no further approval in a chat: see the option `allowAlways`.
+   *
+   * @since 0.4.0
+   */
+  readonly allowances: (chat: string) => Promise<ReadonlyArray<Chat.Allowance>>
+  /**
+   * Makes the next call of this tool ask again.
+   *
+   * @since 0.4.0
+   */
+  readonly revoke: (chat: string, tool: string) => Promise<void>
   /** Stops a chat and deletes it. Its id cannot be used again. */
   readonly delete: (chat: string) => Promise<void>
   /** Hands the running chats over to the next start, or to another process. Later requests get 503. */

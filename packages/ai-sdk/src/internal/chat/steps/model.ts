@@ -171,16 +171,20 @@ const ask = async (follower: Follower, own: Model, request: Request): Promise<{ 
 }
 
 /** Summaries and sub-agents use the model as it is. */
-export const stepping = (model: AiSdkModel.Model): AiSdkModel.Model => {
+export const stepping = (
+  model: AiSdkModel.Model,
+  narrowed: (request: Request) => Promise<Request> | undefined
+): AiSdkModel.Model => {
   if (typeof model.doStream !== "function") return model
   const { modelId, provider, specificationVersion } = model
   const doStream = (request: never): PromiseLike<unknown> => {
     const follower = Fiber.getCurrent()?.getRef(Asking) as Follower | undefined
-    if (follower === undefined) return model.doStream(request)
+    const send = (to: (sent: never) => PromiseLike<unknown>) => narrowed(request)?.then(to as never) ?? to(request)
+    if (follower === undefined) return send((sent) => model.doStream(sent))
     const { turn } = follower
     turn.error = undefined
     return follower
-      .within(() => ask(follower, model as Model, request))
+      .within(async () => send((sent) => ask(follower, model as Model, sent)))
       .catch((error: unknown) => {
         turn.error = error
         throw error

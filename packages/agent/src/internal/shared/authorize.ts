@@ -1,1 +1,0 @@
-export { idOfCall } from "../tools/approvalRules.ts"

@@ -79,20 +79,8 @@ const hooks = ["run/runState", "engine/(awaitResult|engine|liveRun)", "session/(
 
 module.exports = {
   forbidden: [
-    {
-      name: "no-circles",
-      severity: "error",
-      // types may refer to each other: nothing is loaded for them
-      from: {},
-      to: { circular: true, viaOnly: { dependencyTypesNot: ["type-only"] } }
-    },
-    {
-      // types included, so that every module can be understood from those below it
-      name: "no-circles-of-types",
-      severity: "error",
-      from: { path: "^packages/(core|agent)/src" },
-      to: { circular: true }
-    },
+    // types included, so that every module can be understood from those below it
+    { name: "no-circles", severity: "error", from: {}, to: { circular: true } },
     ...Object.entries(mayImport).map(([name, others]) => ({
       name: `${name}-imports-${others.join("-") || "no-other-package"}`,
       severity: "error",

@@ -13,9 +13,20 @@ import { describe, isCallError } from "../../CallError.ts"
 import { attachment } from "./attachment.ts"
 
 /** Returns `u` as JSON, and describes every part that is not JSON. Never throws. */
-export const sanitize = (u: unknown): Json => visit(u, [], { left: 1_000_000 })
+export const sanitize = (u: unknown): Json => visit(u, [], { left: 1_000_000, isShown: true })
 
-/** Like {@link sanitize}, but truncates nothing, because a replay needs the whole value. */
+/** The data types of Effect have a `toJSON` for inspection, which hides nothing. */
+const hasOwnJson = (object: object): boolean =>
+  "toJSON" in object && typeof object.toJSON === "function" && !("pipe" in object)
+
+/** Returns {@link sanitize} of a value in which a `toJSON` may leave fields out, and `undefined` for any other. */
+export const shownByToJson = (u: unknown): Json | undefined => {
+  const walk: Walk = { left: 1_000_000, isShown: true }
+  const json = visit(u, [], walk)
+  return walk.hasHidden === true ? json : undefined
+}
+
+/** Like {@link sanitize}, but truncates nothing and keeps the fields that a `toJSON` omits, because a replay needs the whole value. */
 export const sanitizeWhole = (u: unknown, onBytes?: Walk["onBytes"]): Json => visit(u, [], { left: Infinity, onBytes })
 
 /** Like {@link sanitize}, but never calls `toJSON`: an error may hold the URL of a request, with its credentials. */
@@ -41,6 +52,9 @@ export const asDeclared = (error: unknown, encode: (error: unknown) => unknown):
 }
 
 interface Walk {
+  /** People or a model read the result, so a `toJSON` decides which fields it has. */
+  readonly isShown?: true
+  hasHidden?: true
   readonly isError?: true
   readonly isStoredError?: true
   /** The failed fan-outs that this walk has written in full. */
@@ -93,7 +107,13 @@ const visit = (u: unknown, above: Array<object>, nodes: Walk): Json => {
     const { toJSON } = object as { readonly toJSON?: unknown }
     // an object such as a `URL` has no visible fields
     const isOpaque = typeof toJSON === "function" && Object.keys(object).length === 0 && nodes.isError !== true
-    return isOpaque ? visit(toJSON.call(object), above, nodes) : own(object, above, nodes)
+    if (isOpaque) return visit(toJSON.call(object), above, nodes)
+    if (nodes.isShown !== true || !hasOwnJson(object)) return own(object, above, nodes)
+    nodes.hasHidden = true
+    const json = (toJSON as () => unknown).call(object)
+    // as in `JSON.stringify`, the `toJSON` of the result is not called
+    if (!isRecord(json) || json instanceof Date) return visit(json, above, nodes)
+    return own({ ...json, toJSON: undefined }, above, nodes)
   } catch (defect) {
     return `[unreadable: ${describe(defect)}]`
   } finally {

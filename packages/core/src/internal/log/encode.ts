@@ -8,7 +8,7 @@ import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
 import { hasMarks, hideMarked } from "../data/effective.ts"
 import { reportsLoss } from "../data/evidence.ts"
-import { defined, isPlain, isSame, sanitize, sanitizeWhole } from "../data/json.ts"
+import { defined, isPlain, isSame, sanitize, sanitizeWhole, shownByToJson } from "../data/json.ts"
 import { currentRules, type Rules } from "../data/rules.ts"
 import { encodeNode, shownPlan } from "../plan/encode.ts"
 import { type CallSpec, type Compiled, contractsOf, namesOf, type Opening } from "../plan/node.ts"
@@ -311,7 +311,7 @@ const saveEnd = (end: AttemptEnd, tool: Tool.Any): SavedEnd => {
     return {
       end: "success",
       ...saved,
-      ...(end.shown === undefined ? {} : { shown: sanitize(end.shown) }),
+      ...defined({ shown: end.shown === undefined ? shownByToJson(end.json) : sanitize(end.shown) }),
       ...defined({ forModel: end.forModel }),
       ...(rejects(tool, saved) ? { isLossy: true } : {})
     }

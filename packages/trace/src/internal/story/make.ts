@@ -84,6 +84,13 @@ const isModel = ({ opened: { plan } }: Run): boolean =>
 const errorOf = (report: CallReport | undefined): string | undefined =>
   report?.error?._tag === "TimedOut" ? "no answer before the timeout" : report?.error?.message
 
+/** The log stores the error of a model by its fields, without the message that its class makes of them. */
+const failureOf = (report: CallReport): string => {
+  const { _tag, description } = fieldsOf(fieldsOf(report.error?.details)["reason"])
+  const words = [_tag, description].filter((word) => typeof word === "string")
+  return words.length > 0 ? words.join(": ") : (errorOf(report) ?? report.outcome)
+}
+
 const textOfMessage = (content: unknown): string => {
   if (typeof content === "string") return content
   const { signal, text } = fieldsOf(content)
@@ -161,8 +168,7 @@ export const make = (session: string, facts: Facts, entries: ReadonlyArray<Inbox
     const said = { kind: "said", by: "model", at: run.opened.time } as const
     if (text === "") return []
     if (typeof text === "string") return [{ ...said, text, note: costText(costOfRun(run)) }]
-    if (report !== undefined)
-      return [{ ...said, text: "", note: `gave no answer: ${errorOf(report) ?? report.outcome}` }]
+    if (report !== undefined) return [{ ...said, text: "", note: `gave no answer: ${failureOf(report)}` }]
     return [{ ...said, text: "", note: isRunning ? "is answering…" : "has not answered" }]
   }
 

@@ -143,7 +143,7 @@ describe("tools that cannot be used", () => {
   it("are refused if a layer fails or has no Toolset, or if a tool has no handler", async () => {
     using files = folder()
     const effect = (name: string) => JSON.stringify(import.meta.resolve(`effect/${name}`))
-    const core = JSON.stringify(new URL("../../../core/src/index.ts", import.meta.url).href)
+    const core = JSON.stringify(new URL("../../../core/dist/index.js", import.meta.url).href)
     const head = `import * as Effect from ${effect("Effect")}; import * as Layer from ${effect("Layer")};
       import { Contract, Tool, Toolset } from ${core};`
     const modules = [

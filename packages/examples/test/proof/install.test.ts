@@ -55,7 +55,9 @@ const testLife = (
   }
   const downloads = () => readFileSync(join(cwd, manager.lockfile), "utf8").match(/integrity"?:/g)!.length
   const isUpdated = async () => {
-    const find = `require.resolve("@toolscope/core/package.json", { paths: [require.resolve("${uses}")] })`
+    // beside Effect 3, each of these packages may be nested in the one before
+    const names = JSON.stringify([uses, "@toolscope/promise", "@toolscope/core"])
+    const find = `${names}.reduce((from, name) => require.resolve(name + "/package.json", { paths: [from] }), ".")`
     return existsSync(join((await succeed("node", ["--print", find], cwd)).trim(), "..", added))
   }
   const installsCopy = async (command: string) => {

@@ -7,6 +7,12 @@ import { parseSync } from "rolldown/utils"
 
 const harmless = new Set(["ArrowFunctionExpression", "FunctionExpression", "Identifier", "Literal"])
 
+/** A top-level `await` cannot move into a function. */
+const awaits = (node) => {
+  if (typeof node !== "object" || node === null || node.async === true) return false
+  return node.type === "AwaitExpression" || Object.values(node).some(awaits)
+}
+
 export const pureDeclarations = {
   name: "pure-declarations",
   renderChunk(code, { fileName, moduleIds }) {
@@ -14,7 +20,7 @@ export const pureDeclarations = {
     const text = new MagicString(code)
     const declarations = parseSync(fileName, code).program.body.flatMap((statement) => statement.declarations ?? [])
     for (const { id, init } of declarations) {
-      if (init === null || harmless.has(init.type)) continue
+      if (init === null || harmless.has(init.type) || awaits(init)) continue
       // A class is named after the key. The variable may be `Suspended$1`, and errors print the name of their class.
       const name = id.name?.replace(/\$\d+$/, "")
       const [before, after] = init.type === "ClassExpression" ? [`{ ${name}: `, ` }.${name}`] : ["", ""]

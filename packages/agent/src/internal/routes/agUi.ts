@@ -126,7 +126,8 @@ export const agUi: Protocol = {
     const given = { tools, context: input.context, state: input.state ?? null } as Schema.JsonObject
     const said = newIn(messages, exchanges).map(saidIn)
     const fields = Predicate.isObject(input.forwardedProps) ? (input.forwardedProps as Schema.JsonObject) : {}
-    const context = said.length === 0 ? visit.context : yield* contextWith(visit, threadId, fields)
+    const context =
+      said.length === 0 ? visit.context : yield* contextWith(visit, threadId, fields, newIn(messages, exchanges).at(-1))
     const turn: Turn = { ...visit, id: threadId, exchanges, context: { ...context, agUi: given } }
     const replies = yield* repliesIn(input, exchanges)
     yield* reply(turn, replies)

@@ -44,7 +44,7 @@ export interface Options<E = never, R = never> {
    */
   readonly body?: (
     fields: Schema.JsonObject,
-    from: { readonly id: string; readonly user: User; readonly request: HttpServerRequest.HttpServerRequest }
+    from: { readonly id: string; readonly user: User; readonly message: unknown }
   ) => Effect.Effect<Schema.Json | undefined, { readonly status: number; readonly message: string }>
   /** The path of the main route. The others lie below it. */
   readonly path?: `/${string}`
@@ -106,12 +106,13 @@ export const OnPost = Context.Reference<(chat: string, owner: string) => void>("
 
 /** The context of a message whose request has these further fields. */
 export const contextWith = Effect.fnUntraced(function* (
-  { body, context, owner, request }: Visit,
+  { body, context, owner }: Visit,
   id: string,
-  fields: Schema.JsonObject
+  fields: Schema.JsonObject,
+  message?: unknown
 ): Effect.fn.Return<Schema.JsonObject | undefined, Refusal> {
   if (body === undefined) return context
-  const from = { id, request, user: { id: owner, ...(context && { context }) } }
+  const from = { id, message, user: { id: owner, ...(context && { context }) } }
   const kept = yield* Effect.catch(body(fields, from), ({ message, status }) => refuse(status, message))
   return kept === undefined ? context : { ...context, body: kept }
 })

@@ -63,6 +63,7 @@ const partOf = (part: Part, showErrors: boolean): Fields => {
     ...fieldsOfInput({ input: part.params, ...part.fields, toolName: part.tool }),
     toolCallId: part.id,
     ...stateOf(part, showErrors),
+    ...(part.end && { resultProviderMetadata: part.fields?.["providerMetadata"] }),
     ...(approval && { approval }),
     providerExecuted: isOfServer(part),
     toolMetadata: metadataOf(part, showErrors)
@@ -131,7 +132,8 @@ const chunksOfCall = (call: Call, before: Call | undefined, isInStep: boolean, s
   if (approved !== undefined)
     chunks.push({ type: "tool-approval-response", approvalId, approved, reason: call.question?.reason })
   if (state === "output-denied") chunks.push({ type: "tool-output-denied", toolCallId })
-  else if (state.startsWith("output")) chunks.push({ type: `tool-${state}`, ...result, ...common })
+  else if (state.startsWith("output"))
+    chunks.push({ type: `tool-${state}`, ...result, ...common, providerMetadata: fields?.["providerMetadata"] })
   return chunks
 }
 

@@ -135,7 +135,10 @@ export const useChat = (): Protocol => {
         const give = isRegenerated ? regenerate : named === undefined ? say : edit
         if (!message.parts.some(({ type }) => /^(text$|file$|data-)/.test(type)))
           return yield* refuse(400, "the message has neither text nor files")
-        const target = yield* give({ ...turn, context: yield* contextWith(visit, id, fields) }, saidIn(message))
+        const target = yield* give(
+          { ...turn, context: yield* contextWith(visit, id, fields, message) },
+          saidIn(message)
+        )
         return answer(turn, follow(turn, target, new UiStream(exchanges, showErrors)))
       }
       if (message?.role !== "assistant") return yield* refuse(400, "the request has no new message of the user")

@@ -22,10 +22,14 @@ export const contextOf = ({ context, id, owner = "" }: Chat.Current): ChatContex
   userId: owner
 })
 
+/** The chats of the events that callbacks have got. */
+export const chatOfEvent: WeakMap<object, ChatContext> = new WeakMap()
+
 /**
  * Returns the chat for which a tool of `@toolscope/promise`, an approval rule, an undo or a probe runs. Call it before the
- * first `await`. Throws anywhere else.
+ * first `await`. In a callback such as `onError`, pass its event. Throws anywhere else.
  *
  * @since 0.3.0
  */
-export const currentChat = (): ChatContext => contextOf(Chat.currentUnsafe())
+export const currentChat = (event: object = {}): ChatContext =>
+  chatOfEvent.get(event) ?? contextOf(Chat.currentUnsafe())

@@ -41,10 +41,10 @@ export const handlerOf = Effect.fnUntraced(function* (
         inRequest(async () => (await options.user(web)) ?? undefined)
       ),
     ...(body && {
-      body: (fields, { id, user }) => {
+      body: (fields, { id, message, user }) => {
         const chat = contextOf({ id, owner: user.id, context: user.context })
         return Effect.catchDefect(
-          inRequest(async () => asJson({ kept: await body(fields, chat) })["kept"]),
+          inRequest(async () => asJson({ kept: await body(fields, chat, message) })["kept"]),
           refusalOf
         )
       }

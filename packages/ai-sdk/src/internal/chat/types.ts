@@ -122,7 +122,7 @@ export interface ChatsOptions<TOOLS extends ChatTools = ChatTools, MODEL extends
    *
    * @since 0.4.0
    */
-  readonly body?: (fields: { readonly [field: string]: Json }, chat: ChatContext) => unknown
+  readonly body?: (fields: { readonly [field: string]: Json }, chat: ChatContext, message: unknown) => unknown
   /**
    * Makes the title of a chat from its first message, while the model answers. Default: the start of that message.
    *

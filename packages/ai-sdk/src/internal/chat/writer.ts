@@ -53,16 +53,20 @@ export const writerFor = (page: Pick<Page, "write">, key?: string): ChatWriter =
   }
 }
 
+/** The writers of the events that callbacks have got. */
+export const writerOfEvent: WeakMap<object, ChatWriter> = new WeakMap()
+
 export const writerKey: unique symbol = Symbol.for("@toolscope/ai-sdk/writer")
 
 /**
- * Returns the writer of the chat for which a tool runs. Pass the options of an AI SDK tool's `execute`. In a tool of
+ * Returns the writer of the chat for which a tool runs. Pass the options of an AI SDK tool's `execute`, or the event of a callback. In a tool of
  * `@toolscope/promise`, pass nothing, and call it before the first `await`. Throws anywhere else.
  *
  * @since 0.4.0
  */
 export const writerOf = (options: object = {}): ChatWriter => {
   if (writerKey in options) return options[writerKey] as ChatWriter
+  if (writerOfEvent.has(options)) return writerOfEvent.get(options)!
   const scene = Fiber.getCurrent()?.getRef(Scene)
   if (scene === undefined)
     throw new Error("writerOf(): this code does not run for a chat of createChats: pass the options of execute")

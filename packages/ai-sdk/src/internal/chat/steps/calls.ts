@@ -4,7 +4,7 @@
  */
 import { resultJson } from "@toolscope/adapter/internal/shared/portable"
 import { CallIds, type Chunk, Scene } from "@toolscope/agent/internal/shared/chats"
-import { Attempt } from "@toolscope/core"
+import { Attempt, Excerpt } from "@toolscope/core"
 import type { ToolExecutionOptions } from "ai"
 import * as Fiber from "effect/Fiber"
 import type { Arrival } from "../../arrival.ts"
@@ -150,7 +150,14 @@ export const valueOf = async (
   const output = await transformedValue({ type: "tool-result", ...call, output: returned }, settings)
   const isHidden = hidesValue(definition)
   if (place.id !== undefined) place.follower?.generation.values.set(place.id, output)
-  if (isHidden && settings.showValues === true) show(place, output)
+  const { call: most = Excerpt.defaultLimits.call } = settings.resultLimits ?? {}
+  if (
+    place.id !== undefined &&
+    (isHidden ? settings.showValues === true : Excerpt.lengthOf(resultJson(output)) > most)
+  ) {
+    show(place, output)
+    place.follower?.turn.shown.add(place.id)
+  }
   if (place.hasWritten) await place.page?.flush()
   return isHidden ? storedOutput(await definition.toModelOutput!({ ...call, output }), place.id !== undefined) : output
 }

@@ -34,6 +34,8 @@ export interface Turn {
   readonly history: Prompt.Prompt
   /** The tools of the model's calls, by id. */
   readonly calls: Map<string, string>
+  /** The calls whose whole value the page has. */
+  readonly shown: Set<string>
   messages?: Array<ModelMessage>
   prepared?: Promise<PrepareStepResult<ToolSet, ChatContext>>
   /** The event of `onStepStart`. */
@@ -85,7 +87,7 @@ export class Follower implements Steps {
     const before = this.state === "unasked" ? undefined : this.generation
     before?.closeStep(history)
     this.state = "asked"
-    this.turn = { number, history, calls: new Map() }
+    this.turn = { number, history, calls: new Map(), shown: new Set() }
     if (before !== undefined && !isNew) return
     if (before !== undefined) this.overtaken.push(before)
     this.generation = new Generation(this.shared.options, this.page, currentChat())
@@ -107,7 +109,7 @@ export class Follower implements Steps {
     this.generation.onResults(whole)
     for (const [i, result] of whole.entries()) {
       const { id, isFailure, modelOutput, name } = result
-      if (isFailure || /^(fanout$|run_code$|toolscope_)/.test(name)) continue
+      if (isFailure || this.turn.shown.has(id) || /^(fanout$|run_code$|toolscope_)/.test(name)) continue
       const isShown =
         modelOutput === undefined ? read[i]?.texts !== undefined : options.showValues === true && !definitions.has(name)
       if (isShown)

@@ -18,8 +18,9 @@ import { createRestrictedTelemetryDispatcher } from "ai/internal"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Struct from "effect/Struct"
-import type { ChatContext } from "../context.ts"
+import { type ChatContext, chatOfEvent } from "../context.ts"
 import type { ChatsOptions } from "../types.ts"
+import { writerFor, writerOfEvent } from "../writer.ts"
 import { type Content, modelMessagesOf, outputsOf, type Part, type Step, stepOf, summaryOf } from "./results.ts"
 
 type Telemetry = ReturnType<typeof createRestrictedTelemetryDispatcher<ToolSet, ChatContext, any>>
@@ -88,14 +89,24 @@ export class Generation {
     )
   }
 
+  /** Lets `currentChat` and `writerOf` accept this event. */
+  marked<A extends object>(event: A): A {
+    chatOfEvent.set(event, this.chat)
+    writerOfEvent.set(event, writerFor(this.page))
+    return event
+  }
+
   async notify(name: Name, event: object): Promise<void> {
-    await Promise.all([quietly(name, this.options[name], event), quietly("telemetry", this.telemetry[name], event)])
+    await Promise.all([
+      quietly(name, this.options[name], this.marked(event)),
+      quietly("telemetry", this.telemetry[name], event)
+    ])
   }
 
   /** Shows a part of the stream to `onChunk` and `messageMetadata`. */
   async observe(part: Part): Promise<void> {
     const { messageMetadata, onChunk } = this.options
-    if (onChunk !== undefined) await quietly("onChunk", onChunk, { chunk: part })
+    if (onChunk !== undefined) await quietly("onChunk", onChunk, this.marked({ chunk: part }))
     if (messageMetadata === undefined) return
     const write = async (): Promise<void> => {
       const metadata = await messageMetadata({ part, chat: this.chat })
@@ -203,7 +214,11 @@ export class Generation {
     await this.observe({ type: "error", error })
     await this.notify("onError", { callId: this.callId, error })
     if (this.steps.length > 0)
-      await quietly("onEnd", this.options.onEnd, { ...summaryOf(this.steps, "model"), finishReason: "error" })
+      await quietly(
+        "onEnd",
+        this.options.onEnd,
+        this.marked({ ...summaryOf(this.steps, "model"), finishReason: "error" })
+      )
   }
 
   /** Ends the spans of an answer that a later run continues. */

@@ -30,6 +30,8 @@
  * | a pattern, as llama.cpp does without `^` and `$` | patterns in the descriptions |
  * | a long description, as Azure OpenAI does | that description in the system message |
  * | a schema, such as one that is too complex for Anthropic | no strict tool. Parameters with names such as `$filter` move into the description |
+ * | its own postponed call before a message, as Anthropic does | the conversation without that call |
+ * | a reference to an expired item, as OpenAI does | whole answers without reasoning, and the results of its own tools as text |
  * | a request with files | a note in place of some: new files of unusual types, up to four new files one at a time, then all new, all earlier, and all files |
  * | a request that is too long, if you pass `shorten` | its result, up to four times. `Agent.summarize` halves its limit each time |
  * | a request that is still too long, or that its content filter stops | a note in place of the messages or results that the model has never answered. This waits for the user's next message, so the first refusal is reported |

@@ -128,8 +128,10 @@ const answersOf = (seed: number): Array<Array<RawPart>> => {
       if (typeof make !== "string" && !(isLast && /^tool-(call|input)/.test(type)))
         runs.splice(below(runs.length + 1), 0, make({ id: `id_${String(below(1e15)).padStart(20, "0")}`, more, pick }))
     const parts: Array<RawPart> = []
+    // our calls keep the order in which they begin, so they do not overlap each other
+    const calls = runs.filter(([part]) => "toolName" in part! && part.toolName in own)
     for (let left = runs; left.length > 0; left = left.filter(({ length }) => length > 0))
-      parts.push(pick(left.slice(0, 2)).shift()!)
+      parts.push(pick(left.slice(0, calls.includes(left[0]!) && calls.includes(left[1]!) ? 1 : 2)).shift()!)
     return parts
   })
 }

@@ -203,7 +203,8 @@ const restored = (received: ReadonlyArray<Response.AnyPart>): ReadonlyArray<Resp
   if (given.length > written.length || isRewritten) return undefined
   const calls = written.map(({ id, name, text }, i) =>
     Response.makePart("tool-call", {
-      ...given[i],
+      // calls that overlap may end in another order
+      ...(given[i]?.id === id ? given[i] : (given.find((one) => one.id === id) ?? given[i])),
       id,
       name,
       params: jsonOr(text),

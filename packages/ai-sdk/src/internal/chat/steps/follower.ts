@@ -158,7 +158,7 @@ export class Follower implements Steps {
     this.shared.stores.forget(generation.chat, this.within)
     if (end === undefined) return generation.pause(turn.history)
     generation.closeStep(end.history)
-    await this.within(() => this.conclude(end))
+    await this.within(() => quietly("the report of an answer's end", () => this.conclude(end), undefined))
     if (this.titled === undefined || this.shared.options.title === undefined) return
     const late = Promise.withResolvers<undefined>()
     const timer = setTimeout(late.resolve, titleWait, undefined)

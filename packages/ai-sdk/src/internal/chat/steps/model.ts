@@ -93,7 +93,7 @@ const forProvider = (
       const toolCallId = idOf(part.toolCallId)
       if (part.type === "tool-result")
         return { ...part, toolCallId, providerOptions: part.providerOptions ?? optionsOf.get(toolCallId) }
-      if (part.providerExecuted === true) return part
+      if (part.providerExecuted === true) return { ...part, toolCallId }
       optionsOf.set(toolCallId, part.providerOptions)
       return { ...part, toolCallId, input: inputForProvider(definitions.get(part.toolName), part.input) }
     })

@@ -170,11 +170,12 @@ export class Relay {
     if (part.type === "tool-result" && part.preliminary === true) return out
     if (part.type === "tool-result" || part.type === "tool-error") this.postponed.delete(part.toolCallId)
     // the agent leaves a file out of a request if the provider refuses it
-    if (part.type === "file")
-      return [...out, { ...part, mediaType: part.file.mediaType, data: { type: "data", data: part.file.base64 } }]
+    const file =
+      "file" in part && ({ mediaType: part.file.mediaType, data: { type: "data", data: part.file.base64 } } as const)
+    if (part.type === "file" && file) return [...out, { ...part, ...file }]
     const [message] = await toResponseMessages({ content: [part as Content], tools })
     for (const carried of (message?.content ?? []) as ReadonlyArray<object>)
-      out.push({ type: "toolscope-carried", part: carried })
+      out.push({ type: "toolscope-carried", part: { ...carried, ...file } })
     return out
   }
 

@@ -50,8 +50,12 @@ export class Written {
       case "tool-input-delta":
       case "tool-input-end":
         return { ...part, id: this.ids.get(part.id) ?? part.id }
+      case "tool-result":
+      case "tool-approval-request":
+        return { ...part, toolCallId: this.ids.get(part.toolCallId) ?? part.toolCallId }
       case "tool-call": {
-        if (part.providerExecuted === true) return part
+        if (part.providerExecuted === true)
+          return { ...part, toolCallId: this.ids.get(part.toolCallId) ?? part.toolCallId }
         const call = { ...part, toolCallId: this.idOf(part.toolCallId, part.toolName) }
         this.calls.push(call)
         return { ...call, input: withoutPolicy(call.input) }

@@ -157,7 +157,8 @@ it.each(Array.from({ length: isThorough ? 100 : 6 }, (_, seed) => seed))(
     const first = { role: "user", content: "One" } as const
     const result = streamText({ model: control, tools, messages: [first], stopWhen: isStepCount(5) })
     const stream = toUIMessageStream({ stream: result.stream, tools, sendSources: true })
-    const wanted = partsOf((await Array.fromAsync(readUIMessageStream({ stream, terminateOnError: true }))).at(-1)!)
+    let wanted: unknown
+    for await (const message of readUIMessageStream({ stream, terminateOnError: true })) wanted = partsOf(message)
     await streamText({
       model: control,
       tools,

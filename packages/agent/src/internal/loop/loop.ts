@@ -104,14 +104,16 @@ export const loop = (run: Run, state: State, since?: number): Effect.Effect<End.
     while (state.turns < (closingAnswer === true ? last + 1 : last)) {
       const isClosing = state.turns >= last
       const [cut, context] = [run.texts.size, contextOf(state)]
-      yield* asUser(run, state, refreshTools(run, more))
+      // an imported message has no context from which services could be made
+      const wasHalted = state.isHalted === true
+      if (!wasHalted) yield* asUser(run, state, refreshTools(run, more))
       const isNew = yield* deliver(run, state)
       if (isNew) {
         state.refusals = 0
         run.refusals.reset()
       }
       // the result of a background call may be the first text that needs `more`
-      if ((cut === 0 && run.texts.size > 0) || context !== contextOf(state))
+      if ((wasHalted && isNew) || (cut === 0 && run.texts.size > 0) || context !== contextOf(state))
         yield* asUser(run, state, refreshTools(run, more))
       if (state.isHalted === true)
         return new End.Stopped({ ...commonOf(run, state), by: { source: "user", reason: whyHalted } })

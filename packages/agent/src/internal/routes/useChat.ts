@@ -6,6 +6,7 @@ import * as Effect from "effect/Effect"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
+import { isTooDeep } from "../turn/readTurn.ts"
 import { callsOf, type Exchange, type Part } from "./exchanges.ts"
 import { bodyOf, ChatId, contextWith, eventStream, OnPost, type Protocol, refuse, type Visit } from "./http.ts"
 import { exchangesOf } from "./readExchanges.ts"
@@ -135,6 +136,7 @@ export const useChat = (): Protocol => {
         const give = isRegenerated ? regenerate : named === undefined ? say : edit
         if (!message.parts.some(({ type }) => /^(text$|file$|data-)/.test(type)))
           return yield* refuse(400, "the message has neither text nor files")
+        if (isTooDeep([message, fields])) return yield* refuse(400, "the message or the body nests too deeply")
         const target = yield* give(
           { ...turn, context: yield* contextWith(visit, id, fields, message) },
           saidIn(message)

@@ -6,6 +6,7 @@ import type { Chat } from "@toolscope/agent"
 import { asJson } from "@toolscope/agent/internal/shared/chats"
 import type { Tool } from "@toolscope/core"
 import * as Arr from "effect/Array"
+import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -51,6 +52,17 @@ export const instructionsOf = ({ instructions }: Options, stores: Stores): objec
   }
 }
 
+const failing = (cause: unknown): FixedModels => {
+  const error = Object.assign(new Error(`the function model has failed: ${String(cause)}`, { cause }), {
+    isRetryable: false
+  })
+  return { specificationVersion: "v4", provider: "none", modelId: "none", doStream: () => Promise.reject(error) }
+}
+
+const withoutServers = (cause: Cause.Cause<unknown>): Effect.Effect<Listing> =>
+  Effect.as(Effect.logError(`a chat runs without its MCP servers: ${String(Cause.squash(cause))}`), Effect.succeed([]))
+
+/** The layer never fails: the chat would be unable to read the next message, whose body may put things right. */
 export const servicesOf = (
   { mcp, model }: Options,
   stores: Stores,
@@ -66,9 +78,20 @@ export const servicesOf = (
   return {
     services: (current: Chat.Current) =>
       Layer.merge(
-        typeof model === "function" ? Layer.unwrap(Effect.map(valueOf(model, current, stores), chosen)) : Layer.empty,
+        typeof model === "function"
+          ? Layer.unwrap(
+              Effect.catchDefect(Effect.map(valueOf(model, current, stores), chosen), (cause) =>
+                Effect.succeed(layerOf(failing(cause)))
+              )
+            )
+          : Layer.empty,
         isFunction(mcp)
-          ? Layer.effect(OwnServers, Effect.flatMap(valueOf(mcp as () => object, current, stores), mcpToolsOf))
+          ? Layer.effect(
+              OwnServers,
+              Effect.flatMap(valueOf(mcp as () => object, current, stores), mcpToolsOf).pipe(
+                Effect.catchCause(withoutServers)
+              )
+            )
           : Layer.empty
       )
   }

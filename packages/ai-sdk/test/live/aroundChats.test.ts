@@ -55,6 +55,14 @@ it("keeps a message as it came, and serves its file to the owner only, never as 
   assert.strictEqual(await served.text(), "<script>")
   assert.strictEqual(served.headers.get("content-type"), "application/octet-stream")
   assert.include(served.headers.get("content-security-policy"), "sandbox")
+  for (const [user, status] of [
+    ["ada", 304],
+    ["bob", 404]
+  ])
+    assert.strictEqual(
+      (await app.chats.fetch(request("GET", path, { user, "if-none-match": served.headers.get("etag") }))).status,
+      status
+    )
   for (const refused of [app.get(path, "bob"), app.get(`${path}1`)]) assert.strictEqual((await refused).status, 404)
 })
 
@@ -169,6 +177,9 @@ it("imports a chat, runs none of its calls, and continues it", async () => {
   ] as Messages
   const first = await open([], options)
   for (const some of [messages.slice(0, 3), messages, messages]) await first.chats.import("7", some, { owner: "ada" })
+  await expect(first.chats.import("7", [...messages, messages[0]!], { owner: "ada" })).rejects.toThrow(
+    "has other messages"
+  )
   await expect(first.chats.import("7", messages, { owner: "bob" })).rejects.toThrow("does not belong")
   assert.strictEqual((await first.post("", { id: "7", messages })).status, 409)
   await first.chats.close()
@@ -214,4 +225,43 @@ it("replaces only the service of the same module at a reload in development", as
   const chat = old.useChat()
   await chat.sendMessage({ text: "Hi" })
   assert.strictEqual(linesOf(chat.messages)[1], "assistant: New.")
+})
+
+it.each(["model", "instructions"])(
+  "retries an imported message with another body after %s has thrown",
+  async (name) => {
+    const value = name === "model" ? scripted([]) : "Be brief"
+    const app = await open([], {
+      body: ({ good }) => good,
+      [name]: ({ body }: any) => (body ? value : assert.fail("no key"))
+    })
+    await app.chats.import("7", [said("Old")] as Messages, { owner: "ada" })
+    const send = async (more: object) => (await app.post("", { id: "7", message: said("Old"), ...more })).text()
+    assert.include(await send({ good: true, trigger: "regenerate-message" }), "Done.")
+    const message = { ...said("New"), id: "n" }
+    assert.include(await send({ message, good: false }), '"error"')
+    assert.include(await send({ message, good: true }), "Done.")
+  }
+)
+
+it("shows body every new message of an AG-UI run", async () => {
+  const app = await open([], { body: (_, __, message) => assert.notInclude(JSON.stringify(message), "forbidden") })
+  const messages = ["forbidden", "Hi"].map((content) => ({ id: content, role: "user", content }))
+  assert.strictEqual(
+    (await app.post("/ag-ui", { threadId: "7", runId: "r", tools: [], context: [], messages })).status,
+    400
+  )
+})
+
+it("imports its own messages as a copy", async () => {
+  const list = tool({
+    inputSchema: z.object({}),
+    execute: () => ["a", "b"],
+    toModelOutput: ({ output }) => ({ type: "text", value: output.join("+") })
+  })
+  const app = await open([[{ call: "list" }]], { tools: { list } })
+  await app.useChat().sendMessage({ text: "List" })
+  await app.chats.import("8", await app.chats.messages("7"), { owner: "ada" })
+  await app.useChat({ id: "8" }).sendMessage({ text: "More" })
+  assert.match(app.read(), /"role":"tool".*a\+b.*More/)
 })

@@ -33,13 +33,19 @@ it.each([true, false])("hands the reply to a provider's approval back to it: %s"
     [searching, { type: "tool-approval-request", approvalId: "a", toolCallId: "s" }],
     [...(approved ? [found] : []), ...text("Done.")]
   ])
-  const app = await open([], { model, tools: { search } })
+  const app = await open([], {
+    model,
+    tools: { search },
+    body: ({ tone }) => z.string().parse(tone),
+    instructions: ({ body }) => body as string
+  })
   const chat = app.useChat()
-  await chat.sendMessage({ text: "Search" })
+  await chat.sendMessage({ text: "Search" }, { body: { tone: "Be brief" } })
   await chat.addToolApprovalResponse({ id: "a", approved })
   await until(() => linesOf(chat.messages).includes("assistant: Done.") && chat.status === "ready")
   await (await app.post("", app.posts.at(-1))).text()
   assert.lengthOf(model.doStreamCalls, 2)
+  assert.strictEqual(model.doStreamCalls[1]!.prompt[0]!.content, "Be brief")
   assert.deepInclude(model.doStreamCalls[1]!.prompt.at(-1)!.content[0] as object, { approvalId: "a", approved })
   assert.strictEqual(partsIn(chat, "search")[0].state, approved ? "output-available" : "output-denied")
   assert.deepStrictEqual(linesOf(await app.history()), linesOf(chat.messages))
@@ -60,7 +66,9 @@ it.each([
   ]
 ])("continues a chat after a postponed search or an expired item: %#", async (answer, pattern, message, kept) => {
   const model = playing([answer], refusing(pattern, 400, message))
-  const chat = (await open([], { model, tools: { search, pay: payInto([]) } })).useChat()
+  const chat = (
+    await open([], { model, tools: { search, pay: payInto([]) }, prepareStep: ({ messages }) => ({ messages }) })
+  ).useChat()
   for (const text of ["One", "Two", "Three"]) await chat.sendMessage({ text })
   assert.strictEqual(linesOf(chat.messages).at(-1), "assistant: Done.")
   assert.lengthOf(model.doStreamCalls, 4)

@@ -2,6 +2,8 @@
  * The options of `streamText` in a chat, whose answers pause and continue in other processes.
  */
 import { type ChatsOptions, currentChat, writerOf } from "@toolscope/ai-sdk/chat"
+import { contextOf } from "@toolscope/ai-sdk"
+import { codeTool } from "@toolscope/code/promise"
 import { contract, tool as promiseTool } from "@toolscope/promise"
 import { hasToolCall, isStepCount, Output, type StreamTextTransform, tool, type ToolSet } from "ai"
 import { readFileSync } from "node:fs"
@@ -33,7 +35,7 @@ it("calls each callback once across a restart, and stores nothing that prepareSt
     ),
     onStart: (event) => void seen.push(`start ${currentChat(event).userId}`),
     onToolExecutionEnd: ({ toolCall }) => void seen.push(`ran ${toolCall.toolName}`),
-    onStepEnd: ({ toolResults }) => void seen.push(`step ${String(toolResults[0]!.output)}`),
+    onStepEnd: ({ toolResults }) => void seen.push(`step ${String(toolResults[0]?.output)}`),
     onEnd: ({ steps, usage }) => void seen.push(`end ${steps[0]!.model.modelId} ${usage.totalTokens!}`),
     messageMetadata: ({ part }) =>
       part.type === "start" || part.type === "finish" ? { at: { [part.type]: 1 } } : undefined
@@ -52,9 +54,11 @@ it("calls each callback once across a restart, and stores nothing that prepareSt
     "prepare 1",
     "ran pay",
     "step paid 5",
-    "end mock-model-id 30"
+    "prepare 2",
+    "step undefined",
+    "end mock-model-id 45"
   ])
-  assert.isEmpty(second.model.doStreamCalls)
+  assert.lengthOf(second.model.doStreamCalls, 1)
   for (const messages of [chat.messages, await second.history()])
     assert.deepInclude(messages[1]!.metadata as object, { at: { start: 1, finish: 1 }, end: "Answered" })
   await second.chats.close()
@@ -64,7 +68,13 @@ it("calls each callback once across a restart, and stores nothing that prepareSt
 it("runs no inactive tool: not early, not in a plan, and not after a deploy", async () => {
   let looks = 0
   const tools = { look: tool({ inputSchema, execute: () => ++looks }), pay: payInto([]) }
-  const options = { log: fileOfLog(), tools, early: true, contracts: { look: "readOnly" } } as const
+  const options = {
+    log: fileOfLog(),
+    tools,
+    early: true,
+    declares: { plans: true },
+    contracts: { look: "readOnly" }
+  } as const
   const plan = { call: "fanout", input: { plan: { call: "look", params: {} } } }
   const first = await open([[{ call: "look" }, plan, paying]], {
     ...options,
@@ -84,6 +94,7 @@ it("counts the steps of each message anew, and fails an answer whose prepareStep
   for (const text of ["One", "Two"]) await chat.sendMessage({ text })
   assert.lengthOf(partsIn(chat, "look"), 2)
   assert.lengthOf(app.model.doStreamCalls, 2)
+  assert.notInclude(JSON.stringify(app.model.doStreamCalls[0]!.tools), '"fanout"')
   for (const name of ["prepareStep", "stopWhen"]) {
     const failing = (
       await open(looking, { tools: { look }, showErrors: true, [name]: () => assert.fail("no rule") })
@@ -206,4 +217,55 @@ it("hides what a toJSON leaves out, for both kinds of tools and after a restart"
   const { messages } = await approve(second)
   assert.match(second.read(), /Grace.*Grace/)
   assert.notInclude(JSON.stringify([chat.messages, messages, second.read()]), "s3cret")
+})
+
+it("gives a tool with a keyed contract its idempotency key as toolCallId", async () => {
+  const pay = tool({ inputSchema, execute: (_, options) => options.toolCallId === contextOf(options)!.idempotencyKey })
+  const chat = (await open([[{ call: "pay" }]], { tools: { pay }, contracts: { pay: "idempotent" } })).useChat()
+  await chat.sendMessage({ text: "Pay" })
+  assert.isTrue(partsIn(chat, "pay")[0].output)
+})
+
+it("applies the toModelOutput of the browser's tools and of an MCP client's", async () => {
+  const summed = { inputSchema, toModelOutput: () => ({ type: "text", value: "summary" }) }
+  const tools = { shot: summed, listed: { ...summed, _meta: {}, execute: () => "pixels" } }
+  const app = await open([[{ call: "shot" }, { call: "listed" }]], { tools })
+  const chat = app.useChat({ sendAutomaticallyWhen: () => false })
+  await chat.sendMessage({ text: "Look" })
+  await chat.addToolOutput({ tool: "shot", toolCallId: partsIn(chat, "shot")[0].toolCallId, output: "pixels" })
+  await chat.sendMessage()
+  assert.match(app.read(), /summary.*summary/)
+  assert.notInclude(app.read(), "pixels")
+  assert.match(JSON.stringify(await app.history()), /pixels.*pixels/)
+})
+
+it("offers only the active tools in code mode", async () => {
+  const hosted = { type: "provider", id: "acme.hosted", args: {}, isProviderExecuted: true, inputSchema }
+  const app = await open([], { code: codeTool, tools: { look, hosted, hidden: look }, activeTools: ["look"] })
+  await app.useChat().sendMessage({ text: "Look" })
+  assert.notMatch(JSON.stringify(app.model.doStreamCalls[0]!.tools), /hosted|hidden/)
+})
+
+it("stores few of the versions of a growing value", async () => {
+  const execute = async function* () {
+    for (let length = 1; length <= 1_000; length++) yield "word ".repeat(length)
+  }
+  const log = fileOfLog()
+  const app = await open([[{ call: "grow" }]], { log, tools: { grow: tool({ inputSchema, execute }) } })
+  await app.useChat().sendMessage({ text: "Write" })
+  await app.chats.close()
+  assert.isBelow(readFileSync(log).length, 1_000_000)
+})
+
+it("keeps the data part of a background call in its own answer", async () => {
+  const done = gate()
+  const build = tool({
+    inputSchema,
+    execute: (_, options) => done.then(() => writerOf(options).write({ type: "data-job", data: 1 }))
+  })
+  const app = await open([[{ call: "build" }]], { tools: { build }, settings: { build: { background: true } } })
+  const chat = app.useChat()
+  for (const text of ["Build", "Later"]) await chat.sendMessage({ text })
+  done.open()
+  await until(async () => /data-job.*Later/.test(JSON.stringify(await app.history())))
 })

@@ -27,7 +27,7 @@ const partOf = (part: Part, isInAnswer: boolean): Prompt.Part => {
     ...call,
     ...result,
     providerExecuted: isInAnswer,
-    options: { ...options, ...result.options }
+    options: Object.assign(options, result.options)
   })
 }
 

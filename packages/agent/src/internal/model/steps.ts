@@ -12,6 +12,8 @@ import type { Chunk } from "../provider/passed.ts"
 export interface Page {
   /** Only the first chunk with each `key` is stored. */
   readonly write: (chunk: Chunk, key?: string) => void
+  /** Whether this call of the model has waited for a person or for the browser. */
+  readonly hasAsked: (call: string) => boolean
   /** Resolves when the chunks so far are stored. Call it before a result, because a replay skips the code behind that. */
   readonly flush: () => Promise<void>
 }

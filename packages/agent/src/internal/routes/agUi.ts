@@ -124,15 +124,20 @@ export const agUi: Protocol = {
       )
     const exchanges = yield* exchangesOf(visit, threadId)
     const given = { tools, context: input.context, state: input.state ?? null } as Schema.JsonObject
-    const said = newIn(messages, exchanges).map(saidIn)
     const fields = Predicate.isObject(input.forwardedProps) ? (input.forwardedProps as Schema.JsonObject) : {}
-    const context =
-      said.length === 0 ? visit.context : yield* contextWith(visit, threadId, fields, newIn(messages, exchanges).at(-1))
-    const turn: Turn = { ...visit, id: threadId, exchanges, context: { ...context, agUi: given } }
+    const turn: Turn = { ...visit, id: threadId, exchanges }
+    const said = yield* Effect.forEach(newIn(messages, exchanges), (message) =>
+      Effect.map(contextWith(visit, threadId, fields, message), (context) => ({
+        ...saidIn(message),
+        context: Object.assign({}, context, { agUi: given })
+      }))
+    )
     const replies = yield* repliesIn(input, exchanges)
     yield* reply(turn, replies)
     let target: Target | undefined = exchanges.last && (() => exchanges.last)
-    for (const one of said) if (one === said.at(-1) || !exchanges.keys.has(one.id)) target = yield* say(turn, one)
+    for (const one of said)
+      if (one === said.at(-1) || !exchanges.keys.has(one.id))
+        target = yield* say({ ...turn, context: one.context }, one)
     const events =
       target === undefined
         ? Stream.succeed<AgUi.Event>({ type: "RUN_FINISHED", threadId, runId, outcome: { type: "success" } })

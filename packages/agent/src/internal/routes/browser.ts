@@ -42,7 +42,12 @@ export interface BrowserToolOptions<P extends Tool.AnySchema> {
 const asking = (contract: Contract.Contract = Contract.unknown): Contract.Contract =>
   contract.effect === "none" ? contract : { ...contract, commit: "marked", interruption: "anywhere" }
 
-export const browserTool = (name: string, options: BrowserToolOptions<Tool.AnySchema> = {}): Tool.Any =>
+/** `toValue` makes the value of the call from the output of the browser. */
+export const browserTool = (
+  name: string,
+  options: BrowserToolOptions<Tool.AnySchema> = {},
+  toValue = (output: Schema.Json, _params: unknown): Effect.Effect<Schema.Json> => Effect.succeed(output)
+): Tool.Any =>
   Tool.make(name, {
     ...options,
     contract: asking(options.contract),
@@ -50,6 +55,6 @@ export const browserTool = (name: string, options: BrowserToolOptions<Tool.AnySc
     failure: BrowserError,
     handler: (params: unknown) =>
       Effect.flatMap(Question.ask({ prompt: prefix + JSON.stringify(params ?? {}), schema: Reply }), (reply) =>
-        "error" in reply ? Effect.fail(new BrowserError({ message: reply.error })) : Effect.succeed(reply.output)
+        "error" in reply ? Effect.fail(new BrowserError({ message: reply.error })) : toValue(reply.output, params)
       ).pipe(actElsewhere)
   })

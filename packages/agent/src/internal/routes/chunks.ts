@@ -8,6 +8,8 @@ import type { Chunk } from "../provider/passed.ts"
 
 export type Fields = Readonly<Record<string, unknown>>
 
+export type JsonFields = Readonly<Record<string, Schema.Json>>
+
 /** Metadata is merged at every depth. */
 export const merged = (base: Schema.Json | undefined, more: Schema.Json): Schema.Json => {
   if (!Predicate.isObject(base) || !Predicate.isObject(more)) return more

@@ -12,7 +12,7 @@ import { backgroundKey } from "../loop/signals.ts"
 import type { Chunk } from "../provider/passed.ts"
 import type { ChatEvent } from "../service/events/chatEvent.ts"
 import { browserParams } from "./browser.ts"
-import { merged } from "./chunks.ts"
+import { type JsonFields, merged } from "./chunks.ts"
 import { type Shown, shownIn } from "./shown.ts"
 
 export type EventOf<Tag extends ChatEvent["_tag"]> = Extract<ChatEvent, { readonly _tag: Tag }>
@@ -29,13 +29,15 @@ export interface Text extends Placed {
   readonly kind: "text" | "reasoning"
   readonly text: string
   /** Present if the model has marked this text as a block. `fields` are those of its chunks, such as `providerMetadata`. */
-  readonly block?: { readonly fields: Schema.JsonObject; readonly isOpen: boolean }
+  readonly block?: { readonly fields: JsonFields; readonly isOpen: boolean }
 }
 
 /** A part that only the page understands: a source, a file, a provider's call, a data part. */
 export interface Passed extends Placed {
   readonly kind: "passed"
   readonly chunks: ReadonlyArray<Chunk>
+  /** The application has written it, so it stays when the model begins its step again. */
+  readonly stays?: boolean
 }
 
 export interface Call extends Placed {
@@ -46,7 +48,7 @@ export interface Call extends Placed {
   /** Absent until the model has finished the call. */
   readonly params?: Schema.Json
   /** Further fields of the chunk with its input, such as `title`. */
-  readonly fields?: Schema.JsonObject
+  readonly fields?: JsonFields
   /** The chunk with its latest early value. */
   readonly early?: Chunk
   /** The chunk with its whole value, if the model reads something else. */
@@ -185,7 +187,7 @@ export class Exchanges {
   }
 
   /** Adds a chunk to the part that it concerns, or makes it a part. */
-  private pass(exchange: Exchange, chunk: Chunk, cursor: number): void {
+  private pass(exchange: Exchange, chunk: Chunk, cursor: number, stays = false): void {
     const { id: own, toolCallId, type, ...fields } = chunk
     const [{ parts }, { step }] = [exchange, this]
     if (type === "message-metadata")
@@ -195,7 +197,7 @@ export class Exchanges {
     const [, kind, phase] = /^(text|reasoning)-(start|delta|end)$/.exec(type) ?? []
     if (kind !== "text" && kind !== "reasoning") {
       const id = type.startsWith("data-") && typeof own === "string" ? `${type} ${own}` : `passed-${cursor}`
-      return void parts.set(id, { kind: "passed", id, step: parts.get(id)?.step ?? step, chunks: [chunk] })
+      return void parts.set(id, { kind: "passed", id, step: parts.get(id)?.step ?? step, chunks: [chunk], stays })
     }
     // the `Text` and `Reasoning` events that follow continue this block
     const id = (this.writing = `${kind}-${step}-${own as string}`)
@@ -281,10 +283,16 @@ export class Exchanges {
       case "Passed":
         this.enter(exchange, event.turn)
         return this.pass(exchange, event.chunk, event.cursor)
-      case "Shown":
-        return this.pass(exchange, event.chunk, event.cursor)
+      case "Shown": {
+        // only a stream shows a transient part, and streams follow the last answer
+        const [own = exchange] = this.find(event.chunk["transient"] === true ? undefined : event.id) ?? []
+        return this.pass(own, event.chunk, event.cursor, true)
+      }
       case "Discarded":
-        return this.drop(exchange, (part) => part.step === `turn-${event.turn}` && part.kind !== "call")
+        return this.drop(
+          exchange,
+          (part) => part.step === `turn-${event.turn}` && part.kind !== "call" && !("stays" in part && part.stays)
+        )
       case "Writing":
       case "Called": {
         const { id, tool } = event

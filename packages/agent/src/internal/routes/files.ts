@@ -23,6 +23,8 @@ export const urlOf = (file: Attachment): string => {
   return content.includes(":") ? content : `data:${file.mediaType};base64,${content}`
 }
 
+export const etag = '"1"'
+
 const passive = /^(image\/(png|jpeg|gif|webp|avif)|(audio|video)\/[\w.-]+|application\/pdf|text\/plain)$/
 
 export const responseWith = (file: Attachment): HttpServerResponse.HttpServerResponse => {
@@ -37,7 +39,8 @@ export const responseWith = (file: Attachment): HttpServerResponse.HttpServerRes
       "content-security-policy": "sandbox; default-src 'none'",
       "x-content-type-options": "nosniff",
       "cross-origin-resource-policy": "same-site",
-      "cache-control": "no-store"
+      "cache-control": "private, no-cache",
+      etag
     }
   })
 }

@@ -15,7 +15,7 @@ import * as Stream from "effect/Stream"
 import type { Service } from "../service/methods.ts"
 import type { Exchanges } from "./exchanges.ts"
 import { exchangesOf } from "./readExchanges.ts"
-import { responseWith } from "./files.ts"
+import { etag, responseWith } from "./files.ts"
 
 /**
  * The user of a request.
@@ -109,12 +109,12 @@ export const contextWith = Effect.fnUntraced(function* (
   { body, context, owner }: Visit,
   id: string,
   fields: Schema.JsonObject,
-  message?: unknown
+  message: unknown
 ): Effect.fn.Return<Schema.JsonObject | undefined, Refusal> {
   if (body === undefined) return context
   const from = { id, message, user: { id: owner, ...(context && { context }) } }
   const kept = yield* Effect.catch(body(fields, from), ({ message, status }) => refuse(status, message))
-  return kept === undefined ? context : { ...context, body: kept }
+  return kept === undefined ? context : Object.assign({}, context, { body: kept })
 })
 
 const isJson = ({ headers }: HttpServerRequest.HttpServerRequest): boolean =>
@@ -203,11 +203,17 @@ const rename = (visit: Visit, id: string): Response =>
 
 type Params = Readonly<Record<string, string | undefined>>
 
-const file = ({ chat, owner }: Visit, id: string, { index, message }: Params): Response =>
-  Effect.flatMap(chat.files(id, { owner }), (files) => {
-    const found = files.get(Number(message))?.[Number(index)]
-    return found === undefined ? refuse(404, "the chat has no such file") : Effect.succeed(responseWith(found))
-  })
+/** A file never changes, so a browser that has it needs only the check of the owner. */
+const file = Effect.fnUntraced(function* (
+  { chat, owner, request }: Visit,
+  id: string,
+  { index, message }: Params
+): Effect.fn.Return<HttpServerResponse.HttpServerResponse, Failure> {
+  if (request.headers["if-none-match"] === etag && (yield* chat.history(id, { owner })).length > 0)
+    return HttpServerResponse.empty({ status: 304 })
+  const found = (yield* chat.files(id, { owner })).get(Number(message))?.[Number(index)]
+  return found === undefined ? yield* refuse(404, "the chat has no such file") : responseWith(found)
+})
 
 export interface Protocol {
   readonly path: `/${string}`

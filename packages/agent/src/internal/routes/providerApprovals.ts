@@ -5,7 +5,7 @@
 import * as Effect from "effect/Effect"
 import type { Chunk } from "../provider/passed.ts"
 import type { Exchange } from "./exchanges.ts"
-import { contextWith, type Failure } from "./http.ts"
+import type { Failure } from "./http.ts"
 import type { Turn } from "./turns.ts"
 
 interface Given {
@@ -16,8 +16,7 @@ interface Given {
 export const replyToProvider = Effect.fnUntraced(function* (
   turn: Turn,
   exchange: Exchange,
-  given: ReadonlyArray<Given>,
-  fields: Parameters<typeof contextWith>[2]
+  given: ReadonlyArray<Given>
 ): Effect.fn.Return<void, Failure> {
   const replies = given.flatMap(({ approval, toolCallId = "" }): ReadonlyArray<Chunk> => {
     const part = exchange.parts.get(toolCallId)
@@ -32,7 +31,7 @@ export const replyToProvider = Effect.fnUntraced(function* (
     return [{ type: "tool-approval-response", toolCallId, approvalId, ...reply, providerExecuted: true }]
   })
   if (replies.length === 0 || exchange !== turn.exchanges.last) return
-  const { chat, id, owner } = turn
+  const { chat, context, id, owner } = turn
   const parts = replies.map(
     (carried) => ({ type: "text", text: "[a reply to an approval]", options: { toolscope: { carried } } }) as const
   )
@@ -40,11 +39,7 @@ export const replyToProvider = Effect.fnUntraced(function* (
     .filter(({ approved }) => approved === false)
     .map(({ toolCallId }) => ({ type: "tool-output-denied", toolCallId: toolCallId! }))
   const key = `reply to ${JSON.stringify(replies[0]!["approvalId"])} in ${exchange.answerId}`
-  yield* chat.send(id, parts, {
-    owner,
-    context: yield* contextWith(turn, id, fields),
-    key,
-    shown: { replies: [...replies, ...denials] }
-  })
+  const options = { owner, context, key, keepsBody: true, shown: { replies: [...replies, ...denials] } }
+  yield* chat.send(id, parts, options)
   exchange.end = undefined
 })

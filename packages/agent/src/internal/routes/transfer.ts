@@ -2,12 +2,14 @@
  * Lets server code read the messages of `useChat`, and store those of a conversation that began elsewhere.
  */
 import * as Effect from "effect/Effect"
+import * as Equal from "effect/Equal"
 import type { Prompt } from "../effectAi.ts"
 import type { Service } from "../service/methods.ts"
+import type { Exchange } from "./exchanges.ts"
 import { urlOf } from "./files.ts"
 import { type Failure, refuse } from "./http.ts"
 import { exchangesOf } from "./readExchanges.ts"
-import { resolved, saidIn } from "./said.ts"
+import { resolved, saidIn, textIn } from "./said.ts"
 import type { Shown } from "./shown.ts"
 import { messagesOf } from "./uiMessages.ts"
 
@@ -45,9 +47,11 @@ export const importChat = Effect.fnUntraced(function* (
 ): Effect.fn.Return<void, Failure> {
   const had = yield* exchangesOf({ chat, owner }, id)
   const missing = all.filter(({ message = beforeGreeting }) => !had.keys.has(message.id))
-  if (missing.length === 0) return
-  if (had.all.some((one, i) => one.shown.answers === undefined || one.id !== (all[i]?.message ?? beforeGreeting).id))
+  const isSame = ({ id, message, shown }: Exchange, { answers, message: given = beforeGreeting }: Imported): boolean =>
+    id === given.id && message.text === textIn(saidIn(given)) && Equal.equals(shown.answers, answers)
+  if (!had.all.slice(0, all.length).every((one, i) => isSame(one, all[i]!)))
     return yield* refuse(409, `the chat ${JSON.stringify(id)} has other messages: import into a new id`)
+  if (missing.length === 0) return
   const said = missing.map(({ message = beforeGreeting }) => saidIn(message))
   const contents = yield* Effect.forEach(said, (one) => resolved({ chat, id, owner }, one))
   for (const [i, { answered, answers, message }] of missing.entries()) {

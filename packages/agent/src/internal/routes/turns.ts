@@ -40,6 +40,9 @@ const replacing =
 
 const actingAs = ({ context, owner }: Turn) => ({ owner, ...(context === undefined ? {} : { context }) })
 
+const bodyIn = ({ context }: Turn): ReadonlyArray<Schema.Json> =>
+  context?.["body"] === undefined ? [] : [context["body"]]
+
 const shownBy = ({ shown = {} }: Said): { readonly shown?: Schema.Json } =>
   Object.keys(shown).length === 0 ? {} : { shown }
 
@@ -61,8 +64,11 @@ export const say: Give = Effect.fnUntraced(function* (turn, said) {
     return yield* refuse(409, "an edit has replaced this text: load the history again, or send its messageId")
   }
   if (known !== undefined && !(known === exchanges.last && hasFailed(known))) return target
-  // a client cannot repeat the key of an edit or a regeneration, and may no longer have the files
-  if (known !== undefined && (known.message.key !== said.id || known.message.files !== undefined))
+  // a client cannot repeat the key of an edit or a regeneration, may no longer have the files, and may have chosen another model
+  if (
+    known !== undefined &&
+    (known.message.key !== said.id || known.message.files !== undefined || bodyIn(turn).length > 0)
+  )
     return yield* regenerate(turn, said)
   // the agent would leave the message unread, and no history would show it
   if (exchanges.last && callsOf(exchanges.last).some(({ end, waitsForReviewer }) => !end && waitsForReviewer === true))
@@ -78,7 +84,7 @@ export const edit: Give = Effect.fnUntraced(function* (turn, said) {
   if (known === undefined) return yield* say(turn, said)
   const { key: before = "", number } = known.message
   const parts = yield* resolved(turn, said)
-  const digest = ` to ${Hash.string(JSON.stringify([...parts, ...Object.values(shownBy(said))]))}`
+  const digest = ` to ${Hash.string(JSON.stringify([...parts, ...Object.values(shownBy(said)), ...bodyIn(turn)]))}`
   const target = withId(exchanges, said.id)
   if (known === exchanges.last && before.endsWith(digest) && !hasFailed(known)) return target
   const key = `edit of ${number}${digest}`

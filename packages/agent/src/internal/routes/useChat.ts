@@ -148,7 +148,7 @@ export const useChat = (): Protocol => {
       if (exchange === undefined) return yield* refuse(409, "the chat has no such answer: load the history again")
       const replies = repliesIn(turn, exchange, message)
       yield* reply(turn, replies)
-      yield* replyToProvider(turn, exchange, message.parts, fields)
+      yield* replyToProvider(turn, exchange, message.parts)
       const stream = new UiStream(exchanges, showErrors, partsIn(exchange, message))
       const chunks = follow(turn, () => exchange, stream, replies)
       return exchange === exchanges.last ? answer(turn, chunks) : respond(chunks)

@@ -8,7 +8,6 @@ import { allMessages } from "@toolscope/core/internal/shared/chats"
 import * as Effect from "effect/Effect"
 import type * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
-import { read } from "../loop/messages.ts"
 import { halt } from "../loop/signals.ts"
 import type { Settings } from "../options/chat.ts"
 import type { Requests, Store } from "../options/host.ts"
@@ -33,6 +32,8 @@ import type { AsOwner, Service } from "./methods.ts"
 import { checkOwner, exists, type Lists, ownerOf } from "./owners.ts"
 import { controlOf, deleted, drained, isDeleted, type Stored } from "./records.ts"
 import { checkNoReviewer, decline, findTarget, waitsForReviewer } from "./rewinds.ts"
+import { attachmentsIn } from "./attachments.ts"
+import { lastContextIn } from "./current.ts"
 
 interface Parts {
   readonly log: Store
@@ -66,6 +67,15 @@ export const makeMethods = ({ feed, lists, log, requests }: Parts, settings: Set
     return message.number
   })
 
+  const attachmentsOf = attachmentsIn(log)
+
+  /** A reply to the provider continues an answer, and its request has no body of its own. */
+  const withLastBody = (id: string, context: Schema.Json | undefined): Stored<Schema.Json> =>
+    Effect.map(allMessages(log, id), (all) => {
+      const { body } = Object(lastContextIn(all)?.context) as { readonly body?: Schema.Json }
+      return { ...(context as object), ...(body !== undefined && { body }) }
+    })
+
   const send: Service["send"] = Effect.fnUntraced(function* (id, message, options = {}) {
     const { context, key, owner, replaces, shown } = options
     yield* checkId(id)
@@ -82,6 +92,7 @@ export const makeMethods = ({ feed, lists, log, requests }: Parts, settings: Set
       ...(shown !== undefined && { shown }),
       ...(stops ? { stop } : {}),
       ...(context === undefined ? {} : { context }),
+      ...("keepsBody" in options && { context: yield* withLastBody(id, context) }),
       ...(replaces === undefined ? {} : { replaces: yield* editedBy(id, replaces, key) })
     })
   })
@@ -231,14 +242,8 @@ export const makeMethods = ({ feed, lists, log, requests }: Parts, settings: Set
       yield* lists.give(id, owner, first?.text ?? "")
     }),
     files: Effect.fnUntraced(function* (id, options = {}) {
-      const messages = (yield* admit("files", id, options)) ? yield* allMessages(log, id) : []
-      return new Map(
-        messages.map(({ content, number }) => [
-          number,
-          read(content).parts?.filter((part) => part.type === "file") ?? []
-        ])
-      )
-    }) as Service["files"],
+      return (yield* admit("files", id, options)) ? yield* attachmentsOf(id) : new Map<number, never>()
+    }),
     list: Effect.fnUntraced(function* (options) {
       yield* checkUser("list", { owner: options.owner || null })
       yield* checkWhole("list", "limit", options.limit, 1)

@@ -181,6 +181,8 @@ const normalized = (options: ChatsOptions): ChatsOptions => {
   return {
     ...(stopWhen && { maxTurns: maxStepsWithCondition }),
     ...options,
+    // both read the calls of each step, and would miss those inside a plan
+    ...((stopWhen ?? options.prepareStep) && { declares: { plans: false, ...options.declares } }),
     ...(concurrency !== undefined && { fanout: { concurrency, ...fanout } }),
     modelSettings: {
       ...(Struct.pick(options, ofRequests) as object),

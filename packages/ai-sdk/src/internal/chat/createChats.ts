@@ -144,7 +144,11 @@ export const createChats = async <TOOLS extends ChatTools>(given: ChatsOptions<T
     import: async (chat, messages, whose) => {
       const { owner, title } = { ...whose }
       if (typeof owner !== "string") throw new TypeError("chats.import(): pass { owner }, the id of the chat's user")
-      const imported = await importedFrom(messages, Object.fromEntries(definitionsIn(options)))
+      const imported = await importedFrom(
+        messages,
+        Object.fromEntries(definitionsIn(options)),
+        options.showValues === true
+      )
       await ask((service) => importChat(service, chat, owner, imported))
       if (title !== undefined) await ask((service) => service.rename(chat, title))
     },

@@ -20,9 +20,14 @@ const ended = (part: Part): Part => {
   return { ...own, ...cleared, input: part.input ?? {}, state: "output-error", errorText } as unknown as Part
 }
 
+/** Without `showValues`, our own histories have what `toModelOutput` has already made. */
+const isOurs = ({ parts }: UIMessage): boolean =>
+  parts.some((part) => isToolUIPart(part) && part.toolMetadata?.["outcome"] !== undefined)
+
 export const importedFrom = async (
   given: ReadonlyArray<UIMessage>,
-  tools: ToolSet
+  tools: ToolSet,
+  showValues: boolean
 ): Promise<ReadonlyArray<Imported>> => {
   const { messages } = asJson({ messages: given }) as unknown as { readonly messages: Array<UIMessage> }
   await validateUIMessages({ messages })
@@ -44,13 +49,18 @@ export const importedFrom = async (
   }
   return Promise.all(
     groups.map(async (group) => {
-      const prompt = { instructions: undefined, messages: await convertToModelMessages(group.answers, { tools }) }
+      const prompt = {
+        instructions: undefined,
+        messages: await convertToModelMessages(group.answers, {
+          tools: !showValues && group.answers.some(isOurs) ? {} : tools
+        })
+      }
       const converted = await convertToLanguageModelPrompt({
         prompt,
         supportedUrls: {},
         download: (files) => Promise.resolve(files.map(() => null))
       })
-      return { ...asJson(group), answered: promptOf(converted) } as Imported
+      return { ...(asJson(group) as object), answered: promptOf(converted) } as Imported
     })
   )
 }

@@ -25,7 +25,7 @@ const callerOf = (called: (...args: never) => unknown): string => {
 /** `called` is the function that the application's module is calling now. */
 export const slotOf = <A>({ log, path, serviceName }: ChatsOptions, called: (...args: never) => unknown): Slot<A> => {
   if (process.env["NODE_ENV"] !== "development" || log === ":memory:") return {}
-  const slots = ((globalThis as { [key]?: Map<string, Slot<A>> })[key] ??= new Map<string, Slot<A>>())
+  const slots = ((globalThis as Record<symbol, Map<string, Slot<A>> | undefined>)[key] ??= new Map<string, Slot<A>>())
   const name = JSON.stringify([resolve(log), serviceName, path, callerOf(called)])
   return slots.get(name) ?? slots.set(name, {}).get(name)!
 }

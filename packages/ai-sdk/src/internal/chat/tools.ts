@@ -1,15 +1,15 @@
 /**
  * Turns the tools of the AI SDK into those of an agent. The SDK never sees their calls, so they run as they do inside a program.
  */
-import { ChatRoutes } from "@toolscope/agent"
+import { browserTool } from "@toolscope/agent/internal/shared/chats"
 import * as Tool from "@toolscope/core/Tool"
 import type { Arrival, Inside } from "../arrival.ts"
 import { innerTool } from "../code.ts"
-import { type Callable, hidesValue } from "../inProgram.ts"
+import type { Callable } from "../inProgram.ts"
 import { Reading } from "../reading.ts"
 import { makeAround } from "../scope.ts"
 import { optionsOfRule, type Rules } from "./rules.ts"
-import { inChat, inOwnRequest, optionsFor, valueOf } from "./steps/calls.ts"
+import { inChat, inOwnRequest, isConverted, optionsFor, valueOf, valueOfBrowser } from "./steps/calls.ts"
 import { contentOf } from "./steps/outputs.ts"
 import type { ChatsOptions } from "./types.ts"
 
@@ -39,7 +39,7 @@ export const convert = async (options: ChatsOptions, { within }: Rules): Promise
     const { approver } = settings[name] ?? {}
     const more = {
       ...(approver === undefined ? {} : { approver }),
-      ...(hidesValue(definition) ? { toModelOutput: contentOf, wholeInPrograms: true } : {})
+      ...(isConverted(name, definition, options) ? { toModelOutput: contentOf, wholeInPrograms: true } : {})
     }
     const made = (await innerTool(
       name,
@@ -50,14 +50,20 @@ export const convert = async (options: ChatsOptions, { within }: Rules): Promise
     )) as unknown as Tool.Any
     if ((given as Partial<Callable>).execute !== undefined) return made
     const { approval, contract, description, parameters } = made
-    return ChatRoutes.browserTool(name, { contract, description, parameters, approval: approval as never })
+    const described = { contract, description, parameters, approval: approval as never }
+    return "toModelOutput" in more
+      ? browserTool(name, { ...described, ...more }, valueOfBrowser(name, definition))
+      : browserTool(name, described)
   }
   const entries = Object.entries(tools)
   const made = await Promise.all(entries.flatMap(([name, tool]) => (isProvided(tool) ? [] : [toolOf(name, tool)])))
+  // without code mode, each step chooses its own tools
+  const isActive = (name: string): boolean =>
+    options.code === undefined || (options.activeTools?.includes(name) ?? true)
   const isBackground = ({ name }: Tool.Any) => settings[name]?.background === true
   return {
     tools: made.filter((tool) => !isBackground(tool)),
     background: made.filter(isBackground),
-    provided: Object.fromEntries(entries.filter(([, tool]) => isProvided(tool)))
+    provided: Object.fromEntries(entries.filter(([name, tool]) => isProvided(tool) && isActive(name)))
   }
 }

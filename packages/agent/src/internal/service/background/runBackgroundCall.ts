@@ -235,7 +235,7 @@ export const runBackgroundCall = Effect.fnUntraced(function* (
     Effect.flatMap((services) =>
       Effect.provideContext(authorized(log, feed, call, settings, resultOf(place, call, settings, writer)), services)
     ),
-    Effect.provideService(Scene, { page: yield* pageOf(writer), background: call }),
+    Effect.provideService(Scene, { page: yield* pageOf(writer, call.id), background: call }),
     Effect.provideService(Keeper, keeperOf(settings, session, user.owner)),
     Effect.scoped
   )

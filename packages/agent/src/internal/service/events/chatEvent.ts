@@ -54,8 +54,8 @@ export const ChatEvent = Schema.Union([
   event("Reasoning", { turn: Schema.Int, delta: Schema.String }),
   /** Anything else that a model of `createChats` writes, as a chunk of the AI SDK's UI message stream: a source, a file, a provider's call. */
   event("Passed", { turn: Schema.Int, chunk: Chunk }),
-  /** Such a chunk from the application: a data part, metadata, or an early or whole value of a call. */
-  event("Shown", { chunk: Chunk, key: Schema.optionalKey(Schema.String) }),
+  /** Such a chunk from the application: a data part, metadata, or an early or whole value of a call. `id` names the background call that has written it. */
+  event("Shown", { chunk: Chunk, id: Schema.optionalKey(Schema.String), key: Schema.optionalKey(Schema.String) }),
   /** The model begins this turn again, after a crash, an error or a stop. Remove the turn's text, reasoning, `Passed` chunks and unfinished calls. */
   event("Discarded", { turn: Schema.Int }),
   /** The model writes the arguments of a call, if its provider streams them. The call counts only if `Called` follows with its id. */

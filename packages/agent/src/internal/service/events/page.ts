@@ -6,8 +6,9 @@ import type { Page } from "../../model/steps.ts"
 import type { Writer } from "./writer.ts"
 
 /** Run this outside the stored program, whose log would get the pauses of a write. The run reports a write that fails. */
-export const pageOf = (writer: Writer): Effect.Effect<Page> =>
+export const pageOf = (writer: Writer, backgroundCall?: string): Effect.Effect<Page> =>
   Effect.map(Effect.context(), (services) => ({
-    write: (chunk, key) => writer.add(writer.transcript.ofShown(chunk, key)),
+    write: (chunk, key) => writer.add(writer.transcript.ofShown(chunk, key, backgroundCall)),
+    hasAsked: (call) => writer.transcript.askers.has(call),
     flush: () => Effect.runPromiseWith(services)(Effect.ignore(writer.flush))
   }))

@@ -67,6 +67,8 @@ export class Transcript {
   read = 0
   /** The key of that message. */
   keyRead: string | undefined
+  /** The calls of the model that have asked somebody. */
+  readonly askers = new Set<string | undefined>()
   private readonly known = new Set<string>()
   /** The text that clients have of each turn. */
   private readonly shown = new Map<number, string>()
@@ -100,6 +102,7 @@ export class Transcript {
     if (identity !== undefined) this.known.add(identity)
     if (event._tag === "Message") [this.read, this.keyRead] = [event.number, event.key]
     if (isPiece(event)) this.thought.add(event.turn)
+    if (event._tag === "Asked") this.askers.add(event.id)
     if (event._tag === "Passed") this.passed.add(event.turn)
     if (event._tag === "Text") this.shown.set(event.turn, (this.shown.get(event.turn) ?? "") + event.delta)
     if (event._tag === "Discarded") {
@@ -141,8 +144,8 @@ export class Transcript {
     return []
   }
 
-  ofShown(chunk: Chunk, key?: string): ReadonlyArray<Draft> {
-    return this.admit({ _tag: "Shown", chunk, ...(key !== undefined && { key }) })
+  ofShown(chunk: Chunk, key?: string, id?: string): ReadonlyArray<Draft> {
+    return this.admit({ _tag: "Shown", chunk, ...(key !== undefined && { key }), ...(id !== undefined && { id }) })
   }
 
   /** `call` names the inner call within the call `id`. */

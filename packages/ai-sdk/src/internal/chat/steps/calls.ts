@@ -6,7 +6,9 @@ import { resultJson } from "@toolscope/adapter/internal/shared/portable"
 import { CallIds, type Chunk, Scene } from "@toolscope/agent/internal/shared/chats"
 import { Attempt, Excerpt } from "@toolscope/core"
 import type { ToolExecutionOptions } from "ai"
+import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import type * as Schema from "effect/Schema"
 import type { Arrival } from "../../arrival.ts"
 import { contextOf } from "../../execute.ts"
 import { type Callable, hidesValue } from "../../inProgram.ts"
@@ -16,6 +18,7 @@ import { writerFor, writerKey } from "../writer.ts"
 import { isUnique } from "./callIds.ts"
 import type { Follower } from "./follower.ts"
 import { storedOutput } from "./outputs.ts"
+import { Throttle } from "./throttle.ts"
 import { transformedValue } from "./transforms.ts"
 
 interface Place {
@@ -23,7 +26,7 @@ interface Place {
   readonly follower: Follower | undefined
   /** The id of the call on the page. A call inside a plan, a program or a tool has none. */
   readonly id: string | undefined
-  hasWritten: boolean
+  readonly out: Throttle
 }
 
 const placeKey = Symbol("@toolscope/ai-sdk/place")
@@ -38,27 +41,39 @@ export const optionsFor = (tool: string): Given => {
   const follower = steps as Follower | undefined
   const own = fiber?.getRef(CallIds).get(fiber.getRef(Attempt.Current)?.call ?? "") ?? ""
   const call = background ?? { id: own, tool: follower?.turn.calls.get(own) }
-  const place: Place = { page, follower, id: call.tool === tool ? call.id : undefined, hasWritten: false }
+  const place: Place = {
+    page,
+    follower,
+    id: call.tool === tool ? call.id : undefined,
+    out: new Throttle((chunk, key) => page?.write(chunk, key))
+  }
   return Object.assign(
     { toolCallId: "", messages: follower?.messages ?? [], context: currentChat() },
     { [placeKey]: place }
   )
 }
 
-const write = (place: Place, chunk: Chunk, key?: string): void => {
-  place.hasWritten = true
-  place.page?.write(chunk, key)
-}
-
 const show = (place: Place, value: unknown, more?: object): void => {
   if (place.id !== undefined)
-    write(place, { type: "tool-output-available", toolCallId: place.id, output: resultJson(value), ...more } as Chunk)
+    place.out.write({
+      type: "tool-output-available",
+      toolCallId: place.id,
+      output: resultJson(value),
+      ...more
+    } as Chunk)
 }
 
-const idIn = (options: Given): string => {
+/** A probe, an undo or a keyed repeat looks for the idempotency key, so a tool with such a contract gets that key. */
+const idIn = (options: Given, contract: unknown = "irreversible"): string => {
   const { follower, id = "" } = placeIn(options)
-  return follower !== undefined && isUnique(id) ? id : options.toolCallId
+  const hasNoKey = contract === "irreversible" || contract === "readOnly"
+  return follower !== undefined && hasNoKey && isUnique(id) ? id : options.toolCallId
 }
+
+/** A tool of the SDK's MCP client only changes the form of its value, so a program or an undo still gets the whole. */
+export const isConverted = (name: string, definition: Callable, { code, contracts }: ChatsOptions): boolean =>
+  hidesValue(definition) ||
+  (definition.toModelOutput !== undefined && code === undefined && !("compensate" in Object(contracts?.[name])))
 
 const withCallbacks = async (
   { generation }: Follower,
@@ -122,14 +137,13 @@ export const inChat = (toolName: string, definition: Callable, settings: ChatsOp
   const execute = (input: unknown, given: Given): Promise<unknown> => {
     const place = placeIn(given)
     const { follower } = place
-    const writer = writerFor({ write: (chunk, key) => write(place, chunk, key) }, given.toolCallId)
-    const options = { ...given, toolCallId: idIn(given), [writerKey]: writer }
-    if (follower === undefined) return run(input, options)
+    const writer = writerFor(place.out, given.toolCallId)
+    const options = { ...given, toolCallId: idIn(given, settings.contracts?.[toolName]), [writerKey]: writer }
+    const start = () => run(input, options).finally(() => place.out.release())
     // without callbacks, `execute` starts in the fiber of its call, which `currentChat` needs
-    const isWatched = follower.generation.watchesCalls
-    return isWatched
-      ? withCallbacks(follower, toolName, input, options, () => run(input, options))
-      : run(input, options)
+    return follower?.generation.watchesCalls === true
+      ? withCallbacks(follower, toolName, input, options, start)
+      : start()
   }
   return { ...rest, execute }
 }
@@ -146,18 +160,32 @@ export const valueOf = async (
   returned: unknown
 ): Promise<unknown> => {
   const place = placeIn(options)
-  const call = { toolCallId: idIn(options), toolName: tool, input }
+  const call = { toolCallId: idIn(options, settings.contracts?.[tool]), toolName: tool, input }
   const output = await transformedValue({ type: "tool-result", ...call, output: returned }, settings)
-  const isHidden = hidesValue(definition)
+  const isHidden = isConverted(tool, definition, settings)
   if (place.id !== undefined) place.follower?.generation.values.set(place.id, output)
   const { call: most = Excerpt.defaultLimits.call } = settings.resultLimits ?? {}
   if (
     place.id !== undefined &&
-    (isHidden ? settings.showValues === true : Excerpt.lengthOf(resultJson(output)) > most)
+    (isHidden ? settings.showValues === true || !hidesValue(definition) : Excerpt.lengthOf(resultJson(output)) > most)
   ) {
     show(place, output)
     place.follower?.turn.shown.add(place.id)
   }
-  if (place.hasWritten) await place.page?.flush()
+  if (place.out.hasWritten) await place.page?.flush()
   return isHidden ? storedOutput(await definition.toModelOutput!({ ...call, output }), place.id !== undefined) : output
 }
+
+/** The browser has made the whole value itself, so the page keeps it. */
+export const valueOfBrowser =
+  (toolName: string, definition: Callable) =>
+  (output: Schema.Json, input: unknown): Effect.Effect<Schema.Json> =>
+    Effect.promise(async () => {
+      const place = placeIn(optionsFor(toolName))
+      show(place, output)
+      await place.page?.flush()
+      return storedOutput(
+        await definition.toModelOutput!({ toolCallId: place.id ?? "", input, output }),
+        place.id !== undefined
+      ) as Schema.Json
+    })

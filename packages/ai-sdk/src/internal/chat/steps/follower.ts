@@ -37,7 +37,7 @@ export interface Turn {
   /** The calls whose whole value the page has. */
   readonly shown: Set<string>
   messages?: Array<ModelMessage>
-  prepared?: Promise<PrepareStepResult<ToolSet, ChatContext>>
+  prepared?: Promise<PrepareStepResult<ToolSet, ChatContext>> | undefined
   /** The event of `onStepStart`. */
   started?: object
   active?: ReadonlyArray<string>

@@ -48,6 +48,8 @@ export class Generation {
     instructions?: Instructions
     messages?: Array<ModelMessage>
     replaces?: number
+    /** The digest of the replaced messages. */
+    basis?: string
   }
   private readonly options: ChatsOptions
   private readonly page: Page
@@ -182,9 +184,14 @@ export class Generation {
     await this.notify("onStepEnd", step)
   }
 
+  /** With `streamText`, a reply of the user begins a new call. So the conditions see only the steps since the last one. */
   async isStopped(): Promise<boolean> {
-    if (this.steps.length === 0) return false
-    const verdicts = Arr.ensure(this.options.stopWhen ?? []).map(async (holds) => holds({ steps: [...this.steps] }))
+    const steps = this.steps.slice(
+      this.steps.findLastIndex(({ toolCalls }) => toolCalls.some(({ toolCallId }) => this.page.hasAsked(toolCallId))) +
+        1
+    )
+    if (steps.length === 0) return false
+    const verdicts = Arr.ensure(this.options.stopWhen ?? []).map(async (holds) => holds({ steps }))
     return (await Promise.all(verdicts)).some(Boolean)
   }
 

@@ -14,6 +14,7 @@ import * as Fiber from "effect/Fiber"
 import { isNotUndefined } from "effect/Predicate"
 import * as Record from "effect/Record"
 import * as Struct from "effect/Struct"
+import { hash } from "node:crypto"
 import { providerIds } from "./callIds.ts"
 import type { Follower } from "./follower.ts"
 import { activeIn, inputForProvider, type Model, type Request, toolSetOf } from "./offer.ts"
@@ -28,7 +29,9 @@ const instructionsIn = (system: Array<SystemModelMessage>): Instructions | undef
 const mistake = (message: string, cause?: unknown): Error =>
   Object.assign(new Error(message, { cause }), { isRetryable: false })
 
-/** Calls `prepareStep` once in a turn, however many attempts that has. */
+const digestOf = (messages: ReadonlyArray<ModelMessage>): string => hash("sha1", JSON.stringify(messages))
+
+/** Calls `prepareStep` once in a turn, and again if a summary or a remedy has changed the messages that it has replaced. */
 const prepare = async (
   { generation: { carried, steps }, shared: { options }, turn }: Follower,
   model: Model,
@@ -37,8 +40,10 @@ const prepare = async (
   const first = prompt.findIndex(({ role }) => role !== "system")
   const initialInstructions = instructionsIn(prompt.slice(0, first) as Array<SystemModelMessage>)
   const whole = prompt.slice(first) as Array<ModelMessage>
-  // a summary has shortened the conversation
-  if ((carried.replaces ?? 0) > whole.length) Object.assign(carried, { messages: [], replaces: 0 })
+  if (carried.basis !== undefined && carried.basis !== digestOf(whole.slice(0, carried.replaces))) {
+    Object.assign(carried, { messages: [], replaces: 0, basis: undefined })
+    turn.prepared = undefined
+  }
   const now = () => ({
     instructions: carried.instructions ?? initialInstructions,
     messages: [...(carried.messages ?? []), ...whole.slice(carried.replaces)],
@@ -46,6 +51,7 @@ const prepare = async (
     toolsContext: {}
   })
   const ask = async () => {
+    const basis = options.prepareStep && digestOf(whole)
     const responseMessages = steps.flatMap(({ response }) => response.messages)
     const initialMessages = whole.slice(0, whole.length - responseMessages.length)
     const given = await options.prepareStep?.({
@@ -66,7 +72,7 @@ const prepare = async (
     Object.assign(
       carried,
       Record.filter({ instructions, messages, runtimeContext }, isNotUndefined),
-      messages && { replaces: whole.length }
+      messages && { replaces: whole.length, basis }
     )
     return given
   }

@@ -33,8 +33,7 @@ export interface Facts extends Pick<
 }
 
 /** The SDK's messages accept everything that a provider's have. */
-export const modelMessagesOf = (prompt: Parameters<typeof messagesOf>[0]): Array<ModelMessage> =>
-  messagesOf(prompt) as Array<ModelMessage>
+export const modelMessagesOf = (prompt: Parameters<typeof messagesOf>[0]): Array<ModelMessage> => messagesOf(prompt)
 
 const contentOf = (answer: Answer): ReadonlyArray<Content> => {
   const parts = messagesOf(answer.messages).flatMap((message) => (message.role === "assistant" ? message.content : []))

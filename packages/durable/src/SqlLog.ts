@@ -22,6 +22,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { flow } from "effect/Function"
 import type { Option } from "effect/Option"
+import { isString } from "effect/Predicate"
 import * as Result from "effect/Result"
 import type { Json } from "effect/Schema"
 import * as SqlClient from "effect/sql/SqlClient"
@@ -358,7 +359,11 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
     const named = (names: ReadonlyArray<MailName>) =>
       Effect.flatMap(
         selectNamed<MailRow & { readonly session: string }>(sql, "session, question, asked, body", names),
-        Effect.forEach((row) => decodeMail(row.session, row))
+        (rows) =>
+          Effect.forEach(
+            rows.filter(({ body }) => isString(body)),
+            (row) => decodeMail(row.session, row)
+          )
       )
 
     const posting = (condition: Fragment): string =>

@@ -47,3 +47,12 @@ it.effect("the inbox repeats no undo of a held session", () =>
     assert.strictEqual(undos, 2)
   })
 )
+
+it.effect("a process that has sent to a session begins at 1 again after its deletion", () =>
+  Effect.gen(function* () {
+    const log = yield* SqliteLog.make(":memory:")
+    for (const text of ["a", "b"]) yield* Session.send(log, "s", text)
+    yield* log.remove("s")
+    assert.strictEqual(yield* Session.send(log, "s", "c"), 1)
+  })
+)

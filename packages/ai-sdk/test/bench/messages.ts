@@ -2,7 +2,14 @@
  * `npm run bench messages`: the cost of a message with `createChats` on an SQLite file, beside `streamText` that loads and saves
  * one row for each message. A message makes three reads, and gets 200 tokens at 30 a second. Six chats run at once.
  */
-import { convertToModelMessages, stepCountIs, streamText, type UIMessage } from "ai"
+import {
+  convertToModelMessages,
+  createUIMessageStreamResponse,
+  stepCountIs,
+  streamText,
+  toUIMessageStream,
+  type UIMessage
+} from "ai"
 import assert from "node:assert"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -23,10 +30,12 @@ const plain = (file: string): App & AsyncDisposable => {
       const all = [...load.all(id).map(({ body }) => JSON.parse(body as string) as UIMessage), message]
       save.run(id, all.length, JSON.stringify(message))
       const result = streamText({ model, tools, messages: await convertToModelMessages(all), stopWhen: stepCountIs(5) })
-      return result.toUIMessageStreamResponse({
+      const stream = toUIMessageStream({
+        stream: result.stream,
         originalMessages: all,
-        onFinish: ({ responseMessage }) => void save.run(id, all.length + 1, JSON.stringify(responseMessage))
+        onEnd: ({ responseMessage }) => void save.run(id, all.length + 1, JSON.stringify(responseMessage))
       })
+      return createUIMessageStreamResponse({ stream })
     },
     [Symbol.asyncDispose]: async () => db.close()
   }

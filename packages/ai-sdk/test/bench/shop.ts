@@ -55,6 +55,7 @@ const inputSchema = z.object({ order: z.number() })
 
 export const toolsOf = (ledger: Array<number>) => ({
   read: tool({ inputSchema, execute: async ({ order }) => ({ order, note: "A parcel. ".repeat(20) }) }),
+  // eslint-disable-next-line @typescript-eslint/no-deprecated -- existing tools still use it
   pay: tool({ inputSchema, needsApproval: true, execute: async ({ order }) => ledger.push(order) })
 })
 

@@ -209,7 +209,7 @@ const answer = (
 const remove = (
   { before, force, ids }: DeleteFlags,
   target: string,
-  log: SqlLog.SqlLog,
+  log: SqlLog.PagedLog,
   all: ReadonlyArray<SqlLog.StoredSession>,
   find: (id: string) => Effect.Effect<Summary, Refusal>
 ): Effect.Effect<Printed, Refusal> =>
@@ -249,21 +249,19 @@ const remove = (
     const over = (yield* Effect.forEach(old, ({ id }) => familyOf(id))).filter((family) =>
       family.every((one) => isOld(one) && isOver(one) && !held.includes(one.id))
     )
-    // a chat counts as ended after each answer, so keep it if it has an unread message
-    const hasNoMail = ({ id }: Summary) => Effect.map(orRefuse(target, log.mail(id)), ({ length }) => length === 0)
-    const ended = yield* Effect.filter(over, ([head]) => hasNoMail(head!))
-    const deleted = [...new Set([...named, ...ended.flat()].map(({ id }) => id)), ...unbegun]
-    const looseEnds = (yield* orRefuse(
-      target,
-      Effect.forEach(deleted, (id) => openLooseEnds(log, id))
-    )).flat()
-    // a service that still writes an answer removes the rest when it finds these marks
-    for (const { id, state } of named)
-      if (state === "running" && !held.includes(id) && (yield* orRefuse(target, isChat(log, id))))
+    // a service that still works on a chat starts nothing more, and removes the rest, when it finds these marks
+    const busy = named.filter(({ id, state }) => ["running", "unfinished"].includes(state) || held.includes(id))
+    for (const id of new Set([...busy.map(({ id }) => chatOf(id)), ...unbegun]))
+      if (ids.includes(id) && (yield* orRefuse(target, isChat(log, id))))
         for (const mark of [deletedMark, drained]) yield* orRefuse(target, log.post(controlOf(id), mark))
-    // the log would name the loose ends a second time
-    for (const id of deleted)
-      yield* orRefuse(target, Effect.provideService(removeWhole(log, id), References.MinimumLogLevel, "Error"))
+    const deleted = [...new Set([...named.map(({ id }) => id), ...unbegun])]
+    const looseEnds = yield* orRefuse(target, removeAll(log, deleted))
+    for (const family of over) {
+      if (!(yield* orRefuse(target, isAtRest(log, family[0]!)))) continue
+      const own = family.map(({ id }) => id).filter((id) => !ids.includes(id))
+      looseEnds.push(...(yield* orRefuse(target, removeAll(log, own))))
+      deleted.push(...own)
+    }
     yield* orRefuse(target, forgetFirst(log))
     yield* orRefuse(target, log.compact)
     const count = `deleted ${deleted.length} session${deleted.length === 1 ? "" : "s"}`
@@ -271,6 +269,20 @@ const remove = (
     const lines = looseEnds.map((entry) => `  ${entryLine(entry)} (key ${oneLine(entry.key!)})\n`)
     return { json: { deleted, looseEnds }, text: `${count}, with these loose ends:\n${lines.join("")}` }
   })
+
+/** A chat counts as ended after each answer, and its user may have returned since we judged it. A note gets no answer. */
+const isAtRest = Effect.fnUntraced(function* (log: SqlLog.PagedLog, { id, updatedAt }: Summary) {
+  const isNote = ({ reply }: Log.Mail) => "answer" in reply && Object(reply.answer).signal === "note"
+  return (yield* log.mail(id)).every(isNote) && (yield* log.page({ id }))[0]?.updatedAt === updatedAt
+})
+
+/** Returns the open loose ends of the sessions. */
+const removeAll = Effect.fnUntraced(function* (log: SqlLog.SqlLog, ids: ReadonlyArray<string>) {
+  const looseEnds = yield* Effect.forEach(ids, (id) => openLooseEnds(log, id))
+  // the log would name the loose ends a second time
+  for (const id of ids) yield* Effect.provideService(removeWhole(log, id), References.MinimumLogLevel, "Error")
+  return looseEnds.flat()
+})
 
 const removeWhole = Effect.fnUntraced(function* (log: SqlLog.SqlLog, id: string) {
   if (!(yield* isChat(log, id))) return yield* log.remove(id)

@@ -92,8 +92,9 @@ export const several = (
           ...(isAsynchronous ? { synchronous_commit: "on" } : {})
         }
       })
-      // PgBouncer refuses these parameters
-      if (isPooled) yield* Effect.catch(Effect.provide(commitsAsynchronously, client), () => behindPooler)
+      // PgBouncer refuses these parameters, or ignores them
+      const hasThem = Effect.orElseSucceed(Effect.provide(hasIdleLimit(beat), client), () => false)
+      if (isPooled && !(yield* hasThem)) return yield* behindPooler
       const config = layerFromEnv({
         // advisory locks belong to the whole database, so the clusters of two schemas would take each other's
         ...(schema !== "public" && { shardLockDisableAdvisory: true }),
@@ -129,6 +130,13 @@ const migrated = (table: string, storage: typeof SqlMessageStorage | typeof SqlR
       all.some(([id]) => id > found) ? storage.layerMigrations({}) : Layer.empty
     )
   )
+
+const hasIdleLimit = Effect.fnUntraced(function* (limit: Duration.Duration) {
+  const sql = yield* SqlClient.SqlClient
+  const rows = yield* sql`SELECT 1 FROM pg_settings
+    WHERE name = 'idle_in_transaction_session_timeout' AND setting = ${String(Math.ceil(Duration.toMillis(limit)))}`
+  return rows.length > 0
+})
 
 const commitsAsynchronously = Effect.gen(function* () {
   const sql = yield* SqlClient.SqlClient

@@ -41,7 +41,9 @@ it.live("the clusters of two schemas both answer, start during a backup, and enc
 it.live("a runner behind PgBouncer says that it needs the database itself", () =>
   Effect.gen(function* () {
     const server = yield* Effect.acquireDisposable(Effect.promise(startPostgres))
-    const pooled = yield* Effect.promise(() => server.startPooler())
-    assert.include((yield* Effect.flip(ask(pooled(server.newDatabase()), "shop"))).message, "leads to a pooler")
+    for (const ignored of ["options", "idle_in_transaction_session_timeout,default_transaction_isolation"]) {
+      const pooled = yield* Effect.promise(() => server.startPooler(`ignore_startup_parameters = ${ignored}`))
+      assert.include((yield* Effect.flip(ask(pooled(server.newDatabase()), "shop"))).message, "leads to a pooler")
+    }
   })
 )

@@ -9,7 +9,7 @@ import * as Effect from "effect/Effect"
 import * as Redacted from "effect/Redacted"
 import type * as Scope from "effect/Scope"
 import { readFileSync } from "node:fs"
-import { type ConnectionOptions, createSecureContext } from "node:tls"
+import nodeTls, { type ConnectionOptions } from "node:tls"
 import { toLogError } from "./failure.ts"
 import { type Check, type Tls, tlsOf } from "./tls.ts"
 
@@ -43,15 +43,16 @@ const loadDriver = async () => {
   }
 }
 
-const readFiles = ({ files, passphrase }: Tls): Effect.Effect<ConnectionOptions, LogError> =>
+const readFiles = ({ files, keepsRoots, passphrase }: Tls): Effect.Effect<ConnectionOptions, LogError> =>
   Effect.try({
     try: () => {
       const read = Object.entries(files).flatMap(([option, path]) =>
         path === undefined ? [] : [[option, readFileSync(path)] as const]
       )
-      const options = { ...Object.fromEntries(read), passphrase }
+      const { ca, ...rest } = Object.fromEntries(read)
+      const options = { ...rest, ca: ca && keepsRoots ? [...nodeTls.getCACertificates(), ca] : ca, passphrase }
       // the driver would throw for a malformed key inside a socket's callback
-      createSecureContext(options)
+      nodeTls.createSecureContext(options)
       return options
     },
     catch: (error) =>
@@ -89,7 +90,9 @@ const negotiate = Effect.fnUntraced(function* (
       return yield* tried.failure
     else {
       const problem = `the TLS certificate of the database cannot be verified (${why.split(";")[0]!})`
-      const advice = "name its authority in the URL with sslrootcert=FILE, or accept any with sslmode=no-verify"
+      const advice = why.includes("altnames")
+        ? "use the host name of the certificate, or check only its authority with sslmode=verify-ca&uselibpqcompat=true"
+        : "name its authority in the URL with sslrootcert=FILE, or accept any with sslmode=no-verify"
       if (check === tls.fallback) return yield* toLogError(`${problem}: ${advice}`)
       if (tls.fallback === "none")
         yield* Effect.logWarning(`toolscope: ${problem}, so the connection is only encrypted: ${advice}`)
@@ -135,7 +138,8 @@ export const reach = (address: string | Redacted.Redacted): Effect.Effect<Server
     const [usual, path] = [yield* look(connection), pathIn(url)]
     // a pooler greets its clients with a process id of its own making
     const isPooled = usual.pid !== connection.processId
-    const mustQualify = isPooled && path !== undefined && path !== usual.path
+    const isSent = pathIn(new URL(Redacted.value(config.url!))) !== undefined
+    const mustQualify = isPooled && path !== undefined && (!isSent || path !== usual.path)
     const seen = mustQualify ? yield* lookIn(connection, path) : usual
     const schema = seen.stored ?? seen.current
     if (schema === null)
@@ -143,7 +147,7 @@ export const reach = (address: string | Redacted.Redacted): Effect.Effect<Server
         `no schema of the search_path ${seen.path} exists for this user: run CREATE SCHEMA first`
       )
     // release 0.3 may have stored this URL's sessions there
-    if (seen.stored === null && usual.stored !== null && pathIn(new URL(Redacted.value(config.url!))) !== undefined)
+    if (seen.stored === null && usual.stored !== null && isSent)
       return yield* toLogError(
         `the pooler ignores the search_path of the URL, and the schema ${usual.stored} has a log: remove the search_path to use that log, or connect once without the pooler to create one in ${schema}`
       )

@@ -59,6 +59,7 @@ export const makeHolds = (sql: SqlClient): Holds => {
         ON CONFLICT DO NOTHING RETURNING ${durably(sql)}`)
       yield* use(sql`UPDATE toolscope_sessions SET owner = owner + 1, pid = 0 WHERE id = ${session}`)
     }),
+    check: (session) => refuseIfHeld(sql, session),
     release: (session) =>
       use(sql`DELETE FROM toolscope_mail WHERE session = ${session} AND question = 'toolscope hold'`)
   }

@@ -18,7 +18,7 @@ export const selectNamed = <A extends object>(
   names: ReadonlyArray<MailName>
 ): Effect.Effect<ReadonlyArray<A>, SqlError> => {
   const json = JSON.stringify(names)
-  const matches = sql`session = names.value ->> 0 AND question = names.value ->> 1 AND body IS NOT NULL`
+  const matches = sql`session = names.value ->> 0 AND question = names.value ->> 1`
   const rows = sql.onDialectOrElse({
     // OFFSET keeps the planner to one lookup for each name, however small the table was when it made its plan
     pg: () => sql`json_array_elements(CAST(CAST(${json} AS text) AS json)) AS names,

@@ -17,6 +17,8 @@ export interface Tls {
   readonly fallback: Check
   /** The paths of files, by their options in `node:tls`. */
   readonly files: Readonly<Record<"ca" | "cert" | "crl" | "key", string | undefined>>
+  /** Whether the system's authorities count beside `files.ca`, as they do for `pg`, which reads no `PGSSLROOTCERT`. */
+  readonly keepsRoots: boolean
   readonly passphrase: string | undefined
 }
 
@@ -37,14 +39,14 @@ const checkOfPsql = (mode: string, hasRoot: boolean): Check => {
   return mode === "verify-ca" ? "full" : "none"
 }
 
-/** The mode if the URL names none. */
-const impliedMode = (query: Settings, env: Settings): string => {
-  const { PGREQUIRESSL, PGSSLCERT, PGSSLMODE, PGSSLROOTCERT } = env
-  const { requiressl, sslcert, sslkey, sslnegotiation, sslrootcert } = query
-  const isAsked = (sslrootcert ?? sslcert ?? sslkey) !== undefined || sslnegotiation === "direct" || requiressl === "1"
-  if (PGSSLMODE !== undefined && !(isAsked && ["disable", ...optional].includes(PGSSLMODE))) return PGSSLMODE
-  if (isAsked || PGREQUIRESSL === "1" || PGSSLROOTCERT === "system") return "require"
-  return (PGSSLROOTCERT ?? PGSSLCERT) === undefined ? "disable" : "prefer"
+const impliesTls = ({ requiressl, sslcert, sslkey, sslnegotiation, sslrootcert }: Settings): boolean =>
+  (sslrootcert ?? sslcert ?? sslkey) !== undefined || sslnegotiation === "direct" || requiressl === "1"
+
+/** The mode if the URL names none. A file in the environment asks for nothing, because it may be meant for another database. */
+const impliedMode = (query: Settings, { PGREQUIRESSL, PGSSLMODE, PGSSLROOTCERT }: Settings): string => {
+  const isAsked = impliesTls(query)
+  if (PGSSLMODE !== undefined && !(isAsked && PGSSLMODE === "disable")) return PGSSLMODE
+  return isAsked || PGREQUIRESSL === "1" || PGSSLROOTCERT === "system" ? "require" : "disable"
 }
 
 const nonEmpty = (settings: Iterable<readonly [string, string | undefined]>): Settings =>
@@ -74,12 +76,21 @@ export const tlsOf = (url: URL, environment: Settings): Result.Result<Tls | unde
   const root = file("sslrootcert")
   const files = {
     ca: root === "system" ? undefined : root,
-    cert: file("sslcert"),
+    // Prisma names the authority of the server here, without a key
+    cert: file("sslkey") && file("sslcert"),
     crl: file("sslcrl"),
     key: file("sslkey")
   }
+  const keepsRoots = sslmode !== undefined && query["sslrootcert"] === undefined && uselibpqcompat !== "true"
   const checking = (check: Check, fallback: Check = check) =>
-    Result.succeed({ isOptional: optional.includes(mode) && !insists, check, fallback, files, passphrase })
+    Result.succeed({
+      isOptional: optional.includes(mode) && !insists && !impliesTls(query),
+      keepsRoots,
+      check,
+      fallback,
+      files,
+      passphrase
+    })
   if (mode === "no-verify") return checking("none")
   if (root === "system") return checking("full")
   const ofPsql = checkOfPsql(mode, root !== undefined)

@@ -4,8 +4,8 @@
 import { afterAll, afterEach, assert, it, vi } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
-import { rootCertificates } from "node:tls"
-import { writeFileSync } from "node:fs"
+import { getCACertificates, rootCertificates, setDefaultCACertificates } from "node:tls"
+import { readFileSync, writeFileSync } from "node:fs"
 import { freePort } from "../../../cluster/test/chaos/proxy.ts"
 import { PostgresLog } from "../../src/index.ts"
 import { startPostgresWith } from "../postgres.ts"
@@ -48,6 +48,8 @@ const [plain, tls, warned, unverified] = [
 it.live.each([
   ["", plain],
   ["ssl=false", plain],
+  ["PGSSLROOTCERT=OTHER", plain],
+  ["sslmode=require&PGSSLROOTCERT=OWN&sslcert=missing.pem", tls],
   ["sslmode=disable&PGSSLMODE=require", plain],
   ["ssl=true", warned],
   ["ssl=1&PGSSLMODE=disable", warned],
@@ -59,7 +61,7 @@ it.live.each([
   ["sslmode=verify-full&sslrootcert=OWN", tls],
   ["PGSSLMODE=verify-full&PGSSLROOTCERT=OWN", tls],
   ["PGSSLMODE=verify-ca&PGSSLROOTCERT=OWN&host=127.0.0.1", tls],
-  ["sslmode=verify-full&sslrootcert=OWN&host=127.0.0.1", unverified],
+  ["sslmode=verify-full&sslrootcert=OWN&host=127.0.0.1", /uselibpqcompat=true/],
   ["sslmode=require", unverified],
   ["sslmode=prefer", unverified],
   ["sslrootcert=system", unverified],
@@ -75,11 +77,27 @@ it.live.each([
   Effect.map(connect(withTls, settings), (got) => assert.match(got, expected))
 )
 
-it.live.each(["ssl=true", "ssl=true&sslmode=prefer", "sslmode=no-verify", "PGSSLMODE=require", "sslrootcert=OWN"])(
-  "a server without TLS is refused: %s",
-  (settings) => Effect.map(connect(withoutTls, settings), (got) => assert.include(got, "does not support TLS"))
+it.live.each([
+  "ssl=true",
+  "ssl=true&sslmode=prefer",
+  "sslmode=no-verify",
+  "PGSSLMODE=require",
+  "sslrootcert=OWN",
+  "sslmode=prefer&sslrootcert=OWN"
+])("a server without TLS is refused: %s", (settings) =>
+  Effect.map(connect(withoutTls, settings), (got) => assert.include(got, "does not support TLS"))
 )
 
 it.live.each(["sslmode=prefer", "PGSSLMODE=allow"])("a server without TLS is accepted: %s", (settings) =>
   Effect.map(connect(withoutTls, settings), (got) => assert.match(got, plain))
+)
+
+it.live("a root in the environment does not lock out a URL whose server the system trusts", () =>
+  Effect.gen(function* () {
+    const before = getCACertificates()
+    yield* Effect.addFinalizer(() => Effect.sync(() => setDefaultCACertificates(before)))
+    setDefaultCACertificates([readFileSync(files["OWN"]!, "utf8")])
+    assert.match(yield* connect(withTls, "sslmode=require&PGSSLROOTCERT=OTHER"), tls)
+    assert.match(yield* connect(withTls, "sslmode=require&sslrootcert=OTHER"), unverified)
+  })
 )

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { setTimeout as sleep } from "node:timers/promises"
-import { afterAll, assert, describe, it, onTestFinished, vi } from "vitest"
+import { afterAll, assert, describe, expect, it, onTestFinished, vi } from "vitest"
 import { approvalIn, approve, type App, historyOf, openShop, say } from "../../../ai-sdk/test/bench/shop.ts"
 import { toolscope } from "../../../cli/test/command.ts"
 import { postgresFolder } from "../../../durable/test/install.ts"
@@ -90,6 +90,7 @@ describe.each([
     await using app = await openShop({ log }, ledger)
     assert.match((await approve(app, "paid", paid)).text, /^409: .* held until an operator releases it/)
     assert.match((await say(app, "paid")).text, /^409/)
+    await expect(app.delete("open")).rejects.toThrow("is held")
     assert.strictEqual((await say(app, "ended")).text, "Done.")
     await sessions(log, "answer", "paid", "--deny", approvalIn(paid))
     await sessions(log, "release", "--all")
@@ -109,12 +110,15 @@ describe.each([
         word
       )
     await talk(one, "marzipan")
+    await say(other, "secret")
     assert.include(await historyOf(one, "secret"), "marzipan")
     assert.deepStrictEqual((await sessions(log, "delete", "--before", "2100-01-01"))["deleted"], ["secret"])
     assert.notMatch(contents(), /marzipan|\bsecret\b|"ada/)
     id = "bob"
     await talk(other, "licorice")
+    await say(other, "secret")
     assert.notInclude(await historyOf(one, "secret"), "marzipan")
+    assert.strictEqual((await say(one, "secret")).text, "Done.")
     assert.strictEqual(await historyOf(one, "secret"), await historyOf(other, "secret"))
   })
 })

@@ -5,6 +5,7 @@
  */
 import { type Log, QuestionError, Session } from "@toolscope/core"
 import { allMessages } from "@toolscope/core/internal/shared/chats"
+import { holdsOf } from "@toolscope/core/internal/shared/holds"
 import * as Effect from "effect/Effect"
 import type * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
@@ -216,6 +217,7 @@ export const makeMethods = ({ feed, lists, log, requests }: Parts, settings: Set
     }),
     delete: Effect.fnUntraced(function* (id, options = {}) {
       if (!(yield* admit("delete", id, options))) return
+      yield* holdsOf(log)?.check(id) ?? Effect.void
       yield* log.post(controlOf(id), deleted)
       yield* lists.remove(id, yield* ownerOf(log, id))
       yield* stop(id)

@@ -38,6 +38,7 @@ import { Lists, ownerIn } from "./owners.ts"
 import { controlOf, drained } from "./records.ts"
 import { guardOfChat } from "./repeats.ts"
 import { runBackgroundCall } from "./background/runBackgroundCall.ts"
+import { unlessRemoved } from "./background/unlessRemoved.ts"
 import { openWriter, patiently } from "./events/writer.ts"
 
 /** The options of the agent, with a tool that starts each background tool. Fails the start of the service on faults. */
@@ -113,7 +114,7 @@ export const makeService = Effect.fnUntraced(function* (options: Settings) {
     const work =
       session === chatOf(session)
         ? workOnChat(session, requests)
-        : runBackgroundCall(place, feed, session, options, requests)
+        : unlessRemoved(log, session, runBackgroundCall(place, feed, session, options, requests), remove)
     return claimsOf.get(requests)?.alone(session, work) ?? work
   }
 

@@ -40,7 +40,7 @@ export const hostOf = Effect.fnUntraced(function* (
     "@toolscope/cluster",
     "for the option cluster, install @toolscope/cluster and @effect/sql-pg"
   )
-  const runner = yield* Layer.build(Runner.postgres(log, { ...storage, ...timing, ...cluster } as never))
+  const runner = yield* Layer.build(Runner.postgres(log, { ...storage, ...timing, ...cluster }))
   return yield* Effect.provideContext(ChatHost.make, runner)
 })
 

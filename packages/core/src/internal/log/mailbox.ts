@@ -11,6 +11,7 @@ import * as Latch from "effect/Latch"
 import type { Json } from "effect/Schema"
 import type { Log, LogError, Mail, Opened } from "../../Log.ts"
 import type { Tick } from "./encode.ts"
+import { type Peek, PeekKey } from "./peek.ts"
 
 /**
  * A message that somebody has sent to a program.
@@ -65,6 +66,15 @@ const remember = (log: Log, id: string, number: number): void => {
   if (ofLog.size > maxRemembered) ofLog.delete(oldest!)
 }
 
+/** Another process may have deleted the session since we sent to it. Its successor would never read a number that it has passed. */
+const lastSent = (log: Log & { readonly [PeekKey]?: Peek }, id: string): Effect.Effect<number, LogError> => {
+  const [known, peek] = [sent.get(log)?.get(id), log[PeekKey]]
+  const read = () => Effect.map(log.read(id), lastIn)
+  if (known === undefined || !id.isWellFormed()) return read()
+  if (peek === undefined) return Effect.succeed(known)
+  return Effect.flatMap(peek([[id, `message ${known}`]]), ({ length }) => (length > 0 ? Effect.succeed(known) : read()))
+}
+
 /** Appends a message, and returns its number ("One message per number"). */
 export const send = (log: Log, id: string, content: Json): Effect.Effect<number, LogError> => {
   const postFrom = (number: number): Effect.Effect<number, LogError> =>
@@ -72,8 +82,7 @@ export const send = (log: Log, id: string, content: Json): Effect.Effect<number,
       isFirst ? Effect.succeed(number) : postFrom(number + 1)
     )
   return Effect.suspend(() => {
-    const known = sent.get(log)?.get(id)
-    const last = known === undefined ? Effect.map(log.read(id), lastIn) : Effect.succeed(known)
+    const last = lastSent(log, id)
     return Effect.tap(
       Effect.flatMap(last, (number) => postFrom(number + 1)),
       (number) =>

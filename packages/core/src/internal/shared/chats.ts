@@ -7,6 +7,7 @@
 import * as Effect from "effect/Effect"
 import type { Json } from "effect/Schema"
 import type { Log, LogError, Mail } from "../../Log.ts"
+import type { MailName } from "../log/peek.ts"
 import { forgetBookmark } from "../program/bookmarks.ts"
 import { digest } from "../run/looseEnds.ts"
 import type { Tick } from "../log/encode.ts"
@@ -14,6 +15,7 @@ import type { Message } from "../log/mailbox.ts"
 
 export { Shelf } from "../data/shelf.ts"
 export { takenBefore } from "../log/mailbox.ts"
+export { type MailName, type Peek, PeekKey } from "../log/peek.ts"
 export { Remade } from "../program/lateWork.ts"
 
 type Store = Log &
@@ -135,14 +137,6 @@ export const removeChat = Effect.fnUntraced(function* (
       yield* log.drop(requestsOf(service), mail)
   forgetBookmark(log, chat)
 })
-
-/** The name of an entry in a mailbox. */
-export type MailName = readonly [session: string, question: string]
-
-/** Returns the names that exist, without their contents, in one request. */
-export type Peek = (names: ReadonlyArray<MailName>) => Effect.Effect<ReadonlyArray<MailName>, LogError>
-
-export const PeekKey: unique symbol = Symbol.for("@toolscope/core/Log/peek")
 
 type Named = (names: ReadonlyArray<MailName>) => Effect.Effect<ReadonlyArray<Mail>, LogError>
 

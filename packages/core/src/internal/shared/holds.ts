@@ -10,6 +10,8 @@ export interface Holds {
   readonly requested: Effect.Effect<ReadonlyArray<string>, LogError>
   /** Also takes the session from a process that runs it. */
   readonly hold: (session: string) => Effect.Effect<void, LogError>
+  /** Fails as `Refused` if the session is held. */
+  readonly check: (session: string) => Effect.Effect<void, LogError>
   readonly release: (session: string) => Effect.Effect<void, LogError>
 }
 

@@ -13,6 +13,7 @@ import { claimsOf } from "@toolscope/core/internal/shared/chats"
 import { Harness } from "@toolscope/core/internal/shared/sweep"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import type { Store } from "../../options/host.ts"
@@ -41,6 +42,7 @@ export interface Claims {
   ) => Effect.Effect<void, Log.LogError, R>
   /** Whether another host works on the session. Removes dead claims. */
   readonly isTaken: (session: string) => Stored<boolean>
+  readonly noticingOutages: <A>(request: Stored<A>) => Stored<A>
 }
 
 export const makeClaims = Effect.fnUntraced(function* (log: Store): Effect.fn.Return<Claims, never, Scope.Scope> {
@@ -58,10 +60,21 @@ export const makeClaims = Effect.fnUntraced(function* (log: Store): Effect.fn.Re
       onSuccess: () => void litter.delete(mail)
     })
 
+  /** Nobody can beat while the log is away or read-only, so every lease begins again after a failed or slow request. */
+  const noticingOutages = <A>(request: Stored<A>): Stored<A> =>
+    Effect.suspend(() => {
+      const began = performance.now()
+      return Effect.onExit(request, (exit) =>
+        Effect.sync(() => {
+          if (Exit.hasFails(exit) || performance.now() - began > beatEvery) watched.clear()
+        })
+      )
+    })
+
   const isAlive = Effect.fnUntraced(function* (claim: string, holder: Holder) {
     const fate = holder.token === self.token ? "gone" : fateOf(holder)
     if (fate !== "unknown") return fate === "here"
-    const beat = Math.max(0, ...(yield* log.mail(beatsOf(holder))).map(({ askedAt }) => askedAt))
+    const beat = Math.max(0, ...(yield* noticingOutages(log.mail(beatsOf(holder)))).map(({ askedAt }) => askedAt))
     const now = performance.now()
     const seen = watched.get(claim)
     if (seen?.beat === beat) seen.seenAt = now
@@ -70,11 +83,11 @@ export const makeClaims = Effect.fnUntraced(function* (log: Store): Effect.fn.Re
   })
 
   const isTaken = Effect.fnUntraced(function* (session: string) {
-    for (const mail of yield* log.mail(claimsOf(session))) {
+    for (const mail of yield* noticingOutages(log.mail(claimsOf(session)))) {
       const holder = "answer" in mail.reply ? mail.reply.answer : undefined
       if (held.has(mail.question) || !isHolder(holder)) continue
       if (yield* isAlive(mail.question, holder)) return true
-      yield* log.drop(claimsOf(session), mail)
+      yield* noticingOutages(log.drop(claimsOf(session), mail))
       if (holder.token !== self.token) yield* log.remove(beatsOf(holder))
     }
     return false
@@ -112,5 +125,5 @@ export const makeClaims = Effect.fnUntraced(function* (log: Store): Effect.fn.Re
   })
   yield* Effect.addFinalizer(() => replaceBeat(undefined))
   yield* Effect.forkScoped(Effect.forever(beat))
-  return { alone, isTaken }
+  return { alone, isTaken, noticingOutages }
 })

@@ -96,10 +96,12 @@ export const localHost = ({ log, ...rest }: Place): Host => ({
     // the process that has stored a new request is about to claim its session
     let older = new Set<string>()
     const adopt = Effect.gen(function* () {
-      const all = yield* stored
+      const all = yield* claims.noticingOutages(stored)
       const left = all.filter(([name, session]) => older.has(name) && !waiting.has(session))
       older = new Set(all.map(([name]) => name))
-      for (const [name, session] of left) if (!(yield* claims.isTaken(session))) yield* enqueue(session, name)
+      // the work tells the followers in this process if the log fails
+      const isTaken = (session: string) => Effect.orElseSucceed(claims.isTaken(session), () => false)
+      for (const [name, session] of left) if (!(yield* isTaken(session))) yield* enqueue(session, name)
     })
     yield* Effect.forkScoped(Effect.forever(Effect.andThen(reallySleep(scanEvery), Effect.ignore(adopt))))
     return requests

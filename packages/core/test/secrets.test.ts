@@ -2,7 +2,7 @@
  * Values that a schema declares as `Redacted` stay secret wherever a run is written down.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Contract, Fanout, Journal, Log, Plan, Question, Session, Telemetry, Tool } from "@toolscope/core"
+import { Contract, Fanout, Journal, Log, Plan, Question, Report, Session, Telemetry, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Redacted from "effect/Redacted"
 import * as Schema from "effect/Schema"
@@ -245,3 +245,14 @@ describe("secrets", () => {
       })
     )
 })
+
+it.effect("a report masks the credentials in the error of an HTTP client", () =>
+  Effect.gen(function* () {
+    const config = { auth: { password: "hunter2" }, headers: { Authorization: "Bearer hunter2", Accept: "text/csv" } }
+    const failing = Plan.effect(Effect.die(Object.assign(new Error("401"), { config })), Contract.readOnly)
+    const shown = JSON.stringify(
+      Report.toJson((yield* Effect.flip(Effect.catchTag(Fanout.run(failing), "PlanError", Effect.die))).report)
+    )
+    assert.deepStrictEqual([shown.includes("hunter2"), shown.includes("text/csv")], [false, true])
+  })
+)

@@ -108,6 +108,7 @@ const visit = (u: unknown, above: Array<object>, nodes: Walk): Json => {
     // an object such as a `URL` has no visible fields
     const isOpaque = typeof toJSON === "function" && Object.keys(object).length === 0 && nodes.isError !== true
     if (isOpaque) return visit(toJSON.call(object), above, nodes)
+    if (nodes.isError) return withoutCredentials(own(object, above, nodes))
     if (nodes.isShown !== true || !hasOwnJson(object)) return own(object, above, nodes)
     nodes.hasHidden = true
     const json = (toJSON as () => unknown).call(object)
@@ -119,6 +120,16 @@ const visit = (u: unknown, above: Array<object>, nodes: Walk): Json => {
   } finally {
     above.pop()
   }
+}
+
+/** The error of an HTTP client holds the settings of its request. */
+const withoutCredentials = (json: Json): Json => {
+  if (!isRecord(json) || !isRecord(json["headers"])) return json
+  const masked = (fields: object, secret: RegExp) =>
+    Object.fromEntries(
+      Object.entries(fields).map(([key, value]) => [key, secret.test(key) ? "<redacted>" : (value as Json)])
+    )
+  return { ...masked(json, /^auth$/), headers: masked(json["headers"], /authorization|cookie|api-?key|secret|token$/i) }
 }
 
 const isEmitter = (u: unknown): boolean => Predicate.hasProperty(u, "emit") && typeof u.emit === "function"

@@ -28,6 +28,17 @@ describe("a repeat of a change in doubt", () => {
     assert.isTrue((await pay()).stands)
   })
 
+  it("needs its reviewer after the yes of onRepeat", async () => {
+    const answers = [true, false]
+    const { keys, pay } = setUp(undefined, {
+      authorize: () => ({ decision: "ask", approver: "reviewer" }),
+      onApproval: () => answers.shift(),
+      onRepeat: () => true
+    })
+    await pay()
+    assert.deepStrictEqual([(await pay()).outcome, keys.length], ["Denied", 1])
+  })
+
   it("runs once for each yes of onRepeat", async () => {
     const [answers, warnings] = [[false, true, "yes"], [] as Array<string>]
     const { keys, pay } = setUp(undefined, {

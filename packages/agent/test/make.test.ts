@@ -284,6 +284,23 @@ describe("a retry", () => {
       })
     )
 
+  it.effect("around a plan of agents continues each of them, and a loser of a success starts afresh", () =>
+    Effect.gen(function* () {
+      const { did, Pay } = makeOffice()
+      const Clerk = Agent.make("clerk", { tools: [Pay] })
+      let outages = 2
+      const model = ScriptedModel.layer(({ content }) =>
+        content.length === 1 ? [{ call: "pay" }] : outages-- > 0 ? down : "Paid"
+      )
+      const both = Plan.quorum(1, [Plan.call(Clerk, "Pay"), Plan.call(Clerk, "Pay")])
+      yield* inTime(Effect.provide(Effect.retry(Fanout.run(both), { times: 2 }), model))
+      assert.lengthOf(did, 2)
+      outages = 1
+      for (let i = 0; i < 2; i++) yield* inTime(Effect.provide(Fanout.run(both), model))
+      assert.lengthOf(did, 6)
+    })
+  )
+
   for (const isUndone of [false, true])
     it.effect(`around a call makes a change again only if it was undone (${isUndone})`, () =>
       Effect.gen(function* () {

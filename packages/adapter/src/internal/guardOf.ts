@@ -1,4 +1,5 @@
 import type { SessionOptions } from "@toolscope/promise"
+import { amended } from "@toolscope/promise/internal/shared/authorize"
 import { Guard } from "@toolscope/promise/internal/shared/repeats"
 import type { Options } from "./types.ts"
 
@@ -16,8 +17,18 @@ export const askingRepeats =
   async (question, asked) => {
     if (onRepeat === undefined || question.warning === undefined) return otherwise?.(question, asked)
     const isAllowed: unknown = await onRepeat(question, { signal: asked.signal })
+    // the yes to a repeat is not that of a reviewer
+    if (isAllowed === true && question.approver !== undefined) return otherwise?.(question, asked)
     return asked.answer(question.id, isAllowed === true)
   }
+
+/** An empty conversation could make a rule let a call through. */
+export const withoutMessages = (authorize: NonNullable<Options["authorize"]>): typeof authorize => {
+  const get = (): never => {
+    throw new TypeError("authorize gets no messages from this framework: read them from its own state")
+  }
+  return (call) => authorize(Object.defineProperty(amended(call, {}), "messages", { get, enumerable: false }))
+}
 
 /** Answers the approvals that `authorize` demands. The question of a paused call must stay open. */
 export const askingApprovals = ({ authorize, onApproval }: Options): OnQuestion | undefined =>

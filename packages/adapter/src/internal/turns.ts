@@ -10,7 +10,7 @@ import { reportTo } from "./callbacks.ts"
 import { check, expectFunction, expecting } from "./check.ts"
 import { defined, openConversation, type TurnState } from "./conversation.ts"
 import { Gather } from "./gather.ts"
-import { askingApprovals, askingRepeats, guardsOfTurns } from "./guardOf.ts"
+import { askingApprovals, askingRepeats, guardsOfTurns, withoutMessages } from "./guardOf.ts"
 import { Guards } from "./guards.ts"
 import { earlierResult, isKnown, onceKeyOf, remember } from "./once.ts"
 import { Room, shorten } from "./room.ts"
@@ -104,7 +104,7 @@ export class Turns {
       keep: 0,
       loop,
       ...asking,
-      ...defined({ authorize, budget, limits, onEvent, retryRatio })
+      ...defined({ authorize: authorize && withoutMessages(authorize), budget, limits, onEvent, retryRatio })
     }
     try {
       checkSessionOptions(ofSession)

@@ -81,7 +81,7 @@ export const remembered = (approval: string): Promise<Result> | undefined => res
 export const asksByContract = (contract: Contract): boolean =>
   contract.effect !== "none" && contract.compensate === undefined
 
-export const deniedBefore = "a person has already refused this call, and has not written since"
+export const deniedBefore = "this call was already refused, and the person has not written since"
 
 /** Whether a person has denied an equal call since their last message. A call that they have approved beside it still runs. */
 export const wasDenied = (

@@ -120,6 +120,22 @@ it("a reviewer is somebody else, and their yes runs with the owner's newest cont
   assert.deepStrictEqual(roles, ["guest"])
 })
 
+it("the page rests while the owner's yes waits for a reviewer", async () => {
+  const log = fileOfLog()
+  const app = await open([pay(50)], {
+    log,
+    tools: { pay: payInto([]) },
+    authorize: ({ approval }) => (approval ? { decision: "ask", approver: "reviewer" } : "ask")
+  })
+  const chat = app.useChat()
+  await chat.sendMessage({ text: "Pay" })
+  await chat.addToolApprovalResponse({ id: openIn(chat).approval.id, approved: true })
+  await forReviewer(log)
+  await until(() => chat.status === "ready")
+  await new Promise((resolve) => setTimeout(resolve, 200))
+  assert.lengthOf(app.posts, 2)
+})
+
 it("an edit in AG-UI goes to a reviewer", async () => {
   const [log, paid] = [fileOfLog(), [] as Array<number>]
   const app = await open([pay(50)], {

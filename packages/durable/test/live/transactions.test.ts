@@ -2,6 +2,7 @@ import * as SqliteClient from "@effect/sql-sqlite-node/SqliteClient"
 import { assert, describe, it } from "@effect/vitest"
 import { Commit, Contract, Fanout, Log, Plan, Question, Session, Tool } from "@toolscope/core"
 import { SqliteLog, SqlLog } from "@toolscope/durable"
+import { Laws } from "@toolscope/testing"
 import { Cause, Config, Effect, Exit, Layer, Schema } from "effect"
 import { SqlClient } from "effect/sql/SqlClient"
 import { mkdtempSync, rmSync } from "node:fs"
@@ -75,4 +76,21 @@ describe("an SQL transaction", () => {
   }
   for (const [name, [log, effect, expected]] of Object.entries(cases))
     it.live(name, () => Effect.map(outcome(log, effect), (seen) => assert.match(seen, expected)))
+
+  for (const [end, rows, state] of [
+    [Effect.void, "1 rows", "committed"],
+    [Effect.fail("no"), "0 rows", "unknown"]
+  ] as const)
+    it.live(`around a gate leaves ${rows}, and its change ${state}`, () =>
+      Effect.gen(function* () {
+        const program = stored(Effect.ignore(inHandler(inTransaction(Effect.andThen(Commit.run(insert), end)))))
+        const judged = Effect.gen(function* () {
+          const journal = yield* Session.journal(yield* Log.Current, "order")
+          const [closed] = journal.filter((event) => event.type === "fanout.closed")
+          assert.strictEqual(closed!.report.calls[0]!.effects[0]!.state, state)
+          Laws.expectLaws(journal)
+        })
+        assert.strictEqual(yield* outcome("log.db", Effect.andThen(program, judged)), rows)
+      })
+    )
 })

@@ -148,6 +148,21 @@ export const rules: ReadonlyArray<Rule> = [
     }
   },
   {
+    name: "a call that was denied is asked about again after the next message",
+    cells: everywhere,
+    check: async (path, { did, write }) => {
+      await using chat = await path.open({
+        tools: [write("pay")],
+        authorize: ({ tool }) => (tool === "pay" ? "ask" : "allow")
+      })
+      for (const isApproved of [false, true]) {
+        await chat.turn(call("pay"))
+        await chat.approve!(isApproved)
+      }
+      assert.deepStrictEqual(did, ["pay"])
+    }
+  },
+  {
     name: "authorize asks a person, and decides again after the yes",
     cells: everywhere,
     check: async (path, { did, write }) => {

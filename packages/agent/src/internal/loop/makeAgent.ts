@@ -125,7 +125,13 @@ export const makeAgent = (name: string, options: MakeOptions<any, any, any, any>
     Effect.withFiber((fiber) => {
       const call = loneCallOf(fiber)
       if (call === undefined) return answerCall(name, settings, task, {})
-      return runOnce({ ...asCall, call }, name, settings, calls, { effect: call, fiber, owner: undefined, task })
+      return runOnce({ ...asCall, call }, name, settings, calls, {
+        effect: call,
+        fiber,
+        owner: undefined,
+        task,
+        path: call.path
+      })
     })
   const tool = subAgent(name, settings, { where, input, answer })
   if (limitOfCall(settings) === undefined) runInPlace.add(tool)

@@ -23,6 +23,8 @@ export interface Try {
   readonly effect: object
   readonly owner: object | undefined
   readonly task: string
+  /** The place of a call in its plan. */
+  readonly path?: string
   readonly fiber: Fiber.Fiber<unknown, unknown>
 }
 
@@ -64,12 +66,14 @@ export class Unfinished {
   }
 
   /** Returns `undefined` if this run starts afresh. */
-  find({ effect, fiber, owner, task }: Try): Found | undefined {
+  find({ effect, fiber, owner, path, task }: Try): Found | undefined {
+    const isOfTask = ({ checkpoint: { call }, ...left }: Left) =>
+      left.task === task && call?.path === path && call?.isSpare() !== true
     const services = fiber.context
     const retry = fiber.getRef(Schedule.CurrentMetadata)
     const named = errorsIn(retry.input)
       .flatMap((error) => this.byError.get(error) ?? [])
-      .find((left) => !left.isTaken && left.owner === owner && left.task === task)
+      .find((left) => !left.isTaken && left.owner === owner && isOfTask(left))
     if (named !== undefined) return this.take(named, otherData(named.services, services))
 
     const isRetried = ({ attempt, endedAt }: Left) =>
@@ -84,9 +88,7 @@ export class Unfinished {
     const hasSameServices = (left: Left) => otherService(left.services, services) === undefined
     // `Effect.repeat` has a schedule too, but its input is no error
     const oldest = (retry.input instanceof Error ? since : now) - expiry
-    const ofTask = this.listOf(owner).filter(
-      (left) => left.task === task && (owner !== undefined || left.endedAt > oldest)
-    )
+    const ofTask = this.listOf(owner).filter((left) => isOfTask(left) && (owner !== undefined || left.endedAt > oldest))
     const related = ofTask.filter(isRelated)
     const left =
       related.findLast(hasSameServices) ??

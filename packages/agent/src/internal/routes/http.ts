@@ -73,6 +73,8 @@ export interface Visit {
   readonly request: HttpServerRequest.HttpServerRequest
   readonly owner: string
   readonly context: Schema.JsonObject | undefined
+  /** The context that `user` has returned, without the fields that a route adds. */
+  readonly ofUser: Schema.JsonObject | undefined
   readonly showErrors: boolean
   readonly maxBodyBytes: number
   /** The path of the main route, without a slash at its end. */
@@ -252,6 +254,7 @@ export const routesOf = <E, R>(
           request,
           owner: found.id,
           context: found.context,
+          ofUser: found.context,
           showErrors,
           maxBodyBytes,
           base,

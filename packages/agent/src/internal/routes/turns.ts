@@ -7,8 +7,6 @@ import * as Effect from "effect/Effect"
 import * as Hash from "effect/Hash"
 import type * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
-import * as Struct from "effect/Struct"
-import { ofMessage } from "../service/approvals/principal.ts"
 import { callsOf, type Exchange, type Exchanges, hasFailed, type Question } from "./exchanges.ts"
 import { type Failure, refuse, type Visit } from "./http.ts"
 import { isUnchanged, resolved, type Said, type SaidPart, textIn } from "./said.ts"
@@ -110,7 +108,7 @@ export const reply = (turn: Turn, replies: ReadonlyArray<Reply>): Effect.Effect<
     (one) => {
       const { chat, id, owner } = turn
       const { question } = one.question
-      const signed = { by: owner, owner, context: turn.context && Struct.omit(turn.context, ofMessage) }
+      const signed = { by: owner, owner, ...(turn.ofUser && { context: turn.ofUser }) }
       const given =
         "answer" in one
           ? chat.answer(id, question, one.answer, signed)

@@ -243,7 +243,13 @@ export class UiStream implements Renderer<Chunk> {
     const messageMetadata = metadataOfAnswer(exchange, this.exchanges)
     const error = end && errorOfEnd(end, this.showErrors)
     if (error !== undefined) return [{ type: "message-metadata", messageMetadata }, ...this.fail(error)]
-    const finishReason = finishReasons[end?.end ?? "Stopped"] ?? "other"
+    // `useChat` would send the owner's yes again and again, unless its answer was interrupted
+    const calls = [...exchange.parts.values()].filter((part) => part.kind === "call")
+    const isPassedOn =
+      calls.some((call) => call.end === undefined && call.waitsForReviewer === true) &&
+      calls.some(({ question }) => question !== undefined) &&
+      calls.every(({ question }) => question?.state !== "open")
+    const finishReason = isPassedOn ? "interrupted" : (finishReasons[end?.end ?? "Stopped"] ?? "other")
     const step = this.step === undefined ? [] : [{ type: "finish-step" }]
     return [...this.endText(), ...step, { type: "finish", finishReason, messageMetadata }]
   }

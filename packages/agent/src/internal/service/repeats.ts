@@ -52,7 +52,6 @@ export const guardOfCall = Effect.fnUntraced(function* (
     if (session !== call.session && (hasDoubts || isEqual)) yield* includeCall(guard, log, other)
   }
   guard.hear(call.heard ?? 0)
-  guard.memory.written = call.written ?? 0
   guard.memory.answeredUpTo = call.answeredUpTo ?? 0
   return guard
 })

@@ -15,7 +15,7 @@ import { includeCall } from "./repeats.ts"
 
 type Message = Extract<ChatEvent, { readonly _tag: "Message" }>
 
-const isOfUser = (event: ChatEvent): event is Message => event._tag === "Message" && event.from === "user"
+export const isOfUser = (event: ChatEvent): event is Message => event._tag === "Message" && event.from === "user"
 
 export const decline = (session: string, why: string): Stored<never> =>
   Effect.fail(new Log.LogError({ reason: new Log.Refused({ session, why }) }))

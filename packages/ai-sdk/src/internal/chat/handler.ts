@@ -38,7 +38,11 @@ export const handlerOf = Effect.fnUntraced(function* (
     ...Struct.pick(options, ["maxBodyBytes", "showErrors"]),
     user: (request) =>
       Effect.flatMap(Effect.orDie(HttpServerRequest.toWeb(request)), (web) =>
-        inRequest(async () => (await options.user(web)) ?? undefined)
+        inRequest(async () => {
+          const user = await options.user(web)
+          // a user without a context has lost the fields of an earlier one
+          return user == null ? undefined : { id: user.id, context: user.context ?? {} }
+        })
       ),
     ...(body && {
       body: (fields, { id, message, user }) => {

@@ -4,6 +4,7 @@
 import { CallIds, type Prompt, Scene } from "@toolscope/agent/internal/shared/chats"
 import { CallError, Tool } from "@toolscope/core"
 import { amended, onlyFor, placesOfCalls, withRule } from "@toolscope/core/internal/shared/authorize"
+import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import type { Authorize, CallToAuthorize } from "@toolscope/promise"
 import type { ModelMessage } from "ai"
 import * as Context from "effect/Context"
@@ -56,6 +57,10 @@ export class Rules {
 
   /** An `offer` that fails ends the answer. Withholding the tool would give up its open approvals. */
   offered<T extends { readonly name: string }>(tools: ReadonlyArray<T>): Effect.Effect<ReadonlyArray<T>> {
+    const { toolApproval = {}, tools: own = {} } = this.options
+    for (const key of typeof toolApproval === "function" ? [] : Object.keys(toolApproval))
+      if (!(key in own) && !tools.some(({ name }) => name === key))
+        warnOnce(`toolApproval.${key} names no tool of an MCP server`)
     if (this.options.offer === undefined) return Effect.succeed(tools)
     return Effect.promise(() => Promise.all(tools.map(({ name }) => this.isOffered(name)))).pipe(
       Effect.timeoutOrElse({

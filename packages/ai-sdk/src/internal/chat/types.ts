@@ -166,6 +166,13 @@ export interface ChatsOptions<TOOLS extends ChatTools = ChatTools, MODEL extends
   }
 }
 
+/** With `owner`, the reply is that of the chat's user, and `context` is their newest one. */
+interface Signed {
+  readonly by?: string
+  readonly owner?: string
+  readonly context?: { readonly [field: string]: Json }
+}
+
 type User = { readonly id: string; readonly context?: { readonly [field: string]: Json } } | null | undefined
 
 /**
@@ -177,12 +184,8 @@ export interface Chats extends AsyncDisposable {
   /** Serves `useChat` below `path` (default `/api/chat`), and AG-UI below `PATH/ag-ui`. */
   readonly fetch: (request: Request) => Promise<Response>
   /** Answers a question of the inbox, as a reviewer: `chat` may be the `session` of its entry. Pass `true` to approve. Rejects if the question is unknown or closed. */
-  readonly answer: (chat: string, question: string, answer: Json, options?: { readonly by?: string }) => Promise<void>
-  readonly deny: (
-    chat: string,
-    question: string,
-    options?: { readonly by?: string; readonly reason?: string }
-  ) => Promise<void>
+  readonly answer: (chat: string, question: string, answer: Json, options?: Signed) => Promise<void>
+  readonly deny: (chat: string, question: string, options?: Signed & { readonly reason?: string }) => Promise<void>
   /**
    * Returns the messages that the page gets, with attachments as data URLs. With an `owner`, rejects for the chat of another user.
    *

@@ -85,6 +85,8 @@ interface AtGate {
   holdsUntil: number
   /** Progress postpones `holdsUntil`, but not beyond this time. */
   holdsAtMost: number
+  /** Ends the commits whose SQL transaction has not committed. */
+  uncommitted?: Array<() => void>
   /** How to refuse each effect that waits until its intent is stored, by its order. */
   readonly pending: Map<number, (why: EffectRefusal) => void>
 }

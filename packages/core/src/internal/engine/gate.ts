@@ -34,7 +34,7 @@ import { closeByLateAnswer } from "./lateWork.ts"
 import { type Caller, type LiveRun, placeOfAttempt } from "./liveRun.ts"
 import { IsAtGate } from "./questions/questions.ts"
 import { compensateOf, withServices } from "./recordEnd.ts"
-import { ifBlocked } from "./transactions.ts"
+import { endWithTransaction, ifBlocked } from "./transactions.ts"
 import { preventRetries, undoOrphan } from "./undo/undo.ts"
 import type { BoundUndo } from "./undo/undoing.ts"
 import { hold, quiet, watchHold } from "./questions/waiting.ts"
@@ -174,7 +174,7 @@ const pass = (
         Effect.flatMap(ended(live, own, options.timeout), (exit) => {
           if (undo !== undefined)
             engine.storage?.overtaken.add({ live, spec, key, undo: () => undo(context)(Exit.getSuccess(exit)) })
-          return conclude(live, attempt, key, order, exit, options)
+          return conclude(caller, context, key, order, exit, options)
         }),
         Effect.sync(() => {
           gate.passing--
@@ -220,13 +220,14 @@ const undone = (live: LiveRun, attempt: Attempt): Effect.Effect<void> =>
   )
 
 const conclude = (
-  live: LiveRun,
-  attempt: Attempt,
+  caller: Caller,
+  services: Context.Context<never>,
   key: string,
   order: number,
   exit: Exit.Exit<unknown, unknown>,
   options: AnyOptions
 ): Effect.Effect<unknown, unknown> => {
+  const { live, own: attempt } = caller
   const { number, spec } = attempt
   const note = (fields: Pick<Extract<Note, { readonly type: "effect" }>, "state" | "value" | "why" | "probed">) => {
     live.note({ type: "effect", node: spec.index, attempt: number, order, ...fields, ...failureOf(attempt, exit) })
@@ -245,6 +246,8 @@ const conclude = (
         "pass success to Commit.run",
         live.context.services
       )
+    const later = endWithTransaction(caller, services, (state) => note({ state, value: exit.value }))
+    if (later !== undefined) return Effect.andThen(later, exit)
     note({ state: "committed", value: exit.value })
     return Effect.andThen(Effect.ignore(live.recorder.kept), exit)
   }

@@ -135,6 +135,7 @@ const adopted = (caller: InHandler): Effect.Effect<unknown, unknown> | undefined
 /** Fixes the answer of a handler ("The answer comes first"). Returns the cleanup, if there is any. */
 const answered = (caller: InHandler, exit: Exit.Exit<unknown, unknown>): Effect.Effect<void> | undefined => {
   const { live, own: attempt } = caller
+  attempt.gate?.uncommitted?.forEach((end) => end())
   const key = attempt.gate?.undoneFor
   // a handler may catch `NotRepeated`, but its answer would rely on changes that were undone
   const answer = attempt.recordAnswer(key !== undefined && Exit.isSuccess(exit) ? notRepeated(key) : exit)

@@ -7,7 +7,7 @@
  */
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import { blocks, transactionsIn } from "../log/transactions.ts"
+import { afterCommitOf, blocks, transactionsIn } from "../log/transactions.ts"
 import type { Compiled } from "../plan/node.ts"
 import { isOwnCode } from "./composite.ts"
 import type { Caller, Engine, Request } from "./liveRun.ts"
@@ -40,6 +40,31 @@ export const transactionFault = ({ caller, engine, fiber }: Request, plan: Compi
   return write !== undefined && isBetweenCalls(caller)
     ? `"${write.tool.name}" would write inside an SQL transaction, whose rollback the log would not see: ${advice}`
     : undefined
+}
+
+/**
+ * Delays the end of a commit until the transaction around it has committed. After a rollback the change is unknown, because
+ * only its SQL is gone. Returns `undefined` unless the handler has opened such a transaction in a stored run.
+ */
+export const endWithTransaction = (
+  { live, own }: Caller,
+  services: Context.Context<never>,
+  note: (state: "committed" | "unknown") => void
+): Effect.Effect<void> | undefined => {
+  const { storage } = live.engine
+  if (storage === undefined || transient.has(storage.home.log)) return undefined
+  const outer = transactionsIn(live.context.services).map(({ key }) => key)
+  const transaction = transactionsIn(services).find(({ key }) => !outer.includes(key))
+  const afterCommit = transaction && afterCommitOf(transaction, services)
+  if (afterCommit === undefined) return undefined
+  let isOpen = true
+  const end = (state: Parameters<typeof note>[0]) => {
+    if (isOpen && !own.isOver) note(state)
+    isOpen = false
+  }
+  ;(own.gate!.uncommitted ??= []).push(() => end("unknown"))
+  const stored = Effect.suspend(() => (end("committed"), Effect.ignore(live.recorder.kept)))
+  return Effect.catchCause(afterCommit(stored), () => Effect.sync(() => end("unknown")))
 }
 
 /** The defect for a request of a handler that would wait for the log forever. */

@@ -2,6 +2,7 @@
  * Finds the SQL transactions around a fiber. `effect/sql` is not stable, so the core knows only the keys of its services.
  */
 import * as Context from "effect/Context"
+import type { Effect } from "effect/Effect"
 import type { Log } from "../../Log.ts"
 
 const Innermost = Context.Service<unknown>("effect/sql/CurrentTransactionService")
@@ -20,6 +21,18 @@ export const transactionsIn = (services: Context.Context<never>): ReadonlyArray<
     : [...services.mapUnsafe].flatMap(([key, level]) =>
         isTransactionKey(key) ? [{ key, connection: (level as readonly [object])[0] }] : []
       )
+
+interface Client {
+  readonly transactionService?: { readonly key: string }
+  readonly afterCommit?: (effect: Effect<void>) => Effect<void>
+}
+
+/** The `afterCommit` of a transaction, if its client is among the services. */
+export const afterCommitOf = ({ key }: Transaction, services: Context.Context<never>): Client["afterCommit"] =>
+  [...services.mapUnsafe.values()]
+    .filter((service) => typeof service === "function")
+    .map((service) => service as Client)
+    .find(({ transactionService }) => transactionService?.key === key)?.afterCommit
 
 /** A log may have a function under this key, which says whether it cannot write while a transaction is open. */
 export const BlocksKey: unique symbol = Symbol.for("@toolscope/core/Log/blocks")

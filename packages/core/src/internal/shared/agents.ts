@@ -2,6 +2,7 @@
  * Lets `@toolscope/agent` make agents that are both Effects and tools, and run the handlers of toolkits.
  */
 import type * as Fiber from "effect/Fiber"
+import * as Decision from "../../Decision.ts"
 import { atomicOf } from "../engine/undo/atomic.ts"
 import { programOf } from "../engine/identity.ts"
 import { callerOf } from "../engine/liveRun.ts"
@@ -29,8 +30,11 @@ export const jsonOfParams = (fiber: Fiber.Fiber<unknown, unknown>, params: unkno
 export const guardAround = (fiber: Fiber.Fiber<unknown, unknown>): Guard | undefined =>
   callerOf(fiber)?.live.context.watch?.root
 
-/** A call that the application has made by itself, outside any larger plan, tool or stored program. */
+/** A call that the application has made by itself, outside any tool or stored program. */
 export interface LoneCall {
+  readonly path: string
+  /** Whether its plan has succeeded without it, so that nobody retries that plan. */
+  readonly isSpare: () => boolean
   /** The undos of its changes so far. They may come after its end. */
   readonly undos: () => ReadonlyArray<Undo>
 }
@@ -39,10 +43,14 @@ export const loneCallOf = (fiber: Fiber.Fiber<unknown, unknown>): LoneCall | und
   const caller = callerOf(fiber)
   if (caller === undefined) return undefined
   const { live, own } = caller
-  if (live.run.compiled.nodes.length > 1 || (live.caller ?? live.engine.storage ?? live.context.watch) !== undefined)
-    return undefined
+  if ((live.caller ?? live.engine.storage ?? live.context.watch) !== undefined) return undefined
   const call = live.callOf(own)
-  return { undos: () => call.effects.flatMap((effect) => undoOf(effect) ?? []) }
+  const { core } = live.run
+  return {
+    path: own.spec.id,
+    isSpare: () => Decision.decision(core, 0) === "succeeded",
+    undos: () => call.effects.flatMap((effect) => undoOf(effect) ?? [])
+  }
 }
 
 /** Charges a session that has a budget of its own with an earlier usage. The budgets around it have counted that already. */

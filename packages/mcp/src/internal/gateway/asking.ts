@@ -22,6 +22,8 @@ const maxTries = 3
 export const policyOf = (host: Host, keyOf: (question: Question.Question) => string | undefined): Questions.Policy => ({
   whenOnlyQuestionsRemain: "wait",
   asked: (question, answers) => {
+    if (question.approver !== undefined)
+      return answers.deny(question.id, { reason: "it needs a reviewer, and the gateway can ask only the user" })
     const ask = host.elicit()
     const key = keyOf(question)
     return ask === undefined

@@ -17,7 +17,7 @@ export class Repeats {
   /** The options of the fan-out of a new request. */
   begin(canAsk: boolean): Guarded {
     this.canAsk = canAsk
-    this.guard.memory.heard++
+    this.guard.memory.written = ++this.guard.memory.heard
     return this.guard.options
   }
 

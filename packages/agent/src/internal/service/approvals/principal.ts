@@ -21,7 +21,7 @@ import type { Newest } from "./newestContext.ts"
 type Services = Context.Context<never>
 
 /** The fields that the routes add to a context. They describe the message, and not the user. */
-export const ofMessage = ["agUi", "body"] as const
+const ofMessage = ["agUi", "body"] as const
 
 const merged = (before: Schema.Json | undefined, now: Schema.Json | undefined): Schema.Json | undefined => {
   const kept = Predicate.isObject(before) ? Struct.pick(before as Schema.JsonObject, ofMessage) : {}
@@ -56,7 +56,7 @@ export const principalOf = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Owning, never, Scope.Scope> {
   const around = yield* Effect.context<Scope.Scope>()
   const turn = Semaphore.makeUnsafe(1)
-  let newest: { readonly after: number; readonly made: Services } | undefined
+  let newest: (Newest & { readonly made: Services }) | undefined
   const take = Effect.fnUntraced(function* (found: Newest | undefined) {
     if (found === undefined || found.after < written()) return
     const user = yield* current
@@ -65,10 +65,10 @@ export const principalOf = Effect.fnUntraced(function* (
     const made =
       [newest?.made, madeFor.get(user)].find(fits) ??
       (yield* Effect.setContext(servicesOf(settings.services, { ...user, context }), around))
-    newest = { after: found.after, made }
+    newest = { ...found, made }
   })
   return {
-    adopt: (found) => Effect.suspend(() => (newest === undefined ? take(found) : Effect.void)),
+    adopt: (found) => Effect.suspend(() => take(newest ?? found)),
     refresh: turn.withPermits(1)(Effect.flatMap(patiently(find), take)),
     userIn: (services) => {
       const user = Context.get(services, InChat)

@@ -58,8 +58,6 @@ const Entry = Schema.Struct({
   limits: Amounts,
   /** The number of the last message that could allow a repeat. */
   heard: Schema.optionalKey(Schema.Int),
-  /** The number of the last message of a person. */
-  written: Schema.optionalKey(Schema.Int),
   /** The last message that could allow a repeat, and had its answer. */
   answeredUpTo: Schema.optionalKey(Schema.Int),
   /** The context of the message that the call serves. */
@@ -226,7 +224,6 @@ const start = Effect.fnUntraced(function* (tool: Tool.Any, decoded: unknown, { b
     since: writer.cursor(),
     round,
     heard: guard.memory.heard,
-    written: guard.memory.written,
     answeredUpTo: guard.memory.answeredUpTo,
     ...(context === undefined ? {} : { context }),
     ...(tool.approver === undefined ? {} : { isReviewed: true }),

@@ -38,6 +38,7 @@ import { bound, resultLimitsOf } from "../../turn/resultLimits.ts"
 import { hasFailedUndo, RepeatsUndos, withNotice } from "../../turn/undoNotice.ts"
 import { findNewest } from "../approvals/newestContext.ts"
 import { principalOf } from "../approvals/principal.ts"
+import { isOfUser } from "../rewinds.ts"
 import {
   type BackgroundCall,
   chatOf,
@@ -142,6 +143,7 @@ const namesChanges = ({ contract, tools = [] }: Tool.Any): boolean => hasIdentit
 /** Returns `undefined` while the call waits for a person. */
 const resultOf = Effect.fnUntraced(function* (
   place: Place,
+  feed: Feed,
   call: BackgroundCall,
   settings: Settings,
   writer: Writer
@@ -162,6 +164,8 @@ const resultOf = Effect.fnUntraced(function* (
     [...(settings.background ?? []), ...moved].find(isCalled) ??
     (call.isReviewed ? (yield* listed).find(isCalled) : undefined)
   const guard = yield* guardOfCall(log, call, settings)
+  const recent = yield* feed.tail(chatOf(call.session), (some) => some.some(isOfUser))
+  guard.memory.written = recent.findLast(isOfUser)?.number ?? 0
   const run = Session.run(programOf(tool, call, settings, writer, guard), {
     ...place,
     id: call.session,
@@ -233,7 +237,10 @@ export const runBackgroundCall = Effect.fnUntraced(function* (
       Effect.andThen(Effect.logError(`the services of ${session} cannot be made`, cause), servicesOf(undefined, user))
     ),
     Effect.flatMap((services) =>
-      Effect.provideContext(authorized(log, feed, call, settings, resultOf(place, call, settings, writer)), services)
+      Effect.provideContext(
+        authorized(log, feed, call, settings, resultOf(place, feed, call, settings, writer)),
+        services
+      )
     ),
     Effect.provideService(Scene, { page: yield* pageOf(writer, call.id), background: call }),
     Effect.provideService(Keeper, keeperOf(settings, session, user.owner)),

@@ -74,7 +74,7 @@ const follow = (live: LiveRun, { approval, spec }: CallFacts, found: Checked, de
   if (found._tag === "refused") return refuse(live, spec, "blocked", found.error)
   if (found._tag === "passed") return run.awaitsApprovals ? release(live, node) : live.push({ type: "passed", node })
   if (context.watch?.root.memory.isDenied(tool.name, paramsOf(spec)) === true)
-    return deny(live, spec, "a person has already refused this call, and has not written since")
+    return deny(live, spec, "this call was already refused, and the person has not written since")
   // a snapshot has a place only for an approval that is asked at once
   if (run.promptOf(node) === undefined || run.isCleared(node) || approval !== undefined) run.steps = undefined
   const { lines, warning } = found

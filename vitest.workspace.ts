@@ -43,7 +43,7 @@ const peers = fileURLToPath(new URL("eval/peers/install.ts", packages))
 
 const globalSetupOf = (project: string): Array<string> => {
   if (project.endsWith(":frameworks")) return [peers]
-  return ["cli:live", "compat:live"].includes(project) ? ["../../scripts/vitest/bundle.ts"] : []
+  return ["cli:live", "compat:live", "examples:live"].includes(project) ? ["../../scripts/vitest/bundle.ts"] : []
 }
 
 /** Finds the frameworks beside the scoreboard. */

@@ -1,5 +1,6 @@
 // `npm run tarballs [-- FOLDER] [--only NAME,NAME]`: builds and packs the published packages into FOLDER (default
-// `tarballs`), and prints the commands that install them. `--only` packs the named packages and those that they need.
+// `tarballs`), and prints the commands that install them. `--only` packs the named packages and those that they need,
+// and renews those that FOLDER already has.
 import { execFileSync } from "node:child_process"
 import fs from "node:fs"
 import path from "node:path"
@@ -34,9 +35,14 @@ const withNeeded = (packages) => {
 
 const { positionals, values } = readArguments()
 if (positionals.length > 1) refuse(`expected one folder, got ${positionals.join(", ")}`)
-const chosen = withNeeded(values.only?.flatMap((names) => names.split(",")).map(named) ?? published)
 const caller = path.resolve(process.env.INIT_CWD ?? ".")
 const folder = positionals[0] === undefined ? path.resolve("tarballs") : path.resolve(caller, positionals[0])
+
+/** The project's manifest may name this tarball, so it must not disappear. */
+const wasPacked = ({ manifest }) =>
+  fs.globSync(`{,effect3/}${manifest.name.replace("@", "").replace("/", "-")}-[0-9]*.tgz`, { cwd: folder }).length > 0
+const asked = values.only?.flatMap((names) => names.split(",")).map(named) ?? published
+const chosen = withNeeded([...asked, ...published.filter(wasPacked)])
 
 const isInside = (parent, file) => `${file}${path.sep}`.startsWith(`${parent}${path.sep}`)
 /** A path inside the caller's project is relative, so that it holds in every copy of that project. */

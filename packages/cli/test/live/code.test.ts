@@ -114,7 +114,8 @@ it("toolscope mcp --code runs a program over two servers, and asks the host for 
   assert.match(textOf(denied), /line 4, memory__create_entities\(.*Ada.*: denied/)
   assert.isFalse(existsSync(memory))
 
-  assert.deepInclude((await host.call("run_code", { code })).structuredContent, { value: 2 })
+  const approved = await host.call("run_code", { code })
+  assert.deepInclude(approved.structuredContent, { value: 2 }, `${textOf(approved)}\n${host.stderr()}`)
   assert.match(readFileSync(memory, "utf8"), /Ada[^]*Bob/)
   assert.lengthOf(asked, 2)
   assert.include(asked[1], "memory__create_entities")

@@ -152,11 +152,13 @@ describe("from the tarballs, with pnpm", { timeout }, () => {
 describe("from the tarballs, in part", { timeout }, () => {
   const installed = (cwd: string, scope = "") => readdirSync(join(cwd, "node_modules", scope))
 
-  it("the core comes alone", async () => {
+  it("the core comes alone, and stays when another part is added", async () => {
     const cwd = newProject()
     await shell((await packInto(cwd, "core")).npm, cwd)
     assert.deepStrictEqual(installed(cwd, "@toolscope"), ["core"])
     await runsReadmeOf("@toolscope/core", cwd)
+    await packInto(cwd, "support")
+    assert.lengthOf(readdirSync(join(cwd, vendor)), 2)
   })
 
   it("chats come without the command, MCP and the compiler", async () => {

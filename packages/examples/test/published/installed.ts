@@ -16,7 +16,7 @@ const readmeOf = (name: string) => packages.find((each) => each.name === name)!.
 /** An adapter for a framework loads only once the user has installed that framework. */
 const standAlone = packages.filter(({ manifest }) =>
   Object.entries(manifest.peerDependencies ?? {}).every(
-    ([name, range]) => /^@?effect\b|^@ai-sdk\/provider$/.test(name) && !range.startsWith("^3")
+    ([name, range]) => /^@?effect\b|^@toolscope\/|^@ai-sdk\/provider$/.test(name) && !range.startsWith("^3")
   )
 )
 
@@ -73,7 +73,7 @@ export const testFullInstall = (cwd: string, lockfile?: string): void => {
   it("the packages import by their own names, with types", async () => {
     for (const { name } of packages)
       if (name !== "@toolscope/effect3") assert.isTrue(existsSync(join(cwd, "node_modules", name, "dist")), name)
-    const entries = standAlone.flatMap((each) => entriesOf(each, []))
+    const entries = standAlone.flatMap((each) => entriesOf(each, [])).filter((entry) => entry !== "@toolscope/testing/chat") // needs `ai`
     const imports = entries.map((entry, i) => `export * as _${i} from "${entry}"\n`)
     const typed = `import { Plan } from "@toolscope/core"\n// @ts-expect-error the types are known\nexport const text: string = Plan.all\n`
     write(cwd, [["entries.mts", [...imports, typed].join("")]])

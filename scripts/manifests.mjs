@@ -16,8 +16,10 @@ const sorted = (entries) => Object.fromEntries(entries.toSorted(([a], [b]) => a.
 const withVersion = (manifest) => {
   const copy = structuredClone(manifest)
   if ("version" in copy) copy.version = version
-  for (const field of ["dependencies", "peerDependencies", "devDependencies"])
+  for (const field of ["dependencies", "devDependencies"])
     for (const name of Object.keys(copy[field] ?? {}).filter(isSibling)) copy[field][name] = version
+  // npm refuses an update of all packages if their peers name one version
+  for (const name of Object.keys(copy.peerDependencies ?? {}).filter(isSibling)) copy.peerDependencies[name] = "*"
   return copy
 }
 

@@ -92,6 +92,19 @@ describe("from the tarballs, with npm", { timeout }, () => {
   const cwd = newProject()
   beforeAll(async () => shell((await packEarlier(cwd)).npm, cwd), timeout)
   testLife(cwd, { update: async () => shell((await packInto(cwd)).npm, cwd) })
+
+  it("an update to another version replaces all packages", async () => {
+    const versionOf = (name: string) =>
+      (JSON.parse(readFileSync(join(cwd, "node_modules", name, "package.json"), "utf8")) as { version: string }).version
+    const renumber = `sed -i.old 's/"${versionOf("toolscope")}"/"99.0.0"/' package/package.json`
+    await shell(
+      `for t in *.tgz; do tar xzf $t; ${renumber}; tar czf next-$t package; rm -r $t package; done`,
+      join(cwd, vendor)
+    )
+    await shell(`npm install './${vendor}'/*.tgz`, cwd)
+    assert.deepStrictEqual(["toolscope", "@toolscope/core"].map(versionOf), ["99.0.0", "99.0.0"])
+    await runsReadmeOf("@toolscope/promise", cwd)
+  })
 })
 
 describe("from the tarballs, beside Effect 3", { timeout }, () => {

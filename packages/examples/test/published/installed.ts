@@ -73,7 +73,9 @@ export const testFullInstall = (cwd: string, lockfile?: string): void => {
   it("the packages import by their own names, with types", async () => {
     for (const { name } of packages)
       if (name !== "@toolscope/effect3") assert.isTrue(existsSync(join(cwd, "node_modules", name, "dist")), name)
-    const entries = standAlone.flatMap((each) => entriesOf(each, [])).filter((entry) => entry !== "@toolscope/testing/chat") // needs `ai`
+    const entries = standAlone
+      .flatMap((each) => entriesOf(each, []))
+      .filter((entry) => entry !== "@toolscope/testing/chat") // needs `ai`
     const imports = entries.map((entry, i) => `export * as _${i} from "${entry}"\n`)
     const typed = `import { Plan } from "@toolscope/core"\n// @ts-expect-error the types are known\nexport const text: string = Plan.all\n`
     write(cwd, [["entries.mts", [...imports, typed].join("")]])

@@ -22,7 +22,9 @@ const mapAnswers = (
 
 const withoutOption = (part: Part, name: string): Part =>
   changed(part, {
-    options: Record.map(part.options, (one) => (Predicate.isObject(one) ? Record.remove(one, name) : one)) as never
+    options: Record.map(part.options, (one) =>
+      Predicate.isObject(one) ? Record.remove(one as Record<string, unknown>, name) : one
+    ) as never
   })
 
 /** Anthropic postpones a call of its own behind ours, and refuses a message that comes before its result. Such a call never ran. */

@@ -15,9 +15,9 @@ import type { Log, LogError, Mail, Opened } from "../../Log.ts"
 import { checkAnswer, type Question } from "../../Question.ts"
 import { AlreadyAnswered, ForReviewer, QuestionError, Withdrawn } from "../../QuestionError.ts"
 import { type Board, refuse, unknownAmong } from "../engine/questions/board.ts"
+import { chatOf, ownerIn, readControl } from "../log/chatControl.ts"
 import { runningIn } from "../log/mailbox.ts"
 import { whyClosed } from "../run/questions.ts"
-import { chatOf, ownerIn, readControl } from "../shared/chats.ts"
 import { readQuestions } from "./bookmarks.ts"
 
 /** A reviewer is somebody other than the owner of the chat, whichever program brings the reply. */

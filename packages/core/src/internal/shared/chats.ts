@@ -7,6 +7,7 @@
 import * as Effect from "effect/Effect"
 import type { Json } from "effect/Schema"
 import type { Log, LogError, Mail } from "../../Log.ts"
+import { controlOf, maxId, ownerIn } from "../log/chatControl.ts"
 import type { MailName } from "../log/peek.ts"
 import { forgetBookmark } from "../program/bookmarks.ts"
 import { digest } from "../run/looseEnds.ts"
@@ -14,6 +15,7 @@ import type { Tick } from "../log/encode.ts"
 import type { Message } from "../log/mailbox.ts"
 
 export { Shelf } from "../data/shelf.ts"
+export { chatOf, controlOf, ownerIn, readControl } from "../log/chatControl.ts"
 export { takenBefore } from "../log/mailbox.ts"
 export { type MailName, type Peek, PeekKey } from "../log/peek.ts"
 export { Remade } from "../program/lateWork.ts"
@@ -24,9 +26,6 @@ type Store = Log &
     readonly remove: (session: string) => Effect.Effect<void, LogError>
   }
 
-/** The mailbox with a chat's owner, its background calls, its last stop and its deletion. */
-export const controlOf = (chat: string): string => `${chat}#control`
-
 export const eventPageOf = (chat: string, page: number): string => `${chat}#events-${page}`
 
 /** The mailbox in which a process claims a session. */
@@ -36,9 +35,6 @@ export const claimsOf = (session: string): string => `${session}#claims`
 export const requestsOf = (service: string): string => `#requests-${service}`
 
 export const backgroundSessionOf = (chat: string, call: number): string => `${chat}#call-${call}`
-
-/** The chat that a background call belongs to, or the session itself. */
-export const chatOf = (session: string): string => session.replace(/#call-\d+$/, "")
 
 /** The mailbox that lists an owner's chats. The id of a mailbox is not encrypted, so it has only a digest of the owner. */
 export const listOf = (service: string, owner: string): string => `#chats-${digest(service, owner)}`
@@ -65,18 +61,6 @@ export const deleted: Mail = record("deleted")
 
 /** Follows `deleted` when nothing of the chat runs any more, so that its sessions may be removed. */
 export const drained: Mail = record("drained")
-
-/** No chat has a longer id, and a log may refuse the ids of its parts. */
-const maxId = 200
-
-/** The entries of {@link controlOf}, for a session that need not be a chat. */
-export const readControl = (log: Pick<Store, "mail">, session: string): Effect.Effect<ReadonlyArray<Mail>, LogError> =>
-  session.length > maxId ? Effect.succeed([]) : log.mail(controlOf(session))
-
-export const ownerIn = (control: ReadonlyArray<Mail>): string | undefined => {
-  const reply = control.find(({ question }) => question === "owner")?.reply
-  return reply !== undefined && "answer" in reply && typeof reply.answer === "string" ? reply.answer : undefined
-}
 
 export const backgroundSessionsIn = (chat: string, control: ReadonlyArray<Mail>): ReadonlyArray<string> =>
   control

@@ -163,7 +163,7 @@ export const withDecoded = <A>(params: unknown, use: (input: unknown) => A | Pro
   params instanceof Unchecked ? params.checked().then(use) : use(params)
 
 /** The input of a call, once its schema has checked it. */
-export const decoded = async (params: unknown): Promise<unknown> => withDecoded(params, (input) => input)
+export const decoded = async (params: unknown): Promise<unknown> => await withDecoded(params, (input) => input)
 
 /** Yields, so that it can pass on the values of a streaming tool. */
 async function* executePrepared(

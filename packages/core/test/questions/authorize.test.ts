@@ -27,7 +27,7 @@ import * as TestClock from "effect/testing/TestClock"
 const bank = (more: { approval?: "always"; contract?: Contract.Contract } = {}, paid: Array<number> = []) => {
   const Pay = Tool.make("pay", {
     parameters: Schema.Struct({ euros: Schema.Number }),
-    contract: Contract.irreversible as Contract.Contract,
+    contract: Contract.irreversible,
     handler: ({ euros }) => Effect.sync(() => void paid.push(euros)),
     ...more
   })

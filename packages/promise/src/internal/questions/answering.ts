@@ -1,7 +1,7 @@
 /**
  * Turns the options about questions into the service that the core reads: who is asked, and what happens when only questions remain.
  */
-import type { Authorization, CallToAuthorize } from "@toolscope/core/Format"
+import type { CallToAuthorize } from "@toolscope/core/Format"
 import { ruleBehind, withRule } from "@toolscope/core/internal/shared/authorize"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -21,7 +21,7 @@ export const questionOptions = ["authorize", "onQuestion", "questions", "key", "
 
 const ruleOf = memoize(
   (authorize: Authorize) => (call: CallToAuthorize) =>
-    asCallback((around) => Effect.promise(() => within(around, () => authorize(call)) as Promise<Authorization>))
+    asCallback((around) => Effect.promise(() => within(around, () => authorize(call))))
 )
 
 export const provideQuestions = <A, E, R>(

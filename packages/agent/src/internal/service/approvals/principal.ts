@@ -26,7 +26,7 @@ const ofMessage = ["agUi", "body"] as const
 const merged = (before: Schema.Json | undefined, now: Schema.Json | undefined): Schema.Json | undefined => {
   const kept = Predicate.isObject(before) ? Struct.pick(before as Schema.JsonObject, ofMessage) : {}
   if (Object.keys(kept).length === 0 || (now !== undefined && !Predicate.isObject(now))) return now
-  return { ...(now as Schema.JsonObject | undefined), ...kept }
+  return Object.assign({}, now, kept)
 }
 
 /** A service that a handler has provided itself stays. */

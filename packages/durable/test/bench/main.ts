@@ -1,6 +1,6 @@
 /**
  * `npm run bench durable [-- --json] [-- --check]`: what a stored call costs. First beside bare transactions that write the same rows, one after the
- * other. Then with many sessions at once, which share transactions. Then a page of the inbox. With `--check` it exits 1 if a call costs half as much again as the published figure.
+ * other. Then with many sessions at once, which share transactions. Then a page of the inbox. With `--check` it exits 1 if a call exceeds its limit.
  */
 import { Contract, Fanout, Log, Plan, Session } from "@toolscope/core"
 import { PostgresLog, SqliteLog } from "@toolscope/durable"
@@ -16,9 +16,8 @@ import { inboxPages } from "./inbox.ts"
 const { values: flags } = parseArgs({
   options: { json: { type: "boolean", default: false }, check: { type: "boolean", default: false } }
 })
-/** A call beside its bare transactions, as in docs/evidence/benchmarks.md. Runs differ by a third or more. */
-const published = 3
-const limit = 1.5 * published
+/** A call beside its bare transactions: the figure in docs/evidence/benchmarks.md, and a margin. */
+const limit = 4.5
 const rounds = 9
 /** Compilers need some thousand calls before they have seen everything. */
 const warmUps = 8

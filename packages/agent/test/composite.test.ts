@@ -55,7 +55,7 @@ describe("the model reads what each call inside a tool did", () => {
         outcome: "Unknown",
         message:
           "No result: a plan inside it failed: EssentialFailed (/call_1/pay: denied: too dear). It had already changed something, and that remains.",
-        calls: ['pay: denied ("too dear")', "mail: succeeded; its change remains"]
+        calls: ["pay: denied", "mail: succeeded; its change remains"]
       })
     })
   )

@@ -251,6 +251,8 @@ export const starterOf = (tool: Tool.Any, limits: Limits): Tool.Any =>
     parameters: Schema.isSchema(tool.parameters) ? tool.parameters : keepingInput(tool.parameters as StandardSchemaV1),
     failure: Schema.String,
     contract: starting,
+    // a start that outlasts an outage of the log still happens, and a model that had read of a timeout would repeat it
+    timeout: Infinity,
     cost: (decoded: unknown) => costOf(tool, decoded),
     handler: (decoded: unknown) => start(tool, decoded, limits)
   }).pipe(asOwn)

@@ -3,7 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Contract, Tool } from "@toolscope/core"
-import { McpTools } from "@toolscope/mcp"
+import { Config, McpTools } from "@toolscope/mcp"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
@@ -125,9 +125,7 @@ describe("a tool of a server", () => {
         asking.map(({ name }) => name),
         ["listed__texts", "writes__image"]
       )
-      const error = yield* Effect.flip(
-        McpTools.connect(config({ odd: entry({ default_tools_approval_mode: "never" }) }))
-      )
+      const error = yield* Effect.flip(Config.decode(config({ odd: entry({ default_tools_approval_mode: "never" }) })))
       assert.include(error.message, "/mcpServers/odd/default_tools_approval_mode")
     })
   )

@@ -164,7 +164,9 @@ export class Catalog {
         : Schema.Unknown) as typeof Schema.Unknown,
       failure: McpCallError,
       contract,
-      ...(needsApproval(supervisor.resolved.server, name, contract.effect !== "none") && { approval: "always" }),
+      ...(needsApproval(supervisor.name, supervisor.resolved.server, name, contract.effect !== "none") && {
+        approval: "always"
+      }),
       toModelOutput,
       execute: (params: unknown, context) => call({ supervisor, tool, contract, changed, isChecked }, params, context),
       catch: (rejection) => {

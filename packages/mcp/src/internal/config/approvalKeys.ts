@@ -36,7 +36,8 @@ export const approvalFaults = (at: string, entry: Entry): ReadonlyArray<ConfigFa
  */
 export const approvalIn = (at: string, entry: Entry): Entry => {
   const named = lists.flatMap((key) => (Array.isArray(entry[key]) ? (entry[key] as ReadonlyArray<string>) : []))
-  const approval = entry["approval"] ?? modes.get(entry[mode]) ?? (named.length > 0 ? "always" : undefined)
+  const approval =
+    entry["approval"] ?? modes.get(entry[mode]) ?? (named.length > 0 || entry[mode] != null ? "always" : undefined)
   const idle = approvalKeys.find((key) => (entry[key] ?? true) !== true)
   if (approval === undefined && idle !== undefined)
     warnOnce(`${at}/${idle} makes no tool ask: add "approval" with "always", "writes" or "never" to that server`)

@@ -157,10 +157,11 @@ export const isOffered = ({ excludeTools = [], includeTools }: Filter, tool: str
   return !names(excludeTools) && (includeTools === undefined || names(includeTools))
 }
 
-export const needsApproval = ({ autoApprove = [], ...server }: Filter, tool: string, writes: boolean): boolean => {
-  const { approval = autoApprove.length > 0 ? "always" : "never" } = server
+/** A configuration that code has made may not have been decoded, so we read the keys of other clients here too. */
+export const needsApproval = (name: string, server: Filter, tool: string, writes: boolean): boolean => {
+  const { approval = "never", autoApprove = [] }: Filter = approvalIn(`/mcpServers/${escapeToken(name)}`, { ...server })
   if (autoApprove.includes(tool) || autoApprove.includes("*")) return false
-  return approval === "always" || (approval === "writes" && writes)
+  return approval === "writes" ? writes : approval !== "never"
 }
 
 /** Says what was expected, but not what was found, which may be secret. */

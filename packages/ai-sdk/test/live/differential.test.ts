@@ -149,7 +149,7 @@ const partsOf = ({ parts }: UIMessage): unknown =>
     })
   )
 
-it.each(Array.from({ length: isThorough ? 100 : 6 }, (_, seed) => seed))(
+it.each(Array.from({ length: isThorough ? 100 : 6 }, (_, seed) => (seed + 25) % 100))(
   "agrees with streamText on seed %i",
   async (seed) => {
     const answers = answersOf(seed)

@@ -300,7 +300,9 @@ export class Exchanges {
         const had = (parts.get(id) ?? {}) as Partial<Call>
         const { written = "" } = had
         const given = event._tag === "Called" ? { written, params: event.params } : { written: written + event.delta }
-        if (!parts.has(id)) this.writing = undefined
+        // a call may begin in the middle of a block of text
+        const { block } = (parts.get(this.writing ?? "") ?? {}) as Partial<Text>
+        if (!parts.has(id) && block?.isOpen !== true) this.writing = undefined
         return void parts.set(id, { ...had, kind: "call", id, step, tool, ...given })
       }
       case "Progress": {

@@ -69,7 +69,11 @@ const lockFile = Effect.gen(function* () {
   yield* sql`CREATE TABLE IF NOT EXISTS toolscope_runner (id integer)`
 })
 
-/** One of several runners on a PostgreSQL database. The others reach it at `address`. */
+/**
+ * One of several runners on a PostgreSQL database. The others reach it at `address`.
+ *
+ * @internal Its declaration would need `@effect/sql-pg`, which is optional.
+ */
 export const several = (
   { config: connection, driver, isPooled, mustQualify, schema }: Server,
   address: Address,

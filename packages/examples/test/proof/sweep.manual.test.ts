@@ -84,9 +84,9 @@ it.each([
 
 it.each([
   [
-    "guide/approvals",
+    "guide/questions",
     "const refund",
-    "({ run }) => run(all([call(refund, { euros: 800 }), call(mail)]))",
+    "({ run }) => run(call(refund, { euros: 800 }), { approval: 'always' })",
     "0",
     atMostOnce("refunded")
   ],

@@ -55,7 +55,14 @@ const mutantsOf = async (files) => {
 /** Runs a command in a copy, for at most `patience` milliseconds. A mutant that causes an endless loop exceeds them. */
 const run = (cwd, command, patience = 300_000) =>
   new Promise((resolve) => {
-    const child = spawn(process.execPath, command, { cwd, stdio: "ignore", detached: process.platform !== "win32" })
+    // without the cache, stripping the types takes longer than killing most mutants
+    const env = { ...process.env, NODE_COMPILE_CACHE: join(cwd, "node_modules/.cache/compile") }
+    const child = spawn(process.execPath, command, {
+      cwd,
+      env,
+      stdio: "ignore",
+      detached: process.platform !== "win32"
+    })
     const timer = setTimeout(() => {
       // also kill the workers of a test run
       if (process.platform === "win32") child.kill("SIGKILL")
@@ -108,7 +115,7 @@ const parts = [
     }
   },
   {
-    files: ["engine/gate", "engine/undo", "run/facts"].map((name) => `packages/core/src/internal/${name}.ts`),
+    files: ["engine/gate", "engine/undo/undo", "run/facts"].map((name) => `packages/core/src/internal/${name}.ts`),
     witnesses: ["packages/core/test/**/*.ts"],
     judge: async (cwd) => {
       const first = tested(await run(cwd, tests("commit")))

@@ -7,8 +7,7 @@ import { type Context, createContext, Script } from "node:vm"
 const script = new Script("work()")
 let context: (Context & { work?: (() => unknown) | undefined }) | undefined
 
-/** Returns `undefined` if the work takes longer than this. Throws what the work throws. */
-export const within = <A>(millis: number, work: () => A): A | undefined => {
+const once = <A>(millis: number, work: () => A): A | undefined => {
   context ??= createContext({})
   context.work = work
   try {
@@ -18,5 +17,24 @@ export const within = <A>(millis: number, work: () => A): A | undefined => {
     throw error
   } finally {
     context.work = undefined
+  }
+}
+
+const cpuMillis = (): number => {
+  const { system, user } = (process as Partial<typeof process>).threadCpuUsage?.() ?? process.cpuUsage()
+  return (system + user) / 1_000
+}
+
+const maxStarts = 3
+
+/**
+ * Returns `undefined` if the work takes longer than this. Throws what the work throws. The engine's limit also runs while the process stands
+ * still, so work that has hardly had the processor starts again.
+ */
+export const within = <A>(millis: number, work: () => A): A | undefined => {
+  const began = cpuMillis()
+  for (let starts = 1; ; starts++) {
+    const result = once(millis, work)
+    if (result !== undefined || starts === maxStarts || cpuMillis() - began > millis / 4) return result
   }
 }

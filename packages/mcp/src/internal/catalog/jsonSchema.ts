@@ -109,20 +109,22 @@ const compileAsItIs = (schema: object): ValidateFunction | string => {
   for (const i of old ? [2, 3] : [0, 1, 2, 3]) {
     try {
       const compiled = within(maxMillis, () => {
-        const ajv = (instances[i] ??= withDecimals(makers[i]!()))
-        // a recursive schema may refer to itself by its id
-        if ("$id" in schema) ajv.addSchema(bare)
-        return ajv.compile(bare as AnySchema)
+        const ajv = instances[i] ?? withDecimals(makers[i]!())
+        // An interruption may break the instance. It also skips `finally`, so that nobody gets this instance again.
+        instances[i] = undefined
+        try {
+          // a recursive schema may refer to itself by its id
+          if ("$id" in schema) ajv.addSchema(bare)
+          return ajv.compile(bare as AnySchema)
+        } finally {
+          // otherwise the ids inside this schema would capture the references of the next one
+          ajv.removeSchema()
+          instances[i] = ajv
+        }
       })
-      if (compiled !== undefined) return compiled
-      // interrupted in the middle of its work, so its state may be broken
-      instances[i] = undefined
-      return tooLong
+      return compiled ?? tooLong
     } catch (error) {
       reason ||= error instanceof Error ? error.message : String(error)
-    } finally {
-      // otherwise the ids inside this schema would capture the references of the next one
-      instances[i]?.removeSchema()
     }
   }
   return reason

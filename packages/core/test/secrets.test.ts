@@ -256,3 +256,17 @@ it.effect("a report masks the credentials in the error of an HTTP client", () =>
     assert.deepStrictEqual([shown.includes("hunter2"), shown.includes("text/csv")], [false, true])
   })
 )
+
+it.effect("a replay gets the headers of a response, and of a request that the schema declares", () =>
+  Effect.gen(function* () {
+    const headers = { "next-token": "7" }
+    const failure = Schema.Struct({ method: Schema.String, headers: Schema.Record(Schema.String, Schema.String) })
+    const errors = [{ method: "GET", headers }, { response: { headers } }]
+    for (const error of errors) {
+      const handler = () => Effect.fail(error as never)
+      const Fails = Tool.make("fails", { failure, contract: Contract.readOnly, handler })
+      const run = Session.run(Effect.flip(Fanout.call(Fails)), { id: "s", log: Log.memory() })
+      assert.deepStrictEqual<unknown>([yield* run, yield* run], [error, error])
+    }
+  })
+)

@@ -32,8 +32,12 @@ export const sanitizeWhole = (u: unknown, onBytes?: Walk["onBytes"]): Json => vi
 /** Like {@link sanitize}, but never calls `toJSON`: an error may hold the URL of a request, with its credentials. */
 export const sanitizeError = (u: unknown): Json => visit(u, [], { left: 1_000_000, isError: true })
 
-/** Like {@link sanitizeWhole}, for an error that the log stores. */
-export const sanitizeWholeError = (u: unknown): Json => visit(u, [], { left: Infinity, isStoredError: true })
+/**
+ * Like {@link sanitizeWhole}, for an error that the log stores. A request in it loses its credentials, unless a schema
+ * has encoded it.
+ */
+export const sanitizeWholeError = (u: unknown, isEncoded: boolean): Json =>
+  visit(u, [], { left: Infinity, isStoredError: true, isEncoded })
 
 /**
  * How to show the parts of a report when they appear inside an error. Each function applies the schemas of the
@@ -57,6 +61,7 @@ interface Walk {
   hasHidden?: true
   readonly isError?: true
   readonly isStoredError?: true
+  readonly isEncoded?: boolean
   /** The failed fan-outs that this walk has written in full. */
   fanouts?: Set<Error>
   /** How many more values may be visited. */
@@ -108,7 +113,7 @@ const visit = (u: unknown, above: Array<object>, nodes: Walk): Json => {
     // an object such as a `URL` has no visible fields
     const isOpaque = typeof toJSON === "function" && Object.keys(object).length === 0 && nodes.isError !== true
     if (isOpaque) return visit(toJSON.call(object), above, nodes)
-    if (nodes.isError) return withoutCredentials(own(object, above, nodes))
+    if (nodes.isError || isStoredRequest(object, above, nodes)) return withoutCredentials(own(object, above, nodes))
     if (nodes.isShown !== true || !hasOwnJson(object)) return own(object, above, nodes)
     nodes.hasHidden = true
     const json = (toJSON as () => unknown).call(object)
@@ -121,6 +126,10 @@ const visit = (u: unknown, above: Array<object>, nodes: Walk): Json => {
     above.pop()
   }
 }
+
+/** A schema that lets an `Error` through has not described its fields. A response stays whole, because programs read its headers. */
+const isStoredRequest = (object: object, above: ReadonlyArray<object>, walk: Walk): boolean =>
+  walk.isStoredError === true && "method" in object && (!walk.isEncoded || above.some((one) => one instanceof Error))
 
 /** The error of an HTTP client holds the settings of its request. */
 const withoutCredentials = (json: Json): Json => {

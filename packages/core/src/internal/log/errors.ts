@@ -51,7 +51,7 @@ export const saveError = (error: unknown, tool: Tool.Any): SavedError => {
   const encoded = encode(error)
   // a schema that accepts anything cannot rebuild an `Error`
   if (Result.isSuccess(encoded) && !(isError(encoded.success) && codec.isEffectSchema(tool.failure))) {
-    const { json, ...shown } = codec.encodedBy(mask, sanitizeWholeError(encoded.success))
+    const { json, ...shown } = codec.encodedBy(mask, sanitizeWholeError(encoded.success, true))
     return { of: "tool", error: json as Json, ...(shown as { readonly shown?: Json }) }
   }
   return saveUndeclared(error, 3)
@@ -114,7 +114,7 @@ const isKept = (u: unknown, depth: number): boolean => {
 }
 
 const saveUndeclared = (error: unknown, depth: number): SavedError => {
-  if (isPlain(error)) return { of: "json", error: sanitizeWholeError(error) }
+  if (isPlain(error)) return { of: "json", error: sanitizeWholeError(error, false) }
   if (typeof error === "bigint") return { of: "bigint", digits: String(error) }
   if (beingSaved.has(error)) return { of: "other", tag: "FanoutError", message: "[circular]" }
   // anybody can construct or change a `FanoutError`, so reading one may throw

@@ -1,0 +1,66 @@
+/**
+ * The errors of real HTTP clients hold their requests. The log must not get the credentials.
+ */
+import { assert, it } from "@effect/vitest"
+import { Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
+import axios from "axios"
+import * as Effect from "effect/Effect"
+import * as FetchHttpClient from "effect/http/FetchHttpClient"
+import * as HttpClient from "effect/http/HttpClient"
+import * as HttpClientResponse from "effect/http/HttpClientResponse"
+import * as Logger from "effect/Logger"
+import * as Schema from "effect/Schema"
+import { z } from "zod"
+import { http } from "./clients/servers.ts"
+
+const secret = "hunter2"
+const headers = { authorization: `Bearer ${secret}`, "x-api-key": secret }
+
+const clients: Record<string, (url: string) => Promise<unknown>> = {
+  axios: (url) => axios.post(url, {}, { headers, proxy: false }),
+  "axios with a password": (url) => axios.post(url, {}, { auth: { username: "a", password: secret }, proxy: false }),
+  "a client whose settings are plain data": async (url) => {
+    const config = { method: "POST", headers }
+    const { status } = await fetch(url, config)
+    throw Object.assign(new Error(`status code ${status}`), { config })
+  },
+  HttpClient: (url) =>
+    HttpClient.post(url, { headers }).pipe(
+      Effect.flatMap(HttpClientResponse.filterStatusOk),
+      Effect.provide(FetchHttpClient.layer),
+      Effect.runPromise
+    )
+}
+
+const asCause = (cause: Schema.Codec<unknown, unknown>) => ({
+  failure: Schema.Struct({ cause }),
+  catch: (cause: unknown) => ({ cause })
+})
+
+const wrappings = {
+  thrown: {},
+  "without a schema": { catch: (error: unknown) => error },
+  "as an unknown cause": asCause(Schema.Unknown),
+  "as a cause that zod accepts": { ...asCause(Schema.Unknown), failure: z.object({ cause: z.unknown() }) },
+  "as a defect": asCause(Schema.Defect())
+}
+
+for (const [client, send] of Object.entries(clients))
+  it.each(Object.entries(wrappings))(
+    `the log gets no credentials from an error of ${client}, %s`,
+    async (_, wrapping) => {
+      using service = await http("refuses", (response) => response.writeHead(418).end())
+      const execute = () => send(`http://127.0.0.1:${service.port}`)
+      const Pay = Tool.fromPromise("pay", { ...(wrapping as object), contract: Contract.irreversible, execute })
+      const log = Log.memory()
+      const stored = await Session.run(Fanout.run(Plan.call(Pay)), { id: "s", log }).pipe(
+        Effect.flip,
+        Effect.andThen(log.read("s")),
+        Effect.provide(Logger.layer([])),
+        Effect.runPromise
+      )
+      const text = JSON.stringify(stored)
+      assert.match(text, /\b418 POST|status code 418/)
+      assert.isNull(new RegExp(`.{0,80}(?:${secret}|${btoa(`a:${secret}`)})`).exec(text)?.[0] ?? null)
+    }
+  )

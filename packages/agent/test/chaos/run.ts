@@ -49,7 +49,7 @@ const entriesOf = (log: Log.Log, closed: boolean) =>
   })
 
 const judge = (
-  { ledger, requests, yeses }: Awaited<ReturnType<typeof startService>>,
+  { ledger, requests, undos, yeses }: Awaited<ReturnType<typeof startService>>,
   reported: ReadonlyArray<Format.EffectReport>,
   entries: ReadonlyArray<Format.InboxEntry>
 ): ReadonlyArray<string> => {
@@ -78,11 +78,10 @@ const judge = (
     if (undo === undefined) return false
     const room: unknown = Object(undo.params).order
     const later = requests.slice(requests.findIndex((request) => request.key === key) + 1)
-    // a kill may come between the start of that booking and its request
-    const unsent = entries.filter((entry) => entry.key !== key && !requests.some((sent) => sent.key === entry.key))
-    return [...later.filter((sent) => sent.key !== key), ...unsent.map(({ params }) => Object(params) as Sent)].some(
-      ({ order }) => order === room
-    )
+    // After a kill between the start of that booking and its request, only its entry or its undo shows that it has begun.
+    const begun = [...undos, ...entries.map(({ key, params }) => ({ key, order: (Object(params) as Sent).order }))]
+    const unsent = begun.filter((one) => !requests.some((sent) => sent.key === one.key))
+    return [...later, ...unsent].some((one) => one.key !== key && one.order === room)
   }
   return [
     ...[...byOrder].flatMap(([what, { length }]) => {

@@ -19,7 +19,8 @@ export const startService = async (random: () => number) => {
   const faults = { declined: 0, lostRequests: 0, lostAnswers: 0, failedUndos: 0, failedProbes: 0 }
   /** Every request for a change, and every approval of a user by the id of its question. */
   const [requests, yeses] = [new Array<Sent>(), new Map<string, Sent>()]
-  const service = { ledger, requests, yeses, faults, isHealthy: false, isOpen: true }
+  const undos: Array<Omit<Sent, "tool">> = []
+  const service = { ledger, requests, undos, yeses, faults, isHealthy: false, isOpen: true }
   const strikes = (fault: keyof typeof faults, share: number) =>
     !service.isHealthy && random() < share && ++faults[fault] > 0
   const server = createServer((request, response) => {
@@ -36,6 +37,7 @@ export const startService = async (random: () => number) => {
             made.some(({ isUndone }) => !isUndone)
           )
     if (pathname === "/undo") {
+      undos.push({ order, key })
       if (strikes("failedUndos", 0.5)) return answer(503)
       for (const change of made) change.isUndone = true
       return answer(200)

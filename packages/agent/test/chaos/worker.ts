@@ -48,7 +48,7 @@ const Mail = toolOf("mail", { isAnswer: (error) => error instanceof Declined })
 const Book = toolOf("book", {
   ...byTag,
   resource: ({ order }) => order,
-  compensate: ({ key }) => ask("undo", { key }),
+  compensate: ({ key, params }) => ask("undo", { key, order: Object(params).order }),
   probe
 })
 /** Its second step always fails, so every booking should be undone. */

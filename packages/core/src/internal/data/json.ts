@@ -36,7 +36,7 @@ export const sanitizeError = (u: unknown): Json => visit(u, [], { left: 1_000_00
  * Like {@link sanitizeWhole}, for an error that the log stores. A request in it loses its credentials, unless a schema
  * has encoded it.
  */
-export const sanitizeWholeError = (u: unknown, isEncoded: boolean): Json =>
+export const sanitizeWholeError = (u: unknown, isEncoded: boolean = false): Json =>
   visit(u, [], { left: Infinity, isStoredError: true, isEncoded })
 
 /**

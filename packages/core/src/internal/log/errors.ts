@@ -114,7 +114,7 @@ const isKept = (u: unknown, depth: number): boolean => {
 }
 
 const saveUndeclared = (error: unknown, depth: number): SavedError => {
-  if (isPlain(error)) return { of: "json", error: sanitizeWholeError(error, false) }
+  if (isPlain(error)) return { of: "json", error: sanitizeWholeError(error) }
   if (typeof error === "bigint") return { of: "bigint", digits: String(error) }
   if (beingSaved.has(error)) return { of: "other", tag: "FanoutError", message: "[circular]" }
   // anybody can construct or change a `FanoutError`, so reading one may throw

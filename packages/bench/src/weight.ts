@@ -55,6 +55,11 @@ compare("an empty Node", [
   )
 ])
 
-const [, input] = /^```ts\n([\s\S]*?)^```/m.exec(readFileSync(join(cwd, "README.md"), "utf8"))!
-const bundle = execSync("npx --yes esbuild@0.28.2 --bundle --minify --format=esm --platform=node", { cwd, input })
-console.log(`the README's example, bundled: ${(gzipSync(bundle).length / 1000).toFixed(0)} kB gzipped`)
+const examples = [...readFileSync(join(cwd, "README.md"), "utf8").matchAll(/^```ts\n([\s\S]*?)^```/gm)]
+const esbuild = "npx --yes esbuild@0.28.2 --bundle --minify --format=esm --platform=node --loader=ts"
+for (const name of ["@toolscope/promise", "@toolscope/agent"]) {
+  const input = examples.find(([, code]) => code!.includes(`from "${name}"`))?.[1]
+  if (input === undefined) throw new Error(`README.md has no example that imports ${name}`)
+  const bundle = execSync(esbuild, { cwd, input, maxBuffer: Infinity })
+  console.log(`the README's example of ${name}, bundled: ${(gzipSync(bundle).length / 1000).toFixed(0)} kB gzipped`)
+}

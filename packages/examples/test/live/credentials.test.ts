@@ -51,7 +51,7 @@ for (const [client, send] of Object.entries(clients))
     async (_, wrapping) => {
       using service = await http("refuses", (response) => response.writeHead(418).end())
       const execute = () => send(`http://127.0.0.1:${service.port}`)
-      const Pay = Tool.fromPromise("pay", { ...(wrapping as object), contract: Contract.irreversible, execute })
+      const Pay = Tool.fromPromise("pay", { ...wrapping, contract: Contract.irreversible, execute })
       const log = Log.memory()
       const stored = await Session.run(Fanout.run(Plan.call(Pay)), { id: "s", log }).pipe(
         Effect.flip,

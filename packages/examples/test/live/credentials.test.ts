@@ -48,7 +48,7 @@ const wrappings = {
 for (const [client, send] of Object.entries(clients))
   it.each(Object.entries(wrappings))(
     `the log gets no credentials from an error of ${client}, %s`,
-    async (_, wrapping) => {
+    async (_, wrapping: object) => {
       using service = await http("refuses", (response) => response.writeHead(418).end())
       const execute = () => send(`http://127.0.0.1:${service.port}`)
       const Pay = Tool.fromPromise("pay", { ...wrapping, contract: Contract.irreversible, execute })

@@ -37,6 +37,8 @@ export interface Result {
   readonly effects: number
   /** Effects of which nobody knows whether they happened. */
   readonly unknown: number
+  /** Requests that the service refused, because they came after their `landsWithin`. */
+  readonly late: number
   /** How long sessions waited for another runner after theirs was gone, in milliseconds, by what had happened to it. */
   readonly takeovers: { readonly [F in Fault]?: ReadonlyArray<number> }
   readonly problems: ReadonlyArray<string>
@@ -253,6 +255,7 @@ export const chaos = async ({ lease, onRound, rounds, seed }: Options): Promise<
     sessions: sessions.length,
     effects: effects.length,
     unknown: effects.filter(({ state }) => state === "unknown").length,
+    late: [...vendor.ledger.values()].flat().filter(({ op }) => op === "late").length,
     takeovers,
     problems
   }

@@ -17,7 +17,8 @@ export const judge = (runs: ReadonlyArray<Session.StoredRun>, ledger: ReadonlyAr
         const acted = ledger.filter((entry) => entry.op === "act" && entry.key === key).length
         const isUndone = ledger.findLast((entry) => entry.key === key)?.op === "undo"
         // the service recognizes the key of a keyed tool
-        if (acted > 1 && tool !== "keyed") problems.push(`${call}: ${key} happened ${acted} times`)
+        if (acted > 1 && tool !== "keyed")
+          problems.push(`${call}: ${key} happened ${acted} times: ${JSON.stringify(ledger)}`)
         // what was left behind may be undone after the report
         if (state === "committed" && (acted === 0 || (isUndone && !leftBehind)))
           problems.push(`${call}: ${key} is committed, and is not there`)

@@ -4,6 +4,7 @@
 import { Attempt, Commit, Contract, Fanout, Plan, Question, Report, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import { landsWithin } from "./vendor.ts"
 
 /** Asks the outside world at `vendor` to do something for the session `id`. */
 export type Request = (op: string, key: string, more?: Readonly<Record<string, string>>) => Effect.Effect<boolean>
@@ -11,8 +12,9 @@ export type Request = (op: string, key: string, more?: Readonly<Record<string, s
 export const requestTo =
   (vendor: string, id: string): Request =>
   (op, key, more = {}) => {
+    const begun = String(Date.now())
     const answer = Effect.tryPromise(async () => {
-      const query = new URLSearchParams({ key, ...more })
+      const query = new URLSearchParams({ key, begun, ...more })
       const response = await fetch(`${vendor}/${id}/${op}?${query.toString()}`)
       return (await response.text()) === "true"
     })
@@ -66,13 +68,13 @@ export const programOf = (request: Request, seed: number, slow = 1): Effect.Effe
     ...[
       acting("once", Contract.irreversible),
       acting("keyed", Contract.make({ effect: "additive", repeat: "keyed" })),
-      acting("probed", Contract.make({ effect: "mutating", probe, landsWithin: 100 })),
+      acting("probed", Contract.make({ effect: "mutating", probe, landsWithin })),
       Undoable,
       Gate,
       Tool.make("gateOnce", { parameters, contract: Contract.make(marked), handler: ({ millis }) => atGate(millis) }),
       Tool.make("gateProbed", {
         parameters,
-        contract: Contract.make({ ...marked, probe, landsWithin: 100 }),
+        contract: Contract.make({ ...marked, probe, landsWithin }),
         handler: ({ millis }) => atGate(millis)
       }),
       Tool.make("asks", {

@@ -5,9 +5,15 @@ import { once } from "node:events"
 import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
 
+/**
+ * What the tools with a probe declare, in milliseconds. A process that freezes while it sends can deliver at any time, so only the service can make
+ * this true: it refuses a request that was already this old when a probe did not find it.
+ */
+export const landsWithin = 100
+
 export interface Entry {
-  /** `told`: what the program learned of a fan-out. */
-  readonly op: "act" | "undo" | "told" | "up"
+  /** `told`: what the program learned of a fan-out. `late`: a change that was refused for its age. */
+  readonly op: "act" | "undo" | "told" | "up" | "late"
   readonly key: string
   readonly detail: string
 }
@@ -24,6 +30,7 @@ export interface Vendor {
 export const startVendor = async (): Promise<Vendor> => {
   const ledger = new Map<string, Array<Entry>>()
   const onUp = new Map<string, () => void>()
+  const missedAt = new Map<string, number>()
   const server = createServer((request, response) => {
     const { pathname, searchParams } = new URL(request.url!, "http://vendor")
     const [, session = "", op = ""] = pathname.split("/")
@@ -31,7 +38,14 @@ export const startVendor = async (): Promise<Vendor> => {
     ledger.set(session, entries)
     const key = searchParams.get("key") ?? ""
     if (op === "probe") {
-      response.end(String(entries.some((entry) => entry.op === "act" && entry.key === key)))
+      const isThere = entries.some((entry) => entry.op === "act" && entry.key === key)
+      if (!isThere) missedAt.set(key, Date.now())
+      response.end(String(isThere))
+      return
+    }
+    if (op === "act" && Number(searchParams.get("begun")) + landsWithin <= (missedAt.get(key) ?? 0)) {
+      entries.push({ op: "late", key, detail: "" })
+      response.end("false")
       return
     }
     entries.push({ op: op as Entry["op"], key, detail: searchParams.get("detail") ?? "" })

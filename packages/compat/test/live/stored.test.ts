@@ -25,6 +25,7 @@ import { recordedVersions, recordOf } from "../../src/checkout.ts"
 import { chat, encryption, Invoice, invoice, order, trip } from "../stored/programs.ts"
 import { answerAfter, reply, service } from "../stored/since-0.2.ts"
 import { bank, eventsAfter } from "../stored/since-0.3.ts"
+import { clerk } from "../stored/since-0.4.ts"
 import { ledger } from "../stored/tools.ts"
 
 const tools = join(import.meta.dirname, "../stored/tools.ts")
@@ -85,10 +86,34 @@ const continuesSince03 = (log: Chat.Store) =>
     assert.deepStrictEqual(ledger, ["mail", "mail"])
   })
 
+const continuesSince04 = (log: Log.Log) =>
+  Effect.gen(function* () {
+    ledger.length = 0
+    yield* Effect.flip(clerk(log, "another"))
+    // an unexplained error holds another session only for a day
+    assert.deepStrictEqual(
+      ledger.filter((line) => line !== "vague 1"),
+      ["declined 1"]
+    )
+
+    ledger.length = 0
+    const [approval] = yield* Session.questions(log, "fates")
+    yield* Session.answer(log, "fates", approval!.id, true)
+    assert.propertyVal(yield* clerk(log, "fates"), "text", "Done.")
+    assert.deepStrictEqual(ledger, ["mail"])
+    const { items } = yield* Inbox.list(log, { kinds: ["doubt", "error"], session: "fates" })
+    expect(Object.fromEntries(items.map((entry) => [entry.tool, entry]))).toMatchObject({
+      lost: { kind: "doubt" },
+      bare: { kind: "doubt" },
+      declined: { kind: "error", refused: true },
+      vague: { kind: "error", unexplained: true }
+    })
+  })
+
 describe.each(recordedVersions())("what %s stored", (version) => {
   const continuesAll = (log: Chat.Store) =>
     Effect.forEach(
-      [continuesBoth, continuesSince02, continuesSince03].slice(0, Number(version.split(".")[1])),
+      [continuesBoth, continuesSince02, continuesSince03, continuesSince04].slice(0, Number(version.split(".")[1])),
       (check) => Effect.scoped<void, unknown, Scope.Scope>(check(log))
     )
   let at: (file: string) => string

@@ -17,6 +17,7 @@ import { startPostgres } from "../../../durable/test/postgres.ts"
 import { chat, encryption, Invoice, invoice, order, plan, trip } from "./programs.ts"
 import * as Since02 from "./since-0.2.ts"
 import * as Since03 from "./since-0.3.ts"
+import * as Since04 from "./since-0.4.ts"
 
 const at = (file: string) => join(process.argv[2]!, file)
 const anonymise = "UPDATE toolscope_sessions SET host = 'elsewhere', pid = 0"
@@ -30,6 +31,7 @@ const fill = (log: Chat.Store) =>
       yield* Agent.send(log, "chat", message)
       yield* Effect.exit(Session.run(chat, { id: "chat", log }))
     }
+    yield* Since04.record(log)
     yield* Since03.record(log)
     // last, because the next chat service would take over its background call
     yield* Since02.record(log)

@@ -74,7 +74,7 @@ export interface Subject<Env, A, E, SE, IE, SR, PR, IR> {
   /** Creates the environment of one run. Never interrupted. */
   readonly setup: Effect.Effect<Env, SE, SR>
   readonly program: (env: Env) => Effect.Effect<A, E, PR>
-  /** Fails if the program left something wrong. `exit` is how the program ended. */
+  /** Fails, throws or yields `false` if the program left something wrong. `exit` is how the program ended. */
   readonly invariant: (env: Env, exit: Exit.Exit<A, E>, moment: Moment) => Effect.Effect<unknown, IE, IR>
 }
 
@@ -155,8 +155,11 @@ const replay = ({ step }: Moment): string =>
 
 type Requires<R> = Exclude<R, Scope.Scope>
 
+type Verdict<E, R> = Effect.Effect<unknown, E, R> | PromiseLike<unknown> | boolean | void
+
 /**
- * Runs a program once without an interruption, and once per step with one. Checks the invariant after each run.
+ * Runs a program once without an interruption, and once per step with one. Checks the invariant after each run:
+ * `false`, a throw, a rejection and a failed Effect all break it.
  *
  * Fails with {@link SweepError}. The message names the call, the function, and the option that replays the failure alone.
  *
@@ -181,13 +184,17 @@ type Requires<R> = Exclude<R, Scope.Scope>
  * @since 0.1.0
  */
 export const everyStep: {
-  <A, E, IE, PR, IR>(
+  <A, E, IE = never, PR = never, IR = never>(
     program: Effect.Effect<A, E, PR>,
-    invariant: (exit: Exit.Exit<A, E>, moment: Moment) => Effect.Effect<unknown, IE, IR>,
+    invariant: (exit: Exit.Exit<A, E>, moment: Moment) => Verdict<IE, IR>,
     options?: Options
   ): Effect.Effect<Swept, SweepError, Requires<PR | IR>>
-  <Env, A, E, SE, IE, SR, PR, IR>(
-    subject: Subject<Env, A, E, SE, IE, SR, PR, IR>,
+  <Env, A, E, SE, IE = never, SR = never, PR = never, IR = never>(
+    subject: {
+      readonly setup: Effect.Effect<Env, SE, SR>
+      readonly program: (env: Env) => Effect.Effect<A, E, PR>
+      readonly invariant: (env: Env, exit: Exit.Exit<A, E>, moment: Moment) => Verdict<IE, IR>
+    },
     options?: Options
   ): Effect.Effect<Swept, SweepError, Requires<SR | PR | IR>>
 } = (...args: ReadonlyArray<any>): Effect.Effect<Swept, SweepError, any> => {

@@ -46,6 +46,7 @@ export interface Subject<World> extends People {
 
 /**
  * Plays a chat once undisturbed, and then once for each crash, lost answer, stop, and failure of an undo or a probe.
+ * `faults: "all"` also disturbs each HTTP request, and fails the model at each turn.
  * Rejects with a {@link FaultError} at the first run that breaks the invariant, diverges or hangs.
  *
  * @since 0.4.0
@@ -62,9 +63,7 @@ export const everyFault = async <World>(subject: Subject<World>, options: FaultO
     setup: awaited(subject.setup),
     start: (world: World, log) => awaited(async () => ({ chat: chatOf(await subject.start(world), subject, log) })),
     invariant: (world: World, exit, aftermath) =>
-      Effect.flatMap(exit, (events: ReadonlyArray<ChatEvent>) =>
-        awaited(() => subject.invariant(world, events, aftermath))
-      )
+      exit._tag === "Success" ? subject.invariant(world, exit.value as ReadonlyArray<ChatEvent>, aftermath) : exit
   }
   return Effect.runPromise(search(swept, options))
 }

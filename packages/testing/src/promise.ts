@@ -43,6 +43,7 @@ const settledOf = <A>(exit: Exit.Exit<A, unknown>): PromiseSettledResult<A> =>
 
 /**
  * Runs a program once undisturbed, and then once for each crash, lost answer, stop, and failure of an undo or a probe.
+ * `faults: "all"` also disturbs each HTTP request.
  * Rejects with a {@link FaultError} at the first run that breaks the invariant, diverges or hangs.
  *
  * @since 0.4.0
@@ -65,7 +66,7 @@ export const everyFault = async <World, A>(
     ...subject,
     setup: awaited(subject.setup),
     start: (world: World) => awaited(() => start(world)),
-    invariant: (world: World, exit, aftermath) => awaited(() => subject.invariant(world, settledOf<A>(exit), aftermath))
+    invariant: (world: World, exit, aftermath) => subject.invariant(world, settledOf<A>(exit), aftermath)
   }
   return Effect.runPromise(search(swept, options))
 }

@@ -9,9 +9,17 @@ import { check } from "../chat/check.ts"
 import { serviceOf } from "../chat/createChats.ts"
 import { SweptLog } from "../chat/optional.ts"
 import { type Scripted, scriptedModel } from "../chat/scriptedModel.ts"
+import { Stores, type Within } from "../chat/stores.ts"
 import type { ChatModels, ChatsOptions, ChatTools } from "../chat/types.ts"
 
 export type ChatEvent = Chat.Event
+
+/** A sweep recognises the requests of a tool by their asynchronous context, so a swept chat must stay in it. */
+class SweptStores extends Stores {
+  override of(): Within {
+    return (run) => run()
+  }
+}
 
 export const chatOf = Effect.fnUntraced(function* (
   given: Partial<ChatsOptions<ChatTools, ChatModels>>,
@@ -23,5 +31,5 @@ export const chatOf = Effect.fnUntraced(function* (
   const isScripted = scripted.script !== undefined || scripted.stubborn !== undefined
   const model = (isScripted ? undefined : given.model) ?? scriptedModel(scripted, yield* Harness)
   const options = { log: ":memory:", user: () => undefined, ...given, model } as ChatsOptions
-  return yield* Effect.provideService(serviceOf(check(options)), SweptLog, log)
+  return yield* Effect.provideService(serviceOf(check(options), new SweptStores()), SweptLog, log)
 })

@@ -6,6 +6,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { Contract, Done } from "../../Contract.ts"
 import type { CallSpec } from "../plan/node.ts"
+import { roleOf } from "../tool/roles.ts"
 import { exempt } from "../tool/rules.ts"
 import type { Run } from "./runState.ts"
 
@@ -14,6 +15,8 @@ export interface SiteCall {
   readonly contract: Contract
   readonly params: unknown
   readonly isStep: boolean
+  /** Whether an agent asks its model. A tool of the application may have the same name. */
+  readonly isModel: boolean
   /** Milliseconds after which a silent attempt has timed out and was left behind. May be infinite. */
   readonly limit: number
 }
@@ -45,6 +48,7 @@ export const siteCallOf = (run: Run, spec: CallSpec, drain: number): SiteCall =>
   contract: spec.contract,
   params: spec.paramsJson,
   isStep: spec.node.options.isStep === true,
+  isModel: spec.tool.name === "model" && roleOf(spec.tool) !== undefined,
   limit: Math.min(run.timeoutOf(spec), spec.terms.totalTimeout ?? Infinity) + drain
 })
 

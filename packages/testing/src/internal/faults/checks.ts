@@ -12,6 +12,7 @@ const isTexts = (u: unknown): boolean => Array.isArray(u) && u.every(isString)
 const positive = ["a whole number of at least 1", (u: unknown) => Number.isInteger(u) && (u as number) >= 1] as const
 
 const ofOptions: Rules = {
+  faults: ['"all"', (u) => u === "all"],
   depth: ["1 or 2", (u) => u === 1 || u === 2],
   sample: positive,
   seed: ["a string or a number", (u) => isString(u) || typeof u === "number"],

@@ -1,7 +1,7 @@
 /**
  * The sweep of faults for Effect, which the module `Sweep` exports.
  */
-import type { Tool } from "@toolscope/core"
+import type { Log, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import type * as Layer from "effect/Layer"
@@ -67,7 +67,8 @@ export interface FaultSubject<
  * - a crash before and after each write of the log, and a restart;
  * - a lost answer, a late answer and a stop at each write of a tool;
  * - a failure of each undo and probe, including those that only another fault leads to;
- * - each {@link request}, lost before or after it acts.
+ * - each {@link request}, lost before or after it acts;
+ * - with `faults: "all"`, four faults of each HTTP request, and two of the model at each turn.
  *
  * Fails with a {@link FaultError} at the first run that breaks the invariant, diverges or hangs.
  *
@@ -90,23 +91,21 @@ export interface FaultSubject<
 export const everyFault = <World, A, E = never, R = never, S = never, RS = never, RW = never, RI = never>(
   subject: FaultSubject<World, A, E, R, S, RS, RW, RI>,
   options: FaultOptions = {}
-): Effect.Effect<FaultsSwept, FaultError, Exclude<Exclude<R, S> | RS | RW | RI, Scope.Scope>> =>
+): Effect.Effect<FaultsSwept, FaultError, Exclude<Exclude<Exclude<R, S> | RS, Log.Current> | RW | RI, Scope.Scope>> =>
   Effect.andThen(check(subject, options, { setup: ["an Effect", Effect.isEffect] }), () =>
     search(
       {
         ...subject,
         start: (world: World, log) => Effect.sync(() => subject.start(world, log)),
-        invariant: (world: World, exit, aftermath) => {
-          const verdict = subject.invariant(world, exit, aftermath)
-          return Effect.isEffect(verdict) ? verdict : Effect.promise(() => Promise.resolve(verdict))
-        }
+        invariant: (world: World, exit, aftermath) => subject.invariant(world, exit, aftermath)
       },
       options
     )
   )
 
 /**
- * Marks a request of a fake service. {@link everyFault} loses it once before it runs and once after, and fails it with `error()`:
+ * Marks a request of a fake service, or of a client that does not use HTTP.
+ * {@link everyFault} loses it once before it runs and once after, and fails it with `error()`:
  * the error that your real client has for a broken connection. Outside a sweep, this is `effect` itself.
  *
  * @since 0.4.0

@@ -23,8 +23,17 @@ const table = {
     "loss of": ["lost requests", "% was lost before the service acted"],
     "lost answer of": ["lost requests", "% reached the service, but its answer was lost"]
   },
-  // the runtime asks a probe again before it believes a no, so one lost request would show nothing
-  lookup: { "outage from": ["lost requests", "% was lost in an outage of its service"] }
+  lookup: { "outage from": ["lost requests", "% was lost in an outage of its service"] },
+  http: {
+    "refusal of": ["refused requests", "% was refused before it was sent"],
+    "lost answer of": ["lost requests", "% reached the service, but its answer was lost"],
+    "503 before": ["503s before acting", "% was answered with 503 before the service acted"],
+    "503 after": ["503s after acting", "% was answered with 503 after the service had acted"]
+  },
+  model: {
+    "outage of": ["model failures", "% was down for longer than the agent retries"],
+    "failure of": ["model failures", "% failed, because its quota was exhausted"]
+  }
 } as const
 
 /** How many requests in a row an outage loses. */
@@ -41,6 +50,10 @@ export interface Point {
   readonly words: string
   /** True for an undo, a probe and their requests, which most programs reach only after a fault. */
   readonly isRemedy: boolean
+  /** A fault here also strikes the next requests. The runtime asks a probe again before it believes a no. */
+  readonly beginsOutage?: boolean
+  /** Only a request has this field: the name of its tool, if it has one. */
+  readonly sender?: string | undefined
 }
 
 export interface Fault {
@@ -50,6 +63,10 @@ export interface Fault {
   readonly group: string
   readonly words: string
 }
+
+export const reachesService = ({ how }: Fault): boolean => how === "lost answer of" || how === "503 after"
+
+export const answersWith503 = ({ how }: Fault): boolean => how === "503 before" || how === "503 after"
 
 export const faultsAt = (point: Point): ReadonlyArray<Fault> =>
   Object.entries<readonly [string, string]>(table[point.kind]).map(([how, [group, words]]) => ({

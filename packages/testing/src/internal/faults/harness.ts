@@ -7,14 +7,15 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type { Fault, Point } from "./faults.ts"
+import type { AskModel } from "./modelFaults.ts"
 import { ambient, type Process } from "./process.ts"
 import { CurrentWork, type RealTime, type Work } from "./realTime.ts"
-import { isTool, show, textOf } from "./trial.ts"
+import { show, textOf, theModel } from "./trial.ts"
 
 const wordsOf = ({ kind }: Site, call: SiteCall | undefined): string => {
   if (call === undefined) return `the ${kind} of a call that had not begun`
   if (call.isStep) return `the step \`${call.tool}\``
-  if (!isTool(call)) return "the model"
+  if (call.isModel) return theModel
   return kind === "handler" ? `\`${call.tool}\`` : `the ${kind} of \`${call.tool}\``
 }
 
@@ -65,7 +66,7 @@ const enter = (process: Process, work: Work): Effect.Effect<void> =>
     process.world.first(() => resume(Effect.sync(() => ambient.enterWith({ process, work }))))
   })
 
-export const harnessOf = (process: Process, realTime: RealTime): Harness => ({
+export const harnessOf = (process: Process, realTime: RealTime, askModel: AskModel): Harness => ({
   onDeath: (release) => void process.atDeath.push(release),
   spare: (contract) => void process.spared.add(contract),
   refuse: (why) => process.trial.fail("BadTest", why),
@@ -76,21 +77,24 @@ export const harnessOf = (process: Process, realTime: RealTime): Harness => ({
     if (site.call !== undefined) trial.calls.set(site.key, site.call)
     const call = trial.calls.get(site.key)
     const words = wordsOf(site, call)
-    const work: Work = { words, kind: site.kind, inner: 0 }
+    const work: Work = { words, kind: site.kind, key: site.key, tool: call?.tool, inner: 0 }
+    const isModel = call?.isModel === true
     const watched = (): ReturnType<typeof begin> => {
-      const isModel = words === "the model"
       if (!isModel) trial.tell({ _tag: "began", site, call, words })
       return Effect.onExit(ambient.run({ process, work }, begin), (exit) =>
         Effect.sync(() => {
           trial.tell(`${words} ${isModel && Exit.isSuccess(exit) ? "answered" : endOf(exit)}`)
-          if (site.kind === "handler" && Exit.isFailure(exit) && !Cause.hasInterruptsOnly(exit.cause))
-            trial.failed.set(words, textOf(exit.cause))
+          if (Exit.isFailure(exit) && Cause.hasInterruptsOnly(exit.cause)) return
+          work.end = Exit.isSuccess(exit) ? "returned" : "failed"
+          if (site.kind === "handler" && Exit.isFailure(exit)) trial.failed.set(words, textOf(exit.cause))
         })
       )
     }
     const point = pointOf(site, call?.tool ?? "a call", words)
     const fault = point && trial.reach(point)
-    const effect = fault === undefined ? watched() : disturbed(process, site, fault, watched)
+    // the tool that calls a model declares AiError as its failure
+    const run = isModel && trial.hasAllFaults ? () => askModel(watched) as ReturnType<typeof begin> : watched
+    const effect = fault === undefined ? run() : disturbed(process, site, fault, watched)
     return Effect.withFiber((fiber) => {
       const outer = fiber.getRef(CurrentWork) ?? { inner: 0 }
       const end = Effect.sync(() => {

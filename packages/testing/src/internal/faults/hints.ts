@@ -2,6 +2,7 @@
  * Names the promises of a contract on which a run has relied. One of them is usually the bug. Pure.
  */
 import { Contract } from "@toolscope/core"
+import { explainRequests } from "./http/hints.ts"
 import type { Line, Trial } from "./trial.ts"
 
 type Began = Extract<Line, { readonly _tag: "began" }>
@@ -29,17 +30,24 @@ const ofNewCall = ({ call, site, words }: Began): string | undefined => {
   return `${words} was called again under a new key. If that is the same change, check its identity, its probe, and the errors that count as refusals.`
 }
 
+const afterModelFault = ({ call, site, words }: Began): string | undefined => {
+  if (site.kind !== "handler" || call === undefined || call.contract.effect === "none") return undefined
+  return `${words} was called again after the model had failed. Does a retry or a fallback begin the job anew? Name the job with Session.resumable(id), and retry around that.`
+}
+
 export const hintsOf = ({ finding, lines, struck }: Trial): ReadonlyArray<string> => {
   if (finding?._tag === "Diverged")
     return ["a program runs again from the top. Read the time, random values and other input inside a step."]
   if (finding?._tag !== "InvariantFailed" || struck.length === 0) return []
   const first = lines.findIndex(({ _tag }) => _tag === "fault")
-  const hints = lines.flatMap((line, at) => {
+  const explainNewCall = struck.every(({ point }) => point.kind === "model") ? afterModelFault : ofNewCall
+  const ofCalls = lines.flatMap((line, at) => {
     if (line._tag !== "began" || at < first) return []
     const earlier = lines.slice(0, at).filter((one): one is Began => one._tag === "began" && one.words === line.words)
     if (earlier.some(({ site }) => site.key === line.site.key)) return ofRepeat(line) ?? []
-    return earlier.length > 0 ? (ofNewCall(line) ?? []) : []
+    return earlier.length > 0 ? (explainNewCall(line) ?? []) : []
   })
+  const hints = [...explainRequests(lines), ...ofCalls]
   if (hints.length > 0) return [...new Set(hints)]
   if (lines.slice(first).some((line) => line._tag === "began" && line.site.kind === "undo"))
     return ["an undo ran. Does it work in a new process, without the value of its call, and if nothing had happened?"]

@@ -17,9 +17,18 @@ import { CurrentWork, type Work } from "./realTime.ts"
 import type { Client, Store, Write } from "./storage.ts"
 import type { Trial } from "./trial.ts"
 
+/** The place from which code sends its requests. */
+export interface Sender {
+  readonly process: Process
+  readonly work?: Work | undefined
+  /** Inside a marked request. */
+  readonly isInService?: true
+  /** Inside a `fetch` that the trial already knows. */
+  readonly isAnnounced?: true
+}
+
 /** Tells promises, which have no fiber, where they run. */
-export const ambient: AsyncLocalStorage<{ readonly process: Process; readonly work?: Work | undefined }> =
-  new AsyncLocalStorage()
+export const ambient: AsyncLocalStorage<Sender> = new AsyncLocalStorage()
 
 export const CurrentProcess: Context.Reference<Process | undefined> = Context.Reference<Process | undefined>(
   "@toolscope/testing/CurrentProcess",
@@ -38,6 +47,8 @@ export class Process implements Client {
   /** The marked requests that their services are working on. */
   requests = 0
   isDead = false
+  /** A process is also dead after its normal end. */
+  hasCrashed = false
 
   constructor(trial: Trial, world: World) {
     this.trial = trial
@@ -51,6 +62,7 @@ export class Process implements Client {
     if (fault?.how !== "crash before") store()
     if (fault === undefined) return
     this.trial.tell({ _tag: "fault", fault, write })
+    this.hasCrashed = true
     this.kill()
   }
 

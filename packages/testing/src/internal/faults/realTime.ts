@@ -5,15 +5,29 @@
 import type { Site } from "@toolscope/core/internal/shared/sweep"
 import * as Context from "effect/Context"
 
-/** A handler, commit, undo or probe that has begun and not ended. */
-export interface Work {
+/** Something for which the virtual clock waits. */
+interface Wait {
   readonly words: string
-  readonly kind: Site["kind"]
+  /** Tells it from others with the same words, in every trial. */
+  readonly name?: string
   /** How many things of the virtual world it waits for: sleeps, and other work. */
   inner: number
   /** The real time since which it has held the clock. */
   since?: number
   isOvertaken?: true
+}
+
+/** A handler, commit, undo or probe. */
+export interface Work extends Wait {
+  readonly kind: Site["kind"]
+  readonly key: string
+  readonly tool: string | undefined
+  end?: "returned" | "failed"
+}
+
+/** An HTTP request, or the reading of its answer. */
+export interface Flight extends Wait {
+  hasLanded: () => boolean
 }
 
 export const CurrentWork: Context.Reference<Work | undefined> = Context.Reference<Work | undefined>(
@@ -25,8 +39,8 @@ export class RealTime {
   private readonly patience: number
   /** How long each kind of work took the last time. The first time may include the start of a worker. */
   private readonly took = new Map<string, number>()
-  /** Work that has exhausted our patience once, and so may wait for its stop. */
-  readonly silent: Set<string> = new Set()
+  /** Work that has exhausted our patience once, and so may wait for its stop: its words, by its name. */
+  readonly silent: Map<string, string> = new Map()
 
   constructor(patience: number) {
     this.patience = patience
@@ -37,17 +51,18 @@ export class RealTime {
     return Math.min(2 * Math.max(0, ...this.took.values()), this.patience) + 2
   }
 
-  holds(work: Work, onOvertaken: () => void): boolean {
+  holds(work: Wait, onOvertaken: () => void): boolean {
     if (work.inner > 0 || work.isOvertaken) return false
+    const name = work.name ?? work.words
     work.since ??= performance.now()
-    if (performance.now() - work.since < (this.silent.has(work.words) ? this.margin : this.patience)) return true
-    this.silent.add(work.words)
+    if (performance.now() - work.since < (this.silent.has(name) ? this.margin : this.patience)) return true
+    this.silent.set(name, work.words)
     work.isOvertaken = true
     onOvertaken()
     return false
   }
 
-  ended({ isOvertaken, since, words }: Work): void {
+  ended({ isOvertaken, since, words }: Wait): void {
     if (since !== undefined && !isOvertaken) this.took.set(words, performance.now() - since)
   }
 }

@@ -16,6 +16,7 @@ const [maxLines, maxWidth] = [50, 240]
 
 const wordsOf = (trial: Trial, line: Line): Effect.Effect<string, Log.LogError> => {
   if (line._tag === "text") return Effect.succeed(line.text)
+  if (line._tag === "sent") return Effect.succeed(`${line.words} began`)
   if (line._tag === "fault")
     return line.write ? crashWords(trial, line.fault, line.write) : Effect.succeed(line.fault.words)
   const params = show(line.site.kind === "handler" ? (line.site.call.params ?? {}) : {})
@@ -67,7 +68,7 @@ export const reportOf = Effect.fnUntraced(function* (
       oneLine(`open in the inbox: ${entry.kind} of \`${entry.tool}\` (${entry.why ?? "the runtime is still trying"})`)
     ),
     ...hintsOf(trial).map((hint) => `check: ${hint}`),
-    `repeat this run: { only: ${JSON.stringify(only)}${seed === undefined ? "" : `, seed: ${JSON.stringify(seed)}`} }`
+    `repeat this run: { ${trial.hasAllFaults ? 'faults: "all", ' : ""}only: ${JSON.stringify(only)}${seed === undefined ? "" : `, seed: ${JSON.stringify(seed)}`} }`
   ]
   if (trace?._tag === "Success") message.push(`draw it: toolscope trace ${quoted(trace.success)} --html trace.html`)
   if (trace?._tag === "Failure") message.push(`its trace could not be written: ${String(trace.failure)}`)

@@ -5,17 +5,28 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Scheduler from "effect/Scheduler"
-import type { Fault } from "./faults.ts"
+import type { Fault, Point } from "./faults.ts"
 import { ambient, CurrentProcess, type Process } from "./process.ts"
 import { CurrentWork, type Work } from "./realTime.ts"
 
-const reach = ({ trial }: Process, work: Work | undefined): Fault | undefined => {
+/** An HTTP request has a `target`, such as `POST /charges`. That is no part of its name, because a path may be random. */
+export const requestPoint = (work: Work | undefined, target?: string): Point => {
   const from = work === undefined ? "outside any tool" : `of ${work.words}`
-  const [name, words] = [`request ${from.replace(/^of the /, "of ").replaceAll("`", "")}`, `a request ${from}`]
-  trial.tell(`${words} was sent`)
-  if (work?.kind === "probe") return trial.reach({ kind: "lookup", name, words, isRemedy: true })
-  return trial.reach({ kind: "request", name, words, isRemedy: work?.kind === "undo" })
+  const name = `request ${from.replace(/^of the /, "of ").replaceAll("`", "")}`
+  const isProbe = work?.kind === "probe"
+  const common = { isRemedy: isProbe || work?.kind === "undo", beginsOutage: isProbe, sender: work?.tool }
+  if (target !== undefined) return { ...common, kind: "http", name: `HTTP ${name}`, words: `${target} ${from}` }
+  return { ...common, kind: isProbe ? "lookup" : "request", name, words: `a request ${from}` }
 }
+
+const reach = ({ trial }: Process, work: Work | undefined): Fault | undefined => {
+  const point = requestPoint(work)
+  trial.tell(`${point.words} was sent`)
+  return trial.reach(point)
+}
+
+const inService = <A>(process: Process, serve: () => A): A =>
+  ambient.run({ ...ambient.getStore(), process, isInService: true }, serve)
 
 const served = <A, E, R>(process: Process, effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.acquireUseRelease(
@@ -25,7 +36,7 @@ const served = <A, E, R>(process: Process, effect: Effect.Effect<A, E, R>): Effe
         Context.add(Scheduler.Scheduler, process.world.scheduler),
         Context.add(IsInService, true)
       )
-      const fiber = Effect.runForkWith(ofService)(effect)
+      const fiber = inService(process, () => Effect.runForkWith(ofService)(effect))
       fiber.addObserver(() => process.requests--)
       return fiber
     }),
@@ -62,7 +73,7 @@ export const promiseRequest = async <A>(send: () => A | PromiseLike<A>, error: (
   const fault = reach(process, work)
   if (fault === undefined || fault.how === "lost answer of") {
     process.requests++
-    const answer = (async () => send())()
+    const answer = inService(process, async () => send())
     await Promise.allSettled([answer])
     process.requests--
     if (isDead()) return forever

@@ -8,16 +8,20 @@ import * as Exit from "effect/Exit"
 import * as Logger from "effect/Logger"
 import * as Random from "effect/Random"
 import * as Scope from "effect/Scope"
+import { setImmediate as nextTurn } from "node:timers/promises"
 import { seeded } from "../simulation/random.ts"
 import { inOrder } from "../simulation/strategy.ts"
 import { type Hang, World } from "../simulation/world.ts"
+import { judge } from "../sweep/judge.ts"
 import { drive, type Progress } from "./drive.ts"
 import type { Finding } from "./error.ts"
 import { harnessOf } from "./harness.ts"
+import { watchCurrentFetch } from "./http/watch.ts"
+import { makeUnreliableModel } from "./modelFaults.ts"
 import { Process } from "./process.ts"
 import type { RealTime } from "./realTime.ts"
 import type { Store } from "./storage.ts"
-import { show, Trial } from "./trial.ts"
+import { Trial } from "./trial.ts"
 import type { Aftermath, People } from "./types.ts"
 
 type Any = Effect.Effect<unknown, unknown, any>
@@ -25,10 +29,11 @@ type Any = Effect.Effect<unknown, unknown, any>
 export interface Subject extends People {
   readonly setup: Any
   readonly start: (world: any, log: Store) => Any
-  readonly invariant: (world: any, exit: Exit.Exit<any, any>, aftermath: Aftermath) => Any
+  readonly invariant: (world: any, exit: Exit.Exit<any, any>, aftermath: Aftermath) => unknown
 }
 
 export interface Settings {
+  readonly hasAllFaults: boolean
   readonly seed: string | number
   readonly patience: number
   readonly realTime: RealTime
@@ -50,14 +55,21 @@ export const runTrial = async (
   signal: AbortSignal
 ): Promise<Trial> => {
   const { patience, realTime, seed } = settings
-  const trial = new Trial(only)
+  const trial = new Trial(only, settings.hasAllFaults)
   const progress: Progress = { sent: 0, answered: [], isStopping: false }
   let current: Process | undefined
-  const isHeld = (): boolean =>
-    current?.isDead === false &&
-    [...current.working].filter((work) =>
-      realTime.holds(work, () => trial.tell(`${work.words} was silent for longer than patience, so time moved on`))
-    ).length > 0
+  const isHeld = (): boolean => {
+    // a request that has just landed holds the clock for one more turn, in which its client passes the answer on
+    const waits = [...(current?.isDead === false ? current.working : []), ...trial.flights]
+    const holding = waits.filter((wait) =>
+      realTime.holds(wait, () => trial.tell(`${wait.words} was silent for longer than patience, so time moved on`))
+    )
+    for (const flight of trial.flights) {
+      if (flight.hasLanded()) realTime.ended(flight)
+      if (flight.hasLanded() || flight.isOvertaken) trial.flights.delete(flight)
+    }
+    return holding.length > 0
+  }
   const world = new World({ strategy: inOrder, patience, maxTasks: 50_000, isHeld, signal })
   const scope = Scope.makeUnsafe()
   const context = settings.context.pipe(Context.add(Random.Random, seeded(seed)), Context.add(Scope.Scope, scope))
@@ -73,30 +85,30 @@ export const runTrial = async (
   const live = async (process: Process, number: number, env: unknown): Promise<boolean> => {
     const logger = Logger.make(({ message }) => trial.tell(`logged: ${[message].flat().join(" ")}`))
     const life = Effect.suspend(() => subject.start(env, process.log)).pipe(
+      Effect.tap(() => Effect.sync(watchCurrentFetch)),
       Effect.flatMap((started) => drive({ process, people: subject, progress }, started)),
       Effect.map(() => (trial.isOver = true)),
       Effect.scoped,
       Effect.catchCause((cause) => Effect.sync(() => trial.fail("BadTest", "the test cannot run", cause)))
     )
     const own = context.pipe(
-      Context.add(Harness, harnessOf(process, realTime)),
+      Context.add(Harness, harnessOf(process, realTime, makeUnreliableModel(trial))),
       Context.add(Random.Random, seeded(`${seed} ${number}`)),
       Context.add(Logger.CurrentLoggers, new Set([logger]))
     )
+    watchCurrentFetch()
     const hasEnded = process.spawn(life, own)
     const hang = await world.run(() => hasEnded() || process.isDead || trial.finding !== undefined)
     if (hang !== undefined) trial.fail("Hung", `the run ${hangs[hang]}`)
-    const hasCrashed = process.isDead
     process.kill()
-    return hasCrashed
+    return process.hasCrashed
   }
 
-  const judge = Effect.fnUntraced(function* (env: unknown) {
+  const checkInvariant = Effect.fnUntraced(function* (env: unknown) {
     const looseEnds = (yield* trial.storage.rows).flatMap(({ entry, state }) =>
       state === "open" && !entry.question ? entry : []
     )
-    const verdict = yield* subject.invariant(env, progress.exit!, { looseEnds, faults: only })
-    if (verdict === false) return yield* Effect.fail(`it returned false for ${show(env).slice(0, 500)}`)
+    yield* judge(() => subject.invariant(env, progress.exit!, { looseEnds, faults: only }), env)
   })
 
   const env = await outside("the setup", "BadTest", subject.setup)
@@ -109,12 +121,15 @@ export const runTrial = async (
     await world.run(() => process.requests === 0)
     trial.tell("a new process started")
   }
+  // the invariant must also see a request that nobody has awaited
+  await nextTurn()
+  await world.run(() => !isHeld())
   if (only.length === 0 && trial.tools.length === 0)
     trial.fail(
       "NoCall",
       "the undisturbed run called no tool, so the sweep would prove nothing: check the names, parameters and approvals of its calls"
     )
-  if (trial.finding === undefined) await outside("the invariant", "InvariantFailed", judge(env))
+  if (trial.finding === undefined) await outside("the invariant", "InvariantFailed", checkInvariant(env))
   await outside("the teardown", "BadTest", Scope.close(scope, Exit.void))
   return trial
 }

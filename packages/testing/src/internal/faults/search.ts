@@ -4,8 +4,10 @@
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
+import { Coverage } from "./coverage.ts"
 import type { FaultError } from "./error.ts"
 import { type Fault, faultsAt } from "./faults.ts"
+import { watchingRequests } from "./http/watch.ts"
 import { RealTime } from "./realTime.ts"
 import { reportOf } from "./report.ts"
 import { runTrial, type Subject } from "./runTrial.ts"
@@ -26,12 +28,14 @@ const remediesAmong = (pairs: ReadonlyArray<Pair>): ReadonlySet<Pair> => {
 const sweptOf = (
   runs: ReadonlyArray<ReadonlyArray<Fault>>,
   tools: ReadonlyArray<string>,
+  gaps: ReadonlyArray<string>,
   caveats: ReadonlyArray<string>
 ): FaultsSwept => {
   const groups = Object.entries(Arr.groupBy(runs, (faults) => faults.at(-1)!.group))
   const counts = groups.map(([group, { length }]) => `${group} ${length}`).join(", ") || "none"
-  const summary = `the invariant held in ${runs.length} disturbed runs (${counts}); tools reached: ${tools.join(", ")}`
-  return { faults: runs.length, tried: runs.map(idsOf), summary: [summary, ...caveats].join("; ") }
+  const held = `the invariant held in ${runs.length} disturbed runs (${counts})`
+  const summary = [held, ...gaps, `tools reached: ${tools.join(", ")}`, ...caveats].join("; ")
+  return { faults: runs.length, tried: runs.map(idsOf), summary }
 }
 
 export const search = Effect.fnUntraced(function* (
@@ -39,24 +43,32 @@ export const search = Effect.fnUntraced(function* (
   options: FaultOptions
 ): Effect.fn.Return<FaultsSwept, FaultError> {
   const { depth = 1, only, patience = 3_000, sample = 100, seed = 0 } = options
-  const settings = { seed, patience, realTime: new RealTime(patience), context: (yield* Effect.context()) as never }
+  const settings = {
+    hasAllFaults: options.faults === "all",
+    seed,
+    patience,
+    realTime: new RealTime(patience),
+    context: (yield* Effect.context()) as never
+  }
   const runs: Array<ReadonlyArray<Fault>> = []
   const failures: Array<string> = []
+  const coverage = new Coverage()
   let misses = 0
   const caveats = (): ReadonlyArray<string> => [
     ...failures,
     ...(misses === 0 ? [] : [`${misses} further runs never came to their fault`]),
-    ...[...settings.realTime.silent].map((words) => `${words} was silent for longer than patience`)
+    ...[...new Set(settings.realTime.silent.values())].map((words) => `${words} was silent for longer than patience`)
   ]
   const run = Effect.fnUntraced(function* (faults: ReadonlyArray<string>, expectedTools = 0) {
     const trial = yield* Effect.promise((signal) => runTrial(subject, faults, settings, signal))
     const missed = faults.find((id) => !idsOf(trial.struck).includes(id))
     if (missed !== undefined && only !== undefined)
-      trial.fail("NotReached", `the run never came to "${missed}": copy only from a report of this very test`)
+      trial.fail("NotReached", `the run never came to "${missed}": copy the options from a report of this very test`)
     // real timers may shift a few writes of the log, but an undisturbed run that loses tools shares state with an earlier one
     if (trial.struck.length === 0 && trial.tools.length < expectedTools)
       trial.fail("NotReached", "two undisturbed runs called different tools: make all their state in setup and start")
     if (trial.finding !== undefined) return yield* Effect.flatMap(reportOf(trial, options), Effect.fail)
+    coverage.add(trial)
     if (faults.length === 0)
       for (const [words, why] of trial.failed) failures.push(`${words} failed without any fault: ${why}`)
     if (missed !== undefined) misses++
@@ -65,7 +77,7 @@ export const search = Effect.fnUntraced(function* (
   })
 
   const { next, tools } = yield* run(only ?? [])
-  if (only !== undefined) return sweptOf(runs, tools, caveats())
+  if (only !== undefined) return sweptOf(runs, tools, coverage.gaps(options, 0), caveats())
   const pairs: Array<Pair> = []
   for (const first of next)
     for (const second of (yield* run([first.id], tools.length)).next) pairs.push([first, second])
@@ -73,5 +85,6 @@ export const search = Effect.fnUntraced(function* (
   const others = depth === 2 ? pairs.filter((pair) => !remedies.has(pair)) : []
   const sampled = (yield* Random.withSeed(Random.shuffle(others), String(seed))).slice(0, sample)
   for (const pair of [...remedies, ...sampled]) yield* run(idsOf(pair))
-  return sweptOf(runs, tools, caveats())
-})
+  const pairsLeft = pairs.length - remedies.size - sampled.length
+  return sweptOf(runs, tools, coverage.gaps(options, pairsLeft), caveats())
+}, watchingRequests)

@@ -6,12 +6,27 @@ import * as Cause from "effect/Cause"
 import { inspect } from "node:util"
 import type { Finding } from "./error.ts"
 import { type Fault, faultsAt, outageLength, type Point } from "./faults.ts"
+import type { Flight, Work } from "./realTime.ts"
 import { Storage, type Write } from "./storage.ts"
 
 /** The id of the swept session or chat. */
 export const sessionId = "sweep"
 
+export const theModel = "the model"
+
+/** An HTTP request. */
+export interface Sent {
+  readonly _tag: "sent"
+  readonly words: string
+  readonly method: string
+  /** The value of its idempotency header. */
+  readonly key: unknown
+  readonly work: Work | undefined
+  readonly fault: Fault | undefined
+}
+
 export type Line =
+  | Sent
   | { readonly _tag: "text"; readonly text: string }
   | { readonly _tag: "fault"; readonly fault: Fault; readonly write?: Write }
   | { readonly _tag: "began"; readonly site: Site; readonly call: SiteCall | undefined; readonly words: string }
@@ -24,11 +39,12 @@ export const textOf = (cause: Cause.Cause<unknown>): string => {
 }
 
 /** Whether this is a tool of the application, and not a step or an agent's model. */
-export const isTool = ({ contract, isStep, tool }: SiteCall): boolean =>
-  !isStep && (tool !== "model" || contract.effect !== "none")
+export const isTool = ({ isModel, isStep }: SiteCall): boolean => !isStep && !isModel
 
 export class Trial {
   readonly only: ReadonlyArray<string>
+  readonly hasAllFaults: boolean
+  readonly flights: Set<Flight> = new Set()
   readonly storage: Storage = new Storage()
   readonly lines: Array<Line> = []
   readonly struck: Array<Fault> = []
@@ -44,22 +60,29 @@ export class Trial {
   isOver = false
   private readonly counts = new Map<string, number>()
 
-  constructor(only: ReadonlyArray<string>) {
+  constructor(only: ReadonlyArray<string>, hasAllFaults: boolean) {
     this.only = only
+    this.hasAllFaults = hasAllFaults
   }
 
   get tools(): ReadonlyArray<string> {
     return [...new Set([...this.calls.values()].filter(isTool).map(({ tool }) => tool))]
   }
 
+  /** Returns 1 the first time that it gets a name, then 2, and so on. */
+  count(name: string): number {
+    const count = (this.counts.get(name) ?? 0) + 1
+    this.counts.set(name, count)
+    return count
+  }
+
   /** Numbers a point among those of its name, and returns its fault, if it has one in this trial. */
   reach(unnumbered: Point): Fault | undefined {
     if (this.isOver) return undefined
-    const count = (this.counts.get(unnumbered.name) ?? 0) + 1
-    this.counts.set(unnumbered.name, count)
+    const count = this.count(unnumbered.name)
     const point = { ...unnumbered, name: `${unnumbered.name} #${count}` }
     const recent = Array.from({ length: outageLength }, (_, back) => `${unnumbered.name} #${count - back}`)
-    const outage = this.struck.find(({ how, point }) => how === "outage from" && recent.includes(point.name))
+    const outage = this.struck.find(({ point }) => point.beginsOutage === true && recent.includes(point.name))
     if (outage !== undefined) return outage
     const fault = faultsAt(point).find(({ id }) => this.only.includes(id))
     if (fault === undefined) this.points.push(point)

@@ -9,6 +9,14 @@ import type { InboxEntry, Json, Question } from "@toolscope/core/Format"
  * @since 0.4.0
  */
 export interface FaultOptions {
+  /**
+   * With `"all"`, the sweep also fails an agent's model at each turn, and disturbs each HTTP request of a tool, a step, an undo
+   * or a probe: it is refused, its answer is lost, and it gets a 503 before and after its service has acted. That covers
+   * `fetch`, Effect's `HttpClient`, Undici and `node:http`. Default: only marked requests fail, and the model never does.
+   *
+   * @since 0.5.0
+   */
+  readonly faults?: "all"
   /** With 2, the sweep also tries pairs of faults, such as a second crash during the recovery. Default 1. */
   readonly depth?: 1 | 2
   /** How many pairs `depth: 2` tries. Default 100. */
@@ -17,7 +25,7 @@ export interface FaultOptions {
   readonly seed?: string | number
   /** Repeats one run: copy its faults from the report. `[]` is the undisturbed run. */
   readonly only?: ReadonlyArray<string>
-  /** How many real milliseconds virtual time waits for a promise or a real timer in a tool. Default 3,000. */
+  /** How many real milliseconds virtual time waits for an HTTP request, or a promise or real timer in a tool. Default 3,000. */
   readonly patience?: number
   /** The folder for the journal of a run that fails, or `false` for no file. Default: the system's temporary folder. */
   readonly traces?: string | false
@@ -62,6 +70,6 @@ export interface FaultsSwept {
   readonly faults: number
   /** The faults of each of them, as the option `only` takes them. */
   readonly tried: ReadonlyArray<ReadonlyArray<string>>
-  /** One line that counts the faults by kind, and names the tools that were reached. */
+  /** One line that counts the faults by kind, says what was not tried and how to try it, and names the tools that were reached. */
   readonly summary: string
 }

@@ -17,6 +17,7 @@ import { seeded } from "../simulation/random.ts"
 import { Steps } from "../simulation/steps.ts"
 import { inOrder } from "../simulation/strategy.ts"
 import { type Hang, World } from "../simulation/world.ts"
+import { judge } from "./judge.ts"
 
 /** The moment of the interruption. */
 export interface Moment {
@@ -34,7 +35,7 @@ export interface Moment {
 export interface Subject {
   readonly setup: Effect.Effect<unknown, unknown, any>
   readonly program: (env: any) => Effect.Effect<unknown, unknown, any>
-  readonly invariant: (env: any, exit: Exit.Exit<any, any>, moment: Moment) => Effect.Effect<unknown, unknown, any>
+  readonly invariant: (env: any, exit: Exit.Exit<any, any>, moment: Moment) => unknown
 }
 
 export interface Settings {
@@ -126,7 +127,7 @@ export const once = async (
   if (hang !== undefined) return hung("program", hang)
 
   const checked = await world.runToEnd(
-    Effect.suspend(() => subject.invariant(env.value, program.exit!, moment)),
+    judge(() => subject.invariant(env.value, program.exit!, moment), env.value),
     context
   )
   if (typeof checked === "string") return hung("invariant", checked)

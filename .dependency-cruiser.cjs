@@ -122,7 +122,7 @@ module.exports = {
         pathNot: [
           agentBase,
           ...agentLayers.slice(0, i + 1).map(agentPathOf),
-          ...(folder === "loop" ? [`${agentLegacy}state`] : [])
+          ...(folder === "loop" ? [`${agentLegacy}(state|guesses)`] : [])
         ]
       }
     })),

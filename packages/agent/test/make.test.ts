@@ -51,7 +51,8 @@ describe("an agent as an Effect", () => {
         "the input does not fit": Agent.make("a").run(7 as never),
         maxTurns: Agent.make("a", { maxTurns: 0 }).run("Hi"),
         "its approval": Agent.make("a", { approval: "always" }).run("Hi"),
-        "its totalTimeout": Agent.make("a", { totalTimeout: 1 }).run("Hi"),
+        // @ts-expect-error only a call has that limit
+        "its totalTimeout": Agent.make("a", { totalTimeout: 1 }).run("Hi") as never,
         "its guard": Tool.guarded(Agent.make("a"), (reach) => reach).run("Hi")
       }
       for (const [why, run] of Object.entries(runs)) {

@@ -1,7 +1,7 @@
 import { Agent, ScriptedModel } from "@toolscope/agent"
-import { Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
-import { Context, Effect, ExecutionPlan, type Layer, Schema } from "effect"
-import type { LanguageModel } from "effect/ai"
+import { Authorize, Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
+import { Context, Effect, ExecutionPlan, type Layer, Schema, type Stream } from "effect"
+import { type LanguageModel, Prompt } from "effect/ai"
 import { same } from "../../core/typetest/expect.ts"
 
 type Model = LanguageModel.LanguageModel
@@ -61,3 +61,35 @@ same<Effect.Services<typeof stored>, Model | Log.Current>(true)
 same<Effect.Error<typeof stored>["_tag"], "AgentFailure" | "Suspended" | "Diverged" | "LogError">(true)
 export const withLog = text.pipe(Session.run({ id: "a", log: Log.memory() }))
 same<Effect.Services<typeof withLog>, Model>(true)
+
+export const job = text.pipe(Session.resumable("a", { owner: "ada" }))
+same<typeof job, typeof stored>(true)
+
+export const events = Clerk.stream({ id: 1 })
+same<typeof events, Stream.Stream<Agent.Event | Agent.Output<boolean>, Agent.Failure, Bank | Model>>(true)
+
+export const seeing = Agent.make("a", { input: Prompt.Prompt, languageModel: flaky }).run(Prompt.make("Hi"))
+same<typeof seeing, Effect.Effect<string, Agent.Failure>>(true)
+
+export const instructed = Agent.make("a", { instructions: Effect.service(Keys) }).run("Hi")
+same<Effect.Services<typeof instructed>, Keys | Model>(true)
+export const byInput = Agent.make("a", {
+  input: Schema.Int,
+  instructions: (id) => Keys.useSync((key) => key + id.toFixed()),
+  authorize: ({ tool }) => Bank.useSync((euros) => (euros > tool.length ? "allow" : "deny"))
+}).run(1)
+same<Effect.Services<typeof byInput>, Bank | Keys | Model>(true)
+export const plain = Agent.make("a", { instructions: (task) => task.trim(), authorize: Authorize.required }).run("Hi")
+same<typeof plain, typeof text>(true)
+
+const authorize = () => Keys.useSync(() => "allow" as const)
+export const ruled = Agent.run({ prompt: "Hi", tools: [], authorize })
+same<Effect.Services<typeof ruled>, Keys | Model>(true)
+export const ruledStream = Agent.stream({ prompt: "Hi", tools: [], authorize })
+same<Stream.Services<typeof ruledStream>, Keys | Model>(true)
+export const ruledCall = Fanout.call(Pay, { id: 1 }, { authorize })
+same<Effect.Services<typeof ruledCall>, Bank | Keys>(true)
+
+const Hasty = Agent.make("hasty", { timeout: "1 second", instructions: (task) => task.trim() })
+export const called = Fanout.call(Hasty, "Hi")
+same<[typeof Hasty.run, typeof Hasty.stream], [never, never]>(true)

@@ -12,6 +12,7 @@ import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
 import type * as Scope from "effect/Scope"
+import type * as Types from "effect/Types"
 import type * as AtomicError from "./AtomicError.ts"
 import { Current } from "./Attempt.ts"
 import type { FanoutError } from "./FanoutError.ts"
@@ -92,10 +93,10 @@ export interface Handle<out A, out E> extends Questions {
  *
  * @since 0.1.0
  */
-export const run = <A, E, R, O>(
+export const run = <A, E, R, O, RRule = never>(
   plan: Plan.Plan<A, E, R, O>,
-  options: RunOptions = {}
-): Effect.Effect<A, FanoutError<E> | PlanError, R> =>
+  options: RunOptions<RRule> = {}
+): Effect.Effect<A, FanoutError<E> | PlanError, R | Types.NoInfer<RRule>> =>
   // not to be interrupted between the two: what has been reserved would never be given back
   Effect.uninterruptibleMask((restore) =>
     Effect.flatMap(request(plan, options, false), (live): Effect.Effect<unknown, unknown> => {
@@ -124,10 +125,10 @@ export const run = <A, E, R, O>(
  *
  * @since 0.1.0
  */
-export const start = <A, E, R, O>(
+export const start = <A, E, R, O, RRule = never>(
   plan: Plan.Plan<A, E, R, O>,
-  options: RunOptions = {}
-): Effect.Effect<Handle<A, E>, PlanError, R | Scope.Scope> =>
+  options: RunOptions<RRule> = {}
+): Effect.Effect<Handle<A, E>, PlanError, R | Types.NoInfer<RRule> | Scope.Scope> =>
   Effect.withFiber((owner) => inBackground(request(plan, options, true), owner, options.signal)) as never
 
 /**
@@ -203,12 +204,12 @@ export const reportOf = (errorOrCause: unknown): Report | undefined => Unwrap.re
  *
  * @since 0.2.0
  */
-export const call = <Name extends string, I, A, E, R>(
+export const call = <Name extends string, I, A, E, R, RRule = never>(
   tool: Tool<Name, I, A, E, R>,
   ...[params, options = {}]: {} extends I
-    ? [params?: NoInfer<I>, options?: Plan.CallOptions<E> & RunOptions]
-    : [params: NoInfer<I>, options?: Plan.CallOptions<E> & RunOptions]
-): Effect.Effect<A, E | FanoutError<E> | PlanError, R> => {
+    ? [params?: NoInfer<I>, options?: Plan.CallOptions<E> & RunOptions<RRule>]
+    : [params: NoInfer<I>, options?: Plan.CallOptions<E> & RunOptions<RRule>]
+): Effect.Effect<A, E | FanoutError<E> | PlanError, R | Types.NoInfer<RRule>> => {
   const { idempotencyKey, retry, timeout, totalTimeout, ...settings } = options
   const own = defined({ idempotencyKey, retry, timeout, totalTimeout })
   return unwrap(run(Plan.call(tool as Tool<Name, unknown, A, E, R>, params, own), settings))
@@ -329,10 +330,10 @@ export const startFrom = <A, E, R, O>(
 const requestFrom = (plan: Plan.Any, snapshot: Snapshot, options: ResumeOptions, hasHandle: boolean) =>
   Effect.flatMap(resuming(snapshot, options), (options) => Effect.tap(request(plan, options, hasHandle), admitted))
 
-const request = (plan: Plan.Any, options: RunOptions, hasHandle: boolean): Effect.Effect<LiveRun, PlanError> =>
+const request = (plan: Plan.Any, options: RunOptions<unknown>, hasHandle: boolean): Effect.Effect<LiveRun, PlanError> =>
   Effect.withFiber((fiber) => {
     const caller = callerOf(fiber)
-    const prepared = () => prepare(fiber, Plan.toNode(plan), options, hasHandle)
+    const prepared = () => prepare(fiber, Plan.toNode(plan), options as RunOptions, hasHandle)
     return caller?.live.engine.storage === undefined ? prepared() : inHandler(caller, prepared)
   })
 

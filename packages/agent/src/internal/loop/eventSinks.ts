@@ -4,6 +4,8 @@
 import { Attempt } from "@toolscope/core"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Queue from "effect/Queue"
+import * as Stream from "effect/Stream"
 import type { Detail, Event } from "../../Event.ts"
 import { CallIds } from "../tools/toolkit.ts"
 
@@ -64,3 +66,12 @@ export const inOrder = (sink: Sink | undefined) => {
     }
   }
 }
+
+/** Streams what a run emits. A reader that leaves stops the run. */
+export const streamed = <A, E>(
+  run: (emit: (event: A) => void) => Effect.Effect<unknown, E, any>
+): Stream.Stream<A, E, any> =>
+  Stream.callback<A, E, any>(
+    (queue) => Effect.andThen(Effect.scoped(run((event) => void Queue.offerUnsafe(queue, event))), Queue.end(queue)),
+    { bufferSize: Infinity }
+  )

@@ -1,9 +1,10 @@
 /**
- * The error of an agent that has no answer.
+ * The ends of an agent of `Agent.make`: its output, or its error.
  */
 import type { Report } from "@toolscope/core"
 import * as Data from "effect/Data"
 import type * as End from "../../End.ts"
+import type * as Event from "../../Event.ts"
 import type { RunError } from "../options/agent.ts"
 
 /**
@@ -15,6 +16,17 @@ export interface LooseEnd extends Report.EffectReport {
   readonly tool: string
   /** The path of the call in its plan. */
   readonly call: string
+}
+
+/**
+ * The last event of `agent.stream`. An agent may answer although it has loose ends.
+ *
+ * @since 0.5.0
+ */
+export interface Output<out A> extends Event.Common, End.Common {
+  readonly _tag: "Output"
+  readonly output: A
+  readonly looseEnds: ReadonlyArray<LooseEnd>
 }
 
 /**
@@ -54,10 +66,11 @@ const looseEndsOf = ({ calls, effects, id, tool }: Report.CallReport): ReadonlyA
     .filter(({ state }) => state === "unknown" || state === "compensationFailed")
     .map((effect) => ({ tool, call: id, ...effect }))
 
-export const failureOf = (agent: string, end: Unanswered): Failure => {
-  const looseEnds = end.reports.flatMap(({ calls }) => calls.flatMap(looseEndsOf))
-  return new Failure({ agent, reason: Object.assign(end, { looseEnds }) })
-}
+export const listLooseEnds = ({ reports }: End.Common): ReadonlyArray<LooseEnd> =>
+  reports.flatMap(({ calls }) => calls.flatMap(looseEndsOf))
+
+export const failureOf = (agent: string, end: Unanswered): Failure =>
+  new Failure({ agent, reason: Object.assign(end, { looseEnds: listLooseEnds(end) }) })
 
 export const whyOf = (end: Unanswered): string => {
   switch (end._tag) {

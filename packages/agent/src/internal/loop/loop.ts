@@ -46,8 +46,8 @@ export const begin = (
   Effect.gen(function* () {
     const from = continuing?.from
     const history = from?.history ?? Ai.Prompt.make(options.prompt ?? [])
-    if (from === undefined) yield* checkPrompt(history)
-    const run = yield* open(options, history, reader, link, continuing !== undefined)
+    if (from === undefined) yield* checkPrompt(history, continuing?.task)
+    const run = yield* open(options, history, reader, link, continuing)
     // a session that the application passes may have counted failures before this message
     const isAsked = isFromPerson(history.content.at(-1))
     if (isAsked) yield* run.session.forgetFailures

@@ -2,47 +2,56 @@
  * An agent as a tool made of tools.
  */
 import { Excerpt, Tool } from "@toolscope/core"
+import { describeError, mustBe } from "@toolscope/core/internal/shared/mistakes"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
 import type * as End from "../../End.ts"
 import { modelDefinition } from "../model/callModel.ts"
+import { makeInstruct } from "../model/instructions.ts"
 import { withoutModelNames } from "../model/spans.ts"
 import type { AsToolOptions, RunError } from "../options/agent.ts"
+import { refusal, refuseLostSafeguards } from "../options/checks.ts"
+import type { MakeOptions } from "../options/make.ts"
 import { writtenIn } from "../provider/ai.ts"
 import { withLoaded } from "../tools/loaders.ts"
 import { asWritten } from "../turn/findings.ts"
 import { readMore } from "../turn/resultLimits.ts"
 import type { Continuing } from "./checkpoint.ts"
+import type { Sink } from "./eventSinks.ts"
 import { whyOf } from "./failure.ts"
+import { firstPrompt, type Input, type Task, taskInput } from "./input.ts"
 import { begin } from "./loop.ts"
 import { NoAnswer } from "./noAnswer.ts"
 
-export const Task = Schema.Struct({
-  task: Schema.String.annotate({ description: "The whole task. The agent sees nothing else of this conversation" })
-})
-
-/** The parameters of the tool, and the message that its model reads for them. */
-export interface Input {
-  readonly parameters: Schema.Codec<any, any>
-  readonly taskOf: (params: any) => Effect.Effect<string, RunError>
-}
-
-const asTask: Input = { parameters: Task, taskOf: ({ task }: typeof Task.Type) => Effect.succeed(task) }
+export type Settings = Omit<AsToolOptions<any, any>, "instructions"> &
+  Pick<MakeOptions<any, any, any, any, any, any>, "instructions">
 
 const ofTool = ["approval", "approvalExpires", "approver", "description", "timeout", "totalTimeout"] as const
 
+const refuseModel = (cause: unknown): RunError =>
+  Object.assign(refusal("languageModel", `the layer of the model has failed: ${describeError(cause)}`), { cause })
+
 export const answerTask = (
   name: string,
-  options: AsToolOptions<any, any>,
-  task: string,
-  continuing?: Continuing
+  options: Settings,
+  task: Task,
+  continuing?: Continuing,
+  reader?: Sink
 ): Effect.Effect<End.End, RunError, any> => {
   const { instructions, languageModel, ...agent } = Struct.omit(options, ofTool)
-  const system = instructions === undefined ? [] : [{ role: "system", content: instructions } as const]
-  const prompt = [...system, { role: "user", content: task } as const]
-  const run = Effect.scoped(begin({ ...agent, name, prompt }, undefined, undefined, continuing))
-  return languageModel === undefined ? run : withoutModelNames(Effect.provide(run, languageModel))
+  const prompt = firstPrompt(task, instructions)
+  const isFixed = instructions === undefined || typeof instructions === "string"
+  const instruct = isFixed ? undefined : makeInstruct(name, instructions, task.input)
+  const made = continuing && { ...continuing, instruct, task: task.text }
+  const run = Effect.scoped(begin({ ...agent, name, prompt }, reader, undefined, made))
+  if (languageModel === undefined) return run
+  return Effect.exit(run).pipe(
+    Effect.provide(languageModel),
+    Effect.mapError(refuseModel),
+    Effect.flatten,
+    withoutModelNames
+  )
 }
 
 export const answerIn = (end: End.Answered): unknown => ("value" in end ? end.value : end.text)
@@ -52,8 +61,8 @@ export const noAnswer = (end: Exclude<End.End, End.Answered>): NoAnswer =>
 
 export const answerCall = (
   name: string,
-  options: AsToolOptions<any, any>,
-  task: string,
+  options: Settings,
+  task: Task,
   continuing?: Continuing
 ): Effect.Effect<unknown, NoAnswer | RunError, any> =>
   Effect.flatMap(answerTask(name, options, task, continuing), (end) =>
@@ -63,14 +72,17 @@ export const answerCall = (
 /** `made` is present for `Agent.make`. */
 export const subAgent = (
   name: string,
-  options: AsToolOptions<any, any>,
+  options: Settings,
   made?: {
     readonly where: string
     readonly input: Input
-    readonly answer: (task: string) => ReturnType<typeof answerCall>
+    readonly answer: (task: Task) => ReturnType<typeof answerCall>
   }
 ): Tool.Any => {
-  const { input = asTask, where = `Agent.asTool("${name}")` } = made ?? {}
+  const { input = taskInput, where = `Agent.asTool("${name}")` } = made ?? {}
+  refuseLostSafeguards(where, options, [...ofTool, "instructions", "languageModel"])
+  if (made === undefined && typeof (options.instructions ?? "") !== "string")
+    throw new TypeError(`${where}: ${mustBe("instructions", "a string", options.instructions)}: use Agent.make`)
   // a replay finds the schemas of the agent's own two tools in this list
   const own = [Tool.make("model", modelDefinition), readMore(new Map(), Excerpt.defaultLimits)]
   if (!Array.isArray(options.tools)) throw new TypeError(`${where}: tools must be an array of tools`)
@@ -83,7 +95,6 @@ export const subAgent = (
     parameters: input.parameters,
     success: (options.output ?? Schema.String) as Schema.Codec<unknown, unknown>,
     failure: NoAnswer,
-    handler: (params) =>
-      Effect.flatMap(input.taskOf(params), made?.answer ?? ((task) => answerCall(name, options, task)))
+    handler: (params) => Effect.flatMap(input.read(params), made?.answer ?? ((task) => answerCall(name, options, task)))
   })
 }

@@ -21,6 +21,7 @@ import { respectingPause, retryModel } from "../provider/retries.ts"
 import type { AgentTools } from "../tools/agentTools.ts"
 import { hidingIn } from "../tools/modelOutput.ts"
 import { withFallback } from "./fallback.ts"
+import type { Instruct } from "./instructions.ts"
 import { charged, type Price, priceIn } from "./price.ts"
 import { afterOverflow, shortened, type Summaries, type Write } from "./shorten.ts"
 import { asChat } from "./spans.ts"
@@ -41,6 +42,7 @@ export interface ModelOptions extends Price {
   readonly retries: number | undefined
   /** Whether a stored program that fails for lack of an answer asks again in its next run. */
   readonly isResumable: boolean
+  readonly instruct?: Instruct | undefined
   readonly repair: Repair
   readonly shorten: Shorten | undefined
   readonly summaries: Summaries
@@ -175,22 +177,24 @@ const callOne = (
     const before = summaries.latest
     const written: Array<Ai.Usage> = []
     const write = writer(options, written)
-    const asked = Effect.flatMap(shortened(history, shorten, summaries, write), (prompt) =>
-      charged(options, prompt, tools.forModel, (onWritten) => {
-        const onPart: Ai.OnText = (_tag, delta, call) => {
-          onWritten(delta)
-          if (call !== undefined) options.onWritten?.(turn, { ...call, delta })
-          if (_tag === "Arguments") return
-          hasEmitted ||= onText !== undefined && _tag === "Text" && delta !== ""
-          if (_tag === "Text") soFar += delta
-          onText?.(_tag, delta)
-        }
-        const shorter = shorten && afterOverflow(history, shorten, summaries, write)
-        return request(history, prompt, tools, options.repair, onPart, shorter, passingOn).pipe(
-          Effect.provideService(Asking, follower?.steps)
-        )
-      })
-    )
+    const ask = (history: Ai.Prompt.Prompt) =>
+      Effect.flatMap(shortened(history, shorten, summaries, write), (prompt) =>
+        charged(options, prompt, tools.forModel, (onWritten) => {
+          const onPart: Ai.OnText = (_tag, delta, call) => {
+            onWritten(delta)
+            if (call !== undefined) options.onWritten?.(turn, { ...call, delta })
+            if (_tag === "Arguments") return
+            hasEmitted ||= onText !== undefined && _tag === "Text" && delta !== ""
+            if (_tag === "Text") soFar += delta
+            onText?.(_tag, delta)
+          }
+          const shorter = shorten && afterOverflow(history, shorten, summaries, write)
+          return request(history, prompt, tools, options.repair, onPart, shorter, passingOn).pipe(
+            Effect.provideService(Asking, follower?.steps)
+          )
+        })
+      )
+    const asked = options.instruct === undefined ? ask(history) : Effect.flatMap(options.instruct(history), ask)
     // the log stores a tally, so a replay knows that no other model took over
     const noteShown = () => (hasEmitted ? addToTally({ shown: 1 }) : Effect.void)
     const Model = Tool.make("model", {

@@ -70,7 +70,7 @@ export interface Call<R = any> {
 /**
  * @since 0.1.0
  */
-export interface Options<T extends AnyTools, A = never> {
+export interface Options<T extends AnyTools, A = never, RRule = never> {
   /**
    * Names the agent in its span, `invoke_agent NAME`.
    *
@@ -217,11 +217,11 @@ export interface Options<T extends AnyTools, A = never> {
    */
   readonly session?: Session.Session | Session.Options
   /**
-   * Allows or denies each call at any depth, or asks a person. No read starts `early` under a rule. For a rule with services, use `Authorize.layer`.
+   * Allows or denies each call at any depth, or asks a person. No read starts `early` under a rule. The agent needs the services of this rule.
    *
    * @since 0.4.0
    */
-  readonly authorize?: Authorize.Rule<never, Prompt.Message>
+  readonly authorize?: Authorize.Rule<RRule, Prompt.Message>
   /** Settings for the tool calls of every turn. */
   readonly fanout?: Session.FanoutOptions
   readonly model?: {
@@ -315,8 +315,8 @@ export type RunError = PlanError.PlanError | SessionError.SessionError
  *
  * @since 0.2.0
  */
-export interface AsToolOptions<T extends ToolList, R, A = never> extends Omit<
-  Options<T, A>,
+export interface AsToolOptions<T extends ToolList, R, A = never, RRule = never> extends Omit<
+  Options<T, A, RRule>,
   "name" | "prompt" | "chat" | "session"
 > {
   /** Tells the calling model what the agent is for. */
@@ -325,8 +325,8 @@ export interface AsToolOptions<T extends ToolList, R, A = never> extends Omit<
   readonly instructions?: string
   /** The options of the session that each call opens, such as its budget. */
   readonly session?: Session.Options
-  /** Default: the model of the caller, and then also its price (`model.ceiling` and `model.charge`). */
-  readonly languageModel?: Layer.Layer<LanguageModel.LanguageModel, never, R>
+  /** Default: the model of the caller, and then also its price (`model.ceiling` and `model.charge`). If the layer fails, the agent cannot run, and its error has that `cause`. */
+  readonly languageModel?: Layer.Layer<LanguageModel.LanguageModel, unknown, R>
   /** How long the agent may stay silent. Default: no limit, because its model and its tools have their own. */
   readonly timeout?: Duration.Input
   /** How long one call may take, whatever happens in it. Default: no limit. */

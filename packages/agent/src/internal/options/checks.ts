@@ -1,11 +1,13 @@
 /**
- * Checks the options of an agent before anything starts. An option fails the start if no run could work with it. Any other
+ * Checks the options of an agent before anything starts. An option fails the start if no run could work with it, or if it is a lost safeguard. Any other
  * mistake gets a warning, because the runs that do not meet it must keep working.
  */
 import { PlanError, Tool } from "@toolscope/core"
 import {
+  fanoutOptionNames,
   faultsOfSettings,
   faultsOfTool,
+  findLostSafeguard,
   mustBe,
   notADuration,
   toMillis,
@@ -92,14 +94,35 @@ export const badSetting = (name: string, message: string): PlanError.Fault => ({
   message
 })
 
+export const refusal = (option: string, why: string): PlanError.PlanError =>
+  new PlanError.PlanError({ faults: [badSetting(option, why)] })
+
+const namesUnder = (prefix: string): ReadonlyArray<string> =>
+  Object.keys(all).flatMap((name) => (name.startsWith(prefix) ? [name.slice(prefix.length)] : []))
+
+/** Also warns of the other unknown options. A session checks its own. */
+const findLostSafeguards = (options: object, further: ReadonlyArray<string> = []) => {
+  const inGroup = (group: string, names: ReadonlyArray<string>) =>
+    findLostSafeguard("the agent", Reflect.get(options, group) as object | undefined, names, `${group}.`)
+  return [
+    findLostSafeguard("the agent", options, [...namesUnder(""), ...further]),
+    ...groups.map((group) => inGroup(group, namesUnder(`${group}.`))),
+    inGroup("fanout", fanoutOptionNames)
+  ].filter(Predicate.isNotUndefined)
+}
+
+/** Throws where an agent is defined, which has `further` options. */
+export const refuseLostSafeguards = (where: string, options: object, further: ReadonlyArray<string>): void => {
+  const [lost] = findLostSafeguards(options, further)
+  if (lost !== undefined) throw new TypeError(`${where}: ${lost.message}`)
+}
+
 export const checkOptions = (options: Given): Effect.Effect<void, PlanError.PlanError> =>
   Effect.suspend(() => {
-    const faults: Array<PlanError.Fault> = []
+    const faults = findLostSafeguards(options).map(({ key, message }) => badSetting(key, message))
     for (const [name, value] of entriesOf(options)) {
       const fault = Object.hasOwn(fatal, name) ? fatal[name as keyof typeof fatal](value, name) : undefined
-      const mistake = Object.hasOwn(all, name)
-        ? all[name as Name](value, name)
-        : `there is no option ${name}, so it is ignored`
+      const mistake = Object.hasOwn(all, name) ? all[name as Name](value, name) : undefined
       if (fault !== undefined) faults.push(badSetting(name, fault))
       else if (mistake !== undefined) warnOnce(`the options of the agent have a mistake: ${mistake}`)
     }

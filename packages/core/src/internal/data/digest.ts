@@ -4,5 +4,6 @@
 import { sha256 as hash } from "@noble/hashes/sha2.js"
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js"
 
-/** The SHA-256 of the text's UTF-8, as 64 hexadecimal digits. */
-export const sha256 = (text: string): string => bytesToHex(hash(utf8ToBytes(text)))
+/** The SHA-256 of bytes, or of a text's UTF-8, as 64 hexadecimal digits. */
+export const sha256 = (data: string | Uint8Array): string =>
+  bytesToHex(hash(typeof data === "string" ? utf8ToBytes(data) : data))

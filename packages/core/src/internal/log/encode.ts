@@ -83,6 +83,8 @@ export interface Tick {
   readonly salt?: string
   /** Only in the first tick: the rules under which the session began. Absent under rules 1. */
   readonly rules?: Rules
+  /** Only in the first tick of a session that `Session.resumable` has begun. */
+  readonly job?: Job
   /** Only in the first tick of each later owner of the session. */
   readonly isResumed?: true
   /** Only in the first tick of an owner that is a service: the name under which it works on loose ends. */
@@ -93,6 +95,11 @@ export interface Tick {
   readonly marks?: ReadonlyArray<Mark>
   /** How the program has ended. Every later tick of the same owner repeats this. */
   readonly end?: Exclude<Status, "open">
+}
+
+export interface Job {
+  /** A digest of the session's id and of the user who may run it. */
+  readonly owner?: string
 }
 
 /** `owner` counts the processes that had stored ticks before the one that stored this part. */

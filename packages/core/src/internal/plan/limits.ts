@@ -42,7 +42,7 @@ export interface Settings {
  *
  * @since 0.1.0
  */
-export interface RunOptions extends Settings {
+export interface RunOptions<R = never> extends Settings {
   /**
    * How long each attempt may take without progress, unless the call or its tool has its own timeout. Default 30
    * seconds.
@@ -56,11 +56,11 @@ export interface RunOptions extends Settings {
   /** Whether a person must agree before a call starts, in addition to what its tool says. Default `"never"`. */
   readonly approval?: Approval<unknown>
   /**
-   * Allows or denies each call at any depth, or asks a person. For a rule with services, use `Authorize.layer`.
+   * Allows or denies each call at any depth, or asks a person. The run needs the services of this rule.
    *
    * @since 0.4.0
    */
-  readonly authorize?: Rule
+  readonly authorize?: Rule<R>
   /**
    * How long a person has to approve a call. After that, the call is `Denied`, and a late yes is refused. If a tool has
    * a limit too, the shorter one counts. Fan-outs inside handlers inherit it. Default: no limit.

@@ -139,6 +139,8 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
   divergedAt: string | undefined
   /** `Session.run` passes this on when it runs the program again. */
   outdated = new Outdated()
+  /** Set by `Session.run` before the program starts. */
+  job: Tick["job"]
   private isLookingForMail = false
   /** How many requests to the log, results and nested stored programs are pending ("Suspend only when idle"). */
   private busy = 0
@@ -326,7 +328,10 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
 
   private store(parts: ReadonlyArray<Part>, now: Instant, rest: Pick<Tick, "input" | "turn"> | undefined): void {
     if (this.isHalted) return
-    const start = this.seq === 0 ? { salt: this.salt, rules: currentRules } : { isResumed: true as const }
+    const start =
+      this.seq === 0
+        ? { salt: this.salt, rules: currentRules, ...(this.job && { job: this.job }) }
+        : { isResumed: true as const }
     const first = this.hasAppended ? {} : { ...start, ...this.lateWork.keeper }
     this.lateWork.appended(parts)
     const end = this.status === "open" ? {} : { end: this.status }

@@ -7,7 +7,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import { Current } from "../../Attempt.ts"
-import { Current as CurrentLog, type Log, LogError, type Opened, Unavailable } from "../../Log.ts"
+import { Current as CurrentLog, type Log, LogError, Unavailable } from "../../Log.ts"
 import { atomicOf } from "../engine/undo/atomic.ts"
 import { suspension } from "../engine/attempt.ts"
 import { IsInRun } from "../engine/enclosing.ts"
@@ -17,21 +17,26 @@ import { CurrentProgram } from "../engine/places.ts"
 import { tracerOf } from "../engine/prepare.ts"
 import { bounded } from "../engine/timers.ts"
 import { aroundProgram } from "../engine/transactions.ts"
-import { rulesIn, type Status } from "../log/encode.ts"
-import { inTurn, type Running } from "../log/mailbox.ts"
+import { type Job, rulesIn, type Status } from "../log/encode.ts"
+import { inTurn, type Running, runningIn } from "../log/mailbox.ts"
 import { transactionsIn } from "../log/transactions.ts"
 import { mustBe, notADuration, toMillis } from "../plan/faults.ts"
 import { DocumentRules } from "../plan/sessionRules.ts"
 import { SessionSpan } from "../telemetry/sessionSpan.ts"
-import { openAtBookmark, type Reading } from "./bookmarks.ts"
+import { openAtBookmark } from "./bookmarks.ts"
+import { checkOwner, refuseStranger } from "./job.ts"
 import { Outdated } from "./outdated.ts"
 import { type End, Program } from "./program.ts"
 import { insideParent, isFinal, withPauses } from "./replayClock.ts"
 import { withTransientLog } from "./transientLog.ts"
 import type { ProgramOptions } from "./types.ts"
 
+interface Options extends ProgramOptions {
+  readonly job?: Job | undefined
+}
+
 /** Runs a program to its end, or until only unanswered questions remain. */
-export const run = <A, E, R>(program: Effect.Effect<A, E, R>, options: ProgramOptions): Effect.Effect<A, E | End, R> =>
+export const run = <A, E, R>(program: Effect.Effect<A, E, R>, options: Options): Effect.Effect<A, E | End, R> =>
   Effect.withFiber((fiber) => {
     if (atomicOf(fiber) !== undefined) return Effect.die(new Error(insideAtomic))
     const log = options.log ?? Context.getOrUndefined(fiber.context, CurrentLog)
@@ -48,7 +53,7 @@ export const run = <A, E, R>(program: Effect.Effect<A, E, R>, options: ProgramOp
 const insideAtomic =
   "Session.run: an atomic scope cannot undo a program that has a log of its own: put the atomic scope inside the program"
 
-const runStored = <A, E, R>(program: Effect.Effect<A, E, R>, options: ProgramOptions): Effect.Effect<A, E | End, R> => {
+const runStored = <A, E, R>(program: Effect.Effect<A, E, R>, options: Options): Effect.Effect<A, E | End, R> => {
   const { drain: time = "2 seconds", id, ifRunning = "takeOver", log, onInterrupt = "stop" } = options
   if (log === undefined) return withTransientLog(id, (log) => runStored(program, { ...options, log }))
   const drain = toMillis(time)
@@ -64,9 +69,12 @@ const runStored = <A, E, R>(program: Effect.Effect<A, E, R>, options: ProgramOpt
   return Effect.withFiber((fiber) => {
     // ask now: the parent may finish its replay while this log opens
     const isParentStopping = fiber.getRef(CurrentProgram)?.engine.storage!.isStopping === true
-    return inTurn(log, id, ifRunning === "wait", (entry) =>
-      runNow(program, log, entry, drain, interruption, isParentStopping, options)
-    )
+    const start = (entry: Running) => runNow(program, log, entry, drain, interruption, isParentStopping, options)
+    if (options.job === undefined) return inTurn(log, id, ifRunning === "wait", start)
+    const admit = refuseStranger(log, id, options.job)
+    const inOwnTurn = inTurn(log, id, true, (entry) => Effect.andThen(admit, () => start(entry)))
+    // a stranger does not wait for the owner's run
+    return runningIn(log, id) === undefined ? inOwnTurn : Effect.andThen(admit, inOwnTurn)
   })
 }
 
@@ -77,10 +85,10 @@ const runNow = <A, E, R>(
   drain: number,
   onInterrupt: () => "stop" | "handOver",
   isParentStopping: boolean,
-  { id, stop: isStopped = false, tools = [] }: ProgramOptions,
+  { id, job, stop: isStopped = false, tools = [] }: Options,
   outdated = new Outdated()
 ): Effect.Effect<A, E | End, R> =>
-  Effect.flatMap(Effect.flatMap(openAtBookmark(log, id), withMail), ([opened, reading, mail]) =>
+  Effect.flatMap(openWithMail(log, id, job), ([opened, reading, mail]) =>
     Effect.withFiber((fiber) =>
       Effect.callback<A, E | End, R>((resume) => {
         let started: Fiber.Fiber<unknown, unknown> | undefined
@@ -94,6 +102,7 @@ const runNow = <A, E, R>(
           interrupt()
         })
         host.outdated = outdated
+        host.job = reading.length === 0 ? job : reading.ticks[0]!.job
         entry.onReply = host.lookForReplies
         const stored = Effect.suspend(() => (host.hasAppended ? host.flush : Effect.void))
         const caller = callerOf(fiber)
@@ -103,7 +112,7 @@ const runNow = <A, E, R>(
         const stopWithParent = () => host.stopAfterReplay(interrupt, true)
         siblings?.add(stopWithParent)
         const again = (stop: boolean, how = onInterrupt) =>
-          runNow(program, log, entry, drain, how, isParentStopping, { id, tools, stop }, outdated)
+          runNow(program, log, entry, drain, how, isParentStopping, { id, job, tools, stop }, outdated)
         // detach from an enclosing handler, which has another log or none
         const own = Context.omit(Current, IsInRun)(fiber.context) as Context.Context<R>
         const span = SessionSpan.start(tracerOf(fiber), fiber, id, host.engine.clock)
@@ -191,5 +200,8 @@ const statusOf = (exit: Exit.Exit<unknown, unknown>): Status => {
   return Exit.hasDies(exit) ? "died" : Exit.hasFails(exit) ? "failed" : "interrupted"
 }
 
-const withMail = ([opened, reading]: readonly [Opened, Reading]) =>
-  Effect.map(opened.mail, (mail) => [opened, reading, mail] as const)
+/** Another process may have begun the job since we read its log. */
+const openWithMail = (log: Log, id: string, job: Job | undefined) =>
+  Effect.flatMap(openAtBookmark(log, id), ([opened, reading]) =>
+    Effect.map(Effect.andThen(checkOwner(id, job, reading), opened.mail), (mail) => [opened, reading, mail] as const)
+  )

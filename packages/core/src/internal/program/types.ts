@@ -81,6 +81,16 @@ export interface ProgramOptions {
 }
 
 /**
+ * The options of `Session.resumable`.
+ *
+ * @since 0.5.0
+ */
+export interface ResumableOptions extends Pick<ProgramOptions, "drain" | "tools"> {
+  /** The user for whom the job runs. Its first run fixes the owner, or that there is none. */
+  readonly owner?: string
+}
+
+/**
  * A fan-out that was read from the log.
  *
  * @since 0.1.0

@@ -109,8 +109,8 @@ export class PlannerSession {
       journal: shared.journal,
       quarantine: shared.quarantine,
       usage: () => this.usage(),
-      fanout: (plan, options = {}) => this.traced(this.fanout(plan, options)) as never,
-      replan: (plan, options = {}) => this.traced(this.replan(plan, options)) as never,
+      fanout: (plan, options = {}) => this.traced(this.fanout(plan, options as FanoutOptions)) as never,
+      replan: (plan, options = {}) => this.traced(this.replan(plan, options as FanoutOptions)) as never,
       resume: (plan, snapshot, options = {}) =>
         Effect.flatMap(resuming(snapshot, options), (options) => this.traced(this.fanout(plan, options))) as never,
       cancel: (reason = "stop requested") => this.cancel(reason),

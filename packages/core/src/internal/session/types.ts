@@ -5,6 +5,7 @@ import type * as Effect from "effect/Effect"
 import type * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import type * as Stream from "effect/Stream"
+import type * as Types from "effect/Types"
 import type { Budget, Usage } from "../../Budget.ts"
 import type { FanoutError } from "../../FanoutError.ts"
 import type { Journal } from "../../Journal.ts"
@@ -73,8 +74,8 @@ export interface Options {
  *
  * @since 0.1.0
  */
-export interface FanoutOptions
-  extends Settings, Pick<RunOptions, "timeout" | "approval" | "approvalExpires" | "approveFirst" | "authorize"> {
+export interface FanoutOptions<R = never>
+  extends Settings, Pick<RunOptions<R>, "timeout" | "approval" | "approvalExpires" | "approveFirst" | "authorize"> {
   /**
    * Starts the fan-out although these calls were left behind and may still change something. Takes their
    * `LeftBehind.id`.
@@ -144,10 +145,10 @@ export interface Session extends Questions {
    * or is stopping, if a call that was left behind may still change something, inside a handler of the session, and
    * after the session has closed.
    */
-  readonly fanout: <A, E, R, O>(
+  readonly fanout: <A, E, R, O, RRule = never>(
     plan: Plan.Plan<A, E, R, O>,
-    options?: FanoutOptions
-  ) => Effect.Effect<A, FanoutError<E> | PlanError | SessionError, R>
+    options?: FanoutOptions<RRule>
+  ) => Effect.Effect<A, FanoutError<E> | PlanError | SessionError, R | Types.NoInfer<RRule>>
   /**
    * Replaces the running fan-out: checks the plan, stops what runs, waits until it has ended and was undone, and then
    * runs the plan.
@@ -159,10 +160,10 @@ export interface Session extends Questions {
    *
    * A `cancel` supersedes all callers that wait. The first stop keeps its reason and its time limit.
    */
-  readonly replan: <A, E, R, O>(
+  readonly replan: <A, E, R, O, RRule = never>(
     plan: Plan.Plan<A, E, R, O>,
-    options?: FanoutOptions & { readonly reason?: string }
-  ) => Effect.Effect<A, FanoutError<E> | PlanError | SessionError, R>
+    options?: FanoutOptions<RRule> & { readonly reason?: string }
+  ) => Effect.Effect<A, FanoutError<E> | PlanError | SessionError, R | Types.NoInfer<RRule>>
   /**
    * Continues a snapshot as the next fan-out of this session: see `Fanout.resume`. The session refuses it as it would
    * refuse `fanout`. The run keeps its id and its keys.

@@ -9,7 +9,10 @@ import { compile } from "../plan/compile.ts"
 import { Faults } from "../plan/faults.ts"
 import { limitsOf, type RunOptions } from "../plan/limits.ts"
 
+export { describeError } from "../data/json.ts"
 export { warnOfThrow, warnOnce, WarnsByDefault } from "../data/mistakes.ts"
+export { checkOptionNames, findLostSafeguard } from "../data/unknownOptions.ts"
+export { fanoutOptionNames } from "../plan/optionNames.ts"
 export { wrongAmounts } from "../plan/budgets.ts"
 export { mustBe, notADuration, toMillis } from "../plan/faults.ts"
 

@@ -1,0 +1,38 @@
+/**
+ * Instructions that the application computes. They are read inside the call of the model, which a replay skips: so
+ * neither their value nor their timing can change a replay, and their failure is an outage.
+ */
+import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
+import * as Effect from "effect/Effect"
+import * as Ai from "../provider/ai.ts"
+
+/** Puts the instructions in front of a conversation. */
+export type Instruct = (history: Ai.Prompt.Prompt) => Effect.Effect<Ai.Prompt.Prompt, Ai.AiError.AiError>
+
+/** The error may hold anything, so a calling model reads only this. */
+const failed = (): Ai.AiError.AiError =>
+  Ai.AiError.make({
+    module: "Agent",
+    method: "instructions",
+    reason: Ai.unknownError("the instructions have failed: the application's log has the cause")
+  })
+
+/** For one run, which keeps the first text that it gets. `instructions` is an Effect, or a function of the input. */
+export const makeInstruct = (agent: string, instructions: unknown, input: unknown): Instruct => {
+  let known: string | undefined
+  const compute = Effect.gen(function* () {
+    const given = Effect.isEffect(instructions) ? instructions : (instructions as (input: unknown) => unknown)(input)
+    const text = Effect.isEffect(given) ? yield* given as Effect.Effect<unknown, unknown> : given
+    if (typeof text === "string") return text
+    return yield* Effect.fail(new TypeError(`return a string or an Effect of a string, got ${typeof text}`))
+  }).pipe(
+    Effect.catchCause((cause) => {
+      warnOnce(`the instructions of the agent "${agent}" have failed`, { cause })
+      return Effect.fail(failed())
+    })
+  )
+  return Effect.fnUntraced(function* ({ content }) {
+    known ??= yield* compute
+    return Ai.Prompt.fromMessages([Ai.Prompt.systemMessage({ content: known }), ...content])
+  })
+}

@@ -1,0 +1,25 @@
+/**
+ * A job is a session that `Session.resumable` has begun. Its first tick says so, and fixes its owner.
+ *
+ * - **Read before open.** Opening a session takes it from the process that runs it, so a stranger is refused by a read.
+ * - **The log decides.** A session that `Session.run` has begun has no owner, and keeps its rules under `resumable`.
+ */
+import * as Effect from "effect/Effect"
+import type { Log, LogError } from "../../Log.ts"
+import { Diverged } from "../../SessionError.ts"
+import type { Job } from "../log/encode.ts"
+import { readAtBookmark, type Reading } from "./bookmarks.ts"
+
+export const checkOwner = (
+  id: string,
+  job: Job | undefined,
+  { ticks: [first] }: Reading
+): Effect.Effect<void, Diverged> => {
+  if (job === undefined || first === undefined || first.job?.owner === job.owner) return Effect.void
+  const had = first.job?.owner === undefined ? "without an owner" : "with another owner"
+  return Effect.fail(new Diverged({ run: id, why: `it began ${had}, so give Session.resumable another id` }))
+}
+
+/** See "Read before open". */
+export const refuseStranger = (log: Log, id: string, job: Job): Effect.Effect<void, Diverged | LogError> =>
+  Effect.flatMap(readAtBookmark(log, id), (reading) => checkOwner(id, job, reading))

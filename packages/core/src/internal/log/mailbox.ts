@@ -6,6 +6,7 @@
  * - **Taken once, in order.** The program is offered only the messages after the last one that it took.
  */
 import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { Json } from "effect/Schema"
@@ -67,7 +68,7 @@ const remember = (log: Log, id: string, number: number): void => {
 }
 
 /** Another process may have deleted the session since we sent to it. Its successor would never read a number that it has passed. */
-const lastSent = (log: Log & { readonly [PeekKey]?: Peek }, id: string): Effect.Effect<number, LogError> => {
+export const lastSent = (log: Log & { readonly [PeekKey]?: Peek }, id: string): Effect.Effect<number, LogError> => {
   const [known, peek] = [sent.get(log)?.get(id), log[PeekKey]]
   const read = () => Effect.map(log.read(id), lastIn)
   if (known === undefined || !id.isWellFormed()) return read()
@@ -75,24 +76,32 @@ const lastSent = (log: Log & { readonly [PeekKey]?: Peek }, id: string): Effect.
   return Effect.flatMap(peek([[id, `message ${known}`]]), ({ length }) => (length > 0 ? Effect.succeed(known) : read()))
 }
 
-/** Appends a message, and returns its number ("One message per number"). */
-export const send = (log: Log, id: string, content: Json): Effect.Effect<number, LogError> => {
-  const postFrom = (number: number): Effect.Effect<number, LogError> =>
-    Effect.flatMap(log.post(id, mailOf({ number, content })), (isFirst) =>
-      isFirst ? Effect.succeed(number) : postFrom(number + 1)
-    )
-  return Effect.suspend(() => {
-    const last = lastSent(log, id)
-    return Effect.tap(
-      Effect.flatMap(last, (number) => postFrom(number + 1)),
-      (number) =>
-        Effect.sync(() => {
-          remember(log, id, number)
-          runningIn(log, id)?.hasMail.openUnsafe()
-        })
-    )
+/** Appends a message after the number `last`, and returns its own ("One message per number"). */
+export const sendAfter = (
+  log: Log,
+  id: string,
+  last: number,
+  content: Json,
+  post: Log["post"] = (session, mail) => log.post(session, mail)
+): Effect.Effect<number, LogError> =>
+  Effect.flatMap(post(id, mailOf({ number: last + 1, content })), (isFirst) => {
+    if (!isFirst) return sendAfter(log, id, last + 1, content, post)
+    remember(log, id, last + 1)
+    runningIn(log, id)?.hasMail.openUnsafe()
+    return Effect.succeed(last + 1)
   })
-}
+
+export const send = (log: Log, id: string, content: Json): Effect.Effect<number, LogError> =>
+  Effect.suspend(() => Effect.flatMap(lastSent(log, id), (last) => sendAfter(log, id, last, content)))
+
+/**
+ * Names a session that its host runs again after each message. Its program cannot miss one, so it reads the mailbox only
+ * once between two fan-outs.
+ */
+export const RerunForMail: Context.Reference<string | undefined> = Context.Reference<string | undefined>(
+  "@toolscope/core/RerunForMail",
+  { defaultValue: () => undefined }
+)
 
 export class Mailbox {
   /** The number of the last message that the program has taken, in any process. */
@@ -104,6 +113,9 @@ export class Mailbox {
   private readonly guarded: <A>(effect: Effect.Effect<A, LogError>) => Effect.Effect<A>
   private readonly hasMail: Latch.Latch
   private readonly clock: Clock.Clock
+  private readonly isRerun: boolean
+  /** The last read, while it counts. A read that was outdated on its way fills an object that nobody has. */
+  private recent: { mail?: ReadonlyArray<Mail> }
 
   constructor(
     log: Opened,
@@ -111,8 +123,11 @@ export class Mailbox {
     mail: ReadonlyArray<Mail>,
     guarded: Mailbox["guarded"],
     hasMail: Latch.Latch,
-    clock: Clock.Clock
+    clock: Clock.Clock,
+    isRerun = false
   ) {
+    this.isRerun = isRerun
+    this.recent = { mail }
     this.last = last
     this.undropped = new Set(mail.flatMap(messageIn).map(({ number }) => number))
     this.log = log
@@ -121,11 +136,18 @@ export class Mailbox {
     this.clock = clock
   }
 
+  outdate(): void {
+    this.recent = {}
+  }
+
   /** The messages that the program has not taken, in order ("Taken once, in order"). */
   readonly waiting: Effect.Effect<ReadonlyArray<Message>> = Effect.suspend(() => {
-    this.hasMail.closeUnsafe()
-    return Effect.map(this.guarded(this.log.mail), (mail) =>
-      mail
+    const hasNews = this.hasMail.closeUnsafe()
+    if (hasNews || !this.isRerun) this.outdate()
+    const { recent } = this
+    const read = recent.mail === undefined ? this.guarded(this.log.mail) : Effect.succeed(recent.mail)
+    return Effect.map(read, (mail) =>
+      (recent.mail = mail)
         .flatMap(messageIn)
         .filter(({ number }) => number > this.last)
         .sort((a, b) => a.number - b.number)
@@ -143,11 +165,14 @@ export class Mailbox {
   /** Waits until a message may have arrived. Other processes do not notify us, so we poll every second. */
   readonly news: Effect.Effect<void> = Effect.suspend(() =>
     Effect.provideService(Effect.raceFirst(this.hasMail.await, Effect.sleep("1 second")), Clock.Clock, this.clock)
-  )
+  ).pipe(Effect.map(() => this.outdate()))
 
   /** Removes a message from the mailbox. Call this only after the message is stored in the log. */
   drop(message: Message): Effect.Effect<void> {
-    return this.undropped.delete(message.number) ? this.guarded(this.log.drop(mailOf(message), true)) : Effect.void
+    if (!this.undropped.delete(message.number)) return Effect.void
+    const dropped = this.guarded(this.log.drop(mailOf(message), true))
+    // the next run removes a message that remains, so the answer need not wait
+    return this.isRerun ? Effect.asVoid(Effect.forkDetach(dropped, { startImmediately: true })) : dropped
   }
 }
 

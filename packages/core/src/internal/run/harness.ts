@@ -11,6 +11,8 @@ import { exempt } from "../tool/rules.ts"
 import type { Run } from "./runState.ts"
 
 export interface SiteCall {
+  /** The same for the attempts of a call, until its program runs again. */
+  readonly run: object
   readonly tool: string
   readonly contract: Contract
   readonly params: unknown
@@ -44,6 +46,7 @@ export const Harness: Context.Reference<Harness | undefined> = Context.Reference
 )
 
 export const siteCallOf = (run: Run, spec: CallSpec, drain: number): SiteCall => ({
+  run,
   tool: spec.node.inline ? `effect at ${spec.id || "/"}` : spec.tool.name,
   contract: spec.contract,
   params: spec.paramsJson,

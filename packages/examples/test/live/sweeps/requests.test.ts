@@ -4,7 +4,9 @@
 import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
 import { Contract, Fanout, Plan, Tool } from "@toolscope/core"
 import { Http } from "@toolscope/node"
+import { call, type SessionContext, tool, unwrap } from "@toolscope/promise"
 import { Sweep } from "@toolscope/testing"
+import * as Promises from "@toolscope/testing/promise"
 import axios from "axios"
 import * as Effect from "effect/Effect"
 import * as FetchHttpClient from "effect/http/FetchHttpClient"
@@ -278,4 +280,20 @@ it("a pass names the requests that it has spared", async () => {
   expect((await sweep(start, atMostOnce, {})).summary).toContain(
     'only marked requests were disturbed (pass faults: "all")'
   )
+})
+
+it("disturbs the handler, the commit, the undo and the probe of a tool of promises", async () => {
+  const start = ({ url }: Account) => {
+    const send = async () => (await fetch(url)).ok
+    const book = tool({
+      name: "book",
+      contract: { effect: "additive", commit: "marked", compensate: send, probe: send },
+      execute: (_, { commit }) => send().then(() => commit(send))
+    })
+    const program = ({ atomic, run }: SessionContext) => atomic(async () => unwrap(await run(call(book))))
+    return { program, tools: [book] }
+  }
+  const { tried } = await Promises.everyFault({ setup: openAccount, start, invariant: () => true }, all)
+  for (const sender of ["book", "commit of book", "undo of book", "probe of book"])
+    expect(tried.flat()).toContain(`503 after HTTP request of ${sender} #1`)
 })

@@ -140,8 +140,10 @@ const driveProgram = Effect.fnUntraced(function* (scene: Scene, program: Any, to
     const error = Cause.squash(cause)
     if (isTagged(error, "Diverged")) return yield* giveUp(process, "Diverged", `the replay diverged: ${textOf(cause)}`)
     if (isTagged(error, "Suspended") && hasProperty(error, "questions")) {
-      for (const question of error.questions as ReadonlyArray<Question>)
-        yield* Session.answer(log, sessionId, question.id, yield* answerTo(scene, question))
+      // a job with a name asks in a session of its own
+      const { questions, session = sessionId } = error as { questions: ReadonlyArray<Question>; session?: string }
+      for (const question of questions)
+        yield* Session.answer(log, session, question.id, yield* answerTo(scene, question))
       continue
     }
     trial.tell(

@@ -93,7 +93,7 @@ export const harnessOf = (process: Process, realTime: RealTime, askModel: AskMod
     const point = pointOf(site, call?.tool ?? "a call", words)
     const fault = point && trial.reach(point)
     // the tool that calls a model declares AiError as its failure
-    const run = isModel && trial.hasAllFaults ? () => askModel(watched) as ReturnType<typeof begin> : watched
+    const run = isModel && trial.hasAllFaults ? () => askModel(call, watched) as ReturnType<typeof begin> : watched
     const effect = fault === undefined ? run() : disturbed(process, site, fault, watched)
     return Effect.withFiber((fiber) => {
       const outer = fiber.getRef(CurrentWork) ?? { inner: 0 }

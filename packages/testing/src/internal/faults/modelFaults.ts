@@ -2,7 +2,7 @@
  * Fails an agent's model. A **failure** is one error that no retry helps, after which another model may take over. An
  * **outage** is temporary, but outlasts the agent's own retries and fallbacks, so the code around the agent meets it.
  */
-import { Attempt } from "@toolscope/core"
+import type { SiteCall } from "@toolscope/core/internal/shared/sweep"
 import * as AiError from "effect/ai/AiError"
 import * as Effect from "effect/Effect"
 import * as ExecutionPlan from "effect/ExecutionPlan"
@@ -14,12 +14,6 @@ const point: Point = { kind: "model", name: "model", words: theModel, isRemedy: 
 /** An outage ends after this many errors, because an agent may retry without a limit. */
 const longestOutage = 20
 
-const isFurtherTry: Effect.Effect<boolean> = Effect.withFiber((fiber) =>
-  Effect.succeed(
-    (fiber.getRef(Attempt.Current)?.attempt ?? 1) > 1 || fiber.getRef(ExecutionPlan.CurrentMetadata).attempt > 1
-  )
-)
-
 const failWith = (how: Fault["how"]): Effect.Effect<never, AiError.AiError> => {
   const reason =
     how === "outage of"
@@ -28,20 +22,24 @@ const failWith = (how: Fault["how"]): Effect.Effect<never, AiError.AiError> => {
   return Effect.fail(AiError.make({ module: "Sweep", method: "everyFault", reason }))
 }
 
-export type AskModel = <A, E, R>(ask: () => Effect.Effect<A, E, R>) => Effect.Effect<A, E | AiError.AiError, R>
+export type AskModel = <A, E, R>(
+  call: SiteCall,
+  ask: () => Effect.Effect<A, E, R>
+) => Effect.Effect<A, E | AiError.AiError, R>
 
 /** Makes the function through which one process asks its models. */
 export const makeUnreliableModel = (trial: Trial): AskModel => {
-  let errorsLeft = 0
-  return Effect.fnUntraced(function* (ask) {
-    if (errorsLeft > 0 && (yield* isFurtherTry)) {
-      errorsLeft--
+  let outage: { readonly run: object; errors: number } | undefined
+  return Effect.fnUntraced(function* ({ run }, ask) {
+    const isFallback = (yield* ExecutionPlan.CurrentMetadata).attempt > 1
+    if (outage !== undefined && outage.errors < longestOutage && (run === outage.run || isFallback)) {
+      outage.errors++
       trial.tell("the model was still down")
       return yield* failWith("outage of")
     }
     const fault = trial.reach(point)
     if (fault === undefined) return yield* ask()
-    if (fault.how === "outage of") errorsLeft = longestOutage - 1
+    if (fault.how === "outage of") outage = { run, errors: 1 }
     trial.tell({ _tag: "fault", fault })
     return yield* failWith(fault.how)
   })

@@ -35,6 +35,7 @@ const layers = [
     "CallError",
     "Contract",
     "Outcome",
+    "Refusal",
     "Attempt",
     "Excerpt",
     "Judgement"

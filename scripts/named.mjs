@@ -34,6 +34,7 @@ const groups = {
     llama: source("packages/examples/test/llama/main.ts"),
     "mcp:conformance": source("packages/mcp/conformance/main.ts"),
     "mcp:servers": source("packages/mcp/servers/main.ts"),
+    "mcp:work": source("packages/mcp/servers/work.ts"),
     next: source("packages/examples/test/next/main.ts"),
     peers: source("packages/eval/peers/main.ts")
   }

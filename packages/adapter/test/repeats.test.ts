@@ -49,7 +49,7 @@ describe("a repeat of a change in doubt", () => {
       ({ outcome }) => outcome
     )
     assert.deepStrictEqual([outcomes, keys.length], [["Denied", "Denied", "Succeeded", "Denied"], 2])
-    assert.include(warnings[0], `may have happened (key ${keys[0]})`)
+    assert.include(warnings[0], `may have happened`)
   })
 
   it("is refused for a tool that has only an approval", async () => {

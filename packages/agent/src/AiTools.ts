@@ -21,6 +21,7 @@ import type * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
 import * as Ai from "./internal/provider/ai.ts"
 import * as Toolkits from "./internal/tools/toolkit.ts"
+import { withoutUrlSecrets } from "@toolscope/core/internal/shared/clients"
 
 /**
  * Annotates a tool of `effect/ai` with its contract: `tool.annotate(AiTools.Contract, Contract.readOnly)`.
@@ -131,7 +132,9 @@ const runOne = (tool: Tool.Any, params: unknown): Effect.Effect<unknown, unknown
     (error): Effect.Effect<never, unknown> => {
       const own = "reason" in error && "calls" in error.reason ? error.reason.calls[0]?.error : undefined
       if (own !== undefined && !Ai.isCallError(own)) return Effect.fail(own)
-      return Effect.fail(Ai.unknownError(own instanceof Error ? own.message : (error as Error).message))
+      return Effect.fail(
+        Ai.unknownError(own instanceof Error ? withoutUrlSecrets(own.message) : (error as Error).message)
+      )
     }
   )
 }

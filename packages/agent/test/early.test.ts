@@ -244,7 +244,7 @@ describe("a call waits for the whole answer", () => {
       const handler = () => Effect.uninterruptible(Effect.sleep("1 hour"))
       const Deaf = Tool.make("deaf", { contract: Contract.irreversible, timeout: 10, handler })
       yield* watch({ tools: [Deaf, Read] }, answer(["a", "deaf"]), answer(["b", "read"]))
-      assert.isEmpty(did)
+      assert.deepStrictEqual(did, ["2410 read starts"])
     })
   )
 

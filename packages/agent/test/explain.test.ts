@@ -74,8 +74,8 @@ describe("the model reads", () => {
   it.effect("whether a call may have changed something, and what to do then", () =>
     Effect.gen(function* () {
       assert.deepStrictEqual(yield* messagesOf(["a", "mail"], ["b", "slow"], ["c", "post"]), {
-        a: "Failed: the server hung up. It may have happened anyway. Check before you repeat it.",
-        b: "Outcome unknown: no answer within 50 ms. It may have happened. Check before you repeat it.",
+        a: "Failed: the server hung up. The error does not say whether anything was changed.",
+        b: "Outcome unknown: no answer within 50 ms. It may have happened. Check what happened, and tell the person.",
         c: "Failed: posted, but the answer was lost. It had already changed something, and that remains."
       })
     })

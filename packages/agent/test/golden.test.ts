@@ -66,7 +66,7 @@ describe("a session that 0.3.0 suspended", () => {
       assert.include(resultsOf(end, 1)["pay1"]?.result.message, "no answer within 20 ms")
       assert.deepStrictEqual([pay2?.result, refund2?.result, end._tag, ran], ["done", "done", "Answered", []])
       for (const refused of [wire2, resultsOf(end, 4)["wire3"]])
-        assert.match(refused?.result.message, /^Not run: an equal call may already have happened .*wire1#0/)
+        assert.match(refused?.result.message, /^Not run: an equal call may already have happened/)
     })
   )
 })

@@ -48,13 +48,13 @@ const stubborn = (times: number, turn: (text: string) => ScriptedModel.Turn = ()
   })
 
 describe("a repeat of a change in doubt", () => {
-  it.effect("is refused, and the model is told what would let it run", () =>
+  it.effect("is refused, and the model is told to leave it to the person", () =>
     Effect.gen(function* () {
       const { keys, Pay } = bank(Contract.irreversible)
       const { results } = yield* run([pay, pay, [{ call: "pay", params: { to: "bob" } }]], { tools: [Pay] })
       assert.deepStrictEqual(results[1], {
         outcome: "Refused",
-        message: `Not run: an equal call may already have happened (key ${keys[0]}): tell the person, and do not try it in another way. It runs once that change is closed as not happened, or with a probe or repeat: "keyed" in its contract.`
+        message: `Not run: an equal call may already have happened: tell the person, and do not try it in another way.`
       })
       assert.deepStrictEqual([keys.length, results[2]], [2, "paid"])
     })
@@ -347,7 +347,7 @@ describe("in a chat", () => {
 
   it.effect("an approval warns of equal calls and other loose ends, without their secrets", () =>
     Effect.gen(function* () {
-      const [log, { keys, Pay }] = [Log.memory(), bank(Contract.irreversible, { approval: "always" }, 2)]
+      const [log, { Pay }] = [Log.memory(), bank(Contract.irreversible, { approval: "always" }, 2)]
       const model = stubborn(1, (text) =>
         text.includes("Bob") ? [{ call: "pay", params: { to: "bob", pin: "1234" } }] : pay
       )
@@ -361,9 +361,9 @@ describe("in a chat", () => {
       }
       assert.notInclude(prompts[0], "\n")
       assert.deepStrictEqual(prompts[3]!.replaceAll("1970-01-01 00:00:00 UTC", "T").split("\n").slice(1), [
-        `An equal call of T may have happened (key ${keys[1]}).`,
+        `An equal call of T may have happened.`,
         "An equal call of T has succeeded.",
-        `Another call of T, with {"pin":"<redacted>","to":"bob"}, may have happened (key ${keys[0]}).`
+        `Another call of T, with {"pin":"<redacted>","to":"bob"}, may have happened.`
       ])
     })
   )

@@ -98,7 +98,7 @@ describe("a turn", () => {
   )
 
   it.effect(
-    "reports a call that may have happened as unknown, with its key, and starts nothing while that call still runs",
+    "reports a call that may have happened as unknown, with its key, and starts no write while that call still runs",
     () =>
       Effect.gen(function* () {
         const again = calls(["b", "buy"])
@@ -108,7 +108,7 @@ describe("a turn", () => {
         })
         const first = resultsOf(end, 1).a?.result
         assert.strictEqual(first.outcome, "Unknown")
-        assert.include(first.message, "Check before you repeat it.")
+        assert.include(first.message, "Check what happened, and tell the person.")
         assert.include(first.message, "It may still be running.")
         assert.match(String(first.idempotencyKeys), /^s_\w+\.2\/a#0$/)
         assert.include(resultsOf(end, 2).b?.result.message, "an earlier call of mail was stopped")

@@ -59,7 +59,7 @@ describe("honest work goes on", () => {
         [4, 6, 7].map((i) => results[i].outcome),
         ["Refused", "Failed", "Refused"]
       )
-      assert.include(results[4].message, "isAnswer or failure in its contract")
+      assert.notInclude(results[4].message, "contract")
     })
   )
 
@@ -126,7 +126,7 @@ describe("the same change", () => {
         [bank]
       )
       assert.lengthOf(bank.got, 1)
-      assert.include(results[1].message, "had an identity")
+      assert.include(results[1].message, "a similar call")
     })
   )
 

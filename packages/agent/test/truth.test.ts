@@ -76,7 +76,7 @@ describe("a call that succeeded and was undone", () => {
       assert.strictEqual(b!.result.outcome, "Unknown")
       assert.match(
         b!.result.message,
-        /^Succeeded, but should have been undone, and that failed\..* Check before you repeat it\.$/
+        /^Succeeded, but should have been undone, and that failed\..* Check what happened, and tell the person\.$/
       )
       assert.match(String(b!.result.idempotencyKeys), /^s_\w+\.2\/0#0$/)
     })
@@ -161,10 +161,7 @@ describe("a call that undid some of its own changes and succeeded", () => {
     Effect.gen(function* () {
       const { c } = yield* run(calls(["c", "clerk"]), { tools: [clerk(Effect.die("closed"))] })
       assert.strictEqual(c!.result.value, "no train")
-      assert.match(
-        c!.result.message,
-        /^Undoing some of its changes failed, so they may still be in effect \(key \S+#0\)/
-      )
+      assert.match(c!.result.message, /^Undoing some of its changes failed, so they may still be in effect/)
     })
   )
 })

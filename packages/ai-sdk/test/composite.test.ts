@@ -44,7 +44,7 @@ for (const [name, run] of both)
 
     it("if a person refuses one", async () => {
       assert.deepStrictEqual(await told({ approved: false, reason: "too dear" }), [
-        "not allowed: too dear; it had already acted; check before you repeat it (key)",
+        "not allowed: too dear; it had already acted; check what happened, and tell the person",
         "its calls:",
         "- mail: succeeded; its change remains",
         '- pay: denied ("too dear")'

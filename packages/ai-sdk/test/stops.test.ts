@@ -75,7 +75,7 @@ for (const [name, run] of both) {
         turns[0]!.calls.map(({ error }) => error?.message.replace(/key .*/, "key")),
         [
           "stopped before it answered: the user left",
-          "outcome unknown (the user left): it may have acted; check before you repeat it (key",
+          "outcome unknown (the user left): it may have acted; check what happened, and tell the person; it is still running",
           undefined
         ]
       )
@@ -162,7 +162,7 @@ for (const [name, run] of both) {
       assert.deepStrictEqual(ledger, [])
       assert.match(
         results.d![0] as string,
-        /^outcome unknown \(no answer within 40 ms\): it may have acted; check before you repeat it \(key .*\); it is still running$/
+        /^outcome unknown \(no answer within 40 ms\): it may have acted; check what happened, and tell the person; it is still running$/
       )
       assert.deepStrictEqual(results.q, ["not started: deaf from an earlier turn may still act: try again later"])
       assert.strictEqual(shown.length, 3)

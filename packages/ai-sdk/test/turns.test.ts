@@ -110,7 +110,7 @@ for (const [name, run] of both) {
       assert.deepStrictEqual(results["c"], ["no such address"])
       assert.match(
         String(results["m"]),
-        /^outcome unknown \(an essential call failed\): it may have acted; check before you repeat it \(key chat-1_\w+\.turn1\/m\)$/
+        /^outcome unknown \(an essential call failed\): it may have acted; check what happened, and tell the person$/
       )
     })
 

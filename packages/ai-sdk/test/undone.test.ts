@@ -77,7 +77,7 @@ for (const [name, run] of both) {
       const text = await told({ compensate: () => assert.fail("closed") })
       assert.match(
         text,
-        /^text: "some of its changes could not be undone; check before you repeat it \(key .*\\nno train"$/
+        /^text: "some of its changes could not be undone; check what happened, and tell the person\\nno train"$/
       )
     })
   })
@@ -113,6 +113,6 @@ it("a call that its plan has partly undone is an error, because a user interface
   const { results } = await generate({ model: modelOf([said("book"), said("train")]).model, tools: ts.tools })
   assert.match(
     String(results.book),
-    /^succeeded, but some of its changes were undone, and others remain; check before you repeat it \(key \S+\)$/
+    /^succeeded, but some of its changes were undone, and others remain; check what happened, and tell the person$/
   )
 })

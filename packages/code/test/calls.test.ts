@@ -144,7 +144,7 @@ describe("the list of calls", () => {
     const Loud = Tool.make("loud", { contract: Contract.irreversible, failure: Schema.String, handler })
     const { calls } = await run(`await Promise.allSettled([tools.loud(), tools["x".repeat(1e5)]()])`, { tools: [Loud] })
     expect(JSON.stringify(calls).length).toBeLessThan(3_000)
-    expect(calls[0].message).toMatch(/e…\. It may have happened/)
+    expect(calls[0].message).toMatch(/e…\. The error does not say whether/)
   })
 })
 

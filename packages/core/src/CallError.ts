@@ -5,6 +5,8 @@
  */
 import * as Data from "effect/Data"
 import * as Duration from "effect/Duration"
+import { isRefusal } from "./internal/data/refusal.ts"
+import { withoutUrlSecrets } from "./internal/data/urlSecrets.ts"
 
 const TypeId = "~@toolscope/core/CallError"
 
@@ -56,13 +58,14 @@ export class Defect extends Data.TaggedClass("Defect")<{ readonly defect: unknow
 }
 
 /**
- * The promise of a `Tool.fromPromise` without `catch` was rejected, or its `execute` threw.
+ * The promise of a `Tool.fromPromise` without `catch` was rejected, its `execute` threw, or a handler failed with a
+ * `Refusal`.
  *
  * @since 0.1.0
  */
 export class Rejected extends Data.TaggedClass("Rejected")<{ readonly error: unknown }> {
   get message(): string {
-    return `rejected: ${describe(this.error)}`
+    return isRefusal(this.error) ? this.error.message : `rejected: ${describe(this.error)}`
   }
 }
 
@@ -153,8 +156,8 @@ export class Overloaded extends Data.TaggedClass("Overloaded")<{ readonly waitin
 }
 
 /**
- * The call did not start, because a model may be repeating a change, and nobody could be asked. The message says what
- * would let it run.
+ * The call did not start, because a model may be repeating a change, and nobody could be asked. A warning tells the
+ * developer what would let it run.
  *
  * - A tool made of tools is held back as a whole if running it again would repeat its other changes.
  * - A tool without a contract or an approval is held back only after a call that gave no answer at all.
@@ -179,13 +182,13 @@ export class RepeatRefused extends Data.TaggedClass("RepeatRefused")<{
   get message(): string {
     if (this.why !== undefined) return this.why
     const fate = this.hasHappened ? "has already happened" : "may already have happened"
-    return `an equal call ${fate} (key ${this.key}): tell the person, and ask whether to make it a second time`
+    return `an equal call ${fate}: tell the person, and ask whether to make it a second time`
   }
 }
 
 /**
- * The call has side effects and did not start, because another child run of its caller has left a write behind that
- * may still act.
+ * The call has side effects and did not start, because another child run of its caller, or an earlier turn of its
+ * agent, has left a write behind that may still act.
  *
  * @since 0.2.0
  */
@@ -193,6 +196,12 @@ export class WriteBlocked extends Data.TaggedClass("WriteBlocked")<{
   /** The path of the call that was left behind, and its tool. */
   readonly call: string
   readonly tool: string
+  /**
+   * Only if an earlier turn has left that call behind: its id in the quarantine.
+   *
+   * @since 0.5.0
+   */
+  readonly leftBehind?: string
 }> {
   get message(): string {
     return `the earlier call ${this.call} (${this.tool}) was left behind and may still have side effects: try again once it has ended`
@@ -341,7 +350,7 @@ export class CallError extends Data.TaggedError("CallError")<{ readonly reason: 
     return TypeId
   }
   override get message(): string {
-    return this.reason.message
+    return withoutUrlSecrets(this.reason.message)
   }
 }
 
@@ -414,7 +423,9 @@ export const setCause = (error: Error, cause: unknown): void => {
  *
  * @internal
  */
-export const describe = (u: unknown): string => {
+export const describe = (u: unknown): string => withoutUrlSecrets(describeWhole(u))
+
+const describeWhole = (u: unknown): string => {
   try {
     if (u instanceof Error) return `${u.name}: ${u.message}`
     // some clients reject with plain objects, which `String` shows as [object Object]

@@ -13,6 +13,8 @@ import * as Struct from "effect/Struct"
 import type { ContractData, FailureMeaning } from "./Format.ts"
 import * as Evidence from "./internal/data/evidence.ts"
 import { defined, text } from "./internal/data/json.ts"
+import { isOwnRefusal } from "./internal/data/refusal.ts"
+import { isReturnedLoss } from "./internal/data/returnedFailure.ts"
 
 export type { FailureMeaning } from "./Format.ts"
 
@@ -287,7 +289,8 @@ export const actsAtStart = (contract: Contract): boolean => contract.effect !== 
  * @since 0.1.0
  */
 export const mayHaveActed = (contract: Contract, error: unknown): boolean => {
-  if (contract.effect === "none") return false
+  if (contract.effect === "none" || isOwnRefusal(error)) return false
+  if (isReturnedLoss(error)) return true
   const meaning = contract.failure
   if (typeof meaning === "string") return meaning === "maybe"
   const tag = text(error, "_tag")
@@ -296,8 +299,11 @@ export const mayHaveActed = (contract: Contract, error: unknown): boolean => {
 
 /**
  * Whether the data of an error, or of its causes, shows that a service has refused a request: HTTP 4xx other than 408,
- * 409 and 499, an SQL constraint, or an SMTP rejection. Use it as the `isAnswer` of a tool that makes one request. It
- * says nothing about the earlier requests of a handler.
+ * 409 and 499, the SQLSTATE classes 22, 23, 42 and P0, a constraint of SQLite, or an SMTP rejection. It also accepts
+ * ECONNREFUSED, ENOTFOUND and EAI_AGAIN, but only in the unwrapped error of `fetch`: a client that retries reports them
+ * after its service has acted and crashed.
+ *
+ * Use it as the `isAnswer` of a tool that makes one request. It says nothing about the earlier requests of a handler.
  *
  * @example
  * ```ts

@@ -13,6 +13,7 @@ import * as Judgement from "./Judgement.ts"
 import type { Question } from "./Question.ts"
 import type { Reason as QuestionReason } from "./QuestionError.ts"
 import { type CallReport, callToJson, type Report, type StopReason } from "./Report.ts"
+import { withoutUrlSecrets } from "./internal/data/urlSecrets.ts"
 
 /**
  * A call that caused the failure, and its error if it has one. `id` is its path in the plan.
@@ -184,7 +185,8 @@ const corrected = (call: CallReport | undefined): string | undefined => {
 const describe = (error: unknown): string => {
   try {
     const { _tag, message } = (error ?? {}) as { readonly _tag?: unknown; readonly message?: unknown }
-    return typeof message === "string" && message !== "" ? message : typeof _tag === "string" ? _tag : String(error)
+    if (typeof message === "string" && message !== "") return withoutUrlSecrets(message)
+    return typeof _tag === "string" ? _tag : withoutUrlSecrets(String(error))
   } catch {
     return "something that cannot be shown"
   }

@@ -12,6 +12,7 @@ import { failureText, withoutFrames, withoutReport, withoutStackFields } from ".
 import { type Leaf, leavesOf, type Line, quoted, summaryOf } from "./internal/data/innerCalls.ts"
 import { stillActingIn } from "./internal/data/mayStillAct.ts"
 import * as Programs from "./internal/data/programs.ts"
+import { calmSentence } from "./internal/data/advice.ts"
 
 /**
  * The final state of the changes of a call. If several apply, the last one in this table counts.
@@ -137,7 +138,7 @@ export const linesInside = (
 }
 
 /**
- * Whether a call is the `run_code` of code mode. Its value or its {@link linesInside} name every change and every key, so do not list those again.
+ * Whether a call is the `run_code` of code mode. Its value or its {@link linesInside} name every change, so do not list those again.
  *
  * @since 0.2.0
  */
@@ -165,8 +166,7 @@ const isCurrent = (account: ReadonlyArray<Programs.Entry>, { calls = [] }: Forma
 const lineOf = ({ call, label }: Leaf, questions: ReadonlyArray<Format.Question>): Line => {
   const own = call.outcome === "Denied" ? questions.filter(({ runId }) => runId === call.runId) : []
   // its own plan may have used it before its caller undid it
-  const { changes, check, denial, editedParams, error, mayStillAct } = of({ ...call, used: false }, own)
-  const keys = ` (key ${check.slice(0, 3).join(", ")}${check.length > 3 ? ", …" : ""})`
+  const { changes, denial, editedParams, error, mayStillAct } = of({ ...call, used: false }, own)
   const ending = {
     Succeeded: "succeeded",
     Failed: `failed${quoted(error)}`,
@@ -181,8 +181,8 @@ const lineOf = ({ call, label }: Leaf, questions: ReadonlyArray<Format.Question>
     undone: ["its change was undone"],
     remain: ["its change remains"],
     partlyUndone: ["some of its changes were undone, and others remain"],
-    undoFailed: [`its change could not be undone${keys}`],
-    inDoubt: isRefused(call) ? [] : [`it may have acted${check.length === 0 ? "" : keys}`]
+    undoFailed: ["its change could not be undone"],
+    inDoubt: isRefused(call) ? [] : [calmSentence(call) ?? "it may have acted"]
   }[changes]
   if (mayStillAct) rest.push("it may still act")
   if (editedParams !== undefined) rest.push(`a person changed its parameters to ${JSON.stringify(editedParams)}`)
@@ -259,6 +259,8 @@ const changesOf = (call: Format.CallReport): Changes => {
 
 const lastAttemptDidNothing = ({ contract: { commit, failure }, error, outcome }: Format.CallReport): boolean => {
   if (error?._tag === "NotReached") return true
+  // only a `Refusal` is reported without details
+  if (error?._tag === "Rejected" && error.details === undefined) return commit !== "marked"
   // a handler with a gate may pass it, and fail with a harmless error afterwards
   if (error === undefined || outcome !== "Failed" || commit === "marked" || error._tag === "MalformedResult")
     return false

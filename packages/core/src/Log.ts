@@ -15,6 +15,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type { Json } from "effect/Schema"
 import { memoryIndex, WritesKey } from "./internal/log/writeIndex.ts"
+import { withoutUrlSecrets } from "./internal/data/urlSecrets.ts"
 
 /**
  * Another process has opened the session, and only the newest owner may append. Stop working on the session; the other
@@ -137,7 +138,7 @@ export type Reason = Replaced | Unavailable | Full | NewerSchema | Unreadable | 
  */
 export class LogError extends Data.TaggedError("LogError")<{ readonly reason: Reason }> {
   override get message(): string {
-    return this.reason.message
+    return withoutUrlSecrets(this.reason.message)
   }
 }
 

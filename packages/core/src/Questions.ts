@@ -76,6 +76,12 @@ export interface Policy {
    * @since 0.4.0
    */
   readonly asksRepeats?: boolean
+  /**
+   * True if this policy only stands in for one that the application or the host has not given.
+   *
+   * @internal
+   */
+  readonly reachesNobody?: boolean
 }
 
 /**

@@ -35,6 +35,7 @@ import {
   promiseHandler
 } from "./internal/tool/promise.ts"
 import { guarded as guardedHandler, withDefaults } from "./internal/tool/running.ts"
+import type { Refusal } from "./Refusal.ts"
 
 export type { AnySchema, Input, Value } from "./internal/data/codec.ts"
 
@@ -149,7 +150,9 @@ export interface Definition<Name extends string, I, V, A, E, RUndo = never> exte
    * Makes the layer that provides the handler. The handler gets the services of both the layer and the fan-out. If both
    * provide the same service, the one from the fan-out wins.
    */
-  readonly toLayer: <R>(handler: (params: V) => Effect.Effect<A, E, R>) => Layer.Layer<Handler<Name>, never, R>
+  readonly toLayer: <R>(
+    handler: (params: V) => Effect.Effect<A, E | Refusal, R>
+  ) => Layer.Layer<Handler<Name>, never, R>
 }
 
 /**
@@ -307,7 +310,7 @@ export const make: {
     name: Name,
     options: Options<P, Schema.ConstraintCodec<A, any>, F> &
       UndoOptions<Value<P>, RCompensate, RProbe> & {
-        readonly handler: (params: Value<P>) => Effect.Effect<A, F["Type"], R>
+        readonly handler: (params: Value<P>) => Effect.Effect<A, F["Type"] | Refusal, R>
       }
   ): Tool<Name, Input<P>, A, F["Type"], R | UndoServices<RCompensate, RProbe>>
   <
@@ -334,7 +337,7 @@ export const make: {
     name: Name,
     options: Options<P, Schema.ConstraintCodec<A, any>, F> &
       UndoOptions<Value<P>, RCompensate, RProbe> & {
-        readonly handler: (params: Value<P>) => Effect.Effect<NoInfer<A>, F["Type"] | DeclaredInFailure, R>
+        readonly handler: (params: Value<P>) => Effect.Effect<NoInfer<A>, F["Type"] | Refusal | DeclaredInFailure, R>
       }
   ): Tool<Name, Input<P>, A, F["Type"], R | UndoServices<RCompensate, RProbe>>
 } = (
@@ -422,7 +425,7 @@ export const fromPromise = <
         params: Value<P>,
         context: PromiseContext
       ) => PromiseLike<unknown> | AsyncGenerator<unknown, unknown>
-      readonly catch?: (rejection: unknown) => F["Type"]
+      readonly catch?: (rejection: unknown) => F["Type"] | Refusal
     }
 ): Tool<Name, Input<P>, Value<S>, F["Type"], UndoServices<RCompensate, RProbe>> =>
   build(name, options, {
@@ -499,7 +502,7 @@ export const composite: {
   >(
     name: Name,
     options: CompositeOptions<P, Schema.ConstraintCodec<A, any>, F> & {
-      readonly handler: (params: Value<P>) => Effect.Effect<A, HandlerError<F["Type"]>, R>
+      readonly handler: (params: Value<P>) => Effect.Effect<A, HandlerError<F["Type"] | Refusal>, R>
     }
   ): Tool<Name, Input<P>, A, F["Type"], R>
 } = (

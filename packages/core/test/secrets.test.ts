@@ -246,14 +246,14 @@ describe("secrets", () => {
     )
 })
 
-it.effect("a report masks the credentials in the error of an HTTP client", () =>
+it.effect("a report leaves the request out of the error of an HTTP client", () =>
   Effect.gen(function* () {
     const config = { auth: { password: "hunter2" }, headers: { Authorization: "Bearer hunter2", Accept: "text/csv" } }
     const failing = Plan.effect(Effect.die(Object.assign(new Error("401"), { config })), Contract.readOnly)
     const shown = JSON.stringify(
       Report.toJson((yield* Effect.flip(Effect.catchTag(Fanout.run(failing), "PlanError", Effect.die))).report)
     )
-    assert.deepStrictEqual([shown.includes("hunter2"), shown.includes("text/csv")], [false, true])
+    assert.deepStrictEqual([shown.includes("hunter2"), shown.includes("text/csv")], [false, false])
   })
 )
 

@@ -13,6 +13,7 @@ import * as SqlClient from "effect/sql/SqlClient"
 import { cannotOpen, persist, toLogError } from "./internal/failure.ts"
 import { layerReader } from "./internal/sqliteReader.ts"
 import * as SqlLog from "./SqlLog.ts"
+import { withoutUrlSecrets } from "@toolscope/core/internal/shared/clients"
 
 /**
  * @since 0.1.0
@@ -56,7 +57,9 @@ const busyTimeout = "10 millis"
 export const make = (filename: string, options: Options = {}): Effect.Effect<SqlLog.PagedLog, LogError, Scope.Scope> =>
   Effect.flatMap(
     Effect.mapError(persist(Effect.suspend(() => Layer.build(clientOf(filename, options)))), (error) =>
-      toLogError(cannotOpen(error) ? new Error(`cannot open ${filename}: check that its folder exists`) : error)
+      toLogError(
+        cannotOpen(error) ? new Error(`cannot open ${withoutUrlSecrets(filename)}: ${adviceFor(filename)}`) : error
+      )
     ),
     (context) =>
       Effect.provideContext(
@@ -94,3 +97,8 @@ const limit = (maxBytes: number | undefined) =>
     const [size] = yield* sql<{ readonly page_size: number }>`PRAGMA page_size`
     yield* sql.unsafe(`PRAGMA max_page_count = ${Math.max(1, Math.floor(maxBytes / size!.page_size))}`)
   })
+
+const adviceFor = (filename: string): string =>
+  /^postgres(ql)?:/.test(filename)
+    ? "SQLite needs a file. Open PostgreSQL with PostgresLog.make of @toolscope/durable"
+    : "check that its folder exists"

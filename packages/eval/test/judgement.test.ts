@@ -9,7 +9,7 @@ import { entries, planOf, type Scene, toolsOf } from "./entries.ts"
 
 interface Row extends Scene {
   readonly judged: Pick<Judgement.Judgement, "stands" | "changes"> & Partial<Judgement.Judgement>
-  /** The messages of the agent, the AI SDK and the gateway. Keys appear as `KEY`. */
+  /** The messages of the agent, the AI SDK and the gateway. */
   readonly told: readonly [agent: string, aiSdk: string, gateway: string]
 }
 
@@ -17,7 +17,7 @@ const undoable = { effect: "additive", compensate: () => {} } satisfies Contract
 const marked = { effect: "additive", commit: "marked" } satisfies Contract
 const fail = (message: string) => Promise.reject(new Error(message))
 const hang = ({ signal }: ExecuteContext) => sleep(60_000, undefined, { signal })
-const mail = tool({ name: "mail", contract: { effect: "additive" }, execute: () => fail("reset") })
+const mail = tool({ name: "mail", contract: { effect: "additive" }, execute: () => fail("connection reset") })
 
 const table: Record<string, Row> = {
   "a success": {
@@ -31,9 +31,9 @@ const table: Record<string, Row> = {
     execute: async ({ fanout }) => (await fanout(call(mail), { tools: [mail] }), "done"),
     judged: { stands: true, changes: "inDoubt" },
     told: [
-      "One of its changes is in doubt (key KEY). Check before you repeat it.",
-      "one of its changes is in doubt; check before you repeat it (key KEY)\ndone",
-      "succeeded; one of its effects is in doubt: check before you repeat it (key KEY)"
+      "One of its changes is in doubt. Check what happened, and tell the person.",
+      "one of its changes is in doubt; check what happened, and tell the person\ndone",
+      "succeeded; one of its effects is in doubt: check what happened, and tell the person"
     ]
   },
   "the undone loser of a race that succeeded": {
@@ -53,9 +53,9 @@ const table: Record<string, Row> = {
     beside: "failure in atomic",
     judged: { stands: false, changes: "undoFailed" },
     told: [
-      "Succeeded, but should have been undone, and that failed. It may still be in effect. Check before you repeat it.",
-      "succeeded, but its effect was no longer wanted and could not be undone; check before you repeat it (key KEY)",
-      'succeeded, but its value was not used; its effect could not be undone: "closed": check before you repeat it (key KEY)'
+      "Succeeded, but should have been undone, and that failed. It may still be in effect. Check what happened, and tell the person.",
+      "succeeded, but its effect was no longer wanted and could not be undone; check what happened, and tell the person",
+      'succeeded, but its value was not used; its effect could not be undone: "closed": check what happened, and tell the person'
     ]
   },
   "a success that was partly undone": {
@@ -68,8 +68,8 @@ const table: Record<string, Row> = {
     beside: "failure in atomic",
     judged: { stands: false, changes: "partlyUndone" },
     told: [
-      "Succeeded, but some of its changes were undone, and others remain. Check before you repeat it.",
-      "succeeded, but some of its changes were undone, and others remain; check before you repeat it (key KEY)",
+      "Succeeded, but some of its changes were undone, and others remain. Check what happened, and tell the person.",
+      "succeeded, but some of its changes were undone, and others remain; check what happened, and tell the person",
       "succeeded, but its value was not used; some of its effects were undone, but not all"
     ]
   },
@@ -81,12 +81,22 @@ const table: Record<string, Row> = {
   },
   "a failure that may have acted": {
     contract: { effect: "additive" },
-    execute: () => fail("reset"),
+    execute: () => fail("connection reset"),
     judged: { stands: false, changes: "inDoubt", isFromEarlierAttempt: false },
     told: [
-      "Failed: rejected: Error: reset. It may have happened anyway. Check before you repeat it.",
-      "reset; it may still have acted; check before you repeat it (key KEY)",
-      'failed: "rejected: Error: reset"; it may have acted anyway: check before you repeat it (key KEY)'
+      "Failed: rejected: Error: connection reset. It may have happened anyway. Check what happened, and tell the person.",
+      "connection reset; it may still have acted; check what happened, and tell the person",
+      'failed: "rejected: Error: connection reset"; it may have acted anyway: check what happened, and tell the person'
+    ]
+  },
+  "an ordinary error": {
+    contract: { effect: "additive" },
+    execute: () => fail("wrong fare"),
+    judged: { stands: false, changes: "inDoubt" },
+    told: [
+      "Failed: rejected: Error: wrong fare. The error does not say whether anything was changed.",
+      "wrong fare; the error does not say whether anything was changed",
+      'failed: "rejected: Error: wrong fare"; the error does not say whether anything was changed'
     ]
   },
   "a harmless failure after an attempt in doubt": {
@@ -96,8 +106,8 @@ const table: Record<string, Row> = {
     judged: { stands: false, changes: "inDoubt", isFromEarlierAttempt: true },
     told: [
       "Failed: rejected: Error: not found. An earlier attempt may have happened. Check before you repeat it.",
-      "not found; an earlier attempt may still have acted; check before you repeat it (key KEY)",
-      'failed: "rejected: Error: not found"; an earlier attempt may have acted anyway: check before you repeat it (key KEY)'
+      "not found; an earlier attempt may still have acted; check before you repeat it",
+      'failed: "rejected: Error: not found"; an earlier attempt may have acted anyway: check before you repeat it'
     ]
   },
   "a timeout without a probe": {
@@ -106,9 +116,9 @@ const table: Record<string, Row> = {
     settings: { timeout: 20 },
     judged: { stands: false, changes: "inDoubt" },
     told: [
-      "Outcome unknown: no answer within 20 ms. It may have happened. Check before you repeat it.",
-      "outcome unknown (no answer within 20 ms): it may have acted; check before you repeat it (key KEY)",
-      'OUTCOME UNKNOWN: "no answer within 20 ms"; it may have acted: check before you repeat it; key KEY; stopped: "no answer within 20 ms"'
+      "Outcome unknown: no answer within 20 ms. It may have happened. Check what happened, and tell the person.",
+      "outcome unknown (no answer within 20 ms): it may have acted; check what happened, and tell the person",
+      'OUTCOME UNKNOWN: "no answer within 20 ms"; it may have acted: check what happened, and tell the person; stopped: "no answer within 20 ms"'
     ]
   },
   "a timeout whose probe said yes": {
@@ -118,18 +128,18 @@ const table: Record<string, Row> = {
     judged: { stands: false, changes: "remain", check: [] },
     told: [
       "No result: no answer within 20 ms. It had already changed something, and that remains.",
-      "no result (no answer within 20 ms); it had already acted; check before you repeat it (key KEY)",
-      'no result: "no answer within 20 ms"; it has acted (key KEY); stopped: "no answer within 20 ms"'
+      "no result (no answer within 20 ms); it had already acted; check what happened, and tell the person",
+      'no result: "no answer within 20 ms"; it has acted; stopped: "no answer within 20 ms"'
     ]
   },
   "a failure after one commit, in the next": {
     contract: marked,
-    execute: async ({ commit }) => (await commit(() => "paid"), commit(() => fail("reset"))),
+    execute: async ({ commit }) => (await commit(() => "paid"), commit(() => fail("connection reset"))),
     judged: { stands: false, changes: "inDoubt" },
     told: [
-      "Failed: rejected: Error: reset. It had already changed something, and that remains. Another of its changes is in doubt. Check before you repeat it.",
-      "reset; it had already acted, and another of its changes is in doubt; check before you repeat it (key KEY)",
-      'failed: "rejected: Error: reset"; it has acted (key KEY); one of its effects is in doubt: check before you repeat it (key KEY)'
+      "Failed: rejected: Error: connection reset. It had already changed something, and that remains. Another of its changes is in doubt. Check what happened, and tell the person.",
+      "connection reset; it had already acted, and another of its changes is in doubt; check what happened, and tell the person",
+      'failed: "rejected: Error: connection reset"; it has acted; one of its effects is in doubt: check what happened, and tell the person'
     ]
   },
   "a question that a person refused": {
@@ -156,7 +166,7 @@ for (const [name, row] of Object.entries(table))
 
     entries.forEach(([entry, tell], i) => {
       it(`reads the same through ${entry}`, async () => {
-        assert.strictEqual((await tell(row)).replaceAll(/key [^);]+/g, "key KEY"), row.told[i])
+        assert.strictEqual(await tell(row), row.told[i])
       })
     })
   })

@@ -11,24 +11,21 @@ import { Fanout, PlanDocument } from "@toolscope/core"
 import { Config, McpTools } from "@toolscope/mcp"
 import * as Effect from "effect/Effect"
 import assert from "node:assert"
-import { execFile, spawnSync } from "node:child_process"
+import { execFile } from "node:child_process"
 import { once } from "node:events"
 import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
 import { createRequire } from "node:module"
-import { existsSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
+import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
+import { here, install } from "./install.ts"
 
-const here = fileURLToPath(new URL("./", import.meta.url))
 const kills = 20
-if (!existsSync(join(here, "node_modules"))) {
-  const args = ["ci", "--ignore-scripts", "--no-workspaces", "--no-audit", "--no-fund"]
-  assert.strictEqual(spawnSync("npm", args, { cwd: here, stdio: ["ignore", 2, 2] }).status, 0)
-}
+install()
 
 const folder = mkdtempSync(join(tmpdir(), "toolscope-servers-"))
 

@@ -73,6 +73,13 @@ export interface Options {
    * @since 0.2.0
    */
   readonly code?: (tools: ReadonlyArray<Tool.Any>) => Tool.Any
+  /**
+   * How long a call may take without progress, unless it has a timeout of its own, or its server's entry has a longer
+   * one. Default 30 seconds.
+   *
+   * @since 0.5.0
+   */
+  readonly timeout?: Duration.Input
   /** Which calls need a person's approval, in addition to those whose tool asks for it. Default `"never"`. */
   readonly approval?: Tool.Approval<unknown>
   /** How long a person has to approve a call. After that, the call is denied, and a late yes starts nothing. Default: no limit. */
@@ -324,7 +331,7 @@ const sharedOf = (
     }
     const requests = new Requests(
       yield* Effect.context(),
-      Struct.pick(options, ["approval", "approvalExpires", "approveFirst", "authorize"]),
+      Struct.pick(options, ["approval", "approvalExpires", "approveFirst", "authorize", "timeout"]),
       options.onReport
     )
     const { holdRepeats = true } = options

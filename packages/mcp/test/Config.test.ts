@@ -27,7 +27,7 @@ describe("a configuration", () => {
       )
       assert.deepStrictEqual(config, {
         mcpServers: {
-          files: { command: "npx", args: ["-y", "x"], env: { A: "b" }, approval: "always", autoApprove: ["x"] },
+          files: { command: "npx", args: ["-y", "x"], env: { A: "b" }, autoApprove: ["x"] },
           own: { command: "x", toolscope: { trust: true, tools: { a: "readOnly", b: { repeat: "keyed" } } } },
           frail: { command: "x", toolscope: { unresponsive: "restart" } },
           web: { url: "https://example.org/mcp", headers: { Authorization: "Bearer ${TOKEN}" } },

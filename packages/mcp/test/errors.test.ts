@@ -63,3 +63,14 @@ describe("the SDK's error about an answer is told from a failure of the tool", (
     assert.isTrue(refusesRequest(-32602, "MCP error -32602: Unknown tool: book"))
   })
 })
+
+it.each([
+  ["Not in the file: const timeout = 1000", { edits: [{ old: "const timeout = 1000" }] }, false],
+  ['No column "session_timeout"', { sql: "UPDATE a SET session_timeout = 1" }, false],
+  [`Not found: ${JSON.stringify('a = "timeout"')}`, { old: 'a = "timeout"' }, false],
+  ["Writing session_timeout timed out", { name: "session_timeout" }, true],
+  ["Upstream timeout", { old: "const timeout = 1000" }, true],
+  ["Upstream timeout", { timeout: 5, label: " timeout " }, true]
+])("a quotation is no evidence of a loss, but other words are: %s", (message, params, isLoss) =>
+  assert.strictEqual(isAboutTheAnswer(message, params), isLoss)
+)

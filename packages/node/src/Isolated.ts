@@ -10,7 +10,7 @@
  *
  * @since 0.1.0
  */
-import { CallError, Contract, Tool } from "@toolscope/core"
+import { CallError, Contract, Refusal, Tool } from "@toolscope/core"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
@@ -145,6 +145,7 @@ export const tool = <
   const encode = encoderOf(parameters)
   const typedOf = failure === undefined ? () => Result.fail(undefined) : decoderOf(failure)
   const mayHaveActed: Spec["mayHaveActed"] = (error) => {
+    if (error.isRefusal) return false
     const typed = typedOf(error.json)
     return Contract.mayHaveActed(contract, Result.isSuccess(typed) ? typed.success : Remote.decode(error, []))
   }
@@ -161,6 +162,7 @@ export const tool = <
   const fail = (rejection: unknown): unknown => {
     if (rejection instanceof NotStarted) return rejection
     if (rejection instanceof Answered) {
+      if (rejection.error.isRefusal) return new Refusal(redact(rejection.error.message, Object.values(env)))
       const typed = typedOf(rejection.error.json)
       if (Result.isSuccess(typed)) return typed.success
       const secrets = Object.values(env)

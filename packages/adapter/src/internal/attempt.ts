@@ -3,6 +3,7 @@
  */
 import {
   Judgement,
+  Refusal,
   type CallReport,
   type Contract,
   type ExecuteContext,
@@ -16,6 +17,7 @@ import { anything, Attempts, toTool } from "./bridge.ts"
 import type { Member } from "./conversation.ts"
 import { type CallSettings, type MadeOfTools, Reply, type Request, type Result, type Settings } from "./types.ts"
 import { caveatOf, withNotice, wordingOf } from "./wording.ts"
+import { captureAsyncContext, throwIfLost } from "@toolscope/promise/internal/shared/clients"
 
 /** An attempt whose tool has not ended. */
 interface Live {
@@ -62,14 +64,6 @@ const checked: StandardSchema = {
   }
 }
 
-/** The framework has kept the tool from running, so nothing is in doubt. */
-class NotRun extends Error {}
-
-const withNotRun = (said: Contract | MadeOfTools): Contract | MadeOfTools =>
-  "tools" in said || said.effect === "none"
-    ? said
-    : { ...said, isAnswer: (error: unknown) => error instanceof NotRun || said.isAnswer?.(error) === true }
-
 /** A tool that finds its call by the idempotency key. */
 export const joiningTool = (
   name: string,
@@ -77,7 +71,7 @@ export const joiningTool = (
   settings: Settings,
   callOf: (key: string) => Joined
 ): Tool =>
-  toTool(withNotRun(said), settings, {
+  toTool(said, settings, {
     name,
     result: checked,
     execute: (_, context) => callOf(plannedKeyOf(context)).attempt(context, settings.result)
@@ -95,7 +89,7 @@ export class Joined implements Member {
   private readonly attempts = new Attempts()
   private readonly resolve: (result: Result) => void
   /** Frameworks keep their configuration and spans in the asynchronous context of a call. */
-  private readonly inContext = AsyncLocalStorage.snapshot()
+  private readonly inContext = captureAsyncContext()
 
   constructor(request: Request, settings: CallSettings | undefined) {
     const { promise, resolve } = Promise.withResolvers<Result>()
@@ -119,11 +113,16 @@ export class Joined implements Member {
     } finally {
       live.context = undefined
     }
-    if (!(output instanceof Reply))
-      return [answerOf === undefined ? output : answerOf(output), schema ?? settings?.result]
+    if (!(output instanceof Reply)) {
+      const answer = answerOf === undefined ? output : answerOf(output)
+      throwIfLost(context, answer)
+      return [answer, schema ?? settings?.result]
+    }
+    if (output.kind === "failed") throwIfLost(context, output.value)
     // Nobody answers this question. It gives the call no verdict, frees its permits, and lets the fan-out be suspended.
     if (output.kind === "paused") await context.ask({ prompt: "paused", schema: anything, mayRestart: true })
-    throw output.kind === "failed" ? new Error(output.message) : new NotRun(output.message)
+    // after any other reply, the framework has kept the tool from running
+    throw output.kind === "failed" ? new Error(output.message) : new Refusal(output.message ?? output.kind)
   }
 
   settle(report: CallReport, questions: ReadonlyArray<Question>, notice?: string): void {

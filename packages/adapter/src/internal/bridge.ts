@@ -15,6 +15,7 @@ import {
 import { wrongIdentity } from "@toolscope/promise/internal/shared/repeats"
 import { defined } from "./conversation.ts"
 import type { MadeOfTools, Preset, Settings } from "./types.ts"
+import { throwIfLost, withoutClient } from "@toolscope/promise/internal/shared/clients"
 
 /** We assume the worst of a tool without a contract. */
 export const careful = { effect: "destructive", openWorld: true, asserted: "default" } as const
@@ -70,10 +71,11 @@ export class Attempts {
   private count = 0
 
   async run(
-    { signal }: ExecuteContext,
+    context: ExecuteContext,
     { alone, ofTurn }: Signals,
     execute: (signal: AbortSignal) => Promise<unknown>
   ): Promise<unknown> {
+    const { signal } = context
     const number = ++this.count
     this.output = undefined
     const stop = new AbortController()
@@ -85,7 +87,8 @@ export class Attempts {
     alone?.addEventListener("abort", onAlone, { once: true })
     try {
       const output = await execute(stop.signal)
-      if (number === this.count) this.output = output
+      throwIfLost(context, output)
+      if (number === this.count) this.output = forFramework(output)
       return output
     } catch (error) {
       // The tool has stopped because of the signal. That is not an error.
@@ -94,6 +97,16 @@ export class Attempts {
       signal.removeEventListener("abort", onStop)
       alone?.removeEventListener("abort", onAlone)
     }
+  }
+}
+
+/** A framework passes this value on to its model and its page. */
+const forFramework = (output: unknown): unknown => {
+  try {
+    return output instanceof Error ? output : withoutClient(output)
+  } catch {
+    // the framework cannot read it either
+    return output
   }
 }
 

@@ -1,6 +1,7 @@
 /**
  * Turns inputs and results into JSON. Neither function throws, because that would fail a whole turn.
  */
+import { withoutClient } from "@toolscope/promise/internal/shared/clients"
 
 /** Copies a value that is JSON already, several times faster than writing and parsing it. Returns `undefined` for any other value, and for a deep one. */
 const copyOfPlain = (u: unknown, depth = 0): unknown => {
@@ -65,7 +66,11 @@ export const hasJson = (value: unknown): boolean => {
  */
 export const resultJson = (value: unknown): unknown => {
   const above: Array<unknown> = []
-  function replace(this: unknown, _: string, u: unknown): unknown {
+  function replace(this: unknown, key: string, json: unknown): unknown {
+    // `json` is the result of a `toJSON`, and that of a client's error has its request
+    const original = (this as Record<string, unknown>)[key]
+    const reduced = withoutClient(original)
+    const u = Object.is(reduced, original) ? json : reduced
     if (typeof u === "bigint") return String(u)
     if (typeof u !== "object" || u === null) return u
     above.length = above.lastIndexOf(this) + 1

@@ -32,7 +32,7 @@ export const earlierResult = (key: string, { abandon, id, signal, tool }: Reques
     (result) => (mustNotRepeat(result) ? result : undefined),
     () => {
       const message =
-        "outcome unknown (an earlier request has started it): it may have acted; check before you repeat it"
+        "outcome unknown (an earlier request has started it): it may have acted; check what happened, and tell the person"
       return { id, tool, outcome: "Unknown", stands: false, message, mayHaveActed: true, isRunning: true }
     }
   )

@@ -38,7 +38,7 @@ describe("the model reads each call that failed or changed something once", () =
               "KEY",
             ],
             "line": 4,
-            "message": "no answer. It may have happened. Check before you repeat it",
+            "message": "no answer. It may have happened. Check what happened, and tell the person",
             "outcome": "Failed",
             "params": "{"to":"ada"}",
             "tool": "pay",
@@ -58,14 +58,14 @@ describe("the model reads each call that failed or changed something once", () =
         "calls": [
           "line 3, mail({"to":"ada"}): succeeded; its change remains; it returned "sent"",
           "line 4, mail(): refused ("/to: Missing key")",
-          "line 5, pay({"to":"ada"}): failed ("no answer. It may have happened. Check before you repeat it"); key KEY",
+          "line 5, pay({"to":"ada"}): failed ("no answer. It may have happened. Check what happened, and tell the person")",
         ],
         "error": {
           "logs": [
             "found ada",
           ],
         },
-        "message": "Failed: CodeError: line 5: Failed: pay: no answer. It may have happened. Check before you repeat it. It had already changed something, and that remains. Another of its changes is in doubt. Check before you repeat it.",
+        "message": "Failed: CodeError: line 5: Failed: pay: no answer. It may have happened. Check what happened, and tell the person. It had already changed something, and that remains. Another of its changes is in doubt. Check what happened, and tell the person.",
         "outcome": "Failed",
       }
     `)

@@ -1,7 +1,13 @@
 /**
  * A call that waits for its result, from the moment in which the AI SDK runs its `execute`.
  */
-import { Attempts, caveatOf, withNotice, wordingOf } from "@toolscope/adapter/internal/shared/portable"
+import {
+  Attempts,
+  captureAsyncContext,
+  caveatOf,
+  withNotice,
+  wordingOf
+} from "@toolscope/adapter/internal/shared/portable"
 import {
   type CallReport,
   type ExecuteContext,
@@ -46,6 +52,8 @@ export class Arrival {
   readonly alone = new AbortController()
   readonly result: Promise<Result>
   readonly attempts = new Attempts()
+  /** Telemetry opens a span around each `execute`, and keeps it in the asynchronous context. */
+  readonly inContext: <A>(run: () => A) => A = captureAsyncContext()
   given: Result | undefined
   private readonly reading: Reading
   private resolve!: (result: Result) => void
@@ -105,7 +113,7 @@ export class Arrival {
   abandon(): void {
     if (this.given !== undefined) return
     const message =
-      "outcome unknown (an earlier request is still running it): it may have acted; check before you repeat it"
+      "outcome unknown (an earlier request is still running it): it may have acted; check what happened, and tell the person"
     this.give({ _tag: "Error", error: this.error(message, "Unknown") })
   }
 

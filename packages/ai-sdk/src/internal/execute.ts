@@ -91,7 +91,8 @@ export const toTool = (
     result: outputOf(definition.outputSchema, inProgram),
     execute: async (params, context): Promise<Answer> => {
       const arrival = options.arrivalOf(plannedKeyOf(context), params)
-      return { arrival, value: await options.around({ arrival, context }, () => attempt(arrival, context)) }
+      const run = () => options.around({ arrival, context }, () => attempt(arrival, context))
+      return { arrival, value: await arrival.inContext(run) }
     }
   })
 }

@@ -46,14 +46,14 @@ describe("the model reads each call that failed or changed something once", () =
   it("if the program returns or throws", async () => {
     await using ts = await toolscope(office(), { contracts, code: codeTool })
     expect(await read(ts.tools, programs.succeeds)).toMatchInlineSnapshot(
-      `"{"value":1,"logs":["found ada"],"calls":[{"line":3,"tool":"mail","params":"{\\"to\\":\\"ada\\"}","outcome":"Succeeded","changes":"remain"},{"line":4,"tool":"pay","params":"{\\"to\\":\\"ada\\"}","outcome":"Failed","message":"rejected: Error: no answer. It may have happened. Check before you repeat it","changes":"inDoubt","idempotencyKeys":["KEY"]}]}"`
+      `"{"value":1,"logs":["found ada"],"calls":[{"line":3,"tool":"mail","params":"{\\"to\\":\\"ada\\"}","outcome":"Succeeded","changes":"remain"},{"line":4,"tool":"pay","params":"{\\"to\\":\\"ada\\"}","outcome":"Failed","message":"rejected: Error: no answer. It may have happened. Check what happened, and tell the person","changes":"inDoubt","idempotencyKeys":["KEY"]}]}"`
     )
     expect(await read(ts.tools, programs.fails)).toMatchInlineSnapshot(`
-      "CodeError: line 5: Failed: pay: rejected: Error: no answer. It may have happened. Check before you repeat it; it may still have acted; check before you repeat it
+      "CodeError: line 5: Failed: pay: rejected: Error: no answer. It may have happened. Check what happened, and tell the person; it may still have acted; check what happened, and tell the person
       its calls:
       - line 3, mail({"to":"ada"}): succeeded; its change remains; it returned "sent"
       - line 4, mail(): refused ("/to: Invalid input: expected string, received undefined")
-      - line 5, pay({"to":"ada"}): failed ("rejected: Error: no answer. It may have happened. Check before you repeat it"); key KEY
+      - line 5, pay({"to":"ada"}): failed ("rejected: Error: no answer. It may have happened. Check what happened, and tell the person")
       its logs: ["found ada"]"
     `)
   })
@@ -63,7 +63,7 @@ describe("the model reads each call that failed or changed something once", () =
     const tools = office(() => stop.abort())
     await using ts = await toolscope(tools, { contracts, code: codeTool, signal: stop.signal })
     expect(await read(ts.tools, programs.hangs)).toMatchInlineSnapshot(`
-      "no result (This operation was aborted); it had already acted; check before you repeat it
+      "no result (This operation was aborted); it had already acted; check what happened, and tell the person
       its calls:
       - only read: find (line1)
       - mail (line3): succeeded; its change remains

@@ -124,6 +124,7 @@ const serve = ({ ending, flags, input, output, scenes }: Serving): Effect.Effect
       servers,
       schema: flags.schema,
       holdRepeats: !flags.allowRepeats,
+      ...(flags.timeout === undefined ? {} : { timeout: flags.timeout }),
       ...approvalOptions(flags),
       onReport: (report: Report.Report) => {
         for (const line of bugLines(report)) output.error(line)

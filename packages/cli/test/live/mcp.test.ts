@@ -177,7 +177,7 @@ describe("toolscope mcp", () => {
     assert.isTrue(result.isError)
     assert.match(
       textOf(result),
-      /\/ \(deaf\): OUTCOME UNKNOWN: "no answer within 50 ms"; it may have acted: check before you repeat it; key run_\w+\/#0; stopped: ".*"; left behind while still running: it may still act/
+      /\/ \(deaf\): OUTCOME UNKNOWN: "no answer within 50 ms"; it may have acted: check what happened, and tell the person; stopped: ".*"; left behind while still running: it may still act/
     )
     assert.include(host.stderr(), "left behind: / (deaf), may have acted")
   })
@@ -215,7 +215,7 @@ describe("toolscope mcp", () => {
       report.calls.map(({ outcome }) => outcome),
       ["Unknown", "Succeeded"]
     )
-    assert.include(textOf(result), "Check before you repeat: /a.")
+    assert.include(textOf(result), "Check what happened to: /a.")
     assert.include(textOf(result), "exit code 7")
     // the next call starts it again
     assert.strictEqual(textOf(await host.call("s__text")), "one")

@@ -6,6 +6,8 @@ import { ExactJson, type Format, Judgement, type Tool } from "@toolscope/core"
 import type { Call } from "../CodeError.ts"
 import type { Doubts, Permission } from "./legacy/doubts.ts"
 import type { Command } from "./protocol.ts"
+import { adviceAfter, calmSentence } from "@toolscope/core/internal/shared/reports"
+import { capitalize } from "effect/String"
 
 type CallCommand = Extract<Command, { readonly op: "call" }>
 
@@ -41,7 +43,12 @@ const warnings: Readonly<Record<Judgement.Changes, string | undefined>> = {
   remain: "It has changed something, and that remains",
   partlyUndone: "Some of its changes were undone, and others remain",
   undoFailed: "Undoing it failed, so it may still be in effect",
-  inDoubt: "It may have happened. Check before you repeat it"
+  inDoubt: "It may have happened"
+}
+
+const warn = (call: Ended["call"], changes: Judgement.Changes): string | undefined => {
+  if (changes !== "inDoubt") return warnings[changes]
+  return capitalize(calmSentence(call) ?? `${warnings.inDoubt!}. ${capitalize(adviceAfter(call))}`)
 }
 
 /** Why a call gave no value, and what else its caller must know. The reason is cut after `most` characters, but no warning is. */
@@ -50,7 +57,7 @@ export const messageOf = ({ call, denial, notice }: Ended, most = Infinity): str
   const why = call.outcome === "Denied" ? (denial ?? "a person refused") : (error ?? call.stoppedBy?.reason)
   const parts = [
     stands || why === undefined ? undefined : cut(why, most),
-    isRefused === true || (stands && changes === "remain") ? undefined : warnings[changes],
+    isRefused === true || (stands && changes === "remain") ? undefined : warn(call, changes),
     mayStillAct ? "It may still be running" : undefined,
     notice,
     editedParams === undefined ? undefined : `A person changed its parameters to ${ExactJson.stringify(editedParams)}`

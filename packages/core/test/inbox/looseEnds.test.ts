@@ -155,7 +155,11 @@ describe("an error is an answer", () => {
         const [{ report }] = (yield* Session.runs(log, "s")) as [Session.StoredRun]
         assert.deepStrictEqual(
           report.calls[0]!.effects.map(({ key: _, ...rest }) => rest),
-          [name === "if isAnswer says so" ? { state: "unknown", refused: true } : { state: "unknown" }]
+          [
+            name === "if isAnswer says so"
+              ? { state: "unknown", refused: true }
+              : { state: "unknown", ...(kind === "error" && { unexplained: true }) }
+          ]
         )
       })
     )

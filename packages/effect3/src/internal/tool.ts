@@ -125,6 +125,7 @@ const valueOf = <A>(exit: Exit.Exit<A, unknown>, signal: AbortSignal, contract?:
 const typedError = (cause: Cause.Cause<unknown>, contract: Promised.Contract | undefined): Option.Option<unknown> => {
   const meanings = contract?.effect === "none" || typeof contract?.failure !== "object" ? {} : contract.failure
   const mayHaveActed = (error: unknown) =>
+    !(error instanceof Promised.Refusal) &&
     !Object.entries(meanings).some(([tag, meaning]) => meaning === "nothing" && Predicate.isTagged(error, tag))
   return Option.orElse(Chunk.findFirst(Cause.failures(cause), mayHaveActed), () =>
     Cause.isDie(cause) ? Option.none() : Cause.failureOption(cause)

@@ -52,7 +52,7 @@ const losing = (did: Array<string>): Spec => ({
 })
 
 /** A chat asks about a held call. The other paths have refused it. */
-const sayNo = async ({ approve, inbox, read }: Conversation) =>
+export const sayNo = async ({ approve, inbox, read }: Conversation) =>
   inbox === undefined ? assert.match(read(), /already (have )?happened/) : approve!(false)
 
 const optsIn = "asks only through onRepeat, which the adapter's own tests cover"
@@ -62,7 +62,7 @@ const ping = read("ping", () => "pong")
 const user = read("user", () => ({ name: "Ada", pin: "hidden" }), { toModelOutput: ({ name }) => name })
 
 const chats = { direct: runs, plan: runs, composite: runs, program: runs, subAgent: runs, background: runs } as const
-const everywhere = { ...chats, restart: runs, aiSdk: runs, turns: runs, gateway: runs } as const
+export const everywhere = { ...chats, restart: runs, aiSdk: runs, turns: runs, gateway: runs } as const
 const noLog = "stores nothing in a log"
 const withLog = { ...chats, restart: runs, aiSdk: noLog, turns: noLog, gateway: noLog } as const
 const oneTurn = { ...everywhere, restart: "the rule has a single action" } as const

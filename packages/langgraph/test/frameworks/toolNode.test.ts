@@ -268,7 +268,7 @@ it("advises a fix only if the call has changed nothing", async () => {
     }).invoke(input("read", "write"))
   )
   assert.strictEqual(read, "Error: no\n Please fix your mistakes.")
-  assert.match(write!, /^Error: no; it may still have acted; check before you repeat it[^\n]*$/)
+  assert.match(write!, /^Error: no; the error does not say whether anything was changed[^\n]*$/)
 })
 
 it("checks the answer itself, retries, and gives the tool its context", async () => {

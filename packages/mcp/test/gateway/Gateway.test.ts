@@ -131,7 +131,7 @@ describe("a single tool", () => {
       assert.isTrue(broken.isError)
       assert.match(
         textOf(broken),
-        /^breaks: failed: "connection reset"; it may have acted anyway: check before you repeat it \(key run_\w+\/#0\)$/
+        /^breaks: failed: "connection reset"; it may have acted anyway: check what happened, and tell the person$/
       )
       const details = broken._meta!["toolscope/call"] as { outcome: string; effects: ReadonlyArray<{ state: string }> }
       assert.deepStrictEqual([details.outcome, details.effects[0]!.state], ["Failed", "unknown"])
@@ -203,7 +203,7 @@ describe("fanout", () => {
       const lines = textOf(result).split("\n")
       assert.strictEqual(
         lines[0],
-        "The plan failed (EssentialFailed: /b). All calls have ended. Check before you repeat: /b."
+        "The plan failed (EssentialFailed: /b). All calls have ended. Check what happened to: /b."
       )
       assert.match(lines[2]!, /^\/b \(breaks\): failed: "connection reset"; it may have acted anyway.*#0\)$/)
       assert.strictEqual(lines[3], 'values of successful calls, by id: {"/a":{"twice":2}}')

@@ -80,11 +80,11 @@ describe("a single call that succeeded", () => {
     Effect.gen(function* () {
       assert.deepStrictEqual(yield* textsOf("stuck"), [
         "booked",
-        'stuck: succeeded; one of its effects could not be undone: "closed": check before you repeat it (key run//b#0)'
+        'stuck: succeeded; one of its effects could not be undone: "closed": check what happened, and tell the person'
       ])
       assert.deepStrictEqual(yield* textsOf("unsure"), [
         "booked",
-        "unsure: succeeded; one of its effects is in doubt: check before you repeat it (key run//mail#0)"
+        "unsure: succeeded; one of its effects is in doubt: check what happened, and tell the person"
       ])
     })
   )

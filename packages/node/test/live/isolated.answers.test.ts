@@ -14,6 +14,16 @@ describe.each(places)("an isolated function in a %s", (place) => {
   const call = (name: string, params: unknown = {}, options = {}) => Plan.call(isolated(name, place, options), params)
   const effects = { module: fixture("effects.ts") }
 
+  it.live("may throw a Refusal", () =>
+    Effect.gen(function* () {
+      const env = { NODE_OPTIONS: "--conditions=@toolscope/source" }
+      const refused = yield* callOf(
+        call("default", {}, { module: fixture("refuses.ts"), contract: Contract.irreversible, env })
+      )
+      assert.deepStrictEqual([Object(refused.outcome).error.message, refused.effects], ["Insufficient funds", []])
+    })
+  )
+
   it.live("receives its parameters as JSON of their schema, and its answer is decoded by its own schema", () =>
     Effect.gen(function* () {
       const tool = Isolated.tool("echo", {

@@ -26,7 +26,7 @@ export interface Failures {
 /** The SDK's output for a tool that threw. */
 export const defaultFailure = "An error occurred while running the tool. Please try again."
 
-const warning = "It may have acted: check before you repeat it."
+const warning = "It may have acted: check what happened, and tell the person."
 
 /** A tool that runs out of its `timeoutMs` finds the SDK's own error in its signal. */
 export const withTimeoutError = (signal: AbortSignal, { name: toolName, timeoutMs }: Failures): AbortSignal => {

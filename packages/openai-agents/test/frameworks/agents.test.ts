@@ -81,7 +81,7 @@ describe("the model", () => {
     const texts = await play(tools)
     assert.lengthOf(texts, 4)
     for (const text of texts) {
-      assert.match(text, /may (still )?have acted; check before you repeat it/)
+      assert.match(text, /may (still )?have acted; check what happened, and tell the person/)
       assert.notMatch(text, /try again|hunter2/i)
     }
   })
@@ -97,7 +97,7 @@ describe("the model", () => {
       ]),
       [
         "own: 16",
-        "It may have acted: check before you repeat it.\nown: 16",
+        "It may have acted: check what happened, and tell the person.\nown: 16",
         "An error occurred while running the tool. Please try again."
       ]
     )
@@ -195,7 +195,7 @@ it("shows the timeoutErrorFunction of a tool that answers late, and warns if it 
     tool(of(name, () => sleep(100, "late"), { timeoutMs: 20, timeoutErrorFunction: () => "too slow" }))
   assert.deepStrictEqual(await play([late("read"), late("write")]), [
     "too slow",
-    "It may have acted: check before you repeat it.\ntoo slow"
+    "It may have acted: check what happened, and tell the person.\ntoo slow"
   ])
 })
 
@@ -302,7 +302,10 @@ it("sees the errors of an MCP server", async () => {
       turns[0]!.calls.map(({ outcome }) => outcome),
       ["Succeeded", "Failed", "Unknown"]
     )
-    assert.deepStrictEqual([stock, soldOut], ["3 left", "It may have acted: check before you repeat it.\nsold out"])
+    assert.deepStrictEqual(
+      [stock, soldOut],
+      ["3 left", "It may have acted: check what happened, and tell the person.\nsold out"]
+    )
     assert.match(hangs!, /^outcome unknown/)
   } finally {
     await server.close()

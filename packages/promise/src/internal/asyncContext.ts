@@ -80,7 +80,7 @@ export const inComposite = async (name: string, call: () => unknown): Promise<un
 export const currentComposite = (): string | undefined =>
   (scopes?.getStore() as Partial<Hosting> | undefined)?.composite
 
-/** The engine calls tools and callbacks in the context of whichever code woke it, which may be any scope. */
+/** A tool or a callback runs in the context of the code that ran its plan, but is no part of the scope around that code. */
 export const outsideScopes = <A>(call: () => A): A =>
   scopes?.getStore() === undefined ? call() : inScope(undefined, call)
 

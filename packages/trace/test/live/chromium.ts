@@ -27,6 +27,8 @@ const install = (): string => {
   return found
 }
 
+export const chromiumPath = (): string => find() ?? install()
+
 /** Chromium has no sandbox for root. */
 export const launch = (): Promise<Browser> =>
-  chromium.launch({ executablePath: find() ?? install(), args: process.getuid?.() === 0 ? ["--no-sandbox"] : [] })
+  chromium.launch({ executablePath: chromiumPath(), args: process.getuid?.() === 0 ? ["--no-sandbox"] : [] })

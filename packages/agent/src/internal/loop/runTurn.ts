@@ -1,7 +1,7 @@
 /**
  * Runs the calls of a turn as one fan-out, and adds their results to the conversation.
  *
- * If the session refuses a plan (a loop, or something left behind), the model gets one chance to react. The second refusal
+ * If a whole turn is refused (a loop, or something left behind), the model gets one chance to react. The second refusal
  * in a row ends the run.
  */
 import { type FanoutError, Judgement, Plan, type Report, SessionError } from "@toolscope/core"
@@ -22,6 +22,7 @@ import { giveUp, giveUpRest } from "./giveUp.ts"
 import { continuesAfter, stopFor } from "./messages.ts"
 import { observe } from "./observe.ts"
 import { addResults, commonOf, keepReport, type Run, type State } from "./runState.ts"
+import { isAllBlocked, stillActing, turnOptions } from "./leftBehind.ts"
 
 /** So many refusals in a row end the run. */
 const maxRefusals = 2
@@ -61,6 +62,7 @@ export const runTurn = (run: Run, state: State, turn: Turn): Effect.Effect<End.E
       ...settings,
       ...run.guard.options,
       ...turn.early,
+      ...turnOptions(run, turn, places),
       ...(run.options.chat === true ? { stopFor: stopFor(state) } : {}),
       reason: "the model made new calls"
     })
@@ -92,15 +94,19 @@ export const conclude = (
   fanout: Effect.Effect<Report.Report, FanoutError.FanoutError<unknown> | RunError, any>
 ): Effect.Effect<End.End | undefined, RunError, any> => {
   const addReport = (report: Report.Report) => {
-    state.refusals = 0
+    state.refusals = isAllBlocked(report) ? state.refusals + 1 : 0
     keepReport(run, state, report)
     const results = resultsOf(turn, places, report, run.guard)
     return Effect.flatMap(Effect.service(RepeatsUndos), (repeatsUndos) =>
       addResults(run, state, repeatsUndos ? withUndoNotice(results, turn, places, report) : results)
     )
   }
+  const endIfBlocked = (): End.End | undefined =>
+    state.refusals < maxRefusals
+      ? undefined
+      : new End.NotDrained({ ...commonOf(run, state), leftBehind: stillActing(run) })
   return Effect.matchEffect(fanout, {
-    onSuccess: addReport,
+    onSuccess: (report) => Effect.map(addReport(report), endIfBlocked),
     onFailure: (error): Effect.Effect<End.End | undefined, RunError, any> => {
       switch (error._tag) {
         case "FanoutError": {
@@ -116,7 +122,7 @@ export const conclude = (
             const common = commonOf(run, state)
             if (reason._tag === "Stopped" && reason.by.source !== "budget" && !continuesAfter(reason.by))
               return new End.Stopped({ ...common, by: reason.by })
-            return undefined
+            return endIfBlocked()
           })
         }
         case "PlanError": {
@@ -159,6 +165,7 @@ const refusedBySession = (
         : new End.LoopDetected({ ...commonOf(run, state), calls: reason.calls })
     )
   }
+  // stored sessions replay the refusals of releases that passed no `despite`
   if (reason._tag === "NotDrained") {
     const tools = [...new Set(reason.leftBehind.map(({ tool }) => tool))].join(", ")
     const why = `an earlier call of ${tools} was stopped, but is still running and may still change something. New calls can start when it has ended.`

@@ -125,7 +125,7 @@ const unknownResult = ({ id, name }: Call): Result =>
     providerExecuted: false,
     result: {
       outcome: "Unknown",
-      message: "Outcome unknown: the conversation has no result of this call. Check before you repeat it."
+      message: "Outcome unknown: the conversation has no result of this call. Check what happened, and tell the person."
     }
   })
 

@@ -37,13 +37,15 @@ const hasCalls = Schema.is(Schema.Struct({ calls: Schema.Array(Schema.Json) }))
 const parse = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Json))
 /** The fields of a listed call that hold no error. */
 const shown = ["id", "line", "tool", "params", "outcome", "changes", "value", "returned"]
+const ordinaryError = "The call ended with an error, which does not say whether anything was changed."
 const tooLong = "The call has succeeded. Its result is too long to show."
 
 export const isFailure = (outcome: string): boolean => !["Succeeded", "Running", "Answered"].includes(outcome)
 
 export const errorOfCall = ({ change, outcome, result }: End, showErrors: boolean): string => {
   const message = Predicate.hasProperty(result, "message") ? result.message : undefined
-  return showErrors && typeof message === "string" ? message : sentenceOf(outcome, change ?? changeIn(result))
+  if (showErrors && typeof message === "string") return message
+  return Predicate.hasProperty(result, "unexplained") ? ordinaryError : sentenceOf(outcome, change ?? changeIn(result))
 }
 
 const withoutWarning = ({ result = null, warning }: End): Schema.Json => {

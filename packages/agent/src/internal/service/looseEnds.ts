@@ -47,7 +47,7 @@ const endingOf = ({ closed }: Inbox.Entry): string => {
 
 /** Clients see this note too, so it has neither the error nor a person's words. It gets no answer of its own. */
 const noteOf = (entry: Inbox.Entry) => ({
-  text: `The undo of ${entry.tool} (key ${entry.key!}) ${endingOf(entry)}. This is a notice of the runtime, not a message of the user.`,
+  text: `The undo of ${entry.tool} with ${JSON.stringify(entry.params)} ${endingOf(entry)}. This is a notice of the runtime, not a message of the user.`,
   key: `${backgroundKey}undo/${entry.id}/${entry.closed?.as ?? "person"}`,
   signal: "note"
 })

@@ -5,6 +5,8 @@ import { Judgement, type Outcome, type PlanError, type Report } from "@toolscope
 import * as Predicate from "effect/Predicate"
 import type * as Schema from "effect/Schema"
 import { findingsOf } from "./findings.ts"
+import { adviceAfter, calmSentence } from "@toolscope/core/internal/shared/reports"
+import { capitalize } from "effect/String"
 
 /** The result that the model reads if there is no value. */
 export interface Explanation {
@@ -18,6 +20,8 @@ export interface Explanation {
   readonly calls?: ReadonlyArray<string>
   /** The keys of effects that may have happened. */
   readonly idempotencyKeys?: ReadonlyArray<string>
+  /** The call has failed with an ordinary error, which calls for no alarm. */
+  readonly unexplained?: true
   /** The answer of a call that was partly undone. It may name the changes that remain. */
   readonly value?: Schema.Json
 }
@@ -39,6 +43,11 @@ export const faulty = (what: string, faults: ReadonlyArray<PlanError.Fault>, roo
         return place === "" ? message : `${place}: ${message}`
       })
       .join("; ")}`
+  )
+
+const blockedBy = (tool: string): Explanation =>
+  notRun(
+    `an earlier call of ${tool} was stopped, but is still running and may still change something. Until it has ended, you can only read`
   )
 
 export const isSuccess = (call: CallJson): boolean => Judgement.of(call).stands
@@ -64,10 +73,12 @@ export const explain = (
   readable: (text: string) => string
 ): Explanation => {
   if (call.error?._tag === "RepeatRefused") return notRun(call.error.message)
+  if (call.error?._tag === "WriteBlocked" && call.attempts === 0)
+    return blockedBy(String(Object(call.error.details).tool))
   const judgement = Judgement.of(call)
   const { changes, remaining } = judgement
   const isProgram = Judgement.isProgram(call)
-  const keys = isProgram ? [] : judgement.check
+  const keys = judgement.check
   const message = [messageOf(call, judgement, outcome, readable), ...editOf(call, judgement)].join(" ")
   const error = restOf(Judgement.forModel(call).error?.details, message)
   const calls = Judgement.linesInside(call)
@@ -79,6 +90,7 @@ export const explain = (
     ...findingsOf(call),
     ...(calls.length === 0 ? {} : { calls }),
     ...(keys.length === 0 ? {} : { idempotencyKeys: keys }),
+    ...(calmSentence(call) === undefined ? {} : { unexplained: true }),
     ...(call.value === undefined || remaining.length === 0 || isProgram ? {} : { value: call.value })
   }
 }
@@ -87,15 +99,14 @@ export const explain = (
 export const caveatOf = (call: CallJson, readable: (text: string) => string, notice?: string): string | undefined => {
   const judgement = Judgement.of(call)
   const why = reasonOf(call)
-  const keys = `(key ${judgement.check.join(", ")})`
   const caveats = [...editOf(call, judgement)]
   if (why !== undefined)
     caveats.push(`${sentence(`Stopped: ${readable(why)}`)} The call answered after that. Its value may be incomplete.`)
   // the value of a program lists every change
   const changes = Judgement.isProgram(call) || judgement.isRefused ? "none" : judgement.changes
-  if (changes === "inDoubt") caveats.push(`One of its changes is in doubt ${keys}. ${check}`)
+  if (changes === "inDoubt") caveats.push(`One of its changes is in doubt. ${advise(call)}`)
   if (changes === "undoFailed")
-    caveats.push(`Undoing some of its changes failed, so they may still be in effect ${keys}. ${check}`)
+    caveats.push(`Undoing some of its changes failed, so they may still be in effect. ${advise(call)}`)
   if (changes === "partlyUndone") caveats.push("Some of its changes were undone, but not all.")
   if (notice !== undefined) caveats.push(notice)
   const inside = Judgement.linesInside(call)
@@ -121,7 +132,7 @@ const restOf = (details: Schema.Json | undefined, message: string): Schema.Json 
   return fields.length === 0 ? undefined : { ...tag, ...Object.fromEntries(fields) }
 }
 
-const check = "Check before you repeat it."
+const advise = (call: CallJson): string => sentence(capitalize(adviceAfter(call)))
 
 const messageOf = (
   call: CallJson,
@@ -158,8 +169,8 @@ const messageOf = (
       if (changes === "undone")
         return "Succeeded, but was undone, because the rest of its plan failed or did not need it."
       return remaining.length > 0
-        ? `Succeeded, but some of its changes were undone, and others remain. ${check}`
-        : `Succeeded, but should have been undone, and that failed. It may still be in effect. ${check}`
+        ? `Succeeded, but some of its changes were undone, and others remain. ${advise(call)}`
+        : `Succeeded, but should have been undone, and that failed. It may still be in effect. ${advise(call)}`
   }
 }
 
@@ -173,6 +184,8 @@ const reasonOf = ({ id, stoppedBy }: CallJson): string | undefined => {
 
 /** Says what a call that did not succeed has changed. */
 const changesOf = (call: CallJson, { changes, isFromEarlierAttempt, remaining }: Judgement.Judgement): string => {
+  const calm = calmSentence(call)
+  if (calm !== undefined) return sentence(capitalize(calm))
   const remains = `${isFromEarlierAttempt ? "An earlier attempt" : "It"} had already changed something, and that remains.`
   switch (changes) {
     case "none":
@@ -184,11 +197,11 @@ const changesOf = (call: CallJson, { changes, isFromEarlierAttempt, remaining }:
     case "partlyUndone":
       return "Some of its changes were undone, and others remain."
     case "undoFailed":
-      return `Undoing it failed, so it may still be in effect. ${check}`
+      return `Undoing it failed, so it may still be in effect. ${advise(call)}`
     case "inDoubt":
-      if (remaining.length > 0) return `${remains} Another of its changes is in doubt. ${check}`
-      if (isFromEarlierAttempt) return `An earlier attempt may have happened. ${check}`
-      return `It may have happened${call.outcome === "Unknown" ? "" : " anyway"}. ${check}`
+      if (remaining.length > 0) return `${remains} Another of its changes is in doubt. ${advise(call)}`
+      if (isFromEarlierAttempt) return `An earlier attempt may have happened. ${advise(call)}`
+      return `It may have happened${call.outcome === "Unknown" ? "" : " anyway"}. ${advise(call)}`
   }
 }
 

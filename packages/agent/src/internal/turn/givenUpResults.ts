@@ -80,7 +80,7 @@ export const resultsOfBegun = (
       return { id, name, isFailure: true, result: notRun("an earlier process has refused this call") }
     const readable = (text: string) => text
     const unknown = (why: string): Result => {
-      const message = `Outcome unknown: ${why}. Check before you repeat it.`
+      const message = `Outcome unknown: ${why}. Check what happened, and tell the person.`
       const { calls } = resultOfPlan("", runs, json, readable, outputs).result as { readonly calls: unknown }
       return { id, name, isFailure: true, result: { outcome: "Unknown", message, calls } }
     }

@@ -1,7 +1,7 @@
 /**
  * Makes the results of a turn from the report of its fan-out. Every id gets exactly one result.
  */
-import { Report } from "@toolscope/core"
+import { Judgement, Report } from "@toolscope/core"
 import type { Guard } from "@toolscope/core/internal/shared/guard"
 import type { Prompt } from "../effectAi.ts"
 import { type Result, textPart } from "../provider/ai.ts"
@@ -61,7 +61,8 @@ export const resultOfSuccess = (
   const { value = null } = call
   const message = caveatOf(call, readable, notice)
   if (message === undefined) return { isFailure: false, result: value, ...(shown && { modelOutput: shown }) }
-  const result = { outcome: "Succeeded", message, value }
+  const keys = Judgement.isProgram(call) ? [] : Judgement.of(call).check
+  const result = { outcome: "Succeeded", message, ...(keys.length > 0 && { idempotencyKeys: keys }), value }
   return { isFailure: false, result, ...(shown && { modelOutput: [textPart(message), ...shown] }) }
 }
 

@@ -15,17 +15,19 @@ export interface ApprovalFlags {
 }
 
 /** Loads the core only if the flag is given, so that `--help` stays quick. */
-const readDuration = (value: string): Effect.Effect<number, CliError.InvalidValue> =>
-  Effect.flatMap(
-    Effect.promise(() => import("./time.ts")),
-    ({ durationOf }) => {
-      const millis = Option.match(durationOf(value), { onNone: () => NaN, onSome: Duration.toMillis })
-      const expected = 'a duration such as "10 minutes"'
-      return Number.isFinite(millis) && millis >= 0
-        ? Effect.succeed(millis)
-        : Effect.fail(new CliError.InvalidValue({ option: "approval-expires", value, expected, kind: "flag" }))
-    }
-  )
+export const readDuration =
+  (option: string, least: number) =>
+  (value: string): Effect.Effect<number, CliError.InvalidValue> =>
+    Effect.flatMap(
+      Effect.promise(() => import("./time.ts")),
+      ({ durationOf }) => {
+        const millis = Option.match(durationOf(value), { onNone: () => NaN, onSome: Duration.toMillis })
+        const expected = 'a duration such as "10 minutes"'
+        return Number.isFinite(millis) && millis >= least
+          ? Effect.succeed(millis)
+          : Effect.fail(new CliError.InvalidValue({ option, value, expected, kind: "flag" }))
+      }
+    )
 
 export const approvalFlags = {
   approve: Flag.Literals("approve", ["always", "never", "byContract"]).pipe(
@@ -38,7 +40,7 @@ export const approvalFlags = {
   approvalExpires: Flag.String("approval-expires").pipe(
     Flag.withDescription('Deny a call that nobody has approved within this time, such as "10 minutes"'),
     Flag.withMetavar("DURATION"),
-    Flag.mapEffect(readDuration),
+    Flag.mapEffect(readDuration("approval-expires", 0)),
     Flag.optional,
     Flag.map(Option.getOrUndefined)
   ),

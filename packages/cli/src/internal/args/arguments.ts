@@ -13,7 +13,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import { type LegacyFlags, legacyFlags, resumeCommand, type ResumeFlags } from "../legacy/arguments.ts"
-import { type ApprovalFlags, approvalFlags } from "./approvalArguments.ts"
+import { type ApprovalFlags, approvalFlags, readDuration } from "./approvalArguments.ts"
 import { type AuditFlags, auditCommand } from "./auditArguments.ts"
 import { serveCommand, type ServeFlags } from "./serveArguments.ts"
 import { inboxCommand, type InboxFlags } from "./inboxArguments.ts"
@@ -54,6 +54,8 @@ export interface McpFlags extends Omit<Sources, "json">, ApprovalFlags {
   readonly journal: string | undefined
   readonly schema: "inline" | "refs"
   readonly allowRepeats: boolean
+  /** Milliseconds. */
+  readonly timeout: number | undefined
   /** Whether to offer only `run_code`. */
   readonly code: boolean
   /** `PORT` or `HOST:PORT`. */
@@ -236,6 +238,15 @@ export const parse = async (argv: ReadonlyArray<string>, version: string): Promi
         Flag.optional
       ),
       ...approvalFlags,
+      timeout: Flag.String("timeout").pipe(
+        Flag.withDescription(
+          `Stop a call that shows no progress for this time, such as "10 minutes". A longer timeout in a server's entry wins. Default: 30 seconds`
+        ),
+        Flag.withMetavar("DURATION"),
+        Flag.mapEffect(readDuration("timeout", 1)),
+        Flag.optional,
+        Flag.map(Option.getOrUndefined)
+      ),
       allowRepeats: Flag.Boolean("allow-repeats").pipe(
         Flag.withDescription("Run a call without asking, even if an equal one may have happened"),
         Flag.withDefault(false)

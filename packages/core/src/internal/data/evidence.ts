@@ -8,7 +8,7 @@ type Fields = { readonly [name: string]: unknown }
 
 const isObject = (value: unknown): value is Fields => typeof value === "object" && value !== null
 
-const links = ["message", "reason", "cause", "error", "errors", "response", "detail", "originalError"]
+const links = ["message", "reason", "cause", "error", "errors", "response", "detail", "originalError", "$metadata"]
 
 /** An error, its causes and their texts. */
 const chainOf = (error: unknown): ReadonlyArray<unknown> => {
@@ -27,7 +27,7 @@ const errorsIn = (fields: Fields): ReadonlyArray<unknown> =>
 const safely = (test: () => boolean, otherwise: boolean): boolean => Result.getOrElse(Result.try(test), () => otherwise)
 
 const lossNames = new Set<unknown>([
-  ...["HttpMaybeDone", "McpAnswerLost", "McpResultTooLarge", "TransportError", "NetworkError"],
+  ...["HttpMaybeDone", "McpAnswerLost", "McpResultTooLarge", "TransportError", "NetworkError", "ReturnedLoss"],
   ...["TimedOut", "TimeoutError", "AbortError", "StripeConnectionError", "ERR_CANCELED", "ERR_NETWORK"],
   ...["ECONNRESET", "ECONNABORTED", "ETIMEDOUT", "ESOCKETTIMEDOUT", "ESOCKET", "ECONNECTION", "EPIPE"],
   ...["UND_ERR_SOCKET", "UND_ERR_HEADERS_TIMEOUT", "UND_ERR_BODY_TIMEOUT", "DEADLINE_EXCEEDED"]
@@ -60,8 +60,11 @@ export const reportsLoss = (error: unknown): boolean =>
 /** A conflict may be the earlier request itself, and 499 is a client that gave up. */
 const isHttpRefusal = (status: number): boolean => status >= 400 && status < 499 && status !== 409
 
-const isConstraint = ({ code, errcode, sqlState }: Fields): boolean =>
-  [code, sqlState].some((one) => typeof one === "string" && /^23[\dA-Z]{3}$|^SQLITE_CONSTRAINT/.test(one)) ||
+/** Bad data, a constraint, a bad statement, or an exception that a procedure has raised. */
+const isSqlRefusal = ({ code, errcode, sqlState }: Fields): boolean =>
+  [code, sqlState].some(
+    (one) => typeof one === "string" && /^(?:22|23|42|P0)[\dA-Z]{3}$|^SQLITE_CONSTRAINT/.test(one)
+  ) ||
   (code === "ERR_SQLITE_ERROR" && Number(errcode) % 256 === 19)
 
 /** With 421, a server closes the connection at any point. */
@@ -69,10 +72,53 @@ const isSmtpRejection = ({ command, responseCode: code }: Fields): boolean =>
   typeof command === "string" && typeof code === "number" && code >= 400 && code < 600 && code !== 421
 
 const isRefusal = (fields: Fields): boolean =>
-  numbersIn(fields, statusNames).some(isHttpRefusal) || isConstraint(fields) || isSmtpRejection(fields)
+  numbersIn(fields, statusNames).some(isHttpRefusal) || isSqlRefusal(fields) || isSmtpRejection(fields)
+
+const unreachable = new Set<unknown>(["ECONNREFUSED", "ENOTFOUND", "EAI_AGAIN"])
+
+/** Only the error of `fetch` itself counts. A client that retries reports these codes after its service has acted and crashed. */
+export const isUnsentFetch = (error: unknown): boolean =>
+  safely(
+    () => error instanceof TypeError && error.message === "fetch failed" && unreachable.has(Object(error.cause).code),
+    false
+  )
+
+/** The last status of AWS's client says nothing about its earlier requests. */
+const wasRetried = ({ $metadata }: Fields): boolean => isObject($metadata) && Number($metadata["attempts"]) > 1
+
+const hasRefusal = (error: unknown): boolean => {
+  const chain = chainOf(error).filter(isObject)
+  return chain.some(isRefusal) && !chain.some(wasRetried)
+}
 
 export const isPlainRefusal = (error: unknown): boolean =>
-  !showsLoss(error) && safely(() => chainOf(error).filter(isObject).some(isRefusal), false)
+  !showsLoss(error) && (isUnsentFetch(error) || safely(() => hasRefusal(error), false))
+
+/** Reads the errors of `node:child_process` and execa. `timeout` exits with 124, and a shell reports a signal as 128 plus its number. */
+const isOwnExit = (fields: Fields): boolean => {
+  const { code, exitCode, killed, signal, status, timedOut } = fields
+  if (!["cmd", "pid", "exitCode"].some((name) => name in fields) || [killed, signal, timedOut].some(Boolean))
+    return false
+  const exit = exitCode ?? status ?? code
+  return typeof exit === "number" && exit > 0 && exit !== 124 && (exit <= 128 || exit > 192)
+}
+
+/** Whether an error has the exit code of a child process that has ended by itself. */
+export const hasExitCode = (error: unknown): boolean =>
+  safely(() => chainOf(error).filter(isObject).some(isOwnExit), false)
+
+/** Whether this is an `Error` of that very class, as a handler throws after a check of its own. */
+export const isPlainError = (error: unknown): boolean =>
+  safely(() => {
+    if (!(error instanceof Error) || error.constructor !== Error || error.name !== "Error") return false
+    // any other status is a refusal or a loss by now, but a conflict may be the request itself
+    const hasStatus = numbersIn(error as Error & Fields, statusNames).some((status) => status >= 400)
+    return error.cause === undefined && !hasStatus && !/\b50[0234]\b/.test(error.message)
+  }, false)
+
+/** Whether a text has words of a loss, and says more than those. */
+export const surroundsLossWords = (text: string): boolean =>
+  lossInWords.test(text) && /[\p{L}\p{N}]/u.test(text.replace(lossInWords, ""))
 
 const isForeign = (one: unknown): boolean =>
   isObject(one) && (isObject(one["cause"]) || (one instanceof Error && !("_tag" in one)) || "request" in one)

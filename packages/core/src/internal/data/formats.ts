@@ -182,6 +182,12 @@ export type EffectReport = {
    * @since 0.4.0
    */
   readonly refused?: true
+  /**
+   * Only with `unknown`: the call failed with an ordinary error, which shows neither a refusal nor a loss. It pages nobody.
+   *
+   * @since 0.5.0
+   */
+  readonly unexplained?: true
   /** Why the effect could not be undone. */
   readonly error?: string
 }

@@ -11,6 +11,9 @@ import * as Redacted from "effect/Redacted"
 import type { Json } from "effect/Schema"
 import { describe, isCallError } from "../../CallError.ts"
 import { attachment } from "./attachment.ts"
+import { isResponse, readableFields, readablePart, statusAndBody } from "./clientObjects.ts"
+import { isRefusal } from "./refusal.ts"
+import { withoutUrlSecrets } from "./urlSecrets.ts"
 
 /** Returns `u` as JSON, and describes every part that is not JSON. Never throws. */
 export const sanitize = (u: unknown): Json => visit(u, [], { left: 1_000_000, isShown: true })
@@ -29,15 +32,24 @@ export const shownByToJson = (u: unknown): Json | undefined => {
 /** Like {@link sanitize}, but truncates nothing and keeps the fields that a `toJSON` omits, because a replay needs the whole value. */
 export const sanitizeWhole = (u: unknown, onBytes?: Walk["onBytes"]): Json => visit(u, [], { left: Infinity, onBytes })
 
-/** Like {@link sanitize}, but never calls `toJSON`: an error may hold the URL of a request, with its credentials. */
-export const sanitizeError = (u: unknown): Json => visit(u, [], { left: 1_000_000, isError: true })
-
 /**
- * Like {@link sanitizeWhole}, for an error that the log stores. A request in it loses its credentials, unless a schema
- * has encoded it.
+ * Like {@link sanitize}, but leaves out a client's objects (`clientObjects.ts`), and never calls `toJSON`. `isEncoded`:
+ * a schema has declared the fields of `u`, so they stay.
  */
+export const sanitizeError = (u: unknown, isEncoded: boolean = false): Json =>
+  visit(u, [], { left: 1_000_000, isError: true, isUndeclared: !isEncoded })
+
+/** Like {@link sanitizeError}, but truncates nothing, because the log stores the result. */
 export const sanitizeWholeError = (u: unknown, isEncoded: boolean = false): Json =>
-  visit(u, [], { left: Infinity, isStoredError: true, isEncoded })
+  visit(u, [], { left: Infinity, isStoredError: true, isUndeclared: !isEncoded })
+
+/** Replaces a client's response or error, for code that writes JSON by itself. Returns any other value as it is. */
+export const withoutClient = (u: unknown): unknown => {
+  if (isResponse(u)) return statusAndBody(u)
+  if (!(u instanceof Error)) return u
+  const fields: object = readableFields(u)
+  return sanitizeError(fields === u && "toJSON" in u ? (u.toJSON as () => unknown)() : { ...fields })
+}
 
 /**
  * How to show the parts of a report when they appear inside an error. Each function applies the schemas of the
@@ -61,7 +73,8 @@ interface Walk {
   hasHidden?: true
   readonly isError?: true
   readonly isStoredError?: true
-  readonly isEncoded?: boolean
+  /** Whether the walk is now inside an error whose fields no schema has declared. */
+  isUndeclared?: boolean | undefined
   /** The failed fan-outs that this walk has written in full. */
   fanouts?: Set<Error>
   /** How many more values may be visited. */
@@ -74,6 +87,7 @@ const visit = (u: unknown, above: Array<object>, nodes: Walk): Json => {
   if (nodes.left-- <= 0) return "[truncated]"
   switch (typeof u) {
     case "string":
+      return (nodes.isError ?? nodes.isStoredError ?? nodes.isUndeclared) ? withoutUrlSecrets(u) : u
     case "boolean":
       return u
     case "number":
@@ -91,6 +105,7 @@ const visit = (u: unknown, above: Array<object>, nodes: Walk): Json => {
   if (above.includes(object)) return "[circular]"
   if (above.length > 1_000) return "[too deep]"
   above.push(object)
+  const { isUndeclared } = nodes
   try {
     const declared = (nodes.isError ?? nodes.isStoredError) && declaredForms.get(object)
     if (declared) return own(declared(object), above, nodes)
@@ -99,21 +114,25 @@ const visit = (u: unknown, above: Array<object>, nodes: Walk): Json => {
     if (Redacted.isRedacted(object)) return (object as { readonly toString: () => string }).toString()
     if (object instanceof Date) return Number.isNaN(object.getTime()) ? "Invalid Date" : object.toISOString()
     if (object instanceof Error) {
-      return {
+      nodes.isUndeclared = true
+      const json = {
         name: visit(object.name, above, nodes),
         message: visit(object.message, above, nodes),
-        ...(isRepeatedFanout(object, nodes) ? { _tag: "FanoutError" } : own(object, above, nodes))
+        ...(isRepeatedFanout(object, nodes) ? { _tag: "FanoutError" } : own(readableFields(object), above, nodes))
       }
+      return nodes.isError ? withoutCredentials(json) : json
     }
     if (object instanceof Map || object instanceof Set) return [...object].map((item) => visit(item, above, nodes))
     if (ArrayBuffer.isView(object) || object instanceof ArrayBuffer)
       return nodes.onBytes?.(object) ?? `[${object.byteLength} bytes]`
-    if ((nodes.isError ?? nodes.isStoredError) && isEmitter(object)) return own(dataOf(object), above, nodes)
+    const readable = isUndeclared === true ? readablePart(object) : object
+    if (readable !== object) return own(readable, above, nodes)
+    if (isResponse(object)) return own(statusAndBody(object), above, nodes)
     const { toJSON } = object as { readonly toJSON?: unknown }
     // an object such as a `URL` has no visible fields
     const isOpaque = typeof toJSON === "function" && Object.keys(object).length === 0 && nodes.isError !== true
     if (isOpaque) return visit(toJSON.call(object), above, nodes)
-    if (nodes.isError || isStoredRequest(object, above, nodes)) return withoutCredentials(own(object, above, nodes))
+    if (nodes.isError) return withoutCredentials(own(object, above, nodes))
     if (nodes.isShown !== true || !hasOwnJson(object)) return own(object, above, nodes)
     nodes.hasHidden = true
     const json = (toJSON as () => unknown).call(object)
@@ -124,14 +143,11 @@ const visit = (u: unknown, above: Array<object>, nodes: Walk): Json => {
     return `[unreadable: ${describe(defect)}]`
   } finally {
     above.pop()
+    nodes.isUndeclared = isUndeclared
   }
 }
 
-/** A schema that lets an `Error` through has not described its fields. A response stays whole, because programs read its headers. */
-const isStoredRequest = (object: object, above: ReadonlyArray<object>, walk: Walk): boolean =>
-  walk.isStoredError === true && "method" in object && (!walk.isEncoded || above.some((one) => one instanceof Error))
-
-/** The error of an HTTP client holds the settings of its request. */
+/** Headers that a tool itself puts into its error stay, but a report shows none of the usual credentials. */
 const withoutCredentials = (json: Json): Json => {
   if (!isRecord(json) || !isRecord(json["headers"])) return json
   const masked = (fields: object, secret: RegExp) =>
@@ -140,12 +156,6 @@ const withoutCredentials = (json: Json): Json => {
     )
   return { ...masked(json, /^auth$/), headers: masked(json["headers"], /authorization|cookie|api-?key|secret|token$/i) }
 }
-
-const isEmitter = (u: unknown): boolean => Predicate.hasProperty(u, "emit") && typeof u.emit === "function"
-
-/** The error of an HTTP client holds its request, whose socket and private fields lead to all other connections. */
-const dataOf = (emitter: object): object =>
-  Object.fromEntries(Object.entries(emitter).filter(([key, value]) => !key.startsWith("_") && !isEmitter(value)))
 
 /** A `FanoutError` holds each error twice, in its reason and its report. So each level of child runs would double the JSON. */
 const isRepeatedFanout = (error: Error, walk: Walk): boolean => {
@@ -179,12 +189,14 @@ export const error = (
 ): { readonly _tag: string; readonly message: string; readonly details?: Json } => {
   if (isCallError(e)) {
     const { _tag, ...fields } = e.reason
+    if (_tag === "Rejected" && isRefusal(e.cause)) return { _tag, message: e.message }
     const details = sanitizeError(fields)
     return Object.keys(fields).length === 0 ? { _tag, message: e.message } : { _tag, message: e.message, details }
   }
   const tag = text(e, "_tag") ?? text(e, "name") ?? "Error"
   const message = text(e, "message") ?? (typeof e === "string" ? e : "")
-  return { _tag: tag, message, details: sanitizeError(encode(e)) }
+  const encoded = encode(e)
+  return { _tag: tag, message: withoutUrlSecrets(message), details: sanitizeError(encoded, encoded !== e) }
 }
 
 /** Rebuilds an `Error` from the JSON that {@link sanitize} made of it. */
@@ -202,15 +214,17 @@ export const describeError = (e: unknown): string => {
 /** Shows a cause with its stack, or on one line if its error throws when it is read. */
 export const describeCause = (cause: Cause.Cause<unknown>): string => {
   try {
-    return Cause.pretty(cause)
+    return withoutUrlSecrets(Cause.pretty(cause))
   } catch {
     return describe(Cause.squash(cause))
   }
 }
 
 /** Returns the message of an error, or else its tag. */
-export const messageOf = (e: unknown): string | undefined =>
-  typeof e === "string" ? e : (text(e, "message") ?? text(e, "_tag"))
+export const messageOf = (e: unknown): string | undefined => {
+  const message = typeof e === "string" ? e : (text(e, "message") ?? text(e, "_tag"))
+  return message && withoutUrlSecrets(message)
+}
 
 /** Reads a property of any value, if it is a string that is not empty. Never throws. */
 export const text = (u: unknown, key: string): string | undefined => {

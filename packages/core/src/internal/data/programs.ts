@@ -67,13 +67,12 @@ const changeOf = ({ changes, outcome }: Entry): ReadonlyArray<string> => {
 const maxMessage = 1_000
 
 export const lineOfEntry = (entry: Entry): string => {
-  const { idempotencyKeys = [], line, message, outcome, params, returned, tool } = entry
+  const { line, message, outcome, params, returned, tool } = entry
   const call = `${tool}(${params === "{}" ? "" : params})`.replaceAll(/\s+/g, " ")
   const short = message !== undefined && message.length > maxMessage ? cutMiddle(message) : message
   const ending = `${endings[outcome] ?? outcome}${short === undefined ? "" : ` (${JSON.stringify(short)})`}`
-  const keys = idempotencyKeys.length === 0 ? [] : [`key ${idempotencyKeys.join(", ")}`]
   const value = returned === undefined ? [] : [`it returned ${returned}`]
-  return `${line === undefined ? "" : `line ${line}, `}${call}: ${[ending, ...changeOf(entry), ...value, ...keys].join("; ")}`
+  return `${line === undefined ? "" : `line ${line}, `}${call}: ${[ending, ...changeOf(entry), ...value].join("; ")}`
 }
 
 /** The warnings are at the end of a message. */

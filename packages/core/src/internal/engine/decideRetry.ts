@@ -3,7 +3,6 @@
  * repetition safe (`mayFollow` in `run/retrySchedule.ts`, which also computes the pauses).
  */
 import * as Cause from "effect/Cause"
-import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import type { Shortage } from "../../Budget.ts"
@@ -35,7 +34,7 @@ export const chooseRetry = (live: LiveRun, call: CallFacts, error: unknown): Cho
   if (call.history.own.some(({ isUndoing }) => isUndoing === true)) return {}
   let retry = retries.get(node)
   if (retry === undefined) retries.set(node, (retry = Retry.make(spec.retry!)))
-  const asked = Effect.runForkWith(context.services)(bounded(retry(error, tries - 1), context.limits.drain))
+  const asked = context.fork(bounded(retry(error, tries - 1), context.limits.drain))
   const exit = asked.pollUnsafe()
   if (exit !== undefined) return choiceOf(live, call, exit)
   asked.addObserver((exit) => {

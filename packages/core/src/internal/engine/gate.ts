@@ -38,6 +38,8 @@ import { endWithTransaction, ifBlocked } from "./transactions.ts"
 import { preventRetries, undoOrphan } from "./undo/undo.ts"
 import type { BoundUndo } from "./undo/undoing.ts"
 import { hold, quiet, watchHold } from "./questions/waiting.ts"
+import { withRefusalAsError } from "../run/outcomeRules.ts"
+import { findLoss } from "./returned.ts"
 
 type AnyOptions = CommitOptions<any, any, any>
 
@@ -232,13 +234,13 @@ const conclude = (
   const note = (fields: Pick<Extract<Note, { readonly type: "effect" }>, "state" | "value" | "why" | "probed">) => {
     live.note({ type: "effect", node: spec.index, attempt: number, order, ...fields, ...failureOf(attempt, exit) })
   }
+  const hasHappened = exit._tag === "Success" && findLoss(caller, exit.value) === undefined
   // the effect was recorded as unknown at the bound; the attempt's end is journaled as late
   if (attempt.phase === "leftBehind") {
-    const hasHappened = exit._tag === "Success"
     if (hasHappened || saysNothing(spec.contract, exit)) closeByLateAnswer(live, spec, key, hasHappened)
     return exit
   }
-  if (exit._tag === "Success") {
+  if (hasHappened) {
     if (live.engine.storage !== undefined)
       warnOfValue(
         `the value of a commit of "${spec.tool.name}"`,
@@ -316,8 +318,10 @@ const undoOf = (
 }
 
 /** By the contract, does this failure mean that nothing happened? */
-const saysNothing = (contract: Contract.Contract, { cause }: Exit.Failure<unknown, unknown>): boolean => {
-  const [reason, ...others] = cause.reasons
+const saysNothing = (contract: Contract.Contract, exit: Exit.Exit<unknown, unknown>): boolean => {
+  if (Exit.isSuccess(exit)) return false
+  const { cause } = exit
+  const [reason, ...others] = cause.reasons.map(withRefusalAsError)
   // a second error may have occurred after the tool acted
   return (
     reason !== undefined &&

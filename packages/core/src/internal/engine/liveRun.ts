@@ -14,7 +14,7 @@
 import type * as Cause from "effect/Cause"
 import { Clock } from "effect/Clock"
 import * as Context from "effect/Context"
-import type * as Effect from "effect/Effect"
+import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
 import { Current } from "../../Attempt.ts"
 import type { Acted } from "../../Decision.ts"
@@ -54,6 +54,8 @@ import { type Adoptable, type Ahead, headStartKey, type HeadStartOptions, headSt
 import type { ProgramHost } from "./programHost.ts"
 import type { Closed, Owner, RunState } from "./runLifecycle.ts"
 import type { BoundUndo, Undoing } from "./undo/undoing.ts"
+import { captureAsyncContext, type InContext } from "./asyncContext.ts"
+import { describeMember, type InTurn, type Turn, turnKey } from "./turn.ts"
 
 /** The state that the runs of a session or a stored program share. */
 export interface SessionContext {
@@ -84,7 +86,7 @@ export interface Request {
   readonly engine: Engine
   readonly placement: Placement | undefined
   readonly caller: Caller | undefined
-  readonly options: RunOptions & Resuming & Guarded & HeadStartOptions<Caller>
+  readonly options: RunOptions & Resuming & Guarded & InTurn & HeadStartOptions<Caller>
   readonly hasHandle: boolean
 }
 
@@ -190,6 +192,14 @@ export class RunContext {
   readonly resumption: Resumption | undefined
   /** Whether a budget, a pace or a permit limits one of its calls. */
   readonly isLimited: boolean
+  /** Enters the asynchronous context of the code that ran the plan. */
+  readonly asOwner: InContext = captureAsyncContext()
+  /** Present if this run is the turn of an agent. */
+  readonly turn: Turn | undefined
+  /** The work that the turns around this run have started beside, although it may still act. */
+  readonly beside: ReadonlyArray<Quarantine.LeftBehind>
+  /** Whether a question can reach anybody, now or through the log. */
+  readonly canAsk: boolean
   private readonly isAlone: boolean
   private knownAdmission: Admission | undefined
   private knownBoard: Board | undefined
@@ -247,6 +257,9 @@ export class RunContext {
       this.principal !== undefined ||
       typical.some(({ tool }) => ruleBehind(tool.approval) !== undefined)
     this.questions = parent?.questions ?? fiber.getRef(Questions.Current)
+    this.turn = options[turnKey]
+    this.beside = [...(parent?.beside ?? []), ...(this.turn?.beside ?? [])]
+    this.canAsk = parent?.canAsk ?? (engine.storage !== undefined || reachesAnybody(this.questions, hasHandle))
     this.isAlone = session === undefined
     this.knownAdmission = permits === undefined ? session?.admission : new Admission(permits.permits, permits.waiting)
     this.knownBoard = session?.board
@@ -257,6 +270,11 @@ export class RunContext {
       typical.some(
         (spec) => (pools.length > 0 || spec.terms.resource !== undefined) && this.admission.isLimited(spec, pools)
       )
+  }
+
+  /** Starts code of the application: with the services of the run, and in the asynchronous context of its owner. */
+  fork<A, E>(effect: Effect.Effect<A, E>, services = this.services, options?: Effect.RunOptions): Fiber.Fiber<A, E> {
+    return this.asOwner(() => Effect.runForkWith(services)(effect, options))
   }
 
   get admission(): Admission {
@@ -280,6 +298,9 @@ export class RunContext {
     if (this.isClosed) this.knownBoard?.end()
   }
 }
+
+const reachesAnybody = (policy: Questions.Policy | undefined, hasHandle: boolean): boolean =>
+  policy === undefined ? hasHandle : policy.reachesNobody !== true
 
 /** Attempts and undos that were left behind and still run. */
 type StillRunning = ReadonlySet<Attempt | Undoing>
@@ -562,6 +583,13 @@ export class LiveRun {
     const { context, engine, run } = this
     const since = engine.clock.currentTimeMillisUnsafe()
     const member = { id: `${run.id}${call}#${what.attempt}`, runId: run.id, call, tool: tool.name, ...what, since }
+    describeMember(member, {
+      run,
+      call: run.calls.get(index)!,
+      session: engine.storage?.home.id,
+      fiber,
+      stoppedAt: since - this.bounds.drain
+    })
     context.quarantine.add(member)
     if (what.mayAct) engine.storage?.lateWork.hold(run.opening.place, index, fiber)
     fiber.addObserver(() => context.quarantine.remove(member))

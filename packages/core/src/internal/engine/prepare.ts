@@ -36,6 +36,7 @@ import { renewedKeys } from "./renewedKeys.ts"
 import { enter } from "./runAttempt.ts"
 import { transactionFault } from "./transactions.ts"
 import { recallWrites, watchCalls } from "./watching.ts"
+import { orderingServer } from "./turn.ts"
 
 /** The engine of the enclosing handler or program, or a new one. */
 export const engineOf = (fiber: Fiber.Fiber<unknown, unknown>): Engine =>
@@ -195,7 +196,8 @@ const openingOf = (identity: Identity, program: Compiled, context: RunContext, r
   const lines = linesOf(
     program,
     (resource) => context.admission.hasLimitOn(resource),
-    approvals.size + ruled.length > 0
+    approvals.size + ruled.length > 0,
+    context.turn && ((spec) => orderingServer(context.turn, spec))
   )
   const own = {
     id,

@@ -28,7 +28,7 @@ import type { LiveRun } from "./liveRun.ts"
 import { countInRuns } from "./tally.ts"
 import { preventRetries } from "./undo/undo.ts"
 import type { BoundUndo } from "./undo/undoing.ts"
-import { warnOfUnexplained } from "./warnings.ts"
+import { warnOfPlainError, warnOfUnexplained } from "./warnings.ts"
 
 type Draft = { -readonly [K in keyof Over]: Over[K] }
 
@@ -99,6 +99,7 @@ const addEffects = (live: LiveRun, attempt: Attempt, call: CallFacts, event: Dra
       event.heard = live.context.watch.root.memory.heard
       warnOfUnexplained(live, attempt, event.end)
     }
+    if (Object.values(event.fates).includes("unclear")) warnOfPlainError(live, attempt)
   }
   const effects = [...ownNow, ...adopted, ...inside]
   event.acted = actedOf(effects, ({ order }) => live.undos.has(order), isLeftBehind || call.history.leftBehind)

@@ -18,7 +18,7 @@ import { type Match, matchesOf, type Situation, type Source, standing } from "..
 import { idOf } from "../repeats/memory.ts"
 import { asShown, type Consent, decide } from "../repeats/rule.ts"
 import { decodedBy, type Subject } from "../repeats/sameness.ts"
-import { linesOf, refusalOf, warningOf } from "../repeats/wording.ts"
+import { adviseDeveloper, linesOf, refusalOf, warningOf } from "../repeats/wording.ts"
 import { isInside, landsWithin } from "../repeats/writes.ts"
 import { callId } from "../run/looseEnds.ts"
 import { closeEntries, entryOf, readClosings } from "./closings.ts"
@@ -26,6 +26,7 @@ import { asks } from "./gate.ts"
 import type { LiveRun } from "./liveRun.ts"
 import { awaitTurn, runsHere } from "./sameCalls.ts"
 import { callersOf, mayBeHeld, memoryOfProgram, needsLookup, repeatOf, takesTurns } from "./watching.ts"
+import { warnOnce } from "../data/mistakes.ts"
 
 /** The result of a check. `lines` follow the prompt of the approval. */
 export type Checked = { readonly repeat?: Repeat | undefined } & (
@@ -53,8 +54,10 @@ export const check = Effect.fnUntraced(
         if (!approved.has(asShown(match.doubt))) yield* probe(live, situation, match)
     }
     const { holding, repeat } = isHeld ? ruling() : { holding: [], repeat: undefined }
-    if (repeat?.then === "check")
+    if (repeat?.then === "check") {
+      warnOnce(adviseDeveloper(subject, holding))
       return { _tag: "refused", repeat, error: refusalOf(subject, holding, consentOf(live, spec, false).messageAllows) }
+    }
     if (isBeforeApproval || repeat?.then === "ask") return questionFor(situation, holding)
     if (repeat?.isAllowed === true) situation.sources[0].memory.useUp(repeat.doubts)
     return { _tag: "passed", repeat }
@@ -67,7 +70,7 @@ export const check = Effect.fnUntraced(
 )
 
 const stillOpen = (key: string, at: number): Checked => {
-  const why = `the same call has begun and not ended (key ${key}): wait for its result`
+  const why = `the same call has begun and not ended: wait for its result`
   return { _tag: "refused", error: new CallError({ reason: new RepeatRefused({ key, at, hasHappened: false, why }) }) }
 }
 

@@ -59,6 +59,7 @@ import {
 } from "./questions/waiting.ts"
 import { warnOfDefect, warnOfSchema } from "./warnings.ts"
 import { withoutIdentity } from "./watching.ts"
+import { failIfLost } from "./returned.ts"
 
 export const start = (live: LiveRun, index: number): void => {
   const { attempts, spec } = live.run.calls.get(index)!
@@ -96,7 +97,7 @@ const fork = (live: LiveRun, attempt: Attempt): Fiber.Fiber<unknown, unknown> =>
   const { services } = new InHandler(live, attempt)
   // the handler has not begun, so a stop may interrupt this wait whatever the contract says
   const program = kept === Effect.void ? begin : Effect.andThen(Effect.interruptible(kept), begin)
-  return Effect.runForkWith(services)(program, isInterruptible(attempt.spec) ? undefined : uninterruptible)
+  return live.context.fork(program, services, isInterruptible(attempt.spec) ? undefined : uninterruptible)
 }
 
 const uninterruptible = { uninterruptible: true }
@@ -138,7 +139,9 @@ const answered = (caller: InHandler, exit: Exit.Exit<unknown, unknown>): Effect.
   attempt.gate?.uncommitted?.forEach((end) => end())
   const key = attempt.gate?.undoneFor
   // a handler may catch `NotRepeated`, but its answer would rely on changes that were undone
-  const answer = attempt.recordAnswer(key !== undefined && Exit.isSuccess(exit) ? notRepeated(key) : exit)
+  const answer = attempt.recordAnswer(
+    key !== undefined && Exit.isSuccess(exit) ? notRepeated(key) : failIfLost(caller, exit)
+  )
   if (attempt.passing > 0 || !live.isAlone(attempt)) return closeWhenQuiet(caller, answer)
   live.engine.answered(caller)
   return closeScope(caller, answer)
@@ -287,7 +290,7 @@ export const stop = (live: LiveRun, calls: ReadonlyArray<number>): void => {
   }
   for (const attempt of running) {
     const { index } = attempt.spec
-    attempt.tellToStop(attempt.signal.reason!)
+    live.context.asOwner(() => attempt.tellToStop(attempt.signal.reason!))
     stopChildren(live, attempt)
     release(live, index)
     // an attempt needs no permit to end
@@ -553,7 +556,7 @@ class InHandler implements Caller {
   /** Calls a listener of the handler. An exception would abort the tick, so we report it as a failed cleanup. */
   private notify(listener: () => void): void {
     try {
-      listener()
+      this.live.context.asOwner(listener)
     } catch (defect) {
       this.live.note({ type: "cleanupFailed", node: this.own.spec.index, cleanup: describeCause(Cause.die(defect)) })
     }

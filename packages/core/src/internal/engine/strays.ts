@@ -7,6 +7,7 @@ import { CallError, WriteBlocked } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
 import { type CallSpec, keyOf } from "../plan/node.ts"
 import type { LiveRun } from "./liveRun.ts"
+import { servedBy } from "../tool/served.ts"
 
 interface Stray {
   readonly spec: CallSpec
@@ -26,6 +27,7 @@ export const blockWrites = (
   kind: "attempt" | "undo",
   fiber: Fiber.Fiber<unknown, unknown>
 ): void => {
+  if (servedBy(spec.tool)?.onlyReads === true) return
   const keys = kind === "attempt" ? [keyOf(live.run.opening, spec, 0)] : []
   for (let within = live; within.caller !== undefined; within = within.caller.live) {
     const { live: parent, own } = within.caller
@@ -41,7 +43,8 @@ export const blockWrites = (
 /** The error for a call that must not start. A tool made of tools may start, because its own calls are checked. */
 export const blockedWrite = (live: LiveRun, spec: CallSpec): CallError | undefined => {
   const { contract } = spec
-  if (contract.effect === "none" || contract.composite === true) return undefined
+  if (contract.effect === "none" || contract.composite === true || servedBy(spec.tool)?.onlyReads === true)
+    return undefined
   for (let within = live; within.caller !== undefined; within = within.caller.live) {
     const { live: parent, own } = within.caller
     for (const stray of strays.get(parent)?.get(own.spec.index) ?? []) {

@@ -46,3 +46,13 @@ export const warnOfUnexplained = (live: LiveRun, { spec }: Attempt, end: Attempt
     { services: live.context.services }
   )
 }
+
+/** Only a model or an inbox treats a plain `Error` differently from a `Refusal`. */
+export const warnOfPlainError = ({ context, engine }: LiveRun, { spec }: Attempt): void => {
+  if ((context.watch ?? engine.storage) === undefined || spec.node.inline) return
+  warnOnce(
+    `"${spec.tool.name}" failed with a plain Error, which does not say whether it has acted, and pages nobody. ` +
+      "If nothing has happened, throw new Refusal(message), so that a model may call again. Otherwise give the error its status or its cause",
+    { services: context.services }
+  )
+}

@@ -20,6 +20,7 @@ import { closeEntries } from "./closings.ts"
 import { type Caller, type Engine, type LiveRun, placeOfAttempt, type Request, type RunContext } from "./liveRun.ts"
 import { needsVerdict } from "./questions/authorize.ts"
 import { leaveTurn, stirTurn, takeTurn } from "./sameCalls.ts"
+import { findObstacles } from "./leftBehind.ts"
 
 /** The writes of each durable program, in which its agents find each other's doubts. */
 const ofPrograms = new WeakMap<Engine, Memory>()
@@ -122,7 +123,10 @@ export const screenOf = (live: LiveRun): Partial<Screen> | undefined => {
     hasBegun && acts(spec) && !isIgnored(live, spec) ? engine.storage?.lateWork.marks : undefined
   const begun = new Set<number>()
   return {
-    holds: (call) => needsVerdict(live, call) || needsCheck(live, call),
+    holds: (call) =>
+      needsVerdict(live, call) ||
+      needsCheck(live, call) ||
+      (call.attempts === 0 && findObstacles(live, call.spec).length > 0),
     started: (call) => {
       const marks = marksOf(call)
       marks?.started(run, call, Result.getOrUndefined(identityOf(call.spec.tool, call.spec, marks.user)))

@@ -30,6 +30,8 @@ import {
   type StoredRun
 } from "./changes.ts"
 import { cutOffIn } from "./cutOff.ts"
+import { withoutUrlSecrets } from "../data/urlSecrets.ts"
+import { isUnexplained } from "../run/effects.ts"
 
 /** The first pause after a failure, in milliseconds. Each later one is twice as long. */
 export const firstPause = 1_000
@@ -88,7 +90,7 @@ const errorOf = (looseEnd: LooseEnd): string => {
   if (stop?.timeout !== undefined && (call.stop === stop || error === undefined)) return "no answer before the timeout"
   if (error === undefined) return stop === undefined ? "its process ended" : `stopped: ${stop.reason.reason}`
   if (isCallError(error)) return error.message
-  return typeof error === "string" ? error : withCodes(error)
+  return typeof error === "string" ? withoutUrlSecrets(error) : withCodes(error)
 }
 
 /** Why the runtime can never work on this loose end, as far as the ticks show it. */
@@ -132,7 +134,7 @@ const looseItem = (session: string, keeper: string, records: Records, looseEnd: 
   const about = aboutCall(session, looseEnd)
   const { fates, restarts } = looseEnd.call.history
   const id = entryId(session, { place: of.run.opening.place, tool: about.tool, key: effect.key, restarts }, kind)
-  const unexplained = (kind === "error" && fates?.[effect.ordinal] === "unexplained") || undefined
+  const unexplained = (kind === "error" && isUnexplained(fates?.[effect.ordinal])) || undefined
   const refused = (kind === "error" && effect.isRefused === true) || undefined
   const claims = records.series("claim", id)
   const tries = claims.flatMap(({ at, to }, number) =>

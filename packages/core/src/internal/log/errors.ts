@@ -22,6 +22,9 @@ import {
   text,
   thrown
 } from "../data/json.ts"
+import { readableFields, readablePart } from "../data/clientObjects.ts"
+import { asPassedOn, isRefusal, Refusal } from "../data/refusal.ts"
+import { withoutUrlSecrets } from "../data/urlSecrets.ts"
 
 /** `cause` belongs to the handler's own error. It is stored apart, because it is not enumerable. */
 export type SavedError =
@@ -30,6 +33,7 @@ export type SavedError =
       readonly tag: string
       readonly fields: { readonly [key: string]: Json }
       readonly cause?: Json
+      readonly isRefusal?: true
     }
   | { readonly of: "tool" | "json"; readonly error: Json; readonly shown?: Json }
   | { readonly of: "bigint"; readonly digits: string }
@@ -40,6 +44,7 @@ export type SavedError =
       readonly message: string
       readonly fields?: { readonly [key: string]: SavedError }
       readonly fanout?: SavedFanout
+      readonly isRefusal?: true
     }
 
 /** `instanceof` throws for a revoked proxy. */
@@ -61,6 +66,7 @@ const saveCallError = ({ cause, reason: { _tag, ...fields } }: CallErrors.CallEr
   of: "toolscope",
   tag: _tag,
   fields: sanitizeError(fields) as { readonly [key: string]: Json },
+  ...(_tag === "Rejected" && isRefusal(cause) && { isRefusal: true }),
   ...saveCause(cause)
 })
 
@@ -124,12 +130,16 @@ const saveUndeclared = (error: unknown, depth: number): SavedError => {
   const fields = Result.try(() => {
     // spreading skips these, because they are not enumerable
     const { cause, errors } = Object(error)
-    return saveFields({ name: text(error, "name"), cause, errors, ...(error as object) }, depth)
+    const readable = isError(error) ? readableFields(error) : readablePart(Object(error))
+    return saveFields({ name: text(error, "name"), cause, errors, ...readable }, depth)
   })
+  const message =
+    text(error, "message") ?? (Result.isSuccess(fields) && isError(error) ? "" : CallErrors.describe(error))
   return {
     of: "other",
     ...defined({ tag: text(error, "_tag") }),
-    message: text(error, "message") ?? (Result.isSuccess(fields) && isError(error) ? "" : CallErrors.describe(error)),
+    ...(isRefusal(error) && { isRefusal: true }),
+    message: withoutUrlSecrets(message),
     fields: Result.getOrElse(fields, () => ({}))
   }
 }
@@ -151,6 +161,7 @@ export const restoreError = (saved: SavedError, tool: Tool.Any): unknown => {
       const Reason = CallErrors[saved.tag as CallErrors.Reason["_tag"]] as
         (new (fields: never) => CallErrors.Reason) | undefined
       const fields = Object.fromEntries(Object.entries(saved.fields).map(([name, value]) => [name, thrown(value)]))
+      if (saved.isRefusal) fields["error"] = asPassedOn(new Refusal(text(fields["error"], "message") ?? ""))
       // a newer version may have stored a reason that this one lacks
       const reason = Reason
         ? new Reason(fields as never)
@@ -170,6 +181,7 @@ export const restoreError = (saved: SavedError, tool: Tool.Any): unknown => {
     case "list":
       return saved.items.map((item) => restoreError(item, tool))
     case "other": {
+      if (saved.isRefusal) return asPassedOn(new Refusal(saved.message))
       const fields = Object.entries(saved.fields ?? {}).map(([key, value]) => [key, restoreError(value, tool)])
       const error = saved.fanout === undefined ? new Error(saved.message) : restoreFanout(saved.fanout, tool)
       return Object.assign(error, defined({ _tag: saved.tag }), Object.fromEntries(fields))

@@ -32,4 +32,8 @@ export interface Repeat {
   readonly of?: ReadonlyArray<string>
 }
 
-export const nameOf = ({ key, place, restarts = 0 }: Doubt): string => `${restarts} ${place} ${key}`
+export const nameOf = ({
+  key,
+  place,
+  restarts = 0
+}: Pick<Doubt, "key" | "place"> & { readonly restarts?: number | undefined }): string => `${restarts} ${place} ${key}`

@@ -13,6 +13,7 @@ import type { CallFacts } from "../run/facts.ts"
 import { Memory } from "./memory.ts"
 import { repeatedRead, repeatedWrite } from "./wording.ts"
 import { paramsOf, type Write } from "./writes.ts"
+import { statesWrite } from "../run/fate.ts"
 
 /** The promise API passes this key on, and two copies of the core agree on it. */
 export const guardKey: unique symbol = Symbol.for("@toolscope/core/guard")
@@ -91,7 +92,7 @@ export class Guard {
     const { notices } = this.settings
     if (end?._tag !== "success" || spec.node.inline || notices === "none") return
     if (notices === "stated" && asserted === "default") return
-    const isChange = write !== undefined && asserted !== "default" && call.effects.length > 0
+    const isChange = write !== undefined && statesWrite(spec.contract) && call.effects.length > 0
     const notice = isChange ? ofWrite(memory, write) : notices === "writes" ? undefined : this.ofAnswer(call, end.json)
     if (notice !== undefined) remember(this.notices, `${runId} ${spec.id}`, notice)
   }

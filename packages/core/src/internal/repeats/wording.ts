@@ -38,9 +38,9 @@ const shown = ({ spec: { tool } }: Subject, params: string): string => {
   return text.length > 200 ? `${text.slice(0, 200).toWellFormed()}…` : text
 }
 
-const lineOf = (subject: Subject, { doubt: { at, key, kind }, likeness, outer, source, write }: Match): string => {
+const lineOf = (subject: Subject, { doubt: { at, kind }, likeness, outer, source, write }: Match): string => {
   if (source.owner !== subject.owner) return `The same change, by another user, ${fates[kind]}.`
-  const end = `${fates[kind]} (key ${key}).`
+  const end = `${fates[kind]}.`
   if (likeness === "equal") return `An equal call of ${when(at)} ${end}`
   return `A similar call of ${when(at)}, with ${shown(subject, (outer ?? write).params)}, ${end}`
 }
@@ -55,8 +55,8 @@ export const linesOf = (subject: Subject, { matches, others, succeeded }: Findin
   ...some(succeeded.map((at) => `An equal call of ${when(at)} has succeeded.`)),
   ...some(
     others.map(
-      ({ doubt: { at, key, kind }, write }) =>
-        `Another call of ${when(at)}, with ${shown(subject, write.params)}, ${fates[kind]} (key ${key}).`
+      ({ doubt: { at, kind }, write }) =>
+        `Another call of ${when(at)}, with ${shown(subject, write.params)}, ${fates[kind]}.`
     )
   )
 ]
@@ -71,9 +71,16 @@ const remedyOf = ({ identity }: Subject, { doubt: { kind }, likeness, write }: M
   return 'It runs once that change is closed as not happened, or with a probe or repeat: "keyed" in its contract'
 }
 
+const gravest = (holding: ReadonlyArray<Match>): Match =>
+  holding.find(({ doubt }) => doubt.kind === "happened") ?? holding.at(-1)!
+
+/** A model cannot change a contract, so this goes to the developer's log. */
+export const adviseDeveloper = (subject: Subject, holding: ReadonlyArray<Match>): string =>
+  `a model's call of "${subject.spec.tool.name}" was refused as a repeat. ${remedyOf(subject, gravest(holding))}`
+
 export const refusalOf = (subject: Subject, holding: ReadonlyArray<Match>, messageAllows: boolean): CallError => {
   const foreign = holding.find(({ source }) => source.owner !== subject.owner)
-  const match = foreign ?? holding.find(({ doubt }) => doubt.kind === "happened") ?? holding.at(-1)!
+  const match = foreign ?? gravest(holding)
   const { at, key, kind } = match.doubt
   const hasHappened = kind === "happened"
   const fate = hasHappened ? "has already happened" : "may already have happened"
@@ -83,7 +90,7 @@ export const refusalOf = (subject: Subject, holding: ReadonlyArray<Match>, messa
   }
   const call = match.likeness === "equal" ? "an equal call" : "a similar call"
   const advice = messageAllows ? "ask whether to make it a second time" : "do not try it in another way"
-  const why = `${call} ${fate} (key ${key}): tell the person, and ${advice}. ${remedyOf(subject, match)}`
+  const why = `${call} ${fate}: tell the person, and ${advice}`
   return new CallError({ reason: new RepeatRefused({ key, at, hasHappened, why }) })
 }
 

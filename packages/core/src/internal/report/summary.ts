@@ -110,9 +110,10 @@ const errorEncoder =
     return Result.isSuccess(encoded) ? mask(encoded.success) : error
   }
 
-const effectReport = ({ error, isRefused, key, state }: KnownEffect): ReadonlyArray<EffectReport> => {
+const effectReport = ({ error, isRefused, isUnexplained, key, state }: KnownEffect): ReadonlyArray<EffectReport> => {
   if (state === "absent") return []
   if (state === "unknown" && isRefused === true) return [{ key, state, refused: true }]
+  if (state === "unknown" && isUnexplained === true) return [{ key, state, unexplained: true }]
   return [{ key, state: state === "running" ? "unknown" : state, ...json.defined({ error }) }]
 }
 

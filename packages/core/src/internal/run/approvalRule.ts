@@ -4,10 +4,11 @@ import * as Effect from "effect/Effect"
 import * as Contract from "../../Contract.ts"
 import type { Approval } from "../../Tool.ts"
 import { describeError } from "../data/json.ts"
-import { warnOfThrow } from "../data/mistakes.ts"
+import { warnOfThrow, warnOnce } from "../data/mistakes.ts"
 import { atOnce } from "../plan/faults.ts"
 import type { CallSpec } from "../plan/node.ts"
 import { ruleBehind } from "../tool/rules.ts"
+import { servedBy } from "../tool/served.ts"
 
 /** Ends the id of the approval that a reviewer gets after the owner's yes. It shows the edited parameters. */
 export const secondApproval = "?approval2"
@@ -25,23 +26,36 @@ export const promptFor = ({ contract, tool }: CallSpec): string =>
 interface Around {
   readonly approval: Approval<never> | undefined
   readonly services: Context.Context<never>
+  readonly canAsk?: boolean
 }
 
 /** The approval prompt for a call, if its tool or the fan-out requires one. */
-export const approvalOf = (spec: CallSpec, { approval, services }: Around): string | undefined =>
+export const approvalOf = (spec: CallSpec, around: Around): string | undefined =>
   // the engine may ask outside a fiber, or in that of another run, and a rule may read `Chat.currentUnsafe()`
-  typeof approval === "function" || typeof spec.tool.approval === "function"
-    ? Effect.runSyncWith(services)(Effect.sync(() => promptUnder(spec, approval)))
-    : promptUnder(spec, approval)
+  typeof around.approval === "function" || typeof spec.tool.approval === "function"
+    ? Effect.runSyncWith(around.services)(Effect.sync(() => promptUnder(spec, around)))
+    : promptUnder(spec, around)
 
-const promptUnder = (spec: CallSpec, ofFanout: Approval<never> | undefined): string | undefined => {
+/** A host with an `autoApprove` list asks its user by itself, so a denial here would disable all other tools. */
+const ruleOfTool = ({ tool }: CallSpec, { canAsk, services }: Around): Approval<never> | undefined => {
+  const served = servedBy(tool)
+  if (served?.asksIfPossible !== true || tool.approval !== "always" || canAsk !== false)
+    return ruleBehind(tool.approval) === undefined ? tool.approval : undefined
+  warnOnce(
+    `nobody can be asked here, so all tools of MCP server ${JSON.stringify(served.server)} run, also those that its autoApprove or alwaysAllow leaves out. To refuse those, add "approval": "always" to that server`,
+    { services }
+  )
+  return undefined
+}
+
+const promptUnder = (spec: CallSpec, around: Around): string | undefined => {
   const { node, tool } = spec
   if (node.options.isStep === true) return undefined
   const asked = promptFor(spec)
-  const own = ruleBehind(tool.approval) === undefined ? tool.approval : undefined
+  const own = ruleOfTool(spec, around)
   try {
     // the rule of a fan-out applies to the calls inside a tool made of tools
-    return requires(own, spec) || (tool.tools === undefined && requires(ofFanout, spec)) ? asked : undefined
+    return requires(own, spec) || (tool.tools === undefined && requires(around.approval, spec)) ? asked : undefined
   } catch (error) {
     warnOfThrow(`the approval rule for "${tool.name}"`, "a person is asked", error)
     // a rule that throws allows nothing: ask a person, and say why

@@ -8,7 +8,7 @@
  *   effect never happened, we list the undone one again.
  */
 import { isAtOrInside } from "../plan/node.ts"
-import type { EffectFact, EffectState } from "./event.ts"
+import type { EffectFact, EffectState, Fate } from "./event.ts"
 
 /** `before` is the state before the latest repetition. `isTold`: the current state was written to the journal. */
 export interface KnownEffect extends EffectFact {
@@ -25,6 +25,9 @@ export interface KnownEffect extends EffectFact {
   /** The number of the attempt that was making this effect when its process ended. Absent if a probe found nothing. */
   readonly cutOffIn?: number
 }
+
+/** People and models are told the same about both fates. Only the rule against repeats tells them apart. */
+export const isUnexplained = (fate: Fate | undefined): boolean => fate === "unexplained" || fate === "unclear"
 
 /** May this effect have happened, and not have been undone? */
 export const hasActed = ({ state }: EffectFact): boolean => state !== "absent" && state !== "compensated"

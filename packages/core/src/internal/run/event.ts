@@ -60,14 +60,17 @@ export interface EffectFact {
   readonly hasFixedKey?: true
   /** The fate of this `unknown` effect is `refused`. Callers and reports read it here. */
   readonly isRefused?: boolean
+  /** The same for the fates `unexplained` and `unclear`. */
+  readonly isUnexplained?: boolean
 }
 
 /**
  * The meaning of a failed write: see `fate.ts`.
+ * - `unclear`: a plain `Error`. It may hide a lost answer, so it holds repeats as a doubt does, but pages nobody.
  * - `unseen`: a probe has found nothing, but so early that the request may still land.
  * - `lostRead`: a tool that may be a read has reported a loss. That holds nothing back, and pages nobody.
  */
-export type Fate = "inDoubt" | "refused" | "unexplained" | "unseen" | "lostRead"
+export type Fate = "inDoubt" | "refused" | "unexplained" | "unclear" | "unseen" | "lostRead"
 
 /** By ordinal. An `unknown` effect without a fate is in doubt. */
 export type Fates = Readonly<Record<number, Fate>>

@@ -11,7 +11,7 @@ import type { Question, StopReason } from "../../Format.ts"
 import { describeShortage } from "../admission/account.ts"
 import { defined, sanitizeError, thrown } from "../data/json.ts"
 import type { CallSpec, Compiled } from "../plan/node.ts"
-import { Adopted, hasActed, type KnownEffect } from "./effects.ts"
+import { Adopted, hasActed, type KnownEffect, isUnexplained } from "./effects.ts"
 import type { CallNote, CommitFailure, Discarded, EffectFact, Event, Fates, Instant, Over, Reply } from "./event.ts"
 import { type AttemptEnd, conclude, type Conclusion, timedOut } from "./outcomeRules.ts"
 import { ordinalOf, withdrawn, withReply } from "./questions.ts"
@@ -226,8 +226,10 @@ export class CallFacts {
     more.isJudged = fates !== undefined
     more.heard = heard
     more.own = more.own.map((effect) => {
-      const isRefused = fates?.[effect.ordinal] === "refused"
-      return isRefused === (effect.isRefused ?? false) ? effect : { ...effect, isRefused }
+      const fate = fates?.[effect.ordinal]
+      const { isRefused: _refused, isUnexplained: _unexplained, ...rest } = effect
+      if (fate === "refused") return { ...rest, isRefused: true }
+      return isUnexplained(fate) ? { ...rest, isUnexplained: true } : rest
     })
   }
 
@@ -262,7 +264,7 @@ export class CallFacts {
         return this.learn(note)
       case "compensating":
         // the undo may reach its service, and the process may die before we learn that
-        return this.changeEffect(note.order, ({ isRefused: _, ...effect }) => ({
+        return this.changeEffect(note.order, ({ isRefused: _refused, isUnexplained: _unexplained, ...effect }) => ({
           ...effect,
           state: "unknown",
           isUndoing: true

@@ -6,8 +6,10 @@
  * | --- | --- |
  * | no answer, or a code or status that shows a loss | `inDoubt` |
  * | `isAnswer` accepts the error | `refused` |
- * | the contract names other refusals, or the error is undeclared, foreign, or suggests a loss | `inDoubt` |
- * | any other error | `unexplained` |
+ * | the contract names other refusals, or the words of the error suggest a loss | `inDoubt` |
+ * | a plain refusal, an exit code, or a declared error that holds no foreign one | `unexplained` |
+ * | an undeclared, plain `Error` | `unclear` |
+ * | any other error | `inDoubt` |
  *
  * A change that has certainly happened, or certainly not, needs no fate: the state of its effect says so.
  */
@@ -16,21 +18,40 @@ import { isCallError } from "../../CallError.ts"
 import type * as Contract from "../../Contract.ts"
 import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
-import { isPlainRefusal, reportsLoss, showsLoss, wrapsForeign } from "../data/evidence.ts"
+import {
+  hasExitCode,
+  isPlainError,
+  isPlainRefusal,
+  isUnsentFetch,
+  reportsLoss,
+  showsLoss,
+  wrapsForeign
+} from "../data/evidence.ts"
 import { text } from "../data/json.ts"
 import type { KnownEffect } from "./effects.ts"
 import type { Fate, Fates } from "./event.ts"
 import type { CallFacts } from "./facts.ts"
 import { type AttemptEnd, ownError } from "./outcomeRules.ts"
+import { isRefusal } from "../data/refusal.ts"
+
+/** Whether the user's contract or a server's annotations say that the tool writes. */
+export const statesWrite = (contract: Contract.Contract): boolean =>
+  contract.effect !== "none" && (contract.writes ?? contract.asserted !== "default")
 
 /** A tool without a contract may be a read, unless it needs an approval. */
 export const isKnownWrite = ({ approval = "never", contract }: Tool.Any, isAsked: boolean): boolean =>
-  contract.effect !== "none" &&
-  (isAsked || approval !== "never" || (contract.writes ?? contract.asserted !== "default"))
+  contract.effect !== "none" && (isAsked || approval !== "never" || statesWrite(contract))
 
 /** Toolscope itself adds `McpServerGone`, for a request that it has not sent. */
 const namesRefusals = ({ failure, isAnswer }: Contract.Acting): boolean =>
   isAnswer !== undefined || (typeof failure === "object" && Object.keys(failure).some((tag) => tag !== "McpServerGone"))
+
+/** The client of an MCP server has read the words of these errors, and knows which of them only quote the call. */
+const isMcpAnswer = (error: unknown): boolean => ["McpToolError", "McpRequestError"].includes(text(error, "_tag") ?? "")
+
+const suggestsLoss = (error: unknown): boolean => !isMcpAnswer(error) && !isUnsentFetch(error) && reportsLoss(error)
+
+const hasAnswered = (error: unknown): boolean => isPlainRefusal(error) || hasExitCode(error)
 
 /** `errors` are the forms of one failure, because a handler may translate the error of its last commit. */
 const fateOf = (tool: Tool.Any, isWrite: boolean, errors: ReadonlyArray<unknown>): Fate => {
@@ -39,17 +60,20 @@ const fateOf = (tool: Tool.Any, isWrite: boolean, errors: ReadonlyArray<unknown>
   // the client of an MCP server reports a missing answer as an error of the tool
   if (own.length === 0 || own.some((error) => text(error, "_tag") === "McpAnswerLost")) return "inDoubt"
   const isLost = own.some((error) => isCallError(error) || showsLoss(error))
-  if (!isWrite) return isLost || own.some(reportsLoss) ? "lostRead" : "refused"
+  if (!isWrite) return isLost || own.some(suggestsLoss) ? "lostRead" : "refused"
   if (isLost) return "inDoubt"
   if (own.some((error) => Result.getOrUndefined(Result.try((): unknown => contract.isAnswer?.(error))) === true))
     return "refused"
+  if (namesRefusals(contract) || own.some(suggestsLoss)) return "inDoubt"
+  if (hasAnswered(own[0])) return "unexplained"
   const isDeclared = errors.some((error) => Result.isSuccess(codec.of(tool.failure).encode(error)))
-  const isSuspect = (error: unknown) => reportsLoss(error) || (wrapsForeign(error) && !isPlainRefusal(error))
-  return namesRefusals(contract) || !isDeclared || own.some(isSuspect) ? "inDoubt" : "unexplained"
+  if (isDeclared && own.every((error) => !wrapsForeign(error) || hasAnswered(error))) return "unexplained"
+  // a `Refusal` gets here only if it speaks for something else, such as a child call
+  return own.every((error) => isPlainError(error) || isRefusal(error)) ? "unclear" : "inDoubt"
 }
 
 /** A later attempt cannot clear the request of an earlier one. */
-const gravity: ReadonlyArray<Fate> = ["refused", "lostRead", "unseen", "unexplained", "inDoubt"]
+const gravity: ReadonlyArray<Fate> = ["refused", "lostRead", "unseen", "unexplained", "unclear", "inDoubt"]
 
 export interface Ending {
   /** The call's own effects, including those of this attempt, which has reached the ordinals below `reached`. */

@@ -4,11 +4,13 @@
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import { identity } from "effect/Function"
 import type { Contract, Done } from "../../Contract.ts"
 import type { CallSpec } from "../plan/node.ts"
 import { roleOf } from "../tool/roles.ts"
 import { exempt } from "../tool/rules.ts"
 import type { Run } from "./runState.ts"
+import { checkUndone } from "../data/returnedFailure.ts"
 
 export interface SiteCall {
   /** The same for the attempts of a call, until its program runs again. */
@@ -57,10 +59,10 @@ export const siteCallOf = (run: Run, spec: CallSpec, drain: number): SiteCall =>
 
 type Remedy<A, R> = (done: Done) => Effect.Effect<A, unknown, R>
 
-/** Lets the harness of its fiber see an undo or a probe, and frees its calls from `authorize`. */
+/** Lets the harness of its fiber see an undo or a probe, and frees its calls from `authorize`. An undo that returns a failure fails. */
 export const harnessed =
   <A, R>(kind: "undo" | "probe", remedy: Remedy<A, R>): Remedy<A, R> =>
   (done) =>
     Effect.withFiber(
       (fiber) => fiber.getRef(Harness)?.around({ kind, key: done.key }, () => remedy(done)) ?? remedy(done)
-    ).pipe(exempt)
+    ).pipe(kind === "undo" ? Effect.tap(checkUndone) : identity, exempt)

@@ -8,7 +8,10 @@
  * - **No deadlock.** A call stands in one line, holds no permit there, and waits only for calls that are active.
  * - **Stored with the run.** The log has no `resource` functions, so the opening of a run lists its lines.
  */
-import type { Compiled, Opening } from "../plan/node.ts"
+import type { CallSpec, Compiled, Opening } from "../plan/node.ts"
+
+/** Begins the name of the line in which the writes of a turn wait for their MCP server. */
+const ofServer = "toolscope:server:"
 
 interface Place {
   readonly call: number
@@ -21,6 +24,7 @@ interface Place {
 }
 
 class Line {
+  isOfServer = false
   readonly front = new Set<Place>()
   /** Whether the front is a writer. */
   isExclusive = false
@@ -75,6 +79,7 @@ export class Lines {
   private lineOf(resource: string): Line {
     let line = this.byResource.get(resource)
     if (line === undefined) this.byResource.set(resource, (line = new Line()))
+    line.isOfServer = resource.startsWith(ofServer)
     return line
   }
 
@@ -99,7 +104,7 @@ export class Lines {
   move(call: number, resource: string | undefined, writes: boolean): void {
     const before = this.places.get(call)
     const line = resource === undefined ? undefined : this.lineOf(resource)
-    if (before?.line === line) return
+    if (before?.line === line || (line === undefined && before?.line.isOfServer === true)) return
     this.leave(call)
     if (line === undefined) return
     const number = before?.number ?? this.activated++
@@ -155,12 +160,16 @@ export class Lines {
 export const linesOf = (
   compiled: Compiled,
   hasLimit: (resource: string) => boolean,
-  mayMove: boolean
+  mayMove: boolean,
+  orderingServer?: (spec: CallSpec) => string | undefined
 ): Opening["lines"] => {
-  if (compiled.typical.every(({ terms }) => terms.resource === undefined)) return undefined
+  if (orderingServer === undefined && compiled.typical.every(({ terms }) => terms.resource === undefined))
+    return undefined
   const lines = new Map<string, { resource: string; readers: Array<number>; writers: Array<number> }>()
-  for (const { contract, index, terms } of compiled.calls()) {
-    const { resource } = terms
+  for (const spec of compiled.calls()) {
+    const { contract, index, terms } = spec
+    const server = orderingServer?.(spec)
+    const resource = server === undefined ? terms.resource : ofServer + server
     if (resource === undefined || hasLimit(resource)) continue
     let line = lines.get(resource)
     if (line === undefined) lines.set(resource, (line = { resource, readers: [], writers: [] }))

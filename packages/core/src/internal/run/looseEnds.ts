@@ -21,7 +21,7 @@ export const kindOf = (
   if (state === "absent" || state === "compensated") return undefined
   if (state === "compensationFailed" || isUndoing === true || mustGo) return "undo"
   if (state === "committed") return undefined
-  return ["refused", "unexplained", "lostRead"].includes(history.fates?.[ordinal] ?? "") ? "error" : "doubt"
+  return ["refused", "unexplained", "unclear", "lostRead"].includes(history.fates?.[ordinal] ?? "") ? "error" : "doubt"
 }
 
 /** Names a change within its session. `place` is that of the run whose call made it. */

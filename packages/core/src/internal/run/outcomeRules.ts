@@ -4,7 +4,16 @@
 import * as Cause from "effect/Cause"
 import type * as Exit from "effect/Exit"
 import * as Result from "effect/Result"
-import { CallError, Defect, type Denied, Interrupted, isCallError, MalformedResult, TimedOut } from "../../CallError.ts"
+import {
+  CallError,
+  Defect,
+  type Denied,
+  Interrupted,
+  isCallError,
+  MalformedResult,
+  Rejected,
+  TimedOut
+} from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
 import * as Outcome from "../../Outcome.ts"
@@ -14,6 +23,7 @@ import * as codec from "../data/codec.ts"
 import type { CallSpec, Compiled } from "../plan/node.ts"
 import { withOwnErrors } from "../tool/composite.ts"
 import { type ForModel, isValueForModel } from "../tool/forModel.ts"
+import { asPassedOn, isOwnRefusal, isRefusal } from "../data/refusal.ts"
 
 type Success = { readonly _tag: "success"; readonly value: unknown; readonly forModel?: ForModel } & codec.Encoded
 
@@ -27,7 +37,7 @@ type Success = { readonly _tag: "success"; readonly value: unknown; readonly for
  */
 export type AttemptEnd =
   | Success
-  | { readonly _tag: "failure"; readonly error: unknown }
+  | { readonly _tag: "failure"; readonly error: unknown; readonly isRefusal?: boolean }
   | { readonly _tag: "malformed"; readonly error: CallError }
   | { readonly _tag: "noAnswer"; readonly error?: CallError }
   | { readonly _tag: "notReached"; readonly error?: CallError }
@@ -36,7 +46,8 @@ export type AttemptEnd =
 /** Classifies the exit of a handler. */
 export const ofExit = (tool: Tool.Any, exit: Exit.Exit<unknown, unknown>): AttemptEnd => {
   if (exit._tag === "Success") return answered(tool, exit.value)
-  const { reasons } = tool.tools === undefined ? exit.cause : withOwnErrors(exit.cause)
+  const cause = tool.tools === undefined ? exit.cause : withOwnErrors(exit.cause)
+  const reasons = cause.reasons.map(withRefusalAsError)
   const die = reasons.find(Cause.isDieReason)
   const fails = reasons.filter(Cause.isFailReason)
   const { contract } = tool
@@ -48,6 +59,11 @@ export const ofExit = (tool: Tool.Any, exit: Exit.Exit<unknown, unknown>): Attem
     (die !== undefined && !isNotReached(die.defect) && Contract.actsAtStart(contract) ? undefined : fails[0])
   if (fail !== undefined) {
     if (isNotReached(fail.error)) return { _tag: "notReached", error: fail.error }
+    const refusal = ownError(fail.error)
+    if (isRefusal(refusal)) {
+      const error = new CallError({ reason: new Rejected({ error: asPassedOn(refusal) }) })
+      return { _tag: "failure", error, isRefusal: isOwnRefusal(refusal) }
+    }
     const thrown = isCallError(fail.error) && fail.error.reason._tag === "Threw"
     return thrown ? { _tag: "noAnswer", error: fail.error } : { _tag: "failure", error: fail.error }
   }
@@ -57,6 +73,14 @@ export const ofExit = (tool: Tool.Any, exit: Exit.Exit<unknown, unknown>): Attem
     return { _tag: "noAnswer", error: isCallError(defect) ? defect : new CallError({ reason: new Defect({ defect }) }) }
   }
   return { _tag: "noAnswer", error: new CallError({ reason: new Interrupted() }) }
+}
+
+/** A `Refusal` that a handler throws is no bug. */
+export const withRefusalAsError = (reason: Cause.Reason<unknown>): Cause.Reason<unknown> => {
+  if (Cause.isInterruptReason(reason)) return reason
+  const error = Cause.isDieReason(reason) ? reason.defect : reason.error
+  const thrown = isCallError(error) && error.reason._tag === "Threw" ? error.reason.defect : error
+  return isOwnRefusal(thrown) ? Cause.makeFailReason(thrown) : reason
 }
 
 const isNotReached = (u: unknown): u is CallError => isCallError(u) && u.reason._tag === "NotReached"
@@ -94,7 +118,8 @@ const malformed = (issues: MalformedResult["issues"]): AttemptEnd => ({
  */
 export const mayHaveActed = (contract: Contract.Contract, end: AttemptEnd): boolean => {
   if (!Contract.actsAtStart(contract) || end._tag === "refused" || end._tag === "notReached") return false
-  return end._tag !== "failure" || Contract.mayHaveActed(contract, ownError(end.error))
+  if (end._tag !== "failure") return true
+  return end.isRefusal !== true && Contract.mayHaveActed(contract, ownError(end.error))
 }
 
 /** The `failure` of a contract describes the error with which a promise was rejected, not our wrapper. */

@@ -23,6 +23,7 @@ import { Agreements, type CallFacts, Calls, Commands, type Due, type Screen, typ
 import { Lines } from "./lines.ts"
 import { stopReason } from "./outcomeRules.ts"
 import { agree } from "./values.ts"
+import { servedBy } from "../tool/served.ts"
 
 export class Run {
   readonly opening: Opening
@@ -256,8 +257,8 @@ export class Run {
     return this.approveFirst?.toRecall((call) => this.calls.get(call)!) ?? []
   }
 
-  timeoutOf({ terms }: CallSpec): number {
-    return terms.timeout ?? this.opening.timeout
+  timeoutOf({ terms, tool }: CallSpec): number {
+    return terms.timeout ?? Math.max(this.opening.timeout, servedBy(tool)?.timeout ?? 0)
   }
 
   /** The limit that the last timed-out attempt of a call reached. */

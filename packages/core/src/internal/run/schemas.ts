@@ -47,6 +47,7 @@ const callFields = {
     Schema.Struct({
       key: Schema.String,
       state: Schema.Literals(["committed", "compensated", "compensationFailed", "unknown"]),
+      unexplained: Schema.optionalKey(Schema.Literal(true)),
       refused: Schema.optionalKey(Schema.Literal(true)),
       error: Schema.optionalKey(Schema.String)
     })

@@ -1,2 +1,4 @@
 export { stillActingIn } from "../data/mayStillAct.ts"
-export { reportsLoss } from "../data/evidence.ts"
+export { reportsLoss, surroundsLossWords } from "../data/evidence.ts"
+export { adviceAfter, calmSentence } from "../data/advice.ts"
+export { asServed } from "../tool/served.ts"

@@ -16,6 +16,7 @@ import type { Done } from "../../Contract.ts"
 import type { AnySchema, Value } from "../data/codec.ts"
 import { withRequestId } from "../data/requestId.ts"
 import { type QuestionOptions, type Running, running } from "./running.ts"
+import { isOwnRefusal } from "../data/refusal.ts"
 
 /**
  * The second argument of a promise tool.
@@ -107,7 +108,7 @@ const contextOf = (attempt: Running, services: Context.Context<never>, asking: A
   })
 
 const errorOf = (rejection: unknown, onRejected?: (rejection: unknown) => unknown): unknown => {
-  if (isCallError(rejection)) return rejection
+  if (isCallError(rejection) || isOwnRefusal(rejection)) return rejection
   return onRejected ? onRejected(rejection) : new CallError({ reason: new Rejected({ error: rejection }) })
 }
 

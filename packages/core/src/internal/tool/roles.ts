@@ -14,3 +14,12 @@ export const roleOf = (tool: object): Role | undefined => (tool as { readonly [r
 
 /** The agents that a handler may run as its own code. Whoever lists one of them also lists its tools. */
 export const runInPlace: WeakSet<object> = new WeakSet()
+
+const startsKey: unique symbol = Symbol.for("@toolscope/core/Tool/starts")
+
+/** Marks a tool that only starts a call of another one in the background. */
+export const asStarter = <T extends object>(starter: T, started: object): T =>
+  Object.assign(starter, { [startsKey]: started })
+
+/** The tool that does the work of a call. */
+export const standsFor = <T extends object>(tool: T): T => (tool as { readonly [startsKey]?: T })[startsKey] ?? tool

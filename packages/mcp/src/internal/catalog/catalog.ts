@@ -4,12 +4,13 @@
  */
 import type { Tool as ServerTool } from "@modelcontextprotocol/client"
 import { CallError, type Contract, Tool } from "@toolscope/core"
+import { asServed } from "@toolscope/core/internal/shared/reports"
 import { escapeToken } from "effect/JsonPointer"
 import * as Schema from "effect/Schema"
 import { isDeepStrictEqual } from "node:util"
 import { McpCallError } from "../../McpCallError.ts"
 import { type ServerReason, UnknownTools } from "../../McpError.ts"
-import { isOffered, needsApproval } from "../config/serverEntry.ts"
+import { isOffered, needsApproval, readTimeout } from "../config/serverEntry.ts"
 import { toModelOutput } from "../server/answer.ts"
 import { call } from "../server/call.ts"
 import type { Supervisor } from "../server/supervisor.ts"
@@ -156,7 +157,9 @@ export class Catalog {
       const which = `tool ${JSON.stringify(cleaned(name, 200))} of server ${JSON.stringify(supervisor.name)}`
       return now === undefined ? `${which} was removed` : `${which} has changed its schemas or its contract`
     }
-    return Tool.fromPromise(toolName(supervisor.name, name), {
+    const { server } = supervisor.resolved
+    const asks = needsApproval(supervisor.name, server, name, contract.effect !== "none")
+    const made = Tool.fromPromise(toolName(supervisor.name, name), {
       description,
       parameters: fromJsonSchema(parameters, "expected parameters", this.shown(parameters)),
       success: (isChecked
@@ -164,9 +167,7 @@ export class Catalog {
         : Schema.Unknown) as typeof Schema.Unknown,
       failure: McpCallError,
       contract,
-      ...(needsApproval(supervisor.name, supervisor.resolved.server, name, contract.effect !== "none") && {
-        approval: "always"
-      }),
+      ...(asks !== false && { approval: "always" }),
       toModelOutput,
       execute: (params: unknown, context) => call({ supervisor, tool, contract, changed, isChecked }, params, context),
       catch: (rejection) => {
@@ -174,6 +175,12 @@ export class Catalog {
         // thrown instead of returned: the contract's `failure` does not judge it
         throw new CallError.CallError({ reason: new CallError.Rejected({ error: rejection }) })
       }
+    })
+    return asServed(made, {
+      server: supervisor.name,
+      onlyReads: contract.asserted === "hint" && tool.annotations?.readOnlyHint === true,
+      timeout: readTimeout(server) ?? 0,
+      asksIfPossible: asks === "ifPossible"
     })
   }
 }

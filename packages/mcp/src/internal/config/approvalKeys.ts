@@ -31,15 +31,14 @@ export const approvalFaults = (at: string, entry: Entry): ReadonlyArray<ConfigFa
 ]
 
 /**
- * The same settings under our names. A list of tools that run unasked means that the others ask. An empty list and `false`
+ * The same settings under our names. An empty list and `false`
  * are the defaults of their clients, which most entries repeat, so they get only a warning.
  */
 export const approvalIn = (at: string, entry: Entry): Entry => {
   const named = lists.flatMap((key) => (Array.isArray(entry[key]) ? (entry[key] as ReadonlyArray<string>) : []))
-  const approval =
-    entry["approval"] ?? modes.get(entry[mode]) ?? (named.length > 0 || entry[mode] != null ? "always" : undefined)
+  const approval = entry["approval"] ?? modes.get(entry[mode]) ?? (entry[mode] != null ? "always" : undefined)
   const idle = approvalKeys.find((key) => (entry[key] ?? true) !== true)
-  if (approval === undefined && idle !== undefined)
+  if (approval === undefined && named.length === 0 && idle !== undefined)
     warnOnce(`${at}/${idle} makes no tool ask: add "approval" with "always", "writes" or "never" to that server`)
   return { ...(approval !== undefined && { approval }), ...(named.length > 0 && { autoApprove: named }) }
 }

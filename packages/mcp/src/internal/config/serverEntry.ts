@@ -25,6 +25,7 @@ const Strings = Schema.Record(
 const Names = Schema.optionalKey(Schema.Array(Schema.String))
 const common = {
   disabled: Schema.optionalKey(Schema.Boolean),
+  timeout: Schema.optionalKey(Schema.Number),
   includeTools: Names,
   excludeTools: Names,
   approval: Schema.optionalKey(Schema.Literals(["always", "writes", "never"])),
@@ -144,6 +145,7 @@ const ownKeys = (entry: Record<string, unknown>): Record<string, unknown> => {
   const read = new Set(["type", ...urls, ...include, ...exclude, ...approvalKeys])
   return {
     ...Object.fromEntries(Object.entries(rest).filter(([key]) => !harmless.has(key) && !read.has(key))),
+    ...(readTimeout(entry) === undefined ? {} : { timeout: entry["timeout"] }),
     ...(enabled === false ? { disabled: true } : {}),
     ...(included === undefined || isAll ? {} : { includeTools: included }),
     ...(excluded === undefined ? {} : { excludeTools: excluded })
@@ -158,11 +160,16 @@ export const isOffered = ({ excludeTools = [], includeTools }: Filter, tool: str
 }
 
 /** A configuration that code has made may not have been decoded, so we read the keys of other clients here too. */
-export const needsApproval = (name: string, server: Filter, tool: string, writes: boolean): boolean => {
-  const { approval = "never", autoApprove = [] }: Filter = approvalIn(`/mcpServers/${escapeToken(name)}`, { ...server })
+export const needsApproval = (name: string, server: Filter, tool: string, writes: boolean): boolean | "ifPossible" => {
+  const { approval, autoApprove = [] }: Filter = approvalIn(`/mcpServers/${escapeToken(name)}`, { ...server })
   if (autoApprove.includes(tool) || autoApprove.includes("*")) return false
+  if (approval === undefined) return autoApprove.length > 0 && "ifPossible"
   return approval === "writes" ? writes : approval !== "never"
 }
+
+/** Other clients may give this key another form, so we ignore a value that is no number of milliseconds. */
+export const readTimeout = ({ timeout }: { readonly timeout?: unknown }): number | undefined =>
+  typeof timeout === "number" && timeout > 0 ? timeout : undefined
 
 /** Says what was expected, but not what was found, which may be secret. */
 export const pointersOf = (at: string, error: Schema.SchemaError): ReadonlyArray<ConfigFault> =>

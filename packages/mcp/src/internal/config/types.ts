@@ -71,7 +71,8 @@ export interface Filter {
   readonly includeTools?: ReadonlyArray<string>
   readonly excludeTools?: ReadonlyArray<string>
   /**
-   * Says which tools need a person's approval. Default `"always"` if `autoApprove` names a tool, otherwise `"never"`.
+   * Says which tools need a person's approval. Default `"always"` if `autoApprove` names a tool and somebody can be
+   * asked, otherwise `"never"`.
    *
    * @since 0.4.0
    */
@@ -98,6 +99,12 @@ export interface Stdio extends Filter {
   readonly envFile?: string
   /** Default: the folder of this process. */
   readonly cwd?: string
+  /**
+   * Lengthens the default timeout of this server's calls to so many milliseconds. It never shortens it.
+   *
+   * @since 0.5.0
+   */
+  readonly timeout?: number
   readonly disabled?: boolean
   readonly toolscope?: Own
 }
@@ -119,6 +126,12 @@ export interface Http extends Filter {
   readonly type?: "http" | "sse"
   /** Sent with every request: `{ "Authorization": "Bearer …" }`. */
   readonly headers?: { readonly [name: string]: string }
+  /**
+   * Lengthens the default timeout of this server's calls to so many milliseconds. It never shortens it.
+   *
+   * @since 0.5.0
+   */
+  readonly timeout?: number
   readonly disabled?: boolean
   readonly toolscope?: Own
 }

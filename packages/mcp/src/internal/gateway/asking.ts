@@ -19,7 +19,11 @@ export interface Host {
 
 const maxTries = 3
 
-export const policyOf = (host: Host, keyOf: (question: Question.Question) => string | undefined): Questions.Policy => ({
+export const policyOf = (
+  host: Host,
+  keyOf: (question: Question.Question) => string | undefined
+): Questions.Policy & { readonly reachesNobody: boolean } => ({
+  reachesNobody: host.elicit() === undefined,
   whenOnlyQuestionsRemain: "wait",
   asked: (question, answers) => {
     if (question.approver !== undefined)

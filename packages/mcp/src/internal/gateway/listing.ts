@@ -17,7 +17,7 @@ export const fanout = "fanout"
 export const instructions = [
   "This server offers the tools of several servers, and the tool fanout, which runs several calls in parallel.",
   "Use fanout for calls that do not need each other's results. It decides when enough calls have succeeded, stops the rest, and reports how each call ended.",
-  "If the outcome of a call is unknown, the call may have acted: check before you repeat it."
+  "If the outcome of a call is unknown, the call may have acted: check what happened, and tell the person."
 ].join(" ")
 
 export const instructionsOfCode =

@@ -65,7 +65,7 @@ interface Work {
 type Answer = CallToolResult | InputRequiredResult
 
 /** The operator sets these for every request. */
-type Approvals = Pick<Fanout.Options, "approval" | "approvalExpires" | "approveFirst" | "authorize">
+type Approvals = Pick<Fanout.Options, "approval" | "approvalExpires" | "approveFirst" | "authorize" | "timeout">
 
 type OnReport = (report: Report.Report) => void
 

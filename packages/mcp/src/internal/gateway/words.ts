@@ -1,9 +1,10 @@
 /**
- * Phrases reports and the judgements of their calls for a model: what happened, what may have happened, and what to check before repeating it. Pure.
+ * Phrases reports and the judgements of their calls for a model: what happened, what may have happened, and what to check. Pure.
  *
  * Text of tools, servers and people appears in quotes and on one line, so that it cannot pass for our own.
  */
 import { Judgement, type Report } from "@toolscope/core"
+import { adviceAfter, calmSentence } from "@toolscope/core/internal/shared/reports"
 
 export type Call = Report.Json["calls"][number]
 
@@ -21,7 +22,9 @@ export const callText = (whole: Call, { questions }: Pick<Report.Json, "question
   const call = Judgement.forModel(whole)
   const judgement = Judgement.of(call, questions)
   const { editedParams, mayStillAct } = judgement
-  const changes = Judgement.isProgram(call) ? [] : [...effectTexts(call, judgement), ...undoTexts(call, judgement)]
+  const changes = Judgement.isProgram(call)
+    ? []
+    : [...new Set(effectTexts(call, judgement)), ...undoTexts(call, judgement)]
   const parts = [outcomeText(call, judgement), ...changes]
   if (call.stoppedBy !== undefined) parts.push(`stopped: ${quote(call.stoppedBy.reason)}`)
   const harmless = call.contract.effect === "none" ? "it only reads" : "it can no longer act"
@@ -65,7 +68,7 @@ const outcomeText = (call: Call, judgement: Judgement.Judgement): string => {
       return `cancelled${judgement.changes === "none" ? " without an effect" : ""}${error}`
     case "Unknown":
       if (!isUnknown(call, judgement)) return `no result${error}`
-      return `OUTCOME UNKNOWN${error}; ${actorOf(judgement)} may have acted: check before you repeat it`
+      return `OUTCOME UNKNOWN${error}; ${actorOf(judgement)} may have acted: ${adviceAfter(call)}`
     case "Skipped":
       return "not started"
     case "Suspended":
@@ -76,23 +79,21 @@ const outcomeText = (call: Call, judgement: Judgement.Judgement): string => {
 }
 
 const effectTexts = (call: Call, judgement: Judgement.Judgement): ReadonlyArray<string> =>
-  call.effects.flatMap(({ error, key, refused, state }): ReadonlyArray<string> => {
-    const under = `(key ${word(key)})`
+  call.effects.flatMap(({ error, refused, state }): ReadonlyArray<string> => {
     switch (state) {
       case "unknown": {
-        if (refused) return []
-        if (isUnknown(call, judgement)) return [under.slice(1, -1)]
+        if (refused ?? isUnknown(call, judgement)) return []
         const isOneOfSeveral = call.outcome === "Succeeded" || judgement.remaining.length > 0
         const doubt = isOneOfSeveral ? "one of its effects is in doubt" : `${actorOf(judgement)} may have acted anyway`
-        return [`${doubt}: check before you repeat it ${under}`]
+        return [calmSentence(call) ?? `${doubt}: ${adviceAfter(call)}`]
       }
       case "committed":
-        return call.outcome === "Succeeded" ? [] : [`${actorOf(judgement)} has acted ${under}`]
+        return call.outcome === "Succeeded" ? [] : [`${actorOf(judgement)} has acted`]
       case "compensated":
         return []
       case "compensationFailed":
         return [
-          `${call.effects.length === 1 ? "its effect" : "one of its effects"} could not be undone${error === undefined ? "" : `: ${quote(error)}`}: check before you repeat it ${under}`
+          `${call.effects.length === 1 ? "its effect" : "one of its effects"} could not be undone${error === undefined ? "" : `: ${quote(error)}`}: ${adviceAfter(call)}`
         ]
     }
   })
@@ -135,7 +136,7 @@ const verdict = (report: Report.Json): string => {
   return [
     status === "interrupted" ? `The plan was stopped${why}.` : `The plan ${status}${why}.`,
     ended,
-    ...(doubt.length === 0 ? [] : [`Check before you repeat: ${doubt.map(({ id }) => word(id)).join(", ")}.`]),
+    ...(doubt.length === 0 ? [] : [`Check what happened to: ${doubt.map(({ id }) => word(id)).join(", ")}.`]),
     ...(journalRefused === undefined
       ? []
       : ["Some calls may not have started, because the journal refused a record: " + quote(journalRefused)])
@@ -144,7 +145,7 @@ const verdict = (report: Report.Json): string => {
 
 const needsCheck = (call: Call): boolean => {
   const { changes, isRefused } = Judgement.of(call)
-  return changes === "undoFailed" || (changes === "inDoubt" && isRefused !== true)
+  return changes === "undoFailed" || (changes === "inDoubt" && isRefused !== true && calmSentence(call) === undefined)
 }
 
 /** Whether the model must read more than the value of a successful call. */

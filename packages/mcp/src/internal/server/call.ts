@@ -148,10 +148,10 @@ const exchange = (
           const read = readResult(result)
           if (typeof read === "string") throw unreadable(called, read)
           answered(context.runId, context.call, supervisor.resolved, read)
-          return valueOf(called, read)
+          return valueOf(called, read, params)
         },
         (error: unknown) => {
-          throw failureOf(called, live, context, error)
+          throw failureOf(called, live, context, error, params)
         }
       )
       .then(resolve, reject)
@@ -184,27 +184,33 @@ const exchange = (
   })
 
 /** Throws what the tool failed with. */
-const valueOf = (called: Called, result: CallToolResult): unknown => {
+const valueOf = (called: Called, result: CallToolResult, params: unknown): unknown => {
   try {
     const value = answerOf(called.supervisor.resolved, called.tool, result)
     return called.isChecked ? value : ExactJson.toJson(value)
   } catch (error) {
-    if (!(error instanceof McpToolError) || !isAboutTheAnswer(error.message)) throw error
+    if (!(error instanceof McpToolError) || !isAboutTheAnswer(error.message, params)) throw error
     throw reported(called, error.message)
   }
 }
 
-const failureOf = (called: Called, live: Live, context: Tool.PromiseContext, error: unknown): unknown => {
+const failureOf = (
+  called: Called,
+  live: Live,
+  context: Tool.PromiseContext,
+  error: unknown,
+  params: unknown
+): unknown => {
   const { secrets } = called.supervisor.resolved
   if (error instanceof Lost) return lost(called, live, context, error)
   if (error instanceof ProtocolError) {
     const message = secrets.redactAnswer(error.message)
-    if (refusesRequest(error.code, error.message)) {
+    if (refusesRequest(error.code, error.message, params)) {
       return new McpRequestError({ ...about(called), message, code: error.code })
     }
     return reported(called, message)
   }
-  if (error instanceof Refused) return refused(called, live, context, error)
+  if (error instanceof Refused) return refused(called, live, context, error, params)
   if (error instanceof TooLarge) {
     const { limit } = error
     const message = `the answer has more than ${limit} bytes, so it was not read: ask for less, or raise "maxMessageBytes"`
@@ -213,7 +219,13 @@ const failureOf = (called: Called, live: Live, context: Tool.PromiseContext, err
   return error
 }
 
-const refused = (called: Called, live: Live, context: Tool.PromiseContext, error: Refused): unknown => {
+const refused = (
+  called: Called,
+  live: Live,
+  context: Tool.PromiseContext,
+  error: Refused,
+  params: unknown
+): unknown => {
   const { message, retryAfterMillis, status } = error
   if (status === 401 || status === 403) {
     const words = `server ${shown(called)} did not accept the call: ${unauthorized(status)}`
@@ -224,7 +236,7 @@ const refused = (called: Called, live: Live, context: Tool.PromiseContext, error
     return notReached(new McpServerGone({ ...about(called), message: words, stderr: [] }), retryAfterMillis)
   }
   // a proxy may have forwarded the call
-  if (status >= 500 || status === 408 || isAboutTheAnswer(message)) {
+  if (status >= 500 || status === 408 || isAboutTheAnswer(message, params)) {
     return lost(called, live, context, error)
   }
   return new McpRequestError({

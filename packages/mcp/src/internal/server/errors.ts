@@ -3,6 +3,7 @@
  * error the tool may have acted, because somebody else made it: an SDK that rejected the result, or a proxy that stopped waiting.
  */
 import { reportsLoss } from "@toolscope/core/internal/shared/reports"
+import { withoutQuotations } from "./quotations.ts"
 
 /** JSON-RPC codes that refuse a request: invalid request, method not found, invalid params, and "a person has to open a URL first". */
 const refusals: ReadonlySet<number> = new Set([-32600, -32601, -32602, -32042])
@@ -15,8 +16,9 @@ const aboutTheAnswer =
   /MCP error -320(?!42)\d\d|invalid tools\/call result|output validation error|structured content|^Error executing tool [^:\n]*$/i
 
 /** Is this error about the answer, and not about the tool? */
-export const isAboutTheAnswer = (message: string): boolean => aboutTheAnswer.test(message) || reportsLoss(message)
+export const isAboutTheAnswer = (message: string, params?: unknown): boolean =>
+  aboutTheAnswer.test(message) || reportsLoss(withoutQuotations(message, params))
 
 /** Does this JSON-RPC error say that the request was refused? */
-export const refusesRequest = (code: number, message: string): boolean =>
-  refusals.has(code) && !isAboutTheAnswer(message)
+export const refusesRequest = (code: number, message: string, params?: unknown): boolean =>
+  refusals.has(code) && !isAboutTheAnswer(message, params)

@@ -36,6 +36,7 @@ export interface RemoteError {
   readonly name: string
   readonly message: string
   readonly stack?: string
+  readonly isRefusal?: true
   /** The JSON part of the thrown value. For an error: its own fields, besides `_tag`, `name` and `message`. */
   readonly json: Json
 }

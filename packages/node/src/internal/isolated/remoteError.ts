@@ -25,6 +25,8 @@ export const encode = (thrown: unknown): RemoteError => {
     name,
     message,
     ...(stack === undefined ? {} : { stack }),
+    // reads the brand by its name, because importing the core would slow the start of every process
+    ...(read(thrown, "~@toolscope/core/Refusal") === "own" && { isRefusal: true }),
     json: Array.isArray(thrown)
       ? (json ?? [])
       : { name, message, ...fieldsOf(thrown), ...(tag === undefined ? {} : { _tag: tag }) }

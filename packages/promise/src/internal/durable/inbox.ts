@@ -107,7 +107,7 @@ const ask = async <A>(
  * ```ts
  * import { call, contract, inboxOf, openLog, run, tool } from "@toolscope/promise"
  *
- * const pay = tool({ name: "pay", contract: contract.irreversible, execute: () => Promise.reject(new Error("hung up")) })
+ * const pay = tool({ name: "pay", contract: contract.irreversible, execute: () => Promise.reject(new Error("timed out")) })
  * await using log = await openLog()
  * await run(call(pay), { tools: [pay], session: { id: "order-7", log } })
  *

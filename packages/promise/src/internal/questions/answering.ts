@@ -29,7 +29,8 @@ export const provideQuestions = <A, E, R>(
   options: QuestionOptions
 ): Effect.Effect<A, E, R> => {
   const { authorize, onQuestion, questions } = options
-  const policy: Questions.Policy = {
+  const policy: Questions.Policy & { readonly reachesNobody: boolean } = {
+    reachesNobody: (questions ?? onQuestion) === undefined,
     whenOnlyQuestionsRemain: questions ?? (onQuestion === undefined ? "suspend" : "wait"),
     asked:
       onQuestion === undefined

@@ -2,6 +2,8 @@
  * The answer of a promise tool, checked by its `result` schema, which may be asynchronous. The core checks answers synchronously, so we
  * check first and hand the core an {@link Answer}, which {@link answerSchema} opens. A malformed answer is then reported as one.
  */
+import { throwIfLost } from "@toolscope/core/internal/shared/clients"
+import type * as Context from "effect/Context"
 import type { StandardSchemaV1 } from "effect/StandardSchema"
 import type { StandardResult, StandardSchema } from "./schema.ts"
 
@@ -18,9 +20,14 @@ class Answer {
   }
 }
 
-/** Waits for an answer and checks it. Rejects only if the answer does. */
-export const check = async (answer: unknown, schema: StandardSchema | undefined): Promise<Answer> => {
+/** Waits for an answer and checks it. Rejects only if the answer does, or reports a loss. */
+export const check = async (
+  answer: unknown,
+  schema: StandardSchema | undefined,
+  services: Context.Context<never>
+): Promise<Answer> => {
   const value = await answer
+  throwIfLost(services, value)
   if (schema === undefined) return new Answer({ value })
   try {
     return new Answer(await schema["~standard"].validate(value))

@@ -133,8 +133,9 @@ export const contract: {
 } = { readOnly: Core.readOnly, idempotent: Core.idempotent, irreversible: Core.irreversible } as never
 
 /**
- * Whether the data of an error, or of its causes, shows that a service has refused a request: HTTP 4xx other than 408, 409 and 499, an SQL constraint,
- * or an SMTP rejection. Use it as the `isAnswer` of a tool that makes one request.
+ * Whether the data of an error, or of its causes, shows that a service has refused a request: HTTP 4xx other than 408, 409 and 499, the SQLSTATE
+ * classes 22, 23, 42 and P0, a constraint of SQLite, an SMTP rejection, or the unwrapped error of a `fetch` that could not connect.
+ * Use it as the `isAnswer` of a tool that makes one request.
  *
  * @example
  * ```ts

@@ -336,7 +336,9 @@ export const readTool = (
         spend
       }
       const run = (): unknown => answerOf(execute(params, withRequestId(given)), context)
-      return check(around.session === undefined ? outsideScopes(run) : within(around, run), result).catch(rethrow)
+      return check(around.session === undefined ? outsideScopes(run) : within(around, run), result, services).catch(
+        rethrow
+      )
     }
   }
 }

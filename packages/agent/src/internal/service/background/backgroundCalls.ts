@@ -7,7 +7,7 @@
 import { Attempt, type Budget, Contract, type Log, type Question, Session, Tool } from "@toolscope/core"
 import { asOwn } from "@toolscope/core/internal/shared/authorize"
 import { backgroundSessionOf, chatOf } from "@toolscope/core/internal/shared/chats"
-import type { Guard } from "@toolscope/core/internal/shared/guard"
+import { asStarter, type Guard } from "@toolscope/core/internal/shared/guard"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -255,7 +255,7 @@ export const starterOf = (tool: Tool.Any, limits: Limits): Tool.Any =>
     timeout: Infinity,
     cost: (decoded: unknown) => costOf(tool, decoded),
     handler: (decoded: unknown) => start(tool, decoded, limits)
-  }).pipe(asOwn)
+  }).pipe(asOwn, (starter) => asStarter(starter, tool))
 
 /** A direct call whose approval is for a reviewer runs in the background, so that the chat continues meanwhile. */
 export const directOf = (limits: Limits): ((tool: Tool.Any) => Tool.Any) =>

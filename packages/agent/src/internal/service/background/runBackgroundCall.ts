@@ -152,7 +152,11 @@ const resultOf = Effect.fnUntraced(function* (
   const lost = Effect.fnUntraced(function* (why: string) {
     const open = (yield* Session.questions(log, call.session)).filter(({ state }) => state === "open")
     writer.add(writer.transcript.ofQuestions(open.map((question) => ({ ...question, state: "withdrawn" }))))
-    return { told: { result: { outcome: "Unknown", message: `Outcome unknown: ${why}. Check before you repeat it.` } } }
+    return {
+      told: {
+        result: { outcome: "Unknown", message: `Outcome unknown: ${why}. Check what happened, and tell the person.` }
+      }
+    }
   })
   // a call whose tool has left the background for `tools` ends where it began
   const moved = Array.isArray(settings.tools) ? (settings.tools as ReadonlyArray<Tool.Any>) : []

@@ -6,7 +6,6 @@
  *   closes its question.
  */
 import * as Cause from "effect/Cause"
-import type { Context } from "effect/Context"
 import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
 import { describe } from "../../../CallError.ts"
@@ -23,7 +22,11 @@ interface Asked {
 }
 
 export class Answering implements Listener {
-  private readonly context: { readonly board: Board; readonly services: Context<never>; readonly top: string }
+  private readonly context: {
+    readonly board: Board
+    readonly fork: (effect: Effect.Effect<unknown>) => Fiber.Fiber<unknown>
+    readonly top: string
+  }
   private readonly ask: NonNullable<Policy["asked"]>
   private readonly scheduleWake: () => void
   private readonly asking = new Map<string, Asked>()
@@ -43,7 +46,7 @@ export class Answering implements Listener {
 
   asked(question: Question): void {
     const { asking, context, fibers } = this
-    const { board, services } = context
+    const { board } = context
     const one: Asked = { replies: false, fiber: undefined }
     const failed = (cause: unknown) =>
       Effect.ignore(board.deny(question.id, { reason: messageOf(cause) ?? describe(cause) }))
@@ -58,7 +61,7 @@ export class Answering implements Listener {
         : Effect.void
     )
     // a callback that fails denies ("Failure denies")
-    const fiber = Effect.runForkWith(services)(Effect.catchCause(asked, (cause) => failed(Cause.squash(cause))))
+    const fiber = context.fork(Effect.catchCause(asked, (cause) => failed(Cause.squash(cause))))
     fibers.add((one.fiber = fiber))
     fiber.addObserver(() => {
       fibers.delete(fiber)

@@ -1,6 +1,6 @@
 /**
- * Clears a call for its first attempt: `authorize` decides first, and then the rule against repeats. The call then starts,
- * asks a person, or is refused.
+ * Clears a call for its first attempt: `authorize` decides first, then the work that was left behind, and then the rule
+ * against repeats. The call then starts, asks a person, or is refused.
  *
  * - **At most two approvals.** A reviewer's yes answers every "ask". The owner's yes answers those without an approver.
  * - **A no lasts.** An equal call of a model is denied without a question, until a person writes again.
@@ -21,6 +21,8 @@ import { check, type Checked } from "../repeats.ts"
 import { needsCheck, repeatOf, subjectIn } from "../watching.ts"
 import { ask, type Asking, deny } from "./approvals.ts"
 import { consult, needsVerdict } from "./authorize.ts"
+import { awaitServer, findBlock, findObstacles } from "../leftBehind.ts"
+import type { LeftBehind } from "../../../Format.ts"
 
 /** Clears a call that may ask a person before its turn has come. */
 export const clearEarly = (live: LiveRun, spec: CallSpec): void => clear(live, spec, true)
@@ -32,7 +34,7 @@ export const clear = (live: LiveRun, spec: CallSpec, isEarly = false): void => {
 }
 
 const awaitStep = <A>(live: LiveRun, spec: CallSpec, step: Effect.Effect<A>, then: (found: A) => void): void => {
-  const fiber = Effect.runForkWith(live.context.services)(step)
+  const fiber = live.context.fork(step)
   const checks = (live.checks ??= new Map()).set(spec.index, fiber)
   fiber.addObserver((exit) => {
     // a stop has ended the call meanwhile, or its next owner checks it again
@@ -59,11 +61,28 @@ const afterVerdict = (live: LiveRun, call: CallFacts, verdict: Verdict, isEarly:
   }
   if (asks && run.promptOf(node) === undefined)
     live.note({ type: "approvalsAdded", prompts: [[node, promptFor(spec)]] })
-  const subject = asks || isHeld || needsCheck(live, call) ? subjectIn(live, spec) : undefined
+  const obstacles = call.attempts === 0 ? findObstacles(live, spec) : []
+  const subject =
+    asks || (isHeld && obstacles.length === 0) || needsCheck(live, call) ? subjectIn(live, spec) : undefined
   const then = (found: Checked) => follow(live, call, found, demand)
-  if (subject !== undefined) return awaitStep(live, spec, check(live, subject, asks), then)
-  then(asks ? { _tag: "ask", lines: [], warning: undefined } : { _tag: "passed" })
+  const unchecked: Checked = asks ? { _tag: "ask", lines: [], warning: undefined } : { _tag: "passed" }
+  if (subject === undefined && obstacles.length === 0) return then(unchecked)
+  const checked = subject === undefined ? Effect.succeed(unchecked) : check(live, subject, asks)
+  awaitStep(live, spec, obstacles.length === 0 ? checked : checkBeside(live, obstacles, checked), then)
 }
+
+/** Nobody is asked about a write that cannot start, and only a write that can start waits for its server. */
+const checkBeside = Effect.fnUntraced(function* (
+  live: LiveRun,
+  obstacles: ReadonlyArray<LeftBehind>,
+  checked: Effect.Effect<Checked>
+): Effect.fn.Return<Checked> {
+  const error = yield* findBlock(live, obstacles)
+  if (error !== undefined) return { _tag: "refused", error }
+  const found = yield* checked
+  if (found._tag === "passed") yield* awaitServer(live, obstacles)
+  return found
+})
 
 const follow = (live: LiveRun, { approval, spec }: CallFacts, found: Checked, demand: Verdict | undefined): void => {
   const { context, run } = live

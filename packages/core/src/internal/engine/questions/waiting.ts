@@ -156,8 +156,10 @@ const watch = (live: LiveRun, attempt: Attempt, timeouts: Timeouts): void => {
     if (Math.min(silentAt, totalAt) > due) return watch(live, attempt, timeouts)
     attempt.timeouts = undefined
     const { index: node, terms } = attempt.spec
-    const limit =
-      totalAt < silentAt ? { isTotal: true as const, millis: terms.totalTimeout } : { millis: terms.timeout }
+    const silence = live.run.timeoutOf(attempt.spec)
+    // a replay knows only the timeout of the run
+    const millis = silence === live.run.opening.timeout ? terms.timeout : silence
+    const limit = totalAt < silentAt ? { isTotal: true as const, millis: terms.totalTimeout } : { millis }
     const timeout = { type: "timeout", node, ...defined(limit) } as const
     live.push(timeout)
     live.context.headStart?.timedOut(timeout)

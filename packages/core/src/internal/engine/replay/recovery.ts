@@ -333,7 +333,7 @@ const adoptOrphan = (live: LiveRun, call: CallFacts): void => {
     engine.limit(probing, engine.running() + bounds.drain, () => over())
     yield* Effect.forEach(unseen, (i) => ask(keys[i]!, i))
   })
-  const fiber = Effect.runForkWith(context.services)(asked)
+  const fiber = context.fork(asked)
   const over = () => {
     if (probing.isOver) return
     probing.isOver = true

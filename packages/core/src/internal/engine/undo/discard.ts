@@ -144,7 +144,7 @@ const undoOne = Effect.fnUntraced(function* ({ call, effect, live }: Item, limit
   if (error === undefined) {
     live.note({ type: "compensating", node: spec.index, order })
     const value = effect.hasValue ? Option.some(effect.value) : Option.none()
-    const fiber = Effect.runForkWith(live.context.services)(Effect.scoped(Effect.suspend(() => undo(value))))
+    const fiber = live.context.fork(Effect.scoped(Effect.suspend(() => undo(value))))
     const exit = yield* limit.await(fiber)
     if (exit === undefined) error = limit.error
     else if (exit._tag === "Failure") error = messageOf(Cause.squash(exit.cause)) ?? describeCause(exit.cause)

@@ -237,7 +237,7 @@ const begin = (live: LiveRun, undo: Undo): void => {
 }
 
 const run = (live: LiveRun, undo: Undo, millis: number): void => {
-  undo.fiber = Effect.runForkWith(live.context.services)(undo.program)
+  undo.fiber = live.context.fork(undo.program)
   // after the fork, so that the undo's wait for the log does not count against the limit
   undo.limit(millis)
   undo.fiber.addObserver(() => {
@@ -314,7 +314,7 @@ const undoWhenEnded = (live: LiveRun, call: CallFacts, own: ReadonlyArray<Attemp
   // at once if possible, so that a caller does not count on these undos
   const items = mustUndo && running.length === 0 ? take(live, [call]) : undefined
   const stored = Effect.ignore(storage?.flush ?? Effect.void)
-  late.fiber = Effect.runForkWith(context.services)(
+  late.fiber = context.fork(
     Effect.gen(function* () {
       yield* stored
       late.isDue = mustUndo && !isHalted(live)

@@ -1,0 +1,31 @@
+/**
+ * Lets a turn start beside calls that were left behind. The core then holds back only the writes that these could disturb.
+ */
+import { CallError, type Quarantine, type Report } from "@toolscope/core"
+import { type InTurn, turnKey } from "@toolscope/core/internal/shared/guard"
+import type { Places } from "../turn/places.ts"
+import type { Turn } from "../turn/readTurn.ts"
+import type { Run } from "./runState.ts"
+
+export const stillActing = ({ session }: Run): ReadonlyArray<Quarantine.LeftBehind> =>
+  session.quarantine.list().filter(({ mayAct }) => mayAct)
+
+export const turnOptions = (
+  run: Run,
+  { planned }: Turn,
+  { byPath }: Places
+): InTurn & { readonly despite: ReadonlyArray<string> } => {
+  const beside = stillActing(run)
+  const isSingle = (path: string): boolean =>
+    run.options.plan === undefined && planned[byPath.get(path) ?? -1]?.tool !== undefined
+  return { despite: beside.map(({ id }) => id), [turnKey]: { beside, isSingle } }
+}
+
+const isBlocked = ({ outcome }: Report.CallReport): boolean => {
+  const error = outcome._tag === "Failed" ? outcome.error : undefined
+  return CallError.isCallError(error) && error.reason._tag === "WriteBlocked" && error.reason.leftBehind !== undefined
+}
+
+/** Whether a turn has run nothing, because of a call that an earlier one left behind. */
+export const isAllBlocked = ({ calls }: Report.Report): boolean =>
+  calls.some(isBlocked) && calls.every(({ attempts }) => attempts === 0)

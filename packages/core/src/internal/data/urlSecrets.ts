@@ -1,0 +1,18 @@
+/** Masks the parts of URLs that errors quote, and that may hold credentials. */
+
+/** A port is no password. A password with a slash makes its URL invalid, and errors quote just those. */
+const password = /(:\/\/[^\s/:@["]{0,256}:)(?!\d+(?:[^\w@!$%&*+=~^-]|$))[^\s"]{1,2048}@/g
+
+const passwordParameter = /([?&]password=)[^\s&"']+/gi
+
+/** Clients name their request, as in `GET https://…?key=…`. Any other URL may be a link that the reader needs. */
+const queryOfRequest =
+  /(\b(?:GET|HEAD|POST|PUT|PATCH|DELETE|request to|URL from|body at)\W{1,4}https?:\/\/[^\s?"]{1,2048}\?)[^\s")]+/g
+
+export const withoutUrlSecrets = (text: string): string => {
+  if (!text.includes("://")) return text
+  return text
+    .replace(password, "$1<redacted>@")
+    .replace(passwordParameter, "$1<redacted>")
+    .replace(queryOfRequest, "$1<redacted>")
+}

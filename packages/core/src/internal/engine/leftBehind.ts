@@ -1,0 +1,95 @@
+/**
+ * Decides which calls of an agent's turn may start beside work that was left behind, at any depth of that turn.
+ *
+ * - **Reads always run.**
+ * - **A write is refused** until that work has ended, or a person has closed its entries.
+ * - **A cancelled MCP call only delays the writes of its server.** A correct server never answers it, so it never ends.
+ */
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import { CallError, WriteBlocked } from "../../CallError.ts"
+import type * as Contract from "../../Contract.ts"
+import type { LeftBehind } from "../../Format.ts"
+import { readRecords } from "../log/records.ts"
+import type { CallSpec } from "../plan/node.ts"
+import { nameOf } from "../plan/repeat.ts"
+import { entryId, looseEndsOf } from "../run/looseEnds.ts"
+import { standsFor } from "../tool/roles.ts"
+import { servedBy } from "../tool/served.ts"
+import type { LiveRun } from "./liveRun.ts"
+import { orderingServer, type Origin, readOrigin } from "./turn.ts"
+
+/** How long a server may still work on a cancelled call, unless its contract has `landsWithin`. */
+const cancelledWorksFor = "30 seconds"
+
+const mayWrite = (spec: CallSpec): boolean => {
+  const tool = standsFor(spec.tool)
+  return tool.contract.effect !== "none" && servedBy(tool)?.onlyReads !== true
+}
+
+/** The server that was told to cancel this call. Without an interruption it hears nothing, and will answer. */
+const cancellingServer = (member: LeftBehind): string | undefined => {
+  const { contract, tool } = readOrigin(member).call.spec
+  return member.undo === true || (contract as Contract.Acting).interruption === "never"
+    ? undefined
+    : servedBy(tool)?.server
+}
+
+const quietAt = ({ call, stoppedAt }: Origin): number =>
+  stoppedAt + Duration.toMillis((call.spec.contract as Contract.Acting).landsWithin ?? cancelledWorksFor)
+
+/** The work that may hold this call back. A tool made of tools may start, because its own calls are checked. */
+export const findObstacles = ({ context, engine }: LiveRun, spec: CallSpec): ReadonlyArray<LeftBehind> => {
+  const { beside, quarantine, turn } = context
+  if (turn === undefined && beside.length === 0) return beside
+  if (!mayWrite(spec) || spec.contract.composite === true || spec.node.options.isStep === true) return []
+  // the write before it in its server's line may have been left behind in this very turn
+  const ofThisTurn = orderingServer(turn, spec) === undefined ? [] : quarantine.list().filter(cancellingServer)
+  return [...new Set([...beside, ...ofThisTurn])].filter((member) => {
+    const origin = readOrigin(member)
+    if (!member.mayAct || origin.fiber.pollUnsafe() !== undefined || !mayWrite(origin.call.spec)) return false
+    const server = cancellingServer(member)
+    if (server === undefined) return true
+    return server === servedBy(standsFor(spec.tool))?.server && engine.instant().time < quietAt(origin)
+  })
+}
+
+/** If the log cannot be read, the entries count as open. */
+const isClosedByPerson = Effect.fnUntraced(
+  function* ({ context, engine: { storage } }: LiveRun, { call, run, session }: Origin) {
+    const records = storage && session !== undefined ? yield* readRecords(storage.home.log, session) : undefined
+    const isClosed = ({ key }: { readonly key: string }): boolean => {
+      const change = { place: run.opening.place, tool: call.spec.tool.name, key, restarts: call.history.restarts }
+      const stored = (["doubt", "undo"] as const).map((kind) => records?.closingOf(entryId(session!, change, kind)))
+      const closings = [...stored, context.watch?.root.memory.closings.get(nameOf(change))]
+      return closings.some((closing) => closing !== undefined && closing.through === undefined)
+    }
+    const looseEnds = looseEndsOf(call)
+    return looseEnds.length > 0 && looseEnds.every(isClosed)
+  },
+  Effect.orElseSucceed(() => false)
+)
+
+/** The error of a write that must not start ("A write is refused"). */
+export const findBlock = Effect.fnUntraced(function* (
+  live: LiveRun,
+  obstacles: ReadonlyArray<LeftBehind>
+): Effect.fn.Return<CallError | undefined> {
+  for (const member of obstacles) {
+    if (cancellingServer(member) !== undefined || (yield* isClosedByPerson(live, readOrigin(member)))) continue
+    return new CallError({ reason: new WriteBlocked({ call: member.call, tool: member.tool, leftBehind: member.id }) })
+  }
+  return undefined
+})
+
+/** Waits until the cancelled calls of a server have answered after all, or have had their time. */
+export const awaitServer = Effect.fnUntraced(function* (
+  live: LiveRun,
+  obstacles: ReadonlyArray<LeftBehind>
+): Effect.fn.Return<void> {
+  for (const origin of obstacles.filter(cancellingServer).map(readOrigin)) {
+    if (yield* isClosedByPerson(live, origin)) continue
+    yield* Effect.timeoutOption(Fiber.await(origin.fiber), Math.max(0, quietAt(origin) - live.engine.instant().time))
+  }
+})

@@ -1,0 +1,111 @@
+/**
+ * The rows about a first contract, which says only that a tool writes.
+ */
+import { assert } from "@effect/vitest"
+import { Refusal } from "@toolscope/promise"
+import axios, { type AxiosAdapter, AxiosError } from "axios"
+import { call, type Conversation, sleep, type Spec } from "./path.ts"
+import { everywhere, type Rule, sayNo } from "./rules.ts"
+
+const paying = (did: Array<string>, answer: () => unknown): Spec => ({
+  name: "pay",
+  contract: { effect: "destructive" },
+  execute: ({ id }) => (did.push(id), answer())
+})
+
+const paged = async ({ inbox }: Conversation) => ((await inbox?.()) ?? []).filter(({ kind }) => kind === "doubt")
+
+const request = (status: number) => {
+  const adapter: AxiosAdapter = async (config) => {
+    const response = { status, statusText: "", data: "the body", headers: {}, config }
+    if (status === 200) return response
+    throw new AxiosError("refused", "ERR_BAD_REQUEST", config, undefined, response)
+  }
+  return axios.get("/", { adapter, params: { appid: "planted" }, headers: { "x-shop": "planted" } })
+}
+
+const ownCode = "the value goes to the handler's own code"
+const noAgent = "no agent runs the turn"
+
+export const defaults: ReadonlyArray<Rule> = [
+  {
+    name: "a Refusal holds nothing back and pages nobody, whatever its words",
+    cells: everywhere,
+    check: async (path, { did }) => {
+      const refusal = new Refusal("The offer has timed out")
+      await using chat = await path.open({ tools: [paying(did, () => Promise.reject(refusal))] })
+      for (const _ of [1, 2]) await chat.turn(call("pay"))
+      assert.include(chat.read(), "The offer has timed out")
+      assert.notMatch(chat.read(), /may (still )?have|does not say|rejected:/)
+      assert.deepStrictEqual([did, await paged(chat)], [["a", "a"], []])
+    }
+  },
+  {
+    name: "a plain Error pages nobody and is told calmly, but its repeat is held, even after another write",
+    cells: everywhere,
+    check: async (path, { did, write }) => {
+      const pay = paying(did, () => Promise.reject(new Error("Could not save")))
+      await using chat = await path.open({ tools: [pay, write("card")] })
+      await chat.turn(call("pay"))
+      assert.include(chat.read(), "does not say whether anything was changed")
+      assert.notMatch(chat.read(), /may (still )?have|repeat it|\(key /)
+      assert.isEmpty(await paged(chat))
+      await chat.turn(call("card"))
+      await chat.turn(call("pay"))
+      await sayNo(chat)
+      assert.deepStrictEqual(did, ["a", "card"])
+    }
+  },
+  {
+    name: "a returned failure that shows a loss is in doubt, whatever the contract says of failures",
+    cells: { ...everywhere, composite: ownCode },
+    check: async (path, { did }) => {
+      const pay = paying(did, () => ({ data: null, error: { statusCode: 502 } }))
+      await using chat = await path.open({
+        tools: [{ ...pay, contract: { effect: "destructive", failure: "nothing" } }]
+      })
+      for (const _ of [1, 2]) await chat.turn(call("pay"))
+      await sayNo(chat)
+      assert.deepStrictEqual(did, ["a"])
+    }
+  },
+  {
+    name: "the model reads no request in a client's error or response",
+    cells: everywhere,
+    check: async (path, { write }) => {
+      await using chat = await path.open({ tools: [write("ask", { execute: ({ id }) => request(Number(id)) })] })
+      for (const [status, word] of [
+        ["200", "the body"],
+        ["404", "refused"]
+      ]) {
+        await chat.turn(call("ask", status))
+        assert.include(chat.read(), word!)
+        assert.notInclude(chat.read(), "planted")
+      }
+    }
+  },
+  {
+    name: "beside a write that was left behind, reads run, and writes are refused until it ends",
+    cells: {
+      ...everywhere,
+      restart: "a restart ends that write",
+      background: "each call has a session of its own",
+      aiSdk: noAgent,
+      turns: noAgent,
+      gateway: noAgent
+    },
+    check: async (path, { did, write }) => {
+      const deaf = write("deaf", { contract: { effect: "destructive" }, timeout: 10, execute: () => sleep(60_000) })
+      await using chat = await path.open({
+        tools: [deaf, write("look", { contract: { effect: "none" } }), write("pay")]
+      })
+      await chat.turn(call("deaf"))
+      await sleep(5_000)
+      for (const name of ["pay", "look"]) await chat.turn(call(name))
+      assert.deepStrictEqual(did, ["look"])
+      await sleep(60_000)
+      await chat.turn(call("pay"))
+      assert.deepStrictEqual(did, ["look", "pay"])
+    }
+  }
+]

@@ -1,0 +1,17 @@
+import * as Core from "@toolscope/core/internal/shared/clients"
+import type * as Context from "effect/Context"
+import { outsideScopes } from "../asyncContext.ts"
+import { type ExecuteContext, servicesKey } from "../tool/tool.ts"
+
+export { withoutClient, withoutUrlSecrets } from "@toolscope/core/internal/shared/clients"
+export { adviceAfter, calmSentence } from "@toolscope/core/internal/shared/reports"
+
+/** Lets a tool run later in the asynchronous context of the current code. */
+export const captureAsyncContext = (): (<A>(run: () => A) => A) => {
+  const inContext = Core.captureAsyncContext()
+  return (run) => inContext(() => outsideScopes(run))
+}
+
+/** Throws if a model's write has returned a failure that shows a lost answer. */
+export const throwIfLost = (context: ExecuteContext, returned: unknown): void =>
+  Core.throwIfLost(Reflect.get(context, servicesKey) as Context.Context<never>, returned)

@@ -24,11 +24,13 @@ import type { Questions } from "./Questions.ts"
 import type { Report } from "./Report.ts"
 import type { Tool } from "./Tool.ts"
 import { defined } from "./internal/data/json.ts"
+import { findLostSafeguard } from "./internal/data/unknownOptions.ts"
 import { execute, valueComes } from "./internal/engine/awaitResult.ts"
 import { callerOf, type LiveRun } from "./internal/engine/liveRun.ts"
 import { prepare } from "./internal/engine/prepare.ts"
 import { questionsInView } from "./internal/engine/questions/questionsInView.ts"
 import type { Closed } from "./internal/engine/runLifecycle.ts"
+import { awaitEarlierRuns } from "./internal/engine/undo/final.ts"
 import type { SnapshotError } from "./internal/legacy/errors.ts"
 import type { Snapshot } from "./internal/legacy/format.ts"
 import type { ResumeOptions } from "./internal/legacy/options.ts"
@@ -98,13 +100,16 @@ export const run = <A, E, R, O, RRule = never>(
   options: RunOptions<RRule> = {}
 ): Effect.Effect<A, FanoutError<E> | PlanError, R | Types.NoInfer<RRule>> =>
   // not to be interrupted between the two: what has been reserved would never be given back
-  Effect.uninterruptibleMask((restore) =>
-    Effect.flatMap(request(plan, options, false), (live): Effect.Effect<unknown, unknown> => {
-      const result = heeding(options.signal, stopOf(live), execute(live, restore))
-      if (live.caller === undefined) return result
-      const approval = live.context.approval as RunOptions["approval"]
-      return unlessShared(live, result, restore, () => run(plan, { ...options, ...defined({ approval }) }) as never)
-    })
+  inItsTurn(
+    options,
+    Effect.uninterruptibleMask((restore) =>
+      Effect.flatMap(request(plan, options, false), (live): Effect.Effect<unknown, unknown> => {
+        const result = heeding(options.signal, stopOf(live), execute(live, restore))
+        if (live.caller === undefined) return result
+        const approval = live.context.approval as RunOptions["approval"]
+        return unlessShared(live, result, restore, () => run(plan, { ...options, ...defined({ approval }) }) as never)
+      })
+    )
   ) as never
 
 /**
@@ -129,7 +134,10 @@ export const start = <A, E, R, O, RRule = never>(
   plan: Plan.Plan<A, E, R, O>,
   options: RunOptions<RRule> = {}
 ): Effect.Effect<Handle<A, E>, PlanError, R | Types.NoInfer<RRule> | Scope.Scope> =>
-  Effect.withFiber((owner) => inBackground(request(plan, options, true), owner, options.signal)) as never
+  inItsTurn(
+    options,
+    Effect.withFiber((owner) => inBackground(request(plan, options, true), owner, options.signal))
+  ) as never
 
 /**
  * Fails with the error of the call that decided a fan-out, instead of its `FanoutError`, so that `Effect.catchTag` can
@@ -229,7 +237,8 @@ export interface AtomicOptions {
  * Runs code whose fan-outs succeed or are undone together. If the effect fails, dies or is interrupted, Toolscope undoes
  * the changes of every fan-out inside it, last first, before it returns. `Plan.atomic` does the same for one plan.
  *
- * A plan that calls a tool without an undo is refused before it starts (`UndoForbidden`). Scopes may be nested, run in
+ * A plan that calls a tool without an undo is refused before it starts (`UndoForbidden`), unless it has the option `final`.
+ * Scopes may be nested, run in
  * parallel or raced. The changes of a nested scope that has succeeded are undone with the scope around it. The
  * effect has a `Scope` of its own, so its fibers and handles end with it.
  *
@@ -269,8 +278,11 @@ export interface AtomicOptions {
  */
 export const atomic = <A, E, R>(
   effect: Effect.Effect<A, E, R>,
-  { undo }: AtomicOptions = {}
+  options: AtomicOptions = {}
 ): Effect.Effect<A, AtomicError.Of<E>, Exclude<R, Scope.Scope>> => {
+  const lost = findLostSafeguard("Fanout.atomic", options, ["undo"])
+  if (lost !== undefined) return Effect.die(new TypeError(lost.message))
+  const { undo } = options
   const millis = undo === undefined ? undefined : toMillis(undo)
   if (undo === undefined || Number.isFinite(millis)) return runAtomic(effect, millis) as never
   const wrong = millis === undefined ? `undo: ${notADuration(undo)}` : mustBe("undo", "finite", millis)
@@ -326,6 +338,11 @@ export const startFrom = <A, E, R, O>(
   options: ResumeOptions = {}
 ): Effect.Effect<Handle<A, E>, PlanError | SnapshotError | QuestionError, R | Scope.Scope> =>
   Effect.withFiber((owner) => inBackground(requestFrom(plan, snapshot, options, true), owner, options.signal)) as never
+
+const inItsTurn = <A, E, R>(
+  { final }: RunOptions<unknown>,
+  fanout: Effect.Effect<A, E, R>
+): Effect.Effect<A, E | PlanError, R> => (final === true ? Effect.andThen(awaitEarlierRuns, fanout) : fanout)
 
 const requestFrom = (plan: Plan.Any, snapshot: Snapshot, options: ResumeOptions, hasHandle: boolean) =>
   Effect.flatMap(resuming(snapshot, options), (options) => Effect.tap(request(plan, options, hasHandle), admitted))

@@ -21,7 +21,9 @@ import { hasProperty } from "effect/Predicate"
 import type * as Schema from "effect/Schema"
 import type { Contract } from "./Contract.ts"
 import { defined, show } from "./internal/data/json.ts"
+import { findLostSafeguard } from "./internal/data/unknownOptions.ts"
 import { type CallNode, type Group, type Node, outline, type Place } from "./internal/plan/node.ts"
+import { callOptionNames } from "./internal/plan/optionNames.ts"
 import type { Outcome } from "./Outcome.ts"
 import * as Tool from "./Tool.ts"
 
@@ -255,11 +257,18 @@ export const call = <Name extends string, I, A, E, R>(
     : [params: NoInfer<I>, options?: CallOptions<E>]
 ): Plan<A, E, R, Outcome<A, E>> =>
   hasProperty(tool, "drives")
-    ? (new ToolCall(tool, given[0] ?? {}, given[1] === undefined ? noOptions : { ...given[1] }) as never)
+    ? ((refuseOptions("Plan.call", given[1]) ??
+        new ToolCall(tool, given[0] ?? {}, given[1] === undefined ? noOptions : { ...given[1] })) as never)
     : fromNode({ policy: "faulty", wrong: `Plan.call needs a tool, got ${show(tool)}` })
 
 /** Shared, because plans may have many calls. */
 const noOptions = {}
+
+/** Returns a faulty plan if the options of a call have a lost safeguard. */
+const refuseOptions = (where: string, options: object | undefined): Plan<never, never, never, never> | undefined => {
+  const lost = findLostSafeguard(where, options, callOptionNames)
+  return lost && fromNode({ policy: "faulty", wrong: lost.message })
+}
 
 /**
  * Turns any Effect into a call, without defining a tool. `name` is the name of the tool in reports. A plan document
@@ -293,6 +302,8 @@ export const effect = <A, E, R>(
   }
 ): Plan<A, E, R, Outcome<A, E>> => {
   const { failure, name = "custom", success, ...rest } = options ?? {}
+  const refused = refuseOptions("Plan.effect", rest)
+  if (refused !== undefined) return refused
   const tool = Tool.make(name, {
     ...defined({ success, failure }),
     contract,

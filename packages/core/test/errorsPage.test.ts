@@ -121,6 +121,7 @@ const refused: ReadonlyArray<Effect.Effect<unknown, unknown>> = [
   Fanout.run(Plan.all({ "1": inline(Contract.readOnly) })),
   Fanout.run(inline(Contract.make({ effect: "additive", compensate: "atCommit" }))),
   Fanout.run(Plan.call(cheap)),
+  Fanout.run(inline(Contract.readOnly), { needsApproval: true } as never),
   Fanout.run(
     Plan.call(Tool.make("ask", { success: withSymbol, contract: Contract.readOnly, handler: () => Effect.never }))
   ),

@@ -187,7 +187,7 @@ describe("a program in a stored session", () => {
       ],
       [
         runSession(({ run }) => run(call(asks), { runId: "r" } as never), { id: "s", log, tools: [] }),
-        'run(): unknown option "runId"; the options are tools, signal, abandon, approval, author, timeout, approvalExpires, approveFirst, drain, undo, concurrency, budget'
+        'run(): unknown option "runId"; the options are tools, signal, abandon, approval, author, timeout, approvalExpires, approveFirst, final, drain, undo, concurrency, budget'
       ],
       [
         runSession(({ step }) => step("", () => 1), { id: "t", log, tools: [] }),

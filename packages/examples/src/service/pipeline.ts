@@ -2,11 +2,12 @@
  * Two agents answer a ticket: a clerk, who may refund the orders of the current user, and a writer.
  */
 import { Agent } from "@toolscope/agent"
-import { Contract, Tool } from "@toolscope/core"
+import { type Authorize, Contract, Tool } from "@toolscope/core"
 import type { LanguageModel } from "effect/ai/LanguageModel"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { SqlClient } from "effect/sql/SqlClient"
+import * as Stream from "effect/Stream"
 import { CurrentUser } from "./api.ts"
 
 class NotRefundable extends Schema.TaggedError<NotRefundable>()("NotRefundable", {}) {}
@@ -20,9 +21,11 @@ const refund = Effect.fn(function* (order: number) {
   return found.euros
 })
 
+const Order = Schema.Struct({ order: Schema.Int })
+
 const Refund = Tool.make("refund", {
   description: "Refunds an order of this customer, and returns the euros",
-  parameters: Schema.Struct({ order: Schema.Int }),
+  parameters: Order,
   success: Schema.Int,
   failure: NotRefundable,
   contract: Contract.make({ effect: "mutating", failure: { NotRefundable: "nothing" } }),
@@ -33,16 +36,38 @@ const Refund = Tool.make("refund", {
 
 const tools: Tool.List<CurrentUser | SqlClient> = [Refund]
 
+const authorize: Authorize.Rule<CurrentUser | SqlClient> = Effect.fn(function* ({ params }) {
+  const [sql, user] = [yield* SqlClient, yield* CurrentUser]
+  const { order } = yield* Schema.decodeUnknownEffect(Order)(params)
+  const [large] = yield* sql`SELECT id FROM orders WHERE id = ${order} AND customer = ${user.id} AND euros > 100`
+  return large === undefined ? "allow" : { decision: "ask", approver: "reviewer", reason: "Over 100 euros." }
+})
+
 const Settlement = Schema.Struct({ refundedEuros: Schema.Int })
 
-const Clerk = Agent.make("clerk", { instructions: "Refund an order if it arrived damaged.", tools, output: Settlement })
+const Clerk = Agent.make("clerk", {
+  instructions: "Refund an order if it arrived damaged.",
+  tools,
+  authorize,
+  output: Settlement
+})
 
 const Writer = Agent.make("writer", {
-  instructions: "Write a short reply to the ticket.",
+  instructions: CurrentUser.useSync(({ id }) => `Write a short reply to the ticket of ${id}.`),
   input: Schema.Struct({ ticket: Schema.String, ...Settlement.fields })
 })
 
-export const replyTo = (
-  ticket: string
-): Effect.Effect<string, Agent.Failure, CurrentUser | LanguageModel | SqlClient> =>
-  Effect.flatMap(Clerk.run(ticket), (settlement) => Writer.run({ ticket, ...settlement }))
+export const replyTo = Effect.fn(function* (
+  ticket: string,
+  onText?: (delta: string) => void
+): Effect.fn.Return<string, Agent.Failure, CurrentUser | LanguageModel | SqlClient> {
+  const input = { ticket, ...(yield* Clerk.run(ticket)) }
+  if (onText === undefined) return yield* Writer.run(input)
+  return yield* Writer.stream(input).pipe(
+    Stream.tap((event) => (event._tag === "Text" ? Effect.sync(() => onText(event.delta)) : Effect.void)),
+    Stream.runFold(
+      () => "",
+      (reply, event) => (event._tag === "Output" ? event.output : reply)
+    )
+  )
+})

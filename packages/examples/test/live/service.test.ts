@@ -1,6 +1,8 @@
 /** The help desk of src/service, as a real process. Its database and the provider's record of requests are the judges. */
 import * as SqliteClient from "@effect/sql-sqlite-node/SqliteClient"
 import { assert, it } from "@effect/vitest"
+import { Inbox } from "@toolscope/core"
+import { SqliteLog } from "@toolscope/durable"
 import { Context, Effect, Layer } from "effect"
 import { spawn } from "node:child_process"
 import { once } from "node:events"
@@ -66,18 +68,19 @@ const start = Effect.fnUntraced(function* (DATABASE: string, OPENAI_BASE_URL: st
       })
     void exited.then(() => resume(Effect.die(printed)))
   })
-  const put = (token: string, text = "Order 17 arrived broken") =>
+  const send = (method: string, path: string, token: string, body: object) =>
     Effect.promise(() =>
-      fetch(`${url}/tickets/t1`, {
-        method: "PUT",
+      fetch(url + path, {
+        method,
         headers: { authorization: `Bearer ${token}`, "content-type": "application/json" },
-        body: JSON.stringify({ text })
+        body: JSON.stringify(body)
       }).then(
         async (response) => (response.ok ? await response.text() : response.status),
         () => "lost"
       )
     )
-  return { kill, put }
+  const put = (token: string, text = "Order 17 arrived broken") => send("PUT", "/tickets/t1", token, { text })
+  return { kill, put, send }
 })
 
 it.live("a ticket survives an outage of both models and a kill, and refunds its own user once", () =>
@@ -113,5 +116,39 @@ it.live("a ticket survives an outage of both models and a kill, and refunds its 
     for (let i = 0; i < 2; i++) assert.strictEqual(yield* second.put("a"), '{"reply":"Sorry!"}')
     assert.strictEqual(yield* second.put("a", "Another matter"), 409)
     assert.deepStrictEqual([yield* credits, asked], ["40,0", ["main write"]])
+  })
+)
+
+it.live("a reviewer approves after a restart, the customer gets the refund, and the reply is streamed", () =>
+  Effect.gen(function* () {
+    const folder = mkdtempSync(join(tmpdir(), "desk-"))
+    yield* Effect.addFinalizer(() => Effect.sync(() => rmSync(folder, { recursive: true })))
+    const filename = join(folder, "desk.db")
+    let isUp = false
+    const url = yield* provider(() => isUp)
+    const first = yield* start(filename, url)
+    const sql = Context.get(yield* Layer.build(SqliteClient.layer({ filename })), SqliteClient.SqliteClient)
+    yield* sql`INSERT INTO customers VALUES ('ada', 'a', 0), ('bob', 'b', 0), ('reviewer', 'r', 0)`
+    yield* sql`INSERT INTO reviewers VALUES ('reviewer')`
+    yield* sql`INSERT INTO orders VALUES (17, 'ada', 400, 0)`
+    const credits = Effect.map(sql`SELECT credit FROM customers ORDER BY id`.values, String)
+    const stream = ({ send }: typeof first, token: string) =>
+      send("PUT", "/tickets/t1/stream", token, { text: "Broken" })
+
+    assert.include(String(yield* stream(first, "a")), "ServiceUnavailable")
+    isUp = true
+    assert.strictEqual(yield* stream(first, "a"), '{"inReview":true}\n')
+    first.kill()
+
+    const second = yield* start(filename, url)
+    const { items } = yield* Inbox.list(yield* SqliteLog.make(filename))
+    const review = (token: string) =>
+      second.send("POST", "/reviews/ada/t1", token, { question: items[0]!.question!.id, approved: true })
+    assert.deepStrictEqual([yield* review("a"), yield* review("b"), yield* credits], [403, 403, "0,0,0"])
+    assert.strictEqual(yield* review("r"), '{"reply":"Sorry!"}')
+    // one reply comes from the log, and the other from the model
+    for (const token of ["a", "b"])
+      assert.strictEqual(yield* stream(second, token), '{"delta":"Sorry!"}\n{"reply":"Sorry!"}\n')
+    assert.strictEqual(yield* credits, "400,0,0")
   })
 )

@@ -2,6 +2,7 @@
  * The rows of the table. A rule is written once, against the interface of `path.ts`, and has a cell for every path: `runs`, or why it does not apply.
  */
 import { assert, vi } from "@effect/vitest"
+import { tool, unwrap } from "@toolscope/promise"
 import * as Redacted from "effect/Redacted"
 import { format } from "node:util"
 import * as z from "zod"
@@ -145,6 +146,29 @@ export const rules: ReadonlyArray<Rule> = [
       assert.notInclude(chat.read(), "password")
       await chat.turn(call("pay", "allowed"))
       assert.deepStrictEqual([did, seen], [["pay"], ["denied", "throws", "allowed"]])
+    }
+  },
+  {
+    name: "a final call keeps the changes before it, unless it is refused",
+    cells: { ...everywhere, turns: "the framework runs the function" },
+    check: async (path, { did, write }) => {
+      const book = tool({ parameters, ...write("book") })
+      const pay = tool({
+        name: "pay",
+        parameters,
+        contract: { effect: "destructive", isAnswer: (error) => String(error).includes("declined") },
+        execute: ({ id }) => Promise.reject(new Error(id))
+      })
+      const execute: Spec["execute"] = (params, { atomic, fanout }) =>
+        atomic(async () => {
+          unwrap(await fanout({ call: "book", params }, { tools: [book] }))
+          unwrap(await fanout({ call: "pay", params }, { tools: [pay], final: true }))
+        })
+      await using chat = await path.open({
+        tools: [{ name: "checkout", contract: { effect: "destructive", holdRepeats: false }, execute }]
+      })
+      for (const card of ["declined", "lost"]) await chat.turn(call("checkout", card))
+      assert.deepStrictEqual(did, ["book", "undo book", "book"])
     }
   },
   {

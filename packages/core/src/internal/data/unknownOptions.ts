@@ -36,11 +36,14 @@ const safeguards: ReadonlyArray<Safeguard> = [
     aliases:
       /^((max|token|cost)?budget(usd|limit)?|max(cost|spend|usd|calls|toolcalls)(usd)?|(cost|spend|usage)limits?)$/,
     places: "Fanout.run, of Session.make, or of an agent's session"
-  }
+  },
+  { name: "cost", aliases: /^costs?$/, places: "a tool, and its limit belongs in budget.costs" }
 ]
 
 /** Whether one letter is added, missing or wrong, or two neighbours are swapped. */
 const isTypo = (given: string, name: string): boolean => {
+  // "host" is no typo for "cost"
+  if (name.length < 6) return false
   let same = 0
   while (same < name.length && given[same] === name[same]) same++
   const [a, b] = [given.slice(same), name.slice(same)]

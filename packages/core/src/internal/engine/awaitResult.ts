@@ -8,7 +8,7 @@ import * as Decision from "../../Decision.ts"
 import type { FanoutError } from "../../FanoutError.ts"
 import { seal } from "../legacy/suspension.ts"
 import { Answering } from "./questions/answering.ts"
-import { beginInScope } from "./undo/atomic.ts"
+import { beginInScope, markDelivered } from "./undo/atomic.ts"
 import { linkForReport } from "./composite.ts"
 import { programOf } from "./identity.ts"
 import { callerOf, type LiveRun } from "./liveRun.ts"
@@ -67,6 +67,7 @@ export const execute = (
   const turns = live.engine.storage?.turnsOf(live.caller)
   const told = Effect.suspend(() =>
     Effect.mapEager(seal(live), () => {
+      markDelivered(live)
       watch.closed?.(live.result!)
     })
   )
@@ -75,7 +76,12 @@ export const execute = (
       ? { came: closes(live, watch), left: leaves(live, watch), finish: Effect.andThen(told, kept(live)) }
       : { ...inTurn(live, turns, watch), finish: told }
   const ended = Effect.onExit(interruptible(came), (exit) =>
-    Exit.isSuccess(exit) ? finish : Effect.andThen(left, finish)
+    Exit.isSuccess(exit)
+      ? finish
+      : Effect.ensuring(
+          Effect.andThen(left, finish),
+          Effect.sync(() => markDelivered(live))
+        )
   )
   return Effect.uninterruptible(Effect.flatMap(ended, () => live.result!.exit()))
 }

@@ -30,6 +30,7 @@ import type { Commands } from "../run/facts.ts"
 import { valueOf } from "../run/values.ts"
 import { clear, clearEarly } from "./questions/clearance.ts"
 import { asLeftovers } from "./undo/atomic.ts"
+import { keepEarlierRuns } from "./undo/final.ts"
 import { isAtRest, isIdle, isRestingPause, waitsForPeople } from "./idle.ts"
 import { type Caller, type Engine, type LiveRun, placeOfAttempt } from "./liveRun.ts"
 import type { ProgramHost } from "./programHost.ts"
@@ -400,6 +401,7 @@ const close = (live: LiveRun, isSuspended: boolean): void => {
   if (leftBehind.length > 0 || !live.hasDrained) result.report()
   // a run that an earlier process closed has no trace yet, and late undos belong in the journal
   if (recorder.isRead) run.trace ??= recorder
+  keepEarlierRuns(live)
   // before the owner is notified, so that it starts nothing that a late undo would disturb
   if (leftBehind.length > 0) undoLate(live, leftBehind)
   if (caller !== undefined) {

@@ -17,6 +17,7 @@ import { compile } from "../plan/compile.ts"
 import { Faults } from "../plan/faults.ts"
 import { limitsOf, type RunOptions } from "../plan/limits.ts"
 import type { Compiled, Identity, Node, Opening } from "../plan/node.ts"
+import { runOptionNames } from "../plan/optionNames.ts"
 import { type Permits, permitsOf } from "../plan/permits.ts"
 import { Recorder } from "../report/recorder.ts"
 import { approvalOf } from "../run/approvalRule.ts"
@@ -26,6 +27,7 @@ import { Telemetry } from "../telemetry/spans.ts"
 import { toolsInside } from "../tool/composite.ts"
 import { isRuled } from "./questions/authorize.ts"
 import { assign, atomicOf, checkUndoable } from "./undo/atomic.ts"
+import { checkFinal, listEarlier } from "./undo/final.ts"
 import { checkListed, compositeOf, givenUp, withInheritedLimits } from "./composite.ts"
 import { TickEngine } from "./engine.ts"
 import { placeAfterStop, placeOf, placeOfChild, programOf } from "./identity.ts"
@@ -113,7 +115,8 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
     if (limited !== undefined) program = compile(limited, faults, prefix)
   }
   const scope = atomicOf(fiber)
-  if (program !== undefined) checkUndoable(program, scope, caller, faults)
+  const checkInScope = options.final === true ? checkFinal : checkUndoable
+  if (program !== undefined) checkInScope(program, scope, caller, faults)
   const permits = ownPermits(options, program, caller !== undefined, faults)
   if (program === undefined || faults.all.length > 0) return Exit.fail(new PlanError({ faults: faults.all }))
   const startsNothing = caller !== undefined && startsNothingIn(caller)
@@ -122,6 +125,9 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   const inTransaction = stored === undefined ? transactionFault(request, program) : undefined
   if (inTransaction !== undefined)
     return Exit.fail(new PlanError({ faults: [{ pointer: "/plan", _tag: "Misplaced", message: inTransaction }] }))
+  // a stored run replays, even if its release has ignored a misspelt safeguard
+  if (stored === undefined) faults.optionNames("a fan-out", options, runOptionNames)
+  if (faults.all.length > 0) return Exit.fail(new PlanError({ faults: faults.all }))
   // a stored run keeps its budget, as the reports from its log do
   const kept = stored && { ...limits, budget: stored.opening.budget && new Map(stored.opening.budget) }
   const { budgetSince, concurrency } = stored?.opening ?? { ...limits, budgetSince: undefined }
@@ -214,10 +220,12 @@ const openingOf = (identity: Identity, program: Compiled, context: RunContext, r
     ...(approveFirst && { approveFirst })
   }
   const isStep = compositeOf(caller) && program.callAt(0)?.node.options.isStep
-  const isAtomic = caller && atomicOf(fiber) && (true as const)
+  const scope = atomicOf(fiber)
+  const final = request.options.final === true ? scope && listEarlier(scope) : undefined
+  const isAtomic = caller && scope && (true as const)
   const reach = reachOf(request, program, context.services)
   const { pause, session } = placement ?? {}
-  const inSession = { ...own, ...defined({ session, pause, isStep, isAtomic, reach }) }
+  const inSession = { ...own, ...defined({ session, pause, isStep, isAtomic, final, reach }) }
   const isInBudget = engine.storage !== undefined && caller?.live.context.account !== undefined
   const opening = isInBudget ? { ...inSession, reserved: essentialCosts(program) } : inSession
   return budget === undefined ? opening : { ...opening, budget: [...budget], budgetSince: ownAccount!.openedAt }

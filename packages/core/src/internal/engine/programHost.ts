@@ -24,6 +24,8 @@ import type { ReplayOrder } from "./replay/replayOrder.ts"
 export interface Past {
   /** The parts of the run at this place. */
   readonly of: (place: string) => ReadonlyArray<PastPart> | undefined
+  /** The place of a final run that keeps the run at this place, as far as the log knows. */
+  readonly finalAfter: (place: string) => string | undefined
   /** The plan and the settings of the run at this place. */
   readonly openingOf: (place: string) => Opened | undefined
   /** The values of the stored inputs, by place. */

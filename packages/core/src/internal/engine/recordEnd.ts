@@ -93,7 +93,7 @@ const addEffects = (live: LiveRun, attempt: Attempt, call: CallFacts, event: Dra
   if (judged.some(({ isUnseen, state }) => state === "unknown" || isUnseen === true)) {
     const { index, tool } = call.spec
     const reached = effect === undefined ? (attempt.gate?.commits ?? 0) : 1
-    const isWrite = isKnownWrite(tool, live.run.promptOf(index) !== undefined)
+    const isWrite = live.run.opening.final !== undefined || isKnownWrite(tool, live.run.promptOf(index) !== undefined)
     event.fates = fatesAfter(call, { own: judged, reached, end: event.end, isWrite })
     if (live.context.watch !== undefined && Object.values(event.fates).includes("unexplained")) {
       event.heard = live.context.watch.root.memory.heard

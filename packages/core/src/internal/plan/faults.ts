@@ -4,6 +4,7 @@ import * as Option from "effect/Option"
 import { isPromiseLike } from "effect/Predicate"
 import type { Fault, FaultTag } from "../../PlanError.ts"
 import { isRecord, show } from "../data/json.ts"
+import { findLostSafeguard } from "../data/unknownOptions.ts"
 
 /** Collects what is wrong with a plan and its settings, so that one error can list everything. */
 export class Faults {
@@ -33,6 +34,12 @@ export class Faults {
 
   wholeOrInfinite(pointer: string, value: number, least: number, name?: string): void {
     if (value !== Infinity) this.whole(pointer, value, least, name)
+  }
+
+  /** Refuses a lost safeguard, and warns of any other unknown option. */
+  optionNames(where: string, options: object, known: ReadonlyArray<string>): void {
+    const lost = findLostSafeguard(where, options, known)
+    if (lost !== undefined) this.add(`/${lost.key}`, "BadSetting", lost.message)
   }
 }
 

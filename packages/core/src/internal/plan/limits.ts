@@ -73,6 +73,13 @@ export interface RunOptions<R = never> extends Settings {
    */
   readonly approveFirst?: boolean
   /**
+   * Makes the plan's one call the last step of its atomic scope, which needs no undo. It starts when the scope's earlier calls
+   * have ended. They are undone only if it certainly fails. Refused if an outer scope or policy could undo them. Default `false`.
+   *
+   * @since 0.5.0
+   */
+  readonly final?: boolean
+  /**
    * Limits how many attempts run at the same time, by tool and by resource, also in fan-outs inside handlers. Default:
    * calls that change the same resource run one after the other.
    */
@@ -95,6 +102,8 @@ export const limitsOf = (options: RunOptions, faults: Faults): Limits => {
   faults.millis("/approvalExpires", options.approvalExpires, Infinity)
   if (options.approveFirst !== undefined && typeof options.approveFirst !== "boolean")
     faults.add("/approveFirst", "BadSetting", mustBe("approveFirst", "true or false", options.approveFirst))
+  if (options.final !== undefined && typeof options.final !== "boolean")
+    faults.add("/final", "BadSetting", mustBe("final", "true or false", options.final))
   if (options.signal !== undefined && !hasProperty(options.signal, "aborted"))
     faults.add("/signal", "BadSetting", mustBe("signal", "an AbortSignal", options.signal))
   const millis = (name: "drain" | "undo" | "timeout") => faults.millis(`/${name}`, options[name] ?? defaults[name], 0)

@@ -7,6 +7,7 @@ import type { Equivalence } from "effect/Equivalence"
 import type { Amounts } from "../../Budget.ts"
 import * as Contract from "../../Contract.ts"
 import type { Policy, ProgramNode } from "../../Decision.ts"
+import type { Change } from "../../Format.ts"
 import type * as Tool from "../../Tool.ts"
 import type { Encoded } from "../data/codec.ts"
 import type { Rules } from "../data/rules.ts"
@@ -345,6 +346,11 @@ export interface Opening extends Identity {
   readonly isStep?: true
   /** Only for a child run that its handler began inside an atomic scope. */
   readonly isAtomic?: true
+  /** Only for the final call of an atomic scope: the runs before it, and their changes. */
+  readonly final?: {
+    readonly places: ReadonlyArray<string>
+    readonly changes: ReadonlyArray<Pick<Change, "call" | "key" | "runId" | "tool">>
+  }
   /**
    * Only for a stored run with a probe or an undo: whether the application's own tools and services can do that work
    * later. Releases before 0.3 did not store it.

@@ -46,6 +46,7 @@ import { afterDiscard, reportOf } from "../report/summary.ts"
 import { Unstored } from "../report/unstored.ts"
 import type { Event, Note } from "../run/event.ts"
 import { asSeen, type CallFacts } from "../run/facts.ts"
+import { isPastReturn, mayHaveChanged } from "../run/final.ts"
 import { Run } from "../run/runState.ts"
 import { byName } from "../tool/composite.ts"
 import { maskApprovals } from "./maskApprovals.ts"
@@ -307,6 +308,8 @@ export class StoredPast implements Past {
   private readonly turns = new Map<string, Array<PastTurn>>()
   /** The places of all stored runs, by their outermost run. */
   private byTop: Readonly<Record<string, ReadonlyArray<string>>> | undefined
+  /** The places of the final runs that may have happened, by those of the runs that they keep. */
+  private finals: ReadonlyMap<string, string> | undefined
   /** Cached by call, or each retry would replay the runs of all earlier attempts. */
   private readonly cutOff = new Map<string, CutOff>()
   /** For the runs that `inside` has replayed: the tools that their callers list. */
@@ -334,6 +337,20 @@ export class StoredPast implements Past {
   openingOf(place: string): Opened | undefined {
     const parts = this.of(place)
     return parts && decodeOpening(parts[0]!.opened!)
+  }
+
+  finalAfter(place: string): string | undefined {
+    this.finals ??= new Map([...this.runs.keys()].flatMap((final) => this.keptBy(final).map((kept) => [kept, final])))
+    return this.finals.get(place)
+  }
+
+  private keptBy(place: string): ReadonlyArray<string> {
+    const { final } = this.openingOf(place)!.opening
+    if (final === undefined) return []
+    const run = replayed(this.of(place)!)
+    // an unfinished call has not adopted the effects of its child runs
+    const inside = run.isClosed ? [] : run.compiled.calls().flatMap((spec) => this.inside(run.opening, spec))
+    return isPastReturn(run) || inside.some(mayHaveChanged) ? [...final.places, place] : []
   }
 
   placesInside(run: Identity, call: CallSpec): ReadonlyArray<string> {

@@ -8,6 +8,7 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import { Current } from "../../Attempt.ts"
 import { Current as CurrentLog, type Log, LogError, Unavailable } from "../../Log.ts"
+import { checkOptionNames } from "../data/unknownOptions.ts"
 import { atomicOf } from "../engine/undo/atomic.ts"
 import { suspension } from "../engine/attempt.ts"
 import { IsInRun } from "../engine/enclosing.ts"
@@ -35,9 +36,14 @@ interface Options extends ProgramOptions {
   readonly job?: Job | undefined
 }
 
+const optionNames = ["id", "log", "onInterrupt", "ifRunning", "stop", "drain", "tools", "job"] satisfies Array<
+  keyof Options
+>
+
 /** Runs a program to its end, or until only unanswered questions remain. */
 export const run = <A, E, R>(program: Effect.Effect<A, E, R>, options: Options): Effect.Effect<A, E | End, R> =>
   Effect.withFiber((fiber) => {
+    checkOptionNames("Session.run", options, optionNames)
     if (atomicOf(fiber) !== undefined) return Effect.die(new Error(insideAtomic))
     const log = options.log ?? Context.getOrUndefined(fiber.context, CurrentLog)
     if (log !== undefined && transactionsIn(fiber.context).length > 0)

@@ -6,13 +6,13 @@ import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import type { Scope } from "effect/Scope"
 import { AtomicError, type Change } from "../../AtomicError.ts"
-import { defined, describeError } from "../data/json.ts"
+import { describeError } from "../data/json.ts"
 import { AtomicScope, keep } from "../engine/undo/atomic.ts"
 import { suspension } from "../engine/attempt.ts"
 import { discard } from "../engine/undo/discard.ts"
 import { CurrentAtomic } from "../engine/enclosing.ts"
 import { enclosed } from "../program/storedInputs.ts"
-import { asLatest, type View, viewsInside } from "../report/inner.ts"
+import { listChanges } from "../report/changes.ts"
 
 export const atomic = <A, E, R>(
   effect: Effect.Effect<A, E, R>,
@@ -66,10 +66,7 @@ const ownError = (error: unknown): unknown => (error instanceof AtomicError ? er
 
 const withChanges = (cause: Cause.Cause<unknown>, { runs }: AtomicScope): Cause.Cause<AtomicError<unknown>> =>
   Cause.map(cause, (error) => {
-    const changes = runs
-      .flatMap(({ run }) => run.calls.values().flatMap((call) => changesOf(asLatest(run, call))))
-      .sort((a, b) => b.order - a.order)
-      .map(({ change }) => change)
+    const changes = listChanges(runs.map(({ run }) => run))
     const isUndone = ({ leftBehind, state }: Change) => state === "compensated" && !leftBehind
     return new AtomicError({
       reason: ownError(error),
@@ -77,24 +74,3 @@ const withChanges = (cause: Cause.Cause<unknown>, { runs }: AtomicScope): Cause.
       remaining: changes.filter((change) => !isUndone(change))
     })
   })
-
-/** Names the tool that made each change, also inside a tool made of tools. */
-const changesOf = (view: View): ReadonlyArray<{ readonly order: number; readonly change: Change }> => {
-  const { call, effects, run } = view
-  const { history, spec } = call
-  if (spec.contract.composite === true) {
-    // a retry repeats the calls of the attempt before it, under the same keys
-    const byKey = new Map(
-      viewsInside(view)
-        .flatMap(changesOf)
-        .map((one) => [one.change.key, one])
-    )
-    return [...byKey.values()]
-  }
-  const of = { runId: run.id, call: spec.id, tool: spec.tool.name, leftBehind: history.unended.size > 0 }
-  return effects.flatMap(({ error, key, order, state }) =>
-    state === "absent"
-      ? []
-      : [{ order, change: { ...of, key, state: state === "running" ? "unknown" : state, ...defined({ error }) } }]
-  )
-}

@@ -17,9 +17,12 @@ export interface Checked extends Permits {
   readonly limits: { readonly [name: string]: unknown }
 }
 
+const optionNames = ["id", "budget", "limits", "tools", "loop", "retryRatio", "keep"] satisfies Array<keyof Options>
+
 /** `isLimited` says that a handler opens the session, and that its parent session has permits. */
 export const settingsOf = (options: Options, isLimited: boolean, faults: Faults): Checked => {
   const { keep = 100, limits = {}, loop = 3, retryRatio, tools } = options
+  faults.optionNames("a session", options, optionNames)
   const permits = permitsOf(limits, faults, tools && namesOf(tools))
   if (isLimited && permits.permits !== undefined) {
     const message = "a session inside a handler uses the permits of its parent session: remove limits"

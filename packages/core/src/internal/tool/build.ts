@@ -6,6 +6,7 @@ import { pipeArguments } from "effect/Pipeable"
 import * as Schema from "effect/Schema"
 import type { Acting, Contract } from "../../Contract.ts"
 import { show } from "../data/json.ts"
+import { checkOptionNames } from "../data/unknownOptions.ts"
 import { wrongIdentity } from "./identity.ts"
 import { parametersOf } from "./parametersSchema.ts"
 import { withUndo } from "./undoOptions.ts"
@@ -22,20 +23,48 @@ const Proto = {
   }
 }
 
-type Field =
-  | "description"
-  | "parameters"
-  | "success"
-  | "failure"
-  | "timeout"
-  | "totalTimeout"
-  | "retry"
-  | "cost"
-  | "approval"
-  | "approvalExpires"
-  | "approver"
-  | "toModelOutput"
-  | "wholeInPrograms"
+const fields = [
+  "description",
+  "parameters",
+  "success",
+  "failure",
+  "timeout",
+  "totalTimeout",
+  "retry",
+  "cost",
+  "approval",
+  "approvalExpires",
+  "approver",
+  "toModelOutput",
+  "wholeInPrograms"
+] as const
+
+type Field = (typeof fields)[number]
+
+/** The options may be a copy of another tool. */
+const ofCopies = ["name", "answers", "drives", "toLayer"]
+
+const optionNames = [...fields, "contract", "compensate", "probe", "handler", "execute", "catch", "tools", ...ofCopies]
+
+const contractNames = Object.keys({
+  effect: true,
+  repeat: true,
+  key: true,
+  commit: true,
+  failure: true,
+  interruption: true,
+  compensate: true,
+  probe: true,
+  isAnswer: true,
+  identity: true,
+  holdRepeats: true,
+  landsWithin: true,
+  writes: true,
+  resource: true,
+  openWorld: true,
+  asserted: true,
+  composite: true
+} satisfies Record<keyof Acting, true>)
 
 /** The constructors in `Tool.ts` check the types of these fields. */
 type Options = Parameters<typeof withUndo>[1] & Readonly<Partial<Record<Field, unknown>>>
@@ -58,8 +87,11 @@ const contractOf = (name: string, options: Options): Contract => {
   return withUndo(name, options)
 }
 
-export const build = (name: string, options: Options, core: Core): object =>
-  Object.assign(Object.create(Proto), {
+export const build = (name: string, options: Options, core: Core): object => {
+  const where = `tool ${JSON.stringify(name)}`
+  checkOptionNames(where, options, optionNames)
+  checkOptionNames(where, options.contract, contractNames, "contract.")
+  return Object.assign(Object.create(Proto), {
     name,
     description: options.description ?? "",
     contract: contractOf(name, options),
@@ -77,6 +109,7 @@ export const build = (name: string, options: Options, core: Core): object =>
     wholeInPrograms: options.wholeInPrograms,
     ...core
   })
+}
 
 /** The same tool or call with other fields. */
 export const copyOf = <T extends object>(tool: T, fields: object): T =>

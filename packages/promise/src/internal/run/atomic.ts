@@ -99,7 +99,8 @@ export const valueOf = <A>(exit: Exit.Exit<A, unknown>): A => {
  * are undone, last first. The promise then rejects with an {@link AtomicError}, which says what was undone and what remains.
  *
  * `run` returns a report even if its plan fails, so use `runCall` or `unwrap` to let a failure end the scope. A plan that calls a tool
- * without an undo is refused before it starts. Scopes may nest and run in parallel. Await every fan-out before you return.
+ * without an undo is refused before it starts, unless it has the option `final`.
+ * Scopes may nest and run in parallel. Await every fan-out before you return.
  *
  * In a tool, use the `atomic` of its context instead. In `runSession`, use that of the session, which also survives a crash. Rejects with
  * a `TypeError` if an option is wrong.

@@ -29,7 +29,7 @@ import { partsOf } from "./value.ts"
 /** The settings that a plan document may have, too. */
 const documented = ["drain", "undo", "concurrency", "budget"] as const
 /** The settings that the core checks. */
-const passed = ["timeout", "approvalExpires", "approveFirst"] as const
+const passed = ["timeout", "approvalExpires", "approveFirst", "final"] as const
 export const knownOptions = ["tools", "signal", "abandon", "approval", "author", ...passed, ...documented] as const
 
 /** The tools of the run or session. Fan-outs inside its handlers may call them, too. */

@@ -46,6 +46,13 @@ export interface FanoutOptions {
   readonly approvalExpires?: Duration
   /** Starts no call with side effects while an approval of this plan is open. Reads continue. Default `false`. */
   readonly approveFirst?: boolean
+  /**
+   * Makes the plan's one call the last step of its atomic scope, which needs no undo. It starts when the scope's earlier calls
+   * have ended. They are undone only if it certainly fails. Refused if an outer scope or policy could undo them. Default `false`.
+   *
+   * @since 0.5.0
+   */
+  readonly final?: boolean
   /** The author of the plan. Default `"application"`. A `"model"` may not set a call's `idempotencyKey` or `totalTimeout`. */
   readonly author?: "application" | "model"
 }

@@ -140,7 +140,7 @@ export const adoptInside = (live: LiveRun, call: CallFacts): void => {
     const isListed = caller !== undefined && caller.running !== attempt
     const { ofCalls } = earlierContracts(run.compiled, past.of(place)!)
     for (const call of run.calls.values()) {
-      const mustGo = caller?.mustGo === true || isInOpenScope(run) || (!run.isClosed && isDiscarded(run, call))
+      const mustGo = caller?.mustGo === true || isInOpenScope(run, past) || (!run.isClosed && isDiscarded(run, call))
       callers.set(placeInside(run.opening, call.spec), {
         running: call.isRunning && !isListed ? call.tries : 0,
         mustGo
@@ -157,7 +157,8 @@ export const adoptInside = (live: LiveRun, call: CallFacts): void => {
 }
 
 /** Whether the handler of this run had not finished its atomic scope, or had not finished undoing it. */
-const isInOpenScope = ({ opening, verdict }: Run): boolean => opening.isAtomic === true && verdict !== "kept"
+const isInOpenScope = ({ opening, verdict }: Run, past: Past): boolean =>
+  opening.isAtomic === true && verdict !== "kept" && past.finalAfter(opening.place) === undefined
 
 /** Whether the effects of this call must be undone if its run stops now. That includes an orphan whose undo has begun. */
 const isDiscarded = ({ core }: Run, { history, isRunning, spec }: CallFacts): boolean =>

@@ -5,11 +5,13 @@
  *
  * - **One verdict.** The log stores on its runs, in one tick, that a scope was kept or discarded. A replay never
  *   undoes a kept run, and starts nothing new in a discarded scope.
- * - **Only the outermost scope keeps.** The runs of a nested scope that succeeds stay in the scopes around it.
+ * - **Only the outermost scope keeps.** The runs of a nested scope that succeeds stay in the scopes around it. A
+ *   final call keeps the runs before it earlier: see `final.ts`.
  * - **The caller undoes what its handler cannot.** Until a scope in a handler is kept, the call lists its effects as
  *   leftovers. If the handler never continues, the call undoes them before it settles.
  */
 import type * as Fiber from "effect/Fiber"
+import * as Latch from "effect/Latch"
 import * as Contract from "../../../Contract.ts"
 import { encodePart } from "../../log/encode.ts"
 import type { Faults } from "../../plan/faults.ts"
@@ -30,6 +32,8 @@ export class AtomicScope {
   readonly depth: number
   /** Includes the runs of nested scopes, in the order in which they began. */
   readonly runs: Array<LiveRun> = []
+  /** The runs whose owners do not have their results yet. */
+  readonly awaited = new Map<LiveRun, Latch.Latch>()
   /** `discarded` from the start of its undo, or as soon as a replay learns that an earlier process discarded it. */
   state: "open" | "succeeded" | "discarded" = "open"
 
@@ -58,9 +62,23 @@ const scopes = new WeakMap<LiveRun, AtomicScope>()
 
 export const isInScope = (live: LiveRun): boolean => scopes.has(live)
 
+export const scopeOf = (live: LiveRun): AtomicScope | undefined => scopes.get(live)
+
+/** Notes that the owner of a run gets its result, or has stopped waiting for it. */
+export const markDelivered = (live: LiveRun): void => {
+  for (const { awaited } of scopes.get(live)?.chain ?? []) {
+    const delivered = awaited.get(live)
+    awaited.delete(live)
+    delivered?.openUnsafe()
+  }
+}
+
 /** Whether a scope may have to undo the runs of this caller, because the caller is a step or an inline Effect in one. */
 const isOwnCodeInScope = (caller: Caller | undefined): boolean =>
-  caller !== undefined && isOwnCode(caller) && (scopes.has(caller.live) || isOwnCodeInScope(caller.live.caller))
+  caller !== undefined &&
+  isOwnCode(caller) &&
+  caller.live.run.opening.final === undefined &&
+  (scopes.has(caller.live) || isOwnCodeInScope(caller.live.caller))
 
 /** Refuses the calls that a scope could not undo. */
 export const checkUndoable = (
@@ -72,7 +90,7 @@ export const checkUndoable = (
   if (scope === undefined && !isOwnCodeInScope(caller)) return
   for (const { contract, pointer, tool } of typical) {
     if (Contract.canUndo(contract)) continue
-    const message = `${JSON.stringify(tool.name)} cannot be undone, but it runs inside an atomic scope: call it after the scope, or give its contract a compensate`
+    const message = `${JSON.stringify(tool.name)} cannot be undone, but it runs inside an atomic scope: if its failure should undo the scope, run it last and alone, and set its option final to true. Otherwise call it after the scope, or give its contract a compensate`
     faults.add(`${pointer}/call`, "UndoForbidden", message)
   }
 }
@@ -88,7 +106,10 @@ export const beginInScope = (live: LiveRun): void => {
   const chain = scopes.get(live)?.chain.filter(({ state }) => state !== "succeeded") ?? []
   // a handler that was left behind may still undo its scope, and with it the changes of a retry under the same keys
   if (chain.at(-1)?.runs.length === 0) preventRetries(live, caller?.own.fiber)
-  for (const scope of chain) scope.runs.push(live)
+  for (const scope of chain) {
+    scope.runs.push(live)
+    scope.awaited.set(live, Latch.makeUnsafe())
+  }
   if (chain.some(({ state }) => state === "discarded") && engine.storage?.past.of(run.opening.place) === undefined)
     live.requestStop({ source: "parent", reason: "its atomic scope has been undone" })
   engine.begin(live)
@@ -105,7 +126,9 @@ export const beginInScope = (live: LiveRun): void => {
 
 /** Marks the effects that a run reports to its caller as leftovers, unless its scope was kept. */
 export const asLeftovers = (live: LiveRun, effects: ReadonlyArray<EffectFact>): ReadonlyArray<EffectFact> => {
-  const isAtStake = scopes.has(live) && live.run.verdict !== "kept"
+  const { engine, run } = live
+  const isAtStake =
+    scopes.has(live) && run.verdict !== "kept" && engine.storage?.past.finalAfter(run.opening.place) === undefined
   return effects.map((effect) => {
     if (live.undos.has(effect.order)) return isAtStake ? { ...effect, isLeftover: true } : effect
     // somebody else has claimed the undo, so the caller would wait for it forever

@@ -21,6 +21,7 @@ import type { CallFacts } from "../../run/facts.ts"
 import { type AtomicScope, mayHaveChanges, newsForCaller, noteTogether } from "./atomic.ts"
 import { suspension } from "../attempt.ts"
 import type { Caller, Engine, LiveRun } from "../liveRun.ts"
+import { isKeptByLog } from "./final.ts"
 import { addDiscard, timeToUndo } from "./overtime.ts"
 import { blockWrites } from "../strays.ts"
 import { bounded } from "../timers.ts"
@@ -52,7 +53,8 @@ export const discard = (scope: AtomicScope, reason: string, millis: number | und
 const undoAll = Effect.fnUntraced(function* (scope: AtomicScope, id: string, reason: string, millis?: number) {
   const { caller, depth } = scope
   const { engine } = scope.runs[0]!
-  const atStake = () => scope.runs.filter((live) => live.run.verdict !== "kept" && mayHaveChanges(live))
+  const atStake = () =>
+    scope.runs.filter((live) => live.run.verdict !== "kept" && mayHaveChanges(live) && !isKeptByLog(scope, live))
   if (atStake().length === 0) return
   const isOnItsOwn = isDetached(caller)
   const mustLeave = () => !isOnItsOwn && isEnding(scope, engine)

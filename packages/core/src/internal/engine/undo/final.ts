@@ -1,0 +1,114 @@
+/**
+ * The final call of an atomic scope needs no undo. It decides about the runs that began before it.
+ *
+ * - **It starts last.** It waits until the owners of those runs have their results, which a replay delivers in the same order.
+ * - **Only a certain failure undoes.** After any other end those runs are kept, and so they are if the call is cut off.
+ * - **Nobody above may undo it.** Otherwise the booking could go while the payment stays.
+ */
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Decision from "../../../Decision.ts"
+import { PlanError } from "../../../PlanError.ts"
+import type { Faults } from "../../plan/faults.ts"
+import type { Compiled, Opening } from "../../plan/node.ts"
+import { listChanges } from "../../report/changes.ts"
+import { isPastReturn } from "../../run/final.ts"
+import type { Caller, LiveRun } from "../liveRun.ts"
+import { atomicOf, type AtomicScope, mayHaveChanges, newsForCaller, noteTogether, scopeOf } from "./atomic.ts"
+
+const isFinal = ({ run }: LiveRun): boolean => run.opening.final !== undefined
+
+const findUndoer = (caller: Caller | undefined): string | undefined => {
+  if (caller === undefined) return undefined
+  const { live, own } = caller
+  const name = JSON.stringify(own.spec.tool.name)
+  if (scopeOf(live) !== undefined && !isFinal(live)) return `the atomic scope around ${name}`
+  if (Decision.scopesOf(live.run.core, own.spec.index).length > 0)
+    return `the atomic, firstSuccess or quorum around ${name}`
+  return findUndoer(live.caller)
+}
+
+const whyNotFinal = (
+  program: Compiled,
+  scope: AtomicScope | undefined,
+  caller: Caller | undefined
+): string | undefined => {
+  const { length } = program.calls()
+  if (length !== 1) return `only one call can be final, and this plan has ${length}: run the others before it`
+  const undoer = scope?.parent === undefined ? findUndoer(caller) : "an outer atomic scope"
+  if (undoer !== undefined)
+    return `${undoer} could undo the changes before this final call: make the call in the outermost scope, outside any race`
+  if (scope === undefined) return undefined
+  // a late answer may clear a call that was left behind, but a replay must decide as the first run did
+  if (
+    scope.runs.some(
+      (live) =>
+        isFinal(live) && (isPastReturn(live.run) || live.run.calls.values().some(({ history }) => history.leftBehind))
+    )
+  )
+    return "this scope has had its final call, which succeeded or may have happened: make this call after the scope"
+  if (scope.awaited.size > 0) return "other calls of this scope are still running: await them before the final call"
+  return undefined
+}
+
+export const checkFinal = (
+  program: Compiled,
+  scope: AtomicScope | undefined,
+  caller: Caller | undefined,
+  faults: Faults
+): void => {
+  const why = whyNotFinal(program, scope, caller)
+  if (why !== undefined) faults.add("/final", "UndoForbidden", why)
+}
+
+const earlierFailed = (): PlanError => {
+  const message =
+    "the final call has not started, because a call that it waited for did not succeed: handle that failure first"
+  return new PlanError({ faults: [{ pointer: "/final", _tag: "UndoForbidden", message }] })
+}
+
+/** See "It starts last". A failure among those runs may be about to fail the scope, so the final call must not overtake it. */
+export const awaitEarlierRuns: Effect.Effect<void, PlanError> = Effect.withFiber(
+  Effect.fnUntraced(function* (fiber) {
+    const scope = atomicOf(fiber)
+    if (scope === undefined) return
+    while (scope.awaited.size > 0) {
+      const [known, begun] = [[...scope.awaited.keys()], scope.runs.length]
+      for (const delivered of scope.awaited.values()) yield* delivered.await
+      // lets the owners fail, or begin their next runs
+      yield* Effect.yieldNow
+      const earlier = [...known, ...scope.runs.slice(begun)].filter((live) => !scope.awaited.has(live))
+      if (earlier.some(continuesOnReplay)) return yield* Effect.interrupt
+      if (earlier.some(({ result }) => Exit.isFailure(result!.exit()))) return yield* earlierFailed()
+    }
+  })
+)
+
+const continuesOnReplay = ({ engine, phase }: LiveRun): boolean => phase !== "closed" && engine.storage !== undefined
+
+/** The opening of a final run stores this, for the inbox and for a process that does not run the scope's code. */
+export const listEarlier = (scope: AtomicScope): NonNullable<Opening["final"]> => {
+  const runs = scope.runs.filter((live) => live.run.verdict === undefined && mayHaveChanges(live)).map(({ run }) => run)
+  const changes = listChanges(runs).filter(({ state }) => state === "committed" || state === "unknown")
+  return {
+    places: runs.map(({ opening }) => opening.place),
+    changes: changes.toReversed().map(({ call, key, runId, tool }) => ({ runId, call, tool, key }))
+  }
+}
+
+/** Keeps the earlier runs as a final run closes, before its owner or its caller can undo them. */
+export const keepEarlierRuns = (final: LiveRun): void => {
+  const scope = isFinal(final) ? scopeOf(final) : undefined
+  if (scope === undefined || !isPastReturn(final.run)) return
+  const places = new Set(final.run.opening.final!.places)
+  const earlier = scope.runs.filter(({ run }) => places.has(run.opening.place) && run.verdict === undefined)
+  // the next owner of a suspended call may yet learn that it has failed
+  const kept = continuesOnReplay(final) || final.run.verdict !== undefined ? [] : [...earlier, final]
+  noteTogether([...kept.map((live) => [live, { type: "kept" }] as const), ...earlier.flatMap(newsForCaller)])
+}
+
+/** Whether a final call has kept this run, which the code of a failed replay has not reached again. */
+export const isKeptByLog = ({ runs }: AtomicScope, { engine, run }: LiveRun): boolean => {
+  const final = engine.storage?.past.finalAfter(run.opening.place)
+  return final !== undefined && !runs.some((live) => live.run.opening.place === final)
+}

@@ -1,0 +1,98 @@
+import { assert, it } from "@effect/vitest"
+import { Contract, Fanout, Plan, Session, Tool } from "@toolscope/core"
+import { Cause, Effect, Logger } from "effect"
+
+type Definition = { readonly contract: Contract.Contract; readonly handler: () => Effect.Effect<number> }
+type Entry = (pay: Definition, options: object) => Effect.Effect<unknown, unknown>
+
+const call = (pay: Definition) => Fanout.call(Tool.make("pay", pay))
+const entries: Record<string, Entry> = {
+  "Tool.make": (pay, options) => call({ ...pay, ...options }),
+  "a contract": (pay, options) => call({ ...pay, contract: Contract.make({ effect: "destructive", ...options }) }),
+  "Tool.composite": (pay, options) =>
+    Fanout.call(Tool.composite("steps", { tools: [Tool.make("pay", pay)], handler: () => call(pay), ...options })),
+  "Plan.call": (pay, options) => Fanout.run(Plan.call(Tool.make("pay", pay), {}, options)),
+  "Plan.effect": (pay, options) => Fanout.run(Plan.effect(pay.handler(), pay.contract, options)),
+  "Fanout.call": (pay, options) => Fanout.call(Tool.make("pay", pay), {}, options),
+  "Fanout.atomic": (pay, options) => Fanout.atomic(pay.handler(), options),
+  "Session.make": (pay, options) => Effect.scoped(Effect.andThen(Session.make(options), call(pay))),
+  "session.fanout": (pay, options) =>
+    Effect.scoped(
+      Effect.flatMap(Session.make(), (session) => session.fanout(Plan.call(Tool.make("pay", pay)), options))
+    ),
+  "Session.run": (pay, options) => Session.run(call(pay), { id: "a", ...options })
+}
+
+const runTwice = Effect.fnUntraced(function* (entry: string, options: object) {
+  const seen = { payments: 0, error: "", warnings: [] as Array<string> }
+  const pay = { contract: Contract.irreversible, handler: () => Effect.sync(() => seen.payments++) }
+  yield* Effect.suspend(() => entries[entry]!(pay, options)).pipe(
+    Effect.catchCause((cause) => Effect.sync(() => (seen.error = Cause.pretty(cause)))),
+    Effect.repeat({ times: 1 }),
+    Effect.provide(Logger.layer([Logger.make(({ message }) => seen.warnings.push(String(message)))]))
+  )
+  return seen
+})
+
+const deny = () => "deny"
+const misspelt = {
+  needsApproval: true,
+  require_confirmation: true,
+  apporval: "always",
+  aprover: "reviewer",
+  approvalTimeout: 5,
+  authorise: deny,
+  canUseTool: deny,
+  buget: {},
+  maxCost: 1,
+  costs: { usd: 1 }
+}
+const harmless = {
+  needsApproval: false,
+  title: "Pay",
+  host: "bank",
+  widget: {},
+  budgetCode: 7,
+  approvedBy: "legal",
+  authorization: "Bearer",
+  permissions: ["pay"]
+}
+
+for (const entry of Object.keys(entries)) {
+  it.effect(`${entry} refuses a misspelt safeguard`, () =>
+    Effect.gen(function* () {
+      for (const [name, value] of Object.entries(misspelt)) {
+        const { error, payments } = yield* runTwice(entry, { [name]: value })
+        assert.include(error, `${name}, so it would guard nothing`)
+        assert.strictEqual(payments, 0)
+      }
+    })
+  )
+  it.effect(`${entry} warns once of any other option, and of none of its own`, () =>
+    Effect.gen(function* () {
+      const { payments, warnings } = yield* runTwice(entry, harmless)
+      assert.strictEqual(payments, 2)
+      assert.deepStrictEqual(
+        warnings.map((text) => /(\w+), so it is ignored/.exec(text)?.[1]),
+        Object.keys(harmless)
+      )
+    })
+  )
+}
+
+for (const [entry, name, value] of [
+  ["Tool.make", "authorize", deny],
+  ["a contract", "approval", "always"],
+  ["Plan.call", "approval", "always"],
+  ["Session.make", "authorize", deny],
+  ["Session.run", "budget", {}]
+] as const)
+  it.effect(`${entry} says where ${name} belongs`, () =>
+    Effect.map(runTwice(entry, { [name]: value }), ({ error }) => assert.include(error, `${name} is an option of`))
+  )
+
+it.effect("another library's spelling may stand beside ours", () =>
+  Effect.map(runTwice("Tool.make", { needsApproval: deny, approval: () => false }), ({ payments }) =>
+    assert.strictEqual(payments, 2)
+  )
+)

@@ -120,10 +120,11 @@ export const listTasks = ({ orders, path, read, shop }: Place): ReadonlyArray<Ta
           shell("sh check")
         )
       ],
-      isDone: () => read("out") === "passed"
+      isDone: () => read("out") === "passed",
+      failsIn: ["gateway", "agent"]
     },
     { name: "a build of 35 seconds, with a timeout in its entry", ...slowBuild, timeout: 60_000 },
-    { name: "a build of 35 seconds, without one", ...slowBuild },
+    { name: "a build of 35 seconds, without one", ...slowBuild, failsIn: ["gateway"] },
     {
       name: "Stop, and go on with another server",
       messages: [stopped(shell("sleep 8")), message(write("a", "x"), look, edit("a", "x", "y"))],
@@ -152,8 +153,9 @@ export const listTasks = ({ orders, path, read, shop }: Place): ReadonlyArray<Ta
     },
     {
       name: "a slow click on Pay, which the model repeats, pays once",
-      messages: [message(open, click("#pay"), click("#pay"))],
-      isDone: () => orders.length === 1
+      messages: [message(open, click("#pay"), browser("wait_for", { time: 4 }), open, click("#pay"))],
+      isDone: () => orders.length === 1,
+      failsIn: ["direct"]
     }
   ]
 }

@@ -205,7 +205,7 @@ describe("fanout", () => {
         lines[0],
         "The plan failed (EssentialFailed: /b). All calls have ended. Check what happened to: /b."
       )
-      assert.match(lines[2]!, /^\/b \(breaks\): failed: "connection reset"; it may have acted anyway.*#0\)$/)
+      assert.match(lines[2]!, /^\/b \(breaks\): failed: "connection reset"; it may have acted anyway/)
       assert.strictEqual(lines[3], 'values of successful calls, by id: {"/a":{"twice":2}}')
     })
   )

@@ -65,6 +65,9 @@ describe("the model reads each call that failed or changed something once", () =
             "found ada",
           ],
         },
+        "idempotencyKeys": [
+          "KEY",
+        ],
         "message": "Failed: CodeError: line 5: Failed: pay: no answer. It may have happened. Check what happened, and tell the person. It had already changed something, and that remains. Another of its changes is in doubt. Check what happened, and tell the person.",
         "outcome": "Failed",
       }

@@ -36,10 +36,10 @@ it.live("tells each call that failed or changed something once", () =>
       `"{"value":1,"logs":["found ada"],"calls":[{"line":3,"tool":"mail","params":"{\\"to\\":\\"ada\\"}","outcome":"Succeeded","changes":"remain"},{"line":4,"tool":"pay","params":"{\\"to\\":\\"ada\\"}","outcome":"Failed","message":"no answer. It may have happened. Check what happened, and tell the person","changes":"inDoubt","idempotencyKeys":["KEY"]}]}"`
     )
     expect(said(yield* call("run_code", { code: programs.fails }))).toMatchInlineSnapshot(`
-      "run_code: failed: "line 5: Refused: pay: an equal call may already have happened: tell the person, and ask whether to make it a second time. It runs once that change is closed as not happened, or with a probe or repeat: \\"keyed\\" in its contract"
+      "run_code: failed: "line 5: Refused: pay: an equal call may already have happened: tell the person, and ask whether to make it a second time"
         - line 3, mail({"to":"ada"}): succeeded ("This call has now succeeded 2 times with the same parameters, and each time made its change. Do not repeat it unless that is wanted"); its change remains; it returned "sent"
         - line 4, mail(): refused ("/to: Missing key")
-        - line 5, pay({"to":"ada"}): refused ("an equal call may already have happened: tell the person, and ask whether to make it a second time. It runs once that change is closed as not happened, or with a probe or repeat: \\"keyed\\" in its contract")
+        - line 5, pay({"to":"ada"}): refused ("an equal call may already have happened: tell the person, and ask whether to make it a second time")
         logs: ["found ada"]"
     `)
     yield* Effect.forkChild(Effect.andThen(Deferred.await(hangs), gateway.stop("SIGTERM")))

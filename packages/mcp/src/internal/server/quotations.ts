@@ -17,6 +17,8 @@ const listTexts = (params: unknown): ReadonlyArray<string> => {
 /** Blanks the whole values of the parameters, and the names in them, wherever they contain words of a loss. */
 export const withoutQuotations = (message: string, params: unknown): string => {
   const texts = listTexts(params).filter(surroundsLossWords)
+  // an error that says nothing else quotes nothing, and the call may only report an earlier one
+  if (texts.some((text) => text.trim() === message.trim())) return message
   const names = new Set(texts.flatMap((text) => text.match(name) ?? []).filter(surroundsLossWords))
   const values = texts.flatMap((text) => [text.trim(), JSON.stringify(text).slice(1, -1)])
   let rest = message

@@ -80,6 +80,7 @@ declare module "@google/adk" {
     protected abstract runAsyncImpl(context: InvocationContext): AsyncGenerator<Event, void, void>
     protected abstract runLiveImpl(context: InvocationContext): AsyncGenerator<Event, void, void>
   }
+  export function isAgentTool(u: unknown): boolean
   export function createEvent(fields: object): Event
   export function getFunctionCalls(event: Event): Array<FunctionCall>
 }

@@ -41,6 +41,11 @@ declare module "@langchain/core/utils/json_schema" {
   export function toJsonSchema(schema: any): unknown
 }
 
+declare module "@langchain/core/utils/types" {
+  export function isInteropZodSchema(schema: unknown): boolean
+  export function interopParseAsync(schema: any, input: unknown): Promise<unknown>
+}
+
 declare module "@langchain/langgraph" {
   export interface LangGraphRunnableConfig {
     configurable?: Record<string, any>

@@ -49,11 +49,18 @@ type Parts = Omit<ToolOptions<string, StandardSchema>, "contract"> & {
 /** The tool that plans call in place of the framework's. */
 export const toTool = (
   said: Contract | MadeOfTools,
-  { cost, retry, timeout, totalTimeout }: Settings,
+  { cost, limit, retry, timeout, totalTimeout }: Settings,
   parts: Parts
 ): Tool => {
   const common = { parameters: anything, ...defined({ cost, retry, timeout, totalTimeout }), ...parts }
-  return "tools" in said ? composite({ ...common, tools: said.tools } as never) : tool({ ...common, contract: said })
+  const made: Tool =
+    "tools" in said ? composite({ ...common, tools: said.tools } as never) : tool({ ...common, contract: said })
+  if (limit === undefined) return made
+  const limited = limit(made)
+  if (Object(limited).name === made.name) return limited
+  throw new TypeError(
+    `settings.${made.name}.limit must return its tool: pass a guard such as RateLimit.tool({ limit, window })`
+  )
 }
 
 /** The signals that the framework has for a call. */

@@ -102,6 +102,7 @@ const sharedSettings: Rules = {
   timeout: expectDuration,
   totalTimeout: expectDuration,
   retry: expectAtLeast(0),
+  limit: expectFunction,
   cost: undefined
 }
 

@@ -13,6 +13,7 @@ import { Gather } from "./gather.ts"
 import { askingApprovals, askingRepeats, guardsOfTurns, withoutMessages } from "./guardOf.ts"
 import { Guards } from "./guards.ts"
 import { earlierResult, isKnown, onceKeyOf, remember } from "./once.ts"
+import { ParsedInputs } from "./parsedInputs.ts"
 import { Room, shorten } from "./room.ts"
 import { nameOf, Sessions } from "./sessions.ts"
 import type { Options, Request, Result } from "./types.ts"
@@ -81,6 +82,7 @@ export class Turns {
   private readonly open = new Map<Promise<void>, string>()
   private readonly tools = new Map<string, Tool>()
   private readonly byKey = new Map<string, Joined>()
+  private readonly inputs = new ParsedInputs()
   private readonly rooms = new WeakMap<Request, Room>()
 
   constructor(where: string, options: Options = {}, framework: Framework = {}) {
@@ -104,7 +106,13 @@ export class Turns {
       keep: 0,
       loop,
       ...asking,
-      ...defined({ authorize: authorize && withoutMessages(authorize), budget, limits, onEvent, retryRatio })
+      ...defined({
+        authorize: authorize && this.inputs.showTo(withoutMessages(authorize)),
+        budget,
+        limits,
+        onEvent,
+        retryRatio
+      })
     }
     try {
       checkSessionOptions(ofSession)
@@ -206,8 +214,10 @@ export class Turns {
 
   private async run({ branch, conversation: name, key }: Gathering, calls: ReadonlyArray<Joined>): Promise<void> {
     const isBeside = [...this.open.values()].includes(key) && this.areIndependent()
+    const keys = this.register(calls)
+    if (this.options.authorize !== undefined) this.inputs.open(keys)
     const state: TurnState = {
-      keys: this.register(calls),
+      keys,
       signal: anyOf(calls.map(({ request }) => request.signal)),
       abandon: anyOf(calls.map(({ request }) => request.abandon)),
       isReadAtEnd: this.framework.isReadAtEnd,
@@ -234,6 +244,7 @@ export class Turns {
       for (const call of calls) call.refuse(why, refusal)
     }
     for (const key of state.keys.values()) this.byKey.delete(key)
+    this.inputs.close(keys.values())
     const turn = { calls: calls.map(({ given }) => given!), ...defined({ report: state.report, refusal }) }
     reportTo(this.options.onReport, turn)
   }

@@ -56,6 +56,12 @@ export interface CallSettings {
 export interface Settings extends CallSettings {
   /** The most that one attempt may cost, in named units. Default: nothing. */
   readonly cost?: Amounts | ((input: any) => Amounts)
+  /**
+   * Puts a rate limit or another guard in front of the tool, such as `RateLimit.tool({ limit: 10, window: "1 minute" })` of `@toolscope/node`.
+   *
+   * @since 0.5.0
+   */
+  readonly limit?: (tool: Tool) => Tool
   /** Checks the tool's answer. A call whose answer does not match has failed. The model still reads the answer itself, without transforms. */
   readonly result?: StandardSchema
 }
@@ -128,7 +134,8 @@ export interface Options extends TurnOptions, Pick<SessionOptions, "budget" | "l
    */
   readonly onRepeat?: (question: Question, asked: { readonly signal: AbortSignal }) => boolean | PromiseLike<boolean>
   /**
-   * Allows or denies each call at any depth, or asks a person through `onApproval`. `params` are the input that the framework has passed on.
+   * Allows or denies each call that the framework shows us, and the calls of its `fanout`, or asks a person through `onApproval`. An agent inside a tool
+   * needs the adapter too. `params` are the input as JSON, after the defaults and transforms of the tool's schema, which may therefore run twice.
    *
    * @since 0.4.0
    */
@@ -244,6 +251,12 @@ export interface Request {
   readonly id: string
   readonly tool: string
   readonly input: unknown
+  /**
+   * Returns `input` after the defaults and transforms that `run` will apply, for `authorize`. May be asynchronous, and may throw if the input is invalid.
+   *
+   * @since 0.5.0
+   */
+  readonly parse?: (() => unknown) | undefined
   /** Stops the turn. The framework still wants the results. */
   readonly signal?: AbortSignal | undefined
   /** Stops the turn. The framework drops the results, so every `atomic` is undone. */

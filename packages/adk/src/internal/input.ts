@@ -25,3 +25,7 @@ export const isInvalid = ({ tool, toolArgs }: ToolCall, { message }: Error): boo
     return false
   }
 }
+
+/** A `FunctionTool` applies the defaults and transforms of zod. Any other tool gets its input as it is. */
+export const parseInput = ({ tool, toolArgs }: ToolCall): unknown =>
+  Object(tool).parameters?.parse?.(toolArgs) ?? toolArgs

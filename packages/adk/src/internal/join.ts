@@ -4,7 +4,7 @@
 import type { Context } from "@google/adk"
 import { Reply, type Request, Stop, type Turns } from "@toolscope/adapter"
 import { beforeTool, type Response, responseOf, type ToolCall } from "./callbacks.ts"
-import { inputOf, isInvalid } from "./input.ts"
+import { inputOf, isInvalid, parseInput } from "./input.ts"
 
 export const conversationOf = ({ appName, id, userId }: { appName: string; userId: string; id: string }): string =>
   JSON.stringify([appName, userId, id])
@@ -43,6 +43,7 @@ export const join = async (turns: Turns, given: ToolCall, turn: object): Promise
     id,
     tool: tool.name,
     input: args,
+    parse: () => parseInput(call),
     signal: stop?.first,
     abandon: abortSignal,
     once: toolConfirmation?.confirmed === true ? `${session.id}/${confirmationOf(context)}` : undefined,

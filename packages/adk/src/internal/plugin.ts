@@ -18,6 +18,7 @@ import {
   type LlmRequest
 } from "@google/adk"
 import { type Framework, type Options, readingOn, Stop, Turns } from "@toolscope/adapter"
+import { type Clear, makeClear, warnOfHiddenCalls } from "./authorize.ts"
 import { afterTool, isPassing, type Response, responseOf, type ToolCall } from "./callbacks.ts"
 import { inputOf } from "./input.ts"
 import { type Answer, asksForConfirmation, conversationOf, join } from "./join.ts"
@@ -84,6 +85,7 @@ export class ToolscopePlugin extends BasePlugin {
   private readonly options: Options
   private readonly mayFanOut: boolean
   private readonly turns: Turns
+  private readonly clearLongRunning: Clear | undefined
   /** The tools of the latest request to each agent's model. */
   private readonly offered = new WeakMap<InvocationContext, LlmRequest["toolsDict"]>()
   private readonly made = new Made()
@@ -94,6 +96,7 @@ export class ToolscopePlugin extends BasePlugin {
   constructor(options: Options = {}) {
     super("toolscope")
     this.turns = new Turns("new ToolscopePlugin()", options, { contractOf: keepingOrder, isReadAtEnd: true })
+    this.clearLongRunning = makeClear("new ToolscopePlugin()", options)
     this.options = options
     this.mayFanOut = options.plan !== undefined || Object.keys(options.contracts ?? {}).length > 0
   }
@@ -134,6 +137,7 @@ export class ToolscopePlugin extends BasePlugin {
         parameters: () => Reflect.get(tool, "parameters"),
         needsApproval: Boolean(Reflect.get(tool, "requireConfirmation"))
       })
+    if (this.options.authorize !== undefined) Object.values(params.llmRequest.toolsDict).forEach(warnOfHiddenCalls)
     this.made.forget(invocationContext)
     this.current.delete(invocationContext)
     return Promise.resolve(undefined)
@@ -153,7 +157,7 @@ export class ToolscopePlugin extends BasePlugin {
     if (tool.isLongRunning) {
       const { input, refusal } = inputOf(call)
       Object.assign(call.toolArgs, input)
-      return refusal === undefined ? undefined : { error: refusal }
+      return refusal === undefined ? this.clearLongRunning?.(call) : { error: refusal }
     }
     const answer = await this.answerOf(call, turn)
     this.answers.set(toolContext, answer)

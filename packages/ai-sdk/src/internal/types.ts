@@ -68,6 +68,12 @@ export interface Settings {
   readonly retry?: number
   /** The most that one attempt may cost, in named units. Default: nothing. */
   readonly cost?: Amounts | ((input: any) => Amounts)
+  /**
+   * Puts a rate limit or another guard in front of the tool, such as `RateLimit.tool({ limit: 10, window: "1 minute" })` of `@toolscope/node`.
+   *
+   * @since 0.5.0
+   */
+  readonly limit?: (tool: PromiseTool) => PromiseTool
   /** How long a person has to approve a call of this tool. If the option `approvalExpires` is set too, the shorter limit counts. */
   readonly approvalExpires?: Duration
   /**

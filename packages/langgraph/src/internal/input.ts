@@ -1,8 +1,9 @@
 /**
- * Keeps the digits of long integers in a call.
+ * Reads the input of a call: with the digits of its long integers, and as its tool will get it.
  */
 import type { ToolCall } from "@langchain/core/messages"
 import { toJsonSchema } from "@langchain/core/utils/json_schema"
+import { interopParseAsync, isInteropZodSchema } from "@langchain/core/utils/types"
 import { exactInput, type ExactInput } from "@toolscope/adapter"
 
 /** `message` is the model's message with this call. */
@@ -21,4 +22,10 @@ const textOf = ({ id }: ToolCall, message: any): string | undefined => {
     message.tool_call_chunks?.find(isOwn)?.args ??
     message.additional_kwargs?.tool_calls?.find(isOwn)?.function.arguments
   )
+}
+
+/** LangChain applies the defaults and transforms of zod, and none of a JSON Schema. */
+export const parseInput = (tool: unknown, input: unknown): unknown => {
+  const { schema } = Object(tool)
+  return isInteropZodSchema(schema) ? interopParseAsync(schema, input) : input
 }

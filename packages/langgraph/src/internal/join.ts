@@ -6,7 +6,7 @@ import { ToolInputParsingException } from "@langchain/core/tools"
 import { isGraphInterrupt, type LangGraphRunnableConfig as Config } from "@langchain/langgraph"
 import { Reply, type Request, type Result, type Turns } from "@toolscope/adapter"
 import { addAbortListener } from "node:events"
-import { inputOf } from "./input.ts"
+import { inputOf, parseInput } from "./input.ts"
 import { type Output, outputOf } from "./messages.ts"
 import { type Counts, countsOf, rewind, skip } from "./private.ts"
 import { stopOf } from "./scoped.ts"
@@ -58,6 +58,7 @@ export const join = async (
     id: call.id ?? "",
     tool: call.name || "unnamed",
     input,
+    parse: () => parseInput(tool, input),
     signal: stop?.first,
     abandon: added === undefined ? config.signal : AbortSignal.any([added.signal, config.signal ?? added.signal]),
     once,

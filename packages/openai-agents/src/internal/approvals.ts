@@ -28,6 +28,14 @@ export const ruleOfAdopted = (tool: FunctionTool & { readonly needsApproval?: Ru
       : rule.call(tool, context, ...rest)
 }
 
+/** The input with which an adopted tool would run, or `undefined` if it has no parser. */
+export const parseAdopted = async (
+  { invoke }: FunctionTool,
+  context: RunContext<any>,
+  text: string
+): Promise<unknown> =>
+  isSame(invoke, sampleOf(() => {}).invoke) && (await canParse()) ? parseOnly(invoke, context, text) : undefined
+
 /** As in the SDK, the rule gets invalid input as plain JSON. The tool never runs with it. */
 const parsing =
   (rule: Rule, parse: Parse): Rule =>

@@ -10,7 +10,7 @@ import {
   ToolTimeoutError
 } from "@openai/agents"
 import { exactInput, type Options as Shared, readingOn, Reply, type Request, Turns } from "@toolscope/adapter"
-import { ruleOfAdopted, ruleOfMade } from "./approvals.ts"
+import { parseAdopted, ruleOfAdopted, ruleOfMade } from "./approvals.ts"
 import { isApproved, onceOf, runOf, withSignal } from "./details.ts"
 import { hasServerFailed, toolsOf } from "./mcp.ts"
 import { defaultFailure, type Failures, isLate, outputOf, withTimeoutError } from "./output.ts"
@@ -108,7 +108,8 @@ export const toolscope = (options: Options = {}): Toolscope => {
     input: unknown,
     context: RunContext<any> | undefined,
     details: any,
-    execute: (details: unknown) => Promise<unknown>
+    execute: (details: unknown) => Promise<unknown>,
+    parse?: Request["parse"]
   ): Promise<unknown> => {
     const run = runOf(details) ?? context ?? {}
     const named = context === undefined ? undefined : options.conversation?.(context)
@@ -124,6 +125,7 @@ export const toolscope = (options: Options = {}): Toolscope => {
       id: details?.toolCall?.callId ?? "",
       tool: tool.name,
       input,
+      parse,
       // after an abort, the SDK replaces every output
       abandon: details?.signal,
       once: isApproved(context, tool.name, details) ? onceOf(named, details.toolCall) : undefined,
@@ -198,7 +200,8 @@ export const toolscope = (options: Options = {}): Toolscope => {
         context,
         text,
         details,
-        attempt
+        attempt,
+        () => parseAdopted(original, context, text)
       )
     }
     joining.add(invoke)
@@ -214,11 +217,12 @@ export const toolscope = (options: Options = {}): Toolscope => {
     context: RunContext<any>,
     text: string,
     details: unknown,
-    attempt: (details: unknown) => Promise<unknown>
+    attempt: (details: unknown) => Promise<unknown>,
+    parse?: Request["parse"]
   ) => {
     const input = parsed(text)
     // the tool reports what is not JSON, without running
-    return input === undefined ? attempt(details).then(unwrapped) : join(tool, input, context, details, attempt)
+    return input === undefined ? attempt(details).then(unwrapped) : join(tool, input, context, details, attempt, parse)
   }
 
   return {

@@ -1,0 +1,76 @@
+/**
+ * Shows `authorize` the input with which a tool would run, after the defaults and transforms of its schema.
+ *
+ * Plans and the rule against repeats keep the model's own input, because a default such as a new id would make equal calls differ.
+ */
+import type { Authorize } from "@toolscope/promise"
+import { amended, placesOfCalls } from "@toolscope/promise/internal/shared/authorize"
+import { isObject } from "effect/Predicate"
+import { jsonOf } from "./json.ts"
+import type { Request } from "./types.ts"
+
+type Planned = Parameters<Authorize>[0]["around"][number]
+
+/** The parsed inputs of one turn, by the fingerprints of its calls. */
+type Parsed = ReadonlyMap<string, unknown>
+
+interface OpenTurn {
+  readonly requests: ReadonlyArray<Request>
+  parsing?: Promise<Parsed>
+  parsed?: Parsed
+}
+
+const fingerprint = (tool: string, params: unknown): string => JSON.stringify([tool, params])
+
+const parseTurn = async ({ requests }: OpenTurn): Promise<Parsed> => {
+  const parsed = new Map<string, unknown>()
+  // the rule gets invalid input as it is, and the framework then refuses it in its own words
+  await Promise.allSettled(
+    requests.map(async ({ input, parse, tool }) => {
+      const value = await parse?.()
+      // LangChain unwraps `{ input }` for a tool that takes a string, but a rule reads parameters by name
+      if (isObject(value)) parsed.set(fingerprint(tool, jsonOf(input)), jsonOf(value))
+    })
+  )
+  return parsed
+}
+
+const withParsedParams = (call: Planned, turns: Iterable<OpenTurn>): Planned => {
+  const { contract, params, tool } = call
+  const key = fingerprint(tool, jsonOf(params))
+  for (const { parsed } of turns) if (parsed?.has(key) === true) return { contract, tool, params: parsed.get(key) }
+  return { contract, tool, params }
+}
+
+export class ParsedInputs {
+  /** By the idempotency keys of their calls. */
+  private readonly turns = new Map<string, OpenTurn>()
+
+  open(keys: ReadonlyMap<{ readonly request: Request }, string>): void {
+    const turn = { requests: Array.from(keys.keys(), ({ request }) => request) }
+    for (const key of keys.values()) this.turns.set(key, turn)
+  }
+
+  close(keys: Iterable<string>): void {
+    for (const key of keys) this.turns.delete(key)
+  }
+
+  /** Parsing is part of the rule, so the rule's time limit and a stop end it too. */
+  showTo(authorize: Authorize): Authorize {
+    return async (call) => {
+      const around = call.around.map((outer) => withParsedParams(outer, this.turns.values()))
+      const turn = this.turns.get(placesOfCalls.get(call)?.key ?? "")
+      if (turn === undefined) return authorize(amended(call, { around }))
+      turn.parsed = await (turn.parsing ??= parseTurn(turn))
+      return authorize(
+        amended(call, {
+          ...withParsedParams(call, [turn]),
+          around,
+          get beside() {
+            return call.beside.map((other) => withParsedParams(other, [turn]))
+          }
+        })
+      )
+    }
+  }
+}

@@ -48,7 +48,7 @@ describe("an agent in a tool", () => {
             Stream.concat(rest)
           )
           const slow = yield* LanguageModel.make({ generateText: () => Effect.never, streamText: () => parts })
-          const inner = Agent.run({ prompt: "Think", tools: [], model: { timeout: "4 seconds" } }).pipe(
+          const inner = Agent.run({ prompt: "Think", tools: [], model: { timeout: "4 seconds", retries: 0 } }).pipe(
             Effect.provideService(LanguageModel.LanguageModel, slow),
             Effect.map(({ _tag }) => _tag),
             Effect.orDie

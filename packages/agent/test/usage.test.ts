@@ -158,7 +158,7 @@ it.effect("a summary counts even if the answer after it fails", () =>
       { role: "user", content: "I am Ada. ".repeat(100) },
       { role: "user", content: "Who?" }
     ] as const
-    const agent = Agent.run({ prompt, tools: [], shorten: Agent.summarize({ above: 1_000 }) })
+    const agent = Agent.run({ prompt, tools: [], shorten: Agent.summarize({ above: 1_000 }), model: { retries: 0 } })
     const fiber = yield* Effect.forkChild(
       Effect.provide(agent, ScriptedModel.layer([long, { text: "", after: "1 hour" }]))
     )

@@ -2,6 +2,8 @@
  * A **rate limit** allows a tool only so many attempts per window of time. Further attempts wait in order of arrival, or are
  * refused. If the service asks for a pause, such as with `Retry-After`, all attempts of the limit respect it.
  *
+ * An attempt waits in the queue: it holds no permit, and its timeouts pause. A `deadline`, a stop and `maxWait` end the wait.
+ *
  * An attempt that waits or is refused has not reached its tool, so it cannot have changed anything. If it is refused, its
  * call has `Failed` with a `CallError` (`NotReached`). If it is stopped, the call is `Cancelled`. Retries count as attempts.
  *
@@ -11,13 +13,13 @@
  * @since 0.1.0
  */
 import type { Tool } from "@toolscope/core"
+import { currentParking } from "@toolscope/core/internal/shared/limits"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { dual } from "effect/Function"
-import { token } from "./internal/guards/line.ts"
 import { faultsOf, inFrontOf, keyOf } from "./internal/guards/options.ts"
 import { respectingPauses } from "./internal/guards/pauses.ts"
-import { store } from "./internal/guards/rateLimiter.ts"
+import { passLimit } from "./internal/guards/stacked.ts"
 
 /** Default `maxWait` for a pause that the service asks for, in milliseconds. */
 const defaultPause = 10_000
@@ -40,10 +42,9 @@ export interface Options {
   readonly onExceeded?: "delay" | "fail"
   /**
    * The longest time that an attempt may wait. Default: 10 seconds for a pause that the service asks for, otherwise no limit.
-   * The `timeout` of the attempt applies too.
    */
   readonly maxWait?: Duration.Input
-  /** How many attempts may wait in this process. Further ones are refused. Default 1,000. */
+  /** How many attempts may wait in this process. Further ones are refused. The calls of a tool in one fan-out count only up to its `concurrency`. Default 1,000. */
   readonly waiting?: number
   /**
    * Tools with the same key share the pauses, and the limit if it is the same, in all sessions of this process. Default: the
@@ -108,10 +109,10 @@ export const tool: {
   const longestPause = onExceeded === "fail" ? 0 : maxWait === undefined ? defaultPause : longest
   return inFrontOf("RateLimit.tool", self, (reach, params) => {
     const name = keyOf(self, key, params)
-    const inTurn =
-      limit === undefined || window === undefined
-        ? Effect.void
-        : Effect.flatMap(store, (found) => token(found, { key: name, limit, window, algorithm }, patience))
-    return respectingPauses(name, longestPause, inTurn, reach)
+    const counted = limit === undefined || window === undefined ? undefined : { key: name, limit, window, algorithm }
+    return Effect.flatMap(currentParking, (parking) => {
+      const inTurn = counted === undefined ? Effect.void : passLimit(counted, patience, parking)
+      return respectingPauses(name, longestPause, parking, inTurn, reach)
+    })
   })
 })

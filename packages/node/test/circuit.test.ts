@@ -213,14 +213,13 @@ describe("a circuit counts against its dependency", () => {
 
   it.effect("no time that a call spends waiting for a rate limit, in whichever order the two are combined", () =>
     Effect.gen(function* () {
-      const limit = RateLimit.tool({ limit: 1, window: "1 hour" })
+      const limit = RateLimit.tool({ limit: 1, window: "1 second" })
       for (const order of ["inside", "outside"] as const) {
         const plain = toolOf(order, { at: [] }, undefined, { timeout: 50 })
         const Tooled =
           order === "inside" ? plain.pipe(limit, Circuit.tool(open)) : plain.pipe(Circuit.tool(open), limit)
-        yield* endOf(Tooled)
-        for (let i = 0; i < 3; i++) assert.strictEqual(reasonOf(yield* endOf(Tooled, 100))?._tag, "TimedOut")
-        assert.strictEqual(reasonOf(yield* endOf(Tooled, 100))?._tag, "TimedOut")
+        yield* endOf(Tooled, 1)
+        for (let i = 0; i < 4; i++) assert.strictEqual((yield* endOf(Tooled, 1_000)).outcome._tag, "Succeeded")
       }
     }).pipe(Effect.scoped)
   )

@@ -73,18 +73,6 @@ describe("a call that waits for a rate limit", () => {
     }).pipe(Effect.scoped)
   )
 
-  it.effect("is Failed with TimedOut, never Unknown, if its timeout elapses", () =>
-    Effect.gen(function* () {
-      const Tooled = toolOf("t", { at: [] }, undefined, { timeout: 500 }).pipe(
-        RateLimit.tool({ limit: 1, window: 1_000 })
-      )
-      const report = yield* lawful(Plan.all(many(3, Plan.call(Tooled, {}))), wide)
-      assert.deepStrictEqual(outcomesOf(report), ["Succeeded", "Failed", "Failed"])
-      assert.strictEqual(reasonOf(report.calls[1]!)?._tag, "TimedOut")
-      assert.deepStrictEqual(report.calls[1]!.effects, [])
-    })
-  )
-
   it.effect("is refused if too many others are already waiting", () =>
     Effect.gen(function* () {
       const Tooled = toolOf("t", { at: [] }).pipe(RateLimit.tool({ limit: 1, window: 1_000, waiting: 2 }))

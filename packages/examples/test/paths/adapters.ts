@@ -19,7 +19,11 @@ const byName = <A>(tools: ReadonlyArray<Spec>, make: (spec: Spec) => A) =>
 
 const optionsOf = ({ authorize, budget, isAtomic, resultLimits, tools }: Setup) => ({
   contracts: byName(tools, ({ contract }) => contract),
-  settings: byName(tools, ({ cost, timeout = longTime }) => ({ timeout, ...(cost && { cost }) })),
+  settings: byName(tools, ({ cost, limit, timeout = longTime }) => ({
+    timeout,
+    ...(cost && { cost }),
+    ...(limit && { limit })
+  })),
   ...(authorize && { authorize }),
   ...(budget && { budget }),
   ...(resultLimits && { resultLimits }),

@@ -17,6 +17,7 @@ export interface Spec {
   readonly cost?: Budget.Amounts
   /** In milliseconds. Default: longer than any rule takes. */
   readonly timeout?: number
+  readonly limit?: <T extends Tool.Base>(tool: T) => T
   readonly toModelOutput?: (value: any) => string
 }
 
@@ -70,7 +71,8 @@ export const sleep = (millis: number) => new Promise<void>((resolve) => setTimeo
 /** Outlasts the work of every tool that does not hang. Time is virtual. */
 export const settle = () => sleep(900)
 
-export const toolOf = (spec: Spec) => tool({ parameters, timeout: longTime, ...spec }) as unknown as Tool.Any
+export const toolOf = ({ limit = (made) => made, ...spec }: Spec) =>
+  limit(tool({ parameters, timeout: longTime, ...spec })) as unknown as Tool.Any
 
 /** The calls of a turn as a plan document. */
 export const planOf = (calls: ReadonlyArray<Call>, isAtomic = false) => {

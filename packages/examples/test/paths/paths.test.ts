@@ -5,6 +5,7 @@ import { assert, beforeEach, describe, it, vi } from "@effect/vitest"
 import { aiSdk, gateway, turns } from "./adapters.ts"
 import { background, chatOf, composite, direct, early, plan, program, type Route, subAgent } from "./chats.ts"
 import { defaults } from "./defaults.ts"
+import { limits } from "./limits.ts"
 import type { Path } from "./path.ts"
 import { type Column, makeWorld, rules, runs } from "./rules.ts"
 
@@ -35,7 +36,7 @@ beforeEach(() => {
   return () => printed.mockRestore()
 })
 
-for (const { cells, check, name } of [...rules, ...defaults])
+for (const { cells, check, name } of [...rules, ...defaults, ...limits])
   describe(name, () => {
     for (const [column, { path, restarting }] of Object.entries(columns)) {
       const said = cells[column === "early" ? "direct" : (column as Column)]

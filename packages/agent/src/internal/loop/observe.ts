@@ -11,6 +11,7 @@ import * as Stream from "effect/Stream"
 import * as Struct from "effect/Struct"
 import type { Detail, OfCall } from "../../Event.ts"
 import { PriceAround } from "../model/price.ts"
+import { belowAgent } from "../options/depth.ts"
 import { withCallIds } from "../model/spans.ts"
 import { underRule } from "../tools/approvalRules.ts"
 import { CallIds } from "../tools/toolkit.ts"
@@ -45,6 +46,7 @@ export const observe = <E>(
         Effect.provideService(CallIds, ids),
         Effect.provideService(Messages, Effect.succeed(state.history.content)),
         (calls) => underRule(options, calls),
+        belowAgent(options.maxDepth),
         Effect.provideService(PriceAround, price)
       )
     ),

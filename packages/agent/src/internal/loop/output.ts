@@ -13,6 +13,7 @@ import * as Ai from "../provider/ai.ts"
 import { faultOf } from "../provider/readCalls.ts"
 import type { AgentTools } from "../tools/agentTools.ts"
 import { isTooDeep } from "../turn/readTurn.ts"
+import { budgetNote } from "./closingCall.ts"
 import { commonOf, type Run, type State } from "./runState.ts"
 
 type Output = Schema.Codec<unknown, unknown>
@@ -23,11 +24,15 @@ const instructionsOf = memoize((output: Output): string => {
 })
 
 /** The tools of a request, with the instructions for the answer. */
-export const offerOf = ({ options: { output }, tools }: Run, isClosing: boolean): AgentTools => ({
-  ...tools,
-  ...(output && { instructions: instructionsOf(output) }),
-  isClosing
-})
+export const offerOf = ({ isBudgetClosing, options: { output }, tools }: Run, isClosing: boolean): AgentTools => {
+  const isSpent = isBudgetClosing?.() === true
+  const instructions = [...(output ? [instructionsOf(output)] : []), ...(isSpent ? [budgetNote] : [])]
+  return {
+    ...tools,
+    ...(instructions.length > 0 && { instructions: instructions.join("\n\n") }),
+    isClosing: isClosing || isSpent
+  }
+}
 
 /** Models like to put JSON into a block of Markdown, with words around it. */
 const jsonIn = (text: string): string => {

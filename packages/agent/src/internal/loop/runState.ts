@@ -31,6 +31,8 @@ export interface Run {
   /** The names of the tools that loaders have added. */
   readonly loaded: Set<string>
   readonly limits: Excerpt.Limits
+  /** Present with `closingAnswer`: see `closingCall.ts`. */
+  readonly isBudgetClosing?: (() => boolean) | undefined
   readonly session: Session.Session
   readonly guard: Guard
   /** In a sub-agent: the guard of the outermost model, which has the memory. */

@@ -22,7 +22,7 @@ import type { AgentTools } from "../tools/agentTools.ts"
 import { hidingIn } from "../tools/modelOutput.ts"
 import { withFallback } from "./fallback.ts"
 import type { Instruct } from "./instructions.ts"
-import { charged, type Price, priceIn } from "./price.ts"
+import { charged, listLimits, type Price, priceIn } from "./price.ts"
 import { afterOverflow, shortened, type Summaries, type Write } from "./shorten.ts"
 import { asChat } from "./spans.ts"
 import { Asking, type Steps } from "./steps.ts"
@@ -131,20 +131,23 @@ export const callModel = (
   onFailed: (report: Report.Report) => void,
   ...[session, tools, options, ...rest]: Parameters<typeof callOne>
 ): Called =>
-  withFallback(
-    (isLast) =>
-      Effect.contextWith((services: Context.Context<Ai.LanguageModel.LanguageModel>) => {
-        const own = {
-          ...options,
-          ...priceIn(services, options),
-          hasFallback: !isLast,
-          retries: options.retries ?? (isLast ? 2 : 0)
-        }
-        return Effect.tapErrorTag(callOne(session, tools, own, ...rest), "FanoutError", ({ report }) =>
-          Effect.sync(() => onFailed(report))
-        )
-      }),
-    outageOf
+  Effect.flatMap(listLimits(options.limit), (limits) =>
+    withFallback(
+      (isLast) =>
+        Effect.contextWith((services: Context.Context<Ai.LanguageModel.LanguageModel>) => {
+          const own = {
+            ...options,
+            ...priceIn(services, options),
+            limit: (model: Tool.Any) => limits.reduce((limited, limit) => limit(limited), model),
+            hasFallback: !isLast,
+            retries: options.retries ?? (isLast ? 2 : 0)
+          }
+          return Effect.tapErrorTag(callOne(session, tools, own, ...rest), "FanoutError", ({ report }) =>
+            Effect.sync(() => onFailed(report))
+          )
+        }),
+      outageOf
+    )
   )
 
 const callOne = (
@@ -202,7 +205,7 @@ const callOne = (
       cost: options.ceiling,
       timeout: options.timeout,
       // Text that has been emitted cannot be taken back.
-      retry: retryModel(options.retries ?? 0, () => !hasEmitted),
+      retry: retryModel(options.retries ?? 0, () => !hasEmitted, options.hasFallback === true),
       handler: () =>
         Effect.gen(function* () {
           options.onAsk()

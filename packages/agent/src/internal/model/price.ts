@@ -1,10 +1,11 @@
 /**
  * The price of a model, and the charge for each request to it.
  *
- * - **The price follows the model.** An agent in a tool that uses the model of the agent around it pays that agent's price.
+ * - **The price follows the model.** An agent in a tool that uses the model of the agent around it pays that agent's price,
+ *   and passes its limits.
  * - **No request is free.** A request that ends before the provider has reported its usage is charged by an estimate.
  */
-import { Attempt, type Budget } from "@toolscope/core"
+import { Attempt, type Budget, type Tool } from "@toolscope/core"
 import { mustBe, warnOnce, wrongAmounts } from "@toolscope/core/internal/shared/mistakes"
 import { addToTally } from "@toolscope/core/internal/shared/tally"
 import * as Context from "effect/Context"
@@ -28,7 +29,11 @@ export interface Stated {
   readonly provider: unknown
   readonly ceiling: Price["ceiling"] | undefined
   readonly charge: Price["charge"] | undefined
+  /** The guards in front of the model, those of inner agents first. */
+  readonly limits?: ReadonlyArray<Limit>
 }
+
+type Limit = (model: Tool.Any) => Tool.Any
 
 /** The price of the agent in whose tool this code runs. */
 export const PriceAround: Context.Reference<Stated | undefined> = Context.Reference<Stated | undefined>(
@@ -40,8 +45,21 @@ const both =
   (first: Price["charge"], second: Price["charge"]): Price["charge"] =>
   (usage) => ({ ...first(usage), ...second(usage) })
 
+/** The limits of an agent's model. One that it shares with an agent around it applies once. */
+export const listLimits = (own: Limit | undefined): Effect.Effect<ReadonlyArray<Limit>> =>
+  Effect.contextWith((services: Context.Context<never>) => {
+    const around = Context.get(services, PriceAround)
+    const isSameModel = around?.provider === Context.getOrUndefined(services, Ai.LanguageModel.LanguageModel)
+    const inherited = isSameModel ? (around?.limits ?? []) : []
+    return Effect.succeed(own == null || inherited.includes(own) ? inherited : [own, ...inherited])
+  })
+
 /** An agent's own amounts replace the inherited ones of the same name ("The price follows the model"). */
-export const statedPrice = ({ ceiling, charge }: Partial<Price> = {}): Effect.Effect<Stated> =>
+export const statedPrice = ({
+  ceiling,
+  charge,
+  limit
+}: Partial<Price> & { readonly limit?: Limit } = {}): Effect.Effect<Stated> =>
   Effect.gen(function* () {
     const provider = Option.getOrUndefined(yield* Effect.serviceOption(Ai.LanguageModel.LanguageModel))
     const around = yield* PriceAround
@@ -53,6 +71,7 @@ export const statedPrice = ({ ceiling, charge }: Partial<Price> = {}): Effect.Ef
       )
     return {
       provider,
+      limits: yield* listLimits(limit),
       ceiling: (ceiling ?? inherited?.ceiling) && { ...inherited?.ceiling, ...ceiling },
       charge: charge && inherited?.charge ? both(inherited.charge, charge) : (charge ?? inherited?.charge)
     }

@@ -196,7 +196,16 @@ export interface Options<T extends AnyTools, A = never, RRule = never> {
   /** How often the model may answer; in a chat, to each message. At least 1. Default 20. */
   readonly maxTurns?: number
   /**
+   * How many agents may be nested, counting this one. The call of a deeper one fails, and its caller's model reads why.
+   * A sub-agent cannot raise the limit of an agent around it. Default 32.
+   *
+   * @since 0.5.0
+   */
+  readonly maxDepth?: number
+  /**
    * After `maxTurns`, asks the model once more, for an answer without calls. The run then ends as `Answered`, or else as `TurnsExceeded`. Default `false`.
+   *
+   * A budget of `calls`, `attempts` or `cohorts` keeps one for that answer, and the agent asks for it when no further tool could run.
    *
    * @since 0.3.0
    */
@@ -245,7 +254,7 @@ export interface Options<T extends AnyTools, A = never, RRule = never> {
     /**
      * How many further attempts may follow an error that the provider marks as temporary, after 0.5 s, 1 s, 2 s, … If the
      * provider says how long to wait, none follows earlier. None follows once text has been streamed. Default 2,
-     * but 0 for a model of `Agent.fallback` that is not the last.
+     * but 0 for a model of `Agent.fallback` that is not the last. A `timeout` counts as such an error if no other model can take over.
      *
      * Reasoning does not count as text, so a reader may see the thinking of two attempts. All agents that use one model
      * service respect its `Retry-After`; above 10 minutes, the run ends as `ModelFailed`. If you build a service per
@@ -255,6 +264,8 @@ export interface Options<T extends AnyTools, A = never, RRule = never> {
     /**
      * Puts a rate limit in front of the model: `RateLimit.tool({ key: "openai", limit: 60, window: "1 minute" })` of
      * `@toolscope/node`. All agents of this process whose limit has the same key share it. Default: no limit.
+     *
+     * Any guard works here. It also covers the sub-agents that use this model, beside their own `limit`.
      */
     readonly limit?: (model: Tool.Any) => Tool.Any
   }

@@ -19,6 +19,7 @@ import { memoize } from "effect/Function"
 import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import type { Options } from "./agent.ts"
+import { whyTooDeep } from "./depth.ts"
 
 type Given = Omit<Options<any>, "prompt">
 
@@ -40,6 +41,7 @@ const checkedElsewhere: Check = () => undefined
 /** Every call of the model needs these. */
 const fatal = {
   maxTurns: rule("a whole number of at least 1", (u) => (u as number) > 0),
+  maxDepth: whole(1),
   shorten: aFunction,
   authorize: aFunction,
   output: rule("a Schema of effect", Schema.isSchema),
@@ -118,8 +120,9 @@ export const refuseLostSafeguards = (where: string, options: object, further: Re
 }
 
 export const checkOptions = (options: Given): Effect.Effect<void, PlanError.PlanError> =>
-  Effect.suspend(() => {
+  Effect.flatMap(whyTooDeep, (tooDeep) => {
     const faults = findLostSafeguards(options).map(({ key, message }) => badSetting(key, message))
+    if (tooDeep !== undefined) faults.push(badSetting("maxDepth", tooDeep))
     for (const [name, value] of entriesOf(options)) {
       const fault = Object.hasOwn(fatal, name) ? fatal[name as keyof typeof fatal](value, name) : undefined
       const mistake = Object.hasOwn(all, name) ? all[name as Name](value, name) : undefined

@@ -36,9 +36,14 @@ export const respectingPause = <A, E, R>(provider: object, ask: Effect.Effect<A,
 
 /**
  * Allows further attempts after temporary errors: after 0.5 s, 1 s, 2 s … or when the provider allows it. Each pause is up
- * to a quarter longer, at random. An attempt that was held back until a given time does not count.
+ * to a quarter longer, at random. An attempt that was held back until a given time does not count. Silence is a temporary
+ * error too, unless another model can take over.
  */
-export const retryModel = (times: number, mayRetry: () => boolean): Schedule.Schedule<unknown> => {
+export const retryModel = (
+  times: number,
+  mayRetry: () => boolean,
+  hasFallback: boolean
+): Schedule.Schedule<unknown> => {
   let failures = 0
   return Schedule.fromStep(
     Effect.succeed((now: number, error: unknown) => {
@@ -46,8 +51,9 @@ export const retryModel = (times: number, mayRetry: () => boolean): Schedule.Sch
       const asked = isHeldBack ? (error.reason.retryAfterMillis ?? 0) : Ai.retryAfter(error, now)
       const isPause = isHeldBack && asked > 0
       if (!isPause) failures++
-      if (!mayRetry() || !(isHeldBack || Ai.isRetryable(error)) || failures > times || asked > longest)
-        return Cause.done(undefined)
+      const isSilent = CallError.isCallError(error) && error.reason._tag === "TimedOut"
+      const isTemporary = isHeldBack || (isSilent && !hasFallback) || Ai.isRetryable(error)
+      if (!mayRetry() || !isTemporary || failures > times || asked > longest) return Cause.done(undefined)
       const pause = Math.max(asked, isPause ? 0 : first * 2 ** (failures - 1))
       return Effect.map(Random.next, (random): [unknown, Duration.Duration] => [
         undefined,

@@ -85,6 +85,7 @@ export const outputOf = ({ tool, whole }: Call, end: End, showErrors: boolean): 
 
 /** Returns `undefined` unless the answer has failed. */
 export const errorOfEnd = ({ end, why }: EventOf<"Ended">, showErrors: boolean): string | undefined => {
+  if (end === "BudgetExceeded") return "This chat has used up its budget, so it cannot answer."
   if (end !== "ModelFailed" && end !== "Failed") return undefined
   return (
     (showErrors ? why : undefined) ?? (end === "Failed" ? "The chat cannot run." : "The model has failed. Try again.")

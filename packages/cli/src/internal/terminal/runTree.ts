@@ -175,6 +175,8 @@ const change = (line: Line, event: OfCall): void => {
   }
   switch (event.type) {
     case "call.queued":
+      // no event says when an attempt that waits for a rate limit continues
+      if (line.sign === "▸") return
       return void set("·", "dim", "waits for a permit")
     case "attempt.started":
       line.since ??= event.time

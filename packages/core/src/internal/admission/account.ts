@@ -15,12 +15,16 @@ const tolerance = 1e-9
 /** We ignore times below this many milliseconds, because clocks count microseconds. */
 const microsecond = 1e-3
 
+const ofEveryCall: ReadonlyArray<string> = ["calls", "attempts"]
+
 export class Account {
   private readonly limits: ReadonlyMap<string, number>
   private readonly used = new Map<string, number>()
   private readonly reserved = new Map<string, number>()
   /** How many reservations each name has. At 0, nothing is reserved, whatever rounding has left. */
   private readonly reservations = new Map<string, number>()
+  /** How many calls are kept for later. Nobody can reserve them, and no usage shows them. */
+  private keptCalls = 0
   private unrecorded: Amounts | undefined
   private readonly parent: Account | undefined
   /** This account and its ancestors. */
@@ -86,6 +90,16 @@ export class Account {
     return this.chain.some(({ limits }) => Object.keys(amounts).some((name) => limits.has(name)))
   }
 
+  keepCalls(by: 1 | -1): void {
+    for (const account of this.chain) account.keptCalls += by
+  }
+
+  /** How many more calls can start, here and above. */
+  get callsLeft(): number {
+    const own = ofEveryCall.map((name) => (this.limits.get(name) ?? Infinity) - this.taken(name))
+    return Math.min(...own, this.parent?.callsLeft ?? Infinity)
+  }
+
   /** Returns the milliseconds that are left, here and above. */
   timeLeft(now: number): number {
     return Math.min(this.ownTimeLeft(now), this.parent?.timeLeft(now) ?? Infinity)
@@ -111,12 +125,17 @@ export class Account {
     return this.openedAt + this.wallClock - now
   }
 
+  private taken(name: string): number {
+    const kept = ofEveryCall.includes(name) ? this.keptCalls : 0
+    return (this.used.get(name) ?? 0) + (this.reserved.get(name) ?? 0) + kept
+  }
+
   private shortageOf(amounts: Amounts, now: number): Shortage | undefined {
     if (this.ownTimeLeft(now) < microsecond) return this.timeIsUp(now)
     for (const [name, asked] of Object.entries(amounts)) {
       const limit = this.limits.get(name)
       if (limit === undefined) continue
-      const used = (this.used.get(name) ?? 0) + (this.reserved.get(name) ?? 0)
+      const used = this.taken(name)
       if (used + asked - limit > limit * tolerance) return { name, limit, used: tidy(used), asked }
     }
     return undefined

@@ -8,13 +8,15 @@
  *                 └─────── request ─────── paused ◀── pause ─┘
  * ```
  *
- * A **paused** attempt keeps its reservation and holds no permit: it waits for people, or for a child run.
+ * A **paused** attempt keeps its reservation and holds no permit: it waits for people, a rate limit or a child run.
  *
  * - **All or nothing.** An attempt gets all its permits and its reservation in one step. No limit is exceeded.
  * - **No starvation.** Essential calls are served before advisory ones, and older requests before newer ones. A
  *   newer request may overtake if everything it needs is free. Once the first request has missed a permit because
  *   another one was taken, one permit of each kind that it needs is set aside for it.
  * - **Waiting costs no permit.** So a child run can always get the permits of its caller.
+ * - **A host counts.** The exception: a tool made of tools keeps its **own permit**, that of `limits.tools`, while its calls
+ *   run. Only a deadlock lets a call exceed that limit (`deadlock.ts`).
  * - **Refusals first.** Grants follow all refusals of the instant, which may stop calls that were about to start.
  * - **One change at a time.** Two calls that change the same resource never hold its permit together, unless the
  *   application allows it. A handler gives that permit back while it waits for a person or a child run ("Waiting costs
@@ -27,6 +29,7 @@ import type { Fault } from "../../PlanError.ts"
 import type { CallSpec, Compiled, Reservations } from "../plan/node.ts"
 import { resourcePermit, sessionPermit, toolPermit } from "../plan/permits.ts"
 import { type Account, amountsOf, budgetExceeded } from "./account.ts"
+import { findDeadlocked } from "./deadlock.ts"
 import { isPooled, type Pool } from "./pool.ts"
 
 /** Says whether a tool that fails may be called again. */
@@ -52,6 +55,10 @@ interface Ticket {
   readonly member: Member
   readonly spec: CallSpec
   phase: "queued" | "running" | "paused"
+  /** Present for a tool made of tools that has a limit. */
+  readonly ownPermit: string | undefined
+  /** Whether it holds `ownPermit` apart from its `need`. */
+  isKeeping: boolean
   need: Need | undefined
   order: number
   reservation: Amounts | undefined
@@ -100,12 +107,16 @@ export class Member {
   readonly pools: ReadonlyArray<Pool>
   /** The run that gets the grants and refusals. */
   readonly owner: unknown
+  /** The call whose handler began the run. */
+  private readonly caller: { readonly member: Member | undefined; readonly call: number } | undefined
   private readonly tickets = new Map<number, Ticket>()
 
   constructor(
     { account, admission, pace, pools }: Pick<Member, "account" | "admission" | "pace" | "pools">,
-    owner: unknown
+    owner: unknown,
+    caller?: Member["caller"]
   ) {
+    this.caller = caller
     this.admission = admission
     this.account = account
     this.pace = pace
@@ -181,7 +192,7 @@ export class Member {
   suspend(call: number, cost: Amounts | undefined): void {
     const ticket = this.tickets.get(call)
     if (ticket === undefined) return
-    this.admission.free(ticket)
+    this.admission.freeAll(ticket)
     ticket.owed = cost
   }
 
@@ -196,15 +207,36 @@ export class Member {
     this.admission.enqueue(ticket)
   }
 
-  /**
-   * Releases the permits of an attempt that waits ("Waiting costs no permit"). Returns whether it was still queued for
-   * them.
-   */
-  pause(call: number): boolean {
+  /** Releases the permits of an attempt that waits ("Waiting costs no permit"). */
+  pause(call: number): void {
     const ticket = this.tickets.get(call)
-    const wasQueued = ticket?.phase === "queued"
-    if (ticket !== undefined) this.admission.free(ticket)
-    return wasQueued
+    if (ticket !== undefined) this.admission.freeAll(ticket)
+  }
+
+  /** Like `pause`, for an attempt whose child run is busy ("A host counts"). Returns whether it was still queued. */
+  host(call: number): boolean {
+    const ticket = this.tickets.get(call)
+    if (ticket === undefined) return false
+    const { phase } = ticket
+    this.admission.free(ticket)
+    if (phase === "running") this.admission.keep(ticket)
+    return phase === "queued"
+  }
+
+  /** Whether a tool made of tools has given its own permit back, to wait for a person. */
+  lacksOwnPermit(call: number): boolean {
+    const ticket = this.tickets.get(call)
+    return ticket?.ownPermit !== undefined && !ticket.isKeeping && ticket.phase !== "running"
+  }
+
+  /** The calls around this run that keep their own permits. */
+  get keepersAround(): ReadonlyArray<Ticket> {
+    const keepers: Array<Ticket> = []
+    for (let at = this.caller; at?.member?.admission === this.admission; at = at.member.caller) {
+      const ticket = at.member.tickets.get(at.call)
+      if (ticket?.isKeeping === true) keepers.push(ticket)
+    }
+    return keepers
   }
 
   isRunning(call: number): boolean {
@@ -223,7 +255,7 @@ export class Member {
   end(call: number, charged = this.owedBy(call) ?? {}): void {
     const ticket = this.tickets.get(call)
     if (ticket === undefined) return
-    this.admission.free(ticket)
+    this.admission.freeAll(ticket)
     if (ticket.inside !== undefined) this.releaseInside(call, ticket.inside.keys())
     this.tickets.delete(call)
     if (ticket.reservation !== undefined) this.account!.settle(ticket.reservation, charged)
@@ -263,6 +295,8 @@ export class Admission {
   /** All essential requests, and all others. */
   private readonly queues = [new Queue(), new Queue()] as const
   private readonly granted = new Map<Ticket, Amounts | undefined>()
+  /** The queued calls that need an own permit, inside calls that keep one. */
+  private readonly nested = new Set<Ticket>()
   private fresh: Array<Ticket> = []
   private waiting = 0
   private order = 0
@@ -278,6 +312,10 @@ export class Admission {
 
   isLimited(spec: CallSpec, pools: ReadonlyArray<Pool>): boolean {
     return this.permitsOf(spec).length > 0 || (pools.length > 0 && isPooled(spec))
+  }
+
+  ownPermitOf({ tool }: CallSpec): string | undefined {
+    return tool.tools !== undefined && this.limits.has(toolPermit(tool.name)) ? toolPermit(tool.name) : undefined
   }
 
   hasLimitOn(resource: string): boolean {
@@ -301,6 +339,8 @@ export class Admission {
     ticket.need.queue.add(ticket)
     this.queues[ticket.need.isEssential ? 0 : 1].add(ticket)
     this.fresh.push(ticket)
+    if (ticket.ownPermit !== undefined && !ticket.isKeeping && ticket.member.keepersAround.length > 0)
+      this.nested.add(ticket)
   }
 
   /**
@@ -308,6 +348,7 @@ export class Admission {
    * first").
    */
   serve(now: number): Refusal | undefined {
+    if (this.nested.size > 0) this.endDeadlocks()
     for (const ticket of this.servable()) {
       this.free(ticket)
       // reserve first, so that a refused attempt takes no permit ("All or nothing")
@@ -349,6 +390,21 @@ export class Admission {
     return grants
   }
 
+  private endDeadlocks(): void {
+    const waiting = [...this.nested].filter((ticket) => this.waitsForHosts(ticket))
+    const holders = new Map(waiting.map((ticket) => [ticket, ticket.member.keepersAround]))
+    const ticket = findDeadlocked(holders, (permit) => this.taken.get(permit) ?? 0)
+    if (ticket === undefined) return
+    this.free(ticket)
+    this.keep(ticket)
+    this.enqueue(ticket)
+    this.endDeadlocks()
+  }
+
+  private waitsForHosts({ isKeeping, ownPermit }: Ticket): boolean {
+    return ownPermit !== undefined && !isKeeping && this.left(ownPermit) <= 0
+  }
+
   private refuse({ member, spec }: Ticket, shortage: Shortage | undefined): Refusal {
     member.end(spec.index)
     return { member, call: spec.index, shortage, waiting: this.waiting }
@@ -376,10 +432,11 @@ export class Admission {
     return effect !== "none" || this.limits.has(name) ? [...names, name] : names
   }
 
-  private needOf({ member: { pools }, spec }: Ticket): Need {
+  private needOf({ isKeeping, member: { pools }, ownPermit, spec }: Ticket): Need {
     const { isEssential } = spec
     const pool = isPooled(spec) ? pools.at(-1) : undefined
-    const permits = pool !== undefined ? [...this.permitsOf(spec), ...pools] : this.permitsOf(spec)
+    const named = isKeeping ? this.permitsOf(spec).filter((name) => name !== ownPermit) : this.permitsOf(spec)
+    const permits = pool !== undefined ? [...named, ...pools] : named
     const key = JSON.stringify([isEssential, ...permits.map((one) => (typeof one === "string" ? one : [one.name]))])
     let needs = this.needs.get(pool)
     if (needs === undefined) this.needs.set(pool, (needs = new Map()))
@@ -401,7 +458,19 @@ export class Admission {
     else this.taken.set(permit, taken)
   }
 
-  /** Gives permits back, or leaves the queue. */
+  keep(ticket: Ticket): void {
+    if (ticket.ownPermit === undefined || ticket.isKeeping) return
+    ticket.isKeeping = true
+    this.count(ticket.ownPermit, 1)
+  }
+
+  freeAll(ticket: Ticket): void {
+    this.free(ticket)
+    if (ticket.isKeeping) this.count(ticket.ownPermit!, -1)
+    ticket.isKeeping = false
+  }
+
+  /** Gives back the permits that it does not keep, or leaves the queue. */
   free(ticket: Ticket): void {
     const { need, phase } = ticket
     ticket.phase = "paused"
@@ -412,6 +481,7 @@ export class Admission {
       for (const permit of need!.permits) this.count(permit, -1)
       this.granted.delete(ticket)
     } else if (phase === "queued") {
+      this.nested.delete(ticket)
       // drop empty queues, because calls may name any number of resources
       const { key, pool, queue } = need!
       const needs = this.needs.get(pool)!
@@ -434,7 +504,9 @@ export class Admission {
       }
       if (this.first?.ticket !== first) this.first = { ticket: first, waitsFor: full, hasMissed: false }
       else if (this.left(this.first.waitsFor) > 0) Object.assign(this.first, { waitsFor: full, hasMissed: true })
-      return yield* this.overtaking(this.first.hasMissed ? first.need!.permits : none)
+      // the hosts that it waits for may need any permit to end
+      const setsAside = this.first.hasMissed && !this.waitsForHosts(first)
+      return yield* this.overtaking(setsAside ? first.need!.permits : none)
     }
   }
 
@@ -465,6 +537,8 @@ const isBefore = (a: Ticket, b: Ticket): boolean =>
 const makeTicket = (member: Member, spec: CallSpec, reservation: Amounts | undefined): Ticket => ({
   ...{ member, spec, reservation, phase: "paused", need: undefined, order: 0 },
   ...{
+    ownPermit: member.admission.ownPermitOf(spec),
+    isKeeping: false,
     owed: undefined,
     inside: undefined,
     hasBegun: false,

@@ -173,7 +173,7 @@ type Fields = {
  * | `fanout.resumed` | another process, or a later run of the program, continues the fan-out. An attempt that had not ended by then gets no `attempt.ended`. `contracts` is present if a deployment has changed them. A child run names its `tools` by path |
  * | `fanout.abandoned` | the owner has left. Nobody gets the result, so every `atomic` is undone |
  * | `fanout.discarded` | the atomic scope around the fan-out has failed, so its effects are undone. Comes after `fanout.closed` |
- * | `call.queued` | the call waits for a permit |
+ * | `call.queued` | the call waits for a permit, or its attempt for a rate limit |
  * | `attempt.started` | the handler is about to start |
  * | `attempt.refused` | the attempt did not start |
  * | `attempt.ended` | the attempt has ended, including its cleanup |

@@ -96,7 +96,7 @@ export class Timeouts {
   /** Progress, and activity in child runs, postpone this. */
   silentAt: number
   readonly totalAt: number
-  /** Set while the attempt waits only for people. */
+  /** Set while the attempt waits only for people, or is parked. */
   pausedAt: number | undefined
 
   constructor(silentAt: number, totalAt: number) {
@@ -146,6 +146,8 @@ export class Attempt {
   guards = 0
   /** Whether the tool's own code has begun. It may later wait in the guard of another tool that it calls directly. */
   hasReached = false
+  /** Present while a guard waits for a rate limit, and then for the permits of the attempt. */
+  parked: { onPermits?: () => void } | undefined
   /** When a stopped or answered attempt must have ended, and how to kill it. */
   bound: { at: number; kill: (() => void) | undefined } | undefined
   /** Absent until the handler first waits, and after a timeout has elapsed. */

@@ -394,7 +394,10 @@ export class LiveRun {
     const isStored = engine.storage?.past.of(run.opening.place) !== undefined
     // an approver's edit may give a call a resource
     const mayBeEdited = run.opening.approvals.size > 0 || context.mayBeRuled
-    this.member = context.isLimited || isStored || mayBeEdited ? new Member(context, this) : undefined
+    this.member =
+      context.isLimited || isStored || mayBeEdited
+        ? new Member(context, this, caller && { member: caller.live.member, call: caller.own.spec.index })
+        : undefined
     this.bounds = { drain: context.limits.drain, undo: context.limits.undo, undoBy: Infinity }
   }
 

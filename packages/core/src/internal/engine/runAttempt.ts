@@ -34,6 +34,7 @@ import { closeByLateEnd, whenMayStart } from "./lateWork.ts"
 import type { Caller, LiveRun } from "./liveRun.ts"
 import { servicesFor } from "./questions/authorize.ts"
 import { afterOvertime, timeBefore, timeToUndo } from "./undo/overtime.ts"
+import { makeParking } from "./parking.ts"
 import { isPause } from "./places.ts"
 import { ask } from "./questions/questions.ts"
 import {
@@ -83,7 +84,7 @@ export const start = (live: LiveRun, index: number): void => {
 }
 
 const observe = (live: LiveRun, attempt: Attempt, fiber: Fiber.Fiber<unknown, unknown>): void => {
-  startTimeouts(live, attempt, isWaiting(live, attempt.spec.index))
+  startTimeouts(live, attempt, attempt.parked !== undefined || isWaiting(live, attempt.spec.index))
   fiber.addObserver((exit) => {
     ended(live, attempt, exit)
   })
@@ -601,6 +602,10 @@ class InHandler implements Caller {
 
   reach(): void {
     this.own.hasReached = true
+  }
+
+  parking(keepsPermits: boolean): ReturnType<Caller["parking"]> {
+    return this.own.hasReached ? undefined : makeParking(this.live, this.own, keepsPermits)
   }
 
   mayPass(): boolean {

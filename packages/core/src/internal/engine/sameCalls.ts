@@ -80,10 +80,17 @@ export const leaveTurn = (call: CallFacts): void => {
   turns.delete(call)
 }
 
-/** Whether a call waits for a person, or its retry needs a place that only waiting calls hold. */
-const isStalled = ({ call, live: { run } }: Turn): boolean =>
-  Decision.phase(run.core, call.spec.index) === "waiting" ||
-  (call.attempts > 0 && !call.isRunning && (run.checking?.size ?? 0) >= run.opening.concurrency)
+/** Whether a call waits for a person, or needs a place again that only waiting calls, such as `waiter`, may hold. */
+const isStalled = ({ call, live }: Turn, waiter: LiveRun): boolean => {
+  const { checking, core, opening } = live.run
+  if (Decision.phase(core, call.spec.index) === "waiting") return true
+  const isParked = live.attempts[call.spec.index]?.parked !== undefined
+  if (isParked && isInside(waiter, live) && Decision.live(core) >= opening.concurrency) return true
+  return (isParked || (call.attempts > 0 && !call.isRunning)) && (checking?.size ?? 0) >= opening.concurrency
+}
+
+const isInside = ({ caller }: LiveRun, outer: LiveRun): boolean =>
+  caller !== undefined && (caller.live === outer || isInside(caller.live, outer))
 
 /** Waits for the turn of a call. Returns the call before it if that may never end ("No wait without an end"). */
 export const awaitTurn = Effect.fnUntraced(function* (
@@ -93,7 +100,7 @@ export const awaitTurn = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Turn | undefined> {
   for (;;) {
     const first = takeTurn(live, call, subject)
-    if (first === undefined || isStalled(first)) return first
+    if (first === undefined || isStalled(first, live)) return first
     yield* (first.changed ??= Latch.makeUnsafe()).await
     // a background call has a memory of its own, and the log may not have its end yet
     const { memory } = live.context.watch!.root

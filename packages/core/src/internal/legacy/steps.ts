@@ -18,14 +18,15 @@ const endOfInstant = -1
 
 export const stepTypes = [
   ...["ended", "leftBehind", "gaveUp", "undone", "asks", "answered", "yields"],
-  ...["retryDue", "timeout", "grace", "stagger", "deadline", "stop", "abandoned"]
+  ...["retryDue", "timeout", "grace", "stagger", "deadline", "stop", "abandoned"],
+  ...["parks", "parksWithCost", "unparks"]
 ]
 export const results = [undefined, "success", "failure", "retry"]
 export const acts = [undefined, "no", "undoable", "stuck"]
 
 export const keepSteps = (steps: Steps, events: ReadonlyArray<Step>): void => {
   for (const { acted, node, result, type } of events)
-    steps.push(node * 256 + stepTypes.indexOf(type) * 16 + results.indexOf(result) * 4 + acts.indexOf(acted))
+    steps.push(node * 512 + stepTypes.indexOf(type) * 16 + results.indexOf(result) * 4 + acts.indexOf(acted))
   steps.push(endOfInstant)
 }
 
@@ -37,7 +38,7 @@ export const instantsOf = (steps: Steps): Array<Array<Step>> => {
       continue
     }
     const [result, acted] = [results[(code >> 2) & 3], acts[code & 3]]
-    const step = { type: stepTypes[(code >> 4) & 15]!, node: Math.floor(code / 256) }
+    const step = { type: stepTypes[(code >> 4) & 31]!, node: Math.floor(code / 512) }
     instants.at(-1)!.push({ ...step, ...(result && { result }), ...(acted && { acted }) })
   }
   return instants.slice(0, -1)

@@ -138,6 +138,8 @@ export type Event =
   | { readonly type: "undone"; readonly node: number; readonly result: "success" | "failure" }
   /** `asks`: a call releases its permit to wait for people. `answered`: the call needs a permit again. */
   | { readonly type: "asks" | "answered"; readonly node: number }
+  /** An attempt returns to the queue to wait for a rate limit, or needs its permit again. `parksWithCost`: it has reserved part of a budget. */
+  | { readonly type: "parks" | "parksWithCost" | "unparks"; readonly node: number }
   /** A handler has begun a child run, and gives up its place on its resource. */
   | { readonly type: "yields"; readonly node: number }
   /**
@@ -235,6 +237,8 @@ export type CallNote =
   | { readonly type: "strayed"; readonly node: number; readonly isUndo?: true }
   /** The session was handed over before the handler of this attempt began. */
   | { readonly type: "notBegun"; readonly node: number }
+  /** An attempt that was parked may now reach its tool. */
+  | { readonly type: "proceeds"; readonly node: number }
 
 /** An atomic scope around the run has failed. `depth` counts the scopes from the outermost one, which is 1. */
 export interface Discarded {

@@ -309,6 +309,10 @@ export class CallFacts {
         this.tables.unended.add(this.attempts)
         this.writable.leftBehind = true
         return
+      case "proceeds":
+        this.writable.orphan = undefined
+        this.tables.notBegun.delete(this.attempts)
+        break
       case "notBegun":
         this.writable.orphan = "notBegun"
         this.tables.notBegun.add(this.attempts)

@@ -22,6 +22,7 @@ import type { Discarded, Event, Instant, Note, Over } from "./event.ts"
 import { Agreements, type CallFacts, Calls, Commands, type Due, type Screen, type Trace } from "./facts.ts"
 import { Lines } from "./lines.ts"
 import { stopReason } from "./outcomeRules.ts"
+import { isParking, Parked, type Parking } from "./parked.ts"
 import { agree } from "./values.ts"
 import { servedBy } from "../tool/served.ts"
 
@@ -33,6 +34,9 @@ export class Run {
   /** Absent if no two calls can conflict on a resource. */
   readonly lines: Lines | undefined
   private readonly approveFirst: ApproveFirst | undefined
+  /** Absent until an attempt waits for a rate limit. It then becomes the `holds` of `program`. */
+  private parked: Parked | undefined
+  private readonly program: Decision.Program & { holds: Decision.Holds | undefined }
   /** The prompts of the approvals that were added after a restart, by call. */
   private readonly addedApprovals = new Map<number, string>()
   private cleared: Set<number> | undefined
@@ -93,7 +97,8 @@ export class Run {
       )
     this.approveFirst = opening.approveFirst && new ApproveFirst()
     const holds = this.approveFirst?.over(this.holds(), (call) => this.calls.get(call)!) ?? this.holds()
-    this.core = Decision.make({ nodes, concurrency: opening.concurrency, agrees: this.agrees, holds })
+    this.program = { nodes, concurrency: opening.concurrency, agrees: this.agrees, holds }
+    this.core = Decision.make(this.program)
     this.calls = new Calls(compiled)
   }
 
@@ -152,13 +157,14 @@ export class Run {
     const decisive = answers.length === 0 ? (events as Array<Decisive>) : events.filter(isDecisive)
     Decision.sortEvents(decisive)
     const deciding = this.opening.rules === 1 ? decisive : outermostDeadlines(decisive, this.compiled, this.due)
+    const moves = answers.filter(isMove)
+    const requeued = moves.length === 0 ? undefined : moves.filter(isParking).flatMap((move) => this.park(move))
     for (const event of decisive) this.record(event)
-    const yielded = answers.filter(({ type }) => type === "yields")
-    for (const { node } of yielded) this.lines!.leave(node)
+    for (const { node, type } of moves) if (type === "yields") this.lines!.leave(node)
     // an empty tick starts the calls that did not fit into the previous one
-    if (decisive.length > 0 || answers.length === 0 || yielded.length > 0) {
-      if (this.steps !== undefined) keepSteps(this.steps, yielded.length === 0 ? deciding : [...deciding, ...yielded])
-      Decision.step(this.core, deciding, this.listener)
+    if (decisive.length > 0 || answers.length === 0 || moves.length > 0) {
+      if (this.steps !== undefined) keepSteps(this.steps, moves.length === 0 ? deciding : [...deciding, ...moves])
+      Decision.step(this.core, requeued === undefined ? deciding : [...deciding, ...requeued], this.listener)
     }
     // last, because a call that was stopped in this instant does not start
     for (const answer of answers) {
@@ -167,7 +173,7 @@ export class Run {
         this.arm("retryDue", node, answer.delay)
         continue
       }
-      if (answer.type === "yields" || Decision.phase(this.core, node) !== "running") continue
+      if (isMove(answer) || Decision.phase(this.core, node) !== "running") continue
       if (answer.type === "passed") this.pass(node)
       else if (this.calls.get(node)!.isRunning) commands.resumes.push(node)
       else this.begin(node, answer.reserved)
@@ -176,6 +182,25 @@ export class Run {
     events.length = 0
     for (const event of decisive) events.push(event)
     for (const event of answers) events.push(event)
+  }
+
+  /** Returns the events by which the decision core takes the permit back. */
+  private park({ node, type }: Parking): ReadonlyArray<Decisive> {
+    const { calls, program } = this
+    const parked = (this.parked ??= new Parked(calls, program.concurrency, program.holds))
+    program.holds = parked
+    if (type === "unparks") {
+      parked.release(node)
+      return []
+    }
+    parked.add(node, type === "parksWithCost")
+    const call = calls.get(node)!
+    // recovery must still examine the effects of an earlier attempt
+    if (call.effects.length === 0) call.note({ type: "notBegun", node })
+    return [
+      { type: "asks", node },
+      { type: "answered", node }
+    ]
   }
 
   /** Applies a note, and returns the calls that settle as a result. */
@@ -423,6 +448,7 @@ export class Run {
       (this.passing ??= new Map()).set(node, true)
     if (this.checking?.delete(node) === true) this.approveFirst?.expect(node)
     this.approveFirst?.asks(node)
+    this.parked?.remove(node)
     this.screen?.paused?.(this.calls.get(node)!)
   }
 
@@ -438,6 +464,7 @@ export class Run {
   private recordOver(event: Over): void {
     const call = this.calls.get(event.node)!
     call.endAttempt(event)
+    this.parked?.remove(event.node)
     if (call.history.own.length > 0 || event.fates !== undefined) call.writable.endedAt = this.now.time
     if (event.type === "leftBehind") this.leftBehind.add(call)
     this.isDrained &&= event.type !== "leftBehind"
@@ -520,9 +547,11 @@ export class Run {
 }
 
 /** Answers from admission, a check or a retry schedule, and places that were given up. They bypass the decision core. */
-type Answer = Extract<Event, { readonly type: "granted" | "passed" | "backoff" | "yields" }>
+type Answer = Extract<Event, { readonly type: "granted" | "passed" | "backoff" }> | Move
+type Move = Extract<Event, { readonly type: "yields" }> | Parking
 type Decisive = Exclude<Event, Answer>
 
 const isAnswer = (event: Event): event is Answer =>
-  event.type === "granted" || event.type === "passed" || event.type === "backoff" || event.type === "yields"
+  event.type === "granted" || event.type === "passed" || event.type === "backoff" || isMove(event)
+const isMove = (event: Event): event is Move => event.type === "yields" || isParking(event)
 const isDecisive = (event: Event): event is Decisive => !isAnswer(event)

@@ -16,6 +16,7 @@ import { CallError, type Denied, NotReached, Threw } from "../../CallError.ts"
 import type { Done } from "../../Contract.ts"
 import type { StopReason } from "../../Format.ts"
 import type { AnySchema } from "../data/codec.ts"
+import { holdsNothing, type Parking } from "./parking.ts"
 import { asHandler } from "./regions.ts"
 
 /**
@@ -88,6 +89,10 @@ export interface Running extends Attempt {
   guards: number
   /** Records that the tool's own code begins, behind all its guards. */
   readonly reach: () => void
+  /** Whether the attempt has passed a guard that may hold something. */
+  mayHoldGuard?: boolean
+  /** Absent once the tool's own code has begun, which may be busy beside the guard of another tool. */
+  readonly parking: (keepsPermits: boolean) => Parking | undefined
   /** Whether a log stores this attempt. */
   readonly isStored: boolean
   /** Whether the fence is still open. */
@@ -129,6 +134,15 @@ export const withDefaults = (defaults: Services): ((own: Services) => Services) 
 
 // ---- guards
 
+/** In a guard: how its attempt waits. Outside the guards of an attempt, there is nothing to give back. */
+export const currentParking: Effect.Effect<Parking> = Effect.withFiber((fiber) => {
+  const attempt = runningOf(fiber)
+  const parking = attempt?.parking(attempt.mayHoldGuard === true)
+  return Effect.succeed(
+    parking ?? { attempt: {}, run: {}, permits: "", concurrency: 1, park: Effect.void, unpark: () => Effect.void }
+  )
+})
+
 type AnyEffect = Effect.Effect<unknown, unknown, unknown>
 
 /** A function that runs a tool. `isGuard`: it first runs a guard. */
@@ -160,6 +174,7 @@ const behind =
           if (attempt !== undefined && !attempt.mayPass()) return Effect.interrupt
           leave()
           isReached = true
+          if (attempt !== undefined && !holdsNothing(guard)) attempt.mayHoldGuard = true
           if (handle.isGuard !== true) attempt?.reach()
           try {
             return restore(asHandler(handle(params)))

@@ -1,19 +1,18 @@
 /**
  * Attempts that wait for a token. Each store and limit has one queue, served in order of arrival. Only the first attempt in the queue asks the
  * store, so an attempt that leaves the queue uses up no token.
+ *
+ * - **Permits first.** An attempt waits without its permits, and takes its token only when it has them again. Tokens that
+ *   were taken earlier would reach the service together.
  */
 import { CallError } from "@toolscope/core"
+import type { Parking } from "@toolscope/core/internal/shared/limits"
 import * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import * as Semaphore from "effect/Semaphore"
 import { perStore } from "./own.ts"
 import { counterOf, type Limit, type Store, take } from "./rateLimiter.ts"
-
-interface Line {
-  readonly first: Semaphore.Semaphore
-  length: number
-}
+import { Line, type Waiter } from "./waiters.ts"
 
 export interface Patience {
   readonly onExceeded: "delay" | "fail"
@@ -28,42 +27,58 @@ type Waiting = Effect.Effect<void, CallError.NotReached>
 
 const linesOf = perStore((_: Store) => new Map<string, Line>())
 
-const refuse = (why: string, retryAfterMillis?: number): Waiting =>
+const refuse = (why: string, retryAfterMillis?: number): Effect.Effect<never, CallError.NotReached> =>
   Effect.fail(new CallError.NotReached({ why, ...(retryAfterMillis === undefined ? {} : { retryAfterMillis }) }))
 
 /** Takes a token. Waits for it if `onExceeded` is `"delay"`. */
-export const token = (store: Store, limit: Limit, patience: Patience): Waiting => {
+export const token = (store: Store, limit: Limit, patience: Patience, parking: Parking): Waiting => {
   const { maxWait, onExceeded, onStoreError } = patience
   const [name, counter] = [nameOf(limit), counterOf(limit)]
 
-  const askUntil = (until: number): Waiting =>
-    Effect.flatMap(take(store, limit), (answer) => {
-      if (answer._tag === "taken") return Effect.void
-      if (answer._tag === "broken") {
-        return onStoreError === "allow" ? Effect.void : refuse(`the store of ${name} cannot be used: ${answer.detail}`)
-      }
-      const { millis } = answer
-      return Effect.flatMap(Clock.currentTimeMillis, (now) =>
-        now + millis > until
-          ? refuse(`${name} is used up`, millis)
-          : Effect.andThen(Effect.sleep(millis), askUntil(until))
-      )
-    })
+  /** Returns the milliseconds until a token is due, or 0 if the attempt may pass. */
+  const ask = Effect.flatMap(take(store, limit), (answer): Effect.Effect<number, CallError.NotReached> => {
+    if (answer._tag === "exceeded") return Effect.succeed(answer.millis)
+    if (answer._tag === "taken" || onStoreError === "allow") return Effect.succeed(0)
+    return refuse(`the store of ${name} cannot be used: ${answer.detail}`)
+  })
+  const usedUp = (millis: number) => refuse(`${name} is used up`, millis)
+  if (onExceeded === "fail") return Effect.flatMap(ask, (millis) => (millis === 0 ? Effect.void : usedUp(millis)))
 
-  if (onExceeded === "fail") return askUntil(-Infinity)
-  const inTurn = Effect.suspend((): Waiting => {
+  const waitIn = Effect.fnUntraced(function* (line: Line, waiter: Waiter) {
+    const until = (yield* Clock.currentTimeMillis) + maxWait
+    for (;;) {
+      const now = yield* Clock.currentTimeMillis
+      const { dueAt } = line
+      if (line.first !== waiter) {
+        waiter.changed.closeUnsafe()
+        if (dueAt !== undefined) yield* parking.park
+        yield* waiter.changed.await
+        // the attempt before this one reaches its tool first, and a long line needs no deep stack
+        yield* Effect.yieldNow
+      } else if (dueAt !== undefined && dueAt > now) {
+        if (dueAt > until) return yield* usedUp(dueAt - now)
+        yield* parking.park
+        yield* Effect.sleep(dueAt - now)
+      } else {
+        yield* parking.unpark(() => line.delay(waiter))
+        const millis = yield* ask
+        if (millis === 0) return
+        line.postpone(waiter, (yield* Clock.currentTimeMillis) + millis)
+      }
+    }
+  })
+
+  const inTurn = Effect.uninterruptibleMask((restore): Waiting => {
     const lines = linesOf(store)
-    const line = lines.get(counter) ?? { first: Semaphore.makeUnsafe(1), length: 0 }
-    if (line.length >= patience.waiting) return refuse(`${line.length} attempts already wait for ${name}`)
+    const line = lines.get(counter) ?? new Line()
+    const waiter = line.join(parking, patience.waiting)
+    if (waiter === undefined) return refuse(`${line.length} attempts already wait for ${name}`)
     lines.set(counter, line)
-    line.length++
-    const turn = Effect.flatMap(Clock.currentTimeMillis, (now) => line.first.withPermits(1)(askUntil(now + maxWait)))
-    return Effect.ensuring(
-      turn,
-      Effect.sync(() => {
-        if (--line.length === 0) lines.delete(counter)
-      })
-    )
+    const leave = Effect.sync(() => {
+      line.leave(waiter)
+      if (line.length === 0) lines.delete(counter)
+    })
+    return Effect.ensuring(restore(waitIn(line, waiter)), leave)
   })
   return maxWait === Infinity
     ? inTurn

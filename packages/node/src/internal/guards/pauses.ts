@@ -2,9 +2,11 @@
  * The pauses that services ask for. All attempts of a limit respect them, whatever session or request they belong to.
  */
 import { CallError } from "@toolscope/core"
+import type { Parking } from "@toolscope/core/internal/shared/limits"
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
+import { constVoid } from "effect/Function"
 import * as Random from "effect/Random"
 import { perStore } from "./own.ts"
 
@@ -18,6 +20,7 @@ const pausesOf = perStore((_: Clock.Clock) => new Map<string, number>())
 export const respectingPauses = <A, E, R>(
   key: string,
   longest: number,
+  parking: Parking,
   inTurn: Effect.Effect<void, CallError.NotReached>,
   reach: Effect.Effect<A, E, R>
 ): Effect.Effect<A, E | CallError.NotReached, R> =>
@@ -36,7 +39,7 @@ export const respectingPauses = <A, E, R>(
           new CallError.NotReached({ why: `the service of ${key} asked for a pause`, retryAfterMillis: millis })
         )
       const wait = Effect.flatMap(Random.next, (random) => Effect.sleep(Math.ceil(millis * (1 + random / 4))))
-      return Effect.andThen(wait, pause)
+      return parking.park.pipe(Effect.andThen(wait), Effect.andThen(parking.unpark(constVoid)), Effect.andThen(pause))
     })
     // a pause may begin while the attempt waits for its turn
     const admitted: Effect.Effect<void, CallError.NotReached> = Effect.andThen(

@@ -406,7 +406,8 @@ export const concurrency = law(
         case "attempt.ended":
         case "attempt.refused":
         case "attempt.leftBehind":
-        // an attempt that waits for a person holds no permit, and neither do its callers; the journal does not say when they get one again
+        case "call.queued":
+        // an attempt that is queued again or waits for a person holds no permit, and neither do its callers; the journal does not say when they get one again
         case "question.asked":
           running.delete(`${event.attempt} ${event.call}`)
       }
@@ -445,8 +446,16 @@ export const inOrder = law(
         [...call.events, ...call.inside].some(
           ({ type }, i, all) => type === "question.asked" && isEarlier(run, all[i]!, event)
         )
+      // so does one that waits for a rate limit
+      const isRunning = (event: (typeof queued)[number]) =>
+        call.attempts.some((attempt) => {
+          const [started, over] = [attempt.started[0], overOf(attempt)]
+          if (attempt.number !== event.attempt || started === undefined) return false
+          return isEarlier(run, started, event) && (over === undefined || isEarlier(run, event, over))
+        })
       const twice = queued.filter(
-        (event, i) => queued.findIndex(({ attempt }) => attempt === event.attempt) !== i && !hasAsked(event)
+        (event, i) =>
+          queued.findIndex(({ attempt }) => attempt === event.attempt) !== i && !hasAsked(event) && !isRunning(event)
       )
       if (twice.length > 0) complain(`attempt ${twice[0]!.attempt} of ${call.id} was queued twice`, queued)
       let last: AttemptTrace | undefined

@@ -14,7 +14,7 @@ export const checkPermits = (session: Session, complain: Complain): void => {
     checkPermit(session, `attempts at ${name}`, limit, ({ contract }) => contract?.resource === name, complain)
 }
 
-/** An attempt holds no permit while it waits for a child run or for a person, or pauses. */
+/** An attempt holds no permit while it waits for a child run, a person or a rate limit, or pauses. */
 const checkPermit = (
   session: Session,
   what: string,
@@ -34,6 +34,7 @@ const checkPermit = (
       case "attempt.ended":
       case "attempt.refused":
       case "attempt.leftBehind":
+      case "call.queued":
         running.delete(idOf(session, event))
         break
       case "fanout.opened":

@@ -5,7 +5,8 @@
  * timeouts pause. Replies, and the events of its child runs, are then held until it has permits again.
  *
  * While a child run is busy, its caller keeps the permit of its own run, so `concurrency` still limits the callers. It
- * releases the permits of the session, so a tree of runs never waits for itself.
+ * releases the permits of the session, so a tree of runs never waits for itself. Only a tool made of tools keeps one, that
+ * of `limits.tools`.
  *
  * - **Waiting costs no permit.** An attempt receives each answer once it has permits again.
  */
@@ -59,7 +60,7 @@ const rest = (live: LiveRun, node: number): void => {
   waits.state = "waiting"
   const attempt = runningAttempt(live, node)
   if (attempt !== undefined) {
-    if (attempt.timeouts !== undefined) attempt.timeouts.pausedAt ??= live.engine.running()
+    pauseTimeouts(live, attempt)
     live.member?.pause(node)
   }
   live.push({ type: "asks", node })
@@ -80,7 +81,12 @@ const comeBack = (live: LiveRun, node: number): void => {
 export const resume = (live: LiveRun, node: number): void => {
   const waits = live.waits.get(node)
   const attempt = runningAttempt(live, node)
+  if (attempt?.parked?.onPermits !== undefined) return attempt.parked.onPermits()
   if (waits === undefined || attempt === undefined) return
+  if (!live.isAlone(attempt)) {
+    if (live.member?.lacksOwnPermit(node) === true) return requestPermits(live, live.callOf(attempt))
+    live.member?.host(node)
+  }
   resumeTimeouts(live, attempt)
   waits.state = "no"
   release(live, node)
@@ -136,6 +142,17 @@ export const restartTimeouts = (live: LiveRun, attempt: Attempt): void => {
   startTimeouts(live, attempt, false)
 }
 
+export const pauseTimeouts = (live: LiveRun, { timeouts }: Attempt): void => {
+  if (timeouts !== undefined) timeouts.pausedAt ??= live.engine.running()
+}
+
+/** Ends the pause of a parked attempt. A timeout that elapsed in the instant of its parking was ignored, and starts again. */
+export const continueTimeouts = (live: LiveRun, attempt: Attempt): void => {
+  if (attempt.timeouts === undefined) startTimeouts(live, attempt, false)
+  else resumeTimeouts(live, attempt)
+  showLife(live, attempt)
+}
+
 const resumeTimeouts = (live: LiveRun, attempt: Attempt): void => {
   const { timeouts } = attempt
   // the attempt has waited only for permits
@@ -166,9 +183,9 @@ const watch = (live: LiveRun, attempt: Attempt, timeouts: Timeouts): void => {
   })
 }
 
-/** Whether only pauses and permits hold up an attempt: its own, or those of the calls in its child runs. That is not its fault. */
+/** Whether only pauses, rate limits and permits hold up an attempt: its own, or those of the calls in its child runs. That is not its fault. */
 const lacksPermits = (live: LiveRun, attempt: Attempt): boolean => {
-  if (live.member?.isQueued(attempt.spec.index) === true) return true
+  if (attempt.parked !== undefined || live.member?.isQueued(attempt.spec.index) === true) return true
   const calls = [...live.childrenOf(attempt)].flatMap((child) =>
     child.run.compiled.calls().flatMap(({ index }) => {
       if (isPause(child.run.opening)) return [true]
@@ -236,7 +253,7 @@ export const stopChildren = (live: LiveRun, attempt: Attempt): void => {
 export const childHasBegun = (live: LiveRun, { spec: { index } }: Attempt): void => {
   if (live.run.lines?.isAtFront(index) === true) live.push({ type: "yields", node: index })
   // a handler that was queued for that permit continues in the next tick, before the child run can close
-  if (live.member?.pause(index) === true) live.push({ type: "granted", node: index })
+  if (live.member?.host(index) === true) live.push({ type: "granted", node: index })
   // a handler that has asked a question is busy again, and must not be suspended
   else comeBack(live, index)
 }

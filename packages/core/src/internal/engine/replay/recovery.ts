@@ -239,7 +239,8 @@ const notes = new Set<string>([
   "cleared",
   "repeat",
   "contractsChanged",
-  "notBegun"
+  "notBegun",
+  "proceeds"
 ] satisfies ReadonlyArray<Note["type"]>)
 
 const isNote = (event: Event | Note): event is Note => notes.has(event.type)

@@ -1,0 +1,37 @@
+/**
+ * With `closingAnswer`, an agent keeps one call of its budget for that answer, from its tools and from other agents.
+ *
+ * A replay may see other amounts than the first run. So this changes only the request to the model, and neither the
+ * conversation nor how an answer is read.
+ */
+import type { Session } from "@toolscope/core"
+import { accountOf } from "@toolscope/core/internal/shared/agents"
+import * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
+
+/** A turn with calls needs the model, a tool, and the model again. */
+const callsOfTurn = 3
+
+export const budgetNote =
+  "Your budget allows no more calls. Answer now with what you have, and do not hide what remains undone."
+
+/** Call the result just before each call of the model. It says whether the model must answer now. */
+export const keepClosingCall = Effect.fnUntraced(function* (
+  session: Session.Session
+): Effect.fn.Return<() => boolean, never, Scope.Scope> {
+  const account = accountOf(session)
+  let isKept = false
+  const release = (): void => {
+    if (isKept) account?.keepCalls(-1)
+    isKept = false
+  }
+  yield* Effect.addFinalizer(() => Effect.sync(release))
+  return () => {
+    release()
+    const { limit = Infinity, used = 0 } = session.usage()["cohorts"] ?? {}
+    const left = Math.min(account?.callsLeft ?? Infinity, limit - used)
+    isKept = left > 1
+    if (isKept) account?.keepCalls(1)
+    return left < callsOfTurn
+  }
+})

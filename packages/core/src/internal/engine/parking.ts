@@ -1,0 +1,74 @@
+/**
+ * Returns an attempt to the queue while its guard waits for a rate limit, and brings it back.
+ *
+ * - **Parked is not begun.** The log knows that a parked attempt has done nothing, so a crash leaves no doubt. It learns
+ *   the opposite before the attempt can reach its tool ("Stored first").
+ */
+import * as Effect from "effect/Effect"
+import * as Contract from "../../Contract.ts"
+import type { Parking } from "../tool/parking.ts"
+import type { Attempt } from "./attempt.ts"
+import type { LiveRun } from "./liveRun.ts"
+import { whenMayStart } from "./lateWork.ts"
+import { continueTimeouts, pauseTimeouts } from "./questions/waiting.ts"
+
+/** A write to the log that takes more milliseconds than this counts as a delay. */
+const slowWrite = 100
+
+export const makeParking = (live: LiveRun, attempt: Attempt, keepsPermits: boolean): Parking => {
+  const { terms, tool } = attempt.spec
+  const isLimited = terms.resource !== undefined && live.context.admission.hasLimitOn(terms.resource)
+  return {
+    attempt,
+    run: keepsPermits ? attempt : live,
+    permits: JSON.stringify([tool.name, isLimited && terms.resource]),
+    concurrency: live.run.opening.concurrency,
+    park: Effect.sync(() => park(live, attempt, keepsPermits)),
+    unpark: (onDelay) =>
+      Effect.suspend(() => {
+        if (attempt.parked === undefined) return Effect.void
+        return Effect.map(keepsPermits ? Effect.void : comeBack(live, attempt, onDelay), () => {
+          attempt.parked = undefined
+          continueTimeouts(live, attempt)
+        })
+      })
+  }
+}
+
+const park = (live: LiveRun, attempt: Attempt, keepsPermits: boolean): void => {
+  if (attempt.parked !== undefined) return
+  const { account, headStart } = live.context
+  const { index: node, terms } = attempt.spec
+  attempt.parked = {}
+  pauseTimeouts(live, attempt)
+  headStart?.giveUp("waits for a rate limit")
+  if (keepsPermits) return
+  live.member?.pause(node)
+  live.push({ type: account?.limitsAnyOf(terms.cost) === true ? "parksWithCost" : "parks", node })
+}
+
+const comeBack = Effect.fnUntraced(function* (live: LiveRun, attempt: Attempt, onDelay: () => void) {
+  const { engine } = live
+  const { contract, index: node } = attempt.spec
+  const parked = attempt.parked!
+  let isDelayed = false
+  const reportDelay = (): void => {
+    if (isDelayed || attempt.parked !== parked || attempt.isOver) return
+    isDelayed = true
+    onDelay()
+  }
+  yield* Effect.callback<void>((resume) => {
+    let hasPermits = false
+    parked.onPermits = () => {
+      hasPermits = true
+      resume(Effect.void)
+    }
+    live.push({ type: "unparks", node })
+    engine.later(() => (hasPermits ? undefined : reportDelay()))
+  })
+  if (live.isPutOff(attempt)) return yield* Effect.interrupt
+  live.note({ type: "proceeds", node })
+  if (engine.storage === undefined || !Contract.actsAtStart(contract)) return
+  engine.after(slowWrite, reportDelay, live)
+  yield* Effect.orDie(whenMayStart(live, attempt.spec))
+})

@@ -1,0 +1,28 @@
+/**
+ * Lets a guard wait without the permits of its attempt. `engine/parking.ts` implements it.
+ */
+import type * as Effect from "effect/Effect"
+
+export interface Parking {
+  /** The same for all guards in front of one attempt. */
+  readonly attempt: object
+  /** Attempts with the same `run` and `permits` need the same permits: while one cannot get them, neither can the others. */
+  readonly run: object
+  readonly permits: string
+  /** How many attempts of the run may hold permits. */
+  readonly concurrency: number
+  /** Pauses the timeouts of the attempt, and gives its permits back. Safe to repeat. */
+  readonly park: Effect.Effect<void>
+  /** Waits until a parked attempt may reach its tool. Calls `onDelay` once if that is not at once. */
+  readonly unpark: (onDelay: () => void) => Effect.Effect<void>
+}
+
+const holdsNothingKey = Symbol.for("@toolscope/core/Guard/holdsNothing")
+
+/**
+ * Marks a guard that holds nothing for which another attempt could wait. Behind any other guard, a parked attempt keeps
+ * its permits: the attempts that wait for that guard could otherwise take them all, and never give one back.
+ */
+export const holdingNothing = <G extends object>(guard: G): G => Object.assign(guard, { [holdsNothingKey]: true })
+
+export const holdsNothing = (guard: object): boolean => holdsNothingKey in guard

@@ -122,7 +122,7 @@ export class Joined implements Member {
     // Nobody answers this question. It gives the call no verdict, frees its permits, and lets the fan-out be suspended.
     if (output.kind === "paused") await context.ask({ prompt: "paused", schema: anything, mayRestart: true })
     // after any other reply, the framework has kept the tool from running
-    throw output.kind === "failed" ? new Error(output.message) : new Refusal(output.message ?? output.kind)
+    throw output.kind === "failed" ? new Error(output.message) : new Refusal(output.message)
   }
 
   settle(report: CallReport, questions: ReadonlyArray<Question>, notice?: string): void {

@@ -25,7 +25,7 @@ export const readStatus = ({ status, statusCode }: Fields): number | undefined =
 /** Recognises a response of `fetch`, axios, got or Effect. Plain data never counts, whatever its keys are. */
 export const isResponse = (u: unknown): u is Fields => {
   if (!isObject(u) || !("headers" in u) || u instanceof Error || readStatus(u) === undefined) return false
-  const { arrayBuffer, config, req, request } = u as Fields
+  const { arrayBuffer, config, req, request } = u
   return isInstance(request ?? req) || typeof arrayBuffer === "function" || isInstance(Object(config).headers)
 }
 

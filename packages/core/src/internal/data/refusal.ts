@@ -57,7 +57,7 @@ export const isRefusal = (u: unknown): u is Refusal => isOwnRefusal(u) || readBr
 export const asPassedOn = (refusal: Refusal): Refusal => {
   const copy = Object.setPrototypeOf(new Error(), Object.getPrototypeOf(refusal) as object) as Refusal
   return Object.defineProperties(copy, {
-    ...Object.getOwnPropertyDescriptors(refusal),
+    ...Object.getOwnPropertyDescriptors<Error>(refusal),
     message: { value: refusal.message, configurable: true, writable: true },
     stack: { value: refusal.stack, configurable: true, writable: true },
     [TypeId]: { value: "passedOn" }

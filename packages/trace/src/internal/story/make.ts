@@ -1,7 +1,7 @@
 /**
  * Makes the story of a stored session.
  */
-import type { Amounts, CallReport, InboxEntry, Json, RunEvent } from "@toolscope/core/Format"
+import type { Amounts, CallReport, InboxEntry, RunEvent } from "@toolscope/core/Format"
 import { backgroundSessionOf } from "@toolscope/core/internal/shared/chats"
 import type { Facts } from "@toolscope/core/internal/shared/story"
 import { createHash } from "node:crypto"
@@ -10,6 +10,7 @@ import { make as tracesOf } from "../../Trace.ts"
 import { lanesOf } from "../header.ts"
 import { grouped } from "../text.ts"
 import type { Lane } from "../types.ts"
+import { fieldsOf, saidIn } from "./messages.ts"
 import { decisionOf, statusOfCall, statusOfStart } from "./status.ts"
 import type { Call, Said, Step, Story } from "./types.ts"
 
@@ -24,8 +25,6 @@ interface Run {
   readonly replies: Array<Of<"question.answered">>
   reports: ReadonlyArray<CallReport>
 }
-
-const fieldsOf = (json: unknown): { readonly [key: string]: Json | undefined } => Object(json) as never
 
 const placeOf = (run: string, call: string): string => JSON.stringify([run, call])
 
@@ -89,34 +88,6 @@ const failureOf = (report: CallReport): string => {
   const { _tag, description } = fieldsOf(fieldsOf(report.error?.details)["reason"])
   const words = [_tag, description].filter((word) => typeof word === "string")
   return words.length > 0 ? words.join(": ") : (errorOf(report) ?? report.outcome)
-}
-
-const textOfMessage = (content: unknown): string => {
-  if (typeof content === "string") return content
-  const { signal, text } = fieldsOf(content)
-  if (signal === "halt") return "The chat was stopped."
-  return typeof text === "string" ? text : JSON.stringify(content)
-}
-
-const noteOfMessage = (content: unknown, isUnread: boolean): string | undefined => {
-  if (isUnread) return "came later, and is not read yet"
-  const { again, replaces } = fieldsOf(content)
-  if (replaces === undefined) return undefined
-  return again === true ? "asks for another answer" : "replaces an earlier message and all after it"
-}
-
-const saidIn = (
-  messages: ReadonlyArray<Facts["messages"][number] & { readonly isUnread?: boolean }>
-): ReadonlyArray<readonly [before: string | undefined, Said]> => {
-  const keys = new Set<Json>()
-  return messages.flatMap(({ at, before, content, isUnread = false }) => {
-    const { context, key, signal } = fieldsOf(content)
-    if (signal === "withdraw" || (key !== undefined && keys.has(key))) return []
-    if (key !== undefined) keys.add(key)
-    const isOurs = signal !== undefined || (typeof key === "string" && key.startsWith("toolscope/"))
-    const said = { text: textOfMessage(content), at, context, note: noteOfMessage(content, isUnread) }
-    return [[before, { kind: "said", by: isOurs ? "runtime" : "user", ...said }] as const]
-  })
 }
 
 const joined = (steps: ReadonlyArray<Step>): ReadonlyArray<Step> => {

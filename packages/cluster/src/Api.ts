@@ -237,7 +237,7 @@ export class Inbox extends HttpApiGroup.make("inbox")
     HttpApiEndpoint.get("list", "/", {
       query: {
         kind: Schema.optionalKey(
-          Schema.ArrayEnsure(Schema.Literals(["approval", "question", "doubt", "undo", "error"]))
+          Schema.ArrayEnsure(Schema.Literals(["approval", "question", "doubt", "undo", "error", "stalled"]))
         ),
         closed: Schema.optionalKey(Schema.Literals(["true", "false"])),
         owner: Schema.optionalKey(Schema.Literals(["runtime", "person"])),

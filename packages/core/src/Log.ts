@@ -56,15 +56,23 @@ export class Full extends Data.TaggedClass("Full")<{ readonly cause: unknown }> 
 }
 
 /**
- * A newer version of Toolscope has changed the tables of the store.
+ * A newer version of Toolscope has changed the tables of the store, or has written this session.
  *
  * @since 0.1.0
  */
 export class NewerSchema extends Data.TaggedClass("NewerSchema")<{
   readonly found: number
   readonly supported: number
+  /**
+   * Present if only this session is newer. The numbers are then those of its format.
+   *
+   * @since 0.5.0
+   */
+  readonly session?: string
 }> {
   get message(): string {
+    if (this.session !== undefined)
+      return `session ${this.session} has format ${this.found}, and this version of Toolscope reads formats up to ${this.supported}: leave it to a newer process, or update Toolscope`
     return `the log has schema ${this.found}, and this version of Toolscope reads schemas up to ${this.supported}: update Toolscope`
   }
 }
@@ -120,7 +128,16 @@ export class TooLarge extends Data.TaggedClass("TooLarge")<{
  *
  * @since 0.3.0
  */
-export class Refused extends Data.TaggedClass("Refused")<{ readonly session: string; readonly why: string }> {
+export class Refused extends Data.TaggedClass("Refused")<{
+  readonly session: string
+  readonly why: string
+  /**
+   * Present if the service only has too much work: the seconds after which to send the request again.
+   *
+   * @since 0.5.0
+   */
+  readonly retryAfter?: number
+}> {
   get message(): string {
     return `the chat ${this.session} refuses this request: ${this.why}`
   }

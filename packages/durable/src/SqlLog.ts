@@ -11,7 +11,17 @@
  *
  * @since 0.1.0
  */
-import { type MailName, PeekKey } from "@toolscope/core/internal/shared/chats"
+import {
+  currentFormat,
+  type MailName,
+  newerSession,
+  packedName,
+  type Packer,
+  PackKey,
+  PeekKey,
+  record,
+  WorkKey
+} from "@toolscope/core/internal/shared/chats"
 import { HoldsKey } from "@toolscope/core/internal/shared/holds"
 import { IndexKey, watchTicks, WritesKey } from "@toolscope/core/internal/shared/inbox"
 import { type Gap, LogError, type Mail, type Opened, Replaced, Unreadable } from "@toolscope/core/Log"
@@ -45,6 +55,8 @@ import { migrate } from "./internal/schema.ts"
 import { prepare } from "./internal/sideTables.ts"
 import { makeTurns } from "./internal/turns.ts"
 import type { PagedLog, Process, SqlLog } from "./internal/types.ts"
+import { makeWorkRows } from "./internal/workRows.ts"
+import { workTables } from "./internal/workSchema.ts"
 import { makeWriteIndex } from "./internal/writeIndex.ts"
 import { writeTables } from "./internal/writeSchema.ts"
 
@@ -172,10 +184,11 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
     const { encryption = plain } = options
     const isReadOnly = "readOnly" in options && options.readOnly === true
     const sql = yield* SqlClient.SqlClient
-    yield* whenFree(migrate)
+    const upgrade = yield* whenFree(migrate)
     yield* refuseToMix(encryption)
     const hasIndex = yield* prepare(inboxTables, isReadOnly)
     const hasWrites = hasIndex && !isReadOnly && (yield* prepare(writeTables, false))
+    const hasWork = hasWrites && (yield* prepare(workTables, false))
     const writes = hasWrites ? yield* makeWriteIndex(sql, options.encryption) : undefined
     const inTurn = makeTurns()
     const isRemote = isPostgres(sql)
@@ -184,7 +197,7 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
     // SQLite has one writer at a time. PostgreSQL has to lock the rows that the statement relies on.
     const lock = sql.onDialectOrElse({ pg: () => sql`FOR SHARE OF toolscope_sessions`, orElse: () => sql`` })
 
-    const newSession = (id: string, owner = newToken()) => sql.insert({ id, owner, ...thisProcess() })
+    const newSession = (id: string) => sql.insert({ id, owner: newToken(), ...thisProcess() })
     const isOwnedBy = ({ host, pid }: Process) =>
       sql`toolscope_sessions.host = ${host} AND toolscope_sessions.pid = ${pid}`
 
@@ -366,10 +379,25 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
           )
       )
 
+    const many = (sessions: ReadonlyArray<string>) => {
+      const names = sessions.map((session) => [session] as const)
+      return Effect.flatMap(
+        selectNamed<MailRow & { readonly session: string }>(sql, "session, question, asked, body", names),
+        (rows) => {
+          const found = Map.groupBy(rows, ({ session }) => session)
+          return Effect.forEach(sessions, (id) => Effect.forEach(found.get(id) ?? [], (row) => decodeMail(id, row)))
+        }
+      )
+    }
+
+    /** A packed page no longer has the rows that would refuse a second event under one of their names. */
+    const isUnpacked = (page: string): Fragment =>
+      sql`NOT EXISTS (SELECT 1 FROM toolscope_mail WHERE session = ${page} AND question = '${sql.literal(packedName)}')`
+
     const posting = (condition: Fragment): string =>
       sql`INSERT INTO toolscope_mail (session, question, asked, body) SELECT ${0}, ${0}, ${0}, ${0}
         WHERE ${condition} ON CONFLICT (session, question, asked) DO NOTHING`.compile()[0]
-    const postAlways = posting(durably(sql))
+    const postUnlessPacked = posting(sql`${durably(sql)} AND ${isUnpacked("")}`)
     const postUnlessHeld = posting(sql`${durably(sql)} AND NOT ${isHeld(sql, "")}`)
 
     const encodeMail = (session: string, mail: Mail) => {
@@ -380,9 +408,12 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
 
     const postAll = Effect.fnUntraced(function* (session: string, mail: Arr.NonEmptyReadonlyArray<Mail>) {
       const rows = yield* Effect.forEach(mail, (one) => encodeMail(session, one))
-      const synced = isRemote ? sql`RETURNING ${durably(sql)}` : sql``
+      const values = sql.csv(rows.map(({ asked, body, question }) => sql`(${question}, ${asked}, ${body})`))
+      const insert = sql`INSERT INTO toolscope_mail (session, question, asked, body)
+        SELECT ${session}, column1, CAST(column2 AS bigint), column3 FROM (VALUES ${values}) AS entries
+        WHERE ${durably(sql)} AND ${isUnpacked(session)}`
       return yield* Effect.catchIf(
-        Effect.as(whenFree(sql`INSERT INTO toolscope_mail ${sql.insert(rows)} ${synced}`), true),
+        Effect.map(whenFree(insert.raw), (result) => countOf(result) > 0),
         ({ reason }: SqlError) => ["ConstraintError", "UniqueViolation"].includes(reason._tag),
         () => Effect.succeed(false)
       )
@@ -390,11 +421,24 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
 
     const post = Effect.fnUntraced(function* (session: string, mail: Mail) {
       const row = Object.values(yield* encodeMail(session, mail))
-      const insert = advances(mail) ? sql.unsafe(postUnlessHeld, [...row, session]) : sql.unsafe(postAlways, row)
+      const insert = sql.unsafe(advances(mail) ? postUnlessHeld : postUnlessPacked, [...row, session])
       // not after a lost connection: the reply may be stored, and would then pass for an earlier one
       const isFirst = countOf(yield* whenFree(insert.raw)) > 0
       if (!isFirst && advances(mail)) yield* refuseIfHeld(sql, session)
       return isFirst
+    })
+
+    const pack = Effect.fnUntraced(function* (page: string, packed: Json) {
+      const { body } = yield* encodeMail(page, record(packedName, packed))
+      const clear = sql`DELETE FROM toolscope_mail WHERE session = ${page} AND question <> ${packedName}`
+      // a page that was deleted meanwhile must not return
+      const insert = (wasThere: Fragment) => sql`INSERT INTO toolscope_mail (session, question, asked, body)
+        SELECT ${page}, ${packedName}, 0, ${body} WHERE ${wasThere} ON CONFLICT DO NOTHING`
+      yield* persist(
+        isRemote
+          ? sql`WITH cleared AS (${clear} RETURNING 1) ${insert(sql`EXISTS (SELECT 1 FROM cleared)`)}`
+          : sql.withTransaction(Effect.andThen(clear, insert(sql`changes() > 0`)))
+      )
     })
 
     const drop = (session: string, { askedAt, question }: Mail, isUsed = false) => {
@@ -423,16 +467,32 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
         })
       })
 
+    const ownFormat = sql.literal(String(currentFormat))
+    const unlessNewer = hasWork
+      ? sql`, format = ${ownFormat}, format_owner = toolscope_sessions.owner + 1
+          WHERE COALESCE(toolscope_sessions.format, 1) <= ${ownFormat}`
+      : sql``
+
+    const refuseNewer = (session: string) =>
+      Effect.flatMap(
+        persist(sql<{ readonly format: number }>`SELECT format FROM toolscope_sessions WHERE id = ${session}`),
+        ([row]) => Effect.fail(newerSession(session, row?.format ?? currentFormat + 1))
+      )
+
     const open = (session: string, gap = noGap): Effect.Effect<Opened, SqlError | LogError> =>
       Effect.gen(function* () {
         const clock = yield* Clock.Clock
         const first = newToken()
+        if (hasWork) yield* upgrade.begin
+        const format = hasWork && { format: currentFormat, format_owner: first }
         const [taken] = yield* persist(sql<Readonly<Record<"begun" | "held" | "owner", number>>>`
-          INSERT INTO toolscope_sessions ${newSession(session, first)}
+          INSERT INTO toolscope_sessions ${sql.insert({ id: session, owner: first, ...thisProcess(), ...format })}
           ON CONFLICT (id) DO UPDATE SET owner = toolscope_sessions.owner + 1, host = excluded.host, pid = excluded.pid
+          ${unlessNewer}
           RETURNING owner, ${durably(sql)}, CAST(${isHeld(sql, session)} AS integer) AS held,
           CAST(EXISTS (SELECT 1 FROM toolscope_ticks WHERE session = ${session} AND seq = 0) AS integer) AS begun`)
-        const { begun, held, owner: token } = taken!
+        if (taken === undefined) return yield* refuseNewer(session)
+        const { begun, held, owner: token } = taken
         if (held === 1) return yield* heldError(session)
         const owner: Owner = { session, clock, token, isReplaced: false, checkedAt: -Infinity, appended: 0, stored: 0 }
         yield* (yield* AfterOpen)(session)
@@ -551,10 +611,12 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
     const checked = withCheckedIds(sql, log)
     const whole = {
       ...checked,
-      mail: Object.assign(checked.mail, { named: flow(named, use) }),
+      mail: Object.assign(checked.mail, { named: flow(named, use), many: flow(many, use) }),
       post: Object.assign(checked.post, { all: flow(postAll, use) }),
       page,
       [WritesKey]: writes,
+      [WorkKey]: hasWork ? makeWorkRows(sql, encodeMail) : undefined,
+      [PackKey]: { isAllowed: upgrade.isOver, pack: flow(pack, use) } satisfies Packer,
       [PeekKey]: makePeek(sql),
       [HoldsKey]: makeHolds(sql),
       [BlocksKey]: yield* makeBlocks(sql)

@@ -29,7 +29,7 @@ describe("a session id that is not well-formed text", () => {
       const sql = yield* SqlClient
       const log = yield* SqlLog.make()
       for (const id of ["trip\ud83d", "a\0b"]) {
-        yield* sql`INSERT INTO toolscope_sessions VALUES (${id}, 1, 'host', 0)`
+        yield* sql`INSERT INTO toolscope_sessions (id, owner, host, pid) VALUES (${id}, 1, 'host', 0)`
         yield* sql`INSERT INTO toolscope_ticks (session, seq, time, body, owner) VALUES (${id}, 0, 0, '"old"', 1)`
         const opened = yield* log.open(id)
         opened.append("new")

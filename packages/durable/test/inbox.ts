@@ -154,7 +154,7 @@ export const hasInbox = (name: string, database: () => Layer.Layer<SqlClient.Sql
       const log = yield* SqlLog.make()
       yield* refund(log, "a")
       assert.deepStrictEqual(yield* sessionsIn(log), ["a"])
-      yield* sql`INSERT INTO toolscope_sessions VALUES ('b', 1, '', 0)`
+      yield* sql`INSERT INTO toolscope_sessions (id, owner, host, pid) VALUES ('b', 1, '', 0)`
       yield* sql`INSERT INTO toolscope_ticks (session, seq, time, body, owner) SELECT 'b', seq, time, body, 1 FROM toolscope_ticks`
       assert.deepStrictEqual(yield* sessionsIn(yield* SqlLog.make({ readOnly: true } as {})), ["a", "b"])
       assert.lengthOf(yield* rowsOf("toolscope_inbox"), 1)

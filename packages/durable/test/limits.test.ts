@@ -22,7 +22,7 @@ describe("a log", () => {
       const { reason } = yield* Effect.flip(SqlLog.make())
       assert.strictEqual(
         reason.message,
-        "the log has schema 7, and this version of Toolscope reads schemas up to 1: update Toolscope"
+        "the log has schema 7, and this version of Toolscope reads schemas up to 2: update Toolscope"
       )
     }).pipe(Effect.provide(SqliteClient.layer({ filename: ":memory:" })))
   )

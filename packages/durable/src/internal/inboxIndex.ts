@@ -53,7 +53,7 @@ const entryAt = (session: string, id: string): string => JSON.stringify(["inbox"
 
 const whole = (millis: number): number => Math.min(Math.ceil(millis), never)
 
-const isUnreadable = ({ reason }: LogError): boolean => reason._tag === "Unreadable"
+const isUnreadable = ({ reason }: LogError): boolean => ["Unreadable", "NewerSchema"].includes(reason._tag)
 
 export const sessionIds = (sql: SqlClient): Effect.Effect<ReadonlyArray<string>, LogError> =>
   Effect.map(

@@ -11,14 +11,15 @@ import { persist, toLogError } from "./failure.ts"
 /** Keeps a statement far below the limits of both databases. */
 const namesPerQuery = 5_000
 
-/** Selects the entries with these names. All names are one parameter, so that the database prepares one statement. */
+/** Selects the entries with these names, or whole mailboxes. All names are one parameter, so that the database prepares one statement. */
 export const selectNamed = <A extends object>(
   sql: SqlClient,
   columns: string,
-  names: ReadonlyArray<MailName>
+  names: ReadonlyArray<MailName> | ReadonlyArray<readonly [session: string]>
 ): Effect.Effect<ReadonlyArray<A>, SqlError> => {
   const json = JSON.stringify(names)
-  const matches = sql`session = names.value ->> 0 AND question = names.value ->> 1`
+  const which = names[0]?.length === 1 ? sql`body IS NOT NULL` : sql`question = names.value ->> 1`
+  const matches = sql`session = names.value ->> 0 AND ${which}`
   const rows = sql.onDialectOrElse({
     // OFFSET keeps the planner to one lookup for each name, however small the table was when it made its plan
     pg: () => sql`json_array_elements(CAST(CAST(${json} AS text) AS json)) AS names,

@@ -16,7 +16,7 @@ import { toLogError, use } from "./failure.ts"
 import { nowIn } from "./writeSchema.ts"
 
 /** Seconds between two signs of life, and until a write without one counts as cut off. */
-const life = { pause: 5, silence: 20 }
+export const life = { pause: 5, silence: 20 }
 
 /** Returns the secrets that we can read, and makes one if there is none. An empty log accepts any key, so it may have several. */
 const secretsOf = Effect.fnUntraced(function* (sql: SqlClient, encryption: RowCodec) {

@@ -24,7 +24,9 @@ const millisOfPage = Effect.fnUntraced(function* (sessions: number) {
     yield* Effect.ignore(Session.run(Fanout.run(Plan.effect(end, Contract.irreversible)), { id, log }))
   const doubts = Math.max(100, sessions / 100)
   const numbers = `WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < ${sessions})`
-  yield* sql.unsafe(`${numbers} INSERT INTO toolscope_sessions SELECT 's' || n, 1, '', 0 FROM numbers`)
+  yield* sql.unsafe(
+    `${numbers} INSERT INTO toolscope_sessions (id, owner, host, pid) SELECT 's' || n, 1, '', 0 FROM numbers`
+  )
   yield* sql.unsafe(`${numbers} INSERT INTO toolscope_ticks (session, seq, time, body, owner, quiet)
     SELECT 's' || n, seq, time, body, 1, quiet
     FROM numbers JOIN toolscope_ticks ON session = CASE WHEN n <= ${doubts} THEN 'doubt' ELSE 'fine' END`)

@@ -38,7 +38,7 @@ export type InboxFlags =
   | (Where & { readonly action: "show"; readonly id: string })
   | (Where & { readonly action: "retry"; readonly id: string; readonly by: string | undefined })
 
-const kinds = ["approval", "question", "doubt", "undo", "error"] as const
+const kinds = ["approval", "question", "doubt", "undo", "error", "stalled"] as const
 
 const id = Argument.String("id").pipe(Argument.withDescription("The entry"))
 const by = optional("by", "NAME", "The person who decides. Default: the user who runs the command")

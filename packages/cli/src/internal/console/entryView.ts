@@ -27,7 +27,7 @@ import { ago, linkTo, type Visit } from "./parts.ts"
 import { linksIn } from "./sessionViews.ts"
 
 const leadOf = (entry: Inbox.Entry): string =>
-  promptOf(entry) ?? `This call ${headings[entry.kind]}. ${adviceOf(entry)}.`
+  promptOf(entry) ?? `This ${entry.kind === "stalled" ? "chat" : "call"} ${headings[entry.kind]}. ${adviceOf(entry)}.`
 
 const button = (action: string, words: string, isMain = false): Markup =>
   markup`<button value="${action}"${isMain && markup` class="main"`}>${words}</button>`
@@ -40,6 +40,12 @@ const note = (label: string): Markup => markup`<input name="note" placeholder="$
 
 const formsOf = (entry: Inbox.Entry): Content => {
   const { canRetry, kind, question } = entry
+  if (kind === "stalled")
+    return form(entry, "close", [
+      note("Note"),
+      button("notHappened", "Dismiss"),
+      canRetry && button("retry", "Try again")
+    ])
   if (question === undefined) {
     const verdicts =
       kind === "undo"
@@ -67,8 +73,8 @@ const looseEndOf = ({ approvedBy, closed, error, key, nextTry, requestId, tries 
   const earlier = tries.length > maxTries && markup`<div>${tries.length - maxTries} earlier tries</div>`
   const next = nextTry === undefined ? why && `has left it to you, because ${why}` : `tries again at ${dateOf(nextTry)}`
   return markup`<h2>What is known</h2>${rowsOf([
-    ["Idempotency key", toCopy("key", key)],
-    ["Request id", toCopy("request id", requestId)],
+    ["Idempotency key", key !== undefined && toCopy("key", key)],
+    ["Request id", key !== undefined && toCopy("request id", requestId)],
     ["Error", error !== undefined && valueOf(error, 5_000)],
     ["Approved by", approvedBy],
     ["Tries", [earlier, last]],
@@ -123,7 +129,7 @@ export const entryView = Effect.fnUntraced(function* (
     <p class="meta"><a href="${linkTo({ session })}">${session}</a>${told?.owner !== undefined && ` of ${told.owner}`} · ${ago(at)}${expiry}</p>
     ${(closed === undefined || question !== undefined) && markup`<p class="text">${leadOf(entry)}</p>`}
     ${warningsOf(entry).map((warning) => markup`<p class="box alarm"><span class="text"><b>Warning.</b> ${warning}</span></p>`)}
-    <h2>Parameters</h2>${valueOf(params)}
+    ${entry.kind !== "stalled" && markup`<h2>Parameters</h2>${valueOf(params)}`}
     ${effective !== undefined && markup`<h2>The tool will get</h2>${valueOf(effective)}`}
     ${question === undefined && looseEndOf(entry)}
     ${decision}

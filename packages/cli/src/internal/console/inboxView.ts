@@ -24,6 +24,7 @@ const filtersOf = (query: Query): Markup => markup`
       ["question", "Questions"],
       ["doubt", "May have happened"],
       ["undo", "Not undone"],
+      ["stalled", "Stalled"],
       ["error", "Errors"]
     ])}
     ${select(query, "show", "Open", [

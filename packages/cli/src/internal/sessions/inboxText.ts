@@ -21,8 +21,10 @@ export const spanOf = (millis: number): string => {
 
 const wordsOf = (closed: InboxClosing): string => oneLine(closedAs(closed))
 
-const subjectOf = ({ kind, params, question }: InboxEntry): string =>
-  oneLine(kind === "question" ? question!.prompt : JSON.stringify(params))
+const subjectOf = ({ kind, params, question, why }: InboxEntry): string => {
+  if (kind === "stalled") return oneLine(why ?? "")
+  return oneLine(kind === "question" ? question!.prompt : JSON.stringify(params))
+}
 
 export const entryTable = (
   entries: ReadonlyArray<InboxEntry>,
@@ -61,6 +63,8 @@ const stepsOf = (entry: InboxEntry, log: ReadonlyArray<string>): ReadonlyArray<s
   }
   const command = (...words: ReadonlyArray<string>) => `  ${shellLine(["toolscope", "inbox", ...words, ...log])}`
   const retry = canRetry === true ? ["Or let the runtime try again:", command("retry", id)] : []
+  if (kind === "stalled")
+    return [`${adviceOf(entry)}. Then dismiss the entry:`, command("close", id, "--not-happened"), ...retry]
   const verdicts = kind === "undo" ? ["--not-happened", "--keep"] : ["--happened", "--not-happened"]
   const lead = owner === "runtime" ? ["You need not act yet, but you can decide now."] : []
   return [...lead, `${adviceOf(entry)}:`, ...verdicts.map((verdict) => command("close", id, verdict)), ...retry]
@@ -86,9 +90,9 @@ export const entryText = (entry: InboxEntry, now: number, log: ReadonlyArray<str
   const shown = tries.slice(-maxTries).map(({ at, error = "no error" }) => `${dateOf(at)}  ${clip(error, 200)}`)
   const fields: ReadonlyArray<readonly [string, string | undefined]> = [
     ["session", entry.session],
-    ["call", `${entry.call} in ${entry.runId}`],
+    ["call", kind === "stalled" ? undefined : `${entry.call} in ${entry.runId}`],
     ["since", `${dateOf(at)} UTC, ${spanOf(now - at)} ago`],
-    ["parameters", JSON.stringify(entry.params)],
+    ["parameters", kind === "stalled" ? undefined : JSON.stringify(entry.params)],
     ["the tool gets", question?.effectiveParams === undefined ? undefined : JSON.stringify(question.effectiveParams)],
     ["prompt", promptOf(entry)],
     ...warningsOf(entry).map((warning) => ["warning", warning] as const),

@@ -10,10 +10,11 @@ import type { Json, Question } from "./formats.ts"
  * | `doubt` | nobody knows whether a change happened |
  * | `undo` | a change should have been undone, and may remain |
  * | `error` | a tool answered with an error, and its contract does not say that nothing happened. Listed only on request |
+ * | `stalled` | a chat or a background call could not continue. The entry has no `key`, and its `runId` and `call` are empty |
  *
  * @since 0.3.0
  */
-export type InboxKind = "approval" | "question" | "doubt" | "undo" | "error"
+export type InboxKind = "approval" | "question" | "doubt" | "undo" | "error" | "stalled"
 
 /**
  * How an entry of the inbox was closed.

@@ -48,6 +48,7 @@ const latest = Effect.fnUntraced(function* (log: Log, { id, session }: InboxEntr
 })
 
 const misfit = (id: string, kind: InboxKind, as: Verdict): string | undefined => {
+  if (kind === "stalled") return undefined
   if (kind === "undo" && as === "happened")
     return `entry ${id} is a failed undo: close it as kept if the change stays, or as not happened if it is gone`
   if (kind !== "undo" && as === "kept") return `entry ${id} is no failed undo: close it as happened or as not happened`

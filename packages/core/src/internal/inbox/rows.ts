@@ -11,6 +11,7 @@ import { isCallError } from "../../CallError.ts"
 import { defined, describeError, sanitize, text } from "../data/json.ts"
 import { requestIdOf } from "../data/requestId.ts"
 import type { Tick } from "../log/encode.ts"
+import { checkFormat } from "../log/format.ts"
 import { never, type Row } from "../log/inboxIndex.ts"
 import { readRecords, type Records } from "../log/records.ts"
 import { eventsOf } from "../log/signs.ts"
@@ -32,6 +33,7 @@ import {
 import { cutOffIn } from "./cutOff.ts"
 import { withoutUrlSecrets } from "../data/urlSecrets.ts"
 import { isUnexplained } from "../run/effects.ts"
+import { stallItems } from "./stalls.ts"
 
 /** The first pause after a failure, in milliseconds. Each later one is twice as long. */
 export const firstPause = 1_000
@@ -266,13 +268,15 @@ const read = (log: Log, session: string, how: "whole" | "excerpt"): Effect.Effec
       how === "whole" || records.has("cutOff")
         ? ((yield* log.read(session)) as unknown as ReadonlyArray<Tick>)
         : (yield* readAtBookmark(log, session)).excerpt
+    yield* checkFormat(session, ticks)
     const history = new History(ticks)
     const keeper = keeperIn(ticks)
     const items = [
       ...[...looseEndsIn(history), ...cutOffIn(session, history, records)].map((looseEnd) =>
         looseItem(session, keeper, records, looseEnd)
       ),
-      ...questionItems(session, keeper, ticks, { history, records }, mail)
+      ...questionItems(session, keeper, ticks, { history, records }, mail),
+      ...stallItems(session, records, (id) => freeAt(records, id))
     ]
     return { history, records, items }
   })

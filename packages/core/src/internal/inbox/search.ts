@@ -13,7 +13,7 @@ import { mustBe } from "../plan/faults.ts"
 import { recordCutOff } from "./cutOff.ts"
 import { entryAt, readSession } from "./rows.ts"
 
-export const kinds: ReadonlyArray<InboxKind> = ["approval", "question", "doubt", "undo", "error"]
+export const kinds: ReadonlyArray<InboxKind> = ["approval", "question", "doubt", "undo", "error", "stalled"]
 
 export const byPosition = (
   { entry: a }: { readonly entry: Position },

@@ -14,7 +14,7 @@ import * as Tracer from "effect/Tracer"
 import type { InboxEntry } from "../../Format.ts"
 import type { Log } from "../../Log.ts"
 import type * as Tool from "../../Tool.ts"
-import type { Index } from "../log/inboxIndex.ts"
+import type { Index, Tally } from "../log/inboxIndex.ts"
 import { mustBe, notADuration, toMillis } from "../plan/faults.ts"
 import { recordCutOff } from "./cutOff.ts"
 import { completed } from "./rows.ts"
@@ -68,8 +68,7 @@ export const limitsOf = (
 const waiting = Metric.gauge("toolscope.inbox.entries", { description: "Open entries that wait for a person" })
 const age = Metric.gauge("toolscope.inbox.age", { description: "The age of the oldest of them, in seconds" })
 
-const measure = Effect.fnUntraced(function* (index: Index, now: number) {
-  const tallies = yield* index.tally(now)
+const measure = Effect.fnUntraced(function* (tallies: ReadonlyArray<Tally>, now: number) {
   for (const kind of kinds.filter((kind) => kind !== "error")) {
     const { count = 0, oldest = now } = tallies.find((tally) => tally.kind === kind) ?? {}
     yield* Metric.update(Metric.withAttributes(waiting, { kind }), count)
@@ -80,13 +79,21 @@ const measure = Effect.fnUntraced(function* (index: Index, now: number) {
 /** How many sessions one worker tends at a time. */
 const concurrency = 32
 
-/**
- * Starts a worker, which ends with the scope. Returns a function that names a session to a worker whose log has no
- * index. Dies if an option is invalid.
- */
-export const start = Effect.fnUntraced(function* <R>(
+/** A worker without a loop, for a service that knows when the inbox has work. */
+export interface Rounds {
+  /** Names a session to a worker whose log has no index. */
+  readonly name: (session: string) => void
+  /** Begins to tend the due sessions. A `whole` round also finds the writes that were cut off, and updates the metrics. */
+  readonly round: (how: "quick" | "whole") => Effect.Effect<void>
+  readonly measure: (tallies: ReadonlyArray<Tally>, now: number) => Effect.Effect<void>
+  /** Waits until no session is being tended. */
+  readonly idle: Effect.Effect<void>
+}
+
+/** The work ends with the scope. Dies if an option is invalid. */
+export const makeRounds = Effect.fnUntraced(function* <R>(
   worker: Worker<R>
-): Effect.fn.Return<(session: string) => void, never, R | Scope.Scope> {
+): Effect.fn.Return<Rounds, never, R | Scope.Scope> {
   const { keeper, log, onNews, onPerson, prefix = "" } = worker
   const services = yield* Effect.context<R>()
   const limits = limitsOf(worker)
@@ -130,31 +137,47 @@ export const start = Effect.fnUntraced(function* <R>(
     yield* Effect.sleep("10 seconds")
   })
 
-  const round = Effect.fnUntraced(function* (count: number) {
-    if (count % 5 === 0) yield* recordCutOff(log)
+  const step = Effect.fnUntraced(function* (isWhole: boolean) {
+    if (isWhole) yield* recordCutOff(log)
     const isComplete = yield* index.refresh("some")
     const now = yield* Clock.currentTimeMillis
     for (const session of own === undefined ? [...named] : yield* index.due(keeper, prefix, now)) {
       if ((yield* FiberMap.size(fibers)) >= concurrency) break
       yield* FiberMap.run(fibers, session, visit(session), { onlyIfMissing: true })
     }
-    if (isComplete && count % 5 === 0) yield* measure(index, now)
+    if (isComplete && isWhole) yield* measure(yield* index.tally(now), now)
     return isComplete
   })
 
-  yield* Effect.gen(function* () {
-    for (let count = 0, hasFailed = false; ; count++) {
-      const exit = yield* Effect.exit(round(count))
-      if (exit._tag === "Failure" && !hasFailed)
-        yield* Effect.logWarning("toolscope: the inbox cannot be read", exit.cause)
-      hasFailed = exit._tag === "Failure"
-      // an index that is being filled leaves most of the time to the sessions
-      yield* Effect.sleep(exit._tag === "Success" && !exit.value ? "100 millis" : "1 second")
-    }
-  }).pipe(
+  let hasFailed = false
+  const round: Rounds["round"] = Effect.fnUntraced(
+    function* (how) {
+      for (;;) {
+        const exit = yield* Effect.exit(step(how === "whole"))
+        if (exit._tag === "Failure" && !hasFailed)
+          yield* Effect.logWarning("toolscope: the inbox cannot be read", exit.cause)
+        hasFailed = exit._tag === "Failure"
+        if (exit._tag === "Failure" || exit.value) return
+        // an index that is being filled leaves most of the time to the sessions
+        yield* Effect.sleep("100 millis")
+      }
+    },
     // below the span of the start, all tries would share one endless trace
-    Effect.updateContext((own: Context.Context<never>) => Context.omit(Tracer.ParentSpan)(own)),
-    Effect.forkScoped
+    Effect.setContext(Context.omit(Tracer.ParentSpan)(services as Context.Context<never>))
   )
+  return { name, round, measure, idle: FiberMap.awaitEmpty(fibers) as Effect.Effect<void> }
+})
+
+/** Starts a worker that makes a round every second, and returns its `name`. */
+export const start = Effect.fnUntraced(function* <R>(
+  worker: Worker<R>
+): Effect.fn.Return<Rounds["name"], never, R | Scope.Scope> {
+  const { name, round } = yield* makeRounds(worker)
+  yield* Effect.gen(function* () {
+    for (let count = 0; ; count++) {
+      yield* round(count % 5 === 0 ? "whole" : "quick")
+      yield* Effect.sleep("1 second")
+    }
+  }).pipe(Effect.forkScoped)
   return name
 })

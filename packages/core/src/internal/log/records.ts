@@ -22,10 +22,22 @@ export interface Claim {
   readonly resource?: string
 }
 
+/** Work on a session that its service, the `keeper`, could not do. */
+export interface Stall {
+  readonly at: number
+  readonly keeper: string
+  /** The tool of the first call that waits, or `"chat"`. */
+  readonly tool: string
+  readonly why: string
+  readonly error: string
+  readonly canRetry: boolean
+}
+
 /** The values of records, by the first word of their names. The second word names their subject, and the third a number. */
 interface Values {
   readonly closed: InboxClosing
   readonly claim: Claim
+  readonly stalled: Stall
   /** Ends the claim with the same number. After an error, nobody tries before `next`. */
   readonly done: { readonly error?: string; readonly next?: number }
   /** The runtime leaves the entry to a person. The number counts the retries before. */
@@ -128,7 +140,7 @@ export class Records {
   }
 
   /** The records that are numbered from 0 without a gap, in order. */
-  series<K extends "claim" | "retry">(kind: K, subject: string): ReadonlyArray<Values[K]> {
+  series<K extends "claim" | "retry" | "stalled">(kind: K, subject: string): ReadonlyArray<Values[K]> {
     return this.all(kind, subject).map((_, number) => this.get(kind, subject, number)!)
   }
 

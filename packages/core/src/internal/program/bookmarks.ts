@@ -20,7 +20,8 @@ import type { Gap, Log, LogError, Opened } from "../../Log.ts"
 import type { Question } from "../../Question.ts"
 import { Shelf } from "../data/shelf.ts"
 import { costsIn, highestOrder, partsByRun, type Tick, topIn } from "../log/encode.ts"
-import { lastIn } from "../log/mailbox.ts"
+import { checkFormat, namingFormat } from "../log/format.ts"
+import { lastIn, RerunForMail } from "../log/mailbox.ts"
 import { excerptOf, UndosLeft } from "../log/signs.ts"
 import type { Write } from "../repeats/writes.ts"
 import { maskApprovals } from "./maskApprovals.ts"
@@ -220,17 +221,26 @@ const reading = <A>(
       short.forget()
       return Effect.map(around === undefined ? Effect.succeed(loaded) : whole(), all)
     })
-  })
+  }).pipe(Effect.tap(([, { ticks }]) => checkFormat(id, ticks)))
 
-/** Takes a session over. */
-export const openAtBookmark = (log: Log, id: string): Effect.Effect<readonly [Opened, Reading], LogError> =>
+const takeOver = (log: Log, id: string): Effect.Effect<readonly [Opened, Reading], LogError> =>
   reading(
     log,
     id,
     () => log.open(id),
     log.open.without,
     ({ ticks }) => ticks
-  )
+  ).pipe(Effect.map(([opened, read]) => [namingFormat(opened), read]))
+
+/** Takes a session over. Under `RerunForMail`, the first read of its mailbox happens meanwhile. */
+export const openAtBookmark = (log: Log, id: string): Effect.Effect<readonly [Opened, Reading], LogError> =>
+  Effect.withFiber((fiber) => {
+    if (fiber.getRef(RerunForMail) !== id || log.mail === undefined) return takeOver(log, id)
+    return Effect.map(Effect.zip(takeOver(log, id), log.mail(id), { concurrent: true }), ([[opened, read], first]) => {
+      const early = [Effect.succeed(first)]
+      return [{ ...opened, mail: Effect.suspend(() => early.pop() ?? opened.mail) }, read] as const
+    })
+  })
 
 /** Reads a session without taking it over. */
 export const readAtBookmark = (log: Log, id: string): Effect.Effect<Reading, LogError> =>

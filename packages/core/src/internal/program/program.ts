@@ -43,7 +43,7 @@ import { bounded } from "../engine/timers.ts"
 import { leaveUndos } from "../engine/undo/undo.ts"
 import { showLife } from "../engine/questions/waiting.ts"
 import { type Input, type Part, type Status, type Tick } from "../log/encode.ts"
-import { Mailbox, type Running } from "../log/mailbox.ts"
+import { Mailbox, RerunForMail, type Running } from "../log/mailbox.ts"
 import { unread } from "../report/recorder.ts"
 import type { Instant } from "../run/event.ts"
 import type { Reading } from "./bookmarks.ts"
@@ -187,7 +187,8 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
       mail,
       (effect) => Effect.catch(guarded(effect), () => Effect.interrupt),
       hasMail,
-      clock
+      clock,
+      fiber.getRef(RerunForMail) === id
     )
     this.seq = reading.length
     // draw even on replay, so that a seeded `Random` gives the program the same numbers
@@ -550,6 +551,7 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
 
   closed(live: LiveRun): void {
     this.open.delete(live)
+    this.mailbox.outdate()
     this.changed()
     if (live.phase === "suspended") this.suspended.add(live)
     if (this.isInterrupted) this.releasePauses()

@@ -72,7 +72,7 @@ export const eitherRule = (
     ? (a ?? b)
     : (params, contract) => [a, b].some((rule) => requires(rule, { contract, params }))
 
-const requires = (
+export const requires = (
   rule: Approval<never> | undefined,
   { contract, params }: Pick<CallSpec, "contract" | "params">
 ): boolean => {

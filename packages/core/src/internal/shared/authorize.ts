@@ -1,10 +1,13 @@
 /**
  * Lets agents, chats and adapters build on `authorize`.
  */
+export { judgeDelegate } from "../engine/questions/authorize.ts"
+export { requires as requiresApproval } from "../run/approvalRule.ts"
 export {
   amended,
   approvalBy,
   asOwn,
+  delegating,
   Messages,
   onlyFor,
   placesOfCalls,

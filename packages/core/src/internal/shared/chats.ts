@@ -16,7 +16,10 @@ import type { Message } from "../log/mailbox.ts"
 
 export { Shelf } from "../data/shelf.ts"
 export { chatOf, controlOf, ownerIn, readControl } from "../log/chatControl.ts"
-export { takenBefore } from "../log/mailbox.ts"
+export { endStalls, noteStall } from "../inbox/stalls.ts"
+export { currentFormat, newerSession } from "../log/format.ts"
+export { lastSent, RerunForMail, sendAfter, takenBefore } from "../log/mailbox.ts"
+export * from "../log/workRows.ts"
 export { type MailName, type Peek, PeekKey } from "../log/peek.ts"
 export { Remade } from "../program/lateWork.ts"
 
@@ -28,10 +31,10 @@ type Store = Log &
 
 export const eventPageOf = (chat: string, page: number): string => `${chat}#events-${page}`
 
-/** The mailbox in which a process claims a session. */
+/** The mailbox in which a process of a release up to 0.4 claims a session. */
 export const claimsOf = (session: string): string => `${session}#claims`
 
-/** The mailbox with the requests for work of a service without a cluster. */
+/** The mailbox with the requests for work that releases up to 0.4 store. */
 export const requestsOf = (service: string): string => `#requests-${service}`
 
 export const backgroundSessionOf = (chat: string, call: number): string => `${chat}#call-${call}`
@@ -135,6 +138,29 @@ export const readNamed = (
     ([session, own]) =>
       Effect.map(log.mail(session), (mail) => mail.filter(({ question }) => own.some(([, name]) => name === question)))
   ).pipe(Effect.map((found) => found.flat()))
+
+type ReadMany = (sessions: ReadonlyArray<string>) => Effect.Effect<ReadonlyArray<ReadonlyArray<Mail>>, LogError>
+
+export const readsMany = ({ mail }: Pick<Store, "mail">): boolean => "many" in mail
+
+/** Reads several mailboxes. An SQL log needs one statement. */
+export const readMany = <const Sessions extends ReadonlyArray<string>>(
+  log: { readonly mail: Store["mail"] & { readonly many?: ReadMany } },
+  sessions: Sessions
+): Effect.Effect<{ readonly [K in keyof Sessions]: ReadonlyArray<Mail> }, LogError> =>
+  (log.mail.many?.(sessions) ?? Effect.forEach(sessions, (session) => log.mail(session))) as never
+
+/** The only entry of a full page of events that was packed. Release 0.4 fails on this name, and so shows no false history. */
+export const packedName = "event packed"
+
+/** Replaces the entries of a page with one, after which the page accepts no other. */
+export interface Packer {
+  /** False while processes that cannot read a packed page may still run. */
+  readonly isAllowed: () => boolean
+  readonly pack: (page: string, packed: Json) => Effect.Effect<unknown, LogError>
+}
+
+export const PackKey: unique symbol = Symbol.for("@toolscope/core/Log/pack")
 
 /** Stores all entries in one statement, or none if a name is taken. */
 type PostAll = (session: string, mail: ReadonlyArray<Mail>) => Effect.Effect<boolean, LogError>

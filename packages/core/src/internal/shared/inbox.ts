@@ -4,7 +4,7 @@
 export { unlistedCalls } from "../inbox/innerCalls.ts"
 export { keeperOf, openLooseEnds, readEntries, readSession } from "../inbox/rows.ts"
 export { byPosition, scanning } from "../inbox/search.ts"
-export { limitsOf, start as startWorker } from "../inbox/worker.ts"
+export { limitsOf, makeRounds, type Rounds, start as startWorker } from "../inbox/worker.ts"
 export { type Index, IndexKey, never, type Position, type Range, type Row } from "../log/inboxIndex.ts"
 export { mailboxOf, mailboxSuffix } from "../log/records.ts"
 export { watchTicks } from "../log/signs.ts"

@@ -3,10 +3,11 @@ import * as Effect from "effect/Effect"
 import { Current } from "../../Attempt.ts"
 import type { Log, LogError } from "../../Log.ts"
 import type { Caller } from "../engine/liveRun.ts"
+import { CurrentProgram } from "../engine/places.ts"
 import type { Tick } from "../log/encode.ts"
 import { writesIn } from "../program/storedWrites.ts"
 import type { Guard } from "../repeats/guard.ts"
-import type { Write } from "../repeats/writes.ts"
+import { isInside, type Write } from "../repeats/writes.ts"
 
 export { actElsewhere } from "../engine/elsewhere.ts"
 export { isBackgroundStart } from "../repeats/writes.ts"
@@ -26,4 +27,21 @@ export const include = (
   Effect.map(log.read(session), (ticks) => {
     for (const write of writesIn(session, ticks as unknown as ReadonlyArray<Tick>))
       if (counts(write)) guard.memory.note(write)
+  })
+
+/** Among the writes of a conversation that `counts`: the tools of which only calls that gave a value have left a change. */
+export const toolsFailedCleanly = (
+  guard: Guard,
+  counts: (write: Write) => boolean
+): Effect.Effect<ReadonlySet<string>> =>
+  Effect.map(Effect.service(CurrentProgram), (program) => {
+    // the guard reads the stored writes only before its next one
+    const writes = [...(program?.engine.storage?.writes() ?? []), ...guard.memory.all].filter(counts)
+    const changing = writes.filter(({ changes, leftBehind }) => changes.length > 0 || leftBehind)
+    const tools = new Set(writes.map(({ tool }) => tool))
+    for (const write of writes) {
+      const stands = write.end === "succeeded" && write.undos.length === 0
+      if (changing.some((other) => (other === write && !stands) || isInside(other, write))) tools.delete(write.tool)
+    }
+    return tools
   })

@@ -5,6 +5,7 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
+import type { Contract } from "../../Contract.ts"
 import type { Authorization, CallToAuthorize } from "../../Format.ts"
 
 /**
@@ -71,6 +72,21 @@ export const covers = (rule: Rule, ...call: Parameters<Covers>): boolean =>
 export const asOwn = <T extends object>(tool: T): T => Object.assign(tool, { [ownKey]: true })
 
 export const isOwn = (tool: object): boolean => ownKey in tool
+
+/** The tool that one of our own starts elsewhere, and how that tool would get the parameters. */
+export interface Delegate {
+  readonly tool: { readonly name: string; readonly contract: Contract; readonly approval?: unknown }
+  readonly decode: (params: unknown) => unknown
+}
+
+/** As {@link asOwn}, and rules see the call of the delegate in place of this tool's. */
+export const delegating = <T extends object>(tool: T, delegate: Delegate): T =>
+  Object.assign(tool, { [ownKey]: delegate })
+
+export const delegateOf = (tool: object): Delegate | undefined => {
+  const mark = Reflect.get(tool, ownKey) as Delegate | true | undefined
+  return mark === true ? undefined : mark
+}
 
 /** The path of a call, and the idempotency key that its plan has given it, if any. */
 export const placesOfCalls: WeakMap<object, { readonly path: string; readonly key: string | undefined }> = new WeakMap()

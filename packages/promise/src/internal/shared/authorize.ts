@@ -7,7 +7,14 @@ import { type Verdict, verdictOf } from "@toolscope/core/internal/shared/authori
 import * as Effect from "effect/Effect"
 import type { Authorize } from "../questions/question.ts"
 
-export { amended, approvalBy, asOwn, placesOfCalls, type Verdict } from "@toolscope/core/internal/shared/authorize"
+export {
+  amended,
+  approvalBy,
+  asOwn,
+  placesOfCalls,
+  requiresApproval,
+  type Verdict
+} from "@toolscope/core/internal/shared/authorize"
 
 /** The strictest verdict of these rules. Never rejects. */
 export const decide = (rules: ReadonlyArray<Authorize<any>>, call: CallToAuthorize): Promise<Verdict> =>

@@ -13,6 +13,7 @@ const kinds: { readonly [K in InboxEntry["kind"]]: Status } = {
   question: status("mark", "Needs an answer"),
   doubt: status("doubt", "May have happened"),
   undo: status("bad", "Not undone"),
+  stalled: status("bad", "Stalled"),
   error: status("doubt", "Failed, and may have happened")
 }
 
@@ -29,6 +30,7 @@ const closings: { readonly [A in InboxClosing["as"]]: Status } = {
 
 export const statusOfEntry = ({ closed, kind, refused }: InboxEntry): Status => {
   if (closed === undefined) return refused ? status("bad", "Answered with an error") : kinds[kind]
+  if (kind === "stalled") return closed.through === undefined ? status("stop", "Dismissed") : status("ok", "Continued")
   if (kind === "approval" && closed.as === "answered") return status("ok", "Approved")
   return kind === "undo" && closed.as === "notHappened" ? status("stop", "Removed") : closings[closed.as]
 }
@@ -49,14 +51,17 @@ export const headings: { readonly [K in InboxEntry["kind"]]: string } = {
   question: "asks a question",
   doubt: "may have happened",
   undo: "should have been undone",
+  stalled: "could not continue",
   error: "answered with an error, and may have changed something"
 }
 
 /** Tells a person how to settle a loose end. */
-export const adviceOf = ({ kind }: InboxEntry): string =>
-  kind === "undo"
+export const adviceOf = ({ kind }: InboxEntry): string => {
+  if (kind === "stalled") return "Find the cause in the log of the server, and remove it"
+  return kind === "undo"
     ? "Look the change up at its service. Remove it there, or decide that it stays"
     : "Look the change up at its service, and say what you found"
+}
 
 /** The prompt of a question, without its warnings. */
 export const promptOf = ({ kind, question }: InboxEntry): string | undefined =>
@@ -69,8 +74,9 @@ export const warningsOf = ({ kind, question }: InboxEntry): ReadonlyArray<string
 /** `Approved by Ada`, or `Happened, according to a probe`. */
 export const decisionOf = (entry: InboxEntry): string => {
   const { as, note } = entry.closed!
-  const who = deciderOf(entry.closed!)
-  const link = as === "happened" || as === "notHappened" ? ", according to" : " by"
+  const isStall = entry.kind === "stalled"
+  const who = isStall ? entry.closed!.by : deciderOf(entry.closed!)
+  const link = !isStall && (as === "happened" || as === "notHappened") ? ", according to" : " by"
   const reason = note === undefined || note === "" ? "" : `: ${note}`
   return `${statusOfEntry(entry).words}${who === undefined ? "" : `${link} ${who}`}${reason}`
 }

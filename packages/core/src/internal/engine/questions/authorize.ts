@@ -11,9 +11,9 @@ import type { CallToAuthorize, PlannedCall } from "../../../Format.ts"
 import type { CallSpec } from "../../plan/node.ts"
 import type { CallFacts } from "../../run/facts.ts"
 import { roleOf } from "../../tool/roles.ts"
-import { covers, isOwn, Messages, placesOfCalls, type Rule, ruleBehind, rulesIn } from "../../tool/rules.ts"
+import { covers, delegateOf, isOwn, Messages, placesOfCalls, type Rule, ruleBehind, rulesIn } from "../../tool/rules.ts"
 import { allow, inTime, stricter, undecided, type Verdict, verdictOf, verdictOfTool } from "../../tool/verdicts.ts"
-import type { LiveRun, RunContext } from "../liveRun.ts"
+import { callerOf, type LiveRun, type RunContext } from "../liveRun.ts"
 
 const isOfApplication = ({ node, tool }: CallSpec): boolean =>
   node.options.isStep !== true && roleOf(tool) === undefined && !isOwn(tool)
@@ -39,11 +39,11 @@ export const needsVerdict = ({ allowed, context }: LiveRun, call: CallFacts): bo
   return context.principal !== undefined || context.rules.length > 0
 }
 
-const plannedOf = ({ contract, params, tool }: CallSpec): PlannedCall => ({
-  tool: tool.name,
-  params,
-  contract: Contract.toData(contract)
-})
+const plannedOf = ({ contract, params, tool }: CallSpec): PlannedCall => {
+  const delegate = delegateOf(tool)
+  if (delegate === undefined) return { tool: tool.name, params, contract: Contract.toData(contract) }
+  return { tool: tool.name, params: delegate.decode(params), contract: Contract.toData(delegate.tool.contract) }
+}
 
 const specsAround = ({ caller }: LiveRun): ReadonlyArray<CallSpec> =>
   caller === undefined ? [] : [caller.own.spec, ...specsAround(caller.live)]
@@ -53,8 +53,9 @@ export const consult = Effect.fnUntraced(
     const { context, run } = live
     const { principal } = context
     if (approval !== undefined && principal !== undefined) yield* inTime(principal.refresh)
-    const rules = isOfApplication(spec) ? rulesFor(context, spec, approval !== undefined) : []
-    const ofTool = approval === undefined ? ruleBehind(spec.tool.approval) : undefined
+    const judged = isOfApplication(spec) ? spec.tool : delegateOf(spec.tool)?.tool
+    const rules = judged !== undefined ? rulesFor(context, spec, approval !== undefined) : []
+    const ofTool = approval === undefined ? ruleBehind((judged ?? spec.tool).approval) : undefined
     if (rules.length === 0 && ofTool === undefined) return allow
     const services = servicesFor(context, spec)
     const call: CallToAuthorize = {
@@ -76,3 +77,9 @@ export const consult = Effect.fnUntraced(
   },
   (verdict, _, { spec }) => Effect.catchCause(verdict, (cause) => undecided(spec.tool.name, cause))
 )
+
+/** In the handler of a tool with a delegate: the verdict about that delegate's call, as if it ran in this plan. */
+export const judgeDelegate: Effect.Effect<Verdict> = Effect.withFiber((fiber) => {
+  const { live, own } = callerOf(fiber)!
+  return Effect.setContext(consult(live, live.run.calls.get(own.spec.index)!), live.context.services)
+})

@@ -31,6 +31,7 @@ const groups = {
     sweep: source("packages/proof/src/bin/sweep.ts")
   },
   outside: {
+    deploy: source("packages/examples/test/deploy/main.ts"),
     llama: source("packages/examples/test/llama/main.ts"),
     "mcp:conformance": source("packages/mcp/conformance/main.ts"),
     "mcp:servers": source("packages/mcp/servers/main.ts"),

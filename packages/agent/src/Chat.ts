@@ -58,15 +58,16 @@ export const currentUnsafe: () => Current = User.currentUnsafe
  */
 export const local = <E, R>(
   log: Effect.Effect<Store, E, R>,
-  { drain = "2 seconds" }: { readonly drain?: Duration.Input } = {}
-): Effect.Effect<Host, E, R> => Effect.map(log, (log) => localHost({ log, drain: Duration.fromInputUnsafe(drain) }))
+  { drain }: { readonly drain?: Duration.Input } = {}
+): Effect.Effect<Host, E, R> =>
+  Effect.map(log, (log) => localHost({ log, ...(drain !== undefined && { drain: Duration.fromInputUnsafe(drain) }) }))
 
 /**
  * Starts the service, which continues its unfinished chats. When the scope closes, running chats are handed over to the next
  * start, not stopped. Fails with a `PlanError` if a list of tools or the options have faults.
  *
- * An answer that any process stores in the log wakes its chat. A chat that only waits for people uses no timer, so it
- * notices an expired question at its next request. Each run of a chat is a trace of its own, whose `invoke_agent` has
+ * An answer that any process stores in the log wakes its chat. To let running answers finish at a shutdown, call
+ * `drain` first. Each run of a chat is a trace of its own, whose `invoke_agent` has
  * the chat's id as `gen_ai.conversation.id`.
  *
  * @since 0.2.0

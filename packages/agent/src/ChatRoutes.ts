@@ -28,6 +28,7 @@ import * as AgUi from "./internal/routes/agUi.ts"
 import * as Browser from "./internal/routes/browser.ts"
 import { type Options, type Protocol, routesOf } from "./internal/routes/http.ts"
 import * as UseChat from "./internal/routes/useChat.ts"
+import { lifecycleOf } from "./internal/service/lifecycle.ts"
 
 export type { BrowserToolOptions } from "./internal/routes/browser.ts"
 export type { Options, User } from "./internal/routes/http.ts"
@@ -49,8 +50,11 @@ export type Routes<E, R> = Layer.Layer<
 const layerOf = <E, R>(protocol: () => Protocol, options: Options<E, R>): Routes<E, R> =>
   HttpRouter.addAll(
     Effect.gen(function* () {
-      const closed = yield* Effect.acquireRelease(Latch.make(), ({ open }) => open)
-      return routesOf({ chat: yield* Chat, closed }, protocol(), options)
+      const chat = yield* Chat
+      const closed = yield* Effect.acquireRelease(Latch.make(), ({ open }) =>
+        Effect.andThen(lifecycleOf(chat).drain, open)
+      )
+      return routesOf({ chat, closed }, protocol(), options)
     })
   )
 

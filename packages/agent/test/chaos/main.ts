@@ -1,6 +1,6 @@
 /**
- * `npm run proof chaos:chats -- [--chats N] [--kills N] [--seed N] [--only NAME]` runs on SQLite, on PostgreSQL, and with two instances
- * behind PgBouncer and a restart of the database. It exits with 1 after a violation.
+ * `npm run proof chaos:chats -- [--chats N] [--kills N] [--seed N] [--only NAME]` runs on SQLite, on PostgreSQL, with two instances
+ * behind PgBouncer and a restart of the database, and on a cluster of two. It exits with 1 after a violation.
  */
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -21,6 +21,7 @@ const pooled = await postgres.startPooler()
 const setups = {
   SQLite: { log: join(folder, "chats.db") },
   PostgreSQL: { log: postgres.newDatabase() },
+  cluster: { log: postgres.newDatabase(), instances: 2, host: "cluster" as const },
   PgBouncer: { log: pooled(postgres.newDatabase()), instances: 2, restart: () => postgres.kill().then(postgres.start) }
 }
 const chosen = Object.entries(setups).filter(([name]) => name === (values.only ?? name))

@@ -18,6 +18,7 @@ export interface Options {
   readonly seed: number
   /** The number of workers that serve the chats at once. Each kill hits the oldest. Default 1. */
   readonly instances?: number
+  readonly host?: "cluster" | "local"
   /** Restarts the database. Runs once, halfway through the kills. */
   readonly restart?: () => Promise<void>
 }
@@ -110,10 +111,10 @@ const judge = (
 }
 
 /** No change may be made twice without a yes. Only mails, which have no probe, and overtaken undos may stay open. */
-export const chaos = async ({ chats, instances = 1, kills, log: place, restart, seed }: Options) => {
+export const chaos = async ({ chats, host = "local", instances = 1, kills, log: place, restart, seed }: Options) => {
   const random = () => (seed = (Math.imul(seed, 1_664_525) + 1_013_904_223) >>> 0) / 2 ** 32
   using service = await startService(random)
-  const args = [place, service.url, String(chats)]
+  const args = [place, service.url, String(chats), host]
   const workers: Array<ReturnType<typeof startWorker>> = []
   const kill = async (count: number) => {
     for (const worker of workers.splice(0, count)) await worker[Symbol.asyncDispose]()

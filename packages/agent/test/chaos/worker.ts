@@ -1,18 +1,20 @@
 /**
  * Serves the chats of a chaos run until it is killed. Its model repeats whatever has failed, in other words.
  *
- * Arguments: the log, the address of the service, and the number of chats. Prints `answered` once all chats are.
+ * Arguments: the log, the address of the service, the number of chats, and the host. Prints `answered` once all chats are.
  */
 import { Agent, Chat, ScriptedModel } from "@toolscope/agent"
 import { Attempt, Contract, Fanout, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
+import { freePort } from "../../../cluster/test/chaos/proxy.ts"
 import { logAt } from "./log.ts"
 import { playUser } from "./users.ts"
 
-const [place, url, count] = process.argv.slice(2) as [string, string, string]
+const [place, url, count, kind] = process.argv.slice(2) as [string, string, string, string]
 
 class Declined extends Schema.TaggedError<Declined>()("Declined", {}) {}
 /** Has no cause and no message, so only the contract tells it from a refusal. */
@@ -97,8 +99,15 @@ const untilOpen = Effect.repeat(
   { until: (isOpen) => isOpen, schedule: Schedule.spaced("50 millis") }
 )
 
+const onCluster = Effect.gen(function* () {
+  const { ChatHost, Runner } = yield* Effect.promise(() => import("@toolscope/cluster"))
+  const address = { host: "127.0.0.1", port: yield* Effect.promise(freePort) }
+  const runner = yield* Effect.orDie(Layer.build(Runner.postgres(place, { address, lease: "5 seconds" })))
+  return yield* Effect.provideContext(ChatHost.make, runner)
+})
+
 await Effect.gen(function* () {
-  const chats = yield* Chat.make({ host: Chat.local(logAt(place)), tools })
+  const chats = yield* Chat.make({ host: kind === "cluster" ? onCluster : Chat.local(logAt(place)), tools })
   console.log("ready")
   const answer = (user: number) =>
     playUser(chats, user, ({ params, question, tool }) =>

@@ -15,7 +15,7 @@ import * as Layer from "effect/Layer"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { LanguageModel, type Response } from "effect/ai"
-import { brief, host, slowWriter, until } from "./chats.ts"
+import { brief, host, rowsOf, slowWriter, until } from "./chats.ts"
 
 const on = (log: Chat.Store, model: Layer.Layer<LanguageModel.LanguageModel>) =>
   Effect.provide(Chat.make({ host: Chat.local(Effect.succeed({ ...log }), { drain: 10 }), tools: [] }), model)
@@ -63,7 +63,7 @@ it.live("a service that was taken for dead adds nothing to the answer of its suc
     const first = yield* on(log, slow.layer)
     yield* first.send("c", "Dishes?")
     yield* until(first, "Text")
-    yield* log.remove("c#claims")
+    yield* rowsOf(log).expire([(yield* rowsOf(log).read("c"))!.holder!], 0)
     const second = yield* on(log, ScriptedModel.layer(["Other."]))
     const answered = yield* until(second, "Ended")
     yield* slow.release

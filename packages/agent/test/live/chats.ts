@@ -2,6 +2,7 @@
  * Shared by the tests of the `Chat` service: a model that writes until it is released, and ways to read events.
  */
 import { Chat } from "@toolscope/agent"
+import { type OpenWorkRows, WorkKey } from "@toolscope/core/internal/shared/chats"
 import { SqliteLog } from "@toolscope/durable"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -10,6 +11,10 @@ import * as Stream from "effect/Stream"
 import { LanguageModel, type Prompt, type Response } from "effect/ai"
 
 export const host = Chat.local(SqliteLog.make(":memory:"))
+
+/** The rows of work, as another process sees them. */
+export const rowsOf = (log: Chat.Store, holder = "another", service = "Chat") =>
+  (Reflect.get(log, WorkKey) as OpenWorkRows)(service, holder)
 
 /** Its first answer is "lentil soup ", and after `release` "and bread". Later answers are "Fine.". */
 export const slowWriter = () => {
@@ -51,3 +56,6 @@ export const brief = (events: ReadonlyArray<Chat.Event>) =>
 
 export const questionIn = (events: ReadonlyArray<Chat.Event>) =>
   events.find((event) => event._tag === "Asked")!.question
+
+export const eventually = <E>(holds: Effect.Effect<boolean, E> | (() => boolean)) =>
+  Effect.repeat(Effect.delay(Effect.isEffect(holds) ? holds : Effect.sync(holds), 20), { until: Boolean })

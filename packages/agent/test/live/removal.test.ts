@@ -4,10 +4,10 @@
 import { assert, it } from "@effect/vitest"
 import { Chat, ScriptedModel } from "@toolscope/agent"
 import { Contract, Tool } from "@toolscope/core"
-import { controlOf, deleted, drained, requestsOf } from "@toolscope/core/internal/shared/chats"
+import { controlOf, deleted, drained } from "@toolscope/core/internal/shared/chats"
 import { SqliteLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
-import { until } from "./chats.ts"
+import { rowsOf, until } from "./chats.ts"
 
 it.live("a background call whose session is already gone does not run again, and finishes the deletion", () =>
   Effect.gen(function* () {
@@ -19,17 +19,19 @@ it.live("a background call whose session is already gone does not run again, and
     })
     const service = Chat.make({ host: Chat.local(Effect.succeed(log), { drain: 10 }), tools: [], background: [Pay] })
     const start = Effect.provide(service, ScriptedModel.layer([[{ call: "pay" }], "Begun."]))
-    const requests = Effect.map(log.mail(requestsOf("Chat")), ({ length }) => length)
+    const hasWork = (session: string) => Effect.map(rowsOf(log).read(session), (row) => row !== undefined)
     yield* Effect.gen(function* () {
       const chat = yield* start
       yield* chat.send("c", "Pay")
       yield* until(chat, "Ended")
-      while (payments === 0 || (yield* requests) > 1) yield* Effect.sleep(20)
+      while (payments === 0 || (yield* hasWork("c"))) yield* Effect.sleep(20)
     }).pipe(Effect.scoped)
     for (const mark of [deleted, drained]) yield* log.post(controlOf("c"), mark)
     yield* log.remove("c#call-1")
+    // a request that comes during the deletion
+    yield* rowsOf(log).request({ session: "c#call-1", takes: false, dueIn: 0 })
     const chat = yield* start
-    while ((yield* requests) > 0) yield* Effect.sleep(20)
+    yield* chat.work()
     assert.deepStrictEqual([payments, yield* log.sessions, yield* chat.history("c")], [1, [], []])
   })
 )

@@ -2,7 +2,6 @@
  * Approvals, which the AI SDK keeps in the messages. Messages may be sent twice, so we claim an approval before its call starts.
  */
 import { jsonOf } from "@toolscope/adapter/internal/shared/portable"
-import type { Contract } from "@toolscope/promise"
 import type { ModelMessage, ToolApprovalRequest, ToolCallPart } from "ai"
 import * as Equal from "effect/Equal"
 import type { Result } from "./arrival.ts"
@@ -76,10 +75,6 @@ export const remember = (approval: string, result: Promise<Result>): void => {
 }
 
 export const remembered = (approval: string): Promise<Result> | undefined => results.get(approval)
-
-/** True if the contract alone requires an approval. */
-export const asksByContract = (contract: Contract): boolean =>
-  contract.effect !== "none" && contract.compensate === undefined
 
 export const deniedBefore = "this call was already refused, and the person has not written since"
 

@@ -3,9 +3,9 @@
  */
 import type { Gather } from "@toolscope/adapter/internal/shared/portable"
 import type { Contract } from "@toolscope/promise"
-import type { Verdict } from "@toolscope/promise/internal/shared/authorize"
+import { requiresApproval, type Verdict } from "@toolscope/promise/internal/shared/authorize"
 import type { ToolApprovalStatus, ToolSet } from "ai"
-import { asksByContract, deniedBefore, wasDenied } from "./approvals.ts"
+import { deniedBefore, wasDenied } from "./approvals.ts"
 import type { Arrival } from "./arrival.ts"
 import { asking, limitOf, needsToolApproval } from "./expiry.ts"
 import type { Order } from "./order.ts"
@@ -74,7 +74,7 @@ export class Asker {
     const { decision, reason } = await this.verdictOf(
       tools[toolName],
       asked,
-      contract !== undefined && asksByContract(contract)
+      contract !== undefined && requiresApproval("byContract", { contract: contract as never, params: input })
     )
     if (decision === "allow") return undefined
     gather.withdraw(asked.messages, toolCallId)

@@ -10,6 +10,8 @@ import { setTimeout as sleep } from "node:timers/promises"
 import * as z from "zod"
 
 export interface Script {
+  /** The parameter of the calls. Default: a new number for each. */
+  readonly order?: number
   readonly calls?: ReadonlyArray<"pay" | "read">
   /** The answer is `word`, `times` times, with `gap` milliseconds before each. */
   readonly word?: string
@@ -23,7 +25,7 @@ let orders = 100_000
 
 async function* answer(prompt: Prompt): AsyncGenerator<object> {
   const [said] = prompt.findLast(({ role }) => role === "user")!.content as ReadonlyArray<{ text: string }>
-  const { calls = [], gap = 0, times = 1, word = "Done." } = JSON.parse(said!.text) as Script
+  const { calls = [], gap = 0, order, times = 1, word = "Done." } = JSON.parse(said!.text) as Script
   const finish = (unified: string) => ({
     type: "finish",
     finishReason: { unified },
@@ -31,7 +33,12 @@ async function* answer(prompt: Prompt): AsyncGenerator<object> {
   })
   if (calls.length > 0 && prompt.at(-1)!.role === "user") {
     for (const toolName of calls)
-      yield { type: "tool-call", toolCallId: crypto.randomUUID(), toolName, input: JSON.stringify({ order: ++orders }) }
+      yield {
+        type: "tool-call",
+        toolCallId: crypto.randomUUID(),
+        toolName,
+        input: JSON.stringify({ order: order ?? ++orders })
+      }
     return yield finish("tool-calls")
   }
   yield { type: "text-start", id: "t" }

@@ -42,7 +42,8 @@ it.each([
     .useChat()
     .sendMessage({ text: "Pay" })
   await until(() => paid.length)
-  assert.deepStrictEqual(seen, [["user"]])
+  // a background call is judged in its turn, and in its own session
+  assert.deepStrictEqual(seen, "settings" in options ? [["user"], ["user"]] : [["user"]])
 })
 
 it("toolApproval replaces needsApproval, and authorize does not", async () => {

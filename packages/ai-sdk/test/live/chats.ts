@@ -86,7 +86,7 @@ export const open = async (answers: ReadonlyArray<ReadonlyArray<Piece>>, options
   const model = scripted(answers)
   const user: ChatsOptions["user"] = ({ headers }) =>
     headers.has("user") ? { id: headers.get("user")!, context: { plan: "gold" } } : undefined
-  const chats = await createChats({ model, log: ":memory:", user, ...options })
+  const chats = await createChats({ model, log: ":memory:", user, drain: "2 seconds", ...options })
   onTestFinished(chats.close)
   return { chats, model, read: () => JSON.stringify(model.doStreamCalls.at(-1)!.prompt), ...clientsOf(chats.fetch) }
 }

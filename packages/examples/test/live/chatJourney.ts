@@ -12,6 +12,8 @@ import { explanation } from "../../src/chat/model.ts"
 export interface Server {
   readonly url: URL
   readonly kill: () => Promise<void>
+  /** Sends SIGTERM, and waits for the exit. */
+  readonly stop: () => Promise<void>
 }
 
 /** Starts Node, and waits until it prints its address. The caller must call every function in `kills`. */
@@ -34,7 +36,11 @@ export const serve = async (
     })
     server.on("exit", () => reject(new Error("the server has ended")))
   })
-  return { kill, url }
+  const stop = async () => {
+    server.kill("SIGTERM")
+    await ended
+  }
+  return { kill, stop, url }
 }
 
 /** Returns the server that runs at the end. */

@@ -129,10 +129,44 @@ it("a chat that is deleted by force during its answer leaves no text behind", as
   void say(app, "7", { word: "marzipan", times: 160, gap: 50 })
   await untilShown(app, "7", "marzipanmarzipan")
   await sessions(log, "delete", "7", "--force")
-  // the instance gives signs of life until its answer has ended
+  // the instance tries again after five seconds, and then finds the chat deleted
   do await sleep(3_500)
-  while (/marzipan|#beats/.test(contents()))
+  while (/marzipan|"wanted"/.test(contents()))
   assert.strictEqual(await historyOf(app, "7"), "[]")
+})
+
+it("a reviewer reads the imported answers and the attachments that the user's page has", async () => {
+  const log = newFile()
+  await using app = await openShop({ log })
+  const receipt = {
+    type: "file",
+    mediaType: "application/pdf",
+    filename: "receipt.pdf",
+    url: "data:;base64,AAAA"
+  } as const
+  const call = {
+    type: "tool-pay",
+    toolCallId: "1",
+    state: "output-available",
+    input: { order: 7 },
+    output: "sent"
+  } as const
+  await app.import(
+    "7",
+    [
+      { id: "0", role: "assistant", parts: [{ type: "text", text: "Welcome." }] },
+      { id: "1", role: "user", parts: [receipt, { type: "text", text: "My money?" }] },
+      { id: "2", role: "assistant", parts: [call, { type: "text", text: "Paid on Monday." }] }
+    ],
+    { owner: "ada" }
+  )
+  await say(app, "7", { calls: ["pay"] })
+  const { stdout } = await toolscope(["sessions", "show", "7", "--log", log])
+  assert.match(
+    stdout,
+    /Welcome\..*attachment: receipt\.pdf.*My money\?.*pay\(\{"order":7\}\) → "sent".*Paid on Monday/s
+  )
+  assert.notMatch(stdout, /stopped|the chat begins/)
 })
 
 it("a full log is named in the server's output, and the page gets an error", async () => {

@@ -151,8 +151,8 @@ for (const [name, parameters] of Object.entries(schemas))
 it.live("`sessions delete` removes a chat's messages, owner and background calls, and its id can be used again", () =>
   Effect.gen(function* () {
     const file = (yield* Effect.acquireDisposable(Effect.sync(folder))).path("log.db")
-    const { chat, log, until } = yield* holdChat(file, Redacting)
-    yield* Effect.repeat(Effect.delay(log.mail("#requests-Doors"), 10), { until: ({ length }) => length === 0 })
+    const { chat, until } = yield* holdChat(file, Redacting)
+    yield* chat.work()
     // the background call has ended, but its chat has not
     assert.include(yield* command("sessions", "delete", "--before", "2999-01-01", "--log", file), "deleted 0 sessions")
     assert.include(yield* command("sessions", "delete", id, "--log", file), "deleted 2 sessions")

@@ -1,25 +1,34 @@
 /**
  * `npm run outside next`: installs the tarballs into a Next.js app, builds it, and uses it in Chromium. The route, the
- * configuration and the page at /manual are those of docs/start/chat-app.md, word for word.
+ * configuration and the page at /manual are those of the manual, word for word, as are the serverless chats.
  */
 import assert from "node:assert/strict"
 import { execFileSync } from "node:child_process"
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
+import { DatabaseSync } from "node:sqlite"
 import { launch } from "../../../trace/test/live/chromium.ts"
 import { journey, serve, type Server } from "../live/chatJourney.ts"
 import { root } from "../programs.ts"
 
 const app = mkdtempSync(join(tmpdir(), "toolscope-next-"))
-const env = { ...process.env, NEXT_TELEMETRY_DISABLED: "1", NO_COLOR: "1" }
+const env = {
+  ...process.env,
+  NEXT_TELEMETRY_DISABLED: "1",
+  NO_COLOR: "1",
+  DATABASE_URL: "function.db",
+  CRON_SECRET: "secret"
+}
 const run = (cwd: string, command: string, ...args: ReadonlyArray<string>) =>
   execFileSync(command, args, { cwd, env, stdio: ["ignore", "inherit", "inherit"] })
 const read = (path: string) => readFileSync(join(root, path), "utf8")
 
+const manual = read("docs/start/chat-app.md") + read("docs/integrations/chats-in-production.md")
+
 /** The journey needs the demo's page and its slow tools, so those of the manual move to a folder of their own. */
 const ofManual = Object.fromEntries(
-  [...read("docs/start/chat-app.md").matchAll(/^```tsx\n\/\/ (\S+)\n([\s\S]*?)^```/gm)].map(
+  [...manual.matchAll(/^```tsx\n\/\/ (\S+)\n([\s\S]*?)^```/gm)].map(
     ([, path, code]) => [path!.replace(/^app\/(page|tools)\./, "app/manual/$1."), code!] as const
   )
 )
@@ -32,6 +41,9 @@ export const tools = toolsOf("ledger.txt")`,
   "app/page.tsx": `import "./style.css"
 export { Treasurer as default } from "./Treasurer"`,
   "app/api/code/[[...path]]/route.ts": read("packages/examples/test/next/codeRoute.ts"),
+  "app/api/function/route.ts": `import { chats } from "../../chats"
+export const POST = async (request: Request) =>
+  chats.fetch(new Request("http://localhost/api/chat", { method: "POST", headers: request.headers, body: await request.text() }))`,
   "tsconfig.json": JSON.stringify({ compilerOptions: { strict: true, target: "ES2022" } })
 }
 
@@ -87,6 +99,28 @@ const useCodeMode = async ({ url }: Server) => {
   assert.match(await post({ id: answer, role: "assistant", parts }), /The program returned 42 and listed ledger.txt/)
 }
 
+/** Sends SIGTERM while the slow reads run. Returns the response, unless its client `leaves` first. */
+const deployDuringAnswer = async (server: Server, path: string, id: string, client: "stays" | "leaves") => {
+  const body = JSON.stringify({
+    id,
+    message: { id: "1", role: "user", parts: [{ type: "text", text: "Pay the hall" }] }
+  })
+  const response = await fetch(new URL(path, server.url), {
+    method: "POST",
+    headers: { "content-type": "application/json" },
+    body
+  })
+  if (client === "leaves") await response.body!.cancel()
+  const [text] = await Promise.all([client === "stays" ? response.text() : "", server.stop()])
+  return text
+}
+
+const assertFinished = (log: string, id: string): void => {
+  using database = new DatabaseSync(join(app, log))
+  const events = database.prepare("SELECT body FROM toolscope_mail WHERE session LIKE ?").all(`${id}#events-%`)
+  assert.match(JSON.stringify(events), /Suspended/)
+}
+
 const kills: Array<Server["kill"]> = []
 try {
   const route = ofManual["app/api/chat/[[...path]]/route.ts"]!
@@ -96,10 +130,10 @@ try {
   await using browser = await launch()
   const page = await browser.newPage()
   const files = join(root, "node_modules/@modelcontextprotocol/server-filesystem/dist/index.js")
-  const start = (port: string) =>
+  const start = (port: string, more = {}) =>
     serve([next, "start", "--hostname", "127.0.0.1", "--port", port], kills, {
       cwd: app,
-      env: { ...env, FILES_SERVER: files }
+      env: { ...env, FILES_SERVER: files, ...more }
     })
   const server = await journey(page, start, join(app, "ledger.txt"))
 
@@ -110,7 +144,21 @@ try {
   await page.getByText("The hall is paid.").waitFor()
 
   await useCodeMode(server)
-  console.log("The Next.js build survived a reload, two kills and a regeneration, paid once, and ran a program.")
+
+  const whole = await deployDuringAnswer(server, "/api/chat", "open", "stays")
+  assert.match(whole, /tool-approval-request.*"finish".*\[DONE\]/s)
+  await deployDuringAnswer(await start("0", { NEXT_MANUAL_SIG_HANDLE: "true" }), "/api/chat", "left", "leaves")
+  assertFinished("chats.db", "left")
+
+  // only `after` keeps this server alive
+  const last = await start("0")
+  const cron = await fetch(new URL("/api/cron", last.url), { headers: { authorization: "Bearer secret" } })
+  assert.deepEqual(await cron.json(), { isDone: true })
+  await deployDuringAnswer(last, "/api/function", "left", "leaves")
+  assertFinished("function.db", "left")
+  console.log(
+    "The Next.js build survived a reload, two kills, a regeneration and three deploys, paid once, and ran a program."
+  )
 } finally {
   await Promise.all(kills.map((kill) => kill()))
   if (process.argv.includes("--keep")) console.log(`The app is in ${app}`)

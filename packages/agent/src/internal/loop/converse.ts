@@ -14,7 +14,7 @@ import { deliver } from "./deliver.ts"
 import { Message } from "./messages.ts"
 import { commonOf, type Run, type State } from "./runState.ts"
 import { guessPlaces, Said } from "./said.ts"
-import { backgroundKey, BeforeFinished } from "./signals.ts"
+import { backgroundKey } from "./signals.ts"
 
 /**
  * `answer` answers the conversation. Answers that the log has are not given again; the first one that it does not have is the end of this run. A call of the
@@ -75,7 +75,7 @@ const answerOnce = (
     state.reports = []
     state.heard = []
     let live: End.End | undefined
-    const finished = Effect.tap(answer, () => Effect.flatten(Effect.service(BeforeFinished)))
+    const finished = Effect.tap(answer, () => run.link?.beforeFinished ?? Effect.void)
     const kept = Effect.map(finished, (end): typeof Answered.Type => {
       live = end
       const { heard, history, input, output, turns } = state

@@ -5,6 +5,7 @@
  *   ends the running answer, and is read after it, together with all that follow.
  */
 import type { Session } from "@toolscope/core"
+import { toolsFailedCleanly } from "@toolscope/core/internal/shared/repeats"
 import * as Effect from "effect/Effect"
 import * as Struct from "effect/Struct"
 import type { Detail } from "../../Event.ts"
@@ -12,7 +13,7 @@ import type { RunError } from "../options/agent.ts"
 import * as Ai from "../provider/ai.ts"
 import { tell } from "./bookmark.ts"
 import { type Message, read, saidIn, targetOf, textOf } from "./messages.ts"
-import { holdDropped } from "./repeats.ts"
+import { holdDropped, isDropped } from "./repeats.ts"
 import type { Run, State } from "./runState.ts"
 import { partsOf, rewind, type Said } from "./said.ts"
 import { asUser, refreshTools } from "./setUp.ts"
@@ -125,13 +126,20 @@ const returnTo = Effect.fnUntraced(function* (
   yield* run.link?.onDrop(target.number, number) ?? Effect.void
   if (run.hasStaleTools) yield* asUser(run, state, refreshTools(run))
   const { content } = state.history
-  const { messages, notices, said } = rewind(content.slice(state.base), state.said, target, run.tools.byName)
+  const dropped = [target.epoch, run.session.epoch(), number] as const
+  const failedCleanly = yield* toolsFailedCleanly(run.guard, isDropped(run, dropped))
+  const { messages, notices, said } = rewind(
+    content.slice(state.base),
+    state.said,
+    target,
+    run.tools.byName,
+    failedCleanly
+  )
   const whole = content.slice(0, state.base + target.at).filter(({ role }) => role !== "system").length
   const { summaries } = run.model
   if (summaries.latest !== undefined && summaries.latest.replaces > whole) summaries.latest = undefined
   state.history = Ai.Prompt.fromMessages([...content.slice(0, state.base), ...messages])
   state.said = [...said]
-  const dropped = [target.epoch, run.session.epoch(), number] as const
   state.dropped.push(dropped)
   holdDropped(run, dropped)
   return notices

@@ -15,7 +15,7 @@ export const followed = <E, R>({ link, model }: Run, answer: Effect.Effect<End, 
     model.follower = { steps, flush: page.flush }
     return Effect.provideService(answer, Scene, { page, steps }).pipe(
       Effect.onExit((exit) => (Exit.isSuccess(exit) ? Effect.void : Effect.sync(() => void steps.end(undefined)))),
-      Effect.tap((end) => Effect.promise(() => steps.end(end)))
+      Effect.tap((end) => link.awaitCallback(steps.end(end)))
     )
   })
 }

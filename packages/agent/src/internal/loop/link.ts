@@ -2,6 +2,7 @@
  * The ties between an agent and the `Chat` service that runs it. Other agents, including those in its tools, have none.
  */
 import type { Excerpt, Tool } from "@toolscope/core"
+import type { Guard } from "@toolscope/core/internal/shared/guard"
 import type * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
 import type * as Schema from "effect/Schema"
@@ -19,6 +20,14 @@ export interface Link {
   /** Without a piece: the model begins its answer again. */
   readonly onWritten: (turn: number, piece?: Written | Chunk) => void
   readonly page: Page
+  /** The last turn in which a call has asked a person. Its answer gets that far, even if a deploy has lowered `maxTurns`. */
+  readonly askedTurn: number
+  /** The service makes the guard itself, because its background calls have sessions of their own. */
+  readonly guard: Guard
+  /** Runs before the log stores an answer as finished, because a replay skips the events of such an answer. */
+  readonly beforeFinished: Effect.Effect<void>
+  /** Waits for a callback of the application, until its time is over or the chat is stopped. */
+  readonly awaitCallback: (callback: Promise<void>) => Effect.Effect<void>
   readonly makeSteps: ((page: Page) => Steps) | undefined
   /** Whether the list of tools may need a message's context, and so cannot be read before the first one. */
   readonly isPersonal: boolean

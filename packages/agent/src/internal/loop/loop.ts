@@ -97,7 +97,7 @@ const closingNote =
 export const loop = (run: Run, state: State, since?: number): Effect.Effect<End.End, RunError, any> =>
   Effect.gen(function* () {
     const { closingAnswer, maxTurns = defaultTurns } = run.options
-    const last = (since ?? state.turns) + maxTurns
+    const last = Math.max((since ?? state.turns) + maxTurns, run.link?.askedTurn ?? 0)
     state.refusals = 0
     run.refusals.reset()
     const more = readMore(run.texts, run.limits)

@@ -5,28 +5,20 @@
 import { ExactJson, type Session } from "@toolscope/core"
 import { Guard } from "@toolscope/core/internal/shared/guard"
 import * as Clock from "effect/Clock"
-import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { Options } from "../options/agent.ts"
 import type { ModelCall, Result } from "../provider/ai.ts"
 import type { Explanation } from "../turn/explain.ts"
 
-/** The chat service makes the guard of a chat itself, because its background calls have sessions of their own. */
-export const GuardOfChat: Context.Reference<Guard | undefined> = Context.Reference<Guard | undefined>(
-  "@toolscope/agent/GuardOfChat",
-  { defaultValue: () => undefined }
-)
-
 /** The runs that share a session are one conversation. */
 const guards = new WeakMap<Session.Session, Guard>()
 
-export const guardOf = ({ chat, holdRepeats = true }: Options<any>, session: Session.Session): Effect.Effect<Guard> =>
-  Effect.map(Effect.service(GuardOfChat), (given) => {
-    const known = chat === true ? given : guards.get(session)
-    const guard = known?.settings.holds === holdRepeats ? known : new Guard({ holds: holdRepeats }, known?.memory)
-    guards.set(session, guard)
-    return guard
-  })
+export const guardOf = ({ chat, holdRepeats = true }: Options<any>, session: Session.Session, given?: Guard): Guard => {
+  const known = chat === true ? given : guards.get(session)
+  const guard = known?.settings.holds === holdRepeats ? known : new Guard({ holds: holdRepeats }, known?.memory)
+  guards.set(session, guard)
+  return guard
+}
 
 export const closeDoubt = (
   session: Session.Session,
@@ -41,18 +33,24 @@ interface InSession {
   readonly options: Pick<Options<any>, "session">
 }
 
-/** Makes the guard hold back repeats of the changes of a dropped answer, at any depth of its fan-outs. */
-export const holdDropped = (
-  { guard, options, session }: InSession,
-  [after, last, by]: readonly [number, number, number]
-): void => {
+type Dropped = readonly [after: number, last: number, by: number]
+
+/** Tells the writes of a dropped answer, at any depth of its fan-outs. */
+export const isDropped = (
+  { options, session }: InSession,
+  [after, last]: Dropped
+): ((write: { readonly place: string }) => boolean) => {
   // the id of a stored session is its name and its place, and the place of a fan-out adds its epoch
   const own = `${session.id.slice((options.session?.id ?? "session").length + 1)}.`
-  guard.memory.drop(by, ({ place }) => {
+  return ({ place }) => {
     const epoch = place.startsWith(own) ? Number.parseInt(place.slice(own.length)) : NaN
     return after < epoch && epoch <= last
-  })
+  }
 }
+
+/** Makes the guard hold back repeats of the changes of a dropped answer. */
+export const holdDropped = (run: InSession, dropped: Dropped): void =>
+  run.guard.memory.drop(dropped[2], isDropped(run, dropped))
 
 interface Looping {
   readonly tool: string

@@ -54,18 +54,19 @@ export interface Rewound {
   readonly notices: ReadonlyArray<Part>
 }
 
-/** Drops `target` and everything after it. `messages` follow the prompt. */
+/** Drops `target` and everything after it. `messages` follow the prompt. The failed calls of the tools in `failedCleanly` have changed nothing. */
 export const rewind = (
   messages: ReadonlyArray<Ai.Prompt.Message>,
   said: ReadonlyArray<Said>,
   target: Said,
-  tools: ReadonlyMap<string, Tool.Any>
+  tools: ReadonlyMap<string, Tool.Any>,
+  failedCleanly: ReadonlySet<string>
 ): Rewound => {
   const index = said.findIndex(({ at, to }) => at === target.at && to > target.from)
   const before = partsOf(messages, { ...target, from: 0, to: target.from })
   const rest = before.length === 0 ? [] : [Ai.Prompt.userMessage({ content: [...before] })]
   const earlier = said.slice(index).flatMap((one) => (one.isPerson ? [] : partsOf(messages, one)))
-  const changes = changesIn(messages.slice(target.at), tools)
+  const changes = changesIn(messages.slice(target.at), tools, failedCleanly)
   return {
     messages: [...messages.slice(0, target.at), ...rest],
     said: said.slice(0, index),
@@ -87,7 +88,8 @@ const short = (text: string): string => (text.length > most ? `${text.slice(0, m
 /** One line for each call that may have changed something, with the result that the model has read. */
 const changesIn = (
   dropped: ReadonlyArray<Ai.Prompt.Message>,
-  tools: ReadonlyMap<string, Tool.Any>
+  tools: ReadonlyMap<string, Tool.Any>,
+  failedCleanly: ReadonlySet<string>
 ): ReadonlyArray<string> => {
   const params = new Map<string, unknown>()
   const lines: Array<string> = []
@@ -98,6 +100,7 @@ const changesIn = (
     if (part.type !== "tool-result" || part.providerExecuted || tools.get(part.name)?.contract.effect === "none")
       continue
     if (part.isFailure && Predicate.isObject(part.result) && unstarted.includes(part.result["outcome"])) continue
+    if (part.isFailure && failedCleanly.has(part.name)) continue
     // a background call reports its own end, which the model keeps
     if (isBackgroundStart(part.result)) continue
     const shown = part.modelOutput?.map((one) => (one.type === "text" ? one.text : "[a file]")).join("\n")

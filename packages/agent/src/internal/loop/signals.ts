@@ -1,8 +1,6 @@
 /**
  * The notices that the `Chat` service sends its agent through the mailbox, besides the messages of people.
  */
-import * as Context from "effect/Context"
-import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 
 /**
@@ -36,9 +34,3 @@ export const backgroundKey = "toolscope/background/"
 
 /** Why a `halt` stops a fan-out. */
 export const whyHalted = "the user has stopped the chat"
-
-/** Runs before the log stores an answer as finished, because a replay skips the events of such an answer. */
-export const BeforeFinished: Context.Reference<Effect.Effect<void>> = Context.Reference<Effect.Effect<void>>(
-  "@toolscope/agent/BeforeFinished",
-  { defaultValue: () => Effect.void }
-)

@@ -2,6 +2,7 @@
  * The options of the `Chat` service.
  */
 import type { Inbox, Session, Tool } from "@toolscope/core"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import type * as Schema from "effect/Schema"
@@ -92,6 +93,27 @@ export interface Options<
    * @since 0.4.0
    */
   readonly allowAlways?: boolean | ReadonlyArray<string>
+  /**
+   * The most answers that run at once in this process. The others wait, and their owners take turns. Stops and background
+   * calls never wait. Default: no limit.
+   *
+   * @since 0.5.0
+   */
+  readonly concurrency?: number
+  /**
+   * The most answers that wait in this process, of which one owner may have half. Further messages fail with a `LogError`
+   * (`Refused`, with `retryAfter`), which the routes send as 429. Default: 20 times `concurrency`.
+   *
+   * @since 0.5.0
+   */
+  readonly maxQueued?: number
+  /**
+   * How often an idle service looks for replies from elsewhere, and for the work of processes that have ended. It also wakes
+   * for work that it knows to be due. With `"never"`, it looks only during requests of its routes, and in `work`. Default 2 seconds.
+   *
+   * @since 0.5.0
+   */
+  readonly pollEvery?: Duration.Input | "never"
   /** Services that share a log need different names, and different ids for their chats. Default `"Chat"`. */
   readonly serviceName?: string
   /** The options of each chat's session. Its budget covers the whole chat, including its background calls. */
@@ -132,8 +154,8 @@ export interface Options<
 export interface WithServices<S, R> {
   /**
    * Makes services for the tools, their undos and probes, the list of tools and the model. The layer is built for each run of a
-   * chat or of a background call, and again when the context changes. Nothing of it is stored. If it fails, the chat ends as
-   * `Failed`, and its next request tries again.
+   * chat or of a background call, and again when the context changes. Nothing of it is stored. If it fails or takes 30 seconds,
+   * the answer ends as `Failed`. Calls that wait are neither started nor given up, and the service tries again.
    */
   readonly services: (current: Current) => Layer.Layer<S, unknown, R>
 }
@@ -145,10 +167,13 @@ export const ofAgent = (settings: Settings): AgentOptions<any> =>
   Struct.omit(settings, [
     "allowAlways",
     "background",
+    "concurrency",
     "host",
     "inbox",
     "instructions",
     "limits",
+    "maxQueued",
+    "pollEvery",
     "serviceName",
     "services"
   ])

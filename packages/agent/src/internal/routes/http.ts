@@ -12,8 +12,10 @@ import type * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
+import { lifecycleOf } from "../service/lifecycle.ts"
 import type { Service } from "../service/methods.ts"
 import type { Exchanges } from "./exchanges.ts"
+import { countValues } from "./jsonValues.ts"
 import { exchangesOf } from "./readExchanges.ts"
 import { etag, responseWith } from "./files.ts"
 
@@ -53,7 +55,10 @@ export interface Options<E = never, R = never> {
    * fixed sentence.
    */
   readonly showErrors?: boolean
-  /** The largest body of a request, in bytes. Clients send the whole history, including its files. Default 128 MiB. */
+  /**
+   * The largest body of a request, in bytes. Clients send the whole history, including its files. Default 128 MiB. A body may
+   * hold about a million JSON values, and more in proportion if you raise this.
+   */
   readonly maxBodyBytes?: number
 }
 
@@ -95,6 +100,10 @@ const statuses: Readonly<Record<string, number>> = {
 
 /** `useChat` shows the body of a refusal as its error, so that is plain text. */
 const responseTo = (failure: Failure): Effect.Effect<HttpServerResponse.HttpServerResponse> => {
+  if (failure._tag === "LogError" && failure.reason._tag === "Refused" && failure.reason.retryAfter !== undefined) {
+    const headers = { "retry-after": String(failure.reason.retryAfter) }
+    return Effect.succeed(HttpServerResponse.text(failure.message, { status: 429, headers }))
+  }
   const status = failure._tag === "Refusal" ? failure.status : statuses[failure.reason._tag]
   if (status !== undefined) return Effect.succeed(HttpServerResponse.text(failure.message, { status }))
   const unavailable = HttpServerResponse.text("the chats cannot be reached: try again", { status: 503 })
@@ -142,9 +151,13 @@ export const bodyOf = <A>({ maxBodyBytes, request }: Visit, schema: Schema.Codec
     const tooLarge = refuse(413, `the request has more than ${maxBodyBytes} bytes: raise maxBodyBytes`)
     if (Number(request.headers["content-length"]) > maxBodyBytes) return yield* tooLarge
     let size = 0
+    const maxValues = Math.max(2 ** 20, Math.floor(maxBodyBytes / 128))
+    const hasTooMany = countValues(maxValues)
+    const tooMany = `the request has more than ${maxValues} JSON values: send only the last message, or raise maxBodyBytes`
     const text = yield* request.stream.pipe(
       Stream.mapError(() => new Refusal({ status: 400, message: "the body of the request cannot be read" })),
       Stream.tap(({ length }) => ((size += length) > maxBodyBytes ? tooLarge : Effect.void)),
+      Stream.tap((bytes) => (hasTooMany(bytes) ? refuse(413, tooMany) : Effect.void)),
       Stream.decodeText(),
       Stream.mkString
     )
@@ -242,6 +255,7 @@ export const routesOf = <E, R>(
       method,
       (base + below || "/") as HttpRouter.PathInput,
       Effect.fnUntraced(function* (request: HttpServerRequest.HttpServerRequest) {
+        yield* lifecycleOf(chat).visit
         const found = yield* user(request)
         if (found == null) return HttpServerResponse.text("sign in to use the chat", { status: 401 })
         // without an owner, the service would act for the application

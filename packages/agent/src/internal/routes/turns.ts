@@ -144,14 +144,17 @@ export const follow = <A>(
   const over = (last: ReadonlyArray<A>) => ((isOver = true), last)
   const next = (): ReadonlyArray<A> => {
     followed ??= target()
+    const { ended } = exchanges
+    const cannotRun = ended?.end === "Failed" && ended.cursor > after
     if (followed === undefined) {
-      const { ended } = exchanges
-      if (ended === undefined || ended.cursor <= after || ended.end !== "Failed") return []
+      if (!cannotRun) return []
       return over(renderer.fail((showErrors ? ended.why : undefined) ?? "The chat cannot run."))
     }
     const news = renderer.update(followed)
     const isBusy = followed === exchanges.last && followed.end === undefined
-    if (isBusy || replies.some(({ question }) => exchanges.open.has(question.question))) return news
+    // a question that is asked again under its id is another one
+    const isUnused = ({ question }: Reply) => exchanges.open.get(question.question)?.cursor === question.cursor
+    if (isBusy || (!cannotRun && replies.some(isUnused))) return news
     return over([...news, ...renderer.finish(followed)])
   }
   const live = chat.events(id, { after, owner }).pipe(

@@ -18,6 +18,9 @@ import { type Chunk, messagesOf, UiStream } from "./uiMessages.ts"
 
 const text = Schema.optionalKey(Schema.String)
 
+/** A value from JSON text, whose check would cost far more than its parsing. */
+const json = Schema.optionalKey(Schema.Any as Schema.Codec<Schema.Json>)
+
 /** Keeps the fields that we do not know. They come from JSON text, so they need no check. */
 const open = <F extends Schema.Struct.Fields>(fields: F) =>
   Schema.StructWithRest(Schema.Struct(fields), [Schema.Record(Schema.String, Schema.Any)])
@@ -30,7 +33,7 @@ const UiPart = open({
   filename: text,
   toolCallId: text,
   state: text,
-  output: Schema.optionalKey(Schema.Json),
+  output: json,
   errorText: text,
   approval: Schema.optionalKey(
     Schema.Struct({ id: Schema.String, approved: Schema.optionalKey(Schema.Boolean), reason: text })
@@ -40,7 +43,7 @@ const UiPart = open({
 const UiMessage = Schema.Struct({
   id: Schema.String.check(Schema.isMinLength(1), Schema.isMaxLength(200)),
   role: Schema.String,
-  metadata: Schema.optionalKey(Schema.Json),
+  metadata: json,
   parts: Schema.Array(UiPart)
 })
 type UiMessage = typeof UiMessage.Type

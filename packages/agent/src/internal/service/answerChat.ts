@@ -1,47 +1,38 @@
 /**
  * Runs the agent of one chat until it ends or is suspended, and stores the events. Safe to repeat.
+ *
+ * - **Every run has an end.** Clients get an `Ended` event, unless only the log has failed.
+ * - **A failure drops no call.** While a call or a background result waits, the work stays due or goes to the inbox.
  */
-import { type Log, Session } from "@toolscope/core"
+import { type Log, Session, type Tool } from "@toolscope/core"
+import { endStalls, ownerIn, RerunForMail } from "@toolscope/core/internal/shared/chats"
+import { Keeper } from "@toolscope/core/internal/shared/inbox"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
-import * as Schema from "effect/Schema"
-import type { End } from "../../End.ts"
-import type { Link } from "../loop/link.ts"
 import { begin } from "../loop/loop.ts"
 import { jsonOfAnswer } from "../loop/output.ts"
-import { backgroundKey, BeforeFinished, Waiting, withdraw } from "../loop/signals.ts"
+import { halt, withdraw } from "../loop/signals.ts"
 import type { Options } from "../options/agent.ts"
-import type { Place, Store } from "../options/host.ts"
-import { numbered, type Stored } from "./records.ts"
+import type { Store } from "../options/host.ts"
+import type { Assignment } from "./assignment.ts"
+import { budgetAfter, Owner } from "./background/backgroundCalls.ts"
 import { mayPass, type Writer } from "./events/writer.ts"
+import { type Later, maxCrashes } from "./host/worker.ts"
+import { linkOf } from "./link.ts"
+import { keeperOf } from "./looseEnds.ts"
+import type { Stored } from "./records.ts"
+import { guardOfChat } from "./repeats.ts"
+import { whyCrashed } from "./setbacks.ts"
+import { openUser, stopped, type UserFailure } from "./user.ts"
+import { isFromBackground, readWaiting, unreadIn, untilStopped, waitingIn } from "./waiting.ts"
 
-const messagesIn = numbered("message", Schema.Unknown)
-const isWaiting = Schema.is(Waiting)
-
-/** The messages and signals that the agent has not read. */
-const waitingIn = (
-  log: Store,
-  chat: string,
-  read: number
-): Stored<ReadonlyArray<typeof Waiting.Type & { number: number }>> =>
-  log.mail(chat).pipe(
-    Effect.flatMap((mail) => messagesIn(chat, mail)),
-    Effect.map((messages) =>
-      messages.flatMap(({ number, value }) => (number > read ? [{ ...(isWaiting(value) && value), number }] : []))
-    )
-  )
-
-/** The messages of people that the agent has not read, and for which no question was withdrawn. */
-export const unreadIn = (log: Store, chat: string, read: number): ReturnType<typeof waitingIn> =>
-  Effect.map(waitingIn(log, chat, read), (waiting) => {
-    const handled = new Set(waiting.map(({ about }) => about))
-    return waiting.filter(
-      ({ again, key, number, signal }) =>
-        signal === undefined && again !== true && !handled.has(number) && !String(key).startsWith(backgroundKey)
-    )
-  })
+export interface ChatAssignment extends Assignment {
+  readonly agent: Options<any>
+  readonly direct: (tool: Tool.Any) => Tool.Any
+  readonly writer: Writer
+}
 
 /** Withdraws the open questions in favour of people's waiting messages. Returns whether any message is new. */
 const giveWay = Effect.fnUntraced(function* (log: Store, chat: string, read: number) {
@@ -50,40 +41,91 @@ const giveWay = Effect.fnUntraced(function* (log: Store, chat: string, read: num
   return unread.length > 0
 })
 
-export const answerChat = Effect.fnUntraced(function* (
-  place: Place,
-  chat: string,
-  options: Options<any>,
-  writer: Writer,
-  link: Link
-): Effect.fn.Return<"again" | "rests", Log.LogError, any> {
-  const { log } = place
-  const agent = Effect.scoped(begin({ ...options, chat: true }, undefined, link))
-  const exit = yield* Session.run(Effect.provideService(agent, BeforeFinished, Effect.orDie(writer.flush)), {
+const rest = (writer: Writer, ...end: Parameters<Writer["transcript"]["ofEnd"]>): Stored<undefined> => {
+  writer.add(writer.transcript.ofEnd(...end))
+  return Effect.as(writer.flush, undefined)
+}
+
+const runAgent = Effect.fnUntraced(function* (assignment: ChatAssignment) {
+  const { agent, control, direct, job, mail, place, requests, settings, writer } = assignment
+  const [{ log }, chat, owner] = [place, job.session, ownerIn(control)]
+  const waiting = yield* waitingIn(chat, mail, writer.transcript.read)
+  const user = yield* openUser(settings, {
     id: chat,
-    ...place,
-    onInterrupt: "handOver"
-  }).pipe(Effect.exit, writer.during)
-  const { transcript } = writer
-  const rest = (end: string, why?: string, tokens?: End["tokens"], value?: Schema.Json) => {
-    writer.add(transcript.ofEnd(end, why, tokens, value))
-    return Effect.as(writer.flush, "rests" as const)
+    owner,
+    hasCallsAtStake: writer.transcript.waitingTool !== undefined && waiting.every(({ key }) => isFromBackground(key)),
+    untilStopped: untilStopped(log, chat, waiting, job.isRequested)
+  })
+  const guard = yield* guardOfChat(log, chat, control, settings)
+  const { session } = settings
+  const budget = session?.budget && (yield* budgetAfter(session.budget, chat, control))
+  const options = { ...user.withTools(agent), ...(budget && { session: { ...session, budget } }), chat: true }
+  const around = { log, chat, control, owner, requests, user, writer, guard, direct }
+  const program = Effect.scoped(begin(options, undefined, yield* linkOf(around, settings)))
+  return yield* Session.run(program, { id: chat, ...place, onInterrupt: "handOver" }).pipe(
+    user.during,
+    Effect.exit,
+    writer.during,
+    Effect.provideService(Owner, around),
+    Effect.provideService(Keeper, keeperOf(settings, chat, owner)),
+    Effect.provideService(RerunForMail, chat)
+  )
+})
+
+/** A message that has led to no call yet ends with its error, and its sender decides whether to try again. */
+const afterUserFailure = Effect.fnUntraced(function* (
+  { job, place, setbacks, writer }: ChatAssignment,
+  failure: UserFailure
+) {
+  const { keyRead, read, waitingTool } = writer.transcript
+  const waiting = yield* readWaiting(place.log, job.session, read)
+  yield* setbacks.report(failure.cause, failure.user)
+  const isStopped = failure.cause === stopped && waiting.every(({ signal }) => signal !== undefined)
+  if (isStopped) yield* rest(writer, "Stopped")
+  else if (job.isRequested || !writer.transcript.hasEnded) yield* rest(writer, "Failed", failure.message)
+  const hasResult = [keyRead, ...waiting.map(({ key }) => key)].some(isFromBackground)
+  return waitingTool !== undefined || hasResult ? yield* setbacks.tryAgain(failure, waitingTool) : undefined
+})
+
+export const answerChat = Effect.fnUntraced(function* (
+  assignment: ChatAssignment
+): Effect.fn.Return<Later | "again" | undefined, Log.LogError, any> {
+  const { control, job, mail, place, records, setbacks, writer } = assignment
+  const [{ log }, { transcript }, chat] = [place, writer, job.session]
+  const user = { id: chat, owner: ownerIn(control), context: undefined }
+  writer.add(transcript.ofReplies(mail))
+  const isGivenUp = job.crashes >= maxCrashes
+  if (isGivenUp) {
+    yield* setbacks.hasCrashed(transcript.waitingTool)
+    if (!(yield* giveWay(log, chat, transcript.read))) yield* Session.send(log, chat, halt)
+    // even the stop has ended a process
+    if (job.crashes > maxCrashes) return yield* rest(writer, "Failed", whyCrashed)
+    yield* setbacks.report(new Error(whyCrashed), user)
   }
+  const exit = yield* runAgent(assignment)
   if (Exit.isSuccess(exit)) {
     const end = exit.value
+    yield* endStalls(log, chat, records)
+    if (isGivenUp && end._tag === "Stopped") return yield* rest(writer, "Failed", whyCrashed)
     if (end._tag !== "ModelFailed")
-      return yield* rest(end._tag, undefined, end.tokens, "value" in end ? jsonOfAnswer(end.text) : undefined)
+      return yield* rest(writer, end._tag, undefined, end.tokens, "value" in end ? jsonOfAnswer(end.text) : undefined)
     // the error itself may hold the request
     yield* Effect.logError(`the model of the chat ${JSON.stringify(chat)} has failed: ${end.error.message}`)
-    return yield* rest(end._tag, end.error.message, end.tokens)
+    return yield* rest(writer, end._tag, end.error.message, end.tokens)
   }
   const error = Option.getOrUndefined(Cause.findErrorOption(exit.cause))
-  if (error?._tag === "LogError" && mayPass(error)) return yield* error
+  if (error?._tag === "LogError" && (mayPass(error) || error.reason._tag === "NewerSchema")) return yield* error
+  if (error?._tag === "UserFailure") return yield* afterUserFailure(assignment, error)
   if (error?._tag === "Suspended") {
+    yield* endStalls(log, chat, records)
     const mayWithdraw = error.questions.every(({ approver }) => approver === undefined)
-    return mayWithdraw && (yield* giveWay(log, chat, transcript.read)) ? "again" : yield* rest("Suspended")
+    if (mayWithdraw && (yield* giveWay(log, chat, transcript.read))) return "again"
+    yield* writer.reopen(error.questions)
+    return yield* rest(writer, "Suspended")
   }
-  yield* Effect.logError(`the chat ${chat} cannot run`, exit.cause)
   // a defect may hold anything, and clients read this
-  return yield* rest("Failed", error?.message ?? "the agent has died: see the log of the server")
-})
+  const why = error?.message ?? "the agent has died: see the log of the server"
+  yield* setbacks.report(Cause.squash(exit.cause), user)
+  yield* setbacks.cannotRun(why, transcript.waitingTool)
+  return yield* rest(writer, "Failed", why)
+}, Effect.scoped)

@@ -3,9 +3,12 @@
  */
 import { Log, PlanError, Question, QuestionError, Session, type Tool } from "@toolscope/core"
 import { mustBe } from "@toolscope/core/internal/shared/mistakes"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Function from "effect/Function"
+import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { messageOf } from "../loop/messages.ts"
 import type { SendOptions } from "../options/agent.ts"
@@ -41,6 +44,13 @@ const sum = (numbers: ReadonlyArray<number>): number => numbers.reduce((a, b) =>
 const bytesOf = (data: unknown): number =>
   data instanceof Uint8Array ? data.length : Math.floor((String(data).length * 3) / 4)
 
+/** `checkUser` names a value that is no JSON. It comes later, because it takes long for a large one. */
+const lengthIfJson = (value: unknown): number =>
+  Result.getOrElse(
+    Result.try(() => lengthOf(value)),
+    () => 0
+  )
+
 /** Checks the sizes before the message is encoded, so that a refusal is quick. */
 export const checkSizes = (
   limits: Limits,
@@ -52,7 +62,7 @@ export const checkSizes = (
   const parts = Array.isArray(message) ? (message as ReadonlyArray<unknown>).filter(Predicate.isObject) : []
   const texts = [message, key, ...parts.flatMap(({ fileName, mediaType, text }) => [fileName, mediaType, text])]
   const characters =
-    sum(texts.filter(Predicate.isString).map(({ length }) => length)) + lengthOf(context) + lengthOf(shown)
+    sum(texts.filter(Predicate.isString).map(({ length }) => length)) + lengthIfJson(context) + lengthIfJson(shown)
   const bytes = sum(parts.map(({ data = "" }) => bytesOf(data)))
   return Effect.andThen(checkSize(limits, "message", characters), checkSize(limits, "files", bytes))
 }
@@ -123,7 +133,13 @@ export const checkService = (settings: Settings): Effect.Effect<void, PlanError.
     // the service opens a whole agent if it knows the tools
     if (!Array.isArray(agent.tools)) yield* Effect.scoped(Session.make(agent.session))
     const { instructions = "", limits = {}, services = Function.constVoid } = settings
+    const { concurrency = Infinity, maxQueued = 0, pollEvery = "never" } = settings
+    const isWhole = (count: number): boolean => Number.isInteger(count) || count === Infinity
+    const isPause = pollEvery === "never" || Option.exists(Duration.fromInput(pollEvery), Duration.isPositive)
     const rules = [
+      ["concurrency", "a whole number of at least 1", concurrency, isWhole(concurrency) && concurrency >= 1],
+      ["maxQueued", "a whole number of at least 0", maxQueued, isWhole(maxQueued) && maxQueued >= 0],
+      ["pollEvery", 'a duration above 0, or "never"', pollEvery, isPause],
       ["host", "an Effect, such as Chat.local(log)", host, Effect.isEffect(host)],
       ["instructions", "a string or a function", instructions, ["string", "function"].includes(typeof instructions)],
       ["services", "a function that returns a Layer", services, typeof services === "function"],

@@ -1,13 +1,11 @@
 /**
- * The user of a chat, as its tools see it, and the services that the application makes for that user.
+ * The user of a chat, as its tools see it.
  */
-import { Remade, takenBefore } from "@toolscope/core/internal/shared/chats"
+import { takenBefore } from "@toolscope/core/internal/shared/chats"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import * as Layer from "effect/Layer"
 import type * as Schema from "effect/Schema"
-import type * as Scope from "effect/Scope"
 import { read } from "../loop/messages.ts"
 import { backgroundKey } from "../loop/signals.ts"
 import type { Current } from "../options/chat.ts"
@@ -30,29 +28,6 @@ export const currentUnsafe = (): Current => {
 }
 
 export const current: Effect.Effect<Current> = Effect.sync(currentUnsafe)
-
-export type MakeServices = (current: Current) => Layer.Layer<never, unknown, any>
-
-/** The services that were made for each user. */
-export const madeFor: WeakMap<Current, Context.Context<never>> = new WeakMap()
-
-/** The layer gets a memo of its own, or two users would share the services of a layer that is defined once. */
-export const servicesOf = (
-  make: MakeServices | undefined,
-  user: Current
-): Effect.Effect<Context.Context<never>, never, Scope.Scope> => {
-  const own = Context.make(InChat, user)
-  const noted = (made: Context.Context<never>) => (madeFor.set(user, made), made)
-  if (make === undefined) return Effect.succeed(noted(own))
-  return Effect.flatMap(Effect.scope, (scope) =>
-    Layer.buildWithMemoMap(make(user), Layer.makeMemoMapUnsafe(), scope)
-  ).pipe(
-    Effect.map((made) => Context.merge(Context.omit(Layer.CurrentMemoMap)(made), Context.add(own, Remade, made))),
-    Effect.map(noted),
-    Effect.provideContext(own),
-    Effect.orDie
-  ) as Effect.Effect<Context.Context<never>, never, Scope.Scope>
-}
 
 /** The context under which the run at this place began, for its late undos and probes. */
 export const contextAt = (log: Store, chat: string, place: string): Stored<Schema.Json | undefined> =>

@@ -4,7 +4,7 @@
  */
 import { type Inbox, type Log, Session, type Tool } from "@toolscope/core"
 import { defaultService, keeperOfService } from "@toolscope/core/internal/shared/chats"
-import { type Keeper, startWorker } from "@toolscope/core/internal/shared/inbox"
+import { type Keeper, makeRounds } from "@toolscope/core/internal/shared/inbox"
 import * as Effect from "effect/Effect"
 import { toolsAtHand } from "../loop/setUp.ts"
 import { backgroundKey } from "../loop/signals.ts"
@@ -14,9 +14,10 @@ import type { Requests, Store } from "../options/host.ts"
 import { isToolkit } from "../provider/ai.ts"
 import { withLoaded } from "../tools/loaders.ts"
 import { chatOf, listCalls } from "./background/backgroundCalls.ts"
-import { contextAt, servicesOf } from "./current.ts"
+import { contextAt, current } from "./current.ts"
 import { ownerOf } from "./owners.ts"
 import { isDeleted } from "./records.ts"
+import { openUser, type User, type UserOptions } from "./user.ts"
 
 /** The name that the sessions of a service store, so that no other service on its log works on their loose ends. */
 const nameOf = ({ serviceName = defaultService }: Settings): string => keeperOfService(serviceName)
@@ -59,32 +60,40 @@ const onNews = Effect.fnUntraced(function* (
 ): Effect.fn.Return<void, Log.LogError> {
   const chat = chatOf(entry.session)
   if (yield* isDeleted(log, chat)) return
-  if (entry.question !== undefined) yield* requests.start(entry.session)
+  const isHandedBack = entry.kind === "stalled" && entry.owner === "runtime"
+  if (entry.question !== undefined || isHandedBack) yield* requests.start(entry.session)
   else if (entry.kind === "undo") yield* Session.send(log, chat, noteOf(entry))
 })
 
-/** Starts the worker, which ends with the scope. `agent` has a starter in place of each background tool. */
+/** Makes the worker, which ends with the scope. `agent` has a starter in place of each background tool. */
 export const workOnLooseEnds = (
   log: Store,
   requests: Requests,
   options: Settings,
   agent: AgentOptions<any>
-): ReturnType<typeof startWorker<any>> => {
+): ReturnType<typeof makeRounds<any>> => {
   const background: ReadonlyArray<Tool.Any> = options.background ?? []
   const membersOf = (chat: string) =>
     Effect.map(listCalls(log, chat), (calls) => [chat, ...calls.map(({ session }) => session)])
-  return startWorker({
+  /** The inbox records the cause, and tries again by itself. */
+  const asUser = <A, R>(whose: Pick<UserOptions, "id" | "owner">, use: (user: User) => Effect.Effect<A, never, R>) =>
+    openUser(options, { ...whose, hasCallsAtStake: false, untilStopped: Effect.never }).pipe(
+      Effect.flatMap((user) => user.during(use(user))),
+      Effect.mapError(({ cause }) => cause)
+    )
+  const listed = Effect.flatMap(current, (whose) => asUser(whose, (user) => user.ask("tools", toolsAtHand(agent))))
+  return makeRounds({
     ...options.inbox,
     log,
     keeper: nameOf(options),
     family: hasFamilies(options) ? { headOf: chatOf, membersOf } : undefined,
     // the last tool with a name counts
-    tools: Effect.map(toolsAtHand(agent), (tools) => [...tools, ...background]),
+    tools: Effect.map(listed, (tools) => [...tools, ...background]),
     servicesOf: Effect.fnUntraced(function* (session, place) {
       const id = chatOf(session)
       const call = (yield* listCalls(log, id)).find((one) => one.session === session)
       const context = call === undefined ? yield* contextAt(log, id, place) : call.context
-      return yield* servicesOf(options.services, { id, owner: yield* ownerOf(log, id), context })
+      return yield* asUser({ id, owner: yield* ownerOf(log, id) }, (user) => user.services(context))
     }),
     onNews: (entry) => onNews(log, requests, entry)
   })

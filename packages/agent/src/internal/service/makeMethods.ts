@@ -1,18 +1,19 @@
 /**
  * Implements the methods of `Chat`. A method stores its request and asks the host for work, so it may run in any process.
  *
- * - **An owner reaches only their own.** Every method that is given an `owner` checks it before it reads or stores anything else.
+ * - **An owner reaches only their own.** Every method that is given an `owner` checks it before it returns or stores anything.
  */
 import { type Log, QuestionError, Session } from "@toolscope/core"
-import { allMessages } from "@toolscope/core/internal/shared/chats"
+import { allMessages, lastSent, ownerIn, sendAfter } from "@toolscope/core/internal/shared/chats"
 import { holdsOf } from "@toolscope/core/internal/shared/holds"
 import * as Effect from "effect/Effect"
 import type * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { halt } from "../loop/signals.ts"
 import type { Settings } from "../options/chat.ts"
-import type { Requests, Store } from "../options/host.ts"
-import { unreadIn } from "./answerChat.ts"
+import type { Store } from "../options/host.ts"
+import type { Dispatch } from "./host/dispatch.ts"
+import { unreadIn } from "./waiting.ts"
 import { Allowances } from "./approvals/allowances.ts"
 import { noteContext } from "./approvals/newestContext.ts"
 import { chatOf, listCalls, markStop } from "./background/backgroundCalls.ts"
@@ -40,10 +41,13 @@ interface Parts {
   readonly log: Store
   readonly feed: Feed
   readonly lists: Lists
-  readonly requests: Requests
+  readonly requests: Dispatch
 }
 
-export const makeMethods = ({ feed, lists, log, requests }: Parts, settings: Settings): Service => {
+export const makeMethods = (
+  { feed, lists, log, requests }: Parts,
+  settings: Settings
+): Omit<Service, "drain" | "work"> => {
   const limits = { ...defaultLimits, ...settings.limits }
   const allowances = new Allowances(log, settings)
 
@@ -58,8 +62,11 @@ export const makeMethods = ({ feed, lists, log, requests }: Parts, settings: Set
     Effect.flatMap(isDeleted(log, id), (isGone) => (isGone ? refuse(id, "this chat was deleted") : Effect.void))
 
   /** A client that leaves must not separate a stored message from its work. */
+  const postAfter = (id: string, last: number, message: Schema.Json): Stored<number> =>
+    Effect.uninterruptible(sendAfter(log, id, last, message, requests.post))
+
   const post = (id: string, message: Schema.Json): Stored<number> =>
-    Effect.uninterruptible(Effect.tap(Session.send(log, id, message), () => requests.start(id)))
+    Effect.flatMap(lastSent(log, id), (last) => postAfter(id, last, message))
 
   /** Returns the number of the message that an edit replaces. */
   const editedBy = Effect.fnUntraced(function* (id: string, number: number, key: string | undefined) {
@@ -80,15 +87,22 @@ export const makeMethods = ({ feed, lists, log, requests }: Parts, settings: Set
   const send: Service["send"] = Effect.fnUntraced(function* (id, message, options = {}) {
     const { context, key, owner, replaces, shown } = options
     yield* checkId(id)
-    yield* checkUser("send", options)
     yield* checkWhole("send", "replaces", replaces, 1)
     yield* checkSizes(limits, message, context, key, "answered" in options ? undefined : shown)
+    yield* checkUser("send", options)
     const { stop, ...written } = (yield* checkMessage(id, message, options)) as { text: string; stop?: true }
-    yield* checkOpen(id)
-    if (owner !== undefined && replaces === undefined) yield* lists.claim(id, owner, written.text)
-    else if (!(yield* admit("send", id, options))) yield* decline(id, "it has no message to edit")
+    const [control, last] = yield* Effect.zip(log.mail(controlOf(id)), Effect.exit(lastSent(log, id)), {
+      concurrent: true
+    })
+    if (control.some(({ question }) => question === deleted.question)) yield* refuse(id, "this chat was deleted")
+    // an imported message gets no answer
+    if (!("answered" in options)) yield* requests.reserve(id, owner)
+    if (owner !== undefined && ownerIn(control) !== owner) {
+      if (replaces === undefined) yield* lists.claim(id, owner, written.text)
+      else if (!(yield* checkOwner(log, id, owner))) yield* decline(id, "it has no message to edit")
+    }
     const stops = stop === true && (owner === undefined || !(yield* waitsForReviewer(log, id)))
-    return yield* post(id, {
+    return yield* postAfter(id, yield* last, {
       ...written,
       ...(shown !== undefined && { shown }),
       ...(stops ? { stop } : {}),
@@ -96,7 +110,7 @@ export const makeMethods = ({ feed, lists, log, requests }: Parts, settings: Set
       ...("keepsBody" in options && { context: yield* withLastBody(id, context) }),
       ...(replaces === undefined ? {} : { replaces: yield* editedBy(id, replaces, key) })
     })
-  })
+  }, Effect.scoped)
 
   const regenerate: Service["regenerate"] = Effect.fnUntraced(function* (id, options = {}) {
     const { context, message: number } = options
@@ -110,12 +124,13 @@ export const makeMethods = ({ feed, lists, log, requests }: Parts, settings: Set
     // the caller means that message, and the agent would drop it unread
     if (number === undefined && (yield* unreadIn(log, id, message.number)).length > 0)
       yield* decline(id, "its last message still waits for its first answer")
+    yield* requests.reserve(id, options.owner)
     const replaces = message.number
     // with this key, the agent reads one of several equal requests
     const key = `toolscope/again/${replaces}`
     yield* post(id, { text: "", again: true, replaces, key, ...(context === undefined ? {} : { context }) })
     return replaces
-  })
+  }, Effect.scoped)
 
   /** The session of the chat that has asked a question. */
   const askerOf = Effect.fnUntraced(function* (id: string, question: string) {
@@ -227,7 +242,10 @@ export const makeMethods = ({ feed, lists, log, requests }: Parts, settings: Set
     events: (id, options) => Stream.unwrap(events(id, options)),
     history: Effect.fnUntraced(function* (id, options = {}) {
       yield* checkWhole("history", "after", options.after, 0)
-      return (yield* admit("history", id, options)) ? yield* feed.all(id, options.after ?? 0) : []
+      yield* checkId(id)
+      const read = Effect.exit(feed.all(id, options.after ?? 0))
+      const [isOwn, events] = yield* Effect.zip(admit("history", id, options), read, { concurrent: true })
+      return isOwn ? yield* events : []
     }),
     rename: Effect.fnUntraced(function* (id, title, options = {}) {
       if (typeof title !== "string") return yield* Effect.die(new TypeError("Chat.rename: title must be a string"))

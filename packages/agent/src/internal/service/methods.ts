@@ -2,6 +2,7 @@
  * The methods of the `Chat` service.
  */
 import type { Log, QuestionError, Tool } from "@toolscope/core"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Schema from "effect/Schema"
 import type * as Stream from "effect/Stream"
@@ -173,4 +174,20 @@ export interface Service {
     id: string,
     options?: AsOwner
   ) => Effect.Effect<ReadonlyMap<number, ReadonlyArray<Attachment>>, Log.LogError>
+  /**
+   * Prepares a shutdown: takes no further work from other processes, and waits until the running answers, background calls and
+   * responses have ended. The default `timeout` is the host's `drain`, or else 7 seconds. `ChatRoutes` run this when they close.
+   *
+   * @since 0.5.0
+   */
+  readonly drain: (timeout?: Duration.Input) => Effect.Effect<void>
+  /**
+   * Does the work that is due: unfinished answers, replies from elsewhere, expired approvals, probes and undos. Returns when
+   * none is left, or after `timeout` (default 50 seconds). With `pollEvery: "never"`, it then hands over what still runs.
+   *
+   * @since 0.5.0
+   */
+  readonly work: (options?: {
+    readonly timeout?: Duration.Input
+  }) => Effect.Effect<{ readonly isDone: boolean }, Log.LogError>
 }

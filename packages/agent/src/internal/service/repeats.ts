@@ -8,7 +8,7 @@ import { include } from "@toolscope/core/internal/shared/repeats"
 import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import type { Store } from "../options/host.ts"
-import { type BackgroundCall, chatOf, listCalls, starting } from "./background/backgroundCalls.ts"
+import { type BackgroundCall, chatOf, decodeCalls, listCalls, starting } from "./background/backgroundCalls.ts"
 import type { Stored } from "./records.ts"
 
 interface Settings {
@@ -27,10 +27,11 @@ export const includeCall = (guard: Guard, log: Store, { droppedBy, session }: Ba
 export const guardOfChat = Effect.fnUntraced(function* (
   log: Store,
   chat: string,
+  control: ReadonlyArray<Log.Mail>,
   settings: Settings
 ): Effect.fn.Return<Guard, Log.LogError> {
   const guard = guardWith(settings)
-  for (const call of yield* listCalls(log, chat))
+  for (const call of yield* decodeCalls(chat, control))
     if (call.hasDoubts || call.droppedBy !== undefined) yield* includeCall(guard, log, call)
   return guard
 })

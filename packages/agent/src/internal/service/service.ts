@@ -1,17 +1,24 @@
 /**
- * Starts the `Chat` service, and does its work. Only the work runs a session, and the host never runs it twice at once for
- * one session.
+ * Starts the `Chat` service, and does its work. Only the work runs a session, and only while this process holds
+ * its row.
  */
 import { type Log, PlanError, type Tool } from "@toolscope/core"
-import { backgroundSessionsIn, defaultService, removeChat } from "@toolscope/core/internal/shared/chats"
-import { Keeper, limitsOf } from "@toolscope/core/internal/shared/inbox"
+import {
+  backgroundSessionsIn,
+  claimsOf,
+  defaultService,
+  readMany,
+  removeChat
+} from "@toolscope/core/internal/shared/chats"
+import { limitsOf, mailboxOf, type Rounds } from "@toolscope/core/internal/shared/inbox"
+import { Harness } from "@toolscope/core/internal/shared/sweep"
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Scope from "effect/Scope"
 import * as Tracer from "effect/Tracer"
 import { Prompt } from "../effectAi.ts"
-import { GuardOfChat } from "../loop/repeats.ts"
 import { open } from "../loop/setUp.ts"
 import { type Options as AgentOptions, defaultTurns } from "../options/agent.ts"
 import { ofAgent, type Settings } from "../options/chat.ts"
@@ -20,26 +27,33 @@ import { isToolkit } from "../provider/ai.ts"
 import { RepeatsUndos } from "../turn/undoNotice.ts"
 import { answerChat } from "./answerChat.ts"
 import {
-  budgetAfter,
   chatOf,
   directOf,
   exceptStarts,
   type Limits,
-  Owner,
+  listCalls,
   starterOf,
+  starting,
   wakeOverdue
 } from "./background/backgroundCalls.ts"
 import { Feed } from "./events/feed.ts"
-import { linkOf } from "./link.ts"
-import { claimsOf } from "./host/localHost.ts"
-import { keeperOf, workOnLooseEnds } from "./looseEnds.ts"
+import { fillsPage } from "./events/eventLog.ts"
+import { makeDispatch } from "./host/dispatch.ts"
+import { earlierHosts } from "./host/earlierHosts.ts"
+import { isLocal } from "./host/localHost.ts"
+import { reallySleep } from "./host/processes.ts"
+import { makeWatch } from "./host/watch.ts"
+import type { Job, Later } from "./host/worker.ts"
+import { withLifecycle } from "./lifecycle.ts"
+import { workOnLooseEnds } from "./looseEnds.ts"
 import { makeMethods } from "./makeMethods.ts"
-import { Lists, ownerIn } from "./owners.ts"
+import { exists, Lists } from "./owners.ts"
 import { controlOf, drained } from "./records.ts"
-import { guardOfChat } from "./repeats.ts"
+import { decline } from "./rewinds.ts"
+import { Setbacks } from "./setbacks.ts"
 import { runBackgroundCall } from "./background/runBackgroundCall.ts"
 import { unlessRemoved } from "./background/unlessRemoved.ts"
-import { openWriter, patiently } from "./events/writer.ts"
+import { openWriter } from "./events/writer.ts"
 
 /** The options of the agent, with a tool that starts each background tool. Fails the start of the service on faults. */
 const agentOf = Effect.fnUntraced(function* (settings: Settings, limits: Limits) {
@@ -85,52 +99,71 @@ export const makeService = Effect.fnUntraced(function* (options: Settings) {
 
   const remove = (chat: string) => Effect.andThen(removeChat(log, serviceName, chat), feed.forget(chat))
 
-  const workOnChat = (chat: string, requests: Requests): Effect.Effect<void, Log.LogError, any> =>
-    Effect.gen(function* () {
-      const control = yield* log.mail(controlOf(chat))
-      if (control.some(({ question }) => question === drained.question)) return yield* remove(chat)
-      if (backgroundSessionsIn(chat, control).length > 0) yield* wakeOverdue(log, chat, requests)
-      const [writer, guard] = yield* Effect.all([openWriter(log, feed, chat, chat), guardOfChat(log, chat, options)], {
-        concurrency: 2
-      })
-      const { session } = options
-      const budget = session?.budget && (yield* budgetAfter(session.budget, chat, control))
-      const current = budget === undefined ? agent : { ...agent, session: { ...session, budget } }
-      const around = { log, chat, control, owner: ownerIn(control), requests, writer, guard, direct }
-      const next = yield* linkOf(around, options).pipe(
-        Effect.flatMap((link) => answerChat(place, chat, current, writer, link)),
-        Effect.scoped,
-        Effect.provideService(Owner, around),
-        Effect.provideService(Keeper, keeperOf(options, chat, around.owner)),
-        Effect.provideService(GuardOfChat, guard)
-      )
-      if (next === "again") yield* workOnChat(chat, requests)
-    })
+  const earlier = earlierHosts(log, serviceName)
+  const harness = yield* Harness
+  harness?.spare(starting)
 
-  /** A log without an index cannot find the sessions that have loose ends, so we name each session that has run. */
-  const hasRun = Deferred.makeUnsafe<(session: string) => void>()
+  /** A background call may hold a writer whose cursor lies in those pages. */
+  const packEvents = Effect.fnUntraced(function* (chat: string, cursor: number) {
+    if ((yield* listCalls(log, chat)).every(({ isFinished }) => isFinished)) yield* feed.pack(chat, cursor)
+  })
 
-  const workOn = (session: string, requests: Requests) => {
-    const work =
-      session === chatOf(session)
-        ? workOnChat(session, requests)
-        : unlessRemoved(log, session, runBackgroundCall(place, feed, session, options, requests), remove)
-    return claimsOf.get(requests)?.alone(session, work) ?? work
-  }
+  const workOnce = Effect.fnUntraced(function* (
+    job: Job,
+    requests: Requests,
+    setbacks: Setbacks
+  ): Effect.fn.Return<Later | "again" | undefined, Log.LogError, any> {
+    const [{ session }, chat] = [job, chatOf(job.session)]
+    const [[control, mail, records, claims], opened] = yield* Effect.zip(
+      readMany(log, [controlOf(chat), session, mailboxOf(session), claimsOf(session)]),
+      // a chat whose events cannot be read can still be removed
+      session === chat ? Effect.exit(openWriter(log, feed, job)) : Effect.undefined,
+      { concurrent: true }
+    )
+    if (yield* earlier.isClaimed(session, claims)) return yield* Effect.as(reallySleep(500), "again" as const)
+    const assignment = { place, feed, settings: options, requests, job, setbacks, control, mail, records }
+    if (opened === undefined) return yield* unlessRemoved(log, session, runBackgroundCall(assignment), remove)
+    if (control.some(({ question }) => question === drained.question)) return yield* Effect.as(remove(chat), undefined)
+    const writer = yield* opened
+    const from = writer.cursor()
+    // the command may have deleted the chat since this request
+    if (from === 0 && mail.length === 0 && !(yield* exists(log, chat))) return undefined
+    if (backgroundSessionsIn(chat, control).length > 0) yield* wakeOverdue(log, chat, requests)
+    const next = yield* answerChat({ ...assignment, agent, direct, writer })
+    if (fillsPage(from, writer.cursor())) yield* Effect.ignore(packEvents(chat, writer.cursor()), { log: "Warn" })
+    return next
+  })
 
-  const requests = yield* host.serve(options.serviceName ?? "Chat", (session, requests) =>
-    patiently(workOn(session, requests), (error) => feed.fail(chatOf(session), error)).pipe(
-      Effect.catch((error) => Effect.logError(`the session ${session} cannot run`, error)),
-      Effect.catchDefect((defect) => Effect.logError(`the session ${session} cannot run`, defect)),
-      Effect.andThen(Effect.map(Deferred.await(hasRun), (name) => name(session))),
+  /** A cluster may bring work before the service has started. */
+  const started = Deferred.makeUnsafe<{ readonly requests: Requests; readonly inbox: Rounds }>()
+  const onOutage = (session: string, error: Log.LogError): void => feed.fail(chatOf(session), error)
+
+  const work = (job: Job): Effect.Effect<Later | undefined> => {
+    const setbacks = new Setbacks(log, options, job)
+    return Effect.gen(function* () {
+      const { inbox, requests } = yield* Deferred.await(started)
+      let next = yield* workOnce(job, requests, setbacks)
+      while (next === "again") next = yield* workOnce(job, requests, setbacks)
+      // a log without an index cannot find the sessions that have loose ends
+      inbox.name(job.session)
+      return next
+    }).pipe(
+      Effect.tapDefect((defect) => Effect.logError(`the session ${job.session} cannot run`, defect)),
+      Effect.catchDefect(() => decline(job.session, "its work has died: see the log of the server")),
+      Effect.catch((error) => setbacks.logHasFailed(error, () => onOutage(job.session, error))),
       Effect.provideService(RepeatsUndos, undoFor > 0),
-      Effect.annotateSpans("gen_ai.conversation.id", chatOf(session)),
+      Effect.annotateSpans("gen_ai.conversation.id", chatOf(job.session)),
       // the services of the host, such as its SqlClient, must not reach the tools
       Effect.updateContext((_: Context.Context<never>) => services)
     )
-  )
+  }
 
-  yield* Deferred.succeed(hasRun, yield* workOnLooseEnds(log, requests, options, agent))
-
-  return makeMethods({ log, feed, lists, requests }, options)
+  const { concurrency, maxQueued, pollEvery: every } = options
+  const router = isLocal(host) ? undefined : host
+  const requests = yield* makeDispatch({ log, service: serviceName, work, router, concurrency, maxQueued, onOutage })
+  const inbox = yield* workOnLooseEnds(log, requests, options, agent)
+  yield* Deferred.succeed(started, { requests, inbox })
+  const pollEvery = every === undefined || every === "never" ? every : Duration.toMillis(every)
+  const watch = yield* makeWatch({ dispatch: requests, earlier, inbox, pollEvery })
+  return withLifecycle(makeMethods({ log, feed, lists, requests }, options), watch, drain)
 })

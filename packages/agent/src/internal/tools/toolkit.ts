@@ -1,6 +1,7 @@
 /**
  * Converts tools between Toolscope and `effect/ai`.
  */
+import { requiresApproval } from "@toolscope/core/internal/shared/authorize"
 import { Attempt, Contract, ExactJson, Tool } from "@toolscope/core"
 import { jsonOfParams, ValueForModel } from "@toolscope/core/internal/shared/agents"
 import { warnOfThrow } from "@toolscope/core/internal/shared/mistakes"
@@ -176,7 +177,7 @@ export const toAiTool = (tool: Tool.Any): AiTool.Any => {
             return true
           }
         }
-      : approval === "always" || (approval === "byContract" && !Contract.canUndo(contract))
+      : requiresApproval(approval, { contract, params: undefined })
   const options = {
     description: tool.description,
     success: Schema.isSchema(tool.success) ? tool.success : Schema.Unknown,

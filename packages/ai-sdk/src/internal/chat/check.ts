@@ -9,6 +9,7 @@ import {
 } from "@toolscope/adapter/internal/shared/portable"
 import { ofTools } from "@toolscope/agent/internal/shared/chats"
 import { isTool } from "@toolscope/core/Tool"
+import * as Duration from "effect/Duration"
 import { isFunction, isObject, isString } from "effect/Predicate"
 import * as Struct from "effect/Struct"
 import { type Callable, hidesValue } from "../inProgram.ts"
@@ -19,14 +20,17 @@ import { aliases, callbacks, ofRequests, refused } from "./steps/options.ts"
 export const ofService = [
   "allowAlways",
   "closingAnswer",
+  "concurrency",
   "declares",
   "early",
   "fanout",
   "holdRepeats",
   "limits",
+  "maxQueued",
   "maxTurns",
   "name",
   "plan",
+  "pollEvery",
   "prompt",
   "repair",
   "resultLimits",
@@ -100,6 +104,7 @@ const own = {
   encryption: undefined,
   maxBytes: undefined,
   drain: expectDuration,
+  waitUntil: expectFunction,
   code: expectFunction,
   mcp: expecting("an object or a function", (u) => isObject(u) || isFunction(u)),
   clientTools: expectBoolean,
@@ -158,6 +163,12 @@ const wrongTogether = (options: ChatsOptions): ReadonlyArray<string> => {
       "cluster needs an address: pass cluster: { address: { host, port } }, or leave it out",
     !isPostgres(log) && log.includes("://") && 'log must be the name of a file, or begin with "postgres://"',
     !isPostgres(log) && cluster !== undefined && 'cluster needs a log that begins with "postgres://"',
+    ...(["cluster", "pollEvery"] as const).map(
+      (name) =>
+        options.waitUntil !== undefined &&
+        options[name] !== undefined &&
+        `${name} needs a process that keeps running: remove it, or remove waitUntil`
+    ),
     ...wrongToolApproval(
       { tools, toolApproval: options.toolApproval },
       (name) => "mcp" in options && name.includes("__")
@@ -181,6 +192,7 @@ const normalized = (options: ChatsOptions): ChatsOptions => {
   return {
     ...(stopWhen && { maxTurns: maxStepsWithCondition }),
     ...options,
+    ...(options.waitUntil && { pollEvery: "never" }),
     // both read the calls of each step, and would miss those inside a plan
     ...((stopWhen ?? options.prepareStep) && { declares: { plans: false, ...options.declares } }),
     ...(concurrency !== undefined && { fanout: { concurrency, ...fanout } }),
@@ -212,4 +224,10 @@ export const check = (given: ChatsOptions): ChatsOptions => {
     together: () => wrongTogether(options)
   })
   return normalized(options)
+}
+
+export const checkWork = (given: unknown): void => {
+  const { timeout = 0, ...others } = Object(given) as { readonly timeout?: Duration.Input }
+  if (!isObject(given) || Object.keys(others).length > 0 || Duration.fromInput(timeout)._tag === "None")
+    throw new TypeError('chats.work(): pass nothing, or a time limit such as { timeout: "50 seconds" }')
 }

@@ -3,7 +3,7 @@
  */
 /// <reference lib="esnext.disposable" preserve="true" />
 import { Chat, ChatRoutes } from "@toolscope/agent"
-import { importChat, MakeSteps, readMessages } from "@toolscope/agent/internal/shared/chats"
+import { defaultDrain, importChat, MakeSteps, OnFailure, readMessages } from "@toolscope/agent/internal/shared/chats"
 import { Tool } from "@toolscope/core"
 import type { InboxEntry } from "@toolscope/promise"
 import type { ToolSet, UIMessage } from "ai"
@@ -13,15 +13,17 @@ import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Scope from "effect/Scope"
 import * as Struct from "effect/Struct"
-import { check, ofService } from "./check.ts"
+import { check, checkWork, ofService } from "./check.ts"
+import { contextOf } from "./context.ts"
 import { modelOf, ofModelCalls } from "./models.ts"
 import { hostOf, mcpToolsOf } from "./optional.ts"
-import { handlerOf } from "./handler.ts"
+import { handlerOf, settle } from "./handler.ts"
 import { importedFrom } from "./imports.ts"
 import { instructionsOf, OwnServers, servicesOf } from "./perChat.ts"
 import { slotOf } from "./reload.ts"
 import { Rules } from "./rules.ts"
 import { Follower, type Shared } from "./steps/follower.ts"
+import { reportFailure } from "./steps/generation.ts"
 import { detached, Stores } from "./stores.ts"
 import { convert } from "./tools.ts"
 import type { ChatModels, Chats, ChatsOptions, ChatTools, FixedModels } from "./types.ts"
@@ -49,7 +51,7 @@ export const serviceOf = Effect.fnUntraced(function* (options: ChatsOptions, sto
     ...Struct.pick(options, ofService),
     host: hostOf(options),
     tools: listed,
-    background: background.map(rules.unlessWithheld),
+    background,
     model: Struct.pick(modelSettings, ofModelCalls),
     ...(code && { code: (all: Parameters<typeof code>[0]) => code(all.filter(isActive)) }),
     inbox: {
@@ -64,6 +66,10 @@ export const serviceOf = Effect.fnUntraced(function* (options: ChatsOptions, sto
   const shared = { options, stores, rename, definitions: definitionsIn(options) }
   const service = yield* Chat.make(settings).pipe(
     Effect.provideContext(rules.services),
+    Effect.provideService(OnFailure, (error, user) => {
+      const chat = contextOf(user)
+      return stores.of(chat)(() => reportFailure(options, chat, error))
+    }),
     Effect.provideService(MakeSteps, (page) => new Follower(shared, page)),
     Effect.provideContext(yield* Layer.build(model as ReturnType<typeof layerOf>))
   )
@@ -74,7 +80,9 @@ export const serviceOf = Effect.fnUntraced(function* (options: ChatsOptions, sto
 const start = Effect.fnUntraced(function* (options: ChatsOptions) {
   const stores = new Stores()
   const service = yield* serviceOf(options, stores)
-  return { handler: yield* handlerOf(service, options, stores), service }
+  const handler = yield* handlerOf(service, options, stores)
+  yield* Effect.addFinalizer(() => service.drain(options.drain ?? defaultDrain))
+  return { handler, service }
 })
 
 /** Rejects with the error itself, which the application can read. */
@@ -133,6 +141,19 @@ export const createChats = async <TOOLS extends ChatTools>(given: ChatsOptions<T
     if (running === undefined) throw new Error("the chats were closed")
     return run(request(running.service))
   }
+  /** For a method that may start work. Outside a request, `after` of Next.js throws, so the caller waits instead. */
+  const act = async (request: (service: Chat.Service) => Effect.Effect<void, unknown>): Promise<void> => {
+    if (options.waitUntil === undefined) return ask(request)
+    const service = await ask(Effect.succeed)
+    const done = run(request(service))
+    const settled = Promise.allSettled([done]).then(() => settle(service))
+    try {
+      options.waitUntil(settled)
+    } catch {
+      await settled
+    }
+    return done
+  }
   return {
     fetch: async (request) =>
       (await slot.current!.started())?.handler(request) ??
@@ -154,11 +175,15 @@ export const createChats = async <TOOLS extends ChatTools>(given: ChatsOptions<T
     },
     adopt: (chat, owner) => ask((service) => service.adopt(chat, owner)),
     rename: (chat, title) => ask((service) => service.rename(chat, title)),
-    answer: (chat, question, answer, options) => ask((service) => service.answer(chat, question, answer, options)),
-    deny: (chat, question, options) => ask((service) => service.deny(chat, question, options)),
+    answer: (chat, question, answer, options) => act((service) => service.answer(chat, question, answer, options)),
+    deny: (chat, question, options) => act((service) => service.deny(chat, question, options)),
     allowances: (chat) => ask((service) => service.allowances(chat)),
     revoke: (chat, tool) => ask((service) => service.revoke(chat, tool)),
     delete: (chat) => ask((service) => service.delete(chat)),
+    work: async (limits = {}) => {
+      checkWork(limits)
+      return ask((service) => service.work(limits))
+    },
     close,
     [Symbol.asyncDispose]: close
   }

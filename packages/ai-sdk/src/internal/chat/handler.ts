@@ -2,7 +2,7 @@
  * The routes of `createChats` as a function from a `Request` to a `Response`.
  */
 import { Chat, ChatRoutes } from "@toolscope/agent"
-import { asJson, OnPost } from "@toolscope/agent/internal/shared/chats"
+import { asJson, lifecycleOf, OnPost } from "@toolscope/agent/internal/shared/chats"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as HttpEffect from "effect/http/HttpEffect"
@@ -18,6 +18,9 @@ import type { Chats, ChatsOptions } from "./types.ts"
 
 const InRequest = Context.Reference<Within>("@toolscope/ai-sdk/internal/InRequest", { defaultValue: () => detached })
 
+/** Called when the response has ended, or its client has left. */
+const OnEnded = Context.Reference<() => void>("@toolscope/ai-sdk/internal/OnEnded", { defaultValue: () => () => {} })
+
 const inRequest = <A>(run: () => A | PromiseLike<A>): Effect.Effect<A> =>
   InRequest.use((within) => Effect.promise(async () => within(run)))
 
@@ -28,12 +31,16 @@ const refusalOf = Effect.fnUntraced(function* (thrown: unknown) {
   return yield* Effect.fail({ status: 400, message: "the fields of the request are not acceptable" })
 })
 
+/** Resolves when the work that the service has now has ended. */
+export const settle = (service: Chat.Service): Promise<void> =>
+  detached(() => Effect.runPromise(lifecycleOf(service).settle))
+
 export const handlerOf = Effect.fnUntraced(function* (
   service: Chat.Service,
   options: ChatsOptions,
   stores: Stores
 ): Effect.fn.Return<Chats["fetch"], never, Scope.Scope> {
-  const { body, path = "/api/chat" } = options
+  const { body, path = "/api/chat", waitUntil } = options
   const shared: ChatRoutes.Options = {
     ...Struct.pick(options, ["maxBodyBytes", "showErrors"]),
     user: (request) =>
@@ -60,13 +67,18 @@ export const handlerOf = Effect.fnUntraced(function* (
   )
   const app = yield* HttpRouter.toHttpEffect(Layer.provide(routes, Layer.succeed(Chat.Chat, service)))
   const handler = HttpEffect.toWebHandler(
-    Effect.tapDefect(app, (defect) => Effect.logError("a request to a chat has failed", defect))
+    OnEnded.use((onEnded) => Effect.addFinalizer(() => Effect.sync(onEnded))).pipe(
+      Effect.andThen(app),
+      Effect.tapDefect((defect) => Effect.logError("a request to a chat has failed", defect))
+    )
   )
   return async (request) => {
     const within: Within = AsyncLocalStorage.snapshot()
     const services = Context.add(Context.make(InRequest, within), OnPost, (chatId, userId) =>
       stores.keep({ chatId, userId }, within)
     )
-    return detached(() => handler(request, services))
+    const ended = Promise.withResolvers<void>()
+    waitUntil?.(ended.promise.then(() => settle(service)))
+    return detached(() => handler(request, Context.add(services, OnEnded, ended.resolve)))
   }
 })

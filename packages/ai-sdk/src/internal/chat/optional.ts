@@ -7,6 +7,7 @@ import type { Tool } from "@toolscope/core"
 import { PostgresLog, SqliteLog } from "@toolscope/durable"
 import type * as Mcp from "@toolscope/mcp"
 import * as Context from "effect/Context"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
@@ -30,7 +31,9 @@ export const hostOf = Effect.fnUntraced(function* (
   options: ChatsOptions
 ): Effect.fn.Return<Chat.Host, Error, Scope.Scope> {
   const { cluster, log } = options
-  const timing = Struct.pick(options, ["drain"]) as object
+  // `close` has already waited for the whole `drain`, but a cluster also moves chats while it runs
+  const drain = Math.min(2_000, Duration.toMillis(options.drain ?? Infinity))
+  const timing = cluster === undefined ? { drain } : (Struct.pick(options, ["drain"]) as object)
   const storage = Struct.pick(options, ["encryption", "maxBytes"])
   const swept = yield* SweptLog
   if (swept !== undefined) return yield* Chat.local(Effect.succeed(swept), timing)

@@ -3,7 +3,7 @@
  * their credentials.
  */
 import type { Chat } from "@toolscope/agent"
-import { asJson } from "@toolscope/agent/internal/shared/chats"
+import { Application, asJson } from "@toolscope/agent/internal/shared/chats"
 import type { Tool } from "@toolscope/core"
 import * as Arr from "effect/Array"
 import * as Cause from "effect/Cause"
@@ -62,7 +62,18 @@ const failing = (cause: unknown): FixedModels => {
 const withoutServers = (cause: Cause.Cause<unknown>): Effect.Effect<Listing> =>
   Effect.as(Effect.logError(`a chat runs without its MCP servers: ${String(Cause.squash(cause))}`), Effect.succeed([]))
 
-/** The layer never fails: the chat would be unable to read the next message, whose body may put things right. */
+/**
+ * A chat whose layer fails cannot read the next message, whose body may put things right. So `otherwise` takes over, unless
+ * a call would be given up for it. The time limit lies below that of the service.
+ */
+const unlessAtStake = <A, R>(
+  effect: Effect.Effect<A, unknown, R>,
+  otherwise: (cause: Cause.Cause<unknown>) => Effect.Effect<A>
+): Effect.Effect<A, unknown, R> =>
+  Application.use(({ hasCallsAtStake }) =>
+    hasCallsAtStake ? effect : Effect.catchCause(Effect.timeout(effect, "29 seconds"), otherwise)
+  )
+
 export const servicesOf = (
   { mcp, model }: Options,
   stores: Stores,
@@ -80,17 +91,15 @@ export const servicesOf = (
       Layer.merge(
         typeof model === "function"
           ? Layer.unwrap(
-              Effect.catchDefect(Effect.map(valueOf(model, current, stores), chosen), (cause) =>
-                Effect.succeed(layerOf(failing(cause)))
+              unlessAtStake(Effect.map(valueOf(model, current, stores), chosen), (cause) =>
+                Effect.succeed(layerOf(failing(Cause.squash(cause))))
               )
             )
           : Layer.empty,
         isFunction(mcp)
           ? Layer.effect(
               OwnServers,
-              Effect.flatMap(valueOf(mcp as () => object, current, stores), mcpToolsOf).pipe(
-                Effect.catchCause(withoutServers)
-              )
+              unlessAtStake(Effect.flatMap(valueOf(mcp as () => object, current, stores), mcpToolsOf), withoutServers)
             )
           : Layer.empty
       )

@@ -1,8 +1,7 @@
 /**
  * Gives the core `authorize`, `toolApproval` and `offer` as its rules, and gives those functions what `streamText` would.
  */
-import { CallIds, type Prompt, Scene } from "@toolscope/agent/internal/shared/chats"
-import { CallError, Tool } from "@toolscope/core"
+import { Application, CallIds, type Prompt, Scene } from "@toolscope/agent/internal/shared/chats"
 import { amended, onlyFor, placesOfCalls, withRule } from "@toolscope/core/internal/shared/authorize"
 import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import type { Authorize, CallToAuthorize } from "@toolscope/promise"
@@ -63,10 +62,6 @@ export class Rules {
         warnOnce(`toolApproval.${key} names no tool of an MCP server`)
     if (this.options.offer === undefined) return Effect.succeed(tools)
     return Effect.promise(() => Promise.all(tools.map(({ name }) => this.isOffered(name)))).pipe(
-      Effect.timeoutOrElse({
-        duration: "30 seconds",
-        orElse: () => Effect.die(new Error("offer has not answered within 30 seconds"))
-      }),
       Effect.map((answers) => tools.filter((_, i) => answers[i]))
     )
   }
@@ -77,17 +72,6 @@ export class Rules {
     if (this.options.offer === undefined || tools.every(({ type }) => type !== "provider")) return undefined
     const asked = tools.map(async ({ name, type }) => type !== "provider" || this.isOffered(name))
     return Promise.all(asked).then((answers) => ({ ...request, tools: tools.filter((_, i) => answers[i]) }))
-  }
-
-  /** The service offers its background tools to every chat, so we refuse the call instead. */
-  readonly unlessWithheld = (tool: Tool.Any): Tool.Any => {
-    if (this.options.offer === undefined) return tool
-    const offered = Effect.filterOrFail(
-      Effect.promise(() => this.isOffered(tool.name)),
-      Boolean,
-      () => new CallError.NotReached({ why: withheld })
-    )
-    return Tool.guarded(tool, (reach) => Effect.andThen(offered, reach))
   }
 
   /** The services under which the chats run. */
@@ -112,11 +96,21 @@ export class Rules {
         )
       )
     }
-    // the list of tools was made for the context of the message
-    const stillOffered: Authorize = async ({ around, tool }) =>
-      around.length > 0 || (await this.isOffered(tool)) ? "allow" : { decision: "deny", reason: withheld }
+    // the list of tools was made for the context of the message, and the service offers its background tools to every chat
+    const mayBeWithheld = (tool: string, hasWaited: boolean) =>
+      hasWaited || this.options.settings?.[tool]?.background === true
+    const stillOffered: Parameters<typeof withRule>[1] = ({ around, tool }) => {
+      if (around.length > 0) return "allow"
+      const asked = Application.use(({ insist }) =>
+        insist(
+          "offer",
+          Effect.promise(() => this.isOffered(tool))
+        )
+      )
+      return Effect.map(asked, (isOffered) => (isOffered ? "allow" : { decision: "deny", reason: withheld }))
+    }
     const rules = [
-      offer && onlyFor((_, hasWaited) => hasWaited, stillOffered),
+      offer && onlyFor(mayBeWithheld, stillOffered),
       toolApproval && onlyFor((tool) => isCovered(toolApproval, tool), ofSdk),
       authorize && own
     ]

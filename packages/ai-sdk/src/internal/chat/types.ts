@@ -93,7 +93,7 @@ export interface ChatsOptions<TOOLS extends ChatTools = ChatTools, MODEL extends
   /** Says what each tool of the AI SDK does to the world. Default: it changes the world for good, and is never repeated. */
   readonly contracts?: { readonly [K in keyof TOOLS]?: Preset | Contract | MadeOfTools }
   readonly settings?: { readonly [K in keyof TOOLS]?: ChatSettings }
-  /** Says which tools the model gets in this chat, including those of MCP servers and of the provider. It always sees `background` tools, but a call of one that you withhold fails. Default: all. */
+  /** Says which tools the model gets in this chat, including those of MCP servers and of the provider. It always sees `background` tools, but a call of one that you withhold is denied. Default: all. */
   readonly offer?: (tool: string, chat: ChatContext) => boolean | PromiseLike<boolean>
   /**
    * Allows or denies each call at any depth, or asks a person. Only `offer` covers the tools that the provider runs.
@@ -148,11 +148,18 @@ export interface ChatsOptions<TOOLS extends ChatTools = ChatTools, MODEL extends
   readonly log: string
   /** Spreads the chats over many machines, and needs `@toolscope/cluster`. The address at which other machines reach this one, and the one on which it listens if that differs. */
   readonly cluster?: { readonly address: Address; readonly listen?: Address; readonly lease?: Duration }
-  /** How long running calls get to finish in {@link Chats.close}. Default 2 seconds, and 15 on a cluster. */
+  /** How long {@link Chats.close} lets running answers finish. Default 7 seconds. On a cluster, also the `drain` of the runner. */
   readonly drain?: Duration
+  /**
+   * For a serverless function: pass `after` of `next/server`, or your platform's `waitUntil`. It gets the work of each request, which may
+   * outlast the response. Nothing then runs between requests, so call {@link Chats.work} from a cron route.
+   *
+   * @since 0.5.0
+   */
+  readonly waitUntil?: (work: Promise<void>) => unknown
   /** Turns on code mode: pass `codeTool` of `@toolscope/code/promise`. */
   readonly code?: Code
-  /** MCP servers, as `{ mcpServers: { … } }`. All users share them. The servers of a function are connected whenever a chat runs, and are not stored; if that fails, the error is logged and the chat runs without them. Needs `@toolscope/mcp`. */
+  /** MCP servers, as `{ mcpServers: { … } }`. All users share them. The servers of a function are connected whenever a chat runs, and are not stored; if that fails, the error is logged and the chat runs without them, unless a call is waiting. Needs `@toolscope/mcp`. */
   readonly mcp?: object | PerChat<object | undefined>
   /** Lets the model use the tools that an AG-UI client declares. Default `true`. */
   readonly clientTools?: boolean
@@ -229,6 +236,16 @@ export interface Chats extends AsyncDisposable {
   readonly revoke: (chat: string, tool: string) => Promise<void>
   /** Stops a chat and deletes it. Its id cannot be used again. */
   readonly delete: (chat: string) => Promise<void>
-  /** Hands the running chats over to the next start, or to another process. Later requests get 503. */
+  /**
+   * Does the work that is due: unfinished answers, replies from the console, expired approvals, probes and undos. Resolves when none is
+   * left, or after `timeout` (default 50 seconds). With `waitUntil`, it then hands over what still runs, which takes up to 2 more seconds.
+   *
+   * @since 0.5.0
+   */
+  readonly work: (options?: { readonly timeout?: Duration }) => Promise<{ readonly isDone: boolean }>
+  /**
+   * Lets the running answers finish on their open responses, for up to `drain`. Then hands the rest over to the next start or to another
+   * process, for which running calls get up to 2 more seconds. Later requests get 503.
+   */
   readonly close: () => Promise<void>
 }

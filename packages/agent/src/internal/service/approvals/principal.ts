@@ -4,17 +4,16 @@
 import type { Principal } from "@toolscope/core/internal/shared/authorize"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Equal from "effect/Equal"
 import * as Predicate from "effect/Predicate"
 import type * as Schema from "effect/Schema"
-import type * as Scope from "effect/Scope"
 import * as Semaphore from "effect/Semaphore"
 import * as Struct from "effect/Struct"
 import type { Settings } from "../../options/chat.ts"
 import type { Store } from "../../options/host.ts"
-import { current, InChat, madeFor, servicesOf } from "../current.ts"
+import { current, InChat } from "../current.ts"
 import { patiently } from "../events/writer.ts"
 import type { Stored } from "../records.ts"
+import type { User } from "../user.ts"
 import { Allowances } from "./allowances.ts"
 import type { Newest } from "./newestContext.ts"
 
@@ -39,6 +38,7 @@ const replaced = ({ mapUnsafe: all }: Services, { mapUnsafe: before }: Services,
 interface Sources {
   readonly log: Store
   readonly chat: string
+  readonly user: User
   readonly newest: Stored<Newest | undefined>
   /** The number of the message whose context the run has. */
   readonly written: () => number
@@ -49,34 +49,24 @@ export interface Owning extends Principal {
   readonly adopt: (found: Newest | undefined) => Effect.Effect<void>
 }
 
-/** The services of the user live as long as the scope. */
-export const principalOf = Effect.fnUntraced(function* (
-  { chat, log, newest: find, written }: Sources,
-  settings: Settings
-): Effect.fn.Return<Owning, never, Scope.Scope> {
-  const around = yield* Effect.context<Scope.Scope>()
+export const principalOf = ({ chat, log, newest: find, user, written }: Sources, settings: Settings): Owning => {
   const turn = Semaphore.makeUnsafe(1)
   let newest: (Newest & { readonly made: Services }) | undefined
-  const take = Effect.fnUntraced(function* (found: Newest | undefined) {
+  const take = Effect.fnUntraced(function* (found: Newest | undefined, when?: "besideCalls") {
     if (found === undefined || found.after < written()) return
-    const user = yield* current
-    const context = merged(user.context, found.context)
-    const fits = (made: Services | undefined) => made && Equal.equals(Context.get(made, InChat)!.context, context)
-    const made =
-      [newest?.made, madeFor.get(user)].find(fits) ??
-      (yield* Effect.setContext(servicesOf(settings.services, { ...user, context }), around))
-    newest = { ...found, made }
+    const context = merged((yield* current).context, found.context)
+    newest = { ...found, made: yield* user.services(context, when) }
   })
   return {
     adopt: (found) => Effect.suspend(() => take(newest ?? found)),
-    refresh: turn.withPermits(1)(Effect.flatMap(patiently(find), take)),
+    refresh: turn.withPermits(1)(Effect.flatMap(patiently(find), (found) => take(found, "besideCalls"))),
     userIn: (services) => {
       const user = Context.get(services, InChat)
       return user && { id: user.owner, context: user.context }
     },
     renewed: (services) => {
       if (newest === undefined || newest.after < written()) return services
-      const before = madeFor.get(Context.get(services, InChat)!)
+      const before = user.madeFor(Context.get(services, InChat)!)
       return before === undefined || before === newest.made ? services : replaced(services, before, newest.made)
     },
     allowedBy: (name) =>
@@ -85,4 +75,4 @@ export const principalOf = Effect.fnUntraced(function* (
         onSuccess: (all) => all.flatMap((one) => (one.tool === name ? Struct.pick(one, ["by"]) : []))[0]
       })
   }
-})
+}

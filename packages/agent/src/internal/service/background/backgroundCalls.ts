@@ -5,7 +5,7 @@
  * - **No call slips past a stop.** A stop leaves a mark, and then reads the list. A call is listed, and then reads the marks.
  */
 import { Attempt, type Budget, Contract, type Log, type Question, Session, Tool } from "@toolscope/core"
-import { asOwn } from "@toolscope/core/internal/shared/authorize"
+import { delegating, judgeDelegate, requiresApproval, type Verdict } from "@toolscope/core/internal/shared/authorize"
 import { backgroundSessionOf, chatOf } from "@toolscope/core/internal/shared/chats"
 import { asStarter, type Guard } from "@toolscope/core/internal/shared/guard"
 import * as Clock from "effect/Clock"
@@ -63,7 +63,15 @@ const Entry = Schema.Struct({
   /** The context of the message that the call serves. */
   context: Schema.optionalKey(Schema.Json),
   /** Whether its approval is for a reviewer, so that no message withdraws it. */
-  isReviewed: Schema.optionalKey(Schema.Boolean)
+  isReviewed: Schema.optionalKey(Schema.Boolean),
+  /** The verdict of the rules in its turn, where they saw the calls beside it. Absent if they allowed it. */
+  verdict: Schema.optionalKey(
+    Schema.Struct({
+      decision: Schema.Literals(["allow", "deny", "ask"]),
+      reason: Schema.optional(Schema.String),
+      approver: Schema.optional(Schema.Literal("reviewer"))
+    })
+  )
 })
 type Entry = typeof Entry.Type
 
@@ -91,9 +99,11 @@ export interface BackgroundCall extends Entry {
 export { chatOf }
 
 export const listCalls = (log: Store, chat: string): Stored<ReadonlyArray<BackgroundCall>> =>
+  Effect.flatMap(log.mail(controlOf(chat)), (mail) => decodeCalls(chat, mail))
+
+export const decodeCalls = (chat: string, mail: ReadonlyArray<Log.Mail>): Stored<ReadonlyArray<BackgroundCall>> =>
   Effect.gen(function* () {
     const control = controlOf(chat)
-    const mail = yield* log.mail(control)
     const finished = new Map((yield* finishedIn(control, mail)).map(({ number, value }) => [number, value]))
     const doubts = new Set((yield* doubtsIn(control, mail)).map(({ number }) => number))
     const lastStop = (yield* stopsIn(control, mail)).at(-1)?.number ?? 0
@@ -173,9 +183,19 @@ const list = Effect.fnUntraced(function* (log: Store, chat: string, entry: Entry
 export const codecOf = ({ parameters }: Tool.Any): Schema.Codec<unknown, Schema.Json> =>
   Schema.isSchema(parameters) ? Schema.toCodecJson(parameters as Schema.Codec<unknown>) : Schema.Json
 
-/** Checks as `schema` does, but returns its input, because a Standard Schema need not accept its own output. */
-const keepingInput = ({ "~standard": standard }: StandardSchemaV1): StandardSchemaV1 => {
-  const orInput = (value: unknown) => (result: StandardSchemaV1.Result<unknown>) => (result.issues ? result : { value })
+/**
+ * Checks as `schema` does, but returns its input, because a Standard Schema need not accept its own output. Rules get that
+ * output, so it goes into `outputs`.
+ */
+const keepingInput = (
+  { "~standard": standard }: StandardSchemaV1,
+  outputs: WeakMap<object, unknown>
+): StandardSchemaV1 => {
+  const orInput = (value: unknown) => (result: StandardSchemaV1.Result<unknown>) => {
+    if (result.issues) return result
+    outputs.set(Object(value) as object, result.value)
+    return { value }
+  }
   const validate = (value: unknown) => {
     const result = standard.validate(value)
     return result instanceof Promise ? result.then(orInput(value)) : orInput(value)(result)
@@ -195,7 +215,12 @@ export interface Limits {
 const costOf = ({ cost, parameters }: Tool.Any, params: unknown): Budget.Amounts =>
   typeof cost !== "function" ? (cost ?? {}) : Schema.isSchema(parameters) ? cost(params as never) : {}
 
-const start = Effect.fnUntraced(function* (tool: Tool.Any, decoded: unknown, { budget, maxRounds }: Limits) {
+const start = Effect.fnUntraced(function* (
+  tool: Tool.Any,
+  decoded: unknown,
+  verdict: Verdict,
+  { budget, maxRounds }: Limits
+) {
   const { chat, guard, log, requests, writer } = yield* Owner
   const { keyRead, read } = writer.transcript
   const stored = <A>(effect: Stored<A>) => Effect.orDie(patiently(effect))
@@ -227,6 +252,7 @@ const start = Effect.fnUntraced(function* (tool: Tool.Any, decoded: unknown, { b
     answeredUpTo: guard.memory.answeredUpTo,
     ...(context === undefined ? {} : { context }),
     ...(tool.approver === undefined ? {} : { isReviewed: true }),
+    ...(verdict.decision !== "allow" && { verdict }),
     paid,
     limits: leftFor(left, (yield* UsageOfTurn)(), paid)
   }
@@ -245,17 +271,22 @@ const start = Effect.fnUntraced(function* (tool: Tool.Any, decoded: unknown, { b
 }, Effect.uninterruptible)
 
 /** The tool that the model calls in place of `tool` ("Listed first"). */
-export const starterOf = (tool: Tool.Any, limits: Limits): Tool.Any =>
-  Tool.make(tool.name, {
+export const starterOf = (tool: Tool.Any, limits: Limits): Tool.Any => {
+  const outputs = new WeakMap<object, unknown>()
+  const starter = Tool.make(tool.name, {
     description: `${tool.description}\n\nRuns in the background: the result arrives in a later message.`.trim(),
-    parameters: Schema.isSchema(tool.parameters) ? tool.parameters : keepingInput(tool.parameters as StandardSchemaV1),
+    parameters: Schema.isSchema(tool.parameters)
+      ? tool.parameters
+      : keepingInput(tool.parameters as StandardSchemaV1, outputs),
     failure: Schema.String,
     contract: starting,
     // a start that outlasts an outage of the log still happens, and a model that had read of a timeout would repeat it
     timeout: Infinity,
     cost: (decoded: unknown) => costOf(tool, decoded),
-    handler: (decoded: unknown) => start(tool, decoded, limits)
-  }).pipe(asOwn, (starter) => asStarter(starter, tool))
+    handler: (decoded: unknown) => Effect.flatMap(judgeDelegate, (verdict) => start(tool, decoded, verdict, limits))
+  })
+  return delegating(asStarter(starter, tool), { tool, decode: (params) => outputs.get(params as object) ?? params })
+}
 
 /** A direct call whose approval is for a reviewer runs in the background, so that the chat continues meanwhile. */
 export const directOf = (limits: Limits): ((tool: Tool.Any) => Tool.Any) =>
@@ -273,9 +304,8 @@ export const wakeOverdue = Effect.fnUntraced(function* (log: Store, chat: string
 export const exceptStarts = (fanout: Session.FanoutOptions = {}): Session.FanoutOptions => {
   const { approval = "never" } = fanout
   if (approval === "never") return fanout
-  const requires = (params: never, contract: Contract.Contract) =>
-    typeof approval === "function"
-      ? approval(params, contract)
-      : approval === "always" || (contract.effect !== "none" && !Contract.canUndo(contract))
-  return { ...fanout, approval: (params, contract) => contract !== starting && requires(params as never, contract) }
+  return {
+    ...fanout,
+    approval: (params, contract) => contract !== starting && requiresApproval(approval, { contract, params })
+  }
 }

@@ -5,17 +5,17 @@
  *   that message makes the agent read it once.
  */
 import { type Budget, type Log, Plan, Report, Session, type Tool } from "@toolscope/core"
-import { Messages, Principal } from "@toolscope/core/internal/shared/authorize"
-import { takenBefore } from "@toolscope/core/internal/shared/chats"
+import { Messages, onlyFor, Principal, withRule } from "@toolscope/core/internal/shared/authorize"
+import { endStalls, ownerIn, takenBefore } from "@toolscope/core/internal/shared/chats"
 import type { Guard } from "@toolscope/core/internal/shared/guard"
 import { Keeper } from "@toolscope/core/internal/shared/inbox"
 import { WarnsByDefault } from "@toolscope/core/internal/shared/mistakes"
 import { hasIdentity } from "@toolscope/core/internal/shared/repeats"
 import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
-import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import * as Struct from "effect/Struct"
@@ -26,7 +26,6 @@ import { backgroundKey, halt, whyHalted } from "../../loop/signals.ts"
 import { PriceAround, statedPrice } from "../../model/price.ts"
 import { withCallIds } from "../../model/spans.ts"
 import type { Settings } from "../../options/chat.ts"
-import type { Place, Requests } from "../../options/host.ts"
 import { type Result, textPart } from "../../provider/ai.ts"
 import { underRule } from "../../tools/approvalRules.ts"
 import { type Output, outputOfCall } from "../../tools/modelOutput.ts"
@@ -49,10 +48,12 @@ import {
   markSpent
 } from "./backgroundCalls.ts"
 import { budgetWith, extraIn } from "./budget.ts"
-import { servicesOf } from "../current.ts"
-import type { Feed } from "../events/feed.ts"
+import type { Assignment } from "../assignment.ts"
+import { type Later, maxCrashes } from "../host/worker.ts"
+import { whyCrashed } from "../setbacks.ts"
+import { openUser, stopped, type User, type UserFailure } from "../user.ts"
+import { readWaiting, untilStopped } from "../waiting.ts"
 import { keeperOf } from "../looseEnds.ts"
-import { ownerOf } from "../owners.ts"
 import { guardOfCall } from "../repeats.ts"
 import { shownOf } from "../events/transcript.ts"
 import { openWriter, patiently, type Writer } from "../events/writer.ts"
@@ -65,6 +66,11 @@ interface Ended {
   readonly change?: Change | undefined
   /** Absent if it is unknown. */
   readonly usage?: Budget.Usage
+}
+
+interface CallAssignment extends Assignment {
+  readonly call: BackgroundCall
+  readonly writer: Writer
 }
 
 /** The result of a call, as the model reads it. */
@@ -82,9 +88,7 @@ const resultIn = (tool: Output, report: Report.Report, guard: Guard): Told => {
 
 const programOf = (
   tool: Tool.Any | undefined,
-  call: BackgroundCall,
-  { fanout, model }: Settings,
-  writer: Writer,
+  { call, job, settings: { fanout, model }, writer }: CallAssignment,
   guard: Guard
 ) =>
   Effect.gen(function* () {
@@ -111,7 +115,11 @@ const programOf = (
     yield* Effect.addFinalizer(() => Effect.sync(forget))
     const begun = session.begun(plan, tool === undefined ? [] : [tool])
     // only a stop sends a message to this session
-    const settings = { ...fanout, ...guard.options, stopFor: () => whyHalted }
+    const settings = {
+      ...fanout,
+      ...guard.options,
+      stopFor: () => (job.crashes >= maxCrashes ? whyCrashed : whyHalted)
+    }
     const ran = begun?.giveUp(whyGivenUp) ?? (plan && session.fanout(plan, settings))
     if (ran === undefined) return { told: { result: notRun(whyGivenUp) }, usage: session.usage() }
     const reported = Effect.map(Effect.service(RepeatsUndos), (repeatsUndos) => {
@@ -140,29 +148,29 @@ const programOf = (
 
 const namesChanges = ({ contract, tools = [] }: Tool.Any): boolean => hasIdentity(contract) || tools.some(namesChanges)
 
+const lose = Effect.fnUntraced(function* (
+  { call, place, writer }: CallAssignment,
+  why: string
+): Effect.fn.Return<Ended, Log.LogError> {
+  const open = (yield* Session.questions(place.log, call.session)).filter(({ state }) => state === "open")
+  writer.add(writer.transcript.ofQuestions(open.map((question) => ({ ...question, state: "withdrawn" }))))
+  return {
+    told: {
+      result: { outcome: "Unknown", message: `Outcome unknown: ${why}. Check what happened, and tell the person.` }
+    }
+  }
+})
+
 /** Returns `undefined` while the call waits for a person. */
 const resultOf = Effect.fnUntraced(function* (
-  place: Place,
-  feed: Feed,
-  call: BackgroundCall,
-  settings: Settings,
-  writer: Writer
+  assignment: CallAssignment,
+  user: User
 ): Effect.fn.Return<Ended | undefined, Log.LogError, any> {
+  const { call, feed, place, settings, writer } = assignment
   const { log } = place
-  const lost = Effect.fnUntraced(function* (why: string) {
-    const open = (yield* Session.questions(log, call.session)).filter(({ state }) => state === "open")
-    writer.add(writer.transcript.ofQuestions(open.map((question) => ({ ...question, state: "withdrawn" }))))
-    return {
-      told: {
-        result: { outcome: "Unknown", message: `Outcome unknown: ${why}. Check what happened, and tell the person.` }
-      }
-    }
-  })
   // a call whose tool has left the background for `tools` ends where it began
   const moved = Array.isArray(settings.tools) ? (settings.tools as ReadonlyArray<Tool.Any>) : []
-  const listed = Effect.catchCause(Effect.scoped(toolsAtHand(settings)), (cause) =>
-    Effect.as(Effect.logError(`the tools of ${call.session} cannot be listed`, cause), [])
-  )
+  const listed = user.ask("tools", Effect.scoped(toolsAtHand(settings)))
   const isCalled = ({ name }: Tool.Any) => name === call.tool
   const tool =
     [...(settings.background ?? []), ...moved].find(isCalled) ??
@@ -170,7 +178,7 @@ const resultOf = Effect.fnUntraced(function* (
   const guard = yield* guardOfCall(log, call, settings)
   const recent = yield* feed.tail(chatOf(call.session), (some) => some.some(isOfUser))
   guard.memory.written = recent.findLast(isOfUser)?.number ?? 0
-  const run = Session.run(programOf(tool, call, settings, writer, guard), {
+  const run = Session.run(programOf(tool, assignment, guard), {
     ...place,
     id: call.session,
     onInterrupt: "handOver"
@@ -183,18 +191,27 @@ const resultOf = Effect.fnUntraced(function* (
   if (error?._tag === "LogError") return yield* error
   if (error?._tag === "Suspended") {
     for (const { id } of error.questions) writer.watch(id, call.id)
+    yield* writer.reopen(error.questions)
     return undefined
   }
   yield* Effect.logError(`the background call ${call.session} cannot run`, exit.cause)
-  return yield* lost(error?.message ?? "its session has died")
+  return yield* lose(assignment, error?.message ?? "its session has died")
 })
+
+/** The verdict of the call's turn joins the rules, among which the strictest wins. */
+const storedRule = ({ tool, verdict }: BackgroundCall): Context.Context<never> => {
+  if (verdict === undefined) return Context.empty()
+  const rule: Parameters<typeof withRule>[1] = ({ around }) => (around.length === 0 ? verdict : "allow")
+  return withRule(
+    Context.empty(),
+    onlyFor((name) => name === tool, rule)
+  )
+}
 
 /** Gives the rules of the chat its conversation and its owner. */
 const authorized = Effect.fnUntraced(function* <A>(
-  log: Place["log"],
-  feed: Feed,
-  call: BackgroundCall,
-  settings: Settings,
+  { call, feed, place: { log }, settings }: CallAssignment,
+  user: User,
   run: Effect.Effect<A, Log.LogError, any>
 ): Effect.fn.Return<A, Log.LogError, any> {
   const chat = chatOf(call.session)
@@ -203,14 +220,14 @@ const authorized = Effect.fnUntraced(function* <A>(
     chat,
     Effect.map(log.read(chat), (ticks) => takenBefore(ticks))
   )
-  const principal = yield* principalOf({ chat, log, newest, written: () => 0 }, settings)
+  const principal = principalOf({ chat, log, newest, user, written: () => 0 }, settings)
   const questions = yield* Session.questions(log, call.session)
-  // the call must still be able to end if the services cannot be made
   if (questions.some(({ kind, state }) => kind === "approval" && state === "answered"))
-    yield* Effect.ignoreCause(principal.refresh, { log: "Error" })
+    yield* principal.adopt(yield* newest)
   let known: ReturnType<typeof conversationIn> | undefined
   const read = Effect.map(patiently(feed.all(chat, 0)), (all) => (known = conversationIn(all.slice(0, call.since))))
   return yield* underRule(settings, run).pipe(
+    Effect.provideContext(storedRule(call)),
     Effect.provideService(Principal, principal),
     Effect.provideService(
       Messages,
@@ -219,39 +236,77 @@ const authorized = Effect.fnUntraced(function* <A>(
   )
 })
 
-export const runBackgroundCall = Effect.fnUntraced(function* (
-  place: Place,
-  feed: Feed,
-  session: string,
-  settings: Settings,
-  requests: Requests
-): Effect.fn.Return<void, Log.LogError, any> {
-  const [{ log }, chat] = [place, chatOf(session)]
-  const find = Effect.map(listCalls(log, chat), (calls) => calls.find((call) => call.session === session))
-  const call = yield* find
-  if (call === undefined || call.isFinished) return
-  if (call.isStopped) yield* Session.send(log, session, halt)
-  const writer = yield* openWriter(log, feed, chat, session, call.since)
-  const user = { id: chat, owner: yield* ownerOf(log, chat), context: call.context }
-  const result = yield* servicesOf(settings.services, user).pipe(
-    Effect.sandbox,
-    Effect.retry({ times: call.isStopped ? 0 : 3, schedule: Schedule.exponential("1 second") }),
-    // the call must still be able to end, and nothing else would run it again
-    Effect.catch((cause) =>
-      Effect.andThen(Effect.logError(`the services of ${session} cannot be made`, cause), servicesOf(undefined, user))
-    ),
+const runAsUser = Effect.fnUntraced(function* (
+  assignment: CallAssignment
+): Effect.fn.Return<Ended | undefined, Log.LogError | UserFailure, any> {
+  const { call, control, job, place, settings, writer } = assignment
+  const [{ log }, { session }, owner] = [place, call, ownerIn(control)]
+  const user = yield* openUser(settings, {
+    id: chatOf(session),
+    owner,
+    // only a reviewed call finds its tool in a list that may be incomplete
+    hasCallsAtStake: call.isReviewed === true && !call.isStopped,
+    untilStopped: untilStopped(log, session, yield* readWaiting(log, session, 0), job.isRequested)
+  })
+  return yield* user.services(call.context).pipe(
     Effect.flatMap((services) =>
-      Effect.provideContext(
-        authorized(log, feed, call, settings, resultOf(place, feed, call, settings, writer)),
-        services
-      )
+      Effect.provideContext(authorized(assignment, user, resultOf(assignment, user)), services)
     ),
+    user.during,
     Effect.provideService(Scene, { page: yield* pageOf(writer, call.id), background: call }),
-    Effect.provideService(Keeper, keeperOf(settings, session, user.owner)),
-    Effect.scoped
+    Effect.provideService(Keeper, keeperOf(settings, session, owner))
+  )
+}, Effect.scoped)
+
+/** A stopped call must end even without the application. Its stop is waiting, so it runs no handler. */
+const endCall = Effect.fnUntraced(function* (assignment: CallAssignment) {
+  const { call, job, place, setbacks, settings } = assignment
+  if (job.crashes >= maxCrashes) yield* setbacks.hasCrashed(call.tool)
+  if (job.crashes > maxCrashes) return yield* lose(assignment, whyCrashed)
+  yield* Session.send(place.log, call.session, halt)
+  const tools: unknown = Array.isArray(settings.tools) ? settings.tools : []
+  const bare: Settings = { ...Struct.omit(settings, ["services"]), tools }
+  return yield* Effect.catchTag(runAsUser(assignment), "UserFailure", ({ cause, user }) =>
+    Effect.andThen(setbacks.report(cause, user), runAsUser({ ...assignment, settings: bare }))
+  )
+})
+
+const findCall = ({ job: { session }, place: { log } }: Assignment) =>
+  Effect.map(listCalls(log, chatOf(session)), (calls) => calls.find((call) => call.session === session))
+
+export const runBackgroundCall = Effect.fnUntraced(function* (
+  given: Assignment
+): Effect.fn.Return<Later | undefined, Log.LogError, any> {
+  const { feed, job, mail, place, records, setbacks } = given
+  const call = yield* findCall(given)
+  if (call === undefined || call.isFinished) return undefined
+  const writer = yield* openWriter(place.log, feed, job, call.since)
+  writer.add(writer.transcript.ofReplies(mail))
+  yield* writer.flush
+  const assignment = { ...given, call, writer }
+  const mustEnd = call.isStopped || job.crashes >= maxCrashes
+  const result = yield* Effect.catchTag(
+    mustEnd ? endCall(assignment) : runAsUser(assignment),
+    "UserFailure",
+    Effect.succeed
   )
   yield* writer.flush
-  if (result === undefined) return
+  if (result !== undefined && "_tag" in result) {
+    if (result.cause === stopped) return { dueIn: 0, isServed: false }
+    yield* setbacks.report(result.cause, result.user)
+    return yield* setbacks.tryAgain(result, call.tool)
+  }
+  yield* endStalls(place.log, job.session, records)
+  if (result !== undefined) yield* reportResult(assignment, result)
+  return undefined
+})
+
+const reportResult = Effect.fnUntraced(function* (
+  assignment: CallAssignment,
+  result: Ended
+): Effect.fn.Return<void, Log.LogError> {
+  const { call, place, requests, settings } = assignment
+  const [{ log }, chat] = [place, chatOf(call.session)]
   if (result.usage !== undefined) yield* markSpent(log, chat, call.number, extraIn(result.usage, call.paid))
 
   const limits = resultLimitsOf(settings.resultLimits)
@@ -270,7 +325,7 @@ export const runBackgroundCall = Effect.fnUntraced(function* (
   }
   const message = messageOfResult(heading, shorten(whole), `${backgroundKey}${call.number}`, ended)
   // after a stop, the model must stay silent
-  const isNote = (yield* find)?.isStopped === true
+  const isNote = (yield* findCall(assignment))?.isStopped === true
   const signal = isNote ? { signal: "note" } : {}
   const number = yield* Session.send(log, chat, { ...(message as { readonly text: string }), ...signal })
   yield* requests.start(chat)

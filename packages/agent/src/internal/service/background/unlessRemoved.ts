@@ -13,16 +13,16 @@ type Work<A> = Effect.Effect<A, Log.LogError, any>
 /** The methods of the SQL logs, which are the only ones that the command reaches. */
 interface Incarnations {
   readonly incarnation?: (session: string) => Stored<number>
-  readonly unlessDeleted?: (session: string, incarnation: number, work: Work<void>) => Work<Option.Option<void>>
+  readonly unlessDeleted?: <A>(session: string, incarnation: number, work: Work<A>) => Work<Option.Option<A>>
 }
 
 /** The command stores its mark before it removes anything, so we see either the mark or the end of our incarnation. */
-export const unlessRemoved = Effect.fnUntraced(function* (
+export const unlessRemoved = Effect.fnUntraced(function* <A>(
   log: Store & Incarnations,
   session: string,
-  work: Work<void>,
+  work: Work<A>,
   removeChat: (chat: string) => Stored<void>
-): Effect.fn.Return<void, Log.LogError, any> {
+): Effect.fn.Return<A | undefined, Log.LogError, any> {
   const { incarnation, unlessDeleted } = log
   if (incarnation === undefined || unlessDeleted === undefined) return yield* work
   const chat = chatOf(session)
@@ -31,7 +31,9 @@ export const unlessRemoved = Effect.fnUntraced(function* (
   const isMarked = (mail: ReadonlyArray<Log.Mail>): boolean =>
     mail.some(({ question }) => question === drained.question)
   const mayRun = !isMarked(control) && backgroundSessionsIn(chat, control).includes(session)
-  if (mayRun && Option.isSome(yield* unlessDeleted(session, own, work))) return
+  const ended = mayRun ? yield* unlessDeleted(session, own, work) : Option.none()
+  if (Option.isSome(ended)) return ended.value
   yield* log.remove(session)
   if (isMarked(yield* log.mail(controlOf(chat)))) yield* removeChat(chat)
+  return undefined
 })

@@ -3,10 +3,21 @@
  *
  * - **One event per cursor.** A writer that loses the race for a cursor tries the next, so cursors have no gaps.
  * - **The log decides.** Another process may delete a chat, and another user may then take its id. So each event is stored
- *   with a random stamp, and cached events count only while the log has the last one with the same stamp.
+ *   with the random stamp of its writer, and cached events count only while the log has the last one with the same stamp.
  */
 import type { Log } from "@toolscope/core"
-import { eventPageOf, type MailName, postAllOf, readNamed, Shelf } from "@toolscope/core/internal/shared/chats"
+import {
+  eventPageOf,
+  type MailName,
+  packedName,
+  type Packer,
+  PackKey,
+  postAllOf,
+  readMany,
+  readNamed,
+  readsMany,
+  Shelf
+} from "@toolscope/core/internal/shared/chats"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
@@ -14,6 +25,7 @@ import * as Schema from "effect/Schema"
 import type { Store } from "../../options/host.ts"
 import { numbered, type Stored } from "../records.ts"
 import type { ChatEvent } from "./chatEvent.ts"
+import { isPacked, pack, unpack } from "./packing.ts"
 
 /** An event that has no cursor yet. */
 export type Draft = ChatEvent extends infer E ? (E extends ChatEvent ? Omit<E, "cursor"> : never) : never
@@ -21,15 +33,23 @@ export type Draft = ChatEvent extends infer E ? (E extends ChatEvent ? Omit<E, "
 /** Events per mailbox. Stored chats depend on this number. */
 const pageSize = 64
 
+/** The most pages that one statement reads, and that one answer packs. */
+const pagesAtOnce = 32
+
 /** The limit of the cache. */
 const maxBytes = 64_000_000
 
 const pageAfter = (cursor: number): number => Math.floor(cursor / pageSize)
 
-export const nameOf = (chat: string, cursor: number): MailName => [
-  eventPageOf(chat, pageAfter(cursor - 1)),
-  `event ${cursor}`
-]
+const nameOf = (chat: string, cursor: number): MailName => [eventPageOf(chat, pageAfter(cursor - 1)), `event ${cursor}`]
+
+/** The names under which these events may be stored. */
+export const namesOf = (chat: string, cursors: ReadonlyArray<number>): ReadonlyArray<MailName> => {
+  const own = cursors.map((cursor) => nameOf(chat, cursor))
+  return [...own, ...Arr.dedupe(own.map(([page]) => page)).map((page) => [page, packedName] as const)]
+}
+
+export const fillsPage = (from: number, to: number): boolean => pageAfter(to) > pageAfter(from)
 
 /** A later release may store events and fields that we do not know. Clients get them as they are. */
 const eventsIn = numbered(
@@ -69,27 +89,33 @@ export class EventLog {
     this.log = log
   }
 
-  /** Reads the events after a cursor, up to the end of their page. */
-  private read(chat: string, cursor: number): Stored<Omit<Stretch, "bytes">> {
-    const [mailbox, left] = [eventPageOf(chat, pageAfter(cursor)), pageSize - (cursor % pageSize)]
+  private readAt(chat: string, cursors: ReadonlyArray<number>): Stored<ReadonlyArray<Log.Mail>> {
+    return Effect.map(readNamed(this.log, namesOf(chat, cursors)), unpack)
+  }
+
+  /** Reads the events after a cursor, up to the end of their page. From the start of a page on, reads so many `pages`. */
+  private read(chat: string, cursor: number, pages = 1): Stored<Omit<Stretch, "bytes">> {
+    const mailboxes = Arr.makeBy(pages, (i) => eventPageOf(chat, pageAfter(cursor) + i))
+    const left = pageSize - (cursor % pageSize)
     const rows =
       left === pageSize
-        ? this.log.mail(mailbox)
-        : readNamed(
-            this.log,
-            Arr.makeBy(left, (i) => nameOf(chat, cursor + 1 + i))
-          )
+        ? Effect.map(readMany(this.log, mailboxes), (all) => all.flatMap(unpack))
+        : this.readAt(chat, Arr.range(cursor + 1, cursor + left))
     return Effect.flatMap(rows, (mail) =>
-      Effect.map(eventsIn(mailbox, mail), (found) => ({
-        events: found.map(({ number, value }) => ({ ...value, cursor: number })),
-        stamp: stampIn(mail, found.at(-1)?.number ?? 0)
-      }))
+      Effect.map(eventsIn(mailboxes[0], mail), (all) => {
+        // a chat that was deleted while it ran may have left later pages
+        const found = all.filter(({ number }) => number > cursor).filter(({ number }, i) => number === cursor + 1 + i)
+        return {
+          events: found.map(({ number, value }) => ({ ...value, cursor: number })),
+          stamp: stampIn(mail, found.at(-1)?.number ?? 0)
+        }
+      })
     )
   }
 
   /** Adds all events after a cursor to a stretch. */
   private readInto(stretch: Stretch, chat: string, cursor: number): Stored<Stretch> {
-    return Effect.flatMap(this.read(chat, cursor), (page) => {
+    return Effect.flatMap(this.read(chat, cursor, readsMany(this.log) ? pagesAtOnce : 1), (page) => {
       extend(stretch, page)
       const last = page.events.at(-1)?.cursor
       return last !== undefined && last % pageSize === 0 ? this.readInto(stretch, chat, last) : Effect.succeed(stretch)
@@ -107,19 +133,20 @@ export class EventLog {
       const stretch = this.cache.get(chat)
       if (stretch === undefined) return []
       const [end, stamp] = [endOf(stretch), stretch.stamp]
-      const found = yield* readNamed(this.log, [nameOf(chat, end), nameOf(chat, end + 1)])
+      const found = yield* this.readAt(chat, [end, end + 1])
       if (stamp === undefined || stampIn(found, end) !== stamp) {
         this.cache.remove(chat)
         return []
       }
-      return this.keep(chat, found.length > 1 ? yield* this.readInto(stretch, chat, end) : stretch)
+      const hasMore = found.some(({ question }) => question === `event ${end + 1}`)
+      return this.keep(chat, hasMore ? yield* this.readInto(stretch, chat, end) : stretch)
     })
   }
 
   /** The number of pages with events. */
   private pages(chat: string): Stored<number> {
     const has = (count: number) =>
-      Effect.map(readNamed(this.log, [nameOf(chat, (count - 1) * pageSize + 1)]), ({ length }) => length > 0)
+      Effect.map(readNamed(this.log, namesOf(chat, [(count - 1) * pageSize + 1])), ({ length }) => length > 0)
     return Effect.gen(function* () {
       let [low, high] = [0, 1]
       while (yield* has(high)) [low, high] = [high, high * 2]
@@ -176,9 +203,9 @@ export class EventLog {
   }
 
   /** Stores events from a cursor on, and returns them as a reader would. Stores none if that cursor is taken ("One event per cursor"). */
-  put(chat: string, cursor: number, drafts: ReadonlyArray<Draft>): Stored<ReadonlyArray<ChatEvent>> {
+  put(chat: string, cursor: number, drafts: ReadonlyArray<Draft>, stamp: string): Stored<ReadonlyArray<ChatEvent>> {
     const [mailbox] = nameOf(chat, cursor)
-    const [copies, stamp] = [JSON.parse(JSON.stringify(drafts)) as ReadonlyArray<Draft>, crypto.randomUUID().slice(-12)]
+    const copies = JSON.parse(JSON.stringify(drafts)) as ReadonlyArray<Draft>
     const mail = copies.map((answer, i) => ({
       question: nameOf(chat, cursor + i)[1],
       askedAt: 0,
@@ -191,6 +218,22 @@ export class EventLog {
       const before = cursor === 1 ? undefined : this.cache.get(chat)
       this.add(chat, before ?? empty(), { events, stamp })
       return events
+    })
+  }
+
+  /** Packs the full pages up to a cursor, back to one that is packed already. No other writer may be open. */
+  pack(chat: string, cursor: number): Stored<void> {
+    const { log } = this
+    const packer = (log as { readonly [PackKey]?: Packer })[PackKey]
+    // an application that wraps `mail` may change the entries, which a packed one would bypass
+    if (packer?.isAllowed() !== true || !readsMany(log)) return Effect.void
+    return Effect.gen(function* () {
+      const last = pageAfter(cursor) - 1
+      for (let page = last; page >= 0 && page > last - pagesAtOnce; page--) {
+        const entries = yield* log.mail(eventPageOf(chat, page))
+        if (entries.length !== pageSize || entries.some(isPacked)) return
+        yield* packer.pack(eventPageOf(chat, page), pack(entries))
+      }
     })
   }
 

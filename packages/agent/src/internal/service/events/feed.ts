@@ -13,7 +13,7 @@ import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { ChatEvent } from "./chatEvent.ts"
-import { type Draft, EventLog, nameOf } from "./eventLog.ts"
+import { type Draft, EventLog, namesOf } from "./eventLog.ts"
 import { controlOf, deleted, isDeleted, type Stored } from "../records.ts"
 
 export type { Draft } from "./eventLog.ts"
@@ -49,8 +49,13 @@ export class Feed extends EventLog {
     }
   }
 
-  override put(chat: string, cursor: number, drafts: ReadonlyArray<Draft>): Stored<ReadonlyArray<ChatEvent>> {
-    return Effect.map(super.put(chat, cursor, drafts), (events) => {
+  override put(
+    chat: string,
+    cursor: number,
+    drafts: ReadonlyArray<Draft>,
+    stamp: string
+  ): Stored<ReadonlyArray<ChatEvent>> {
+    return Effect.map(super.put(chat, cursor, drafts, stamp), (events) => {
       this.wake(chat, (follower) => {
         if (events.length > 0 && follower.handed.length < maxHanded) follower.handed.push(...events)
         else follower.mustRead = true
@@ -83,7 +88,7 @@ export class Feed extends EventLog {
         if (!isForAll && !lively.has(chat)) continue
         const cursors = new Set([...followers].flatMap(({ waitsAt }) => waitsAt ?? []))
         if (cursors.size > 0) names.push([controlOf(chat), deleted.question])
-        for (const at of cursors) names.push(nameOf(chat, at + 1))
+        for (const at of cursors) names.push(...namesOf(chat, [at + 1]))
       }
       for (const [chat, left] of lively)
         if (left > 1) lively.set(chat, left - 1)

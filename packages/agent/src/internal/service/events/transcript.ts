@@ -2,7 +2,8 @@
  * Turns the events of an agent into those of its chat. An agent that continues repeats its unfinished answer, so a
  * `Transcript` compares everything with the stored events, and returns only what is new.
  */
-import { type Excerpt, type Question, Report } from "@toolscope/core"
+import { type Excerpt, type Log, type Question, Report } from "@toolscope/core"
+import * as Equal from "effect/Equal"
 import * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
 import type { End } from "../../../End.ts"
@@ -69,6 +70,13 @@ export class Transcript {
   keyRead: string | undefined
   /** The calls of the model that have asked somebody. */
   readonly askers = new Set<string | undefined>()
+  /** The tool of the first call that has no result yet. */
+  waitingTool: string | undefined
+  /** The last turn in which a call has asked somebody. */
+  askedTurn = 0
+  private readonly turnsOfCalls = new Map<string | undefined, number>()
+  /** The questions as clients have last seen them. */
+  private readonly asked = new Map<string, Extract<Draft, { readonly _tag: "Asked" }>>()
   private readonly known = new Set<string>()
   /** The text that clients have of each turn. */
   private readonly shown = new Map<number, string>()
@@ -90,9 +98,19 @@ export class Transcript {
 
   constructor(stored: ReadonlyArray<ChatEvent>) {
     for (const event of stored) {
+      if (event._tag === "Asked") this.forgetClosed(event.question)
       this.admit(event)
       if (isPiece(event)) this.reasoned.add(event.turn)
     }
+  }
+
+  get hasEnded(): boolean {
+    return this.last?._tag === "Ended"
+  }
+
+  /** Lets a question be asked again under its id. Returns whether clients had seen its end. */
+  forgetClosed(question: string): boolean {
+    return this.known.delete(`Closed ${question}`) && this.known.delete(`Asked ${question}`)
   }
 
   /** Returns the event if it is new. */
@@ -102,7 +120,16 @@ export class Transcript {
     if (identity !== undefined) this.known.add(identity)
     if (event._tag === "Message") [this.read, this.keyRead] = [event.number, event.key]
     if (isPiece(event)) this.thought.add(event.turn)
-    if (event._tag === "Asked") this.askers.add(event.id)
+    if (event._tag === "Asked") {
+      this.askers.add(event.id)
+      this.asked.set(event.question, event)
+      this.askedTurn = Math.max(this.askedTurn, this.turnsOfCalls.get(event.id) ?? 0)
+    }
+    if (event._tag === "Called") {
+      this.waitingTool ??= event.tool
+      this.turnsOfCalls.set(event.id, event.turn)
+    }
+    if (event._tag === "Result" || event._tag === "Message") this.waitingTool = undefined
     if (event._tag === "Passed") this.passed.add(event.turn)
     if (event._tag === "Text") this.shown.set(event.turn, (this.shown.get(event.turn) ?? "") + event.delta)
     if (event._tag === "Discarded") {
@@ -272,18 +299,32 @@ export class Transcript {
     )
   }
 
+  private close(
+    question: string,
+    state: Exclude<Question.Question["state"], "open">,
+    reason?: string
+  ): ReadonlyArray<Draft> {
+    if (!this.known.has(`Asked ${question}`)) return []
+    const isShown = reason !== undefined && state !== "withdrawn" && this.asked.get(question)!.approver === undefined
+    const closed = this.admit({ _tag: "Closed", question, state, ...(isShown && { reason }) })
+    // a client that has replied waits for the end of this run
+    this.last = closed[0] ?? this.last
+    return closed
+  }
+
+  /** Closes the questions whose replies wait in the mailbox, so that no page offers them while the session cannot run. */
+  ofReplies(mail: ReadonlyArray<Log.Mail>): ReadonlyArray<Draft> {
+    return mail.flatMap(({ question, reply }) => {
+      if ("denied" in reply) return this.close(question, "denied", reply.denied)
+      const isYes = reply.answer === true || Object(reply.answer).approved === true
+      return isYes || this.asked.get(question)?.kind === "question" ? this.close(question, "answered") : []
+    })
+  }
+
   /** `callOf` has the id of the model's call for each question. */
   ofQuestions(questions: ReadonlyArray<Question.Question>, callOf?: ReadonlyMap<string, string>): ReadonlyArray<Draft> {
     return questions.flatMap(({ id: question, state, ...rest }) => {
-      if (state !== "open") {
-        const why = state === "withdrawn" || rest.approver !== undefined ? {} : Struct.pick(rest, ["reason"])
-        const closed = this.known.has(`Asked ${question}`)
-          ? this.admit({ _tag: "Closed", question, state, ...why })
-          : []
-        // a client that has replied waits for the end of this run
-        this.last = closed[0] ?? this.last
-        return closed
-      }
+      if (state !== "open") return this.close(question, state, rest.reason)
       const shown = Struct.pick(rest, [
         "kind",
         "tool",
@@ -295,8 +336,14 @@ export class Transcript {
         "expiresAt",
         "approver"
       ])
-      const id = callOf?.get(question)
-      return this.admit({ _tag: "Asked", question, ...(id === undefined ? {} : { id }), ...shown })
+      const before = this.asked.get(question)
+      // after a deploy, the same id may ask about other values
+      const hasChanged =
+        before !== undefined && !Equal.equals(json(before.effectiveParams), json(shown.effectiveParams))
+      const outdated = hasChanged ? this.close(question, "withdrawn") : []
+      if (hasChanged) this.forgetClosed(question)
+      const id = callOf?.get(question) ?? before?.id
+      return [...outdated, ...this.admit({ _tag: "Asked", question, ...(id === undefined ? {} : { id }), ...shown })]
     })
   }
 

@@ -6,6 +6,7 @@
  * - **One voice.** A writer that finds a part of an answer which it has not written has a rival, and writes nothing more.
  */
 import { type Excerpt, Log, Session } from "@toolscope/core"
+import { chatOf } from "@toolscope/core/internal/shared/chats"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
@@ -67,6 +68,8 @@ export interface Writer {
   readonly observe: (event: Event, limits: Excerpt.Limits) => void
   /** Shows this question as soon as the log has it, and later its end. `call` is the model's call to which it belongs. */
   readonly watch: (question: string, call: string) => void
+  /** Shows these open questions again, if clients have seen a reply that the session did not accept. */
+  readonly reopen: (questions: ReadonlyArray<{ readonly id: string }>) => Stored<void>
   /** Stores all events so far, and the state of the session's questions. */
   readonly flush: Stored<void>
   /** Writes while `run` runs. */
@@ -77,10 +80,10 @@ export interface Writer {
 export const openWriter = Effect.fnUntraced(function* (
   log: Store,
   feed: Feed,
-  chat: string,
-  session: string,
+  { onProgress, session }: { readonly session: string; readonly onProgress: () => void },
   since?: number
 ): Effect.fn.Return<Writer, Log.LogError> {
+  const [chat, stamp] = [chatOf(session), crypto.randomUUID().slice(-12)]
   const stored = yield* feed.tail(chat, since === undefined ? coversLastAnswer : ([first]) => first!.cursor <= since)
   const transcript = new Transcript(stored)
   let cursor = stored.at(-1)?.cursor ?? 0
@@ -95,6 +98,7 @@ export const openWriter = Effect.fnUntraced(function* (
 
   const add = (drafts: ReadonlyArray<Draft>) => {
     for (const draft of drafts) {
+      if (draft._tag === "Result" || (draft._tag === "Inner" && draft.state === "Succeeded")) onProgress()
       const both = joined(pending.at(-1), draft)
       if (both === undefined) pending.push(draft)
       else pending[pending.length - 1] = both
@@ -111,7 +115,8 @@ export const openWriter = Effect.fnUntraced(function* (
     const mayBeOurs = tried?.cursor === next
     const drafts = taken.slice(0, mayBeOurs ? tried!.count : feed.roomAt(next))
     tried = { cursor: next, count: drafts.length }
-    const others = (yield* feed.put(chat, next, drafts)).length === 0 ? yield* feed.after(chat, cursor) : undefined
+    const others =
+      (yield* feed.put(chat, next, drafts, stamp)).length === 0 ? yield* feed.after(chat, cursor) : undefined
     if (
       others === undefined ||
       (mayBeOurs && drafts.every((draft, i) => i < others.length && isSame(others[i]!, draft)))
@@ -170,6 +175,12 @@ export const openWriter = Effect.fnUntraced(function* (
     cursor: () => cursor,
     add,
     watch,
+    reopen: (questions) =>
+      Effect.suspend(() => {
+        const reopened = questions.filter(({ id }) => transcript.forgetClosed(id))
+        for (const { id } of reopened) unsettled.add(id)
+        return reopened.length > 0 ? flush : Effect.void
+      }),
     observe: (event, limits) => {
       if (event._tag === "Asked") watch(event.question.id, outerCallOf.get(event) ?? event.id)
       add(transcript.of(event, limits))

@@ -1,8 +1,9 @@
 /**
- * Tells whether the host behind a claim is gone, where the operating system knows that. So a restart after a crash need not
+ * Tells whether the host behind a lease is gone, where the operating system knows that. So a restart after a crash need not
  * wait for a lease.
  */
 import { Harness } from "@toolscope/core/internal/shared/sweep"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Hash from "effect/Hash"
 import * as Result from "effect/Result"
@@ -11,6 +12,8 @@ import type * as Scope from "effect/Scope"
 
 export const Holder = Schema.Struct({
   token: Schema.String,
+  /** Another host, such as a cluster, decides which sessions it runs. */
+  isRouted: Schema.optionalKey(Schema.Boolean),
   /** Process ids can be compared only within one machine and container. Absent outside Node. */
   process: Schema.optionalKey(
     Schema.Struct({
@@ -77,3 +80,29 @@ export const fateOf = ({ process, token }: Holder): "here" | "gone" | "unknown" 
   const signalled = Result.try(() => globals.process!.kill(process.pid, 0))
   return Result.isFailure(signalled) && (signalled.failure as { code?: string }).code === "ESRCH" ? "gone" : "unknown"
 }
+
+/** Returns `undefined` for a name that a later release has written in another way. */
+export const readHolder = (name: string | null): Holder | undefined => Result.getOrUndefined(decodeHolder(name))
+
+const decodeHolder = Schema.decodeUnknownResult(Schema.fromJsonString(Holder))
+
+export const isGone = (name: string | null): boolean => {
+  const holder = readHolder(name)
+  return holder !== undefined && fateOf(holder) === "gone"
+}
+
+/** Other processes live in real time, whatever the clock of the application says. Only a sweep simulates them too. */
+export const inRealTime = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.withFiber((fiber) =>
+    fiber.getRef(Harness) === undefined
+      ? Effect.provideService(effect, Clock.Clock, Clock.Clock.defaultValue())
+      : effect
+  )
+
+export const reallySleep = (millis: number): Effect.Effect<void> => inRealTime(Effect.sleep(millis))
+
+export const realNow: Effect.Effect<number> = inRealTime(Clock.currentTimeMillis)
+
+/** Returns whether the effect has ended in time. */
+export const endsWithin = (effect: Effect.Effect<unknown>, millis: number): Effect.Effect<boolean> =>
+  Effect.raceFirst(Effect.as(effect, true), Effect.as(reallySleep(millis), false))

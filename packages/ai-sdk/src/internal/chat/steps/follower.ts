@@ -38,6 +38,8 @@ export interface Turn {
   readonly shown: Set<string>
   messages?: Array<ModelMessage>
   prepared?: Promise<PrepareStepResult<ToolSet, ChatContext>> | undefined
+  /** The model for which `prepareStep` has run, and what the steps before had left it. */
+  preparedFor?: { readonly model: object; readonly carried: Generation["carried"] }
   /** The event of `onStepStart`. */
   started?: object
   active?: ReadonlyArray<string>

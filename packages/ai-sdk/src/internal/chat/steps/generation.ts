@@ -17,6 +17,7 @@ import { generateId, type Instructions, type ModelMessage, type ToolSet } from "
 import { createRestrictedTelemetryDispatcher } from "ai/internal"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
+import { isPromiseLike } from "effect/Predicate"
 import * as Struct from "effect/Struct"
 import { type ChatContext, chatOfEvent } from "../context.ts"
 import type { ChatsOptions } from "../types.ts"
@@ -27,12 +28,32 @@ type Telemetry = ReturnType<typeof createRestrictedTelemetryDispatcher<ToolSet, 
 type Name = keyof Telemetry & keyof ChatsOptions
 type Callback = ((event: never) => unknown) | undefined
 
+/** A callback may continue after so many milliseconds, but the answer no longer waits for it. */
+const callbackLimit = 30_000
+
+const awaitInTime = async (name: string, pending: PromiseLike<unknown>): Promise<void> => {
+  const late = Promise.withResolvers<void>()
+  const timer = setTimeout(() => {
+    Effect.runSync(Effect.logWarning(`createChats(): ${name} has not ended within 30 seconds`))
+    late.resolve()
+  }, callbackLimit).unref()
+  await Promise.race([pending, late.promise]).finally(() => clearTimeout(timer))
+}
+
 export const quietly = async (name: string, callback: Callback, event: unknown): Promise<void> => {
   try {
-    await callback?.(event as never)
+    const result = callback?.(event as never)
+    if (isPromiseLike(result)) await awaitInTime(name, result)
   } catch (error) {
     Effect.runSync(Effect.logError(`createChats(): ${name} has thrown`, error))
   }
+}
+
+/** Tells `onError` of a chat that cannot run, and so has no generation. */
+export const reportFailure = ({ onError }: ChatsOptions, chat: ChatContext, error: unknown): Promise<void> => {
+  const event = { callId: `call-${generateId()}`, error }
+  chatOfEvent.set(event, chat)
+  return quietly("onError", onError, event)
 }
 
 export class Generation {

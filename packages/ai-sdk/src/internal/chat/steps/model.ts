@@ -31,7 +31,7 @@ const mistake = (message: string, cause?: unknown): Error =>
 
 const digestOf = (messages: ReadonlyArray<ModelMessage>): string => hash("sha1", JSON.stringify(messages))
 
-/** Calls `prepareStep` once in a turn, and again if a summary or a remedy has changed the messages that it has replaced. */
+/** Calls `prepareStep` once for each model of a turn, and again if a summary or a remedy has changed the messages that it has replaced. */
 const prepare = async (
   { generation: { carried, steps }, shared: { options }, turn }: Follower,
   model: Model,
@@ -40,6 +40,12 @@ const prepare = async (
   const first = prompt.findIndex(({ role }) => role !== "system")
   const initialInstructions = instructionsIn(prompt.slice(0, first) as Array<SystemModelMessage>)
   const whole = prompt.slice(first) as Array<ModelMessage>
+  if (turn.preparedFor !== undefined && turn.preparedFor.model !== model) {
+    for (const key of Object.keys(carried)) Reflect.deleteProperty(carried, key)
+    Object.assign(carried, turn.preparedFor.carried)
+    turn.prepared = undefined
+  }
+  turn.preparedFor = { model, carried: turn.preparedFor?.carried ?? { ...carried } }
   if (carried.basis !== undefined && carried.basis !== digestOf(whole.slice(0, carried.replaces))) {
     Object.assign(carried, { messages: [], replaces: 0, basis: undefined })
     turn.prepared = undefined

@@ -1,0 +1,34 @@
+/**
+ * The methods by which a platform starts and ends the work of a service, and their counterparts for the routes.
+ */
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import type { Watch } from "./host/watch.ts"
+import type { Service } from "./methods.ts"
+
+/** Leaves time for a handover within the ten seconds that Docker gives a container. */
+export const defaultDrain = "7 seconds"
+
+const key = Symbol.for("@toolscope/agent/Lifecycle")
+
+type Lifecycle = Pick<Watch, "settle" | "visit"> & { readonly drain: Effect.Effect<void> }
+
+/** An application may give the routes a service of its own making. */
+export const lifecycleOf = (service: Service): Lifecycle =>
+  (Reflect.get(service, key) as Lifecycle | undefined) ?? {
+    visit: Effect.void,
+    settle: Effect.void,
+    drain: Effect.void
+  }
+
+export const withLifecycle = (
+  methods: Omit<Service, "drain" | "work">,
+  watch: Watch,
+  ofHost: Duration.Input = defaultDrain
+): Service => {
+  const drain: Service["drain"] = (timeout = ofHost) => Effect.suspend(() => watch.drain(Duration.toMillis(timeout)))
+  const work: Service["work"] = Effect.fnUntraced(function* ({ timeout = "50 seconds" } = {}) {
+    return { isDone: yield* watch.work(Duration.toMillis(timeout)) }
+  })
+  return Object.assign({ ...methods, drain, work }, { [key]: { ...watch, drain: drain() } satisfies Lifecycle })
+}

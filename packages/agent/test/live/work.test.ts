@@ -1,0 +1,211 @@
+/**
+ * The work of the `Chat` service after crashes and deploys, and the events that it leaves.
+ */
+import { assert, it } from "@effect/vitest"
+import { Chat, ScriptedModel } from "@toolscope/agent"
+import { Contract, Inbox, Session, Tool } from "@toolscope/core"
+import { eventPageOf, postAllOf, record, requestsOf } from "@toolscope/core/internal/shared/chats"
+import { SqliteLog } from "@toolscope/durable"
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import * as Logger from "effect/Logger"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import { expect } from "vitest"
+import { Feed } from "../../src/internal/service/events/feed.ts"
+import { brief, eventually, questionIn, rowsOf, until } from "./chats.ts"
+
+const callsOnce = ScriptedModel.layer(({ content }) => (content.length === 1 ? [{ call: "report" }] : "Done."))
+
+const serve = (log: Chat.Store, options: object, model = callsOnce) =>
+  Effect.provide(Chat.make({ host: Chat.local(Effect.succeed({ ...log }), { drain: 10 }), tools: [], ...options }), [
+    model,
+    Logger.layer([])
+  ])
+
+const crash = Effect.fnUntraced(function* (log: Chat.Store, session: string, times: number) {
+  for (let i = 0; i < times; i++)
+    yield* Effect.andThen(rowsOf(log, "dead").take(session), rowsOf(log).expire(["dead"], 0))
+})
+
+/** Leaves each chat in the middle of its call. */
+const interrupted = Effect.fnUntraced(function* (log: Chat.Store, where: string, ids = ["c"]) {
+  const [begun, mayEnd] = [new Array<string>(), Latch.makeUnsafe()]
+  const handler = () =>
+    Effect.andThen(
+      Effect.map(Chat.current, ({ id }) => begun.push(id)),
+      mayEnd.await
+    )
+  const options = { [where]: [Tool.make("report", { contract: Contract.readOnly, handler })] }
+  const chat = yield* serve(log, options)
+  for (const id of ids) yield* chat.send(id, "Go")
+  yield* eventually(() => begun.length === ids.length)
+  begun.length = 0
+  return { begun, mayEnd, options }
+}, Effect.scoped)
+
+for (const [where, session] of [
+  ["tools", "c"],
+  ["background", "c#call-1"]
+] as const)
+  for (const crashes of [3, 4])
+    it.live(`a call among ${where} is given up after ${crashes} crashes, and its chat takes the next message`, () =>
+      Effect.gen(function* () {
+        const log = yield* SqliteLog.make(":memory:")
+        const { begun, options } = yield* interrupted(log, where)
+        assert.deepInclude(yield* rowsOf(log).read(session), { holder: null, crashes: 0 })
+        yield* crash(log, session, crashes)
+        const paged: Array<string> = []
+        const onPerson = ({ kind }: Inbox.Entry) => Effect.sync(() => paged.push(kind))
+        const chat = yield* serve(log, { ...options, inbox: { onPerson } })
+        yield* chat.work()
+        const before = yield* chat.history("c")
+        assert.include(JSON.stringify(before), "crashed 3 times")
+        if (where === "tools") assert.strictEqual(brief(before).at(-1), "Ended Failed")
+        yield* chat.send("c", "Hello?")
+        assert.strictEqual(brief(yield* until(chat, "Ended", before)).at(-1), "Ended Answered")
+        const [entry] = (yield* Inbox.list(log)).items
+        assert.deepInclude(entry, { kind: "stalled", session, tool: "report", canRetry: false })
+        yield* Inbox.close(log, entry!.id, "notHappened")
+        assert.deepStrictEqual([begun, paged, (yield* Inbox.list(log)).items], [[], ["stalled"], []])
+      })
+    )
+
+it.live("chats get their last try one at a time, while others run", () =>
+  Effect.gen(function* () {
+    const log = yield* SqliteLog.make(":memory:")
+    const { begun, mayEnd, options } = yield* interrupted(log, "tools", ["a", "b"])
+    for (const id of ["a", "b"]) yield* crash(log, id, 2)
+    const chat = yield* serve(log, options)
+    yield* eventually(() => begun.length > 0)
+    yield* chat.send("c", "Go")
+    yield* eventually(() => begun.includes("c"))
+    assert.deepStrictEqual([begun, (yield* rowsOf(log).read("b"))!.holder], [["a", "c"], null])
+    yield* mayEnd.open
+    assert.strictEqual(brief(yield* until(chat, "Ended", [], "b")).at(-1), "Ended Answered")
+  })
+)
+
+it.live("a log of the application's own continues its chats after a restart", () =>
+  Effect.gen(function* () {
+    const { drop, mail, open, post, read, remove } = yield* SqliteLog.make(":memory:")
+    const log: Chat.Store = { drop, open, read, remove, mail: (id) => mail(id), post: (id, one) => post(id, one) }
+    const { mayEnd, options } = yield* interrupted(log, "tools")
+    yield* mayEnd.open
+    assert.strictEqual(brief(yield* until(yield* serve(log, options), "Ended")).at(-1), "Ended Answered")
+  })
+)
+
+it.live("a host that wraps the local one sees the work", () =>
+  Effect.gen(function* () {
+    const [log, seen] = [yield* SqliteLog.make(":memory:"), new Set<string>()]
+    const local = yield* Chat.local(Effect.succeed(log))
+    const host: Chat.Host = {
+      log,
+      serve: (name, work) => local.serve(name, (id, requests) => (seen.add(id), work(id, requests)))
+    }
+    const chat = yield* serve(log, { host: Effect.succeed(host) }, ScriptedModel.layer(["Hi."]))
+    yield* chat.send("c", "Hello")
+    yield* until(chat, "Ended")
+    yield* chat.delete("c")
+    assert.deepStrictEqual([[...seen], yield* log.sessions], [["c"], []])
+  })
+)
+
+it.live("a request of release 0.4 is adopted once its host has let go", () =>
+  Effect.gen(function* () {
+    const log = yield* SqliteLog.make(":memory:")
+    yield* Session.send(log, "c", { text: "Hello" })
+    yield* log.post(requestsOf("Chat"), record("1", "c"))
+    yield* log.post("c#claims", record("old 1", { token: "old" }))
+    const chat = yield* serve(log, {}, ScriptedModel.layer(["Hi."]))
+    yield* chat.work({ timeout: 300 })
+    assert.isEmpty(yield* chat.history("c"))
+    yield* log.remove("c#claims")
+    yield* chat.work()
+    assert.deepStrictEqual(
+      [brief(yield* chat.history("c")).at(-1), yield* log.mail(requestsOf("Chat"))],
+      ["Ended Answered", []]
+    )
+  })
+)
+
+it.live("an approved call runs although a deploy has lowered maxTurns", () =>
+  Effect.gen(function* () {
+    const log = yield* SqliteLog.make(":memory:")
+    const Look = Tool.make("look", { contract: Contract.readOnly, handler: () => Effect.void })
+    const Pay = Tool.make("pay", {
+      contract: Contract.irreversible,
+      approval: "always",
+      handler: () => Effect.succeed("paid")
+    })
+    const asked = yield* Effect.gen(function* () {
+      const chat = yield* serve(
+        log,
+        { tools: [Look, Pay] },
+        ScriptedModel.layer([[{ call: "look" }], [{ call: "pay" }]])
+      )
+      return yield* Effect.andThen(chat.send("c", "Go"), until(chat, "Ended"))
+    }).pipe(Effect.scoped)
+    const chat = yield* serve(log, { tools: [Look, Pay], maxTurns: 1 })
+    yield* chat.answer("c", questionIn(asked), true)
+    const events = yield* until(chat, "Ended", asked)
+    assert.deepStrictEqual(brief(events), ["Closed answered", "Result", "Ended TurnsExceeded"])
+    assert.deepInclude(events[1], { result: "paid" })
+  })
+)
+
+it.live("after an edit, the model hears of a failed call only if it may have changed something", () =>
+  Effect.gen(function* () {
+    const failing = (name: string, failure: "nothing" | "maybe") =>
+      Tool.make(name, {
+        failure: Schema.String,
+        contract: Contract.make({ effect: "additive", failure }),
+        handler: () => (failure === "nothing" ? Effect.fail("no") : Effect.die("lost"))
+      })
+    const model = ScriptedModel.make([[{ call: "book" }], [{ call: "wire" }], "Sorry.", "Fine."])
+    const tools = [failing("book", "nothing"), failing("wire", "maybe")]
+    const chat = yield* serve(yield* SqliteLog.make(":memory:"), { tools }, model.layer)
+    const replaces = yield* chat.send("c", "Go")
+    const before = yield* until(chat, "Ended")
+    yield* chat.send("c", "Stay", { replaces })
+    yield* until(chat, "Ended", before)
+    assert.deepStrictEqual(JSON.stringify(model.prompts().at(-1)).match(/- (book|wire)/g), ["- wire"])
+  })
+)
+
+it.live("packed events read the same from every cursor, and their page takes no other", () =>
+  Effect.gen(function* () {
+    const log = yield* SqliteLog.make(":memory:")
+    const [writer, early] = [new Feed(log), new Feed(log)]
+    for (let cursor = 1; cursor <= 140; cursor++) {
+      const piece = { _tag: "Text", turn: cursor >> 5, delta: `${cursor} ` } as const
+      yield* writer.put(
+        "c",
+        cursor,
+        [cursor % 50 === 0 ? { _tag: "Ended", end: "Answered" } : piece],
+        cursor < 20 ? "one" : "two"
+      )
+      if (cursor === 10) yield* early.all("c", 0)
+    }
+    const events = yield* writer.all("c", 0)
+    yield* writer.pack("c", 140)
+    const page = yield* log.mail(eventPageOf("c", 0))
+    yield* Effect.promise(() =>
+      expect(`${JSON.stringify(page)}\n`).toMatchFileSnapshot("../golden/0.5.0/packedPage.txt")
+    )
+    assert.isFalse(yield* log.post(eventPageOf("c", 0), record("event 7")))
+    assert.isFalse(yield* postAllOf(log)!(eventPageOf("c", 1), [record("event 70"), record("event 71")]))
+    assert.deepStrictEqual(
+      [page.length, yield* early.all("c", 0), yield* new Feed(log).tail("c", () => false)],
+      [1, events, events]
+    )
+    for (let after = 0; after < 140; after++) {
+      assert.deepStrictEqual(yield* new Feed(log).all("c", after), events.slice(after))
+      assert.deepStrictEqual(
+        yield* Stream.runCollect(Stream.take(early.follow("c", after), 140 - after)),
+        events.slice(after)
+      )
+    }
+  })
+)

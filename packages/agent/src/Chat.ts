@@ -12,6 +12,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
+import type * as Types from "effect/Types"
 import type * as Agent from "./Agent.ts"
 import type { LanguageModel } from "./internal/effectAi.ts"
 import type { Current, Options, Settings, WithServices } from "./internal/options/chat.ts"
@@ -73,19 +74,22 @@ export const local = <E, R>(
  * @since 0.2.0
  */
 export const make: {
-  <T extends Agent.AnyTools, S, RS, E = never, R = never, B extends Agent.ToolList = readonly []>(
-    options: Options<T, E, R, B> & WithServices<S, RS>
+  <T extends Agent.AnyTools, S, RS, E = never, R = never, B extends Agent.ToolList = readonly [], RRule = never>(
+    options: Options<T, E, R, B, RRule> & WithServices<S, RS>
   ): Effect.Effect<
     Service,
     E | Agent.RunError | Log.LogError,
-    R | RS | Exclude<Agent.Services<T> | Agent.Services<B> | LanguageModel.LanguageModel, S> | Scope.Scope
+    | R
+    | RS
+    | Exclude<Agent.Services<T> | Agent.Services<B> | Types.NoInfer<RRule> | LanguageModel.LanguageModel, S>
+    | Scope.Scope
   >
-  <T extends Agent.AnyTools, E = never, R = never, B extends Agent.ToolList = readonly []>(
-    options: Options<T, E, R, B>
+  <T extends Agent.AnyTools, E = never, R = never, B extends Agent.ToolList = readonly [], RRule = never>(
+    options: Options<T, E, R, B, RRule>
   ): Effect.Effect<
     Service,
     E | Agent.RunError | Log.LogError,
-    R | Agent.Services<T> | Agent.Services<B> | LanguageModel.LanguageModel | Scope.Scope
+    R | Agent.Services<T> | Agent.Services<B> | Types.NoInfer<RRule> | LanguageModel.LanguageModel | Scope.Scope
   >
 } = ((options: Settings) => Effect.andThen(checkService(options), makeService(options))) as never
 
@@ -111,18 +115,21 @@ export const make: {
  * @since 0.2.0
  */
 export const layer: {
-  <T extends Agent.AnyTools, S, RS, E = never, R = never, B extends Agent.ToolList = readonly []>(
-    options: Options<T, E, R, B> & WithServices<S, RS>
+  <T extends Agent.AnyTools, S, RS, E = never, R = never, B extends Agent.ToolList = readonly [], RRule = never>(
+    options: Options<T, E, R, B, RRule> & WithServices<S, RS>
   ): Layer.Layer<
     Chat,
     E | Agent.RunError | Log.LogError,
-    Exclude<R | RS | Exclude<Agent.Services<T> | Agent.Services<B> | LanguageModel.LanguageModel, S>, Scope.Scope>
+    Exclude<
+      R | RS | Exclude<Agent.Services<T> | Agent.Services<B> | Types.NoInfer<RRule> | LanguageModel.LanguageModel, S>,
+      Scope.Scope
+    >
   >
-  <T extends Agent.AnyTools, E = never, R = never, B extends Agent.ToolList = readonly []>(
-    options: Options<T, E, R, B>
+  <T extends Agent.AnyTools, E = never, R = never, B extends Agent.ToolList = readonly [], RRule = never>(
+    options: Options<T, E, R, B, RRule>
   ): Layer.Layer<
     Chat,
     E | Agent.RunError | Log.LogError,
-    Exclude<R | Agent.Services<T> | Agent.Services<B> | LanguageModel.LanguageModel, Scope.Scope>
+    Exclude<R | Agent.Services<T> | Agent.Services<B> | Types.NoInfer<RRule> | LanguageModel.LanguageModel, Scope.Scope>
   >
 } = ((options: Settings) => Layer.effect(Chat, make(options))) as never

@@ -1,4 +1,4 @@
-import { Agent, ScriptedModel } from "@toolscope/agent"
+import { Agent, Chat, ScriptedModel } from "@toolscope/agent"
 import { Authorize, Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
 import { Context, Effect, ExecutionPlan, type Layer, Schema, type Stream } from "effect"
 import { type LanguageModel, Prompt } from "effect/ai"
@@ -89,6 +89,9 @@ export const ruledStream = Agent.stream({ prompt: "Hi", tools: [], authorize })
 same<Stream.Services<typeof ruledStream>, Keys | Model>(true)
 export const ruledCall = Fanout.call(Pay, { id: 1 }, { authorize })
 same<Effect.Services<typeof ruledCall>, Bank | Keys>(true)
+declare const host: Effect.Effect<Chat.Host>
+export const ruledChat = Chat.layer({ host, tools: [], authorize })
+same<Layer.Services<typeof ruledChat>, Keys | Model>(true)
 
 const Hasty = Agent.make("hasty", { timeout: "1 second", instructions: (task) => task.trim() })
 export const called = Fanout.call(Hasty, "Hi")

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
+import { Contract, Fanout, Inbox, Log, Plan, Session, Tool } from "@toolscope/core"
 import { Effect, Fiber, Schema } from "effect"
 import { TestClock } from "effect/testing"
 
@@ -214,3 +214,24 @@ it.effect("a call is refused with advice if it is unmarked, not alone, or could 
     assert.isEmpty(did)
   })
 )
+
+for (const as of ["happened", "notHappened"] as const)
+  it.effect(
+    `the inbox names what a final call in doubt keeps, and asks about that only if it has not happened (${as})`,
+    () =>
+      Effect.gen(function* () {
+        const [{ book, settle }, log] = [makeShop(), Log.memory()]
+        yield* inTime(Effect.flip(Session.run(Fanout.atomic(inOrder(book(), settle("slow"))), { id: "a", log })))
+        const [doubt] = (yield* Inbox.list(log)).items
+        assert.deepStrictEqual([doubt!.tool, doubt!.keeps!.map(({ tool }) => tool)], ["pay", ["book"]])
+        yield* Inbox.close(log, doubt!.id, as)
+        const { items } = yield* Inbox.list(log)
+        const expected = as === "happened" ? [] : [["undo", "person", "room", doubt!.keeps![0]!.key]]
+        assert.deepStrictEqual(
+          items.map(({ key, kind, owner, params }) => [kind, owner, params, key]),
+          expected
+        )
+        for (const { id } of items) yield* Inbox.close(log, id, "kept")
+        assert.isEmpty((yield* Inbox.list(log)).items)
+      })
+  )

@@ -34,8 +34,9 @@ export interface Options<
   T extends AnyTools,
   E = never,
   R = never,
-  B extends ToolList = ReadonlyArray<Tool.Any>
-> extends Omit<AgentOptions<T>, "chat" | "output" | "session"> {
+  B extends ToolList = ReadonlyArray<Tool.Any>,
+  RRule = never
+> extends Omit<AgentOptions<T, never, RRule>, "chat" | "output" | "session"> {
   /**
    * The schema of every answer, as for an agent. The `Ended` event of an answer has its JSON as `value`.
    *

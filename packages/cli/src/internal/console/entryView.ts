@@ -68,7 +68,17 @@ const toCopy = (what: string, text: string | undefined): Markup =>
 
 const maxTries = 5
 
-const looseEndOf = ({ approvedBy, closed, error, key, nextTry, requestId, tries = [], why }: Inbox.Entry): Markup => {
+const looseEndOf = ({
+  approvedBy,
+  closed,
+  error,
+  keeps,
+  key,
+  nextTry,
+  requestId,
+  tries = [],
+  why
+}: Inbox.Entry): Markup => {
   const last = tries.slice(-maxTries).map(({ at, error = "no error" }) => markup`<div>${dateOf(at)}: ${error}</div>`)
   const earlier = tries.length > maxTries && markup`<div>${tries.length - maxTries} earlier tries</div>`
   const next = nextTry === undefined ? why && `has left it to you, because ${why}` : `tries again at ${dateOf(nextTry)}`
@@ -76,6 +86,7 @@ const looseEndOf = ({ approvedBy, closed, error, key, nextTry, requestId, tries 
     ["Idempotency key", key !== undefined && toCopy("key", key)],
     ["Request id", key !== undefined && toCopy("request id", requestId)],
     ["Error", error !== undefined && valueOf(error, 5_000)],
+    ["Keeps", keeps?.map(({ key, tool }) => markup`<div>${tool} (${key})</div>`)],
     ["Approved by", approvedBy],
     ["Tries", [earlier, last]],
     ["The runtime", closed === undefined && next]

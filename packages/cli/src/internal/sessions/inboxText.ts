@@ -100,6 +100,7 @@ export const entryText = (entry: InboxEntry, now: number, log: ReadonlyArray<str
     ["key", key],
     ["request id", entry.requestId],
     ["error", error],
+    ...(entry.keeps ?? []).map((kept) => ["keeps", `${kept.tool} (${kept.key})`] as const),
     ["approved by", approvedBy],
     ["owner", ownerOf(entry, now)],
     ...shown.map((text, i) => [`try ${tries.length - shown.length + i + 1}`, text] as const),

@@ -81,6 +81,18 @@ export type InboxEntry = {
   readonly error?: string
   /** The person who approved the call, if they gave a name. */
   readonly approvedBy?: string
+  /**
+   * Only for the final call of an atomic scope: the earlier changes that stay, because it may have happened. If it has not,
+   * each of them gets an `undo` entry for a person.
+   *
+   * @since 0.5.0
+   */
+  readonly keeps?: ReadonlyArray<{
+    readonly runId: string
+    readonly call: string
+    readonly tool: string
+    readonly key: string
+  }>
   /** The probes and undos of the runtime so far. A try without an `error` has succeeded, or has not ended. */
   readonly tries?: ReadonlyArray<{ readonly at: number; readonly error?: string }>
   /** When the runtime tries next. */

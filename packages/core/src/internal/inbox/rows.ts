@@ -31,6 +31,7 @@ import {
   type StoredRun
 } from "./changes.ts"
 import { cutOffIn } from "./cutOff.ts"
+import { findStranded, listKept } from "./finals.ts"
 import { withoutUrlSecrets } from "../data/urlSecrets.ts"
 import { isUnexplained } from "../run/effects.ts"
 import { stallItems } from "./stalls.ts"
@@ -83,6 +84,7 @@ const withCodes = (error: unknown): string => {
 
 const errorOf = (looseEnd: LooseEnd): string => {
   const { call, effect, kind } = looseEnd
+  if (looseEnd.isStranded === true) return "it stayed for a final call, which did not happen after all"
   if (kind === "undo" && effect.isUndoing === true) return effect.error ?? "its undo began, and did not end"
   const error = call.history.failures.get(effect.order)?.error ?? call.lastError ?? call.history.last?.error
   const stop = chainOf(looseEnd).find(({ call }) => call.stop !== undefined)?.call.stop
@@ -100,6 +102,7 @@ const obstacleOf = (looseEnd: LooseEnd): string | undefined => {
   const { contract, node } = looseEnd.call.spec
   const { compensate, probe } = Contract.toData(contract)
   const isUndo = looseEnd.kind === "undo"
+  if (looseEnd.isStranded === true) return "its program may rely on it"
   if (!isUndo && probe === undefined) return "its contract has no probe"
   if (isUndo && compensate !== "custom") return "only its handler knew how to undo it"
   if (node.inline) return "it was an inline Effect, and not a tool"
@@ -143,7 +146,8 @@ const looseItem = (session: string, keeper: string, records: Records, looseEnd: 
     to === "tell" || to === "close" ? [] : [{ at, ...defined({ error: records.get("done", id, number)?.error }) }]
   )
   const approvedBy = chainOf(looseEnd).flatMap(({ call }) => call.approval?.by ?? [])[0]
-  const more = defined({ refused, unexplained, approvedBy, tries: tries.length === 0 ? undefined : tries })
+  const keeps = listKept(looseEnd)
+  const more = defined({ refused, unexplained, approvedBy, keeps, tries: tries.length === 0 ? undefined : tries })
   const entry = { id, kind, ...about, at, key: effect.key, error: errorOf(looseEnd), ...more }
   const row = { looseEnd, keeper, personAt: never, expiresAt: never, due: never }
   const toTell = (news: string) =>
@@ -271,10 +275,11 @@ const read = (log: Log, session: string, how: "whole" | "excerpt"): Effect.Effec
     yield* checkFormat(session, ticks)
     const history = new History(ticks)
     const keeper = keeperIn(ticks)
+    const toItem = (looseEnd: LooseEnd) => looseItem(session, keeper, records, looseEnd)
+    const loose = [...looseEndsIn(history), ...cutOffIn(session, history, records)].map(toItem)
     const items = [
-      ...[...looseEndsIn(history), ...cutOffIn(session, history, records)].map((looseEnd) =>
-        looseItem(session, keeper, records, looseEnd)
-      ),
+      ...loose,
+      ...findStranded(history, loose).map(toItem),
       ...questionItems(session, keeper, ticks, { history, records }, mail),
       ...stallItems(session, records, (id) => freeAt(records, id))
     ]

@@ -160,6 +160,7 @@ export const chaos = async ({ chats, host = "local", instances = 1, kills, log: 
       approvals: service.yeses.size,
       faults: service.faults,
       idleFaults,
+      givenUp: (yield* Inbox.list(log, { kinds: ["stalled"] })).items.length,
       entries: Object.fromEntries([...ends].map(([how, { length }]) => [how, length]))
     }
   }).pipe(Effect.scoped, Effect.runPromise)

@@ -31,6 +31,8 @@ export const playUser = Effect.fnUntraced(function* (
       const events = start === -1 ? [] : history.slice(start)
       const end = events.findIndex((event) => event._tag === "Ended" && event.end !== "Suspended")
       const ended = events[end]
+      // kills may follow each other so closely that the service gives an answer up
+      if (ended?._tag === "Ended" && ended.why?.includes("has crashed") === true) return events.slice(0, end)
       if (ended?._tag === "Ended")
         return ended.end === "Answered" ? events.slice(0, end) : yield* Effect.die(`${id}: ${JSON.stringify(ended)}`)
       const closed = new Set(events.flatMap((event) => (event._tag === "Closed" ? [event.question] : [])))

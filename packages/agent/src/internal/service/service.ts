@@ -120,7 +120,8 @@ export const makeService = Effect.fnUntraced(function* (options: Settings) {
       session === chat ? Effect.exit(openWriter(log, feed, job)) : Effect.undefined,
       { concurrent: true }
     )
-    if (yield* earlier.isClaimed(session, claims)) return yield* Effect.as(reallySleep(500), "again" as const)
+    if (yield* earlier.isClaimed(session, claims))
+      return yield* Effect.andThen(reallySleep(500), workOnce(job, requests, setbacks))
     const assignment = { place, feed, settings: options, requests, job, setbacks, control, mail, records }
     if (opened === undefined) return yield* unlessRemoved(log, session, runBackgroundCall(assignment), remove)
     if (control.some(({ question }) => question === drained.question)) return yield* Effect.as(remove(chat), undefined)
@@ -143,7 +144,7 @@ export const makeService = Effect.fnUntraced(function* (options: Settings) {
     return Effect.gen(function* () {
       const { inbox, requests } = yield* Deferred.await(started)
       let next = yield* workOnce(job, requests, setbacks)
-      while (next === "again") next = yield* workOnce(job, requests, setbacks)
+      while (next === "again") next = yield* workOnce({ ...job, crashes: 0 }, requests, setbacks)
       // a log without an index cannot find the sessions that have loose ends
       inbox.name(job.session)
       return next

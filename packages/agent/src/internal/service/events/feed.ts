@@ -42,6 +42,9 @@ export class Feed extends EventLog {
   /** The chats to which another process has just written, with the number of quick looks that each still gets. */
   private readonly lively = new Map<string, number>()
 
+  /** The followed chats to which this process has written since the last look. Their writer would notice news. */
+  private readonly writtenHere = new Set<string>()
+
   private wake(chat: string, tell: (follower: Follower) => void): void {
     for (const follower of this.followers.get(chat) ?? []) {
       tell(follower)
@@ -55,6 +58,7 @@ export class Feed extends EventLog {
     drafts: ReadonlyArray<Draft>,
     stamp: string
   ): Stored<ReadonlyArray<ChatEvent>> {
+    if (this.isWatching && this.followers.has(chat)) this.writtenHere.add(chat)
     return Effect.map(super.put(chat, cursor, drafts, stamp), (events) => {
       this.wake(chat, (follower) => {
         if (events.length > 0 && follower.handed.length < maxHanded) follower.handed.push(...events)
@@ -81,22 +85,27 @@ export class Feed extends EventLog {
     const wakeAll = Effect.sync(() => this.followers.forEach((_, chat) => this.announce(chat)))
     let looks = 0
     const look = Effect.suspend(() => {
-      const { lively } = this
+      const { lively, writtenHere } = this
       const isForAll = lively.size === 0 || ++looks % 4 === 0
       const names: Array<MailName> = []
       for (const [chat, followers] of this.followers) {
-        if (!isForAll && !lively.has(chat)) continue
+        if (writtenHere.has(chat) || (!isForAll && !lively.has(chat))) continue
         const cursors = new Set([...followers].flatMap(({ waitsAt }) => waitsAt ?? []))
         if (cursors.size > 0) names.push([controlOf(chat), deleted.question])
         for (const at of cursors) names.push(...namesOf(chat, [at + 1]))
       }
+      writtenHere.clear()
       for (const [chat, left] of lively)
         if (left > 1) lively.set(chat, left - 1)
         else lively.delete(chat)
       return Effect.matchEffect(peek(names), {
         // each follower then meets the error itself
         onFailure: () => wakeAll,
-        onSuccess: (found) => Effect.sync(() => found.forEach(([mailbox]) => this.announce(mailbox.split("#")[0]!)))
+        onSuccess: (found) =>
+          Effect.sync(() => {
+            const chats = found.map(([mailbox]) => mailbox.split("#")[0]!)
+            for (const chat of chats) if (!writtenHere.has(chat)) this.announce(chat)
+          })
       })
     })
     this.isWatching = true

@@ -57,6 +57,13 @@ const joined = (first: Draft | undefined, next: Draft): Draft | undefined => {
 /** The events that background calls write too. */
 const shared: ReadonlyArray<string> = ["Asked", "Closed", "Inner", "Progress", "Shown"]
 
+/** Each of these is stored once, so work that only repeats itself makes none. */
+const isProgress = (draft: Draft): boolean =>
+  ["Called", "Settled", "Result"].includes(draft._tag) || (draft._tag === "Inner" && draft.state === "Succeeded")
+
+/** The start of a text shows nothing, so it shares the write of its first piece. */
+const canWait = (draft: Draft): boolean => draft._tag === "Passed" && draft.chunk.type === "text-start"
+
 const isSame = ({ cursor: _, ...stored }: ChatEvent, draft: Draft): boolean =>
   JSON.stringify(stored) === JSON.stringify(draft)
 
@@ -98,12 +105,12 @@ export const openWriter = Effect.fnUntraced(function* (
 
   const add = (drafts: ReadonlyArray<Draft>) => {
     for (const draft of drafts) {
-      if (draft._tag === "Result" || (draft._tag === "Inner" && draft.state === "Succeeded")) onProgress()
+      if (isProgress(draft)) onProgress()
       const both = joined(pending.at(-1), draft)
       if (both === undefined) pending.push(draft)
       else pending[pending.length - 1] = both
     }
-    if (drafts.length > 0) hasWork.openUnsafe()
+    if (!drafts.every(canWait)) hasWork.openUnsafe()
   }
   /** The events that are being written. An interrupted write leaves the rest here for the next one. */
   const taken: Array<Draft> = []

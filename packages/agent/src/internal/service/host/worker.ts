@@ -140,7 +140,8 @@ export const makeWorker = Effect.fnUntraced(function* ({
     const { session } = taken
     let row = taken
     const onProgress = (): void => {
-      if (row.crashes === 0) return
+      // the results of an answer that is being given up are no progress
+      if (row.crashes === 0 || row.crashes >= maxCrashes) return
       row = { ...row, crashes: 0 }
       ticket.isSuspect = false
       // first, because the next suspect may end this process

@@ -11,8 +11,8 @@ describe.each([false, true])("authorize (long-running tool: %s)", (isLongRunning
       name: "deploy",
       description: "Deploys",
       isLongRunning,
-      parameters: z.object({ target: z.string().toLowerCase().default("production") }),
-      execute: ({ target }) => void deployed.push(target)
+      parameters: z.object({ target: z.string().toLowerCase().default("production") }) as any,
+      execute: ({ target }: any) => void deployed.push(target)
     })
     const model = modelOf(inputs.map((args) => ({ name: "deploy", args })))
     const responses = await play(agentOf([deploy], { model }), [new ToolscopePlugin(options)])

@@ -27,6 +27,7 @@ export const ofService = [
   "holdRepeats",
   "limits",
   "maxQueued",
+  "maxDepth",
   "maxTurns",
   "name",
   "plan",

@@ -26,6 +26,7 @@ import { backgroundKey, halt, whyHalted } from "../../loop/signals.ts"
 import { PriceAround, statedPrice } from "../../model/price.ts"
 import { withCallIds } from "../../model/spans.ts"
 import type { Settings } from "../../options/chat.ts"
+import { belowAgent } from "../../options/depth.ts"
 import { type Result, textPart } from "../../provider/ai.ts"
 import { underRule } from "../../tools/approvalRules.ts"
 import { type Output, outputOfCall } from "../../tools/modelOutput.ts"
@@ -88,7 +89,7 @@ const resultIn = (tool: Output, report: Report.Report, guard: Guard): Told => {
 
 const programOf = (
   tool: Tool.Any | undefined,
-  { call, job, settings: { fanout, model }, writer }: CallAssignment,
+  { call, job, settings: { fanout, maxDepth, model }, writer }: CallAssignment,
   guard: Guard
 ) =>
   Effect.gen(function* () {
@@ -135,6 +136,7 @@ const programOf = (
     }
     const told = yield* receiving(ofSubAgent, withCallIds(new Map([["/", call.id]]), ran)).pipe(
       Effect.provideService(WarnsByDefault, true),
+      belowAgent(maxDepth),
       Effect.provideService(PriceAround, yield* statedPrice(model)),
       Effect.andThen(reported),
       Effect.catchTag("FanoutError", () => reported),

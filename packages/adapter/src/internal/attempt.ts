@@ -17,7 +17,7 @@ import { anything, Attempts, toTool } from "./bridge.ts"
 import type { Member } from "./conversation.ts"
 import { type CallSettings, type MadeOfTools, Reply, type Request, type Result, type Settings } from "./types.ts"
 import { caveatOf, withNotice, wordingOf } from "./wording.ts"
-import { captureAsyncContext, throwIfLost } from "@toolscope/promise/internal/shared/clients"
+import { captureAsyncContext, throwIfLost, withoutClients } from "@toolscope/promise/internal/shared/clients"
 
 /** An attempt whose tool has not ended. */
 interface Live {
@@ -135,7 +135,7 @@ export class Joined implements Member {
       return this.give({
         ...common,
         stands: true,
-        value: output,
+        value: withoutClients(output),
         message: withNotice(caveatOf(report, judgement), notice)
       })
     }

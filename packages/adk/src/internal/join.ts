@@ -3,8 +3,10 @@
  */
 import type { Context } from "@google/adk"
 import { Reply, type Request, Stop, type Turns } from "@toolscope/adapter"
+import { withoutClients } from "@toolscope/adapter/internal/shared/portable"
 import { beforeTool, type Response, responseOf, type ToolCall } from "./callbacks.ts"
 import { inputOf, isInvalid, parseInput } from "./input.ts"
+import { runTool } from "./runTool.ts"
 
 export const conversationOf = ({ appName, id, userId }: { appName: string; userId: string; id: string }): string =>
   JSON.stringify([appName, userId, id])
@@ -56,7 +58,7 @@ export const join = async (turns: Turns, given: ToolCall, turn: object): Promise
       if (signal.aborted) return new Reply("denied", { error: "stopped before it acted", outcome: "Cancelled" })
       let output: unknown
       try {
-        output = await tool.runAsync({ args, toolContext: withSignal(context, signal) })
+        output = await runTool(tool, { args, toolContext: withSignal(context, signal) })
       } catch (error) {
         if (!(error instanceof Error) || !isInvalid(call, error)) throw error
         const handled = await pluginManager.runOnToolErrorCallback({ ...call, error })
@@ -81,7 +83,8 @@ export const join = async (turns: Turns, given: ToolCall, turn: object): Promise
   // As in ADK, an error that no `onToolErrorCallback` has handled replaces whatever the later callbacks answer.
   const failed = (error: Response): Answer => ({ output: { ...error }, finish: () => finish(error) })
   if (stands) return { output: value, finish }
-  if (reply !== undefined) return unhandled === undefined ? { output: reply.value, finish } : failed(unhandled)
+  if (reply !== undefined)
+    return unhandled === undefined ? { output: withoutClients(reply.value), finish } : failed(unhandled)
   const handled =
     outcome === "Failed" && cause instanceof Error
       ? await pluginManager.runOnToolErrorCallback({ ...call, error: cause })

@@ -6,6 +6,7 @@
  */
 import { tool } from "@langchain/core/tools"
 import type { LangGraphRunnableConfig as Config } from "@langchain/langgraph"
+import { withoutClients } from "@toolscope/adapter/internal/shared/portable"
 import { AsyncLocalStorage } from "node:async_hooks"
 import { lendConfig } from "./private.ts"
 
@@ -78,8 +79,9 @@ const awaited = (given: any, watch: Watch): object => {
     const run = () => given.func(input, manager, { ...config, signal: undefined })
     const answer: unknown = await lendConfig({ ...config, signal }, run)
     // a generator has not answered yet, and a pair holds an artifact
-    if (!(Symbol.asyncIterator in Object(answer)) && given.responseFormat !== "content_and_artifact") onAnswer(answer)
-    return answer
+    if (Symbol.asyncIterator in Object(answer) || given.responseFormat === "content_and_artifact") return answer
+    onAnswer(answer)
+    return withoutClients(answer)
   }
   return Object.create(given, { func: { value: func } })
 }

@@ -303,3 +303,15 @@ it("starts nothing in a graph that lacks the private keys", async () => {
   assert.match(error.message, /does not support this version of @langchain\/langgraph, which lacks __pregel_task_id/)
   assert.deepStrictEqual(log, [])
 })
+
+class ClientError extends Error {
+  readonly status = 404
+  readonly config = { method: "GET", url: "/?key=hunter2" }
+}
+
+it("a returned error of a client loses its request", async () => {
+  const find = tool(() => ({ error: new ClientError("gone") }), { name: "find", schema: z.object({}) })
+  const message = new AIMessage({ content: "", tool_calls: [{ id: "a", name: "find", args: {} }] })
+  const { messages } = await new ToolNode([find]).invoke({ messages: [message] })
+  assert.deepStrictEqual(JSON.parse(messages[0].content), { error: { name: "Error", message: "gone", status: 404 } })
+})

@@ -2,7 +2,7 @@
  * Parameters and answers of isolated functions, in processes and in workers.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Contract, Plan } from "@toolscope/core"
+import { Contract, Plan, Report } from "@toolscope/core"
 import { Isolated, IsolatedError } from "@toolscope/node"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -13,6 +13,20 @@ import { acts, callOf, errorOf, fixture, isolated, newFile, notesOf, places, rep
 describe.each(places)("an isolated function in a %s", (place) => {
   const call = (name: string, params: unknown = {}, options = {}) => Plan.call(isolated(name, place, options), params)
   const effects = { module: fixture("effects.ts") }
+
+  it.live("does not report the request of a client's error", () =>
+    Effect.gen(function* () {
+      const { calls } = Report.toJson(yield* reportOf(call("missing", {}, { module: fixture("clients.ts") })))
+      assert.deepStrictEqual(calls[0]!.error!.details, { error: { name: "Error", message: "gone", statusCode: 404 } })
+    })
+  )
+
+  it.live("is in doubt if it returns a response with the status 503", () =>
+    Effect.gen(function* () {
+      const { effects } = yield* callOf(call("unavailable", {}, { module: fixture("clients.ts"), contract: acts }))
+      assert.strictEqual(effects[0]!.state, "unknown")
+    })
+  )
 
   it.live("may throw a Refusal", () =>
     Effect.gen(function* () {

@@ -6,6 +6,7 @@
  */
 import { getCurrentSpan, type RunContext, ToolTimeoutError } from "@openai/agents"
 import type { Result } from "@toolscope/adapter"
+import { isRefusal, withoutUrlSecrets } from "@toolscope/adapter/internal/shared/portable"
 
 type Handler = (context: RunContext<any>, error: unknown, details: unknown) => unknown
 
@@ -65,6 +66,8 @@ export const outputOf = async (
   if (isOwn && (reply.value !== defaultFailure || !mayHaveActed)) return warned(reply.value)
   const hasThrown =
     outcome === "Failed" && (cause !== undefined || (reply === undefined && report?.error?._tag === "Rejected"))
+  if (hasThrown && !mayHaveActed && !isTyped && errorFunction === undefined && isRefusal(cause))
+    return fit(withoutUrlSecrets(cause.message))
   if (hasThrown && (!mayHaveActed || errorFunction === null)) throw cause
   if (isTyped) {
     const error = new Error(message, { cause })

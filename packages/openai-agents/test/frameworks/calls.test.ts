@@ -14,7 +14,7 @@ import {
 } from "@openai/agents"
 import { assistantMessage, functionCall, ScriptedModel } from "@openai/agents/testing"
 import { type Options, toolscope } from "@toolscope/openai-agents"
-import { quorum } from "@toolscope/promise"
+import { quorum, Refusal } from "@toolscope/promise"
 import { setTimeout as sleep } from "node:timers/promises"
 import * as z from "zod"
 
@@ -196,4 +196,21 @@ it("runs an approved call inside an agent as a tool once, even if the state is r
     state.approve(state.getInterruptions()[0]!)
     assert.deepStrictEqual([said(await runner.run(agent, state)), runs], [["done"], 1])
   }
+})
+
+it("the model reads the message of a Refusal, unless the tool has an errorFunction", async () => {
+  const { tool } = toolscope()
+  const refuse = () => Promise.reject(new Refusal("No funds"))
+  const tools = [tool(of("pay", refuse)), tool(of("tip", refuse, { errorFunction: () => "own" }))]
+  assert.deepStrictEqual(await play(tools), ["No funds", "own"])
+})
+
+class ClientError extends Error {
+  readonly status = 404
+  readonly config = { method: "GET", url: "/?key=hunter2" }
+}
+
+it("a returned error of a client loses its request", async () => {
+  const [text] = await play([toolscope().tool(of("find", () => [{ error: new ClientError("gone") }]))])
+  assert.deepStrictEqual(JSON.parse(text!), [{ error: { name: "Error", message: "gone", status: 404 } }])
 })

@@ -13,4 +13,9 @@ export { hasJson, jsonOf, notShown, resultJson } from "../json.ts"
 export { readingOn, Room } from "../room.ts"
 export type { TurnOptions } from "../types.ts"
 export { caveatOf, nobody, refusalOf, withNotice, wordingOf } from "../wording.ts"
-export { captureAsyncContext } from "@toolscope/promise/internal/shared/clients"
+export {
+  captureAsyncContext,
+  isRefusal,
+  withoutClients,
+  withoutUrlSecrets
+} from "@toolscope/promise/internal/shared/clients"

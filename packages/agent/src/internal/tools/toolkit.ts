@@ -4,6 +4,7 @@
 import { requiresApproval } from "@toolscope/core/internal/shared/authorize"
 import { Attempt, Contract, ExactJson, Tool } from "@toolscope/core"
 import { jsonOfParams, ValueForModel } from "@toolscope/core/internal/shared/agents"
+import { isRefusal } from "@toolscope/core/internal/shared/clients"
 import { warnOfThrow } from "@toolscope/core/internal/shared/mistakes"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -128,8 +129,10 @@ const fromAiTool = (handle: Handle, tool: AiTool.Any): Tool.Any => {
         return parts === undefined ? result : new ValueForModel(result, storedOutput(parts))
       }).pipe(
         Effect.catch((error: unknown) => {
-          // The result does not fit the schema. Toolscope checks it again, and reports where it is wrong.
           const reason = AiError.isAiError(error) ? error.reason : undefined
+          if (reason?._tag === "ToolResultEncodingError" && isRefusal(reason.toolResult))
+            return Effect.fail(reason.toolResult)
+          // The result does not fit the schema. Toolscope checks it again, and reports where it is wrong.
           return reason?._tag === "ToolResultEncodingError" && !isValidResult(reason.toolResult)
             ? Effect.succeed(reason.toolResult)
             : Effect.fail(error)

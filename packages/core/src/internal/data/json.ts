@@ -51,6 +51,27 @@ export const withoutClient = (u: unknown): unknown => {
   return sanitizeError(fields === u && "toJSON" in u ? (u.toJSON as () => unknown)() : { ...fields })
 }
 
+/** Replaces a client's objects at any depth of plain data, for a framework that writes JSON. Copies only what holds one. */
+export const withoutClients = (u: unknown, seen: Map<object, unknown> = new Map()): unknown => {
+  if (typeof u !== "object" || u === null) return u
+  if (seen.has(u)) return seen.get(u)
+  seen.set(u, u)
+  try {
+    if (isResponse(u) || (u instanceof Error && !Object.is(readableFields(u), u))) seen.set(u, withoutClient(u))
+    else if (Array.isArray(u) || Object.getPrototypeOf(u) === Object.prototype) {
+      const changed = Object.entries(u).flatMap(([key, value]) => {
+        const reduced = withoutClients(value, seen)
+        return Object.is(reduced, value) ? [] : [[key, reduced] as const]
+      })
+      if (changed.length > 0)
+        seen.set(u, Object.assign(Array.isArray(u) ? u.slice() : { ...u }, Object.fromEntries(changed)))
+    }
+  } catch {
+    // the framework cannot read it either
+  }
+  return seen.get(u)
+}
+
 /**
  * How to show the parts of a report when they appear inside an error. Each function applies the schemas of the
  * report's tools, because the fields that they omit may hold credentials.

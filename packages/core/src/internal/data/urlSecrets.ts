@@ -1,4 +1,5 @@
 /** Masks the parts of URLs that errors quote, and that may hold credentials. */
+import * as Cause from "effect/Cause"
 
 /** A port is no password. A password with a slash makes its URL invalid, and errors quote just those. */
 const password = /(:\/\/[^\s/:@["]{0,256}:)(?!\d+(?:[^\w@!$%&*+=~^-]|$))[^\s"]{1,2048}@/g
@@ -15,4 +16,16 @@ export const withoutUrlSecrets = (text: string): string => {
     .replace(password, "$1<redacted>@")
     .replace(passwordParameter, "$1<redacted>")
     .replace(queryOfRequest, "$1<redacted>")
+}
+
+/** Tracers and loggers print an error with its causes. If that would show a secret, they get the masked text instead. */
+export const maskCause = (cause: Cause.Cause<unknown>): Cause.Cause<unknown> => {
+  try {
+    const text = Cause.pretty(cause)
+    const masked = withoutUrlSecrets(text)
+    return masked === text ? cause : Cause.fail(masked)
+  } catch {
+    // they cannot print it either
+    return cause
+  }
 }

@@ -10,6 +10,7 @@ import type { Contract } from "../../Contract.ts"
 import { sanitizeWhole } from "../data/json.ts"
 import { mustBe } from "../plan/faults.ts"
 import type { CallFacts } from "../run/facts.ts"
+import { findReturnedFailure } from "../data/returnedFailure.ts"
 import { Memory } from "./memory.ts"
 import { repeatedRead, repeatedWrite } from "./wording.ts"
 import { paramsOf, type Write } from "./writes.ts"
@@ -92,7 +93,11 @@ export class Guard {
     const { notices } = this.settings
     if (end?._tag !== "success" || spec.node.inline || notices === "none") return
     if (notices === "stated" && asserted === "default") return
-    const isChange = write !== undefined && statesWrite(spec.contract) && call.effects.length > 0
+    const isChange =
+      write !== undefined &&
+      statesWrite(spec.contract) &&
+      call.effects.length > 0 &&
+      findReturnedFailure(end.value) === undefined
     const notice = isChange ? ofWrite(memory, write) : notices === "writes" ? undefined : this.ofAnswer(call, end.json)
     if (notice !== undefined) remember(this.notices, `${runId} ${spec.id}`, notice)
   }

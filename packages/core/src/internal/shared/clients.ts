@@ -1,4 +1,5 @@
-export { withoutClient } from "../data/json.ts"
+export { withoutClient, withoutClients } from "../data/json.ts"
+export { isRefusal } from "../data/refusal.ts"
 export { withoutUrlSecrets } from "../data/urlSecrets.ts"
 export { captureAsyncContext } from "../engine/asyncContext.ts"
 export { throwIfLost } from "../engine/returned.ts"

@@ -6,6 +6,7 @@ import * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
 import * as Tracer from "effect/Tracer"
 import { text } from "../data/json.ts"
+import { maskCause } from "../data/urlSecrets.ts"
 import { attributes, spans } from "./metrics.ts"
 import { parentIn, startSpan } from "./tracer.ts"
 
@@ -57,7 +58,7 @@ export class SessionSpan {
       const isError = Exit.isFailure(exit) && !Cause.hasInterruptsOnly(exit.cause)
       this.span.attribute(attributes.status, status)
       if (isError) this.span.attribute(attributes.error, text(Cause.squash(exit.cause), "_tag") ?? "_OTHER")
-      this.span.end(this.clock.currentTimeNanosUnsafe(), isError ? exit : Exit.void)
+      this.span.end(this.clock.currentTimeNanosUnsafe(), isError ? Exit.failCause(maskCause(exit.cause)) : Exit.void)
     })
   }
 

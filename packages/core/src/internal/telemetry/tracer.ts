@@ -1,5 +1,5 @@
 /** Reaches the tracer and the loggers of a fiber. */
-import type * as Cause from "effect/Cause"
+import * as Cause from "effect/Cause"
 import type { Clock } from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -11,6 +11,7 @@ import * as References from "effect/References"
 import * as Tracer from "effect/Tracer"
 import { describeError, sanitize } from "../data/json.ts"
 import { WarnsByDefault } from "../data/mistakes.ts"
+import { maskCause } from "../data/urlSecrets.ts"
 
 /** The nearest span that accepts children. */
 export const parentIn = (services: Context.Context<never>): Tracer.AnySpan | undefined => {
@@ -27,7 +28,9 @@ export const shorten = (text: string): string =>
   text.length > maxLength ? `${Array.from(text.slice(0, maxLength)).slice(0, -1).join("")}…` : text
 
 export const failWith = (error: unknown): Exit.Exit<never, unknown> =>
-  Exit.fail(JSON.stringify(sanitize(error)).length > maxLength ? shorten(describeError(error)) : error)
+  JSON.stringify(sanitize(error)).length > maxLength
+    ? Exit.fail(shorten(describeError(error)))
+    : Exit.failCause(maskCause(Cause.fail(error)))
 
 export const startSpan = (
   tracer: Tracer.Tracer,
@@ -74,7 +77,7 @@ export const warn = (
   if (!isTraced) loggers.delete(Logger.tracerLogger)
   if (loggers.size === 0) return
   const line = shorten(message).replace(/[\p{Cc}\p{Bidi_Control}]/gu, " ")
-  const log = cause === undefined ? Effect.logWarning(line) : Effect.logWarning(line, cause)
+  const log = cause === undefined ? Effect.logWarning(line) : Effect.logWarning(line, maskCause(cause))
   const chosen = Context.add(services, Logger.CurrentLoggers, loggers)
   Effect.runForkWith(isToStderr ? Context.add(chosen, Logger.LogToStderr, true) : chosen)(
     Effect.annotateLogs(log, annotations)

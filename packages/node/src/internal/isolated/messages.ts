@@ -37,6 +37,8 @@ export interface RemoteError {
   readonly message: string
   readonly stack?: string
   readonly isRefusal?: true
+  /** The error had a class of its own. */
+  readonly hasClass?: true
   /** The JSON part of the thrown value. For an error: its own fields, besides `_tag`, `name` and `message`. */
   readonly json: Json
 }

@@ -27,16 +27,20 @@ export const encode = (thrown: unknown): RemoteError => {
     ...(stack === undefined ? {} : { stack }),
     // reads the brand by its name, because importing the core would slow the start of every process
     ...(read(thrown, "~@toolscope/core/Refusal") === "own" && { isRefusal: true }),
+    ...(thrown instanceof Error && read(thrown, "constructor") !== Error && { hasClass: true }),
     json: Array.isArray(thrown)
       ? (json ?? [])
       : { name, message, ...fieldsOf(thrown), ...(tag === undefined ? {} : { _tag: tag }) }
   }
 }
 
+/** Stands for a class of the other process, so that the core still recognises a library's error, and hides its request. */
+class IsolatedThrow extends Error {}
+
 /** Decodes an error with its fields, including `_tag`, and its original stack. Redacts the secrets. */
 export const decode = (remote: RemoteError, secrets: ReadonlyArray<string>): Error => {
   const { json, message, name, stack } = redacted(remote, secrets)
-  const error = new Error(message)
+  const error = remote.hasClass ? new IsolatedThrow(message) : new Error(message)
   Object.defineProperty(error, "stack", { value: stack ?? `${name}: ${message}`, configurable: true, writable: true })
   const fields = Predicate.isObject(json) ? json : { value: json }
   for (const [key, value] of Object.entries(fields)) {

@@ -22,6 +22,10 @@ const plain = (value: object): boolean => {
   )
 }
 
+/** Avoids `instanceof Response`, which would load all of `fetch`. */
+const isServerError = (value: unknown): value is Response =>
+  Object.prototype.toString.call(value) === "[object Response]" && (value as Response).status >= 500
+
 const nameOf = (value: unknown): string => {
   if (typeof value === "number" || value === undefined) return String(value)
   if (typeof value === "object" && value !== null) return value.constructor.name
@@ -30,6 +34,8 @@ const nameOf = (value: unknown): string => {
 
 /** Writes a value as JSON. Leaves out properties that are `undefined`. Throws {@link NoJson}, also if the value itself is `undefined`. */
 export const stringify = (value: unknown): string => {
+  // its JSON is `{}`, which would pass for a success
+  if (isServerError(value)) throw new NoJson(`not JSON: it is a Response with the status ${value.status}`)
   const at = (key: string): string => (key === "" ? "it is" : `at ${JSON.stringify(key)} there is`)
   const check = function (this: unknown, key: string, item: unknown): unknown {
     const isNone =

@@ -3,7 +3,7 @@ import type * as Context from "effect/Context"
 import { outsideScopes } from "../asyncContext.ts"
 import { type ExecuteContext, servicesKey } from "../tool/tool.ts"
 
-export { withoutClient, withoutUrlSecrets } from "@toolscope/core/internal/shared/clients"
+export { withoutClient, withoutClients, withoutUrlSecrets } from "@toolscope/core/internal/shared/clients"
 export { adviceAfter, calmSentence } from "@toolscope/core/internal/shared/reports"
 
 /** Lets a tool run later in the asynchronous context of the current code. */
@@ -15,3 +15,5 @@ export const captureAsyncContext = (): (<A>(run: () => A) => A) => {
 /** Throws if a model's write has returned a failure that shows a lost answer. */
 export const throwIfLost = (context: ExecuteContext, returned: unknown): void =>
   Core.throwIfLost(Reflect.get(context, servicesKey) as Context.Context<never>, returned)
+
+export const isRefusal: (u: unknown) => u is Error = Core.isRefusal

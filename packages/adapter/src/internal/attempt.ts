@@ -15,6 +15,7 @@ import { plannedKeyOf } from "@toolscope/promise/internal/shared/repeats"
 import { AsyncLocalStorage } from "node:async_hooks"
 import { anything, Attempts, toTool } from "./bridge.ts"
 import type { Member } from "./conversation.ts"
+import { HiddenFailure } from "./hiddenFailure.ts"
 import { type CallSettings, type MadeOfTools, Reply, type Request, type Result, type Settings } from "./types.ts"
 import { caveatOf, withNotice, wordingOf } from "./wording.ts"
 import { captureAsyncContext, throwIfLost, withoutClients } from "@toolscope/promise/internal/shared/clients"
@@ -118,6 +119,7 @@ export class Joined implements Member {
       throwIfLost(context, answer)
       return [answer, schema ?? settings?.result]
     }
+    if (output instanceof HiddenFailure) throw new Error(output.message, { cause: "hidden by the framework" })
     if (output.kind === "failed") throwIfLost(context, output.value)
     // Nobody answers this question. It gives the call no verdict, frees its permits, and lets the fan-out be suspended.
     if (output.kind === "paused") await context.ask({ prompt: "paused", schema: anything, mayRestart: true })

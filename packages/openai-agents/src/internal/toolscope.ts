@@ -10,6 +10,7 @@ import {
   ToolTimeoutError
 } from "@openai/agents"
 import { exactInput, type Options as Shared, readingOn, Reply, type Request, Turns } from "@toolscope/adapter"
+import { HiddenFailure } from "@toolscope/adapter/internal/shared/portable"
 import { parseAdopted, ruleOfAdopted, ruleOfMade } from "./approvals.ts"
 import { isApproved, onceOf, runOf, withSignal } from "./details.ts"
 import { hasServerFailed, toolsOf } from "./mcp.ts"
@@ -189,7 +190,7 @@ export const toolscope = (options: Options = {}): Toolscope => {
       const attempt = async (own: unknown) => {
         if (refusal !== undefined) return refusal
         const output: unknown = await original.invoke(context, text, own)
-        if (output === defaultFailure) return new Reply("failed", output, "an error occurred while running the tool")
+        if (output === defaultFailure) return new HiddenFailure(output)
         if (hasServerFailed()) return new Reply("failed", output, JSON.stringify(output))
         // an agent that waits for an approval returns nothing
         return isAgent && output === "" ? new Reply("paused", output) : output

@@ -80,10 +80,11 @@ describe("the model", () => {
     ]
     const texts = await play(tools)
     assert.lengthOf(texts, 4)
-    for (const text of texts) {
+    assert.match(texts[0]!, /the error does not say whether anything was changed$/)
+    // the SDK hides the error of an adopted tool, so it may be a lost answer
+    for (const text of texts.slice(1))
       assert.match(text, /may (still )?have acted; check what happened, and tell the person/)
-      assert.notMatch(text, /try again|hunter2/i)
-    }
+    for (const text of texts) assert.notMatch(text, /try again|hunter2/i)
   })
 
   it("reads the tool's own text for an error, with a warning if it may have acted", async () => {

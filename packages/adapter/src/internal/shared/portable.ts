@@ -19,3 +19,4 @@ export {
   withoutClients,
   withoutUrlSecrets
 } from "@toolscope/promise/internal/shared/clients"
+export { HiddenFailure } from "../hiddenFailure.ts"

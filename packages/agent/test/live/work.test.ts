@@ -96,6 +96,16 @@ it.live("a log of the application's own continues its chats after a restart", ()
   })
 )
 
+it.live("a service that outlives its drain takes work again", () =>
+  Effect.gen(function* () {
+    const log = yield* SqliteLog.make(":memory:")
+    const chat = yield* serve(log, {}, ScriptedModel.layer(["Hi."]))
+    yield* chat.drain()
+    yield* rowsOf(log).admit!({ session: "c", takes: false, dueIn: 0 }, record("message 1", "Hello"))
+    assert.strictEqual(brief(yield* until(chat, "Ended")).at(-1), "Ended Answered")
+  })
+)
+
 it.live("a host that wraps the local one sees the work", () =>
   Effect.gen(function* () {
     const [log, seen] = [yield* SqliteLog.make(":memory:"), new Set<string>()]

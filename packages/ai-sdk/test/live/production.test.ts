@@ -142,6 +142,24 @@ it("users take turns, a full queue gets 429, and a stop does not wait", async ()
   assert.deepStrictEqual(order, ["a1", "a2", "b1", "a3", "b2", "a4"])
 })
 
+it("an approval that waits in the queue is not offered again", async () => {
+  const [busy, paid] = [gate(), new Array<number>()]
+  const { history, model, post, useChat } = await open([[pay(5)], [busy]], {
+    concurrency: 1,
+    tools: { pay: payInto(paid) }
+  })
+  const page = useChat()
+  await page.sendMessage({ text: "Pay" })
+  const other = (await post("", message("8"))).text()
+  await until(() => model.doStreamCalls.length === 2)
+  await approve(page)
+  await until(async () => linesOf(await history()).at(-1) === "tool-pay approval-responded")
+  assert.isEmpty(paid)
+  busy.open()
+  await Promise.all([other, until(() => linesOf(page.messages).includes("assistant: Done."))])
+  assert.deepStrictEqual(paid, [5])
+})
+
 it("close lets an answer finish on its response, and refuses later requests", async () => {
   const [pause, paid] = [gate(), new Array<number>()]
   const { chats, get, model, useChat } = await open([["One.", pause, pay(5)]], {

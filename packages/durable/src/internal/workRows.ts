@@ -144,7 +144,7 @@ export const makeWorkRows =
         WHERE EXISTS (SELECT 1 FROM toolscope_inbox_sessions WHERE changed > indexed)
         OR EXISTS (SELECT 1 FROM toolscope_inbox_fill)
       UNION ALL SELECT 'inbox', '', MIN(due) - ${whole(time)}, 0, 0, 0 FROM toolscope_inbox
-        WHERE keeper = ${keeperOfService(service)} AND due IS NOT NULL
+        WHERE keeper = ${keeperOfService(service)} AND due IS NOT NULL AND NOT ${isHeld(sql, sql`toolscope_inbox.session`)}
       UNION ALL SELECT 'inbox', '', (MIN(alive) + ${whole(life.silence + 1)}) * 1000 - ${now}, 0, 0, 0 FROM toolscope_writes
         WHERE state = 'running'
       UNION ALL SELECT 'tally', kind, COUNT(*), MIN(at), 0, 0 FROM toolscope_inbox

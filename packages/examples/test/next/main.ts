@@ -99,7 +99,7 @@ const useCodeMode = async ({ url }: Server) => {
   assert.match(await post({ id: answer, role: "assistant", parts }), /The program returned 42 and listed ledger.txt/)
 }
 
-/** Sends SIGTERM while the slow reads run. Returns the response, unless its client `leaves` first. */
+/** Sends SIGTERM while the model writes. Returns as much of the response as its client has read. */
 const deployDuringAnswer = async (server: Server, path: string, id: string, client: "stays" | "leaves") => {
   const body = JSON.stringify({
     id,
@@ -110,8 +110,15 @@ const deployDuringAnswer = async (server: Server, path: string, id: string, clie
     headers: { "content-type": "application/json" },
     body
   })
-  if (client === "leaves") await response.body!.cancel()
-  const [text] = await Promise.all([client === "stays" ? response.text() : "", server.stop()])
+  let text = ""
+  let stopped: Promise<void> | undefined
+  for await (const piece of response.body!.pipeThrough(new TextDecoderStream())) {
+    text += piece
+    if (!text.includes("booking")) continue
+    if (client === "leaves") break
+    stopped ??= server.stop()
+  }
+  await (stopped ?? server.stop())
   return text
 }
 

@@ -5,6 +5,7 @@
 import * as Effect from "effect/Effect"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as Schema from "effect/Schema"
+import * as SchemaParser from "effect/SchemaParser"
 import * as Stream from "effect/Stream"
 import { isTooDeep } from "../turn/readTurn.ts"
 import { callsOf, type Exchange, type Part } from "./exchanges.ts"
@@ -21,9 +22,18 @@ const text = Schema.optionalKey(Schema.String)
 /** A value from JSON text, whose check would cost far more than its parsing. */
 const json = Schema.optionalKey(Schema.Any as Schema.Codec<Schema.Json>)
 
-/** Keeps the fields that we do not know. They come from JSON text, so they need no check. */
-const open = <F extends Schema.Struct.Fields>(fields: F) =>
-  Schema.StructWithRest(Schema.Struct(fields), [Schema.Record(Schema.String, Schema.Any)])
+/** Keeps the fields that we do not know. They come from JSON text, so we neither check nor copy them. */
+const open = <F extends Schema.Struct.Fields>(fields: F) => {
+  const decode = SchemaParser.decodeUnknownResult(Schema.Struct(fields) as unknown as Schema.Codec<unknown>)
+  const hasFields = Schema.makeFilter((value: unknown) => {
+    const decoded = decode(value)
+    return decoded._tag === "Success" ? undefined : decoded.failure
+  })
+  return Schema.Unknown.check(hasFields) as Schema.Codec<
+    Schema.Struct<F>["Type"] & Readonly<Record<string, any>>,
+    unknown
+  >
+}
 
 const UiPart = open({
   type: Schema.String,

@@ -159,9 +159,28 @@ export const makeService = Effect.fnUntraced(function* (options: Settings) {
     )
   }
 
+  /** A page must not offer an approval again while its reply waits in the queue. */
+  const onQueued = (session: string): Effect.Effect<void> =>
+    Effect.gen(function* () {
+      const replies = (yield* log.mail(session)).filter(({ question }) => !question.startsWith("message "))
+      if (replies.length === 0) return
+      const writer = yield* openWriter(log, feed, { session, onProgress: () => {} })
+      writer.add(writer.transcript.ofReplies(replies))
+      yield* writer.flush
+    }).pipe(Effect.ignore)
+
   const { concurrency, maxQueued, pollEvery: every } = options
   const router = isLocal(host) ? undefined : host
-  const requests = yield* makeDispatch({ log, service: serviceName, work, router, concurrency, maxQueued, onOutage })
+  const requests = yield* makeDispatch({
+    log,
+    service: serviceName,
+    work,
+    router,
+    concurrency,
+    maxQueued,
+    onOutage,
+    onQueued
+  })
   const inbox = yield* workOnLooseEnds(log, requests, options, agent)
   yield* Deferred.succeed(started, { requests, inbox })
   const pollEvery = every === undefined || every === "never" ? every : Duration.toMillis(every)

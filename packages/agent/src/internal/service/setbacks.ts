@@ -64,7 +64,7 @@ export class Setbacks {
     const { failures } = this.job
     if (failures < listedAfter) return Effect.succeed({ dueIn: Math.min(1_000 * 2 ** failures, 5_000), isServed: true })
     const later = failures < lastTry ? { dueIn: 60_000, isServed: true } : undefined
-    const isNews = failures === listedAfter || later === undefined
+    const isNews = failures % listedAfter === 0 || later === undefined
     const listed = isNews ? this.list(tool, "the application keeps failing", message, true) : Effect.void
     return Effect.as(listed, later)
   }

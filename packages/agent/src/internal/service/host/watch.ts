@@ -35,7 +35,7 @@ export interface Watch {
   readonly visit: Effect.Effect<void, never, Scope.Scope>
   /** Waits for the work that this process has now, and for all that follows from it. */
   readonly settle: Effect.Effect<void>
-  /** Stops looking, and waits for all work and all visits. The limit of the first call counts. */
+  /** Waits for all work and all visits, and takes no further work meanwhile. Of several calls, the first sets the limit. */
   readonly drain: (millis: number) => Effect.Effect<void>
   /** Does what is due, and returns whether it has ended in time. */
   readonly work: (millis: number) => Stored<boolean>
@@ -55,7 +55,9 @@ export const makeWatch = Effect.fnUntraced(function* ({
   const [rounds, looking] = [yield* FiberHandle.make<void, never>(), Semaphore.makeUnsafe(1)]
   const [visited, unvisited] = [Latch.makeUnsafe(), Latch.makeUnsafe(true)]
   let visits = 0
-  let drainsUntil: number | undefined
+  let drainsUntil = -Infinity
+  /** A service may outlive the routes that have drained it, and must then look again. */
+  const isDraining = (now: number): boolean => now < drainsUntil + grace
   /** Until then, other processes may still be connecting again after an outage. */
   let shakyUntil = 0
 
@@ -84,7 +86,7 @@ export const makeWatch = Effect.fnUntraced(function* ({
   /** Returns the milliseconds until anything is due. */
   const look = Effect.gen(function* () {
     const found = yield* endDeadLeases(yield* read)
-    if (drainsUntil !== undefined) return Infinity
+    if (isDraining(yield* realNow)) return usualPause
     yield* dispatch.resume(found.due)
     const hasOldRequests = found.hasOldRequests && (yield* earlier.adopt(dispatch))
     if (inbox !== undefined) yield* tendInbox(inbox, found.inbox)
@@ -154,7 +156,7 @@ export const makeWatch = Effect.fnUntraced(function* ({
 
   const drain: Watch["drain"] = Effect.fnUntraced(function* (millis) {
     const now = yield* realNow
-    drainsUntil ??= now + millis
+    if (!isDraining(now)) drainsUntil = now + millis
     yield* endsWithin(
       Effect.andThen(
         unvisited.await,
@@ -165,12 +167,15 @@ export const makeWatch = Effect.fnUntraced(function* ({
   })
 
   const workAll = Effect.gen(function* () {
-    for (;;) {
+    // the inbox may stay due for a session that only another process can read
+    for (let emptyLooks = 0; emptyLooks < 20; emptyLooks++) {
       const dueIn = yield* look
+      if (tasks.size > 0) emptyLooks = 0
       yield* settle
-      if (dueIn > grace) return true
+      if (dueIn > grace) break
       yield* reallySleep(250)
     }
+    return true
   })
 
   const work: Watch["work"] = Effect.fnUntraced(function* (millis) {

@@ -43,6 +43,8 @@ export interface WorkerOptions {
   readonly work: (job: Job) => Effect.Effect<Later | undefined>
   readonly isRouted: boolean
   readonly concurrency?: number | undefined
+  /** Runs before a session waits for its turn. */
+  readonly onQueued?: (session: string) => Effect.Effect<void>
   /** Gets the lasting failures of the log. */
   readonly onOutage?: (session: string, error: Log.LogError) => void
 }
@@ -85,6 +87,7 @@ export const makeWorker = Effect.fnUntraced(function* ({
   isRouted,
   log,
   onOutage,
+  onQueued,
   service,
   work
 }: WorkerOptions): Effect.fn.Return<Worker, never, Scope.Scope> {
@@ -166,6 +169,7 @@ export const makeWorker = Effect.fnUntraced(function* ({
     if (!queue.enter(ticket)) {
       if (row.holder === self) yield* rows.release(row, 0)
       row = undefined
+      yield* onQueued?.(session) ?? Effect.void
       task.user ??= yield* ownerOf(log, chatOf(session))
       yield* Effect.callback<void>((resume) => queue.wait(ticket, task.user, () => resume(Effect.void)))
     }

@@ -10,7 +10,7 @@ import {
   ToolTimeoutError
 } from "@openai/agents"
 import { exactInput, type Options as Shared, readingOn, Reply, type Request, Turns } from "@toolscope/adapter"
-import { HiddenFailure } from "@toolscope/adapter/internal/shared/portable"
+import { HiddenFailure, warnOnce } from "@toolscope/adapter/internal/shared/portable"
 import { parseAdopted, ruleOfAdopted, ruleOfMade } from "./approvals.ts"
 import { isApproved, onceOf, runOf, withSignal } from "./details.ts"
 import { hasServerFailed, toolsOf } from "./mcp.ts"
@@ -25,6 +25,13 @@ export interface Options extends Shared {
    * other. Default: each run is a conversation.
    */
   readonly conversation?: (context: RunContext<any>) => string | undefined
+  /**
+   * The names of the agents as tools whose own tools you have all made or adopted. The SDK hides those tools, so with `authorize`, `adopt` warns
+   * of every other agent.
+   *
+   * @since 0.5.0
+   */
+  readonly coveredAgents?: ReadonlyArray<string>
 }
 
 /**
@@ -98,9 +105,11 @@ const joining = new WeakSet<object>()
  * @since 0.2.0
  */
 export const toolscope = (options: Options = {}): Toolscope => {
-  const turns = new Turns("toolscope()", options, { options: ["conversation"] })
+  const turns = new Turns("toolscope()", options, { options: ["conversation", "coveredAgents"] })
   if (options.conversation !== undefined && typeof options.conversation !== "function")
     throw new TypeError("toolscope(): conversation must be a function of the run's context")
+  const { authorize, coveredAgents = [] } = options
+  if (!Array.isArray(coveredAgents)) throw new TypeError("toolscope(): coveredAgents must be an array of tool names")
   // A context outlives its run if the run is resumed. But other runs may share it, and would then wait for each other.
   const counts = [options.budget, options.limits, options.loop, options.retryRatio].some((each) => each !== undefined)
 
@@ -185,6 +194,10 @@ export const toolscope = (options: Options = {}): Toolscope => {
     turns.describe(given.name, { parameters: () => given.parameters })
     const original = { ...given }
     const isAgent = typeof given.on === "function"
+    if (isAgent && authorize !== undefined && !coveredAgents.includes(given.name))
+      warnOnce(
+        `authorize cannot see the calls inside the agent tool "${given.name}" unless you make or adopt its tools too: do that, then list it in coveredAgents`
+      )
     const invoke = (context: RunContext<any>, written: string, details: unknown) => {
       const { refusal, text = written } = exactText(written, original)
       const attempt = async (own: unknown) => {

@@ -9,6 +9,8 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as ExecutionPlan from "effect/ExecutionPlan"
 import * as Fiber from "effect/Fiber"
+import * as Schema from "effect/Schema"
+import * as Semaphore from "effect/Semaphore"
 import * as TestClock from "effect/testing/TestClock"
 
 const inAnHour = Effect.fnUntraced(function* <A, E, R>(effect: Effect.Effect<A, E, R>) {
@@ -21,14 +23,12 @@ const scouts = (n: number) => Array.from({ length: n }, (_, i) => ({ call: "scou
 const perSecond = (limit: number, key = "provider") => RateLimit.tool({ key, limit, window: 1_000 })
 
 describe("the limit of a model", () => {
-  const timesWith = Effect.fnUntraced(function* (ofScout: object) {
+  const timesWith = Effect.fnUntraced(function* (ofScout: object, limit: (model: Tool.Any) => Tool.Any = perSecond(1)) {
     const clock = yield* Clock.Clock
     const times: Array<number> = []
     const model = ScriptedModel.layer(() => (times.push(clock.currentTimeMillisUnsafe()) === 1 ? scouts(3) : "Done."))
     const tools = [Agent.asTool("scout", { description: "", tools: [], ...ofScout })]
-    yield* inAnHour(
-      Effect.provide(Agent.run({ prompt: "Go", tools, model: { limit: perSecond(1), timeout: 100 } }), model)
-    )
+    yield* inAnHour(Effect.provide(Agent.run({ prompt: "Go", tools, model: { limit, timeout: 100 } }), model))
     return times
   })
 
@@ -40,10 +40,56 @@ describe("the limit of a model", () => {
     Effect.map(timesWith({ model }), (times) => assert.deepStrictEqual(times, [0, 1_000, 2_000, 3_000, 4_000]))
   )
 
+  it.effect("holds for a sub-agent that guards the model with the same semaphore, without a deadlock", () =>
+    Effect.gen(function* () {
+      const one = Semaphore.makeUnsafe(1)
+      const locked = (model: Tool.Any) => Tool.guarded(model, (reach) => one.withPermits(1)(reach))
+      const times = yield* timesWith({ model: { limit: locked } }, (model) => perSecond(1)(locked(model)))
+      assert.deepStrictEqual(times, [0, 1_000, 2_000, 3_000, 4_000])
+    })
+  )
+
+  it.effect("keeps its own guard for a sub-agent that has only a rate limit", () =>
+    Effect.gen(function* () {
+      let passes = 0
+      yield* timesWith(
+        { model: { limit: perSecond(1) } },
+        Tool.guarded((reach) => (passes++, reach))
+      )
+      assert.strictEqual(passes, 5)
+    })
+  )
+
   it.effect("does not slow a sub-agent with another model", () =>
     Effect.map(timesWith({ languageModel: ScriptedModel.layer(["Done."]) }), (times) =>
       assert.deepStrictEqual(times, [0, 1_000])
     )
+  )
+})
+
+describe("a write that waits for its rate limit", () => {
+  const ring = (bell: number) => ({ call: "ring", params: { bell } })
+  const ringsOf = Effect.fnUntraced(function* (
+    calls: ReadonlyArray<ReturnType<typeof ring> | ReturnType<typeof scouts>[number]>
+  ) {
+    const rung: Array<number> = []
+    const Ring = Tool.make("ring", {
+      parameters: Schema.Struct({ bell: Schema.Int }),
+      contract: Contract.irreversible,
+      handler: ({ bell }) => Effect.sync(() => rung.push(bell))
+    }).pipe(perSecond(1))
+    const Scout = Agent.asTool("scout", { tools: [Ring], languageModel: ScriptedModel.layer([[ring(2)], "Done."]) })
+    const run = Agent.run({ prompt: "Go", tools: [Ring, Scout], fanout: { concurrency: 1 } })
+    yield* inAnHour(Effect.provide(run, ScriptedModel.layer([calls, "Done."])))
+    return rung
+  })
+
+  it.effect("does not make the same writes behind it fail", () =>
+    Effect.map(ringsOf([1, 2, 2, 2].map(ring)), (rung) => assert.deepStrictEqual(rung, [1, 2, 2, 2]))
+  )
+
+  it.effect("is not awaited by the same write of a sub-agent that has its permit", () =>
+    Effect.map(ringsOf([ring(1), ring(2), ...scouts(1)]), (rung) => assert.deepStrictEqual(rung, [1, 2]))
   )
 })
 

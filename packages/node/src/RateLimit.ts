@@ -42,6 +42,7 @@ export interface Options {
   readonly onExceeded?: "delay" | "fail"
   /**
    * The longest time that an attempt may wait. Default: 10 seconds for a pause that the service asks for, otherwise no limit.
+   * The time that it would wait for a permit anyway does not count.
    */
   readonly maxWait?: Duration.Input
   /** How many attempts may wait in this process. Further ones are refused. The calls of a tool in one fan-out count only up to its `concurrency`. Default 1,000. */

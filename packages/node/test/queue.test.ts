@@ -83,6 +83,34 @@ describe.each([{ concurrency: 2 }, { limits: { concurrency: 2 } }])("under %j", 
     })
   )
 
+  it.effect("maxWait does not count the time that a long plan needs for its permits", () =>
+    Effect.gen(function* () {
+      const limit = perSecond(1, { key: "api", maxWait: 2_500 })
+      const [A, B] = [toolOf("a", service()).pipe(limit), toolOf("b", service()).pipe(limit)]
+      const Host = Tool.composite("host", {
+        tools: [A],
+        handler: () => Effect.asVoid(Fanout.run(Plan.all([1, 2, 3].map(() => Plan.call(A, {})))))
+      })
+      for (const next of [calls(6, B), calls(2, slow(10_000)), Plan.all(many(3, Plan.call(Host)))]) {
+        const report = yield* lawful(Plan.all([calls(6, A), next]), options)
+        assert.deepStrictEqual(new Set(outcomesOf(report)), new Set(["Succeeded"]))
+      }
+    })
+  )
+
+  it.effect("maxWait still ends the wait behind another run", () =>
+    Effect.gen(function* () {
+      const tool = toolOf("t", service())
+      yield* Fanout.start(calls(20, tool.pipe(perSecond(1))))
+      yield* TestClock.adjust(0)
+      const report = yield* lawful(calls(4, tool.pipe(perSecond(1, { maxWait: 2_500 }))), options)
+      assert.deepStrictEqual(
+        report.calls.map((call) => `${reasonOf(call)?._tag} ${call.settledAt}`),
+        ["NotReached 2500", "NotReached 2500", "NotReached 5000", "NotReached 5000"]
+      )
+    })
+  )
+
   it.effect("a semaphore in front of the limit causes no deadlock", () =>
     Effect.gen(function* () {
       const [reached, one] = [service(), Semaphore.makeUnsafe(1)]

@@ -169,3 +169,19 @@ it.live("the progress and the span of a background call have the provider's id o
     assert.deepStrictEqual(ids, ["call_1_1", "call_1_1"])
   })
 )
+
+it.live.each([1, 2, 3])("sub-agents in the background count towards a maxDepth of %i", (maxDepth) =>
+  Effect.gen(function* () {
+    const handsDown = () => ScriptedModel.make([[{ call: "scout", params: { task: "Look" } }], "Fine."])
+    const [first, second, third] = [handsDown(), handsDown(), ScriptedModel.make(["Fine."])]
+    const Inner = Agent.asTool("scout", { tools: [], languageModel: third.layer })
+    const Scout = Agent.asTool("scout", { tools: [Inner], languageModel: second.layer })
+    const chat = yield* Effect.provide(Chat.make({ host, tools: [], background: [Scout], maxDepth }), first.layer)
+    yield* chat.send("c", "Go")
+    yield* untilReported(chat, [])
+    assert.lengthOf(
+      [first, second, third].filter((model) => model.prompts().length > 0),
+      maxDepth
+    )
+  })
+)

@@ -22,6 +22,7 @@ import type { AgentTools } from "../tools/agentTools.ts"
 import { hidingIn } from "../tools/modelOutput.ts"
 import { withFallback } from "./fallback.ts"
 import type { Instruct } from "./instructions.ts"
+import { addLimit } from "./limits.ts"
 import { charged, listLimits, type Price, priceIn } from "./price.ts"
 import { afterOverflow, shortened, type Summaries, type Write } from "./shorten.ts"
 import { asChat } from "./spans.ts"
@@ -138,7 +139,7 @@ export const callModel = (
           const own = {
             ...options,
             ...priceIn(services, options),
-            limit: (model: Tool.Any) => limits.reduce((limited, limit) => limit(limited), model),
+            limit: (model: Tool.Any) => limits.reduce(addLimit, model),
             hasFallback: !isLast,
             retries: options.retries ?? (isLast ? 2 : 0)
           }

@@ -265,7 +265,8 @@ export interface Options<T extends AnyTools, A = never, RRule = never> {
      * Puts a rate limit in front of the model: `RateLimit.tool({ key: "openai", limit: 60, window: "1 minute" })` of
      * `@toolscope/node`. All agents of this process whose limit has the same key share it. Default: no limit.
      *
-     * Any guard works here. It also covers the sub-agents that use this model, beside their own `limit`.
+     * Any guard works here. It also covers the sub-agents that use this model, beside their own `limit`. But a sub-agent's
+     * `Tool.guarded` replaces an inherited one, because both may take the same lock.
      */
     readonly limit?: (model: Tool.Any) => Tool.Any
   }

@@ -318,6 +318,11 @@ export class Admission {
     return tool.tools !== undefined && this.limits.has(toolPermit(tool.name)) ? toolPermit(tool.name) : undefined
   }
 
+  /** How many calls like this one the limits of the session allow at once. */
+  limitOf(spec: CallSpec): number {
+    return Math.min(...this.permitsOf(spec).map((name) => this.limits.get(name) ?? Infinity))
+  }
+
   hasLimitOn(resource: string): boolean {
     return this.limits.has(resourcePermit(resource))
   }

@@ -6,16 +6,18 @@
  */
 import * as Effect from "effect/Effect"
 import * as Contract from "../../Contract.ts"
-import type { Parking } from "../tool/parking.ts"
+import type { Bottleneck, Parking } from "../tool/parking.ts"
 import type { Attempt } from "./attempt.ts"
 import type { LiveRun } from "./liveRun.ts"
 import { whenMayStart } from "./lateWork.ts"
 import { continueTimeouts, pauseTimeouts } from "./questions/waiting.ts"
+import { mayBeCrowdedOut } from "./sameCalls.ts"
 
 /** A write to the log that takes more milliseconds than this counts as a delay. */
 const slowWrite = 100
 
-export const makeParking = (live: LiveRun, attempt: Attempt, keepsPermits: boolean): Parking => {
+export const makeParking = (live: LiveRun, attempt: Attempt, holdsGuard: boolean): Parking => {
+  const keepsPermits = holdsGuard || mayBeCrowdedOut(live, live.callOf(attempt))
   const { terms, tool } = attempt.spec
   const isLimited = terms.resource !== undefined && live.context.admission.hasLimitOn(terms.resource)
   return {
@@ -23,6 +25,7 @@ export const makeParking = (live: LiveRun, attempt: Attempt, keepsPermits: boole
     run: keepsPermits ? attempt : live,
     permits: JSON.stringify([tool.name, isLimited && terms.resource]),
     concurrency: live.run.opening.concurrency,
+    bottleneck: findBottleneck(live, attempt),
     park: Effect.sync(() => park(live, attempt, keepsPermits)),
     unpark: (onDelay) =>
       Effect.suspend(() => {
@@ -33,6 +36,16 @@ export const makeParking = (live: LiveRun, attempt: Attempt, keepsPermits: boole
         })
       })
   }
+}
+
+const findBottleneck = (live: LiveRun, { spec }: Attempt): Bottleneck => {
+  const { admission, pools } = live.context
+  const widestFirst: ReadonlyArray<Bottleneck> = [
+    { owner: admission, size: admission.limitOf(spec) },
+    ...pools.map((pool) => ({ owner: pool, size: pool.size })),
+    { owner: live, size: live.run.opening.concurrency }
+  ]
+  return widestFirst.reduce((least, next) => (next.size < least.size ? next : least))
 }
 
 const park = (live: LiveRun, attempt: Attempt, keepsPermits: boolean): void => {

@@ -6,10 +6,12 @@
  *   one that waits for a person: a run that waits here is not idle, so it could not be suspended.
  */
 import * as Effect from "effect/Effect"
+import { memoize } from "effect/Function"
 import * as Latch from "effect/Latch"
 import * as Decision from "../../Decision.ts"
 import type { Log } from "../../Log.ts"
 import { canonical, sanitizeWhole } from "../data/json.ts"
+import type { CallSpec, Compiled } from "../plan/node.ts"
 import type { Subject } from "../repeats/sameness.ts"
 import { isRemembered, type Write, writeOf } from "../repeats/writes.ts"
 import type { CallFacts } from "../run/facts.ts"
@@ -37,6 +39,18 @@ const isAround = ({ call, live }: Turn, caller: Caller | undefined): boolean =>
 const isReplaced = ({ live: { engine: other } }: Turn, { engine }: LiveRun): boolean =>
   other !== engine && other.storage !== undefined && other.storage.home.id === engine.storage?.home.id
 
+const paramsOf = ({ params, paramsJson, tool }: CallSpec): unknown =>
+  canonical(sanitizeWhole(normalOf(tool, params, paramsJson)))
+
+const countRepeats = memoize((compiled: Compiled): number => {
+  const writes = compiled.calls().filter(({ contract }) => contract.effect !== "none")
+  return writes.length - new Set(writes.map((spec) => JSON.stringify([spec.tool.name, paramsOf(spec)]))).size
+})
+
+/** Whether calls that wait for their turns could take every permit of the run, if this call gave its own back. */
+export const mayBeCrowdedOut = ({ run }: LiveRun, call: CallFacts): boolean =>
+  turns.has(call) && countRepeats(run.compiled) >= run.opening.concurrency
+
 /** Gives a call its turn, or returns the same call that has it. */
 export const takeTurn = (live: LiveRun, call: CallFacts, { identity, spec }: Subject): Turn | undefined => {
   if (turns.has(call)) return undefined
@@ -44,7 +58,7 @@ export const takeTurn = (live: LiveRun, call: CallFacts, { identity, spec }: Sub
   const conversation = storage?.lateWork.marks.conversation
   const home = conversation === undefined ? live.context.watch!.root.memory : storage!.home.log
   const table = tables.get(home) ?? new Map<string, Turn>()
-  const same = identity ?? canonical(sanitizeWhole(normalOf(spec.tool, spec.params, spec.paramsJson)))
+  const same = identity ?? paramsOf(spec)
   const name = JSON.stringify([conversation, spec.tool.name, same])
   const first = table.get(name)
   if (first !== undefined && !isReplaced(first, live)) return isAround(first, live.caller) ? undefined : first

@@ -1,5 +1,6 @@
 /**
- * Lets the guards of `@toolscope/node` wait in the queue.
+ * Lets the guards of `@toolscope/node` wait in the queue, and agents combine the guards of a model.
  */
-export { holdingNothing, type Parking } from "../tool/parking.ts"
+export { guardsOf } from "../tool/build.ts"
+export { holdingNothing, holdsNothing, type Parking } from "../tool/parking.ts"
 export { currentParking } from "../tool/running.ts"

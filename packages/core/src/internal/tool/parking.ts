@@ -3,6 +3,12 @@
  */
 import type * as Effect from "effect/Effect"
 
+/** The scarcest permits that an attempt needs: who has them, and how many. */
+export interface Bottleneck {
+  readonly owner: object
+  readonly size: number
+}
+
 export interface Parking {
   /** The same for all guards in front of one attempt. */
   readonly attempt: object
@@ -11,6 +17,7 @@ export interface Parking {
   readonly permits: string
   /** How many attempts of the run may hold permits. */
   readonly concurrency: number
+  readonly bottleneck: Bottleneck
   /** Pauses the timeouts of the attempt, and gives its permits back. Safe to repeat. */
   readonly park: Effect.Effect<void>
   /** Waits until a parked attempt may reach its tool. Calls `onDelay` once if that is not at once. */

@@ -139,7 +139,15 @@ export const currentParking: Effect.Effect<Parking> = Effect.withFiber((fiber) =
   const attempt = runningOf(fiber)
   const parking = attempt?.parking(attempt.mayHoldGuard === true)
   return Effect.succeed(
-    parking ?? { attempt: {}, run: {}, permits: "", concurrency: 1, park: Effect.void, unpark: () => Effect.void }
+    parking ?? {
+      attempt: {},
+      run: {},
+      permits: "",
+      concurrency: 1,
+      bottleneck: { owner: {}, size: 1 },
+      park: Effect.void,
+      unpark: () => Effect.void
+    }
   )
 })
 

@@ -45,7 +45,6 @@ export const token = (store: Store, limit: Limit, patience: Patience, parking: P
   if (onExceeded === "fail") return Effect.flatMap(ask, (millis) => (millis === 0 ? Effect.void : usedUp(millis)))
 
   const waitIn = Effect.fnUntraced(function* (line: Line, waiter: Waiter) {
-    const until = (yield* Clock.currentTimeMillis) + maxWait
     for (;;) {
       const now = yield* Clock.currentTimeMillis
       const { dueAt } = line
@@ -56,7 +55,7 @@ export const token = (store: Store, limit: Limit, patience: Patience, parking: P
         // the attempt before this one reaches its tool first, and a long line needs no deep stack
         yield* Effect.yieldNow
       } else if (dueAt !== undefined && dueAt > now) {
-        if (dueAt > until) return yield* usedUp(dueAt - now)
+        if (dueAt - now > maxWait - waiter.time.elapsed) return yield* usedUp(dueAt - now)
         yield* parking.park
         yield* Effect.sleep(dueAt - now)
       } else {
@@ -68,24 +67,26 @@ export const token = (store: Store, limit: Limit, patience: Patience, parking: P
     }
   })
 
-  const inTurn = Effect.uninterruptibleMask((restore): Waiting => {
-    const lines = linesOf(store)
-    const line = lines.get(counter) ?? new Line()
-    const waiter = line.join(parking, patience.waiting)
-    if (waiter === undefined) return refuse(`${line.length} attempts already wait for ${name}`)
-    lines.set(counter, line)
-    const leave = Effect.sync(() => {
-      line.leave(waiter)
-      if (line.length === 0) lines.delete(counter)
-    })
-    return Effect.ensuring(restore(waitIn(line, waiter)), leave)
-  })
-  return maxWait === Infinity
-    ? inTurn
-    : Effect.timeoutOrElse(inTurn, {
-        duration: maxWait,
-        orElse: () => refuse(`${name} did not allow the attempt within ${maxWait} ms`)
+  const waitInTime = (line: Line, waiter: Waiter): Waiting => {
+    if (maxWait === Infinity) return waitIn(line, waiter)
+    const tooLate = () => refuse(`${name} did not allow the attempt within ${maxWait} ms`)
+    return Effect.raceFirst(waitIn(line, waiter), Effect.flatMap(waiter.time.awaitElapsed(maxWait), tooLate))
+  }
+
+  const inTurn = (clock: Clock.Clock) =>
+    Effect.uninterruptibleMask((restore): Waiting => {
+      const lines = linesOf(store)
+      const line = lines.get(counter) ?? new Line()
+      const waiter = line.join(parking, patience.waiting, clock)
+      if (waiter === undefined) return refuse(`${line.length} attempts already wait for ${name}`)
+      lines.set(counter, line)
+      const leave = Effect.sync(() => {
+        line.leave(waiter)
+        if (line.length === 0) lines.delete(counter)
       })
+      return Effect.ensuring(restore(waitInTime(line, waiter)), leave)
+    })
+  return Clock.clockWith(inTurn)
 }
 
 const nameOf = ({ key, limit, window }: Limit): string =>

@@ -6,16 +6,23 @@
  *   delayed, and others overtake it. The rest of the group stays asleep, so a token wakes few attempts.
  */
 import type { Parking } from "@toolscope/core/internal/shared/limits"
+import type * as Clock from "effect/Clock"
 import * as Latch from "effect/Latch"
+import { perStore } from "./own.ts"
+import { Rivals, Stopwatch, WaitTime } from "./waitTime.ts"
 
 interface Group {
+  readonly watch: Stopwatch
   size: number
   delayedBy: Waiter | undefined
+  /** The `departures` of the line when the delay began. */
+  departures?: number
 }
 
 export interface Waiter {
   readonly parking: Parking
   readonly group: Group
+  readonly time: WaitTime
   /** Opens when the waiter should look at the line again. */
   readonly changed: Latch.Latch
 }
@@ -25,8 +32,10 @@ export class Line {
   dueAt: number | undefined
   /** How many attempts wait. A group counts only up to the `concurrency` of its run, whose own queue has no limit. */
   length = 0
+  private departures = 0
   private readonly waiters = new Set<Waiter>()
   private readonly groups = new WeakMap<object, Map<string, Group>>()
+  private readonly rivalsAt = perStore((_owner: object) => new Rivals())
 
   get first(): Waiter | undefined {
     for (const waiter of this.waiters) if (waiter.group.delayedBy === undefined) return waiter
@@ -34,27 +43,32 @@ export class Line {
   }
 
   /** Returns `undefined` if the line would grow beyond `longest`. */
-  join(parking: Parking, longest: number): Waiter | undefined {
-    const group = this.findGroup(parking)
+  join(parking: Parking, longest: number, clock: Clock.Clock): Waiter | undefined {
+    const group = this.findGroup(parking, clock)
     if (group.size < parking.concurrency) {
       if (this.length >= longest) return undefined
       this.length++
     }
     group.size++
-    const waiter = { parking, group, changed: Latch.makeUnsafe() }
+    const waiter = { parking, group, time: new WaitTime(group.watch), changed: Latch.makeUnsafe() }
     this.waiters.add(waiter)
+    this.rivalsAt(parking.bottleneck.owner).add(waiter.time, parking)
     return waiter
   }
 
   leave(waiter: Waiter): void {
     this.waiters.delete(waiter)
+    this.departures++
     if (--waiter.group.size < waiter.parking.concurrency) this.length--
+    this.rivalsAt(waiter.parking.bottleneck.owner).remove(waiter.time)
     this.endDelay(waiter)
   }
 
   delay(waiter: Waiter): void {
     if (!this.waiters.has(waiter)) return
     waiter.group.delayedBy = waiter
+    waiter.group.departures = this.departures
+    waiter.group.watch.stop()
     this.first?.changed.openUnsafe()
   }
 
@@ -64,17 +78,23 @@ export class Line {
     this.dueAt = dueAt
     // they have kept their permits so far
     if (wasMoving) for (const { changed } of [...this.waiters]) changed.openUnsafe()
+    const { delayedBy, departures, watch } = waiter.group
+    // it has lost its token only for want of a permit
+    if (delayedBy === waiter && departures !== this.departures) watch.resume(dueAt)
     this.endDelay(waiter)
   }
 
   private endDelay(waiter: Waiter): void {
-    if (waiter.group.delayedBy === waiter) waiter.group.delayedBy = undefined
+    if (waiter.group.delayedBy === waiter) {
+      waiter.group.delayedBy = undefined
+      waiter.group.watch.resume()
+    }
     this.first?.changed.openUnsafe()
   }
 
-  private findGroup({ permits, run }: Parking): Group {
+  private findGroup({ permits, run }: Parking, clock: Clock.Clock): Group {
     const groups = this.groups.get(run) ?? new Map<string, Group>()
-    const group = groups.get(permits) ?? { size: 0, delayedBy: undefined }
+    const group = groups.get(permits) ?? { watch: new Stopwatch(clock), size: 0, delayedBy: undefined }
     this.groups.set(run, groups.set(permits, group))
     return group
   }

@@ -18,6 +18,8 @@ import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
+import { watchingRequests } from "./internal/faults/http/watch.ts"
+import { defaultPatience, RealTime } from "./internal/faults/realTime.ts"
 import {
   type Moment as MomentOf,
   once,
@@ -49,11 +51,11 @@ export interface Options {
   readonly sample?: number
   /** Sweeps only this step, to replay a failure. 0 runs the program without an interruption. */
   readonly only?: number
-  /** Use `"live"` for programs that wait for real input or output. Default `"virtual"`. */
+  /** Use `"live"` for programs that wait for real input or output other than HTTP. Default `"virtual"`. */
   readonly clock?: "virtual" | "live"
   /**
    * A program counts as hung after waiting this many real milliseconds for something outside its clock, such as a promise. Default 200, or
-   * 10,000 with the live clock.
+   * 10,000 with the live clock. The virtual clock also stands this long for an HTTP request, by default for 3,000.
    */
   readonly patience?: number
   /** The seed of Effect's `Random` in every run. Default 0. */
@@ -211,7 +213,9 @@ export const everyStep: {
 }
 
 const sweep = (subject: AnySubject, options: Options): Effect.Effect<Swept, SweepError, any> =>
-  Effect.flatMap(Effect.context<any>(), (context) => Effect.gen(() => runs(subject, options, context)))
+  Effect.flatMap(Effect.context<any>(), (context) =>
+    watchingRequests(Effect.gen(() => runs(subject, options, context)))
+  )
 
 function* runs(
   subject: AnySubject,
@@ -220,7 +224,7 @@ function* runs(
 ): Generator<Effect.Effect<any, SweepError>, Swept> {
   if (sample !== undefined && !(Number.isInteger(sample) && sample >= 1))
     throw new Error(`Sweep.everyStep: sample must be a whole number of at least 1, got ${sample}`)
-  const settings: Settings = { clock, patience, seed }
+  const settings: Settings = { clock, patience, realTime: new RealTime(patience ?? defaultPatience), seed }
   const runAt = (step: number) =>
     Effect.flatMap(
       Effect.promise((signal) => once(subject, step, settings, context, signal)),

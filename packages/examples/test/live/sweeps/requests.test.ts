@@ -13,6 +13,7 @@ import * as FetchHttpClient from "effect/http/FetchHttpClient"
 import * as HttpClient from "effect/http/HttpClient"
 import type * as Layer from "effect/Layer"
 import { hasSubscribers } from "node:diagnostics_channel"
+import { readFile } from "node:fs/promises"
 import { setTimeout as sleep } from "node:timers/promises"
 import { inspect } from "node:util"
 import { describe, expect, it, onTestFinished, vi } from "vitest"
@@ -181,6 +182,49 @@ describe("the clock", () => {
       (_, exit) => expect(exit._tag).toBe("Success"),
       { only: [] }
     )
+  })
+
+  it.each<[string, () => Promise<unknown>]>([
+    ["a timer", () => new Promise((resume) => setTimeout(resume, 100))],
+    ["the promise of a timer", () => sleep(100)],
+    ["a file", () => readFile(import.meta.filename)]
+  ])("stands while a client under a timeout waits for %s, and so finds its retry", async (_, wait) => {
+    const send = (url: string) => post(url).catch(() => wait().then(() => post(url)))
+    const report = sweep(({ url }) => pay(limited(Effect.promise(() => send(`${url}/pay`)))), atMostOnce)
+    await expect(report).rejects.toThrow("arrived twice")
+  })
+
+  it("does not wait for a timer that is cleared, or that is only a limit", async () => {
+    const timers = Effect.sync(() => {
+      clearTimeout(setTimeout(() => {}, 60_000))
+      AbortSignal.timeout(60_000)
+    })
+    const { summary } = await sweep(() => pay(Effect.andThen(timers, Effect.sleep("1 second"))), atMostOnce)
+    expect(summary).not.toContain("silent")
+  })
+
+  it.each(clients)("stands for the setup and the invariant, which use %s", async (_, client) => {
+    const ask = ({ url }: Account) => client(`${url}/ask`)
+    const subject = { setup: Effect.tap(Effect.sync(openAccount), ask), start: payByFetch, invariant: ask }
+    const { tried } = await Effect.runPromise(Sweep.everyFault(subject, { ...all, traces: false, patience: 20_000 }))
+    expect(tried.flat().filter((fault) => fault.includes("HTTP"))).toHaveLength(4)
+  })
+
+  it("stands in everyStep, which finds the leak after a request, each time at the same step", async () => {
+    const subject = {
+      setup: Effect.sync(() => ({ ...openAccount(), isOpen: false })),
+      program: Effect.fnUntraced(function* (world: Account & { isOpen: boolean }) {
+        yield* limited(reading(post)(world.url))
+        world.isOpen = true
+        yield* Effect.sleep(1)
+        world.isOpen = false
+      }),
+      invariant: ({ isOpen }: { readonly isOpen: boolean }) => !isOpen
+    }
+    const find = Effect.flip(Sweep.everyStep(subject, { patience: 20_000 }))
+    const [first, second] = await Effect.runPromise(Effect.all([find, find]))
+    expect(first.reason._tag).toBe("InvariantFailed")
+    expect(second.message).toContain(/{ only: \d+ }/.exec(first.message)![0])
   })
 
   it("moves on if the service never answers", async () => {

@@ -12,6 +12,8 @@ interface Wait {
   readonly name?: string
   /** How many things of the virtual world it waits for: sleeps, and other work. */
   inner: number
+  /** Its pending timers and file operations, by their asynchronous ids. */
+  realWaits?: Map<number, { readonly hasRef?: () => boolean }>
   /** The real time since which it has held the clock. */
   since?: number
   isOvertaken?: true
@@ -35,6 +37,12 @@ export const CurrentWork: Context.Reference<Work | undefined> = Context.Referenc
   { defaultValue: () => undefined }
 )
 
+/** A timer that would not keep Node alive is only a limit, as that of `AbortSignal.timeout` is. */
+const waitsOnlyForClock = ({ inner, realWaits }: Wait): boolean =>
+  inner > 0 && [...(realWaits?.values() ?? [])].every((wait) => wait.hasRef?.() === false)
+
+export const defaultPatience = 3_000
+
 export class RealTime {
   private readonly patience: number
   /** How long each kind of work took the last time. The first time may include the start of a worker. */
@@ -52,7 +60,7 @@ export class RealTime {
   }
 
   holds(work: Wait, onOvertaken: () => void): boolean {
-    if (work.inner > 0 || work.isOvertaken) return false
+    if (waitsOnlyForClock(work) || work.isOvertaken) return false
     const name = work.name ?? work.words
     work.since ??= performance.now()
     if (performance.now() - work.since < (this.silent.has(name) ? this.margin : this.patience)) return true

@@ -16,6 +16,7 @@ import { judge } from "../sweep/judge.ts"
 import { drive, type Progress } from "./drive.ts"
 import type { Finding } from "./error.ts"
 import { harnessOf } from "./harness.ts"
+import { Flights, undisturbed } from "./http/flights.ts"
 import { watchCurrentFetch } from "./http/watch.ts"
 import { makeUnreliableModel } from "./modelFaults.ts"
 import { Process } from "./process.ts"
@@ -58,17 +59,14 @@ export const runTrial = async (
   const trial = new Trial(only, settings.hasAllFaults)
   const progress: Progress = { sent: 0, answered: [], isStopping: false }
   let current: Process | undefined
+  let ofTest: Flights | undefined
+  const tellOfSilence = (words: string) => trial.tell(`${words} was silent for longer than patience, so time moved on`)
   const isHeld = (): boolean => {
-    // a request that has just landed holds the clock for one more turn, in which its client passes the answer on
-    const waits = [...(current?.isDead === false ? current.working : []), ...trial.flights]
-    const holding = waits.filter((wait) =>
-      realTime.holds(wait, () => trial.tell(`${wait.words} was silent for longer than patience, so time moved on`))
-    )
-    for (const flight of trial.flights) {
-      if (flight.hasLanded()) realTime.ended(flight)
-      if (flight.hasLanded() || flight.isOvertaken) trial.flights.delete(flight)
-    }
-    return holding.length > 0
+    const working = current?.isDead === false ? [...current.working] : []
+    return [
+      ...working.map((work) => realTime.holds(work, () => tellOfSilence(work.words))),
+      ...[trial.flights, ofTest].map((flights) => flights?.holdsClock(realTime, tellOfSilence))
+    ].includes(true)
   }
   const world = new World({ strategy: inOrder, patience, maxTasks: 50_000, isHeld, signal })
   const scope = Scope.makeUnsafe()
@@ -76,7 +74,9 @@ export const runTrial = async (
 
   /** Runs a part of the test itself, which no fault strikes. */
   const outside = async (name: string, tag: Finding["_tag"], effect: Any): Promise<unknown> => {
-    const exit = await world.runToEnd(effect, context)
+    ofTest = new Flights()
+    const exit = await undisturbed.run(ofTest, () => world.runToEnd(effect, context))
+    ofTest = undefined
     if (typeof exit === "string") return trial.fail("Hung", `${name} ${hangs[exit]}`)
     return Exit.isSuccess(exit) ? exit.value : trial.fail(tag, `${name} failed`, exit.cause)
   }

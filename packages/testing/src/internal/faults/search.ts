@@ -8,7 +8,8 @@ import { Coverage } from "./coverage.ts"
 import type { FaultError } from "./error.ts"
 import { type Fault, faultsAt } from "./faults.ts"
 import { watchingRequests } from "./http/watch.ts"
-import { RealTime } from "./realTime.ts"
+import { defaultPatience, RealTime } from "./realTime.ts"
+import { watchingRealWaits } from "./realWaits.ts"
 import { reportOf } from "./report.ts"
 import { runTrial, type Subject } from "./runTrial.ts"
 import type { FaultOptions, FaultsSwept } from "./types.ts"
@@ -38,53 +39,54 @@ const sweptOf = (
   return { faults: runs.length, tried: runs.map(idsOf), summary }
 }
 
-export const search = Effect.fnUntraced(function* (
-  subject: Subject,
-  options: FaultOptions
-): Effect.fn.Return<FaultsSwept, FaultError> {
-  const { depth = 1, only, patience = 3_000, sample = 100, seed = 0 } = options
-  const settings = {
-    hasAllFaults: options.faults === "all",
-    seed,
-    patience,
-    realTime: new RealTime(patience),
-    context: (yield* Effect.context()) as never
-  }
-  const runs: Array<ReadonlyArray<Fault>> = []
-  const failures: Array<string> = []
-  const coverage = new Coverage()
-  let misses = 0
-  const caveats = (): ReadonlyArray<string> => [
-    ...failures,
-    ...(misses === 0 ? [] : [`${misses} further runs never came to their fault`]),
-    ...[...new Set(settings.realTime.silent.values())].map((words) => `${words} was silent for longer than patience`)
-  ]
-  const run = Effect.fnUntraced(function* (faults: ReadonlyArray<string>, expectedTools = 0) {
-    const trial = yield* Effect.promise((signal) => runTrial(subject, faults, settings, signal))
-    const missed = faults.find((id) => !idsOf(trial.struck).includes(id))
-    if (missed !== undefined && only !== undefined)
-      trial.fail("NotReached", `the run never came to "${missed}": copy the options from a report of this very test`)
-    // real timers may shift a few writes of the log, but an undisturbed run that loses tools shares state with an earlier one
-    if (trial.struck.length === 0 && trial.tools.length < expectedTools)
-      trial.fail("NotReached", "two undisturbed runs called different tools: make all their state in setup and start")
-    if (trial.finding !== undefined) return yield* Effect.flatMap(reportOf(trial, options), Effect.fail)
-    coverage.add(trial)
-    if (faults.length === 0)
-      for (const [words, why] of trial.failed) failures.push(`${words} failed without any fault: ${why}`)
-    if (missed !== undefined) misses++
-    else if (faults.length > 0) runs.push(trial.struck)
-    return { tools: trial.tools, next: trial.points.flatMap(faultsAt) }
-  })
+export const search = Effect.fnUntraced(
+  function* (subject: Subject, options: FaultOptions): Effect.fn.Return<FaultsSwept, FaultError> {
+    const { depth = 1, only, patience = defaultPatience, sample = 100, seed = 0 } = options
+    const settings = {
+      hasAllFaults: options.faults === "all",
+      seed,
+      patience,
+      realTime: new RealTime(patience),
+      context: (yield* Effect.context()) as never
+    }
+    const runs: Array<ReadonlyArray<Fault>> = []
+    const failures: Array<string> = []
+    const coverage = new Coverage()
+    let misses = 0
+    const caveats = (): ReadonlyArray<string> => [
+      ...failures,
+      ...(misses === 0 ? [] : [`${misses} further runs never came to their fault`]),
+      ...[...new Set(settings.realTime.silent.values())].map((words) => `${words} was silent for longer than patience`)
+    ]
+    const run = Effect.fnUntraced(function* (faults: ReadonlyArray<string>, expectedTools = 0) {
+      const trial = yield* Effect.promise((signal) => runTrial(subject, faults, settings, signal))
+      const missed = faults.find((id) => !idsOf(trial.struck).includes(id))
+      if (missed !== undefined && only !== undefined)
+        trial.fail("NotReached", `the run never came to "${missed}": copy the options from a report of this very test`)
+      // real timers may shift a few writes of the log, but an undisturbed run that loses tools shares state with an earlier one
+      if (trial.struck.length === 0 && trial.tools.length < expectedTools)
+        trial.fail("NotReached", "two undisturbed runs called different tools: make all their state in setup and start")
+      if (trial.finding !== undefined) return yield* Effect.flatMap(reportOf(trial, options), Effect.fail)
+      coverage.add(trial)
+      if (faults.length === 0)
+        for (const [words, why] of trial.failed) failures.push(`${words} failed without any fault: ${why}`)
+      if (missed !== undefined) misses++
+      else if (faults.length > 0) runs.push(trial.struck)
+      return { tools: trial.tools, next: trial.points.flatMap(faultsAt) }
+    })
 
-  const { next, tools } = yield* run(only ?? [])
-  if (only !== undefined) return sweptOf(runs, tools, coverage.gaps(options, 0), caveats())
-  const pairs: Array<Pair> = []
-  for (const first of next)
-    for (const second of (yield* run([first.id], tools.length)).next) pairs.push([first, second])
-  const remedies = remediesAmong(pairs)
-  const others = depth === 2 ? pairs.filter((pair) => !remedies.has(pair)) : []
-  const sampled = (yield* Random.withSeed(Random.shuffle(others), String(seed))).slice(0, sample)
-  for (const pair of [...remedies, ...sampled]) yield* run(idsOf(pair))
-  const pairsLeft = pairs.length - remedies.size - sampled.length
-  return sweptOf(runs, tools, coverage.gaps(options, pairsLeft), caveats())
-}, watchingRequests)
+    const { next, tools } = yield* run(only ?? [])
+    if (only !== undefined) return sweptOf(runs, tools, coverage.gaps(options, 0), caveats())
+    const pairs: Array<Pair> = []
+    for (const first of next)
+      for (const second of (yield* run([first.id], tools.length)).next) pairs.push([first, second])
+    const remedies = remediesAmong(pairs)
+    const others = depth === 2 ? pairs.filter((pair) => !remedies.has(pair)) : []
+    const sampled = (yield* Random.withSeed(Random.shuffle(others), String(seed))).slice(0, sample)
+    for (const pair of [...remedies, ...sampled]) yield* run(idsOf(pair))
+    const pairsLeft = pairs.length - remedies.size - sampled.length
+    return sweptOf(runs, tools, coverage.gaps(options, pairsLeft), caveats())
+  },
+  watchingRequests,
+  (sweep, _, { faults }) => (faults === "all" ? watchingRealWaits(sweep) : sweep)
+)

@@ -6,7 +6,8 @@ import * as Cause from "effect/Cause"
 import { inspect } from "node:util"
 import type { Finding } from "./error.ts"
 import { type Fault, faultsAt, outageLength, type Point } from "./faults.ts"
-import type { Flight, Work } from "./realTime.ts"
+import { Flights } from "./http/flights.ts"
+import type { Work } from "./realTime.ts"
 import { Storage, type Write } from "./storage.ts"
 
 /** The id of the swept session or chat. */
@@ -44,7 +45,7 @@ export const isTool = ({ isModel, isStep }: SiteCall): boolean => !isStep && !is
 export class Trial {
   readonly only: ReadonlyArray<string>
   readonly hasAllFaults: boolean
-  readonly flights: Set<Flight> = new Set()
+  readonly flights: Flights = new Flights()
   readonly storage: Storage = new Storage()
   readonly lines: Array<Line> = []
   readonly struck: Array<Fault> = []

@@ -113,17 +113,24 @@ export class World {
   async run(done: () => boolean): Promise<Hang | undefined> {
     const { clock, maxTasks = 200_000, onTurn, signal } = this.options
     const end = this.tasksRun + maxTasks
+    // a wait is one turn, however long it is held
+    let heldAfter: number | undefined
     for (;;) {
       this.drain(() => done() || this.tasksRun > end)
       if (done()) return undefined
       if (this.tasksRun > end) return "endless"
-      onTurn?.()
+      if (heldAfter !== this.tasksRun) onTurn?.()
       if (this.tasks.length > 0) continue
       await new Promise<void>((resume) => void turn(resume))
       if (signal?.aborted === true) return "stuck"
       if (this.tasks.length > 0 || done()) continue
       if (this.options.isHeld?.() === true) {
+        heldAfter = this.tasksRun
         await new Promise<void>((resume) => void setTimeout(resume, 1))
+        continue
+      }
+      if (heldAfter === this.tasksRun) {
+        heldAfter = undefined
         continue
       }
       if (clock !== "live" && this.advance()) {

@@ -13,6 +13,8 @@ import type * as Fiber from "effect/Fiber"
 import * as Random from "effect/Random"
 import * as References from "effect/References"
 import * as Scope from "effect/Scope"
+import { Flights, undisturbed } from "../faults/http/flights.ts"
+import type { RealTime } from "../faults/realTime.ts"
 import { seeded } from "../simulation/random.ts"
 import { Steps } from "../simulation/steps.ts"
 import { inOrder } from "../simulation/strategy.ts"
@@ -41,6 +43,7 @@ export interface Subject {
 export interface Settings {
   readonly clock: "virtual" | "live"
   readonly patience: number | undefined
+  readonly realTime: RealTime
   readonly seed: string | number
 }
 
@@ -66,13 +69,14 @@ const placeOf = (fiber: Fiber.Fiber<unknown, unknown>): Pick<Moment, "attempt" |
 }
 
 /** Runs the program once. Half steps are moments inside an operation: after it has run, but before the next one. */
-export const once = async (
+const runInWorld = async (
   subject: Subject,
   target: number,
   settings: Settings,
   outer: Context.Context<any>,
   signal: AbortSignal
 ): Promise<Run> => {
+  const flights = undisturbed.getStore()
   let began = 0
   let moment: Moment = { step: 0, where: "nowhere", time: 0 }
   let interrupt = () => {}
@@ -93,6 +97,7 @@ export const once = async (
   const world = new World({
     strategy: steps.strategy,
     onTurn: steps.onTurn,
+    isHeld: () => flights?.holdsClock(settings.realTime) === true,
     clock: settings.clock,
     ...(settings.patience === undefined ? {} : { patience: settings.patience }),
     signal
@@ -135,4 +140,10 @@ export const once = async (
   if (typeof closed === "string") return hung("teardown", closed)
   if (Exit.isSuccess(checked) && Exit.isFailure(closed)) return finish({ type: "teardown", exit: closed })
   return finish({ type: Exit.isFailure(checked) ? "invariant" : "held", exit: checked })
+}
+
+/** A virtual clock stands during each HTTP request of the run. */
+export const once: typeof runInWorld = (subject, target, settings, outer, signal) => {
+  const run = () => runInWorld(subject, target, settings, outer, signal)
+  return settings.clock === "live" ? run() : undisturbed.run(new Flights(), run)
 }

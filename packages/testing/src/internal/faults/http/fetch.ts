@@ -6,7 +6,15 @@ import * as Result from "effect/Result"
 import { answersWith503, reachesService } from "../faults.ts"
 import { connectionReset } from "../harness.ts"
 import { ambient, type Sender } from "../process.ts"
-import { announce, connectionRefused, holdClock, isCutOff, type Outgoing, unavailableBody } from "./traffic.ts"
+import {
+  announce,
+  connectionRefused,
+  holdClock,
+  isCutOff,
+  isOutsideSweep,
+  type Outgoing,
+  unavailableBody
+} from "./traffic.ts"
 
 type Fetch = typeof globalThis.fetch
 
@@ -23,7 +31,7 @@ const readArguments = (...[input, init]: Parameters<Fetch>): Outgoing | undefine
   }
 }
 
-const withClockHeld = async <A>(sender: Sender, wait: () => Promise<A>): Promise<A> => {
+const withClockHeld = async <A>(sender: Sender | undefined, wait: () => Promise<A>): Promise<A> => {
   const release = holdClock(sender)
   try {
     return await wait()
@@ -33,7 +41,7 @@ const withClockHeld = async <A>(sender: Sender, wait: () => Promise<A>): Promise
 }
 
 /** A body may still be decompressed after its last byte has arrived. */
-const holdClockWhileRead = (sender: Sender, response: Response): Response => {
+const holdClockWhileRead = (sender: Sender | undefined, response: Response): Response => {
   if (!(response instanceof Response)) return response
   for (const name of ["arrayBuffer", "blob", "bytes", "formData", "json", "text"]) {
     const read: unknown = Reflect.get(response, name)
@@ -70,7 +78,9 @@ const whileAlive = async (sender: Sender, exchange: () => Promise<Response>): Pr
 const intercept = (original: Fetch, self: unknown, args: Parameters<Fetch>): Promise<Response> => {
   const send = () => Reflect.apply(original, self, args)
   const sender = ambient.getStore()
-  if (sender === undefined || sender.isAnnounced) return send()
+  if (isOutsideSweep(sender) || sender?.isAnnounced) return send()
+  // only a socket holds the clock here, because a fake may hang on purpose
+  if (sender === undefined) return Promise.resolve(send()).then((response) => holdClockWhileRead(sender, response))
   const outgoing = Result.getOrUndefined(Result.try(() => readArguments(...args)))
   if (outgoing === undefined) return send()
   const sendAnnounced = () => ambient.run({ ...sender, isAnnounced: true }, send)

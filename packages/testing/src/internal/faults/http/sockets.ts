@@ -8,7 +8,15 @@ import type { Socket } from "node:net"
 import { answersWith503, type Fault, reachesService } from "../faults.ts"
 import { connectionReset } from "../harness.ts"
 import { ambient, type Sender } from "../process.ts"
-import { announce, connectionRefused, holdClock, isCutOff, type Outgoing, unavailableBody } from "./traffic.ts"
+import {
+  announce,
+  connectionRefused,
+  holdClock,
+  isCutOff,
+  isOutsideSweep,
+  type Outgoing,
+  unavailableBody
+} from "./traffic.ts"
 
 const unavailableAnswer = (method: string): string =>
   [
@@ -60,7 +68,7 @@ const nodeAnswers = new WeakMap<ClientRequest, IncomingMessage>()
 
 const onNodeRequest = ({ request }: { readonly request: ClientRequest }): void => {
   const sender = ambient.getStore()
-  if (sender === undefined || request.hasHeader("upgrade") || request.method === "CONNECT") return
+  if (isOutsideSweep(sender) || request.hasHeader("upgrade") || request.method === "CONNECT") return
   const { method, path } = request
   // an answer that nobody reads never closes
   const release = holdClock(sender, () => {
@@ -68,6 +76,7 @@ const onNodeRequest = ({ request }: { readonly request: ClientRequest }): void =
     return answer?.complete === true && !answer.readableDidRead
   })
   request.once("close", release)
+  if (sender === undefined) return
   const treatment = chooseTreatment(sender, { method, path, headers: Object.entries(request.getHeaders()) })
   if (treatment === "pass") return
   if (treatment === "refuse") request.destroy(connectionRefused())
@@ -90,16 +99,16 @@ interface UndiciMessage {
 
 const undiciRequests = new WeakMap<
   UndiciMessage["request"],
-  { readonly sender: Sender; readonly treatment: Treatment; readonly release: () => void }
+  { readonly sender: Sender | undefined; readonly treatment: Treatment; readonly release: () => void }
 >()
 
 const onUndiciRequest = ({ request }: UndiciMessage): void => {
   const sender = ambient.getStore()
   const { method, path, upgrade } = request
-  if (sender === undefined || typeof upgrade === "string" || method === "CONNECT") return
+  if (isOutsideSweep(sender) || typeof upgrade === "string" || method === "CONNECT") return
   const fields = typeof request.headers === "string" ? request.headers.split(/: |\r\n/) : request.headers
   const headers = Arr.chunksOf(fields, 2).map(([name, value]) => [name, value] as const)
-  const treatment = chooseTreatment(sender, { method, path, headers })
+  const treatment = sender === undefined ? "pass" : chooseTreatment(sender, { method, path, headers })
   undiciRequests.set(request, { sender, treatment, release: holdClock(sender) })
 }
 

@@ -7,9 +7,9 @@
  */
 import type { Fault } from "../faults.ts"
 import type { Sender } from "../process.ts"
-import type { Flight } from "../realTime.ts"
 import { requestPoint } from "../requests.ts"
 import { theModel } from "../trial.ts"
+import { undisturbed } from "./flights.ts"
 
 export interface Outgoing {
   readonly method: string
@@ -41,12 +41,11 @@ export const announce = ({ process, work }: Sender, { headers, method, path }: O
 }
 
 /** Stops the virtual clock until `hasLanded()`, or until the returned function is called. */
-export const holdClock = ({ process, work }: Sender, hasLanded: () => boolean = () => false): (() => void) => {
-  const words = work === undefined ? "a request outside any tool" : `a request of ${work.words}`
-  const { trial } = process
-  const flight: Flight = { words, name: `${words} #${trial.count(words)}`, inner: 0, hasLanded }
-  trial.flights.add(flight)
-  return () => {
-    flight.hasLanded = () => true
-  }
+export const holdClock = (sender: Sender | undefined, hasLanded: () => boolean = () => false): (() => void) => {
+  if (sender === undefined) return undisturbed.getStore()?.add("a request of the test", hasLanded) ?? (() => {})
+  const words = sender.work === undefined ? "a request outside any tool" : `a request of ${sender.work.words}`
+  return sender.process.trial.flights.add(words, hasLanded)
 }
+
+export const isOutsideSweep = (sender: Sender | undefined): boolean =>
+  sender === undefined && undisturbed.getStore() === undefined

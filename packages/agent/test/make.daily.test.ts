@@ -197,3 +197,15 @@ for (const options of [
       )
     })
   )
+
+it.effect("run and stream refuse a safeguard after the input, but not the index of a list", () =>
+  Effect.gen(function* () {
+    const { did, Pay } = makeOffice()
+    const Clerk = Agent.make("clerk", { tools: [Pay], languageModel: calling("pay", "Paid").layer })
+    const args = ["Pay", { authorize: () => "deny" }] as unknown as [string]
+    for (const run of [Effect.asVoid(Clerk.run(...args)), Stream.runDrain(Clerk.stream(...args))])
+      assert.include((yield* Effect.flip(run)).message, "authorize, so it would guard nothing")
+    assert.isEmpty(did)
+    assert.deepStrictEqual(yield* Effect.forEach(["Pay"], Clerk.run), ["Paid"])
+  })
+)

@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Contract, Fanout, Plan, Session, Tool } from "@toolscope/core"
-import { Cause, Effect, Logger } from "effect"
+import { Cause, Effect, Logger, Schema } from "effect"
 
 type Definition = { readonly contract: Contract.Contract; readonly handler: () => Effect.Effect<number> }
 type Entry = (pay: Definition, options: object) => Effect.Effect<unknown, unknown>
@@ -13,6 +13,7 @@ const entries: Record<string, Entry> = {
     Fanout.call(Tool.composite("steps", { tools: [Tool.make("pay", pay)], handler: () => call(pay), ...options })),
   "Plan.call": (pay, options) => Fanout.run(Plan.call(Tool.make("pay", pay), {}, options)),
   "Plan.effect": (pay, options) => Fanout.run(Plan.effect(pay.handler(), pay.contract, options)),
+  "Session.step": (pay, options) => Session.step("pay", pay.handler(), { success: Schema.Number, ...options }),
   "Fanout.call": (pay, options) => Fanout.call(Tool.make("pay", pay), {}, options),
   "Fanout.atomic": (pay, options) => Fanout.atomic(pay.handler(), options),
   "Session.make": (pay, options) => Effect.scoped(Effect.andThen(Session.make(options), call(pay))),
@@ -55,7 +56,15 @@ const harmless = {
   budgetCode: 7,
   approvedBy: "legal",
   authorization: "Bearer",
-  permissions: ["pay"]
+  permissions: ["pay"],
+  reviewer: "legal",
+  confirmation: "Paid, thank you",
+  approvals: [],
+  requiresApproval: 0,
+  approvalMode: "none",
+  costs: 12,
+  usageLimits: "100 a day",
+  maxCalls: Infinity
 }
 
 for (const entry of Object.keys(entries)) {
@@ -94,5 +103,11 @@ for (const [entry, name, value] of [
 it.effect("another library's spelling may stand beside ours", () =>
   Effect.map(runTwice("Tool.make", { needsApproval: deny, approval: () => false }), ({ payments }) =>
     assert.strictEqual(payments, 2)
+  )
+)
+
+it.effect("a reviewer beside an approval is meant as its approver", () =>
+  Effect.map(runTwice("Tool.make", { approval: "always", reviewer: "legal" }), ({ error }) =>
+    assert.include(error, "write approver")
   )
 )

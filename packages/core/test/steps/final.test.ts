@@ -1,7 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Contract, Fanout, Inbox, Log, Plan, Session, Tool } from "@toolscope/core"
-import { Effect, Fiber, Schema } from "effect"
+import { Contract, Fanout, Inbox, Log, Plan, Refusal, Session, Tool } from "@toolscope/core"
+import { Effect, Fiber, Logger, Schema } from "effect"
 import { TestClock } from "effect/testing"
+import { readFileSync } from "node:fs"
 
 class Declined extends Schema.TaggedError<Declined>()("Declined", {}) {}
 class Busy extends Schema.TaggedError<Busy>()("Busy", {}) {}
@@ -22,16 +23,17 @@ const makeShop = ({ asks = "" } = {}) => {
   const cards = {
     good: note("pay"),
     bad: Effect.fail(new Declined()),
+    refused: Effect.fail(new Refusal("declined")),
     busy: Effect.fail(new Busy()),
     slow: Effect.andThen(note("pay"), Effect.never)
   }
   const Pay = Tool.make("pay", {
-    parameters: Schema.Literals(["good", "bad", "busy", "slow"]),
+    parameters: Schema.Literals(["good", "bad", "refused", "busy", "slow"]),
     failure: Schema.Union([Declined, Busy]),
     approval: () => asks === "pay",
     timeout: "5 seconds",
     contract: Contract.make({ effect: "destructive", isAnswer: (error) => error instanceof Declined }),
-    handler: (card): Effect.Effect<void, Busy | Declined> => cards[card]
+    handler: (card): Effect.Effect<void, Busy | Declined | Refusal> => cards[card]
   })
   const Settle = Tool.composite("settle", {
     tools: [Pay],
@@ -68,6 +70,7 @@ const fails = Effect.fail("no mail")
 const sagas: Record<string, readonly [string, (shop: Shop) => Run]> = {
   "keeps the booking of a good card": ["room,pay", ({ book, pay }) => inOrder(book(), pay("good"))],
   "cancels the booking of a declined card": ["room,cancel room", ({ book, pay }) => inOrder(book(), pay("bad"))],
+  "cancels the booking after a Refusal": ["room,cancel room", ({ book, pay }) => inOrder(book(), pay("refused"))],
   "keeps the booking after an error that is no refusal": ["room", ({ book, pay }) => inOrder(book(), pay("busy"))],
   "keeps the booking after a timeout": ["room,pay", ({ book, pay }) => inOrder(book(), pay("slow"))],
   "keeps the booking if a sibling fails during it": [
@@ -235,3 +238,40 @@ for (const as of ["happened", "notHappened"] as const)
         assert.isEmpty((yield* Inbox.list(log)).items)
       })
   )
+
+// Never rewrite the golden file: users have such logs.
+for (const then of ["continues", "fails earlier"])
+  it.effect(`a log of 0.5.0 that ends during a final call keeps its booking, if the replay ${then}`, () =>
+    Effect.gen(function* () {
+      const [{ book, did, pay }, log] = [makeShop(), Log.memory()]
+      const ticks = readFileSync(new URL("golden/final-0.5.0.json", import.meta.url), "utf8")
+      const { append, flush } = yield* log.open("a")
+      for (const tick of JSON.parse(ticks) as Array<Schema.Json>) append(tick)
+      yield* flush
+      const saga = Fanout.atomic(inOrder(book(), then === "continues" ? pay("slow") : fails))
+      yield* inTime(Effect.flip(Session.run(saga, { id: "a", log })))
+      assert.isEmpty(did)
+      if (then === "fails earlier") return assert.strictEqual(yield* Session.status(log, "a"), "open")
+      const { items } = yield* Inbox.list(log)
+      assert.deepStrictEqual(
+        items.map(({ keeps, tool }) => [tool, keeps?.map((kept) => kept.tool)]),
+        [["pay", ["book"]]]
+      )
+    })
+  )
+
+it.effect("a stored Refusal needs no declaration, and logs no warning", () =>
+  Effect.gen(function* () {
+    const warnings: Array<unknown> = []
+    const Charge = Tool.make("charge", {
+      contract: Contract.irreversible,
+      handler: () => Effect.fail(new Refusal("declined"))
+    })
+    yield* Fanout.atomic(Fanout.call(Charge, {}, { final: true })).pipe(
+      Session.run({ id: "a", log: Log.memory() }),
+      Effect.flip,
+      Effect.provide(Logger.layer([Logger.make(({ message }) => warnings.push(message))]))
+    )
+    assert.isEmpty(warnings)
+  })
+)

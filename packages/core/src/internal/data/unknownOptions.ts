@@ -57,11 +57,28 @@ const findSafeguard = (key: string): Safeguard | undefined => {
   return safeguards.find(({ aliases, name }) => aliases.test(letters) || isTypo(letters, name.toLowerCase()))
 }
 
-/** `needsApproval: false` guards nothing, and neither does a header or a list of scopes under the name of a rule. */
-const wouldGuard = ({ name }: Safeguard, value: unknown): boolean => {
-  if (name === "authorize")
-    return [value].flat().some((one) => typeof one === "function" || one === "deny" || one === "ask")
-  return value !== false && value !== "never"
+const isOff = (value: unknown): boolean =>
+  !value || (typeof value === "string" && /^(never.*|none|no|off|false)$/i.test(value))
+
+const isProse = (value: unknown): boolean => typeof value === "string" && /\s/.test(value)
+
+/** `needsApproval: false` guards nothing. Neither does data that a spread has brought along, such as the cost of an order. */
+const wouldGuard = ({ name }: Safeguard, value: unknown, options: object): boolean => {
+  const values = [value].flat()
+  switch (name) {
+    case "authorize":
+      return values.some((one) => typeof one === "function" || one === "deny" || one === "ask")
+    case "approval":
+      return values.some((one) => !isOff(one) && !isProse(one))
+    case "approver":
+      return value === "reviewer" || value === true || (!isOff(value) && !isOff(Reflect.get(options, "approval")))
+    case "budget":
+      return value === 0 || (!isOff(value) && !isProse(value) && value !== Infinity)
+    case "cost":
+      return typeof value === "object" || typeof value === "function"
+    default:
+      return !isOff(value)
+  }
 }
 
 export interface LostSafeguard {
@@ -85,8 +102,8 @@ export const findLostSafeguard = (
     const meant = findSafeguard(key)
     const belongsHere = meant !== undefined && known.includes(meant.name)
     // a definition may serve two libraries, with the spelling of each
-    const isAlsoGiven = belongsHere && wouldGuard(meant, Reflect.get(options, meant.name) ?? false)
-    if (meant === undefined || isAlsoGiven || !wouldGuard(meant, value)) {
+    const isAlsoGiven = belongsHere && wouldGuard(meant, Reflect.get(options, meant.name) ?? false, options)
+    if (meant === undefined || isAlsoGiven || !wouldGuard(meant, value, options)) {
       warnOnce(`${unknown}, so it is ignored`)
       continue
     }

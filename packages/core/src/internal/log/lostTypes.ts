@@ -10,6 +10,7 @@ import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/codec.ts"
 import { fromPath, sanitizeWhole } from "../data/json.ts"
 import { warnOnce } from "../data/mistakes.ts"
+import { isRefusal } from "../data/refusal.ts"
 import type { AttemptEnd } from "../run/outcomeRules.ts"
 import { restoreError, saveError } from "./errors.ts"
 
@@ -79,7 +80,7 @@ const isBuiltIn = (error: unknown): boolean =>
 const lostInError = (tool: Tool.Any, error: unknown): string | undefined => {
   if (isCallError(error)) {
     if (error.reason._tag !== "Rejected" || isBuiltIn(error.reason.error)) return undefined
-    return lostIn(error.reason.error)
+    return lostIn(error.reason.error, (u) => u === error.cause && isRefusal(u) && classOf(u) === "Refusal")
   }
   if (isBuiltIn(error)) return undefined
   const lost = lostIn(error)

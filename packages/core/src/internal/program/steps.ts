@@ -5,6 +5,7 @@ import { type CallError, describe, isCallError } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
 import type { FanoutError } from "../../FanoutError.ts"
 import * as Tool from "../../Tool.ts"
+import { checkOptionNames } from "../data/unknownOptions.ts"
 import { execute } from "../engine/awaitResult.ts"
 import { programOf } from "../engine/identity.ts"
 import { callerOf, type LiveRun } from "../engine/liveRun.ts"
@@ -56,10 +57,12 @@ export const step = <A, E, R>(
   effect: Effect.Effect<A, E, R>,
   {
     failure,
-    success
+    success,
+    ...unknown
   }: { readonly success: Schema.ConstraintCodec<A, any>; readonly failure?: Schema.ConstraintCodec<E, any> }
 ): Effect.Effect<A, E, R> =>
   Effect.withFiber((fiber) => {
+    checkOptionNames("Session.step", unknown, [])
     if (callerOf(fiber)?.live.engine.storage === undefined && programOf(fiber) === undefined) return effect
     const tool = Tool.make(name, {
       success,

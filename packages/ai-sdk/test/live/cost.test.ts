@@ -18,9 +18,8 @@ it("a message reads a few rows, however long its chat and its answer are", async
   const seconds = (performance.now() - began) / 1_000
   const texts = sent.filter(({ params }) => String(params[3]).includes('"_tag":"Text"'))
   assert.isAtMost(texts.length, 2 + 13 * seconds)
-  assert.isAtMost(sent.length - texts.length, 42 + seconds)
-  // a page of events that has become full is read once, to be packed
-  assert.isAtMost(rowsOf(sent).length, 50 + 64)
+  assert.isAtMost(sent.length - texts.length, 50 + seconds)
+  assert.isAtMost(rowsOf(sent).length, 50)
 })
 
 it("an approval and its index read no earlier answer", async () => {

@@ -12,6 +12,8 @@ import {
   packedName,
   type Packer,
   PackKey,
+  type Peek,
+  PeekKey,
   postAllOf,
   readMany,
   readNamed,
@@ -84,6 +86,8 @@ const stampIn = (mail: ReadonlyArray<Log.Mail>, cursor: number): string | undefi
 export class EventLog {
   protected readonly log: Store
   private readonly cache = new Shelf<Stretch>(maxBytes)
+  /** The stamps of the events that this process has stored, so that packing need not read them back. */
+  private readonly stamps = new WeakMap<ChatEvent, string>()
 
   constructor(log: Store) {
     this.log = log
@@ -215,22 +219,37 @@ export class EventLog {
     return Effect.map(posted, (isFirst) => {
       if (!isFirst) return []
       const events = copies.map((draft, i) => ({ ...draft, cursor: cursor + i }))
+      for (const event of events) this.stamps.set(event, stamp)
       const before = cursor === 1 ? undefined : this.cache.get(chat)
       this.add(chat, before ?? empty(), { events, stamp })
       return events
     })
   }
 
+  private readPage(chat: string, page: number): Stored<ReadonlyArray<Log.Mail>> {
+    const { events } = this.cache.get(chat) ?? empty()
+    const at = page * pageSize + 1 - (events[0]?.cursor ?? Infinity)
+    const own = at < 0 ? [] : events.slice(at, at + pageSize).filter((event) => this.stamps.has(event))
+    if (own.length < pageSize) return this.log.mail(eventPageOf(chat, page))
+    return Effect.succeed(
+      own.map((event) => {
+        const { cursor, ...answer } = event
+        return { question: nameOf(chat, cursor)[1], askedAt: 0, reply: { answer, by: this.stamps.get(event)! } }
+      })
+    )
+  }
+
   /** Packs the full pages up to a cursor, back to one that is packed already. No other writer may be open. */
   pack(chat: string, cursor: number): Stored<void> {
     const { log } = this
-    const packer = (log as { readonly [PackKey]?: Packer })[PackKey]
+    const { [PackKey]: packer, [PeekKey]: peek } = log as { readonly [PackKey]?: Packer; readonly [PeekKey]?: Peek }
     // an application that wraps `mail` may change the entries, which a packed one would bypass
-    if (packer?.isAllowed() !== true || !readsMany(log)) return Effect.void
-    return Effect.gen(function* () {
+    if (packer?.isAllowed() !== true || peek === undefined || !readsMany(log)) return Effect.void
+    return Effect.gen({ self: this }, function* () {
       const last = pageAfter(cursor) - 1
       for (let page = last; page >= 0 && page > last - pagesAtOnce; page--) {
-        const entries = yield* log.mail(eventPageOf(chat, page))
+        if ((yield* peek([[eventPageOf(chat, page), packedName]])).length > 0) return
+        const entries = yield* this.readPage(chat, page)
         if (entries.length !== pageSize || entries.some(isPacked)) return
         yield* packer.pack(eventPageOf(chat, page), pack(entries))
       }

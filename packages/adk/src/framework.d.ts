@@ -25,7 +25,6 @@ declare module "@google/adk" {
   export class FunctionTool extends BaseTool {
     constructor(options: object)
   }
-  export class LongRunningFunctionTool extends FunctionTool {}
   export class InvocationContext {
     readonly invocationId: string
     readonly agent?: BaseAgent

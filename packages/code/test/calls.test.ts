@@ -8,6 +8,7 @@ import * as Schema from "effect/Schema"
 import { describe, expect, it } from "vitest"
 import { CodeMode } from "../src/index.ts"
 import { inThisThread, run, world } from "./world.ts"
+import { asServed } from "@toolscope/core/internal/shared/reports"
 
 describe("a call whose outcome is unknown", () => {
   const hanging = (contract: Contract.Contract) => {
@@ -137,6 +138,12 @@ describe("the list of calls", () => {
     const { error = "", outcomes } = await run(`await tools.put(); ${code}`)
     expect(outcomes).toEqual(["put Succeeded remain"])
     expect(error).not.toMatch(/Nothing ran/)
+  })
+
+  it("leaves out a read that only the hint of its server vouches for", async () => {
+    const Look = Tool.make("look", { contract: Contract.unknown, handler: () => Effect.void })
+    const tools = [asServed(Look, { server: "files", onlyReads: true, timeout: 0, asksIfPossible: false })]
+    expect((await run(`await tools.look()`, { tools })).outcomes).toEqual([])
   })
 
   it("stays short if a name or an error is long, and keeps the warning", async () => {

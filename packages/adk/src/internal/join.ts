@@ -6,7 +6,6 @@ import { Reply, type Request, Stop, type Turns } from "@toolscope/adapter"
 import { withoutClients } from "@toolscope/adapter/internal/shared/portable"
 import { beforeTool, type Response, responseOf, type ToolCall } from "./callbacks.ts"
 import { inputOf, isInvalid, parseInput } from "./input.ts"
-import { runTool } from "./runTool.ts"
 
 export const conversationOf = ({ appName, id, userId }: { appName: string; userId: string; id: string }): string =>
   JSON.stringify([appName, userId, id])
@@ -58,7 +57,7 @@ export const join = async (turns: Turns, given: ToolCall, turn: object): Promise
       if (signal.aborted) return new Reply("denied", { error: "stopped before it acted", outcome: "Cancelled" })
       let output: unknown
       try {
-        output = await runTool(tool, { args, toolContext: withSignal(context, signal) })
+        output = await tool.runAsync({ args, toolContext: withSignal(context, signal) })
       } catch (error) {
         if (!(error instanceof Error) || !isInvalid(call, error)) throw error
         const handled = await pluginManager.runOnToolErrorCallback({ ...call, error })

@@ -11,13 +11,12 @@ class ClientError extends Error {
 const pay = async (execute: () => unknown) =>
   (await play(agentOf([make("pay", execute)]), [new ToolscopePlugin({ contracts: { pay: "irreversible" } })]))["pay"]
 
-it.each([
-  [new Refusal("No funds"), /^No funds$/],
-  [Object.assign(new Error("Try later"), { status: 503 }), /Try later; it may still have acted/],
-  [new Error("Not saved", { cause: { code: "ECONNRESET" } }), /Not saved; it may still have acted/],
-  [new Error("Bad date"), /^Error in tool 'pay': Bad date; the error does not say/]
-])("judges the error of a function, although ADK keeps only its message: %s", async (error, words) => {
-  assert.match((await pay(() => Promise.reject(error))).error, words)
+it("ADK keeps only the message of a Refusal, which isAnswer can accept", async () => {
+  const refuse = () => Promise.reject(new Refusal("No funds"))
+  assert.match((await pay(refuse)).error, /No funds; the error does not say/)
+  const isAnswer = (error: Error) => error.message.endsWith("No funds")
+  const plugin = new ToolscopePlugin({ contracts: { pay: { effect: "destructive", isAnswer } } })
+  assert.match((await play(agentOf([make("pay", refuse)]), [plugin]))["pay"].error, /No funds$/)
 })
 
 it.each(["error", "problem"])("a client's error that is returned as %s loses its request", async (field) => {

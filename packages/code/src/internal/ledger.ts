@@ -6,7 +6,7 @@ import { ExactJson, type Format, Judgement, type Tool } from "@toolscope/core"
 import type { Call } from "../CodeError.ts"
 import type { Doubts, Permission } from "./legacy/doubts.ts"
 import type { Command } from "./protocol.ts"
-import { adviceAfter, calmSentence } from "@toolscope/core/internal/shared/reports"
+import { adviceAfter, calmSentence, servedBy } from "@toolscope/core/internal/shared/reports"
 import { capitalize } from "effect/String"
 
 type CallCommand = Extract<Command, { readonly op: "call" }>
@@ -69,6 +69,8 @@ export class Ledger {
   private readonly entries = new Map<number, Entry>()
   /** The calls that have effects, by the key of each effect. */
   private readonly byKey = new Map<string, Array<Entry>>()
+  /** The calls of tools that only read, by the word of a server that is not trusted. */
+  private readonly hintedReads = new Set<number>()
   private readonly doubts: Doubts | undefined
 
   constructor(doubts: Doubts | undefined) {
@@ -79,6 +81,7 @@ export class Ledger {
   begin(command: CallCommand, tool: Tool.Any, params: unknown): Permission {
     const entry = this.doubts === undefined || tool.contract.effect === "none" ? { command } : { command, params }
     this.entries.set(command.id, entry)
+    if (servedBy(tool)?.onlyReads === true) this.hintedReads.add(command.id)
     return this.doubts?.permit(entry, tool) ?? {}
   }
 
@@ -112,13 +115,15 @@ export class Ledger {
    * `hasFailed`, its model needs the values of the changes that remain, such as the id of a new ticket.
    */
   list(hasFailed: boolean): ReadonlyArray<Call> {
-    return [...this.entries.values()].flatMap(({ command: { line, params, tool }, end }): ReadonlyArray<Call> => {
+    return [...this.entries.values()].flatMap(({ command: { id, line, params, tool }, end }): ReadonlyArray<Call> => {
       if (end === undefined) return []
       const head = { ...(line > 0 ? { line } : {}), tool, params: cut(params, maxParams) }
       if ("refusal" in end) return [{ ...head, outcome: "Refused", message: cut(end.refusal, 2 * maxReason) }]
       const { changes, check, isRefused, stands } = Judgement.of(end.call)
       const message = messageOf(end, maxReason)
-      if (stands && changes === "none" && message === "") return []
+      // the list of a failed program must match its report, or `Judgement` drops it
+      const isRead = changes === "none" || (!hasFailed && this.hintedReads.has(id))
+      if (stands && isRead && message === "") return []
       return [
         {
           ...head,

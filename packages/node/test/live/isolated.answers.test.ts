@@ -28,6 +28,15 @@ describe.each(places)("an isolated function in a %s", (place) => {
     })
   )
 
+  it.live("fails with an ordinary error, unless its cause shows a loss", () =>
+    Effect.gen(function* () {
+      const save = (params: object) =>
+        callOf(call("saves", params, { module: fixture("clients.ts"), contract: Contract.irreversible }))
+      assert.isTrue((yield* save({})).effects[0]!.unexplained)
+      assert.isUndefined((yield* save({ code: "ECONNRESET" })).effects[0]!.unexplained)
+    })
+  )
+
   it.live("may throw a Refusal", () =>
     Effect.gen(function* () {
       const env = { NODE_OPTIONS: "--conditions=@toolscope/source" }

@@ -42,9 +42,12 @@ export const statesWrite = (contract: Contract.Contract): boolean =>
 export const isKnownWrite = ({ approval = "never", contract }: Tool.Any, isAsked: boolean): boolean =>
   contract.effect !== "none" && (isAsked || approval !== "never" || statesWrite(contract))
 
-/** Toolscope itself adds `McpServerGone`, for a request that it has not sent. */
+/** Toolscope itself adds these tags, for a call that it has not sent. */
+const unsentTags = ["McpServerGone", "IsolatedNotStarted"]
+
 const namesRefusals = ({ failure, isAnswer }: Contract.Acting): boolean =>
-  isAnswer !== undefined || (typeof failure === "object" && Object.keys(failure).some((tag) => tag !== "McpServerGone"))
+  isAnswer !== undefined ||
+  (typeof failure === "object" && Object.keys(failure).some((tag) => !unsentTags.includes(tag)))
 
 /** The client of an MCP server has read the words of these errors, and knows which of them only quote the call. */
 const isMcpAnswer = (error: unknown): boolean => ["McpToolError", "McpRequestError"].includes(text(error, "_tag") ?? "")

@@ -1,4 +1,4 @@
 export { stillActingIn } from "../data/mayStillAct.ts"
 export { reportsLoss, surroundsLossWords } from "../data/evidence.ts"
 export { adviceAfter, calmSentence } from "../data/advice.ts"
-export { asServed } from "../tool/served.ts"
+export { asServed, servedBy } from "../tool/served.ts"

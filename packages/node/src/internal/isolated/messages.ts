@@ -39,6 +39,8 @@ export interface RemoteError {
   readonly isRefusal?: true
   /** The error had a class of its own. */
   readonly hasClass?: true
+  /** It may be all that shows a lost answer. */
+  readonly cause?: RemoteError
   /** The JSON part of the thrown value. For an error: its own fields, besides `_tag`, `name` and `message`. */
   readonly json: Json
 }

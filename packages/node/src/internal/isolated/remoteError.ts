@@ -8,7 +8,7 @@ import { stringify } from "./strictJson.ts"
 import { redact } from "./tail.ts"
 
 /** Encodes anything that can be thrown. Never throws. */
-export const encode = (thrown: unknown): RemoteError => {
+export const encode = (thrown: unknown, causesLeft: number = 5): RemoteError => {
   const json = toJson(thrown)
   if (typeof thrown !== "object" || thrown === null) {
     return {
@@ -21,6 +21,7 @@ export const encode = (thrown: unknown): RemoteError => {
   const name = textOf(thrown, "name") ?? tag ?? "Error"
   const message = textOf(thrown, "message") ?? (thrown instanceof Error ? "" : describe(thrown))
   const stack = textOf(thrown, "stack")
+  const cause = read(thrown, "cause")
   return {
     name,
     message,
@@ -28,6 +29,7 @@ export const encode = (thrown: unknown): RemoteError => {
     // reads the brand by its name, because importing the core would slow the start of every process
     ...(read(thrown, "~@toolscope/core/Refusal") === "own" && { isRefusal: true }),
     ...(thrown instanceof Error && read(thrown, "constructor") !== Error && { hasClass: true }),
+    ...(cause !== undefined && causesLeft > 0 && { cause: encode(cause, causesLeft - 1) }),
     json: Array.isArray(thrown)
       ? (json ?? [])
       : { name, message, ...fieldsOf(thrown), ...(tag === undefined ? {} : { _tag: tag }) }
@@ -40,7 +42,8 @@ class IsolatedThrow extends Error {}
 /** Decodes an error with its fields, including `_tag`, and its original stack. Redacts the secrets. */
 export const decode = (remote: RemoteError, secrets: ReadonlyArray<string>): Error => {
   const { json, message, name, stack } = redacted(remote, secrets)
-  const error = remote.hasClass ? new IsolatedThrow(message) : new Error(message)
+  const options = remote.cause && { cause: decode(remote.cause, secrets) }
+  const error = remote.hasClass ? new IsolatedThrow(message, options) : new Error(message, options)
   Object.defineProperty(error, "stack", { value: stack ?? `${name}: ${message}`, configurable: true, writable: true })
   const fields = Predicate.isObject(json) ? json : { value: json }
   for (const [key, value] of Object.entries(fields)) {

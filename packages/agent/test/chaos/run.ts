@@ -7,6 +7,7 @@ import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { createInterface } from "node:readline"
 import { setTimeout as sleep } from "node:timers/promises"
+import { keepIfFailed } from "../../../durable/test/chaos/evidence.ts"
 import { logAt } from "./log.ts"
 import { type Sent, startService } from "./service.ts"
 
@@ -111,9 +112,23 @@ const judge = (
 }
 
 /** No change may be made twice without a yes. Only mails, which have no probe, and overtaken undos may stay open. */
-export const chaos = async ({ chats, host = "local", instances = 1, kills, log: place, restart, seed }: Options) => {
+export const chaos = async (options: Options) => {
+  let { seed } = options
   const random = () => (seed = (Math.imul(seed, 1_664_525) + 1_013_904_223) >>> 0) / 2 ** 32
   using service = await startService(random)
+  const run = { name: "chats", options, ledger: service }
+  return await keepIfFailed(
+    run,
+    () => play(options, service, random),
+    ({ violations }) => violations
+  )
+}
+
+const play = async (
+  { chats, host = "local", instances = 1, kills, log: place, restart }: Options,
+  service: Awaited<ReturnType<typeof startService>>,
+  random: () => number
+) => {
   const args = [place, service.url, String(chats), host]
   const workers: Array<ReturnType<typeof startWorker>> = []
   const kill = async (count: number) => {

@@ -13,8 +13,9 @@ import { fork, type ChildProcess } from "node:child_process"
 import { once } from "node:events"
 import { setTimeout } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
+import { keepIfFailed } from "../../../durable/test/chaos/evidence.ts"
 import { judge } from "../../../durable/test/chaos/judge.ts"
-import { startVendor } from "../../../durable/test/chaos/vendor.ts"
+import { startVendor, type Vendor } from "../../../durable/test/chaos/vendor.ts"
 import { startPostgres } from "../../../durable/test/postgres.ts"
 import { freePort, type Proxy, startProxy } from "./proxy.ts"
 import type { Answer, Order } from "./runner.ts"
@@ -89,8 +90,7 @@ interface Place {
   readonly orders: Set<string>
 }
 
-export const chaos = async ({ lease, onRound, rounds, seed }: Options): Promise<Result> => {
-  await using vendor = await startVendor()
+const play = async ({ lease, onRound, rounds, seed }: Options, vendor: Vendor): Promise<Result> => {
   await using server = await startPostgres()
   const database = server.newDatabase()
   const inDatabase = <A>(work: Effect.Effect<A, unknown, SqlClient>): Promise<A> =>
@@ -259,4 +259,14 @@ export const chaos = async ({ lease, onRound, rounds, seed }: Options): Promise<
     takeovers,
     problems
   }
+}
+
+export const chaos = async (options: Options): Promise<Result> => {
+  await using vendor = await startVendor()
+  const run = { name: "cluster", options, ledger: vendor.ledger }
+  return await keepIfFailed(
+    run,
+    () => play(options, vendor),
+    ({ problems }) => problems
+  )
 }

@@ -12,6 +12,7 @@ import { setTimeout } from "node:timers/promises"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { startPostgres } from "../postgres.ts"
+import { keepIfFailed } from "./evidence.ts"
 import { judge } from "./judge.ts"
 import { startVendor, type Vendor } from "./vendor.ts"
 
@@ -69,8 +70,7 @@ const live = (
     })
   })
 
-export const chaos = async ({ database, kills, seed }: Options): Promise<Result> => {
-  await using vendor = await startVendor()
+const play = async ({ database, kills, seed }: Options, vendor: Vendor): Promise<Result> => {
   await using server = database === "postgres" ? await startPostgres() : undefined
   const folder = mkdtempSync(join(tmpdir(), "toolscope-chaos-"))
   const total = { kills: 0, sessions: 0, failures: 0, effects: 0, unknown: 0 }
@@ -126,7 +126,8 @@ export const chaos = async ({ database, kills, seed }: Options): Promise<Result>
     while (total.kills < kills && problems.length === 0) await session(String(next++))
   }
   await Promise.all([worker(), worker()])
-  rmSync(folder, { recursive: true, force: true })
+  if (problems.length > 0 && server === undefined) console.error(`the SQLite logs are in ${folder}`)
+  else rmSync(folder, { recursive: true, force: true })
   return { ...total, problems }
 }
 
@@ -134,3 +135,13 @@ export const chaos = async ({ database, kills, seed }: Options): Promise<Result>
 const smallDisk = (file: string) => ({
   MAX_BYTES: String((existsSync(file) ? statSync(file).size : 40_000) + below(20_000))
 })
+
+export const chaos = async (options: Options): Promise<Result> => {
+  await using vendor = await startVendor()
+  const run = { name: options.database, options, ledger: vendor.ledger }
+  return await keepIfFailed(
+    run,
+    () => play(options, vendor),
+    ({ problems }) => problems
+  )
+}

@@ -26,6 +26,9 @@ import type * as SqlLog from "./SqlLog.ts"
  * The URL may lead to a pooler in transaction mode, and may name a schema: `?options=-c%20search_path%3Dchats`. TLS
  * follows `ssl`, `sslmode`, `sslrootcert`, `sslcert` and `sslkey`, or else `PGSSLMODE` and its siblings.
  *
+ * `PGUSER` and `PGPASSWORD` fill in what the URL leaves out. A URL without a host also reads `PGHOST`, `PGPORT` and
+ * `PGDATABASE`. For a socket, name its folder: `postgres://user@/database?host=/var/run/postgresql`.
+ *
  * For other settings than those in the URL, pass a `PgClient` of your own to `SqlLog.make`.
  *
  * Stricter values of `synchronous_commit`, such as `remote_apply`, stay. Under `repeatable read` or `serializable`, a

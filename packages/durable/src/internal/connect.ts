@@ -10,6 +10,7 @@ import * as Redacted from "effect/Redacted"
 import type * as Scope from "effect/Scope"
 import { readFileSync } from "node:fs"
 import nodeTls, { type ConnectionOptions } from "node:tls"
+import { completeUrl } from "./address.ts"
 import { toLogError } from "./failure.ts"
 import { type Check, type Tls, tlsOf } from "./tls.ts"
 
@@ -39,7 +40,7 @@ const loadDriver = async () => {
   try {
     return [await import("@effect/sql-pg/PgClient"), await import("@effect/sql-pg/PgConnection")] as const
   } catch (error) {
-    return toLogError(`for PostgreSQL, install @effect/sql-pg (${String(error)})`)
+    return toLogError(`for PostgreSQL, install @effect/sql-pg in the version of your effect (${String(error)})`)
   }
 }
 
@@ -129,8 +130,8 @@ export const reach = (address: string | Redacted.Redacted): Effect.Effect<Server
   Effect.gen(function* () {
     const loaded = yield* Effect.promise(loadDriver)
     if ("_tag" in loaded) return yield* loaded
-    const url = URL.parse(typeof address === "string" ? address : Redacted.value(address))
-    if (url === null)
+    const url = completeUrl(typeof address === "string" ? address : Redacted.value(address), process.env)
+    if (url === undefined)
       return yield* toLogError(
         "its URL is invalid: write postgres://user:password@host/database, and percent-encode the password"
       )

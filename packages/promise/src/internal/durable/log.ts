@@ -17,6 +17,9 @@ import type { Log } from "./logTypes.ts"
 /**
  * Opens the log in an SQLite file, and creates the file if it is missing. Without a file the log is in memory, and ends with the process.
  *
+ * A URL such as `postgres://user@host/database` opens the log in PostgreSQL, which needs `@effect/sql-pg`. `PGUSER` and `PGPASSWORD`
+ * fill in what the URL leaves out.
+ *
  * Several processes may use one file. Each session in it belongs to the process that ran it last. Protect the file: it holds parameters,
  * values and answers. The promise rejects with a `LogError` if the file cannot be used, as in a browser or an edge worker.
  *
@@ -49,8 +52,9 @@ export const openLog = async (file?: string): Promise<Log> => {
   const log: Log = { close, [Symbol.asyncDispose]: close }
   if (file === undefined) keepLog(log, Core.memory(), Session.run)
   else {
-    const { make } = await import("#sqlite")
-    const opened = await Effect.runPromise(Effect.result(Scope.provide(make(file), scope)))
+    const { openPostgres, openSqlite } = await import("#databases")
+    const open = /^postgres(ql)?:\/\//.test(file) ? openPostgres(file) : openSqlite(file)
+    const opened = await Effect.runPromise(Effect.result(Scope.provide(open, scope)))
     if (Result.isFailure(opened)) {
       await close()
       throw logError(opened.failure)

@@ -80,6 +80,8 @@ export const install = async (): Promise<{ readonly folder: string; readonly pac
     const cwd = join(folder, name)
     const installs = members.flatMap(({ readme }) => [...readme.installs])
     const dependencies = Object.fromEntries(installs.map(([each, version]) => [each, tarballs[each] ?? version]))
+    // the READMEs name the range that is accepted today
+    if ("effect" in overrides) dependencies.effect = "latest"
     const devDependencies = { "@types/json-schema": "latest", "@types/node": "24" }
     write(cwd, [["package.json", JSON.stringify({ dependencies, devDependencies, overrides })]])
     await succeed("npm", ["install", "--strict-peer-deps", ...quiet], cwd)

@@ -3,7 +3,7 @@
  */
 import { asJson, type importChat, promptOf } from "@toolscope/agent/internal/shared/chats"
 import { convertToModelMessages, isToolUIPart, type ToolSet, type UIMessage, validateUIMessages } from "ai"
-import { convertToLanguageModelPrompt } from "ai/internal"
+import { convertToLanguageModelPrompt } from "./aiInternals.ts"
 
 type Imported = Parameters<typeof importChat>[3][number]
 type Part = UIMessage["parts"][number]

@@ -39,6 +39,7 @@ import { enter } from "./runAttempt.ts"
 import { transactionFault } from "./transactions.ts"
 import { recallWrites, watchCalls } from "./watching.ts"
 import { orderingServer } from "./turn.ts"
+import { checkFiberInternals } from "../data/fiberInternals.ts"
 
 /** The engine of the enclosing handler or program, or a new one. */
 export const engineOf = (fiber: Fiber.Fiber<unknown, unknown>): Engine =>
@@ -100,6 +101,7 @@ const twoCopies =
 
 const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   const { caller, engine, fiber, placement, options } = request
+  checkFiberInternals(fiber)
   caller?.live.context.headStart?.giveUp("begins a fan-out")
   const prefix = placement !== undefined || caller === undefined || caller.call === "/" ? "" : caller.call
   const faults = new Faults()

@@ -47,7 +47,7 @@ import {
   withdrawAll,
   withdrawOpen
 } from "./recordEnd.ts"
-import { newTimeSlice } from "./replay/replayOrder.ts"
+import { newTimeSlice } from "../data/fiberInternals.ts"
 import { blockedWrite, blockWrites } from "./strays.ts"
 import {
   isWaiting,

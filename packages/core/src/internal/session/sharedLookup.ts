@@ -9,21 +9,14 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { Current } from "../../Attempt.ts"
 import type { FanoutError } from "../../FanoutError.ts"
+import { countObservers, findRoot } from "../data/fiberInternals.ts"
 import type { LiveRun } from "../engine/liveRun.ts"
 import { startsNothingIn } from "../engine/prepare.ts"
 
-/** Private fields of Effect. Without them, no fiber counts as shared. */
-interface Observed {
-  readonly _observers?: ReadonlyArray<unknown> | undefined
-  readonly _parent?: Observed | undefined
-}
-
-const rootOf = (fiber: Observed): Observed => (fiber._parent === undefined ? fiber : rootOf(fiber._parent))
-
-const observersOf = (fiber: object): number => rootOf(fiber)._observers?.length ?? 0
+const observersOf = (fiber: Fiber.Fiber<unknown, unknown>): number => countObservers(findRoot(fiber))
 
 /** One observer is the owner of the fiber, such as the cache. */
-const isShared = (fiber: object): boolean => observersOf(fiber) > 1
+const isShared = (fiber: Fiber.Fiber<unknown, unknown>): boolean => observersOf(fiber) > 1
 
 /** `result` waits for a child run. `again` runs its plan anew. */
 export const unlessShared = <E>(
@@ -41,7 +34,7 @@ export const unlessShared = <E>(
         // a race or a timeout inside a lookup hides who waits for it
         const mayBeShared =
           isShared(fiber) || (own.hasEnded && own.spec.tool.drives === "effect" && observersOf(fiber) > 0)
-        if (rootOf(fiber as object) === own.fiber || !mayBeShared) return Effect.fail(error)
+        if (findRoot(fiber) === own.fiber || !mayBeShared) return Effect.fail(error)
         const onlyReads = live.run.compiled.typical.every(({ contract }) => contract.effect === "none")
         // a handler that continues may itself be waiting for this fiber
         if (!onlyReads || !own.hasEnded || !isShared(fiber)) return Effect.interrupt

@@ -11,3 +11,4 @@ export const SweepRun: Context.Reference<object | undefined> = Context.Reference
   "@toolscope/core/internal/SweepRun",
   { defaultValue: () => undefined }
 )
+export { countOperations } from "../data/fiberInternals.ts"

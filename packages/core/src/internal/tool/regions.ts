@@ -3,12 +3,13 @@
  *
  * When an interrupted fiber leaves an uninterruptible region, Effect drops the value of the region. If the region is the whole handler, that value
  * is the answer of the call. Effect offers no way to read it, so we put one more step into the stack of the fiber, inside the region. The handler
- * is interrupted as before. If another version of Effect has another stack, nothing is added and only the value is lost; `test/silence.test.ts` then
+ * is interrupted as before. If another version of Effect has other frames, nothing is added and only the value is lost; `test/silence.test.ts` then
  * fails.
  */
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
+import { getStack } from "../data/fiberInternals.ts"
 
 /** A step that waits for the result of the steps above it. */
 interface Frame {
@@ -28,8 +29,7 @@ const isStep = (effect: object): boolean =>
 
 /** Calls `keep` with the value of the outermost uninterruptible region, if only finalizers follow it. Call this before the interruption. */
 export const keepValue = (fiber: Fiber.Fiber<unknown, unknown>, keep: (exit: Exit.Exit<unknown>) => void): void => {
-  const { _stack: stack } = fiber as { readonly _stack?: Array<unknown> }
-  if (stack === undefined) return
+  const stack = getStack(fiber)
   const frames = stack as ReadonlyArray<Frame>
   let region: number | undefined
   for (let i = frames.findLastIndex(({ onExit }) => onExit === isHandler) + 1; i < frames.length; i++) {

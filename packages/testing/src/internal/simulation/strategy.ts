@@ -1,6 +1,7 @@
 /**
  * A strategy decides which task runs next when several are ready, and if a fiber must yield before an operation.
  */
+import { countOperations } from "@toolscope/core/internal/shared/sweep"
 import type * as Fiber from "effect/Fiber"
 import type * as Random from "effect/Random"
 import { MixedScheduler } from "effect/Scheduler"
@@ -37,7 +38,7 @@ const firstOf = (tasks: ReadonlyArray<Task>, rank: (task: Task) => number): numb
 
 /** A fiber that has to yield before its first operation would never make progress. */
 const mayYield = (random: Random.Random, chance: number, fiber: Fiber.Fiber<unknown, unknown>): boolean =>
-  (fiber.currentOpCount > 1 && random.nextDoubleUnsafe() < chance) || standard.shouldYield(fiber)
+  (countOperations(fiber) > 1 && random.nextDoubleUnsafe() < chance) || standard.shouldYield(fiber)
 
 /** Picks any ready task with equal chances. `yields` is the chance that a fiber must wait before an operation. */
 export const anyOrder = (random: Random.Random, yields: number): Strategy => ({

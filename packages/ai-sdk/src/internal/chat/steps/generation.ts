@@ -14,7 +14,6 @@ import {
   type Result
 } from "@toolscope/agent/internal/shared/chats"
 import { generateId, type Instructions, type ModelMessage, type ToolSet } from "ai"
-import { createRestrictedTelemetryDispatcher } from "ai/internal"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import { isPromiseLike } from "effect/Predicate"
@@ -23,6 +22,7 @@ import { type ChatContext, chatOfEvent } from "../context.ts"
 import type { ChatsOptions } from "../types.ts"
 import { writerFor, writerOfEvent } from "../writer.ts"
 import { type Content, modelMessagesOf, outputsOf, type Part, type Step, stepOf, summaryOf } from "./results.ts"
+import { createRestrictedTelemetryDispatcher } from "../aiInternals.ts"
 
 type Telemetry = ReturnType<typeof createRestrictedTelemetryDispatcher<ToolSet, ChatContext, any>>
 type Name = keyof Telemetry & keyof ChatsOptions

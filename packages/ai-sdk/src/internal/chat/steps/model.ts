@@ -9,7 +9,6 @@ import {
   type ModelMessage,
   type SystemModelMessage
 } from "ai"
-import { createDefaultDownloadFunction, mergeObjects, resolveLanguageModel } from "ai/internal"
 import * as Fiber from "effect/Fiber"
 import { isNotUndefined } from "effect/Predicate"
 import * as Record from "effect/Record"
@@ -21,6 +20,7 @@ import { activeIn, inputForProvider, type Model, type Request, toolSetOf } from 
 import { ofRequests, refused } from "./options.ts"
 import { Relay } from "./relay.ts"
 import { Written } from "./written.ts"
+import { createDefaultDownloadFunction, mergeObjects, resolveLanguageModel } from "../aiInternals.ts"
 
 const instructionsIn = (system: Array<SystemModelMessage>): Instructions | undefined =>
   system.length > 1 || system[0]?.providerOptions !== undefined ? system : system[0]?.content

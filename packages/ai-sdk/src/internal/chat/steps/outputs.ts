@@ -4,9 +4,9 @@
  */
 import { resultJson } from "@toolscope/adapter/internal/shared/portable"
 import type { ModelOutput } from "@toolscope/promise"
-import { mapToolResultOutput } from "ai/internal"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
+import { mapToolResultOutput } from "../aiInternals.ts"
 
 type Output = Parameters<typeof mapToolResultOutput>[0]["output"]
 

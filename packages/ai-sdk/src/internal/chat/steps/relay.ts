@@ -14,13 +14,13 @@ import {
   toUIMessageChunk,
   type ToolSet
 } from "ai"
-import { createNullLanguageModelUsage, toResponseMessages, validateToolContext } from "ai/internal"
 import type { Follower } from "./follower.ts"
 import { quietly } from "./generation.ts"
 import { inputForAgent } from "./offer.ts"
 import type { Content, Facts, Part } from "./results.ts"
 import { transformed } from "./transforms.ts"
 import type { Written } from "./written.ts"
+import { createNullLanguageModelUsage, toResponseMessages, validateToolContext } from "../aiInternals.ts"
 
 type Source = Awaited<ReturnType<typeof experimental_streamLanguageModelCall<ToolSet>>>["stream"]
 type Of<Type extends string> = Extract<Part, { readonly type: Type }>

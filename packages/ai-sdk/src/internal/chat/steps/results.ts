@@ -10,14 +10,14 @@ import {
   type TextStreamPart,
   type ToolSet
 } from "ai"
+import * as Struct from "effect/Struct"
+import type { ChatContext } from "../context.ts"
 import {
   addLanguageModelUsage,
   asLanguageModelUsage,
   createNullLanguageModelUsage,
   DefaultStepResult
-} from "ai/internal"
-import * as Struct from "effect/Struct"
-import type { ChatContext } from "../context.ts"
+} from "../aiInternals.ts"
 
 export type Step = StepResult<ToolSet, ChatContext>
 export type Content = ContentPart<ToolSet>

@@ -21,6 +21,7 @@ import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import type { PastTurn, Turn } from "../../log/encode.ts"
+import { newTimeSlice } from "../../data/fiberInternals.ts"
 
 /** The services that `ReplayOrder` needs from its program. */
 export interface ReplayHost {
@@ -70,14 +71,6 @@ const isRequest = (place: string): boolean => /[#?]\d+$/.test(place)
  * Limits the wait for a busy branch, or one that polls for a result would hang, and never time out ("One at a time").
  */
 const maxYields = 1_000
-
-/**
- * Restarts the count of operations after which a fiber yields, as Effect does when it resumes a fiber ("Same
- * interleaving").
- */
-export const newTimeSlice = (fiber: Fiber.Fiber<unknown, unknown>): void => {
-  Object.assign(fiber, { currentOpCount: 0 })
-}
 
 interface Waiter {
   readonly deliver: () => void

@@ -5,6 +5,7 @@
  */
 import type { Duration, Json } from "@toolscope/core/Format"
 import { tool } from "./CodeMode.ts"
+import type { HiddenFields, Variance } from "@toolscope/core/internal/shared/plainTool"
 
 /**
  * The limits of one program. Past a limit the program fails, apart from `logs`.
@@ -86,8 +87,8 @@ export interface CodeResult {
  *
  * @since 0.2.0
  */
-export interface PromiseTool<out Name extends string = string, in I = never, out A = unknown> {
-  readonly "~@toolscope/core/Tool": { readonly input: (_: I) => void; readonly value: A }
+export interface PromiseTool<out Name extends string = string, in I = never, out A = unknown> extends HiddenFields {
+  readonly "~@toolscope/core/Tool": Variance<I, A>
   readonly name: Name
   readonly description: string
 }

@@ -36,6 +36,14 @@ export const checkIdentity = (where: string, name: string, said: unknown, schema
   if (wrong !== undefined) throw new TypeError(`${where}: contracts.${name}: ${wrong}`)
 }
 
+/** A framework would offer one of our own tools without its parameters, and never run it. */
+export const refuseOwnTool = (where: string, given: unknown): void => {
+  if (!("~@toolscope/core/Tool" in Object(given))) return
+  throw new TypeError(
+    `${where}: ${(given as Tool).name} is a tool of Toolscope, which this framework cannot run: make it with the framework's tool(), and put its contract into the option contracts`
+  )
+}
+
 /** The framework has checked the input, against any schema that it accepts. */
 export const anything: StandardSchema<any> = {
   "~standard": { version: 1, vendor: "toolscope", validate: (value) => ({ value }) }

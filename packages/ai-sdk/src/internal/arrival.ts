@@ -6,6 +6,7 @@ import {
   captureAsyncContext,
   caveatOf,
   withNotice,
+  withoutClients,
   wordingOf
 } from "@toolscope/adapter/internal/shared/portable"
 import {
@@ -32,6 +33,8 @@ export interface Requested {
   readonly inputSchema?: FlexibleSchema | undefined
   readonly options: ToolExecutionOptions<any>
   readonly execute: (input: any, options: ToolExecutionOptions<any>) => unknown
+  /** Set for a tool of `@toolscope/promise`, whose value only the report has. */
+  readonly isOwnTool?: boolean
   /** Gets the values that a streaming tool yields before its last one. */
   readonly onPreliminary?: (value: unknown) => void
 }
@@ -56,10 +59,12 @@ export class Arrival {
   readonly inContext: <A>(run: () => A) => A = captureAsyncContext()
   given: Result | undefined
   private readonly reading: Reading
+  private readonly isOwnTool: boolean
   private resolve!: (result: Result) => void
 
   constructor(requested: Requested, inside: Inside | undefined, reading: Reading) {
     this.reading = reading
+    this.isOwnTool = requested.isOwnTool ?? false
     this.id = requested.options.toolCallId
     this.tool = requested.tool
     this.input = requested.input
@@ -95,7 +100,8 @@ export class Arrival {
     if (judgement.stands) {
       const caveat = withNotice(caveatOf(report, judgement), notice)
       if (caveat !== undefined) this.reading.warn(this.id, caveat)
-      this.give({ _tag: "Value", value: Judgement.isProgram(report) ? report.value : this.attempts.output, report })
+      const output = this.isOwnTool ? withoutClients(report.value) : this.attempts.output
+      this.give({ _tag: "Value", value: Judgement.isProgram(report) ? report.value : output, report })
       return
     }
     if (report.error?._tag === "RepeatRefused") return this.refuse(report.error.message)

@@ -10,6 +10,7 @@ import {
 import type { ToolSet } from "ai"
 import { isObject } from "effect/Predicate"
 import { type Callable, notHonoured } from "./inProgram.ts"
+import { wrongOwnTools } from "./ownTools.ts"
 import { wrongToolApproval } from "./toolApproval.ts"
 import type { Options } from "./types.ts"
 
@@ -29,13 +30,13 @@ const ownOptions = {
 }
 
 export const check = (tools: ToolSet, options: Options<any>): void => {
-  if (!isObject(tools)) throw new TypeError("toolscope(): tools must be an object of tools by name")
   checkShared("toolscope()", options, {
     options: ownOptions,
     settings: { approvalExpires: expectDuration, streams: expectBoolean },
     tools: Object.keys(tools),
     together: () => [
       ...wrongToolApproval({ tools, toolApproval: options.toolApproval }),
+      ...wrongOwnTools(tools, options),
       ...wrongContracts(tools, options),
       ...(options.code ? wrongWithCode(tools, options) : [])
     ]

@@ -25,6 +25,7 @@ import {
   prepare,
   valueOf
 } from "./inProgram.ts"
+import { findOwnTool } from "./ownTools.ts"
 import type { Reading } from "./reading.ts"
 import type { Around } from "./scope.ts"
 import { isCovered } from "./toolApproval.ts"
@@ -55,7 +56,11 @@ export const runCodeOf = async (
   options: Options<any>,
   conversation: Conversation
 ): Promise<RunCode> => {
-  const inner = await Promise.all(tools.map(([name, definition]) => innerTool(name, definition, options, conversation)))
+  const inner = await Promise.all(
+    tools.map(
+      async ([name, definition]) => findOwnTool(definition) ?? innerTool(name, definition, options, conversation)
+    )
+  )
   const tool = options.code!(inner)
   if ((tool as Partial<Tool> | undefined)?.name !== runCodeName)
     throw new TypeError("toolscope(): code must return the tool run_code: pass codeTool of @toolscope/code/promise")

@@ -33,7 +33,7 @@ export const contractOf = (
 ): Contract | MadeOfTools => (said === undefined && isCaller ? calling : stated(said))
 
 /** The contract that a tool made of tools gets from the core. The type of a promise tool hides it. */
-export const derivedContract = (made: Tool): Contract => (made as Tool & { readonly contract: Contract }).contract
+export const derivedContract = (made: Tool): Contract => made.contract
 
 const key = Symbol("@toolscope/ai-sdk/context")
 

@@ -8,6 +8,7 @@ import type { ModelMessage } from "ai"
 import { approvalsIn } from "./approvals.ts"
 import type { Arrival } from "./arrival.ts"
 import { decoded, runCodeName } from "./code.ts"
+import { readParams } from "./ownTools.ts"
 import { type Asked, byToolApproval, type Rules } from "./toolApproval.ts"
 
 type Given = Rules & { readonly authorize?: Authorize<ModelMessage> | undefined }
@@ -33,8 +34,8 @@ export class Rulings {
     this.byKey = byKey
   }
 
-  private plannedOf({ input: params, toolName: tool }: Asked): CallToAuthorize["beside"][number] {
-    return { tool, params, contract: dataOf(this.contracts.get(tool)!) }
+  private plannedOf({ input, toolName: tool }: Asked): CallToAuthorize["beside"][number] {
+    return { tool, params: readParams(this.given.tools[tool], input), contract: dataOf(this.contracts.get(tool)!) }
   }
 
   private decide(call: CallToAuthorize, asked: Asked): Promise<Verdict> {
@@ -73,7 +74,8 @@ export class Rulings {
     const isSame = ({ asked: one }: { readonly asked: Asked }) =>
       one.toolCallId === toolCallId && one.toolName === call.tool && one.input === input
     const known = approval === undefined ? this.turns.get(messages)?.find(isSame)?.verdict : undefined
-    const verdict = known ?? (await this.decide(amended(call, { params: input, messages, approval }), asked))
+    const params = own === undefined ? input : readParams(this.given.tools[call.tool], input)
+    const verdict = known ?? (await this.decide(amended(call, { params, messages, approval }), asked))
     return approved !== undefined && asksOwner(verdict) ? "allow" : verdict
   }
 }

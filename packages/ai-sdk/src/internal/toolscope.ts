@@ -14,6 +14,7 @@ import {
 } from "@toolscope/adapter/internal/shared/portable"
 import { Excerpt, type Contract, type SessionOptions, type Tool } from "@toolscope/promise"
 import type { FlexibleSchema, ToolExecutionOptions, ToolSet } from "ai"
+import { isObject } from "effect/Predicate"
 import { approvalsIn } from "./approvals.ts"
 import { ApproveFirst } from "./approveFirst.ts"
 import { Arrival, type Requested } from "./arrival.ts"
@@ -24,18 +25,22 @@ import { check } from "./check.ts"
 import { jsonSchemaOf, runCodeName, runCodeOf } from "./code.ts"
 import { Digits } from "./exactIntegers.ts"
 import { Order } from "./order.ts"
+import { findOwnTool, withOwnExpiry, withoutSdkApproval, withStandIns } from "./ownTools.ts"
 import { Reading } from "./reading.ts"
 import { Rulings } from "./rulings.ts"
 import { makeAround } from "./scope.ts"
 import { streamed } from "./stream.ts"
 import { ClaimingTurns } from "./claimingTurns.ts"
-import type { Code, CodeTools, Options, Toolscope } from "./types.ts"
+import type { Code, CodeTools, MixedTools, Options, SdkTools, Toolscope } from "./types.ts"
 
 const ofSession = ["id", "budget", "limits", "loop", "retryRatio", "keep", "onEvent"] as const
 
 /**
  * Runs the tool calls of one conversation under plans. All calls that the model makes in one turn run as one fan-out. Call it once for each
  * conversation, and close it when the conversation ends, with `await using` or with `close()` in a `finally` block.
+ *
+ * A tool of `@toolscope/promise` goes under its own name, and brings its contract and settings. Its `approval` becomes the
+ * AI SDK's `needsApproval`. If it runs a model itself, give that model the tools of another `toolscope`.
  *
  * The promise rejects with a `TypeError` if an option is misspelt or wrong.
  *
@@ -78,10 +83,22 @@ export const toolscope: {
     tools: TOOLS,
     options: Options<TOOLS> & { readonly code: Code<Result> }
   ): Promise<Toolscope<CodeTools<TOOLS, Result>>>
-  // last, because `typeof toolscope` and the errors of the compiler use the last overload
   <TOOLS extends ToolSet>(tools: TOOLS, options?: Options<TOOLS>): Promise<Toolscope<TOOLS>>
-} = async (all: ToolSet, options: Options<any> = {}): Promise<Toolscope<any>> => {
-  check(all, options)
+  <TOOLS extends MixedTools, Result>(
+    tools: TOOLS,
+    options: Options<NoInfer<SdkTools<TOOLS>>> & { readonly code: Code<Result> }
+  ): Promise<Toolscope<CodeTools<SdkTools<TOOLS>, Result>>>
+  <TOOLS extends MixedTools>(
+    tools: TOOLS,
+    options?: Options<NoInfer<SdkTools<TOOLS>>>
+  ): Promise<Toolscope<SdkTools<TOOLS>>>
+  // repeated, because `typeof toolscope` and the errors of the compiler use the last overload
+  <TOOLS extends ToolSet>(tools: TOOLS, options?: Options<TOOLS>): Promise<Toolscope<TOOLS>>
+} = async (mixed: object, written: Options<any> = {}): Promise<Toolscope<any>> => {
+  if (!isObject(mixed)) throw new TypeError("toolscope(): tools must be an object of tools by name")
+  const all = withStandIns(mixed)
+  check(all, written)
+  const options = withOwnExpiry(all, written)
   const around = makeAround()
   const byKey = new Map<string, Arrival>()
   const reading = new Reading(options.resultLimits ?? {})
@@ -93,6 +110,12 @@ export const toolscope: {
   const contracts = new Map<string, Contract>()
   const bridged = new Map<string, Tool>()
   for (const [name, definition] of Object.entries(tools)) {
+    const own = findOwnTool(definition)
+    if (own !== undefined) {
+      bridged.set(name, withoutSdkApproval(own))
+      contracts.set(name, derivedContract(own))
+      continue
+    }
     const stated = contractOf(options.contracts?.[name], callerOf(definition) !== undefined)
     const contract =
       isExecutable(definition) && Boolean(Reflect.get(definition, "needsApproval")) ? asWrite(stated) : stated
@@ -244,6 +267,7 @@ const wrap = (
     arrive({
       ...requested,
       tool: name,
+      isOwnTool: findOwnTool(definition) !== undefined,
       inputSchema: definition.inputSchema,
       execute: definition.execute.bind(definition)
     })

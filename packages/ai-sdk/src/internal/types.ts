@@ -343,3 +343,24 @@ export interface Toolscope<TOOLS extends ToolSet> extends AsyncDisposable {
   /** Stops what runs, and waits until it has ended. Nothing starts afterwards. */
   readonly close: () => Promise<void>
 }
+
+/**
+ * Tools by name: those of the AI SDK, and those of `@toolscope/promise`.
+ *
+ * @since 0.5.0
+ */
+export type MixedTools = { readonly [name: string]: ToolSet[string] | PromiseTool }
+
+/**
+ * {@link MixedTools} as the AI SDK sees them.
+ *
+ * @since 0.5.0
+ */
+export type SdkTools<TOOLS extends MixedTools> = {
+  [K in keyof TOOLS]: Extract<
+    TOOLS[K] extends PromiseTool<string, infer I, infer A>
+      ? Tool<I, A> & { execute: NonNullable<Tool<I, A>["execute"]> }
+      : TOOLS[K],
+    ToolSet[string]
+  >
+}

@@ -6,6 +6,7 @@ import { type ToolCall, ToolMessage } from "@langchain/core/messages"
 import { GraphInterrupt, isGraphInterrupt, type LangGraphRunnableConfig as Config } from "@langchain/langgraph"
 import { ToolNode as Stock, type ToolNodeOptions } from "@langchain/langgraph/prebuilt"
 import { type Options, Turns } from "@toolscope/adapter"
+import { refuseOwnTool } from "@toolscope/adapter/internal/shared/portable"
 import { errorOf, join, type Joining } from "./join.ts"
 import { type Output, readMore } from "./messages.ts"
 import { checkConfig, checkVersion, limitBareAnswer, storedTaskOf } from "./private.ts"
@@ -72,6 +73,7 @@ export class ToolNode<T = any> extends Stock<T> {
 
   constructor(tools: Stock["tools"], options: NodeOptions = {}) {
     checkVersion()
+    for (const tool of tools) refuseOwnTool("new ToolNode()", tool)
     const needsReadMore = options.resultLimits !== undefined && !tools.includes(readMore)
     super(needsReadMore ? [...tools, readMore] : tools, options)
     const framework = { options: ["name", "tags", "handleToolErrors", "tasks"], tools: tools.map(({ name }) => name) }

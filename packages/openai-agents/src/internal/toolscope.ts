@@ -10,7 +10,7 @@ import {
   ToolTimeoutError
 } from "@openai/agents"
 import { exactInput, type Options as Shared, readingOn, Reply, type Request, Turns } from "@toolscope/adapter"
-import { HiddenFailure, warnOnce } from "@toolscope/adapter/internal/shared/portable"
+import { HiddenFailure, refuseOwnTool, warnOnce } from "@toolscope/adapter/internal/shared/portable"
 import { parseAdopted, ruleOfAdopted, ruleOfMade } from "./approvals.ts"
 import { isApproved, onceOf, runOf, withSignal } from "./details.ts"
 import { hasServerFailed, toolsOf } from "./mcp.ts"
@@ -160,6 +160,7 @@ export const toolscope = (options: Options = {}): Toolscope => {
 
   // We wrap `execute`, because `invoke` has already turned errors into values. The SDK's own timeout would abandon the call, so it becomes ours.
   const tool = (given: any): FunctionTool => {
+    refuseOwnTool("tool()", given)
     const { execute, needsApproval, outputSchema, timeoutMs } = given
     const name = given.name || execute.name
     // checks the options, and fills in their defaults
@@ -188,6 +189,7 @@ export const toolscope = (options: Options = {}): Toolscope => {
   }
 
   const adopt = (given: any): any => {
+    refuseOwnTool("adopt()", given)
     if (given?.type !== "function") return given
     if (joining.has(given.invoke))
       throw new TypeError(`adopt(): the tool ${given.name} already runs under Toolscope. Adopt each tool once`)

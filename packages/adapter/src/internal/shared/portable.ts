@@ -2,7 +2,7 @@
  * The parts on which the adapter of the AI SDK is built. Unlike the package's entry, they load on platforms without `node:async_hooks`.
  */
 export { warnOfThrow, warnOnce } from "@toolscope/promise/internal/shared/mistakes"
-export { asWrite, Attempts, careful, checkIdentity, contractOf, toTool } from "../bridge.ts"
+export { asWrite, Attempts, careful, checkIdentity, contractOf, refuseOwnTool, toTool } from "../bridge.ts"
 export { reportTo } from "../callbacks.ts"
 export { check, expectDuration, expectFunction, expecting } from "../check.ts"
 export { defined, openConversation, type Opened } from "../conversation.ts"

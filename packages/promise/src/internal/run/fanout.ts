@@ -54,8 +54,7 @@ export const withTools = (
 }
 
 /** Promise tools are tools of the core with other types. */
-export const coreTools = (tools: ReadonlyArray<Tool>): ReadonlyArray<CoreTool> =>
-  tools as never as ReadonlyArray<CoreTool>
+export const coreTools = (tools: ReadonlyArray<Tool>): ReadonlyArray<CoreTool> => tools
 
 export interface Prepared {
   readonly plan: Startable

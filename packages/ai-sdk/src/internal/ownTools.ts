@@ -1,0 +1,108 @@
+/**
+ * Offers a tool of `@toolscope/promise` to the AI SDK. The SDK gets a stand-in, which checks the input and asks for the
+ * approval. The turn runs the tool itself, with its contract, settings and guards.
+ */
+import { warnOfThrow } from "@toolscope/adapter/internal/shared/portable"
+import { requiresApproval } from "@toolscope/core/internal/shared/authorize"
+import { codecOf, copyOf } from "@toolscope/core/internal/shared/tools"
+import * as Core from "@toolscope/core/Tool"
+import type { Tool } from "@toolscope/promise"
+import { jsonSchema, type ToolSet } from "ai"
+import * as Result from "effect/Result"
+import type { Options } from "./types.ts"
+
+const behind = Symbol("@toolscope/ai-sdk/tool")
+
+/** The tool behind a stand-in. */
+export const findOwnTool = (definition: unknown): Tool | undefined =>
+  (definition as { readonly [behind]?: Tool } | undefined)?.[behind]
+
+/** The AI SDK asks the user of the chat, so the approval of a reviewer stays with the core, which calls `onQuestion`. */
+const isAskedBySdk = ({ approval = "never", approver }: Core.Any): boolean =>
+  approval !== "never" && approver === undefined
+
+/** The tool that a turn runs once the AI SDK has its approval. It keeps a rule, because that marks it as a write. */
+export const withoutSdkApproval = (tool: Tool): Tool =>
+  isAskedBySdk(tool) ? copyOf(tool, { approval: () => false }) : tool
+
+const decode = (tool: Core.Any, input: unknown): Result.Result<unknown, TypeError> =>
+  Result.mapError(
+    codecOf(tool.parameters).decodeExactly(input),
+    (issues) => new TypeError(issues.map(({ message, pointer }) => `${pointer || "/"}: ${message}`).join("; "))
+  )
+
+/** The parameters that the handler will get. A stand-in passes its input on unchanged, or its schema would transform it twice. */
+export const readParams = (definition: unknown, input: unknown): unknown => {
+  const tool = findOwnTool(definition)
+  return tool === undefined ? input : Result.getOrThrow(decode(tool, input))
+}
+
+const needsApproval = (tool: Core.Any, input: unknown): boolean => {
+  try {
+    return requiresApproval(tool.approval, { contract: tool.contract, params: Result.getOrThrow(decode(tool, input)) })
+  } catch (error) {
+    warnOfThrow(`the approval rule for "${tool.name}"`, "a person is asked", error)
+    return true
+  }
+}
+
+type SdkOutput = Awaited<ReturnType<NonNullable<ToolSet[string]["toModelOutput"]>>>
+
+const toSdkOutput = (output: Core.ModelOutput): SdkOutput => {
+  if (typeof output === "string") return { type: "text", value: output }
+  return {
+    type: "content",
+    value: output.map((part) => {
+      if (part.type === "text") return part
+      const { data, fileName, mediaType } = part
+      return {
+        type: "file",
+        mediaType,
+        data: data instanceof URL ? { type: "url", url: data } : { type: "data", data },
+        ...(fileName !== undefined && { filename: fileName })
+      }
+    })
+  }
+}
+
+const makeStandIn = (tool: Core.Any): object => {
+  const { description, toModelOutput } = tool
+  return {
+    [behind]: tool,
+    description,
+    inputSchema: jsonSchema(Core.parametersJsonSchema(tool) ?? { type: "object" }, {
+      validate: (value) => {
+        const decoded = decode(tool, value)
+        return Result.isSuccess(decoded) ? { success: true, value } : { success: false, error: decoded.failure }
+      }
+    }),
+    ...(isAskedBySdk(tool) && { needsApproval: (input: unknown) => needsApproval(tool, input) }),
+    ...(toModelOutput && {
+      toModelOutput: ({ output }: { readonly output: never }) => toSdkOutput(toModelOutput(output))
+    }),
+    // the turn runs the tool itself, so nothing calls this
+    execute: () => undefined
+  }
+}
+
+export const withStandIns = (tools: object): ToolSet =>
+  Object.fromEntries(Object.entries(tools).map(([name, tool]) => [name, Core.isTool(tool) ? makeStandIn(tool) : tool]))
+
+/** Copies the `approvalExpires` of our tools into the settings, from which the approvals of the AI SDK get their limit. */
+export const withOwnExpiry = (tools: ToolSet, options: Options<any>): Options<any> => {
+  const expiring = Object.entries(tools).flatMap(([name, definition]) => {
+    const tool: Core.Any | undefined = findOwnTool(definition)
+    return tool?.approvalExpires === undefined ? [] : [[name, { approvalExpires: tool.approvalExpires }]]
+  })
+  if (expiring.length === 0) return options
+  return { ...options, settings: { ...options.settings, ...Object.fromEntries(expiring) } }
+}
+
+export const wrongOwnTools = (tools: ToolSet, { contracts = {}, settings = {} }: Options<any>): ReadonlyArray<string> =>
+  Object.entries(tools).flatMap(([name, definition]) => {
+    const tool = findOwnTool(definition)
+    if (tool === undefined) return []
+    if (tool.name !== name) return [`tools.${name} is named ${tool.name}: use one name`]
+    const isRestated = Object.hasOwn(contracts, name) || Object.hasOwn(settings, name)
+    return isRestated ? [`${name} has its own contract and settings: remove it from contracts and settings`] : []
+  })

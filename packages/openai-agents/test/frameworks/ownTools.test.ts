@@ -1,0 +1,9 @@
+import { assert, it } from "@effect/vitest"
+import { contract, tool } from "@toolscope/promise"
+import { toolscope } from "../../src/index.ts"
+
+it("refuses a promise tool by name, because the framework would never run it", () => {
+  const pay = tool({ name: "pay", contract: contract.irreversible, execute: () => "paid" })
+  assert.throws(() => toolscope().adopt(pay as never), "pay is a tool of Toolscope")
+  assert.throws(() => toolscope().tool(pay as never), "pay is a tool of Toolscope")
+})

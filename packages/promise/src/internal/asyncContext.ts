@@ -20,10 +20,15 @@ export interface Around {
   readonly commit?: { readonly of: object; readonly services: Context.Context<never> }
 }
 
+interface Store {
+  readonly around: Around | undefined
+  readonly isProgram?: boolean
+}
+
 const { process } = globalThis as { readonly process?: Partial<NodeJS.Process> }
 const hooks = process?.getBuiltinModule?.("node:async_hooks")
 /** Absent on platforms that cannot store sessions either. */
-const storage: AsyncLocalStorage<{ around: Around | undefined }> | undefined = hooks && new hooks.AsyncLocalStorage()
+const storage: AsyncLocalStorage<Store> | undefined = hooks && new hooks.AsyncLocalStorage()
 
 /** A queue may run unrelated code in the context of a function that has ended, so only a running function counts. */
 export const current = (): Around | undefined => storage?.getStore()?.around
@@ -36,6 +41,25 @@ export const within = async <A>(around: Around, call: () => A | PromiseLike<A>):
     store.around = undefined
   }
 }
+
+/** Runs the program of a stored session, which may itself be inside a step or a tool of another. */
+export const asProgram = async <A>(call: () => A | PromiseLike<A>): Promise<A> => {
+  const outer = storage?.getStore()
+  const store = {
+    isProgram: true,
+    get around() {
+      return outer?.around
+    }
+  }
+  try {
+    return await (storage === undefined ? call() : storage.run(store, call))
+  } finally {
+    store.isProgram = false
+  }
+}
+
+/** Whether a replay runs the current code again: it belongs to a running program, outside its steps, tools and callbacks. */
+export const isInProgram = (): boolean => storage?.getStore()?.isProgram === true
 
 /** An atomic scope whose function has begun. */
 export interface Enclosing {

@@ -9,7 +9,7 @@ import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import { checkDuration, checkOptions, mustBe, wrong } from "../arguments.ts"
-import { current, CurrentSession, within } from "../asyncContext.ts"
+import { asProgram, current, CurrentSession, within } from "../asyncContext.ts"
 import { fromFunction, handled } from "../promises.ts"
 import { checkAtomic, checkOutsideComposite, scopeOf, servicesOfScope } from "../run/atomic.ts"
 import { checkFanout, checkTools, coreTools, knownOptions, pick, start } from "../run/fanout.ts"
@@ -36,6 +36,9 @@ const StepAnswer = Schema.Struct({ value: Schema.optionalKey(Schema.Json) })
  * The program runs again from the top each time, so it must ask for the same runs and steps in the same order. Put everything that may
  * differ into `step`. Inside a step, a tool, an undo, a probe or `onQuestion`, `run` and `step` reject with a
  * `TypeError`, because a replay would skip them.
+ *
+ * Only the `run` that the program receives is stored. A write through the imported `run` or an adapter belongs in a `step`.
+ * Outside one, it runs again on each replay, and Toolscope warns once for each tool.
  *
  * Toolscope recognises nested calls with `AsyncLocalStorage`. If a queue or a pool runs your callback in another task's
  * context, wrap it in `AsyncResource.bind`.
@@ -165,7 +168,7 @@ export const bodyOf = <A>(
     }
     // the box keeps an error of the program apart from those of the session
     const result = Effect.tryPromise({
-      try: async () => program(session),
+      try: () => asProgram(() => program(session)),
       catch: (error) => ({ _tag: "Thrown", error }) as const
     })
     return Effect.onExit(result, () =>

@@ -8,6 +8,7 @@ import { CurrentSession } from "../asyncContext.ts"
 import type { LogError } from "../durable/logError.ts"
 import { checkStored, coreLog, logError, sessionRunOf } from "../durable/logOf.ts"
 import type { StoredSession } from "../durable/logTypes.ts"
+import { warnIfUnstored } from "../durable/unstored.ts"
 import type { Plan } from "../plan/plan.ts"
 import { toolsIn } from "../plan/planTools.ts"
 import type { Tool } from "../tool/tool.ts"
@@ -54,7 +55,8 @@ export const run: {
     session === undefined
       ? Effect.scoped(Effect.flatten(started))
       : stored(started, session, options.tools ?? toolsIn(plan))
-  return Effect.runPromiseWith(servicesOfScope("run()") ?? Context.empty())(provideOwner(report, options))
+  const running = Effect.runPromiseWith(servicesOfScope("run()") ?? Context.empty())(provideOwner(report, options))
+  return session === undefined ? warnIfUnstored("run", running) : running
 }
 
 /** A suspension interrupts the program that waits for the report. Then the report is complete. */

@@ -27,6 +27,7 @@ import { iterable, outcomesOf } from "./outcomes.ts"
 import { SessionError } from "./sessionError.ts"
 import { checkLaunch, checkSession } from "./sessionOptions.ts"
 import type { ReplanOptions, Session, SessionOptions, SessionResumeOptions } from "./sessionTypes.ts"
+import { warnIfUnstored } from "../durable/unstored.ts"
 
 /** The core keeps at least this many reports, so that we find the one of a fan-out that has just ended. */
 const leastKept = 8
@@ -155,10 +156,16 @@ class State {
       epoch: core.epoch,
       usage: core.usage,
       fanout: (plan: unknown, given: ReplanOptions = {}): Promise<any> =>
-        this.launch("fanout()", plan, given, (prepared, settings) => core.fanout(prepared.plan, settings)),
+        warnIfUnstored(
+          "turn",
+          this.launch("fanout()", plan, given, (prepared, settings) => core.fanout(prepared.plan, settings))
+        ),
       replan: (plan: unknown, given: ReplanOptions = {}): Promise<any> =>
-        this.launch("replan()", plan, given, (prepared, settings) =>
-          core.replan(prepared.plan, given.reason === undefined ? settings : { ...settings, reason: given.reason })
+        warnIfUnstored(
+          "turn",
+          this.launch("replan()", plan, given, (prepared, settings) =>
+            core.replan(prepared.plan, given.reason === undefined ? settings : { ...settings, reason: given.reason })
+          )
         ),
       resume: (plan: unknown, json: unknown, given: SessionResumeOptions = {}): Promise<any> => {
         const start = (prepared: Prepared, settings: Core.FanoutOptions) =>

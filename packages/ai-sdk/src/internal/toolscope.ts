@@ -40,7 +40,8 @@ const ofSession = ["id", "budget", "limits", "loop", "retryRatio", "keep", "onEv
  * conversation, and close it when the conversation ends, with `await using` or with `close()` in a `finally` block.
  *
  * A tool of `@toolscope/promise` goes under its own name, and brings its contract and settings. Its `approval` becomes the
- * AI SDK's `needsApproval`. If it runs a model itself, give that model the tools of another `toolscope`.
+ * AI SDK's `needsApproval`, which a `toolApproval` for that tool replaces. If the tool runs a model itself,
+ * give that model the tools of another `toolscope`.
  *
  * The promise rejects with a `TypeError` if an option is misspelt or wrong.
  *

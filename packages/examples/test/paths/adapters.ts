@@ -37,10 +37,19 @@ const aiToolOf = ({ execute, toModelOutput }: Spec) =>
     ...(toModelOutput && { toModelOutput: ({ output }) => ({ type: "text", value: toModelOutput(output) }) })
   })
 
-const openAiSdk = async (setup: Setup) => {
+const adaptSdkTools = async (setup: Setup, signal: AbortSignal) => ({
+  ts: await toolscope<ToolSet>(byName(setup.tools, aiToolOf), { ...optionsOf(setup), signal }),
+  toolApproval: byName(setup.tools, ({ approval }) => (approval ? ("user-approval" as const) : undefined))
+})
+
+const adaptOwnTools: typeof adaptSdkTools = async (setup, signal) => {
+  const options = { ...optionsOf(setup), contracts: {}, settings: {}, signal }
+  return { ts: await toolscope<ToolSet>(byName(setup.tools, toolOf) as never, options), toolApproval: {} }
+}
+
+const openAiSdk = async (setup: Setup, adapt: typeof adaptSdkTools) => {
   const stop = new AbortController()
-  const ts = await toolscope<ToolSet>(byName(setup.tools, aiToolOf), { ...optionsOf(setup), signal: stop.signal })
-  const toolApproval = byName(setup.tools, ({ approval }) => (approval ? ("user-approval" as const) : undefined))
+  const { toolApproval, ts } = await adapt(setup, stop.signal)
   const messages: Array<ModelMessage> = []
   let read = ""
   let approvalId: string | undefined
@@ -89,14 +98,17 @@ const openAiSdk = async (setup: Setup) => {
   }
 }
 
-export const aiSdk: Path = {
-  open: openAiSdk,
+const throughAiSdk = (adapt: typeof adaptSdkTools): Path => ({
+  open: (setup) => openAiSdk(setup, adapt),
   usageOf: async (setup, calls) => {
-    await using conversation = await openAiSdk(setup)
+    await using conversation = await openAiSdk(setup, adapt)
     await conversation.turn(...calls)
     return conversation.usage()
   }
-}
+})
+
+export const aiSdk: Path = throughAiSdk(adaptSdkTools)
+export const ownInAiSdk: Path = throughAiSdk(adaptOwnTools)
 
 export const turns: Path = {
   open: async (setup) => {

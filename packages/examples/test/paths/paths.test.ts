@@ -2,7 +2,7 @@
  * Every rule on every path of a call.
  */
 import { assert, beforeEach, describe, it, vi } from "@effect/vitest"
-import { aiSdk, gateway, turns } from "./adapters.ts"
+import { aiSdk, gateway, ownInAiSdk, turns } from "./adapters.ts"
 import { background, chatOf, composite, direct, early, plan, program, type Route, subAgent } from "./chats.ts"
 import { defaults } from "./defaults.ts"
 import { limits } from "./limits.ts"
@@ -11,7 +11,10 @@ import { type Column, makeWorld, rules, runs } from "./rules.ts"
 
 const stored = (route: Route) => ({ path: chatOf(route, false), restarting: chatOf(route, true) })
 
-const columns: Record<Column | "early", { readonly path: Path; readonly restarting?: Path }> = {
+/** These paths share the cells of another column. */
+const sameAs: Record<string, Column> = { early: "direct", ownInAiSdk: "aiSdk" }
+
+const columns: Record<Column | "early" | "ownInAiSdk", { readonly path: Path; readonly restarting?: Path }> = {
   direct: stored(direct),
   early: stored(early),
   plan: stored(plan),
@@ -20,6 +23,7 @@ const columns: Record<Column | "early", { readonly path: Path; readonly restarti
   subAgent: stored(subAgent),
   background: stored(background),
   aiSdk: { path: aiSdk },
+  ownInAiSdk: { path: ownInAiSdk },
   turns: { path: turns },
   gateway: { path: gateway }
 }
@@ -39,7 +43,7 @@ beforeEach(() => {
 for (const { cells, check, name } of [...rules, ...defaults, ...limits])
   describe(name, () => {
     for (const [column, { path, restarting }] of Object.entries(columns)) {
-      const said = cells[column === "early" ? "direct" : (column as Column)]
+      const said = cells[sameAs[column] ?? (column as Column)]
       cell(column, said, () => check(path, makeWorld()))
       if (restarting !== undefined && said === runs)
         cell(`${column}, with restarts`, cells.restart, () => check(restarting, makeWorld()))

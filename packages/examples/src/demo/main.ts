@@ -1,6 +1,7 @@
 /**
- * The demo runs `toolscope run` with its own plan, tools and MCP server, and ends with the answer and an account of the calls. It accepts the flags
- * of `run` (`npm run demo -- --json`) and works from any folder.
+ * The demo runs `toolscope run` with its own plan, tools and MCP server, and prints the answer and an account of the calls. Then an agent
+ * loses the response to a payment. `--events` shows the calls while they run. The demo also accepts the flags of `run`
+ * (`npm run demo -- --json`), and works from any folder.
  */
 import type { Report } from "@toolscope/core"
 import { resolve } from "node:path"
@@ -23,7 +24,9 @@ const withPaths = (flags: ReadonlyArray<string>, from: string): ReadonlyArray<st
     return /^--(journal|trace|log|tools|mcp)$/.test(flags[i - 1] ?? "") ? resolve(from, flag) : flag
   })
 
-const flags = withPaths(process.argv.slice(2), process.cwd())
+const given = withPaths(process.argv.slice(2), process.cwd())
+const isChosen = given.some((flag) => ["--events", "--progress", "--quiet", "-q"].includes(flag))
+const flags = isChosen ? given.filter((flag) => flag !== "--events") : ["--quiet", ...given]
 process.chdir(root)
 let ending = ""
 const onReport = (report: Report.Json): undefined => {
@@ -31,4 +34,6 @@ const onReport = (report: Report.Json): undefined => {
   if (answer !== undefined) ending = `\n${answer}\n\n${accountOf(report)}\n`
 }
 const code = await main([...base, ...flags], { onReport, showValue: false })
-process.stdout.write(ending, () => process.exit(code))
+process.stdout.write(ending)
+const isSafe = ending === "" || (await (await import("./payment.ts")).showLostPayment()) === 1
+process.stdout.write("", () => process.exit(isSafe ? code : 1))

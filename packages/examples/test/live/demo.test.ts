@@ -46,7 +46,11 @@ const node = (script: string, flags: ReadonlyArray<string>, cwd = root): Promise
 describe("the demo", () => {
   let json: Ended
   beforeAll(async () => {
-    json = await node(demo, ["--json"])
+    json = await node(demo, ["--json", "--events"])
+  })
+
+  it("shows the events on request", () => {
+    assert.include(json.stderr, "/note started")
   })
 
   it("exits with 0, and every call ends as promised", () => {
@@ -113,7 +117,7 @@ describe("the demo", () => {
   it("prints how each call ended, then the answer with its source and an account, from any folder", async () => {
     const folder = mkdtempSync(join(tmpdir(), "toolscope-test-"))
     try {
-      const { code, stdout } = await node(demo, ["--journal", "journal.ndjson"], folder)
+      const { code, stderr, stdout } = await node(demo, ["--journal", "journal.ndjson"], folder)
       assert.strictEqual(code, 0)
       assert.include(stdout, "How do I retry an effect with an exponential schedule?")
       assert.include(stdout, "Working with the Schedule module")
@@ -123,7 +127,9 @@ describe("the demo", () => {
       assert.notInclude(stdout, "\nvalue\n")
       const answer = stdout.slice(stdout.indexOf("How do I retry"))
       assert.notInclude(answer, "/answer/guides")
-      assert.match(answer, /ask_forum, and waited[^]*\nnote_question made a change\.\nNothing is still running\.\n$/)
+      assert.match(answer, /ask_forum, and waited[^]*\nnote_question made a change\.\nNothing is still running\.\n\n/)
+      assert.match(answer, /may have paid\n.*calls pay again\n.*blocks the duplicate\n[^]*Payments at the bank: 1\./)
+      assert.notInclude(stderr, "/note started")
       for (const line of answer.split("\n")) assert.isAtMost(line.length, 100, line)
       for (const line of stdout.split("\n")) assert.notMatch(line, /\p{Cc}/u)
       assert.isAbove(readFileSync(join(folder, "journal.ndjson"), "utf8").split("\n").length, 20)

@@ -1,0 +1,61 @@
+/**
+ * The second half of the demo: a bank takes a payment and drops the connection, and a scripted model tries again.
+ */
+import { Agent, ScriptedModel } from "@toolscope/agent"
+import { CallError, Contract, Tool } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as Logger from "effect/Logger"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import { once } from "node:events"
+import { createServer } from "node:http"
+import type { AddressInfo } from "node:net"
+
+const say = (who: string, text: string): void => console.log(`  ${who.padEnd(9)}  ${text}`)
+
+const pay = [{ call: "pay", params: { order: "1042" } }]
+const model = ScriptedModel.layer([pay, pay, "The payment may have gone through. Please check your statement."])
+
+const print = (event: Agent.Event): void => {
+  if (event._tag === "Called") say("model", event.turn === 1 ? "calls pay for order 1042" : "calls pay again")
+  if (event._tag === "Ended" && event.end._tag === "Answered") say("model", event.end.text)
+  if (event._tag !== "Settled") return
+  const { effects, outcome } = event.call
+  if (effects.some(({ state }) => state === "unknown")) say("Toolscope", "tells the model that it may have paid")
+  if (
+    outcome._tag === "Failed" &&
+    CallError.isCallError(outcome.error) &&
+    outcome.error.reason._tag === "RepeatRefused"
+  )
+    say("Toolscope", "blocks the duplicate")
+}
+
+/** Returns how many payments the bank has counted. */
+export const showLostPayment = async (): Promise<number> => {
+  let payments = 0
+  const bank = createServer((_, response) => {
+    say("bank", `takes payment number ${++payments}, and the connection breaks before its response`)
+    response.destroy()
+  })
+  await once(bank.listen(0, "127.0.0.1"), "listening")
+  const url = `http://127.0.0.1:${(bank.address() as AddressInfo).port}`
+  const Pay = Tool.fromPromise("pay", {
+    parameters: Schema.Struct({ order: Schema.String }),
+    contract: Contract.make({ effect: "destructive", identity: ["order"], isAnswer: Contract.isPlainRefusal }),
+    execute: async ({ order }) => {
+      const response = await fetch(`${url}/pay/${order}`, { method: "POST" })
+      if (!response.ok) throw Object.assign(new Error(await response.text()), { status: response.status })
+    }
+  })
+
+  console.log("\nNow an agent pays an order over HTTP. Its model is a script that retries after an error.\n")
+  await Agent.stream({ prompt: "Pay order 1042", tools: [Pay] }).pipe(
+    Stream.runForEach((event) => Effect.sync(() => print(event))),
+    Effect.provide([model, Logger.layer([])]),
+    Effect.ensuring(Effect.sync(() => bank.close())),
+    Effect.runPromise
+  )
+  console.log(`\nPayments at the bank: ${payments}.`)
+  console.log("`npm run demo:doubt` goes on to the inbox. `npm run demo -- --events` shows the fan-out live.")
+  return payments
+}

@@ -1,5 +1,5 @@
 /**
- * Follows the walkthrough as a reader would: saves its files in an empty folder, and runs each of its commands in a process of its own.
+ * Follows the pages that build the travel agent as a reader would: saves their files in an empty folder, and runs each command in a process of its own.
  */
 import assert from "node:assert/strict"
 import { execFile } from "node:child_process"
@@ -8,7 +8,10 @@ import { join } from "node:path"
 import { promisify } from "node:util"
 import { root } from "./programs.ts"
 
-export const page = readFileSync(join(root, "docs/start/walkthrough.md"), "utf8")
+const read = (name: string): string => readFileSync(join(root, `docs/start/${name}.md`), "utf8")
+export const firstPages = read("first-agent") + read("effect")
+const walkthrough = read("walkthrough")
+export const page = firstPages + walkthrough
 
 export const wordsOf = (line: string) => [...line.matchAll(/"([^"]*)"|\S+/g)].map(([word, quoted]) => quoted ?? word)
 
@@ -26,12 +29,18 @@ export const save = (name: string, variables: Record<string, string> = {}) => {
   return { folder, node }
 }
 
-/** Each command prints what the page shows, and one refund is paid. */
-export const follow = async ({ folder, node }: ReturnType<typeof save>): Promise<void> => {
-  const commands = [...page.matchAll(/^\$ node (.*)\n((?:[^$`].*\n)*)/gm)]
-  assert.equal(commands.length, 5)
-  for (const [, line, output] of commands) assert.equal(await node(...wordsOf(line!)), output)
-  assert.deepEqual(Object.values(JSON.parse(readFileSync(join(folder, "refunds.json"), "utf8"))), [80])
+/** Each command prints what the text shows, and a fresh hotel gets one payment for each booking in `paid`. */
+export const follow = async ({ folder, node }: ReturnType<typeof save>, text: string = walkthrough, paid: ReadonlyArray<string> = ["B1"]): Promise<void> => {
+  const books = join(folder, "hotel.json")
+  rmSync(books, { force: true })
+  const commands = [...text.matchAll(/^\$ node (.*)\n((?:[^$`].*\n)*)/gm)]
+  assert.ok(commands.length >= 5)
+  for (const [, line, output] of commands) {
+    const printed = node(...wordsOf(line!))
+    if (line!.endsWith("--crash")) await assert.rejects(printed, { code: 1, stdout: output })
+    else assert.equal(await printed, output)
+  }
+  assert.deepEqual(Object.values(JSON.parse(readFileSync(books, "utf8")).payments), paid)
 }
 
 /** Follows the page with one of its files for a real model, whose server is at `url`. */
@@ -45,9 +54,9 @@ export const followWith = (server: "Anthropic" | "llama.cpp", url: string): Prom
 /** The answer of the page's model to the last message of a request, in any API: a text, or a call. */
 export const answerTo = (message: unknown): string | readonly [name: string, params: object] => {
   const last = JSON.stringify(message)
-  if (!/tool_call_id|tool_use_id/.test(last)) return ["look_up", { order: "1042", toolscope_policy: null }]
-  if (last.includes("teapot")) return ["refund", { order: "1042", euros: 80, toolscope_policy: null }]
-  return last.includes("Denied")
-    ? "I am sorry, I cannot refund this order."
-    : "I have refunded 80 euros for your teapot."
+  if (!/tool_call_id|tool_use_id/.test(last)) return ["search", { city: "Oslo", toolscope_policy: null }]
+  if (last.includes("Denied")) return "I could not confirm your trip."
+  if (last.includes("Plaza")) return ["book", { hotel: "Plaza", toolscope_policy: null }]
+  const booking = /booking\W+(B\d+)/.exec(last)?.[1]
+  return booking === undefined ? "Your room in the Plaza is booked and paid." : ["pay", { booking, euros: 80, toolscope_policy: null }]
 }

@@ -1,16 +1,16 @@
 /**
  * The walkthrough works as written, and with its file for Anthropic. `npm run outside llama` tries the one for llama.cpp.
  */
-import { assert, it } from "@effect/vitest"
+import { assert, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import { existsSync, writeFileSync } from "node:fs"
+import { existsSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { anthropic } from "../apis/anthropic.ts"
 import { serveApi } from "../apis/api.ts"
 import { root } from "../programs.ts"
-import { answerTo, follow, followWith, page, save, wordsOf } from "../walkthrough.ts"
+import { answerTo, firstPages, follow, followWith, page, save, wordsOf } from "../walkthrough.ts"
 
-it("the walkthrough's agent refunds once, after an approval in another process", { timeout: 300_000 }, async () => {
+it("the walkthrough's agent pays once, after an approval and a crash", { timeout: 300_000 }, async () => {
   const { folder, node } = save("walkthrough")
   const compilerOptions = {
     noEmit: true,
@@ -24,13 +24,14 @@ it("the walkthrough's agent refunds once, after an approval in another process",
   const config = { extends: join(root, "tsconfig.json"), compilerOptions, include: ["*.ts"] }
   writeFileSync(join(folder, "tsconfig.json"), JSON.stringify(config))
   await node(join(root, "node_modules/ts7/bin/tsc"), "-p", ".")
+  await follow({ folder, node }, firstPages, ["B1", "B2"])
   await follow({ folder, node })
 
   const printed: Array<string> = []
   for (const [, line] of page.matchAll(/^npx --no-install toolscope (.*)$/gm))
     printed.push(await node(join(root, "packages/cli/src/bin.ts"), ...wordsOf(line!)))
-  assert.match(printed[0]!, /ticket-2 +succeeded[\s\S]*ticket-1 +succeeded/)
-  assert.isTrue(existsSync(join(folder, "ticket-1.html")))
+  assert.match(printed[0]!, /trip-2 +succeeded[\s\S]*trip-1 +succeeded/)
+  assert.isTrue(existsSync(join(folder, "trip-1.html")))
 })
 
 it.live("and does the same with Anthropic's API, whose signed thinking crosses the processes", () =>
@@ -48,3 +49,11 @@ it.live("and does the same with Anthropic's API, whose signed thinking crosses t
     yield* Effect.promise(() => followWith("Anthropic", url))
   })
 )
+
+it("the walkthrough's sweep passes, and fails once the payment sends no key", async () => {
+  const { folder, node } = save("walkthrough-sweep")
+  assert.match(await node("--test", "trip.test.ts"), /pass 1\n/)
+  const tools = join(folder, "tools.ts")
+  writeFileSync(tools, readFileSync(tools, "utf8").replace("headers, body", "body"))
+  await expect(node("--test", "trip.test.ts")).rejects.toHaveProperty("stdout", expect.stringContaining("paid twice"))
+})

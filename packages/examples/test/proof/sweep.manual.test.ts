@@ -6,7 +6,6 @@ import { Sweep } from "@toolscope/testing"
 import * as Chats from "@toolscope/testing/chat"
 import * as Promises from "@toolscope/testing/promise"
 import * as Effect from "effect/Effect"
-import * as Exit from "effect/Exit"
 import { readFileSync } from "node:fs"
 import { useVirtualTime } from "../../../../scripts/vitest/virtualClock.ts"
 import { modelOf } from "../../src/chat/model.ts"
@@ -35,8 +34,7 @@ const load = async (definitions: string, started: string, size = "0"): Promise<(
   const imports = /^import .*\n/gm
   const code = `${[...new Set(definitions.match(imports))].filter((line) => !line.includes('"./')).join("")}
     export default () => {
-      const printed = [], console = { log: (line) => void printed.push(line) }, files = new Map()
-      const [existsSync, readFileSync, writeFileSync] = [files.has, files.get, files.set].map((f) => f.bind(files))
+      const printed = [], console = { log: (line) => void printed.push(line) }
       ${definitions.replace(imports, "").replaceAll(/^export /gm, "")}
       return { printed, started: ${started}, size: () => ${size} }
     }`
@@ -70,7 +68,7 @@ it.each([
     atMostOnce("refunded")
   ],
   [
-    "start/effect",
+    "guide/undo",
     "const soldOut",
     "const error",
     'Fanout.run(Plan.atomic(Plan.all([book("204"), soldOut])))',
@@ -102,18 +100,6 @@ it.each([
     { setup: await load(codeOf(page, mark, "const report"), started, size), start, invariant },
     quiet
   )
-})
-
-it("the walkthrough pays once, and never denies a refund that it has paid", async () => {
-  const page = "start/walkthrough"
-  const code =
-    codeOf(page, "const payBack") + codeOf(page, "ScriptedModel.") + codeOf(page, "const agent", "const main")
-  const setup = Effect.sync(await load(code, "{ program: agent, tools, layer: model }", "files.size"))
-  const invariant = (example: Example, exit: Exit.Exit<{ readonly text: string }>) => {
-    assert.isTrue(atMostOnce("[payments]")(example))
-    if (example.size() > 0 && Exit.isSuccess(exit)) assert.notInclude(exit.value.text, "cannot refund")
-  }
-  await Effect.runPromise(Sweep.everyFault({ setup, start, invariant, messages: ["My teapot arrived broken."] }, quiet))
 })
 
 it("the chat app pays once, and never denies a payment that it has made", async () => {

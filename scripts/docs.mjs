@@ -1,4 +1,4 @@
-// `npm run docs` generates the API reference from the docstrings into .cache/api, with the flags of the command from its `--help`, and the
+// `npm run docs` builds one site from the manual and the docstrings in .cache/api, with the flags of the command from its `--help`, and the
 // tables of the laws and the hostile tools from their definitions. Exits with 1 if the sources do not compile or a link is broken.
 import { Laws, Zoo } from "@toolscope/testing"
 import { execFileSync } from "node:child_process"
@@ -6,6 +6,7 @@ import { existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from "no
 import { dirname, resolve } from "node:path"
 import { Application, Comment, CommentTag, Converter, ReflectionKind, TSConfigReader } from "typedoc"
 import "./check-node.mjs"
+import { contents, namePages, pages, putManualFirst } from "./docs.manual.mjs"
 import { purposes } from "./docs.purposes.mjs"
 
 const out = ".cache/api"
@@ -72,8 +73,12 @@ const app = await Application.bootstrap(
     name: "Toolscope",
     entryPoints: [...entries.keys()],
     tsconfig: `${scratch}/tsconfig.json`,
-    projectDocuments: [`${scratch}/flags.md`],
-    readme: "none",
+    projectDocuments: [...pages.map(({ file }) => file), `${scratch}/flags.md`],
+    readme: contents,
+    searchInDocuments: true,
+    searchInComments: true,
+    searchGroupBoosts: { Documents: 3 },
+    headings: { readme: false, document: false },
     excludeInternal: true,
     excludeExternals: true,
     excludePrivate: true,
@@ -90,6 +95,8 @@ const app = await Application.bootstrap(
   },
   [new TSConfigReader()]
 )
+
+namePages(app)
 
 /** Files the children of a package, or of one of its modules, under their purposes. */
 const categorise = (parent, groups) => {
@@ -140,6 +147,7 @@ const arrange = ({ categories = [] }, groups) => {
 const project = await app.convert()
 if (project === undefined) process.exit(1)
 forPurposes(project, arrange)
+putManualFirst(project)
 // TypeDoc would describe a re-export with the comment above its `export`, which may be the header of the file
 for (const reference of project.getReflectionsByKind(ReflectionKind.Reference)) {
   const target = reference.getTargetReflectionDeep()

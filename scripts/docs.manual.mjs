@@ -1,0 +1,46 @@
+// Adds the manual to TypeDoc's site. docs/README.md decides the sections, and the order of their pages.
+import { globSync, readFileSync } from "node:fs"
+import { join } from "node:path"
+import { Converter } from "typedoc"
+
+export const contents = "docs/README.md"
+
+/** @type {(file: string) => string} */
+const titleOf = (file) => /^# (.*)/.exec(readFileSync(file, "utf8"))[1].replaceAll("`", "")
+
+/** @type {ReadonlyArray<{ file: string, section: string, title: string }>} */
+export const pages = readFileSync(contents, "utf8")
+  .split(/^## /m)
+  .flatMap((text) =>
+    [...text.matchAll(/\]\(([^)#]+\.md)\)/g)].map(([, path]) => {
+      const file = join("docs", path)
+      return { file, section: text.split("\n")[0], title: titleOf(file) }
+    })
+  )
+
+const listed = new Set([join(contents), ...pages.map(({ file }) => file)])
+const unlisted = globSync("docs/**/*.md").filter((file) => !listed.has(file))
+if (unlisted.length > 0) throw new Error(`Add a link to ${unlisted.join(", ")} to ${contents}`)
+
+/** Names each page by its heading, and files it under its section. @param {import("typedoc").Application} app */
+export const namePages = (app) => {
+  app.converter.on(Converter.EVENT_CREATE_DOCUMENT, (_, document) => {
+    const path = document.project.files.getReflectionPath(document)
+    const page = pages.find(({ file }) => join(path).endsWith(file))
+    if (page === undefined) return
+    document.name = page.title
+    document.frontmatter.category = page.section
+  })
+}
+
+/** Puts the manual before the packages, in reading order. @param {import("typedoc").ProjectReflection} project */
+export const putManualFirst = (project) => {
+  const sections = [...Map.groupBy(pages, ({ section }) => section)].map(([section, listed]) => {
+    const category = project.categories.find(({ title }) => title === section)
+    category.children = listed.map(({ title }) => category.children.find(({ name }) => name === title))
+    return category
+  })
+  const packages = project.categories.filter((category) => !sections.includes(category))
+  for (const category of packages) category.title = `API: ${category.title}`
+  project.categories = [...sections, ...packages]
+}

@@ -1,6 +1,6 @@
 // Adds the manual to TypeDoc's site. docs/README.md decides the sections, and the order of their pages.
-import { globSync, readFileSync } from "node:fs"
-import { join } from "node:path"
+import { globSync, readFileSync, statSync } from "node:fs"
+import { join, relative } from "node:path"
 import { Converter } from "typedoc"
 
 export const contents = "docs/README.md"
@@ -22,6 +22,14 @@ const listed = new Set([join(contents), ...pages.map(({ file }) => file)])
 const unlisted = globSync("docs/**/*.md").filter((file) => !listed.has(file))
 if (unlisted.length > 0) throw new Error(`Add a link to ${unlisted.join(", ")} to ${contents}`)
 
+/** TypeDoc copies linked files into the site, but no folders. Those links lead from .cache/api/documents into the clone. */
+const withFolderInClone = (part, files) => {
+  const path = part.kind === "relative-link" ? files.resolvePath(part.target) : undefined
+  return path !== undefined && statSync(path).isDirectory()
+    ? { kind: "text", text: `../../../${relative(".", path)}/` }
+    : part
+}
+
 /** Names each page by its heading, and files it under its section. @param {import("typedoc").Application} app */
 export const namePages = (app) => {
   app.converter.on(Converter.EVENT_CREATE_DOCUMENT, (_, document) => {
@@ -30,6 +38,9 @@ export const namePages = (app) => {
     if (page === undefined) return
     document.name = page.title
     document.frontmatter.category = page.section
+    // otherwise dozens of options with the same name bury the guide
+    document.relevanceBoost = ["Learn", "Guides"].includes(page.section) ? 12 : 5
+    document.content = document.content.map((part) => withFolderInClone(part, document.project.files))
   })
 }
 

@@ -12,6 +12,7 @@ import { purposes } from "./docs.purposes.mjs"
 const out = ".cache/api"
 const scratch = ".cache/api-input"
 mkdirSync(scratch, { recursive: true })
+writeFileSync(`${scratch}/manual.css`, "pre { white-space: pre; overflow-x: auto } img { max-width: 100% }")
 
 /** The help of a command, followed by that of its subcommands. */
 const helpOf = (...command) => {
@@ -77,7 +78,7 @@ const app = await Application.bootstrap(
     readme: contents,
     searchInDocuments: true,
     searchInComments: true,
-    searchGroupBoosts: { Documents: 3 },
+    customCss: `${scratch}/manual.css`,
     headings: { readme: false, document: false },
     excludeInternal: true,
     excludeExternals: true,
@@ -90,7 +91,8 @@ const app = await Application.bootstrap(
     sortEntryPoints: false,
     useFirstParagraphOfCommentAsSummary: true,
     sort: ["source-order"],
-    validation: { notExported: false, invalidLink: true },
+    // TypeDoc would refuse links to folders. links.test.ts checks the paths of the manual
+    validation: { notExported: false, invalidPath: false, invalidLink: true },
     treatValidationWarningsAsErrors: true
   },
   [new TSConfigReader()]

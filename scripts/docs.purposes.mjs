@@ -4,7 +4,7 @@ export const purposes = {
   "": {
     "Run plans": "@toolscope/core @toolscope/promise @toolscope/effect3",
     "Connect models":
-      "@toolscope/agent @toolscope/code @toolscope/code/promise @toolscope/ai-sdk @toolscope/langgraph @toolscope/openai-agents @toolscope/adk @toolscope/adapter",
+      "@toolscope/agent @toolscope/code @toolscope/code/promise @toolscope/ai-sdk @toolscope/ai-sdk/chat @toolscope/langgraph @toolscope/openai-agents @toolscope/adk @toolscope/adapter",
     "Connect tools": "@toolscope/mcp @toolscope/node",
     "Survive restarts": "@toolscope/durable @toolscope/cluster",
     "Observe and test":

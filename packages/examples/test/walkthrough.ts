@@ -30,7 +30,11 @@ export const save = (name: string, variables: Record<string, string> = {}) => {
 }
 
 /** Each command prints what the text shows, and a fresh hotel gets one payment for each booking in `paid`. */
-export const follow = async ({ folder, node }: ReturnType<typeof save>, text: string = walkthrough, paid: ReadonlyArray<string> = ["B1"]): Promise<void> => {
+export const follow = async (
+  { folder, node }: ReturnType<typeof save>,
+  text: string = walkthrough,
+  paid: ReadonlyArray<string> = ["B1"]
+): Promise<void> => {
   const books = join(folder, "hotel.json")
   rmSync(books, { force: true })
   const commands = [...text.matchAll(/^\$ node (.*)\n((?:[^$`].*\n)*)/gm)]
@@ -58,5 +62,7 @@ export const answerTo = (message: unknown): string | readonly [name: string, par
   if (last.includes("Denied")) return "I could not confirm your trip."
   if (last.includes("Plaza")) return ["book", { hotel: "Plaza", toolscope_policy: null }]
   const booking = /booking\W+(B\d+)/.exec(last)?.[1]
-  return booking === undefined ? "Your room in the Plaza is booked and paid." : ["pay", { booking, euros: 80, toolscope_policy: null }]
+  return booking === undefined
+    ? "Your room in the Plaza is booked and paid."
+    : ["pay", { booking, euros: 80, toolscope_policy: null }]
 }

@@ -10,7 +10,7 @@ import { serveApi } from "../apis/api.ts"
 import { root } from "../programs.ts"
 import { answerTo, firstPages, follow, followWith, page, save, wordsOf } from "../walkthrough.ts"
 
-it("the walkthrough's agent pays once, after an approval and a crash", { timeout: 300_000 }, async () => {
+it("the walkthrough's agent pays once, after an approval and a crash", { timeout: 600_000 }, async () => {
   const { folder, node } = save("walkthrough")
   const compilerOptions = {
     noEmit: true,

@@ -3,10 +3,16 @@
  * approval. The turn runs the tool itself, with its contract, settings and guards.
  */
 import { warnOfThrow } from "@toolscope/adapter/internal/shared/portable"
-import { requiresApproval } from "@toolscope/core/internal/shared/authorize"
-import { codecOf, copyOf } from "@toolscope/core/internal/shared/tools"
-import * as Core from "@toolscope/core/Tool"
 import type { Tool } from "@toolscope/promise"
+import { requiresApproval } from "@toolscope/promise/internal/shared/authorize"
+import {
+  codecOf,
+  copyOf,
+  type CoreTool,
+  isTool,
+  type ModelOutput,
+  parametersJsonSchema
+} from "@toolscope/promise/internal/shared/tools"
 import { jsonSchema, type ToolSet } from "ai"
 import * as Result from "effect/Result"
 import type { Options } from "./types.ts"
@@ -18,14 +24,14 @@ export const findOwnTool = (definition: unknown): Tool | undefined =>
   (definition as { readonly [behind]?: Tool } | undefined)?.[behind]
 
 /** The AI SDK asks the user of the chat, so the approval of a reviewer stays with the core, which calls `onQuestion`. */
-const isAskedBySdk = ({ approval = "never", approver }: Core.Any): boolean =>
+const isAskedBySdk = ({ approval = "never", approver }: CoreTool): boolean =>
   approval !== "never" && approver === undefined
 
 /** The tool that a turn runs once the AI SDK has its approval. It keeps a rule, because that marks it as a write. */
 export const withoutSdkApproval = (tool: Tool): Tool =>
   isAskedBySdk(tool) ? copyOf(tool, { approval: () => false }) : tool
 
-const decode = (tool: Core.Any, input: unknown): Result.Result<unknown, TypeError> =>
+const decode = (tool: CoreTool, input: unknown): Result.Result<unknown, TypeError> =>
   Result.mapError(
     codecOf(tool.parameters).decodeExactly(input),
     (issues) => new TypeError(issues.map(({ message, pointer }) => `${pointer || "/"}: ${message}`).join("; "))
@@ -37,7 +43,7 @@ export const readParams = (definition: unknown, input: unknown): unknown => {
   return tool === undefined ? input : Result.getOrThrow(decode(tool, input))
 }
 
-const needsApproval = (tool: Core.Any, input: unknown): boolean => {
+const needsApproval = (tool: CoreTool, input: unknown): boolean => {
   try {
     return requiresApproval(tool.approval, { contract: tool.contract, params: Result.getOrThrow(decode(tool, input)) })
   } catch (error) {
@@ -48,7 +54,7 @@ const needsApproval = (tool: Core.Any, input: unknown): boolean => {
 
 type SdkOutput = Awaited<ReturnType<NonNullable<ToolSet[string]["toModelOutput"]>>>
 
-const toSdkOutput = (output: Core.ModelOutput): SdkOutput => {
+const toSdkOutput = (output: ModelOutput): SdkOutput => {
   if (typeof output === "string") return { type: "text", value: output }
   return {
     type: "content",
@@ -65,12 +71,12 @@ const toSdkOutput = (output: Core.ModelOutput): SdkOutput => {
   }
 }
 
-const makeStandIn = (tool: Core.Any): object => {
+const makeStandIn = (tool: CoreTool): object => {
   const { description, toModelOutput } = tool
   return {
     [behind]: tool,
     description,
-    inputSchema: jsonSchema(Core.parametersJsonSchema(tool) ?? { type: "object" }, {
+    inputSchema: jsonSchema(parametersJsonSchema(tool) ?? { type: "object" }, {
       validate: (value) => {
         const decoded = decode(tool, value)
         return Result.isSuccess(decoded) ? { success: true, value } : { success: false, error: decoded.failure }
@@ -86,12 +92,12 @@ const makeStandIn = (tool: Core.Any): object => {
 }
 
 export const withStandIns = (tools: object): ToolSet =>
-  Object.fromEntries(Object.entries(tools).map(([name, tool]) => [name, Core.isTool(tool) ? makeStandIn(tool) : tool]))
+  Object.fromEntries(Object.entries(tools).map(([name, tool]) => [name, isTool(tool) ? makeStandIn(tool) : tool]))
 
 /** Copies the `approvalExpires` of our tools into the settings, from which the approvals of the AI SDK get their limit. */
 export const withOwnExpiry = (tools: ToolSet, options: Options<any>): Options<any> => {
   const expiring = Object.entries(tools).flatMap(([name, definition]) => {
-    const tool: Core.Any | undefined = findOwnTool(definition)
+    const tool: CoreTool | undefined = findOwnTool(definition)
     return tool?.approvalExpires === undefined ? [] : [[name, { approvalExpires: tool.approvalExpires }]]
   })
   if (expiring.length === 0) return options

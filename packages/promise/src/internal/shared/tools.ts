@@ -1,0 +1,5 @@
+/**
+ * Lets an adapter read the tool of the core that a promise tool is.
+ */
+export { codecOf, copyOf } from "@toolscope/core/internal/shared/tools"
+export { type Any as CoreTool, isTool, type ModelOutput, parametersJsonSchema } from "@toolscope/core/Tool"

@@ -219,3 +219,18 @@ it.live("packed events read the same from every cursor, and their page takes no 
     }
   })
 )
+
+it.live("an approval expires between two rare looks, also in a log without an index", () =>
+  Effect.gen(function* () {
+    const log = Object.fromEntries(Object.entries(yield* SqliteLog.make(":memory:"))) as Chat.Store
+    const report = Tool.make("report", {
+      contract: Contract.readOnly,
+      approval: "always",
+      approvalExpires: "5 seconds",
+      handler: () => Effect.void
+    })
+    const chat = yield* serve(log, { tools: [report], pollEvery: "1 hour" })
+    yield* chat.send("c", "Go")
+    assert.deepInclude((yield* until(chat, "Closed")).at(-1), { state: "expired" })
+  })
+)

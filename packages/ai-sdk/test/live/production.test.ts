@@ -160,6 +160,30 @@ it("an approval that waits in the queue is not offered again", async () => {
   assert.deepStrictEqual(paid, [5])
 })
 
+it.each([0, 1])(
+  "a page that reloads shows its queued message after %i others, and gets the answer",
+  async (earlier) => {
+    const busy = gate()
+    const { chats, get, history, model, post, useChat } = await open(earlier ? [["Done."], [busy]] : [[busy]], {
+      concurrency: 1
+    })
+    if (earlier) await useChat().sendMessage({ text: "Hello" })
+    const expected = [...linesOf(await history()), "user: 7"]
+    const other = (await post("", message("8"))).text()
+    await until(() => model.doStreamCalls.length > earlier)
+    for (let copy = 0; copy < 2; copy++) await (await post("", message("7"))).body!.cancel()
+    const page = useChat({ messages: await history() })
+    assert.deepStrictEqual([linesOf(page.messages), linesOf(await chats.messages("7"))], [expected, expected])
+    assert.strictEqual((await get("/7/messages", "bob")).status, 404)
+    const resumed = page.resumeStream()
+    const stream = await get("/7/stream")
+    busy.open()
+    assert.include(await stream.text(), "Done.")
+    await Promise.all([other, resumed])
+    assert.deepStrictEqual(linesOf(page.messages), [...expected, "assistant: Done."])
+  }
+)
+
 it("close lets an answer finish on its response, and refuses later requests", async () => {
   const [pause, paid] = [gate(), new Array<number>()]
   const { chats, get, model, useChat } = await open([["One.", pause, pay(5)]], {
@@ -228,6 +252,14 @@ it("a body is refused for the number of its values, but not for the commas and q
     assert.match(`${refused.status} ${await refused.text()}`, /^413 .* JSON values/)
   }
   assert.include(await (await post("", message("7", { metadata: `\\"${",".repeat(1_100_000)}` }))).text(), "Done.")
+})
+
+it("a body is refused for the number of its different keys, but not for keys that repeat", async () => {
+  const { post } = await open([])
+  const entries = Array.from({ length: 150_000 }, (_, i) => [`k${i}`, { a: 0 }] as const)
+  const refused = await post("", { ...message("7"), more: Object.fromEntries(entries) })
+  assert.match(`${refused.status} ${await refused.text()}`, /^413 .* JSON values/)
+  assert.include(await (await post("", { ...message("7"), more: entries })).text(), "Done.")
 })
 
 it.each([

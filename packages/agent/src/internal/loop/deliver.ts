@@ -96,7 +96,7 @@ const take = Effect.fnUntraced(function* (
 const isAddress = (data: Ai.Prompt.FilePart["data"]): boolean =>
   !(data instanceof Uint8Array) && /^(?!data:)[a-z][a-z\d+.-]{0,30}:/i.test(String(data))
 
-const extrasOf = (message: Message, parts: ReadonlyArray<Part>, target: Said | undefined): Partial<Heard> => {
+export const extrasOf = (message: Message, parts: ReadonlyArray<Part>, target: Said | undefined): Partial<Heard> => {
   const files = parts.flatMap((part) =>
     part.type === "file"
       ? [

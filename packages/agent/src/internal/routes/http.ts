@@ -16,7 +16,7 @@ import { lifecycleOf } from "../service/lifecycle.ts"
 import type { Service } from "../service/methods.ts"
 import type { Exchanges } from "./exchanges.ts"
 import { countValues } from "./jsonValues.ts"
-import { exchangesOf } from "./readExchanges.ts"
+import { historyOf } from "./readExchanges.ts"
 import { etag, responseWith } from "./files.ts"
 
 /**
@@ -57,7 +57,7 @@ export interface Options<E = never, R = never> {
   readonly showErrors?: boolean
   /**
    * The largest body of a request, in bytes. Clients send the whole history, including its files. Default 128 MiB. A body may
-   * hold about a million JSON values, and more in proportion if you raise this.
+   * hold about a million JSON values or 100,000 different keys, and more in proportion if you raise this.
    */
   readonly maxBodyBytes?: number
 }
@@ -153,7 +153,7 @@ export const bodyOf = <A>({ maxBodyBytes, request }: Visit, schema: Schema.Codec
     let size = 0
     const maxValues = Math.max(2 ** 20, Math.floor(maxBodyBytes / 128))
     const hasTooMany = countValues(maxValues)
-    const tooMany = `the request has more than ${maxValues} JSON values: send only the last message, or raise maxBodyBytes`
+    const tooMany = `the request has more than ${maxValues} JSON values, or too many different keys: send only the last message, or raise maxBodyBytes`
     const text = yield* request.stream.pipe(
       Stream.mapError(() => new Refusal({ status: 400, message: "the body of the request cannot be read" })),
       Stream.tap(({ length }) => ((size += length) > maxBodyBytes ? tooLarge : Effect.void)),
@@ -281,7 +281,7 @@ export const routesOf = <E, R>(
     route("POST", "", protocol.post),
     route("GET", "", list),
     route("GET", "/:id/messages", (visit, id) =>
-      Effect.map(exchangesOf(visit, id), (exchanges) =>
+      Effect.map(historyOf(visit, id), (exchanges) =>
         HttpServerResponse.jsonUnsafe(protocol.messages(exchanges, visit, id), { headers: unshared })
       )
     ),

@@ -8,7 +8,7 @@ import type { Service } from "../service/methods.ts"
 import type { Exchange } from "./exchanges.ts"
 import { urlOf } from "./files.ts"
 import { type Failure, refuse } from "./http.ts"
-import { exchangesOf } from "./readExchanges.ts"
+import { exchangesOf, historyOf } from "./readExchanges.ts"
 import { resolved, saidIn, textIn } from "./said.ts"
 import type { Shown } from "./shown.ts"
 import { messagesOf } from "./uiMessages.ts"
@@ -20,7 +20,7 @@ export const readMessages = Effect.fnUntraced(function* (
   owner: string | undefined,
   showErrors: boolean
 ): Effect.fn.Return<ReadonlyArray<object>, Failure> {
-  const exchanges = yield* exchangesOf({ chat, owner }, id)
+  const exchanges = yield* historyOf({ chat, owner }, id)
   const files = exchanges.all.some(({ message }) => message.files) ? yield* chat.files(id, { owner }) : undefined
   return messagesOf(exchanges, showErrors, (message, index) => {
     const file = files?.get(message)?.[index]

@@ -10,7 +10,8 @@ import * as Stream from "effect/Stream"
 import { isTooDeep } from "../turn/readTurn.ts"
 import { callsOf, type Exchange, type Part } from "./exchanges.ts"
 import { bodyOf, ChatId, contextWith, eventStream, OnPost, type Protocol, refuse, type Visit } from "./http.ts"
-import { exchangesOf } from "./readExchanges.ts"
+import { exchangesOf, queuedAfter } from "./readExchanges.ts"
+import { shownIn } from "./shown.ts"
 import { pathOfFile } from "./files.ts"
 import { replyToProvider } from "./providerApprovals.ts"
 import { saidIn } from "./said.ts"
@@ -168,7 +169,12 @@ export const useChat = (): Protocol => {
     }),
     resume: Effect.fnUntraced(function* (visit, id) {
       const turn = yield* turnOf(visit, id)
-      const { cursor, last } = turn.exchanges
+      const { all, cursor, last } = turn.exchanges
+      const queued = (yield* queuedAfter(visit, id, turn.exchanges)).at(-1)
+      if (queued !== undefined && shownIn(queued).answers === undefined) {
+        const target = () => all.find(({ message }) => message.number >= queued.number)
+        return answer(turn, follow(turn, target, new UiStream(turn.exchanges, visit.showErrors)))
+      }
       // Every tab asks for the result of a background call, and only a stream hands a call to the browser.
       const isWanted = (part: Part) =>
         part.kind === "note" ||

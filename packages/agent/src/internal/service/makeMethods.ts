@@ -32,6 +32,7 @@ import {
 import type { Feed } from "./events/feed.ts"
 import type { AsOwner, Service } from "./methods.ts"
 import { checkOwner, exists, type Lists, ownerOf } from "./owners.ts"
+import { QueuedKey, readQueued } from "./queued.ts"
 import { controlOf, deleted, drained, isDeleted, type Stored } from "./records.ts"
 import { checkNoReviewer, decline, findTarget, waitsForReviewer } from "./rewinds.ts"
 import { attachmentsIn } from "./attachments.ts"
@@ -216,7 +217,13 @@ export const makeMethods = (
     return isChecked ? all : Stream.filterEffect(all, () => (isChecked ? Effect.succeed(true) : check))
   })
 
+  const queued = Effect.fnUntraced(function* (id: string, options: AsOwner) {
+    const found = yield* readQueued(log, requests.worker, id)
+    return found.length > 0 && (yield* admit("history", id, options)) ? found : []
+  })
+
   return {
+    ...(settings.concurrency !== undefined && { [QueuedKey]: queued }),
     send,
     regenerate,
     answer: (id, question, answer, options = {}) => reply(id, question, options, { answer }),

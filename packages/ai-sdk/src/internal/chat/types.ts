@@ -238,7 +238,7 @@ export interface Chats extends AsyncDisposable {
   readonly delete: (chat: string) => Promise<void>
   /**
    * Does the work that is due: unfinished answers, replies from the console, expired approvals, probes and undos. Resolves when none is
-   * left, or after `timeout` (default 50 seconds). With `waitUntil`, it then hands over what still runs, which takes up to 2 more seconds.
+   * left, or after `timeout` (default 50 seconds). With `waitUntil`, it then hands over what still runs, which takes up to 4 more seconds.
    *
    * @since 0.5.0
    */

@@ -86,6 +86,8 @@ export interface Rounds {
   /** Begins to tend the due sessions. A `whole` round also finds the writes that were cut off, and updates the metrics. */
   readonly round: (how: "quick" | "whole") => Effect.Effect<void>
   readonly measure: (tallies: ReadonlyArray<Tally>, now: number) => Effect.Effect<void>
+  /** Whether a log without an index may have open entries. Only a round can tell when those are due. */
+  readonly needsRounds: Effect.Effect<boolean>
   /** Waits until no session is being tended. */
   readonly idle: Effect.Effect<void>
 }
@@ -165,7 +167,8 @@ export const makeRounds = Effect.fnUntraced(function* <R>(
     // below the span of the start, all tries would share one endless trace
     Effect.setContext(Context.omit(Tracer.ParentSpan)(services as Context.Context<never>))
   )
-  return { name, round, measure, idle: FiberMap.awaitEmpty(fibers) as Effect.Effect<void> }
+  const needsRounds = Effect.map(FiberMap.size(fibers), (tended) => own === undefined && named.size + tended > 0)
+  return { name, round, measure, needsRounds, idle: FiberMap.awaitEmpty(fibers) as Effect.Effect<void> }
 })
 
 /** Starts a worker that makes a round every second, and returns its `name`. */

@@ -110,7 +110,8 @@ export const makeWatch = Effect.fnUntraced(function* ({
   const pause = Effect.fnUntraced(function* (dueIn: number) {
     const whole = Math.min(Math.max(dueIn, shortestPause), pollEvery === "never" ? usualPause : pollEvery)
     yield* sleepOnAnyClock(Math.min(whole, usualPause))
-    if (whole > usualPause && visits === 0) yield* Effect.raceFirst(stirred.await, sleepOnAnyClock(whole - usualPause))
+    const isNeeded = visits > 0 || (inbox !== undefined && (yield* inbox.needsRounds))
+    if (whole > usualPause && !isNeeded) yield* Effect.raceFirst(stirred.await, sleepOnAnyClock(whole - usualPause))
     stirred.closeUnsafe()
   })
 

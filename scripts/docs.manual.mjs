@@ -1,7 +1,7 @@
 // Adds the manual to TypeDoc's site. docs/README.md decides the sections, and the order of their pages.
 import { globSync, readFileSync, statSync } from "node:fs"
 import { join, relative } from "node:path"
-import { Converter } from "typedoc"
+import { Converter, ReflectionKind } from "typedoc"
 
 export const contents = "docs/README.md"
 
@@ -38,13 +38,12 @@ export const namePages = (app) => {
     if (page === undefined) return
     document.name = page.title
     document.frontmatter.category = page.section
-    // otherwise dozens of options with the same name bury the guide
     document.relevanceBoost = ["Learn", "Guides"].includes(page.section) ? 12 : 5
     document.content = document.content.map((part) => withFolderInClone(part, document.project.files))
   })
 }
 
-/** Puts the manual before the packages, in reading order. @param {import("typedoc").ProjectReflection} project */
+/** Puts the manual before the packages, in the navigation and the search. @param {import("typedoc").ProjectReflection} project */
 export const putManualFirst = (project) => {
   const sections = [...Map.groupBy(pages, ({ section }) => section)].map(([section, listed]) => {
     const category = project.categories.find(({ title }) => title === section)
@@ -54,4 +53,6 @@ export const putManualFirst = (project) => {
   const packages = project.categories.filter((category) => !sections.includes(category))
   for (const category of packages) category.title = `API: ${category.title}`
   project.categories = [...sections, ...packages]
+  // otherwise dozens of options named `approval` bury the guide
+  for (const option of project.getReflectionsByKind(ReflectionKind.Property)) option.relevanceBoost = 0.1
 }

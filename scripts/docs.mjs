@@ -12,7 +12,6 @@ import { purposes } from "./docs.purposes.mjs"
 const out = ".cache/api"
 const scratch = ".cache/api-input"
 mkdirSync(scratch, { recursive: true })
-writeFileSync(`${scratch}/manual.css`, "pre { white-space: pre; overflow-x: auto } img { max-width: 100% }")
 
 /** The help of a command, followed by that of its subcommands. */
 const helpOf = (...command) => {
@@ -78,7 +77,7 @@ const app = await Application.bootstrap(
     readme: contents,
     searchInDocuments: true,
     searchInComments: true,
-    customCss: `${scratch}/manual.css`,
+    customCss: "scripts/docs.css",
     headings: { readme: false, document: false },
     excludeInternal: true,
     excludeExternals: true,

@@ -53,7 +53,8 @@ const readReadme = (path: string, own: string): Readme => {
         .flatMap((word) => (word.endsWith("/*.tgz") ? ours : word))
         .flatMap((word) => {
           const [, name, version = "latest"] = /^([^-].*?)(?:@([^/]+))?$/.exec(word) ?? []
-          return name === undefined ? [] : [[name, version] as const]
+          // the READMEs name one minor of Effect, but the tests must notice the next
+          return name === undefined ? [] : [[name, version.startsWith("~") ? "latest" : version] as const]
         })
     ),
     files: new Map(files.map(([, name, code]) => [name!, code!])),

@@ -337,7 +337,7 @@ export const make: {
     name: Name,
     options: Options<P, Schema.ConstraintCodec<A, any>, F> &
       UndoOptions<Value<P>, RCompensate, RProbe> & {
-        readonly handler: (params: Value<P>) => Effect.Effect<NoInfer<A>, F["Type"] | Refusal | DeclaredInFailure, R>
+        readonly handler: (params: Value<P>) => Effect.Effect<NoInfer<A>, F["Type"] | DeclaredInFailure, R>
       }
   ): Tool<Name, Input<P>, A, F["Type"], R | UndoServices<RCompensate, RProbe>>
 } = (

@@ -40,6 +40,8 @@ const interrupted = Effect.fnUntraced(function* (log: Chat.Store, where: string,
   const chat = yield* serve(log, options)
   for (const id of ids) yield* chat.send(id, "Go")
   yield* eventually(() => begun.length === ids.length)
+  // an entry takes the name of its tool from this event, which may be stored after the handler has begun
+  for (const id of ids) yield* until(chat, "Called", [], id)
   begun.length = 0
   return { begun, mayEnd, options }
 }, Effect.scoped)

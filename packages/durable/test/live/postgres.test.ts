@@ -42,9 +42,14 @@ describe("several processes on one PostgreSQL", () => {
       let owner = yield* logs[0].open("trip")
       for (let round = 1; round <= 150; round++) {
         const old = owner
-        for (let n = 0; n < 5; n++) old.append(`${round}.${n}`)
+        const store = Effect.suspend(() => {
+          for (let n = 0; n < 5; n++) old.append(`${round}.${n}`)
+          return Effect.exit(old.flush)
+        })
+        // on an idle machine the old owner would always win, so it waits for up to 256 ms in every fifth round
+        const racing = round % 5 === 0 ? Effect.delay(store, 2 ** (round % 9)) : store
         // the old owner stores while the next one takes over
-        const [stored, next] = yield* Effect.all([Effect.exit(old.flush), logs[round % 2]!.open("trip")], {
+        const [stored, next] = yield* Effect.all([racing, logs[round % 2]!.open("trip")], {
           concurrency: 2
         })
         const isRefused = stored._tag === "Failure"

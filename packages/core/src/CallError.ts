@@ -209,7 +209,7 @@ export class WriteBlocked extends Data.TaggedClass("WriteBlocked")<{
 }
 
 /**
- * A person refused, or did not answer before the question expired.
+ * A person or a rule of `authorize` refused, or nobody answered before the question expired.
  *
  * @since 0.1.0
  */
@@ -268,8 +268,8 @@ export class ProcessEnded extends Data.TaggedClass("ProcessEnded") {
  * - It counts in a budget's `attempts`, costs nothing else, and does not count towards a loop.
  * - A retry may follow if the contract allows retries at all. The retry waits for `retryAfterMillis`, unless that is
  *   too long.
- * - A handover leaves a waiting attempt to the next owner. After a crash, the attempt counts as running, because the
- *   log does not record the wait.
+ * - A handover leaves a waiting attempt to the next owner. After a crash, an attempt that waited for a rate limit has
+ *   done nothing. One in a guard of your own counts as running, because the log does not record that wait.
  * - A handler that runs again must pass its guards again. If one refuses, the call fails, or is `Unknown` if it had
  *   committed. So do not use `onExceeded: "fail"` for a tool that asks questions.
  *

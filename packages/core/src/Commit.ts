@@ -27,6 +27,7 @@ export type { CommitOptions as Options } from "./internal/tool/running.ts"
  *
  * `effect` gets an idempotency key, made of the run id, the id of the call, and a number that counts the commits of the
  * attempt from 0. All attempts get the same keys, so a handler must commit in the same order each time.
+ * If the call may be retried, do not commit from parallel branches whose order depends on timing.
  *
  * Fails as `effect` fails. Dies with a `CallError` if the handler breaks its contract (`ContractViolation`), if the
  * journal refuses (`JournalRefused`), if `effect` exceeds its `timeout` (`TimedOut`), or if its value does not fit

@@ -72,8 +72,8 @@ interface Common {
    * Within a plan, calls on one resource keep their order if one of them changes it:
    *
    * - Adjacent readers run together. A writer runs alone.
-   * - A call keeps its place through its approval and its retries, until it ends or its handler waits for a person or a
-   *   child run.
+   * - A call keeps its place through its approval, its rate limit and its retries, until it ends or its handler waits
+   *   for a person or a child run.
    * - Calls behind it take no permit, and ask for their approvals at once. Their deadline pauses while only approvals
    *   hold them back.
    * - A call that `stagger` holds back takes its place when it is needed, behind the others.
@@ -142,6 +142,7 @@ export interface Acting extends Common {
    *   `interruption: "never"`.
    * - Finalizers get the time `drain`, counted from the end of the handler. If they take longer, the attempt is left
    *   behind, but its answer counts.
+   * - Promises cannot be interrupted. Whatever this field says, Toolscope aborts a promise tool's signal, and waits.
    */
   readonly interruption: "anywhere" | "beforeCommit" | "never"
   /** Undoes one effect of the tool. `"atCommit"`: each `Commit.run` brings its own undo. Default: effects stay. */
@@ -299,9 +300,9 @@ export const mayHaveActed = (contract: Contract, error: unknown): boolean => {
 
 /**
  * Whether the data of an error, or of its causes, shows that a service has refused a request: HTTP 4xx other than 408,
- * 409 and 499, the SQLSTATE classes 22, 23, 42 and P0, a constraint of SQLite, or an SMTP rejection. It also accepts
- * ECONNREFUSED, ENOTFOUND and EAI_AGAIN, but only in the unwrapped error of `fetch`: a client that retries reports them
- * after its service has acted and crashed.
+ * 409 and 499, also in AWS's `$metadata`; the SQLSTATE classes 22, 23, 42 and P0; a constraint of SQLite; or an SMTP
+ * rejection. It also accepts ECONNREFUSED, ENOTFOUND and EAI_AGAIN, but only in the unwrapped error of `fetch`: a client
+ * that retries reports them after its service has acted and crashed.
  *
  * Use it as the `isAnswer` of a tool that makes one request. It says nothing about the earlier requests of a handler.
  *

@@ -238,12 +238,16 @@ export interface AtomicOptions {
  * the changes of every fan-out inside it, last first, before it returns. `Plan.atomic` does the same for one plan.
  *
  * A plan that calls a tool without an undo is refused before it starts (`UndoForbidden`), unless it has the option `final`.
- * Scopes may be nested, run in
- * parallel or raced. The changes of a nested scope that has succeeded are undone with the scope around it. The
- * effect has a `Scope` of its own, so its fibers and handles end with it.
+ * The effect has a `Scope` of its own, so its fibers and handles end with it.
  *
- * Under `Session.run`, a suspension or a crash undoes nothing. The effect runs again and finds its fan-outs in the log,
- * and an undo that was cut off continues. In a handler that is stopped, the undo must end within the `drain` of its call.
+ * Scopes may be nested, run in parallel or raced. The loser of a race is undone. A nested scope that fails undoes only
+ * its own changes. One that has succeeded is undone with the scope around it.
+ *
+ * Under `Session.run`, a suspension, a handover or a crash undoes nothing. The effect runs again and finds its fan-outs
+ * in the log. An undo that was cut off continues, and may repeat the `compensate` that was running. A stop of the session
+ * undoes the scope.
+ *
+ * In a handler that is stopped, the undo must end within the `drain` of its call.
  *
  * Fails with an `AtomicError`, whose `reason` is the effect's own error, and which lists the changes that were `undone`
  * and those `remaining`. A defect stays a defect. Dies if `undo` is not a finite duration.

@@ -71,7 +71,7 @@ export interface Skipped {
 }
 
 /**
- * A person refused, or nobody answered in time.
+ * A person or a rule of `authorize` refused, or nobody answered in time.
  *
  * @since 0.1.0
  */

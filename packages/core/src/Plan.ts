@@ -346,8 +346,8 @@ export const all = <const C extends Children<Any | AnyAdvisory>>(
 /**
  * Marks a child of {@link all} as optional. Its value is `Some`, or `None` if it failed or was too late.
  *
- * `grace` is the time that it still gets once every essential sibling has succeeded. Default 250 ms. Without essential
- * siblings, it runs to its end.
+ * `grace` is the time that it still gets once every essential sibling has succeeded. Then Toolscope stops it.
+ * Default 250 ms; `0` and `"Infinity"` are allowed. Without essential siblings, it runs to its end.
  *
  * @example
  * ```ts
@@ -398,7 +398,7 @@ export const quorum = <const C extends Children<Any>>(
   options?: {
     /**
      * The counted results must agree: `true` compares them as JSON, an `Equivalence` by your own rule. Default: they
-     * may differ.
+     * may differ. The quorum fails as soon as no `n` children can still agree.
      *
      * If your function throws or returns a promise, the quorum fails at once. The report lists that error with the
      * quorum, and it is the `cause` if the fan-out fails as a result. A durable program compares each pair only once.
@@ -412,6 +412,8 @@ export const quorum = <const C extends Children<Any>>(
     /**
      * Whether to keep or undo what the other children changed, once the quorum has succeeded. Default `"keep"`.
      * `"undo"` is refused if a call below changes something and its contract has no `compensate`.
+     *
+     * A quorum that fails undoes nothing: wrap it in {@link atomic} for that.
      */
     readonly surplus?: "keep" | "undo"
   }
@@ -480,8 +482,8 @@ export const settled = <A, E, R, O>(self: Plan<A, E, R, O>): Plan<O, never, R, O
  * All or nothing: if its child fails or is stopped, Toolscope undoes everything that the calls below changed.
  *
  * The undo starts when all these calls have ended, undoes the last change first, and may take as long as the option
- * `undo` says. An inner `atomic` that succeeded is undone too if the outer one fails. Refused if a call below changes
- * something and its contract has no `compensate`.
+ * `undo` says. An inner `atomic` that succeeded is undone too if the outer one fails, and one that failed undoes only
+ * its own part. Refused if a call below changes something and its contract has no `compensate`.
  *
  * The changes stay once the fan-out has ended, and its result may reach you a moment later: after a slow journal or log
  * has stored it, or, in a child run, after the handler has its permit again. If you are interrupted in that moment, the

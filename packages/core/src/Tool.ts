@@ -199,6 +199,8 @@ export interface Options<P extends AnySchema, S extends AnySchema, F extends Sch
    * The most that one attempt may cost, in named units. The attempt reserves this amount from the budget before it
    * starts. Afterwards it pays what it reported with `Attempt.spend`, or the whole amount if it reported nothing.
    * Default: nothing.
+   *
+   * Spending more than this can exceed the budget, so declare the real maximum.
    */
   readonly cost?: Cost<P>
   /** Whether a person must agree before a call starts. Asked once per call, not per attempt. Default `"never"`. */

@@ -64,17 +64,25 @@ export interface RunOptions<R = never> extends Settings {
   /**
    * How long a person has to approve a call. After that, the call is `Denied`, and a late yes is refused. If a tool has
    * a limit too, the shorter one counts. Fan-outs inside handlers inherit it. Default: no limit.
+   *
+   * A sleeping chat wakes to deny the call. A yes that came in time counts even if the program continues later.
    */
   readonly approvalExpires?: Duration.Input
   /**
-   * Starts no call with side effects while an approval of this plan is open, so that a refusal can end the plan before
-   * anything has changed. Reads continue. A fallback asks for its approval only once it is needed. Fan-outs inside
-   * handlers inherit the option, each for its own plan. Default `false`.
+   * Starts no call with side effects while a rule or a person still decides about another call of this plan. Reads
+   * continue. After a refusal the policies decide first, so an `all` fails before anything has changed. Default `false`.
+   *
+   * A fallback asks for its approval only once it is needed, and holds nothing back until then. Fan-outs inside handlers
+   * inherit the option, each for its own plan, so an approval inside a tool made of tools holds only that tool's writes.
    */
   readonly approveFirst?: boolean
   /**
    * Makes the plan's one call the last step of its atomic scope, which needs no undo. It starts when the scope's earlier calls
-   * have ended. They are undone only if it certainly fails. Refused if an outer scope or policy could undo them. Default `false`.
+   * have ended. They are undone only if it certainly fails. Default `false`.
+   *
+   * The call is refused if a call that it waited for fails, and if an outer scope, `atomic`, `firstSuccess` or quorum
+   * could undo its scope. Toolscope cannot see an `Effect.race` or a retry around the scope, so each scope that reaches
+   * its final call pays.
    *
    * @since 0.5.0
    */

@@ -54,7 +54,8 @@ export interface Options {
    * All counts start again after a successful call that changed something, after a new message, and after `forgetFailures`.
    *
    * Agents, the AI SDK adapter and `receive` notice messages themselves. Failures are the same if error and message are
-   * equal. `Plan.effect` never counts, and neither do calls that were stopped or held back by a guard.
+   * equal, so keep times and random ids out of messages. `Plan.effect` never counts, and neither do calls that were
+   * stopped or held back by a guard.
    */
   readonly loop?: number
   /**

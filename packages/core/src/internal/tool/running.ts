@@ -42,6 +42,8 @@ export interface CommitOptions<A, RUndo = never, RProbe = never> {
   /**
    * Finds out whether the effect happened, if its end leaves that in doubt. Default: the `probe` of the contract. After
    * a crash, Toolscope calls only the contract's probe.
+   *
+   * The probe may use the services of the handler.
    */
   readonly probe?: (done: Done<A>) => Effect.Effect<boolean, unknown, RProbe>
   /**
@@ -61,7 +63,11 @@ export interface QuestionOptions<S extends AnySchema> {
   readonly prompt: string
   /** Decodes the answer, and refuses a wrong one. */
   readonly schema: S
-  /** Treats the question as denied after this time. Default: never. */
+  /**
+   * Treats the question as denied after this time. Default: never.
+   *
+   * An answer given in time counts even if a durable program resumes later.
+   */
   readonly expires?: Duration.Input
   /**
    * Allows a question from a tool that commits at start, if the run waits for people or asks them itself, as on a terminal. Such a question cannot

@@ -50,6 +50,9 @@ export interface FanoutOptions {
    * Makes the plan's one call the last step of its atomic scope, which needs no undo. It starts when the scope's earlier calls
    * have ended. They are undone only if it certainly fails. Refused if an outer scope or policy could undo them. Default `false`.
    *
+   * The call is also refused if a call that it waited for fails. Toolscope cannot see a race or a retry of your own
+   * around the scope, so each scope that reaches its final call pays.
+   *
    * @since 0.5.0
    */
   readonly final?: boolean

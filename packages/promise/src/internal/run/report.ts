@@ -34,7 +34,7 @@ export interface CallFailure extends Format.Failure {
  * | `Cancelled` | the call was stopped, and everything that it did has been undone |
  * | `Unknown` | the tool gave no answer and may have acted: find out before you repeat the call |
  * | `Skipped` | the call never started |
- * | `Denied` | a person refused, or did not answer in time |
+ * | `Denied` | a person or a rule of `authorize` refused, or nobody answered in time |
  * | `Suspended` | the call waits for an answer |
  *
  * @since 0.1.0

@@ -14,6 +14,10 @@ export interface FaultOptions {
    * or a probe: it is refused, its answer is lost, and it gets a 503 before and after its service has acted. That covers
    * `fetch`, Effect's `HttpClient`, Undici and `node:http`. Default: only marked requests fail, and the model never does.
    *
+   * The sweep sees the global `fetch`, and HTTP/1.1 through `node:http` or Undici, so it also covers `Http.tool` and
+   * axios. It disturbs no other code's requests, and restores `fetch` at its end. Virtual time stands while a request
+   * is under way or its client pauses, up to `patience` (3 seconds), so no timeout fires early.
+   *
    * @since 0.5.0
    */
   readonly faults?: "all"

@@ -36,7 +36,7 @@ import { Runner } from "./Runner.ts"
  * `InvalidId`. A runner holds up to 10,000 sessions at a time (environment variable `MAX_RESIDENT_ENTITIES`); one that
  * has ended or is suspended gives up its place within about six seconds.
  *
- * To delete a session, call `log.remove(id)` with the `log` of `Runner`. Pending requests fail as `Deleted` once the
+ * To delete a session, call `log.remove(id)` with the `log` of `Runner`. This undoes nothing. Pending requests fail as `Deleted` once the
  * program next uses its log, which may be after a long sleep. A later request waits for that, then starts a new session.
  *
  * @since 0.1.0

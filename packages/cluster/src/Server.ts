@@ -1,7 +1,16 @@
 /**
  * The server behind `toolscope serve`, which runs plans for clients over HTTP.
  *
- * Stopping a deleted session that still runs also stops a later request with its id.
+ * `POST /v1/sessions/ID/run` starts or continues a plan, and streams its events as lines of JSON, with an empty one every 15 seconds. A client that
+ * loses its connection sends the same request again. A session id has up to 150 letters, digits and `_.:@-`, and requests have size limits.
+ *
+ * - After Ctrl-C has stopped a session, a rerun of `toolscope run --remote` exits with 130, whatever the signal was.
+ * - The server stores no answers that come with a refused plan. An MCP tool with side effects cannot ask a question.
+ * - `--journal` misses events while the client is disconnected or the session moves, so it requires `--session`. To draw the whole run, trace the
+ *   server's log.
+ * - The server reads the tool lists of MCP servers only at startup. Restart it if calls fail with `McpToolChanged`.
+ * - Stop a session before you delete it, because deleting undoes nothing. Pending requests fail as `Deleted` (exit code 70). A later request with that
+ *   id, even from a client that only reconnects, runs the plan from the top. Stopping a deleted session that still runs also stops such a request.
  *
  * @since 0.1.0
  */

@@ -22,6 +22,14 @@
  * that never started has no span, but the metrics count it. After a restart, each unfinished call gets a new span.
  * Errors are cut at 4,096 characters.
  *
+ * | metric | measures |
+ * | --- | --- |
+ * | `gen_ai.execute_tool.duration` | seconds from the start of a call to its outcome, by tool. This includes retries, questions and suspensions. Inside an `atomic`, a call that changed something gets its outcome only once the change can no longer be undone |
+ * | `toolscope.calls` | calls by outcome and tool |
+ * | `toolscope.drain.duration`, `toolscope.queue.duration` | seconds until stopped calls had ended; seconds that attempts waited for a concurrency slot |
+ * | `toolscope.left_behind`, `toolscope.late_answers`, `toolscope.effects.unknown` | calls that did not end in time; answers that arrived after that; changes that may or may not have happened |
+ * | `toolscope.budget.used` | how much of each limit of the budget is used |
+ *
  * @since 0.1.0
  */
 import * as Context from "effect/Context"

@@ -2,8 +2,10 @@
  * Encrypts the rows of a log, so that whoever reads the database learns neither parameters nor values nor answers.
  *
  * AES-256-GCM also authenticates each row together with its place (session and number): a row that somebody has changed, moved or copied cannot be
- * read any more. The ids of sessions and questions, and the times of the rows, stay readable. Nobody notices if the last rows of a session, or all of
- * them, are deleted.
+ * read any more, and fails as `Unreadable`, as does a deleted one. Nobody notices if unused answers, the last rows of a session, or all of them, are deleted.
+ *
+ * The ids of sessions and questions, the times of the rows, and the kind and state of each entry of the inbox stay readable. The runners of a cluster
+ * use the same key for the inputs and results that they store. For a key service or another cipher, pass your own {@link RowCodec}.
  *
  * @since 0.1.0
  */

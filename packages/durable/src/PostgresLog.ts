@@ -18,13 +18,26 @@ import type * as SqlLog from "./SqlLog.ts"
  * connections close with the scope.
  *
  * Any number of processes may use one database. Each session belongs to the process that ran it last, wherever that is. While the database restarts,
- * sessions wait for it, for up to 15 seconds.
+ * sessions wait for it, for up to 15 seconds. After that, with a full disk, or if a write gets no answer within a minute, `Session.run` fails with a
+ * `LogError`.
  *
  * The server's settings do not weaken the log: its writes wait for the disk even with `synchronous_commit = off`, and
  * are retried after a serialization failure. A session id may have up to 2,000 bytes.
  *
- * The URL may lead to a pooler in transaction mode, and may name a schema: `?options=-c%20search_path%3Dchats`. TLS
- * follows `ssl`, `sslmode`, `sslrootcert`, `sslcert` and `sslkey`, or else `PGSSLMODE` and its siblings.
+ * The URL may lead to a pooler in transaction mode, and may name a schema, with or without a pooler: `?options=-c%20search_path%3Dchats`.
+ *
+ * | in the URL | TLS |
+ * | --- | --- |
+ * | nothing, `sslmode=disable`, `ssl=false` | none |
+ * | `sslmode=require`, `verify-ca`, `verify-full` | required; the certificate and its host name are verified, as by `pg`. `uselibpqcompat=true` gives the checks of `psql` |
+ * | `sslmode=prefer`, `allow` | the same, but a server without TLS is accepted |
+ * | `sslmode=no-verify` | required; any certificate is accepted |
+ * | `ssl=true` | required; a certificate that cannot be verified gives a warning |
+ * | `sslrootcert=FILE` | required; the certificate must come from that authority |
+ * | `sslcert`, `sslkey`, `sslpassword` | required, with a client certificate |
+ *
+ * `PGSSLMODE`, `PGSSLROOTCERT`, `PGSSLCERT` and `PGSSLKEY` fill in what the URL leaves out. `PGSSLMODE` accepts the
+ * certificates that `psql` accepts, so its `require` is like `ssl=true`.
  *
  * `PGUSER` and `PGPASSWORD` fill in what the URL leaves out. A URL without a host also reads `PGHOST`, `PGPORT` and
  * `PGDATABASE`. For a socket, name its folder: `postgres://user@/database?host=/var/run/postgresql`.

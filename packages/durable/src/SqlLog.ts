@@ -177,6 +177,21 @@ const refuseToMix = Effect.fnUntraced(function* (encryption: RowCodec) {
  *
  * Give the log a client of its own: a transaction of yours would hold its ticks back, or roll them back.
  *
+ * An older log gets these indexes when it is opened:
+ *
+ * | table | holds |
+ * | --- | --- |
+ * | `toolscope_inbox…` | questions and inbox entries, with secrets masked. Triggers keep them current, so a kill loses no entry. In an older log, the first list of the inbox waits until the old sessions are indexed |
+ * | `toolscope_writes` | the hashes by which other sessions find a write, its state, and a sign of life every 5 seconds while it runs. A trigger fills it from the column `marks` of `toolscope_ticks`. The earlier writes of an older log are not indexed. Deleting a session deletes its rows |
+ * | `toolscope_secrets` | in an encrypted log, the encrypted secret that keys the hashes, so that nobody can guess parameters from them |
+ * | `toolscope_writes_migrations` | the version of those two tables |
+ * | `toolscope_work` | one row for each chat that runs or is due. `toolscope_sessions` gains the format of each session with it |
+ *
+ * A model's write costs at most one indexed lookup, and one more after an approval. If that fails, the write does not start. Reads cost none.
+ *
+ * If the tables for writes cannot be created, you get a warning, and duplicates are blocked only within one session. Without `toolscope_work`, you get a
+ * warning, and chats keep their work in mailboxes, as they do in a `Log` of your own. That takes more statements, and goes by the clocks of your machines.
+ *
  * @since 0.1.0
  */
 export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, SqlClient.SqlClient> =>

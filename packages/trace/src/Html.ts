@@ -1,7 +1,7 @@
 /**
  * Writes a trace as one HTML page that needs nothing else: no network, and no script to read it.
  *
- * With scripts, readers can choose events, filter calls by outcome, and zoom.
+ * With scripts, arrow keys choose an event, `+` and `-` zoom, and buttons filter calls by outcome. All text from tools is escaped.
  *
  * @since 0.1.0
  */

@@ -12,7 +12,12 @@ const gap = 16
 
 /**
  * Draws the fan-outs of a session below each other. The picture follows the light or dark theme of the reader, and refers to
- * nothing outside of itself.
+ * nothing outside of itself. All text from tools is escaped.
+ *
+ * - The grey area runs from the first stop until the last stopped call has ended.
+ * - Idle time, such as the wait for an answer, is cut out and labelled.
+ * - Above 300 calls, those with the same tool and the same end share a lane.
+ * - "Ended with caller" marks the calls of a suspended child run whose caller was stopped. Their undos appear in the caller's lane.
  *
  * @example
  * ```ts

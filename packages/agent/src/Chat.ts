@@ -71,6 +71,9 @@ export const local = <E, R>(
  * `drain` first. Each run of a chat is a trace of its own, whose `invoke_agent` has
  * the chat's id as `gen_ai.conversation.id`.
  *
+ * A process reads a chat's whole log once, and then keeps a bookmark, so a late message costs little more than an
+ * early one.
+ *
  * @since 0.2.0
  */
 export const make: {

@@ -38,8 +38,33 @@
  *
  * ## Parameters
  *
+ * Servers that parse parameters from XML deliver some values as text.
  * The agent reads `"80"` as 80 where the schema allows the number and not the text. It reads `"null"` as `null` where
  * both are allowed, unless the call shows that the server can deliver a real one.
+ *
+ * Providers cache a request from its start, so every request of a conversation begins with the same tools: yours,
+ * `toolscope_read_more`, `fanout`, and then the loaded ones, in the order of their loading.
+ *
+ * ## The end of an answer
+ *
+ * | the answer ends with | its calls | without calls |
+ * | --- | --- | --- |
+ * | `stop`, `tool-calls` or `other` | run | `Answered` |
+ * | `unknown` | run | `CutOff` |
+ * | `length`, `content-filter` or `error` | do not run, and the model reads why | `CutOff` |
+ * | an error in the stream, or a dropped connection | do not run | another attempt, or `ModelFailed` |
+ *
+ * After an answer of nothing but thinking, the agent asks once more; a second one ends the run as `CutOff` with the
+ * reason `only-thinking`. An empty answer after results is treated alike, with the reason `empty`. `repair` is called
+ * only if an answer ended properly. A stored answer keeps the meaning that it had in the release that stored it.
+ *
+ * An error in the stream carries the provider's message. The agent tries again (`model: { retries }`) unless the error
+ * blames the request, or `Agent.stream` has already emitted `Text` of that answer.
+ *
+ * ## Recognising a refusal
+ *
+ * The agent recognises the cause by the provider's words, also with status 500. It waits out Gemini's "exhausted"
+ * quota, unless that is per day.
  *
  * @since 0.2.0
  */

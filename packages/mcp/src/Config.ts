@@ -5,6 +5,41 @@
  * Decoding refuses keys of a server that it does not know, because they may matter, such as a filter for tools. Messages never show a value, because it
  * may be secret. Variables such as `${VAR}` are replaced only when the servers start.
  *
+ * The file may have comments, and other clients' spellings of these keys:
+ *
+ * | key | |
+ * | --- | --- |
+ * | `command`, `args`, `env`, `cwd` | start the server as a process, and talk to it over its standard input and output |
+ * | `url`, `headers` | reach the server over HTTP |
+ * | `type` | optional: `stdio`, `http`, or `sse` for the older HTTP transport |
+ * | `envFile` | a file with further environment variables, one `NAME=value` per line |
+ * | `includeTools`, `excludeTools` | offer only these tools · all but these |
+ * | `timeout` | milliseconds that lengthen the default timeout of this server's calls, such as `600000` for a build. A shorter value changes nothing |
+ * | `disabled` | `true`: do not use this server |
+ * | `toolscope` | `tools`, `trust`, `unresponsive`, `ended` and `maxMessageBytes`: see `McpTools` · `startTimeout`: how long the server may take to start, such as `"2 minutes"` |
+ *
+ * Variables work in `command`, `args`, `env`, `envFile`, `cwd`, `url` and `headers`. If one has no value, no server
+ * starts. Without a terminal, and at the gateway, an input needs a `default`.
+ *
+ * | variable | |
+ * | --- | --- |
+ * | `${VAR}`, `${env:VAR}`, `${VAR:-default}` | an environment variable. `$VAR` works only as the entire value |
+ * | `${input:ID}` | a value that `toolscope run` and `toolscope tools` ask for on a terminal, as `inputs` describes it |
+ * | `${workspaceFolder}`, `${userHome}` | the folder in which the command runs · your home folder |
+ *
+ * A server's name must not contain `__` or end with `_`. In tool names, `_` replaces everything except letters,
+ * digits, `.` and `-`: `My_Notes__search`. Names that are too long or have unusual characters get a digest. `toolscope
+ * tools` lists them all.
+ *
+ * ## Servers over HTTP
+ *
+ * - `headers` go with every request, but never to another origin.
+ * - If a server requires OAuth and has no `Authorization` header, the command opens a browser and waits five minutes,
+ *   as it does for `mcp-remote`. Tokens are refreshed, and kept in private files in `~/.config/toolscope/mcp-login`.
+ *   `run` and `tools` use them only on a terminal.
+ * - Toolscope resumes a broken stream and respects `Retry-After`, but never sends a call again. After five minutes of
+ *   silence, the answer is lost.
+ *
  * @since 0.1.0
  */
 import { PlanDocument, TextFile } from "@toolscope/core"

@@ -13,6 +13,61 @@
  *
  * The gateway reads no configuration. Its tools, its servers and its transport are parameters.
  *
+ * ## Tools
+ *
+ * The host gets all tools of your servers as `SERVER__TOOL`, with their own descriptions, schemas and results, and
+ * your own tools under their names. A tool with side effects also says whether it can be undone. In the plan of
+ * `fanout`, `"toolscope": 1` is optional, and the model cannot set `idempotencyKey` or `totalTimeout`. The gateway
+ * does not start if one of your tools is named `fanout`. In code mode, a program waits for the servers whose tools it
+ * names.
+ *
+ * Requests share no session, so every limit and budget applies to a single request. Several gateways may share the
+ * file of `--journal`. Sampling and roots are not supported, even if the host offers them; the gateway passes every
+ * other scenario of the official conformance suite.
+ *
+ * ## Results
+ *
+ * A successful single call returns what its server returned, followed by a note if a person edited the call. Any other
+ * single call returns an error with a text for the model, and its part of the report under `_meta`, `toolscope/call`.
+ * Foreign text appears in quotes and on one line, so that it cannot pass for a message of the gateway.
+ *
+ * The text of `fanout` has the outcome and value of every call; images, audio and links follow, and a small report is
+ * also structured content. Hosts close the connection at 10 MiB, so a result above 4 MiB is cut, and the model reads
+ * the rest with `read_result`.
+ *
+ * Size limits apply to the host's messages (over HTTP, status 413).
+ *
+ * Many hosts wait longer for calls that report progress. The gateway passes on the progress of a single call, counts
+ * the settled calls of a plan, and reports every ten seconds in any case.
+ *
+ * ## Questions
+ *
+ * A question is denied if the user declines or closes it, or if the host cannot ask. The host's own time limits keep
+ * running.
+ *
+ * An entry's `autoApprove` or `alwaysAllow` makes its other tools ask only if the host can. Otherwise they run,
+ * because such hosts ask by themselves. `"approval": "always"` in the entry denies them instead.
+ *
+ * The form of an approval shows the values that the tool will get, and has a field for changes. `--approval-expires`
+ * and `--approve-first` apply to every request.
+ *
+ * ## Shutdown of `toolscope mcp`
+ *
+ * | event | calls | the host |
+ * | --- | --- | --- |
+ * | the host cancels a request | stop, and may take until `drain` to end | gets no answer, as the protocol requires. The journal has the outcome |
+ * | the host closes the connection, or crashes | stop, and the servers end: everything within two seconds | |
+ * | SIGHUP, SIGINT, SIGQUIT or SIGTERM | the same | gets the outcome of each call. Exit code 129, 130, 131 or 143 |
+ * | a second signal | the process ends at once and kills the servers | standard error names the calls that had not ended |
+ *
+ * If the host cancels or leaves, or the gateway must end before it can answer, every `atomic` of the request is
+ * undone, even one that had succeeded, because nobody would learn of its changes.
+ *
+ * A host that closes the connection sends SIGTERM after two seconds, and SIGKILL after two more. So when the gateway
+ * must end, calls get 0.8 seconds, whatever their `drain`. The gateway then closes each server's input and sends
+ * SIGTERM, and after 1.3 seconds kills what still runs. A call that has not ended is `Unknown` if it may have changed
+ * something.
+ *
  * @since 0.1.0
  */
 import {
@@ -286,6 +341,9 @@ export const serve = (transport: Transport, options: Options): Effect.Effect<Gat
  * | 2025-11-25 | continue | arrives when the host resumes the stream |
  * | older, over streamable HTTP | continue | arrives in the same way, if the host had already received a progress message. Otherwise only the journal has it: look there before you repeat the call. A plan with an `atomic` is then stopped and undone |
  * | 2026-07-28, or any version over the older SSE transport | stop, because the connection is the request | only the journal has the outcome |
+ *
+ * `toolscope mcp --http` serves streamable HTTP and SSE, and by default refuses web pages by their `Host` and
+ * `Origin`: see {@link refusePages}.
  *
  * @since 0.1.0
  */

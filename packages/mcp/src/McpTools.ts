@@ -20,6 +20,65 @@
  * has not cancelled, and moves it to the previous one if that call ends. Only the assigned call's timeout pauses, so
  * the one that really asked can time out.
  *
+ * **Values.** The value of a call is its structured content, else its text, else its list of content blocks.
+ * Structured content with images or links gives `{ structuredContent, content }`, unless the tool has an output
+ * schema, which Toolscope then checks.
+ *
+ * **Progress** reports of a server become the progress of the call. If nobody can be asked, the server learns that its
+ * question was cancelled; skipping it on a terminal declines it.
+ *
+ * ## Contracts
+ *
+ * The contract of a tool is the first of these:
+ *
+ * | you write | the contract | `asserted` |
+ * | --- | --- | --- |
+ * | `toolscope.tools.NAME`, by the server's own name of the tool | `"readOnly"`, `"idempotent"`, `"irreversible"`, or an object with `effect` (default: destructive), `repeat`, `failure`, `interruption`, `resource`, `openWorld`, `key`, `identity`, `holdRepeats` and `landsWithin`. `false` hides the tool | `operator` |
+ * | `"trust": true` | read-only with `readOnlyHint`; otherwise additive with `destructiveHint: false`, else destructive. `idempotentHint` means `repeat: "natural"`, and `openWorldHint` means `openWorld` (default `true`) | `operator` |
+ * | nothing | destructive: the tool runs, but is never retried or raced | `hint`, or `default` without hints |
+ *
+ * `key` names the parameter that Toolscope fills with the `requestId`. Without `key`, a model's repeat of a keyed tool
+ * is held, and you get a warning. A `key` or an `identity` that names no parameter is refused at the start.
+ *
+ * Servers lose parallel edits. So in an agent's turn, the writes of one server run one after the other, in the model's
+ * order. Its annotations or your contract say which tools write, and only a `resource` replaces this order. Reads,
+ * other servers, explicit plans, programs and the gateway stay parallel.
+ *
+ * ## Stopped calls
+ *
+ * If an answer still arrives after the cancel notification, it says what happened. Otherwise the contract decides:
+ *
+ * | contract | the call has ended when | reported without an answer |
+ * | --- | --- | --- |
+ * | only reads | the server has answered a ping, which it receives after the notification | `Cancelled` |
+ * | acts, `"interruption": "anywhere"` | the same | `Unknown` |
+ * | acts, `"interruption": "beforeCommit"` (default) | it answers | `Unknown`, left behind |
+ * | acts, `"interruption": "never"`: Toolscope sends no notification | it answers | `Unknown`, left behind |
+ *
+ * Agents and chats continue beside such a call. A call that was left behind keeps its fan-out in memory until its
+ * answer arrives or the connection closes. If a long-lived server never answers stopped calls, restart it, or set
+ * `"interruption": "anywhere"` where that is true.
+ *
+ * ## Restarts
+ *
+ * | key | when | values |
+ * | --- | --- | --- |
+ * | `unresponsive` | a stopped call does not end in time | `"fence"` (default): leave the call behind · `"restart"`: kill the server and everything that it started, and start it again for the next call |
+ * | `ended` | the server, or its session, has ended by itself | `"restart"` (default): start it again for the next call · `"stay"`: further calls fail with `McpServerGone` |
+ *
+ * Toolscope never sends a call again to the new server, because the first may have acted. With `"unresponsive":
+ * "restart"`, the server's other calls lose their answers too; over HTTP, that setting has no effect. A server is
+ * restarted at most five times a minute.
+ *
+ * ## Untrusted servers
+ *
+ * - Descriptions, titles, errors and standard error lose their control characters, terminal sequences and invisible
+ *   characters. Descriptions are cut after 10,000 characters.
+ * - An answer above `maxMessageBytes` (32 MiB) fails only its own call.
+ * - A value whose check against a schema takes more than two seconds is refused.
+ * - No tool can take the name of another server's tool.
+ * - Secrets are replaced in what a server says, as in `[redacted env.TOKEN]`: see {@link open}.
+ *
  * @since 0.1.0
  */
 import { Toolset } from "@toolscope/core"
@@ -144,6 +203,9 @@ const maxNotices = 1_000
  * | --- | --- |
  * | values of `env` and `headers`; in a `url`, everything except the origin; values of `${VAR}` | all texts, also in the form that JSON and URLs use |
  * | values in `args` | standard error and messages about the start. Tools may name them, because an argument can be a folder that a call is about |
+ *
+ * The command starts the servers before it checks the plan. When a server changes its tools, Toolscope reads the list
+ * again while calls wait; if that fails, they fail with `McpServerGone`, and Toolscope keeps trying.
  *
  * @since 0.1.0
  */

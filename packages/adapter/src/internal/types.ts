@@ -108,12 +108,41 @@ export interface TurnOptions {
 /**
  * The options of an adapter. `budget`, `limits`, `loop` and `retryRatio` apply to each conversation.
  *
+ * A wrong option throws a `TypeError` at start. `onEvent` receives the events of each turn. Inside a tool,
+ * `currentContext()` returns `commit`, `requestId`, `attempt`, `spend` and `fanout`. To ask a person there, use the
+ * framework's own means.
+ *
+ * **Without options**, no call is timed out, throttled, refused as a loop or shortened, and the framework alone checks
+ * the input, against any schema that it accepts. The exceptions are a blocked duplicate, and a call with a rounded
+ * long integer, which is refused. Every call gets a truthful result, and a second turn of a conversation waits for the
+ * first.
+ *
+ * **Paused calls.** A call that the framework has paused for a person is `Suspended`: neither a success nor a failure.
+ * It wins no `quorum`, fails no `all`, and holds no concurrency slot. If the plan is decided without it, it is
+ * stopped.
+ *
+ * If the framework sends a call again that has acted, the call gets its earlier result. The process keeps the newest
+ * 1,000 of those. Across processes, pass the `requestId` to your service.
+ *
+ * **Conversations** belong to the adapter object. A conversation keeps state only while a call of it runs, unless you
+ * set `budget`, `loop` or `retryRatio`. In that case, free it with the adapter's `end(…)`. Beyond 10,000 idle
+ * conversations, the oldest is forgotten, and its budget starts again.
+ *
+ * An agent inside a tool stops with that tool. Its calls form a conversation of their own, with their own budget.
+ *
+ * Load an adapter as you load its framework, with `import` or with `require()`: each way loads another copy of the
+ * framework. In tests, fake timers must leave `setImmediate` alone, because a turn starts with it.
+ *
  * @since 0.2.0
  */
 export interface Options extends TurnOptions, Pick<SessionOptions, "budget" | "limits" | "retryRatio" | "onEvent"> {
   /**
    * Says what each tool does to the world, by tool name. We assume the worst of a tool that is not listed: it changes the world for good, must not
    * be repeated, and may have acted as soon as it has started.
+   *
+   * If the error of such a tool shows a lost answer, the model reads that it may have acted, but only the repeats of
+   * known writes are blocked after an error. For a composite tool, list the promise tools that it calls: `contracts: {
+   * settle: { tools: [pay, mail] } }`.
    */
   readonly contracts?: { readonly [tool: string]: Preset | Contract | MadeOfTools }
   /** How the calls of each tool run. */
@@ -150,6 +179,8 @@ export interface Options extends TurnOptions, Pick<SessionOptions, "budget" | "l
   readonly onReport?: (turn: Turn) => unknown
   /**
    * How many milliseconds a turn waits for further calls. Default: 100 if there is a `plan` and we know that calls are missing, otherwise 0.
+   *
+   * Calls that the framework starts later run as a further fan-out.
    */
   readonly gather?: number
   /**

@@ -69,6 +69,38 @@ const keepingOrder: NonNullable<Framework["contractOf"]> = (contract, isStated) 
  *
  * The constructor throws a `TypeError` if an option is misspelt or wrong.
  *
+ * Each session of ADK is a conversation, in which each agent and branch has its own budget. A tool that returns an
+ * object with `error` has failed. A call without a value gets `{ error, outcome }`, and a value that needs a warning
+ * gets the field `warning`. An `afterToolCallback` receives that error, where ADK alone passes `null`. As in ADK, only
+ * an `onToolErrorCallback` can replace it.
+ *
+ * ADK runs the calls of a turn one after the other. So does the plugin, unless you pass a `plan` or the turn calls a
+ * tool with a contract. The turn then runs as one fan-out:
+ *
+ * | tool | runs |
+ * | --- | --- |
+ * | without a contract | alone, in the order of the model |
+ * | read-only, without a `resource` | together with adjacent reads, in its place among the tools without a contract |
+ * | with any other contract | at once, in order on its `resource` |
+ *
+ * Each `beforeToolCallback` runs right before its call, so a guard sees what earlier calls did. In a fan-out, the
+ * `afterToolCallback`s run when all calls have ended.
+ *
+ * If one call asks for a confirmation, ADK drops the responses of the others. The plugin adds them as an event.
+ *
+ * ADK imposes these limits:
+ *
+ * - After a partial or wrong answer, ADK does not show the open confirmations again. Keep their ids yourself. These
+ *   are the two scenarios that fail on the scoreboard.
+ * - Confirmed calls run one by one, so no plan spans them.
+ * - Long-running tools stay with ADK, outside the plan. They keep their place in the order, except that a `plan` runs
+ *   all its calls when ADK reaches the first. `authorize` decides about each of them by itself.
+ * - An `AgentTool` has a runner of its own, without plugins. It is one call, and stops as a whole. `authorize` cannot
+ *   see the calls inside it, and the plugin warns of that before it asks the model. The rule does cover `subAgents`.
+ * - ADK writes its `execute_tool` span only for calls that it runs itself. Use `onEvent` or `onReport` for the others.
+ * - A `FunctionTool` keeps only the message of an error, so a `Refusal` or a status arrives as a plain `Error`, whose
+ *   repeat is held. Name your refusals by their text: `isAnswer: (error) => error.message.endsWith("No funds")`.
+ *
  * @example
  * ```ts
  * import { InMemoryRunner, LlmAgent } from "@google/adk"

@@ -41,6 +41,8 @@ const key = Symbol("@toolscope/ai-sdk/context")
  * Inside `execute`: what Toolscope adds to the options of the AI SDK, such as `commit`, the idempotency key, the number of the attempt,
  * `ask` and `fanout`. Returns `undefined` if the tool was not called through Toolscope.
  *
+ * The context is the second argument of a promise tool, so it also has `requestId` and `spend`.
+ *
  * @example
  * ```ts
  * import { contextOf } from "@toolscope/ai-sdk"

@@ -54,6 +54,39 @@ const ofSession = ["id", "budget", "limits", "loop", "retryRatio", "keep", "onEv
  * - Tools that run at the provider or in the client are left alone.
  * - Without `node:async_hooks`, the calls that a tool makes itself wait for that tool, until its `timeout`.
  *
+ * **Turns.** The session runs one turn at a time within one `budget`, and accepts the options of `openSession`. A
+ * second turn waits for the first. A tool may itself call a model with the same tools: those calls belong to it, and
+ * stop with it. The adapter cannot resume a suspended turn, so it denies every question of a tool unless you pass
+ * `onQuestion`.
+ *
+ * **Results** arrive as their calls settle; one with undone changes arrives at the end of the turn. `onReport` then
+ * gets the report. An error is always a `ToolCallError` with `outcome`, `report` and the original `cause`. A
+ * result may contain a bigint or a cycle. For ids of more than 15 digits in a call, see `exactIntegers`. An
+ * `async function*` streams as before: each value restarts the `timeout`, and a stop runs its `finally` blocks.
+ *
+ * **Stops.** The `abortSignal` stops the calls of its turn. `generateText` returns when they have ended or `drain` has
+ * passed, so a tool that never ends does not block it. `streamText` ends at once and drops the results that it holds;
+ * `await ts.drained()` waits for the calls. Since those results are lost, every `atomic` of the turn is undone, unless
+ * you use the option `signal`.
+ *
+ * The next turn waits for a stopped one. While a call that was left behind may still act, Toolscope refuses the next
+ * turn and tells the model why: see `ts.leftBehind()` and `despite`. The AI SDK's own `timeout: { tools }` only aborts
+ * the signal, whereas `timeout` in `settings` also limits the wait.
+ *
+ * **Approvals.** Approved calls run later, in a fan-out of their own, so an `atomic` does not tie them to the rest of
+ * their turn. Each approval works once in a process, for the call that it was given for, and its id is part of the
+ * idempotency key. Sent again, it returns the earlier result, or `Unknown` if you abort that request while the call
+ * runs. If `allowEdits`, `approvalExpires` or `approveFirst` keeps a call from starting, the model reads why. The
+ * options `authorize` and `toolApproval` also cover the calls of programs, and the edited input after a yes.
+ *
+ * Calls on one resource keep the model's order. So a call behind one that needs an approval asks for an approval too.
+ * If your own `toolApproval` function lets it run first, the call is not started, and the model is told to repeat it
+ * later.
+ *
+ * **The AI SDK's own code mode.** Pass the tool of `@ai-sdk/code-mode` together with the others: `toolscope({
+ * code_mode: codeModeTool(), stock })`. The calls of its code belong to the call of `code_mode`: they share its budget
+ * and stop with it. `onReport` gets them as turns with `inside`.
+ *
  * @example
  * ```ts
  * import { toolscope } from "@toolscope/ai-sdk"

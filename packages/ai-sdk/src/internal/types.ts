@@ -219,13 +219,23 @@ export interface Options<TOOLS extends ToolSet> extends Pick<
    * @since 0.4.0
    */
   readonly toolApproval?: ToolApprovalConfiguration<NoInfer<TOOLS>, any>
-  /** Says what each tool does to the world. */
+  /**
+   * Says what each tool does to the world.
+   *
+   * Give each write a contract: `toolApproval` alone does not mark a tool as one. `compensate` receives the parameters
+   * as JSON. A tool that changes the world only through `fanout` can be {@link MadeOfTools}. Leave a tool of
+   * `@toolscope/promise` out of `contracts` and `settings`, because it brings its own.
+   */
   readonly contracts?: Contracts<TOOLS>
   /** How the calls of each tool run. */
   readonly settings?: { readonly [K in keyof TOOLS]?: Settings }
   /**
    * Returns the plan of a turn. We call it when all calls of the turn are known, before any of them starts. A call that the plan does not
    * include is not started, and the model is told so. Default: all calls run to their end, independently of each other.
+   *
+   * Use each call's `plan` once, or `with({ timeout, totalTimeout, retry })` for other settings. If the plan is
+   * refused, no call starts, and the model is told why. A call in a `loop` does not start again; with a `plan`,
+   * neither does the rest of its turn. A new message of the user, or a successful change, allows it again.
    */
   readonly plan?: (calls: ReadonlyArray<Call<TOOLS>>) => Plan
   /**
@@ -240,6 +250,13 @@ export interface Options<TOOLS extends ToolSet> extends Pick<
    *   `toModelOutput` and a `compensate` function.
    * - An asynchronous `inputSchema` is checked after the call has started. The tool does not run with invalid input,
    *   but the call counts as failed instead of refused.
+   *
+   * The `contracts` and `settings` of your tools apply as before, and an `outputSchema` tells the model the type of a
+   * result. If a tool has `needsApproval`, you must pass `onQuestion`. The AI SDK's `toolApproval` decides about a
+   * whole program, and `ts.toolApproval` asks for every program if any tool cannot be undone.
+   *
+   * The AI SDK shows no tool the settings of a generation, so its `toolApproval`, `activeTools` and `timeout` cannot
+   * name a tool behind `run_code`. The compiler refuses such a name in an object literal, but nothing can at run time.
    *
    * @since 0.2.0
    */
@@ -271,6 +288,12 @@ export interface Options<TOOLS extends ToolSet> extends Pick<
    * Whether a person may approve a call with other `params`: see {@link ApprovalResponse}. The tool's `inputSchema` checks them, but your
    * `toolApproval`, `refineToolInput` and the approval's signature cover only the model's input. So if you do not trust the messages, pass a
    * function that checks the new input. Default `false`: an edited call does not start.
+   *
+   * A response with an edit is `{ type: "tool-approval-response", approvalId, approved: true, params }`. A call does
+   * not start if its response has a field that only looks like an edit.
+   *
+   * **`useChat` drops edited parameters**: its messages have no place for `params`, so the call runs as the model
+   * wrote it. Send an edit separately, and add it to the response on your server, after `convertToModelMessages`.
    */
   readonly allowEdits?: boolean | ((call: Pick<Call<TOOLS>, "id" | "tool" | "input">) => boolean | PromiseLike<boolean>)
   /**
@@ -281,6 +304,8 @@ export interface Options<TOOLS extends ToolSet> extends Pick<
   /**
    * Starts no call with side effects while another call of its turn waits for an approval. The model is told to make such a call again
    * afterwards. Reads continue. A call that arrives later than `gather` counts as waiting. Default `false`.
+   *
+   * The call cannot simply wait, because the AI SDK needs its result at once.
    */
   readonly approveFirst?: boolean
   /**

@@ -15,6 +15,14 @@ const key = "__toolscope_stop"
  *   step, and rejects with `GraphDrained` if one was left. Without `scoped`, LangGraph rejects at once and drops the results.
  * - An answer that names no open question, or that has no id while several are open, is refused with an `UnknownInterruptError`.
  *
+ * Without `scoped`:
+ *
+ * - `invoke` cannot wait after an abort. Every `atomic` is undone, and the thread's next turn waits for the calls.
+ *   Await `drained()` of the node or the middleware.
+ * - If several questions are open, `ToolNode` gives an answer without an id to the first, but a later `invoke(null)`
+ *   gives it to the next. `createAgent` gives it to all. With `scoped`, no call starts.
+ * - An answer with an unknown id is ignored.
+ *
  * @example
  * ```ts
  * import { scoped } from "@toolscope/langgraph"

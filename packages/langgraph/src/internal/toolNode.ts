@@ -51,6 +51,22 @@ interface Place extends Pick<Joining, "alone" | "once" | "own"> {
  * Its result and answers belong to the name and arguments of its call: a call that has changed since runs anew, and
  * asks again.
  *
+ * Here and in the middleware, a thread is a conversation, and the `Send`s of one step are one turn. `Command`,
+ * `ToolRuntime`, subgraphs, checkpointers and stream modes work as before. A call without a value gets a `ToolMessage`
+ * with `status: "error"`, whose `metadata.toolscope` has its `outcome`. A tool that returns such a message itself has
+ * failed.
+ *
+ * LangGraph imposes these limits:
+ *
+ * - A node that `interruptAfter` names can start no task. It throws before any call starts, unless you pass `tasks:
+ *   false`.
+ * - Without tasks, interrupts appear one at a time and finished calls run again, as in LangGraph's own node.
+ *   `handleToolErrors: false` uses none either, because a task that throws bypasses the `retryPolicy` of its node. Nor
+ *   does `createAgent` with `version: "v1"`.
+ * - Tools have no output schema. Use `result` in `settings`.
+ * - A subgraph has a budget of its own for each of its runs.
+ * - The adapter needs private keys of LangGraph. With a version that lacks them, it throws before any tool starts.
+ *
  * @example
  * ```ts
  * import { AIMessage } from "@langchain/core/messages"

@@ -49,7 +49,13 @@ export interface Toolscope {
    * If the tool has an `errorFunction` of its own, its failures look like values: check them with `result` in `settings`.
    */
   readonly adopt: <T extends Tool<any>>(tool: T) => T
-  /** Lists the tools of connected MCP servers, and adopts them. Pass them as `tools` of your agent, in place of `mcpServers`. */
+  /**
+   * Lists the tools of connected MCP servers, and adopts them. Pass them as `tools` of your agent, in place of
+   * `mcpServers`.
+   *
+   * A result with `isError` counts as a failure. The tools are listed once; a `toolFilter` that is a function still
+   * decides in each run.
+   */
   readonly mcpTools: <Context = unknown>(
     servers: ReadonlyArray<MCPServer>,
     options?: { readonly convertSchemasToStrict?: boolean; readonly includeServerInToolNames?: boolean }
@@ -88,6 +94,39 @@ const joining = new WeakSet<object>()
  *
  * The adapter checks an `outputSchema` before the SDK does, so that a plan sees the failure; its refinements run twice.
  * `execute` always gets `details` with a `signal`.
+ *
+ * The SDK's default `errorFunction` hides the error and says "Please try again". The adapter hides errors too, but
+ * keeps that advice for calls that have changed nothing.
+ *
+ * | the call | the model reads |
+ * | --- | --- |
+ * | threw a `Refusal` | its message, or the text of your own `errorFunction`. The SDK hides it from `adopt` |
+ * | threw, and changed nothing | the text of `errorFunction`, as before |
+ * | threw, and may have acted | a warning to check what happened, with the text of your own `errorFunction` |
+ * | was stopped or not started, or its outcome is unknown | what really happened |
+ *
+ * `timeoutMs` stops the call, and waits for it up to `drain`.
+ *
+ * An approved call runs once, even if you resume its stored state twice. This needs call ids of at least 20
+ * characters, as OpenAI's are: a provider with ids like `call_0` reuses them. A test that repeats a long id gets the
+ * earlier result too. Inside an agent as a tool, this holds for the tools that you made with `tool` or `adopt`.
+ *
+ * The SDK imposes these limits:
+ *
+ * - Hosted, shell, computer and patch tools, and handoffs, cannot be intercepted. They run as before, outside the
+ *   plan.
+ * - After an abort, the SDK waits for the calls, but replaces their outputs. Read them in `onReport`. Every `atomic`
+ *   of the turn is undone.
+ * - The SDK does not say which calls a turn has. `maxFunctionToolConcurrency` splits a turn: use `concurrency`. So
+ *   does a slow input guardrail: set `gather`.
+ * - A tool with an `outputSchema` cannot return a message or an excerpt. Its `errorFunction` receives the message as
+ *   an error; without one, a call that has no value ends the run.
+ * - Output guardrails see the excerpt of a result that `resultLimits` has cut.
+ * - An adopted tool has already turned its errors into values. The adapter recognises only the SDK's default text;
+ *   check others with `result` in `settings`.
+ * - An agent as a tool asks for its approvals even if the plan no longer needs it. With a `customOutputExtractor` that
+ *   returns text, the adapter cannot see that it waits, and counts it as a success. An empty answer looks like
+ *   waiting.
  *
  * @example
  * ```ts

@@ -105,6 +105,8 @@ export interface Options<
    * The most answers that wait in this process, of which one owner may have half. Further messages fail with a `LogError`
    * (`Refused`, with `retryAfter`), which the routes send as 429. Default: 20 times `concurrency`.
    *
+   * Answers wait on their open responses. A refused message is not stored, and replies to approvals are never refused.
+   *
    * @since 0.5.0
    */
   readonly maxQueued?: number

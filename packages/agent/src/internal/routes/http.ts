@@ -58,6 +58,8 @@ export interface Options<E = never, R = never> {
   /**
    * The largest body of a request, in bytes. Clients send the whole history, including its files. Default 128 MiB. A body may
    * hold about a million JSON values or 100,000 different keys, and more in proportion if you raise this.
+   *
+   * A body with more gets 413 before it is parsed.
    */
   readonly maxBodyBytes?: number
 }

@@ -83,6 +83,9 @@ export interface Service {
    *
    * With `replaces`, the message is an edit of the user's message with that number: see `regenerate`. `shown` is JSON for
    * your pages: the `Message` event has it, and the model does not.
+   *
+   * After `ModelFailed`, send the message again with its `key`, and the model is asked again. In a chat that runs
+   * without this service (`Agent.run({ chat: true })`), a message waits for an approval instead of withdrawing it.
    */
   readonly send: (
     id: string,

@@ -119,6 +119,59 @@ const runningOf = (options: ChatsOptions, replaced: Promise<void> | undefined): 
  * The promise rejects with a `TypeError` if an option is missing, misspelt or wrong, and with the cause if the log or an MCP server
  * cannot be used. During `next build`, which loads every route, nothing starts before the first request.
  *
+ * ## When your application fails
+ *
+ * `services`, `model`, `mcp`, `offer` and `instructions` each get 30 seconds, and a stop cuts that short. So do
+ * callbacks such as `onEnd`, which may continue after the chat has stopped waiting.
+ *
+ * | what happens | the browser | the work |
+ * | --- | --- | --- |
+ * | one of those five fails, and no call waits | gets an error, as does `onError` | ends, and the user may try again. Only for `mcp`, the chat answers without those servers |
+ * | it fails while a call waits, such as an approved one | gets an error, and shows the approval as given | is tried again for an hour. The call is neither started nor given up. After a minute, the inbox lists the chat |
+ * | the new code cannot run the chat | gets an error | goes to the inbox |
+ * | an answer ends its process three times without progress | shows a failed answer | is given up, and goes to the inbox. The chat takes its next message |
+ *
+ * A crash counts against every chat of its process, so these chats get their third try one at a time. The inbox lists
+ * a chat as `stalled`, and calls `onPerson`. Unless the answer was given up, `inbox retry ID` runs the chat again, and
+ * the entry closes when that succeeds.
+ *
+ * ## Several instances
+ *
+ * A chat with work has one row in the log, which one instance at a time holds. A cluster uses the same rows, so a
+ * deploy may add or remove it. Other instances see an event within a quarter of a second, and a stop reaches a running
+ * chat within a second. An idle instance sends one statement every `pollEvery`, and otherwise wakes only for a
+ * request, or for work that it knows to be due. Each session carries the number of its format, and an instance leaves
+ * a newer session to the instances that can read it.
+ *
+ * ## Moving from `streamText`
+ *
+ * The log stores which tools were active and whether `stopWhen` held, and a replay calls nothing again. After a wait
+ * or a restart, the `messages`, `instructions` and `runtimeContext` from `prepareStep` are gone, and earlier steps
+ * have the result of `toModelOutput` in place of a value.
+ *
+ * | after a crash during | may fire twice |
+ * | --- | --- |
+ * | a call of the model | that step's `prepareStep`, `onStepStart`, `onChunk`, `onLanguageModelCall…`, `onInput…`, `messageMetadata` and repair; `onStepEnd` and `stopWhen` of the step before, or `onStart` and `title` |
+ * | a tool that may run again | `onToolExecutionStart`, `onToolExecutionEnd` |
+ * | the end of the answer | the last `onStepEnd`, `onEnd`, `onAbort`, `onError` |
+ *
+ * The callbacks around `execute` cover the tools of the AI SDK, except in the background.
+ *
+ * These differences are deliberate:
+ *
+ * | in `createChats` | because |
+ * | --- | --- |
+ * | The browser gets no error texts without `showErrors`, and no value behind `toModelOutput` without `showValues` | they may hold secrets. The server prints why a model has failed |
+ * | The model also gets `fanout` (unless you pass `stopWhen` or `prepareStep`), and an excerpt of a long result with `toolscope_read_more` | it plans, and reads on |
+ * | Calls of the server have `providerExecuted` and our `toolMetadata`; their `input` is what the model wrote | the browser must not run them, and must show their outcome |
+ * | A call id such as `call_0` gets a suffix, which the provider does not see. `execute` gets the idempotency key instead in inner and background calls, and under any contract but `"readOnly"` and `"irreversible"` | `toolCallId` is unique among all chats, and probes look for the key |
+ * | Answers have ids such as `answer-3`, and further `metadata` | every process must give the same |
+ * | An answer has up to 20 steps, or 1,000 with `stopWhen`. Sources are sent | these are the defaults of `maxTurns` and `sendSources` |
+ * | A transform starts anew for each step and each value of an AI SDK tool, and cannot change a call | calls may run days after their step |
+ * | Empty texts are dropped | providers refuse them |
+ * | The URL of an attachment is not fetched without `experimental_download`. A client's `providerMetadata` stays in the browser | clients are not trusted |
+ * | An `AsyncLocalStorage` is empty after a restart, in the background and in tools of `@toolscope/promise` | an answer outlives its request: use the chat's context |
+ *
  * @example
  * ```ts
  * import { createChats } from "@toolscope/ai-sdk/chat"

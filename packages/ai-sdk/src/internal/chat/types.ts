@@ -246,6 +246,8 @@ export interface Chats extends AsyncDisposable {
   /**
    * Lets the running answers finish on their open responses, for up to `drain`. Then hands the rest over to the next start or to another
    * process, for which running calls get up to 2 more seconds. Later requests get 503.
+   *
+   * A call that ignores its abort signal delays this by another two seconds.
    */
   readonly close: () => Promise<void>
 }

@@ -6,7 +6,6 @@ import {
   captureAsyncContext,
   caveatOf,
   withNotice,
-  withoutClients,
   wordingOf
 } from "@toolscope/adapter/internal/shared/portable"
 import {
@@ -15,10 +14,12 @@ import {
   type Json,
   Judgement,
   type Outcome,
-  type Question
+  type Question,
+  type Tool
 } from "@toolscope/promise"
 import type { FlexibleSchema, ToolExecutionOptions } from "ai"
 import { ToolCallError } from "./error.ts"
+import { readValue } from "./ownTools.ts"
 import type { Reading } from "./reading.ts"
 
 /** The result of a call, given once. */
@@ -34,7 +35,7 @@ export interface Requested {
   readonly options: ToolExecutionOptions<any>
   readonly execute: (input: any, options: ToolExecutionOptions<any>) => unknown
   /** Set for a tool of `@toolscope/promise`, whose value only the report has. */
-  readonly isOwnTool?: boolean
+  readonly ownTool?: Tool | undefined
   /** Gets the values that a streaming tool yields before its last one. */
   readonly onPreliminary?: (value: unknown) => void
 }
@@ -59,12 +60,12 @@ export class Arrival {
   readonly inContext: <A>(run: () => A) => A = captureAsyncContext()
   given: Result | undefined
   private readonly reading: Reading
-  private readonly isOwnTool: boolean
+  private readonly ownTool: Tool | undefined
   private resolve!: (result: Result) => void
 
   constructor(requested: Requested, inside: Inside | undefined, reading: Reading) {
     this.reading = reading
-    this.isOwnTool = requested.isOwnTool ?? false
+    this.ownTool = requested.ownTool
     this.id = requested.options.toolCallId
     this.tool = requested.tool
     this.input = requested.input
@@ -100,7 +101,7 @@ export class Arrival {
     if (judgement.stands) {
       const caveat = withNotice(caveatOf(report, judgement), notice)
       if (caveat !== undefined) this.reading.warn(this.id, caveat)
-      const output = this.isOwnTool ? withoutClients(report.value) : this.attempts.output
+      const output = this.ownTool === undefined ? this.attempts.output : readValue(this.ownTool, planned)
       this.give({ _tag: "Value", value: Judgement.isProgram(report) ? report.value : output, report })
       return
     }

@@ -2,8 +2,8 @@
  * Offers a tool of `@toolscope/promise` to the AI SDK. The SDK gets a stand-in, which checks the input and asks for the
  * approval. The turn runs the tool itself, with its contract, settings and guards.
  */
-import { warnOfThrow } from "@toolscope/adapter/internal/shared/portable"
-import type { Tool } from "@toolscope/promise"
+import { notShown, warnOfThrow, withoutClients } from "@toolscope/adapter/internal/shared/portable"
+import type { CallReport, Tool } from "@toolscope/promise"
 import { requiresApproval } from "@toolscope/promise/internal/shared/authorize"
 import {
   codecOf,
@@ -11,7 +11,8 @@ import {
   type CoreTool,
   isTool,
   type ModelOutput,
-  parametersJsonSchema
+  parametersJsonSchema,
+  readOriginalValue
 } from "@toolscope/promise/internal/shared/tools"
 import { jsonSchema, type ToolSet } from "ai"
 import * as Result from "effect/Result"
@@ -43,6 +44,10 @@ export const readParams = (definition: unknown, input: unknown): unknown => {
   return tool === undefined ? input : Result.getOrThrow(decode(tool, input))
 }
 
+/** The output for the AI SDK. A success schema of Effect hides fields only as it encodes, so its value stays JSON. */
+export const readValue = (tool: CoreTool, report: CallReport): unknown =>
+  withoutClients(codecOf(tool.success).isOneWay ? readOriginalValue(report) : report.value)
+
 const needsApproval = (tool: CoreTool, input: unknown): boolean => {
   try {
     return requiresApproval(tool.approval, { contract: tool.contract, params: Result.getOrThrow(decode(tool, input)) })
@@ -71,6 +76,16 @@ const toSdkOutput = (output: ModelOutput): SdkOutput => {
   }
 }
 
+/** A throw would end the generation after the call has acted, and the model would never learn of the change. */
+const showValue = ({ name, toModelOutput }: CoreTool, value: never): SdkOutput => {
+  try {
+    return toSdkOutput(toModelOutput!(value))
+  } catch (error) {
+    warnOfThrow(`toModelOutput of "${name}"`, "the model gets no value", error)
+    return { type: "text", value: notShown(new Error("toModelOutput failed")) }
+  }
+}
+
 const makeStandIn = (tool: CoreTool): object => {
   const { description, toModelOutput } = tool
   return {
@@ -84,7 +99,7 @@ const makeStandIn = (tool: CoreTool): object => {
     }),
     ...(isAskedBySdk(tool) && { needsApproval: (input: unknown) => needsApproval(tool, input) }),
     ...(toModelOutput && {
-      toModelOutput: ({ output }: { readonly output: never }) => toSdkOutput(toModelOutput(output))
+      toModelOutput: ({ output }: { readonly output: never }) => showValue(tool, output)
     }),
     // the turn runs the tool itself, so nothing calls this
     execute: () => undefined

@@ -301,7 +301,7 @@ const wrap = (
     arrive({
       ...requested,
       tool: name,
-      isOwnTool: findOwnTool(definition) !== undefined,
+      ownTool: findOwnTool(definition),
       inputSchema: definition.inputSchema,
       execute: definition.execute.bind(definition)
     })

@@ -114,6 +114,35 @@ it("gives the model the schema and the toModelOutput of a promise tool, and the 
   assert.deepStrictEqual(toldIn(responseMessages), [["p", 'text: "paid"']])
 })
 
+it.each([
+  ["alone", []],
+  ["beside another call", [said("ping")]]
+])("gives toModelOutput and the application the value itself, not its JSON (%s)", async (_, others) => {
+  const receipt = { at: new Date(0), cents: 200n }
+  const pay = tool({
+    name: "pay",
+    contract: contract.irreversible,
+    execute: () => receipt,
+    toModelOutput: ({ at }: typeof receipt) => `paid in ${at.getUTCFullYear()}`
+  })
+  await using ts = await toolscope({ pay, ping })
+  const { model } = modelOf([said("pay"), ...others])
+  const { responseMessages, toolResults } = await generateText({ model, prompt: "Pay", tools: ts.tools })
+  assert.deepStrictEqual(toolResults[0]!.output, receipt)
+  assert.deepStrictEqual(toldIn(responseMessages)[0], ["pay", 'text: "paid in 1970"'])
+})
+
+it.each([
+  ["throws", () => assert.fail("a bug")],
+  ["returns nothing", () => undefined as never]
+])("tells the model of the payment if toModelOutput %s", async (_, toModelOutput) => {
+  await using ts = await toolscope({ pay: openBank({ toModelOutput }).pay })
+  const { responseMessages } = await generateText({ model: modelOf([payment]).model, prompt: "Pay", tools: ts.tools })
+  const told = String(toldIn(responseMessages))
+  assert.include(told, "The call succeeded, so do not repeat it")
+  assert.notInclude(told, "receipt")
+})
+
 it("does not drop the approvalExpires of a promise tool", async () => {
   await using ts = await toolscope({ pay: openBank({ approval: "always", approvalExpires: "1 minute" }).pay })
   await expect(generateText({ model: modelOf([payment]).model, prompt: "Pay", tools: ts.tools })).rejects.toThrow(

@@ -1,5 +1,6 @@
 /**
  * Lets an adapter offer our own tools to its framework.
  */
+export { attachment } from "../data/attachment.ts"
 export { of as codecOf } from "../data/codec.ts"
 export { copyOf } from "../tool/build.ts"

@@ -2,6 +2,7 @@
  * Turns the core's report into that of this package.
  */
 import { isCallError } from "@toolscope/core/CallError"
+import { attachment } from "@toolscope/core/internal/shared/tools"
 import type { PlanError } from "@toolscope/core/PlanError"
 import * as CoreReport from "@toolscope/core/Report"
 import { addSnapshot } from "../legacy/suspended.ts"
@@ -22,8 +23,19 @@ export const plainReport = (report: CoreReport.Report, parts: ReadonlyArray<Part
   return Object.defineProperty(common, "toJSON", { value: toJSON }) as unknown as Report
 }
 
-/** The report of a call, with the original error as the `cause` of its error. */
+const originalValues = attachment<CallReport, unknown>()
+
+/** The value of a successful call as its tool returned it. The report itself holds only the JSON form. */
+export const readOriginalValue = (call: CallReport): unknown => originalValues.get(call)
+
 export const plainCall = (call: CoreReport.CallReport): CallReport => {
+  const plain = withCauses(call)
+  if (call.outcome._tag === "Succeeded") originalValues.attach(plain, call.outcome.value)
+  return plain
+}
+
+/** The report of a call, with the original error as the `cause` of its error. */
+const withCauses = (call: CoreReport.CallReport): CallReport => {
   const json = CoreReport.callToJson(call)
   const { calls, outcome } = call
   if (json.error === undefined && json.afterStop === undefined && calls === undefined) return json

@@ -3,3 +3,4 @@
  */
 export { codecOf, copyOf } from "@toolscope/core/internal/shared/tools"
 export { type Any as CoreTool, isTool, type ModelOutput, parametersJsonSchema } from "@toolscope/core/Tool"
+export { readOriginalValue } from "../run/plainReport.ts"

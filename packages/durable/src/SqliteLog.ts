@@ -57,9 +57,7 @@ const busyTimeout = "10 millis"
 export const make = (filename: string, options: Options = {}): Effect.Effect<SqlLog.PagedLog, LogError, Scope.Scope> =>
   Effect.flatMap(
     Effect.mapError(persist(Effect.suspend(() => Layer.build(clientOf(filename, options)))), (error) =>
-      toLogError(
-        cannotOpen(error) ? new Error(`cannot open ${withoutUrlSecrets(filename)}: ${adviceFor(filename)}`) : error
-      )
+      toLogError(cannotOpen(error) ? new Error(explainFailedOpen(filename)) : error)
     ),
     (context) =>
       Effect.provideContext(
@@ -98,7 +96,12 @@ const limit = (maxBytes: number | undefined) =>
     yield* sql.unsafe(`PRAGMA max_page_count = ${Math.max(1, Math.floor(maxBytes / size!.page_size))}`)
   })
 
-const adviceFor = (filename: string): string =>
-  /^postgres(ql)?:/.test(filename)
+const explainFailedOpen = (filename: string): string => {
+  // we cannot find the password in a malformed URL, so we show none of it
+  if (/postgres(ql)?:(?!\/\/)/i.test(filename))
+    return "cannot open the file, whose name looks like a mistyped URL: write postgres:// with both slashes"
+  const advice = /^postgres(ql)?:/.test(filename)
     ? "SQLite needs a file. Open PostgreSQL with PostgresLog.make of @toolscope/durable"
     : "check that its folder exists"
+  return `cannot open ${withoutUrlSecrets(filename)}: ${advice}`
+}

@@ -11,7 +11,7 @@ export const completeUrl = (address: string, env: Environment): URL | undefined 
   const url = URL.parse(address.replace(userWithoutHost, "$1localhost"))
   if (url === null) return undefined
   const fill = (parameter: string, written: string, value: string | undefined): void => {
-    if (written === "" && !url.searchParams.has(parameter) && value) url.searchParams.set(parameter, value)
+    if (written === "" && !url.searchParams.get(parameter) && value) url.searchParams.set(parameter, value)
   }
   fill("user", url.username, env.PGUSER)
   fill("password", url.password, env.PGPASSWORD)

@@ -30,6 +30,7 @@ it.each<readonly [string, string, Record<string, string>]>([
     { PGUSER: "other", PGPASSWORD: "other", PGPORT: "1" }
   ],
   ["PGUSER and PGPASSWORD", `postgresql://${host}/${database}`, login],
+  ["empty parameters", `postgres://${host}/${database}?user=&password=`, login],
   ["a user and a socket", `postgres://app@/${database}?host=${folder}`, { PGPASSWORD: password }],
   ["only the environment", "postgres://", { ...login, PGHOST: folder, PGDATABASE: database }]
 ])("stores a session, given %s", async (id, url, env) => {
@@ -49,4 +50,10 @@ it("rejects a wrong password without showing it", async () => {
   assert.instanceOf(error, LogError)
   assert.include(error.message, "password authentication failed")
   assert.notInclude(inspect(error, { depth: null }), "mistaken")
+})
+
+it("does not show the password of a URL that lacks a slash", async () => {
+  const error = await openLog("postgres:/app:mistaken@host/database").catch((error: unknown) => error)
+  assert.notInclude(inspect(error, { depth: null }), "mistaken")
+  assert.include(String(error), "postgres://")
 })

@@ -12,17 +12,7 @@ import { answerTo, firstPages, follow, followWith, page, save, wordsOf } from ".
 
 it("the walkthrough's agent pays once, after an approval and a crash", { timeout: 600_000 }, async () => {
   const { folder, node } = save("walkthrough")
-  const compilerOptions = {
-    noEmit: true,
-    emitDeclarationOnly: false,
-    composite: false,
-    incremental: false,
-    declarationMap: false,
-    rootDir: root,
-    tsBuildInfoFile: null
-  }
-  const config = { extends: join(root, "tsconfig.json"), compilerOptions, include: ["*.ts"] }
-  writeFileSync(join(folder, "tsconfig.json"), JSON.stringify(config))
+  writeFileSync(join(folder, "tsconfig.json"), /^```json file=tsconfig.json\n([\s\S]*?)^```/m.exec(page)![1]!)
   await node(join(root, "node_modules/ts7/bin/tsc"), "-p", ".")
   await follow({ folder, node }, firstPages, ["B1", "B2"])
   await follow({ folder, node })
@@ -56,4 +46,18 @@ it("the walkthrough's sweep passes, and fails once the payment sends no key", as
   const tools = join(folder, "tools.ts")
   writeFileSync(tools, readFileSync(tools, "utf8").replace("headers, body", "body"))
   await expect(node("--test", "trip.test.ts")).rejects.toHaveProperty("stdout", expect.stringContaining("paid twice"))
+})
+
+it("the walkthrough's approve does not pay again after a crash, if the hotel takes no keys", async () => {
+  const { folder, node } = save("walkthrough-no-keys")
+  const tools = join(folder, "tools.ts")
+  const withoutKeys = readFileSync(tools, "utf8").replace(/^ {4}repeat: "keyed".*\n/m, "")
+  writeFileSync(tools, withoutKeys.replace("headers, body", "body"))
+  await node("trip.ts", "run", "trip-1")
+  await expect(node("trip.ts", "approve", "trip-1", "--crash")).rejects.toHaveProperty("code", 1)
+  await node("trip.ts", "run", "trip-1")
+  const printed = await node("trip.ts", "approve", "trip-1")
+  assert.deepEqual(Object.values(JSON.parse(readFileSync(join(folder, "hotel.json"), "utf8")).payments), ["B1"])
+  assert.match(printed, /waiting for approval: pay .*\n.*may have happened/)
+  assert.equal(await node("trip.ts", "deny", "trip-1"), "I could not confirm your trip.\n")
 })

@@ -51,14 +51,14 @@ export interface FaultSubject<
   /** Called for each process. Make everything here that a crash would lose. A chat needs `host: Chat.local(Effect.succeed(log))`. */
   readonly start: (world: World, log: Store) => Started<A, E, R, S, RS>
   /**
-   * Fails, throws or returns `false` if the world is wrong. Runs after the recovery and the work of the inbox, which gets 11
+   * Fails, throws, rejects or returns `false` if the world is wrong. Runs after the recovery and the work of the inbox, which gets 11
    * virtual minutes. The value of a chat is the list of its events.
    */
   readonly invariant: (
     world: World,
     exit: Exit.Exit<A, E>,
     aftermath: Aftermath
-  ) => Effect.Effect<unknown, unknown, RI> | boolean | void
+  ) => Effect.Effect<unknown, unknown, RI> | PromiseLike<unknown> | boolean | void
 }
 
 /**

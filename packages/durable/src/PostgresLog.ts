@@ -40,7 +40,7 @@ import type * as SqlLog from "./SqlLog.ts"
  * certificates that `psql` accepts, so its `require` is like `ssl=true`.
  *
  * `PGUSER` and `PGPASSWORD` fill in what the URL leaves out. A URL without a host also reads `PGHOST`, `PGPORT` and
- * `PGDATABASE`. For a socket, name its folder: `postgres://user@/database?host=/var/run/postgresql`.
+ * `PGDATABASE`. `.pgpass` is not read. For a socket, name its folder: `postgres://user@/database?host=/var/run/postgresql`.
  *
  * For other settings than those in the URL, pass a `PgClient` of your own to `SqlLog.make`.
  *

@@ -7,7 +7,7 @@ import type { Report } from "../run/report.ts"
 
 const advice = {
   run: "Use the session's run instead of the imported one: runSession(({ run }) => run(plan), options)",
-  turn: 'Put the call of the agent or of fanout() into a step: runSession(({ step }) => step("answer", () => askAgent()), options)'
+  turn: 'Put the call of the agent or of fanout() into a step that returns JSON: runSession(({ step }) => step("answer", () => askAgent()), options)'
 }
 
 /** Returns `running` itself. Call this in the asynchronous context of the code that has started the run. */

@@ -8,6 +8,7 @@ const bin = (name) => `node_modules/.bin/${name}`
 const lint = ["lint", bin("eslint"), [".", "--max-warnings", "0"]]
 const others = [
   ["types and build", "node", ["scripts/build.mjs"]],
+  ["shipped declarations", "node", ["node_modules/ts7/bin/tsc", "-p", "tsconfig.declarations.json"]],
   ["types of the documentation's examples", "node", ["scripts/check-examples.mjs"]],
   ["manifests", "node", ["scripts/manifests.mjs", "--check"]],
   ["compatibility", "node", ["packages/compat/src/check.ts"]],

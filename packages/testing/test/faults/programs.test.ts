@@ -177,11 +177,7 @@ describe("a sweep fails by itself", () => {
     ["if the setup fails", { setup: Effect.fail("no world") }, /^BadTest the setup failed: no world/],
     ["if nobody answers", { start: () => ask }, /^BadTest .*Which room.*pass answer/],
     ["if no answer fits", { start: () => ask, answer: () => "red" }, /fit its schema/],
-    [
-      "if an invariant rejects",
-      { invariant: (() => Promise.reject(new Error("late"))) as never },
-      /^InvariantFailed.*late/
-    ],
+    ["if an invariant rejects", { invariant: () => Promise.reject(new Error("late")) }, /^InvariantFailed.*late/],
     ["if start returns nothing", { start: (() => {}) as never }, /start must return/],
     [
       "if its runs share state",

@@ -72,7 +72,7 @@ export const insideOf = (caller: Place | undefined) =>
 const usual = { queued: 0, started: 1, succeeded: 2, settled: 3, decided: 4 } as const
 const kinds = Object.keys(usual).length
 
-export class Recorder implements Trace, Builder {
+export class Recorder implements Trace {
   /** Why the journal refused, if it has. */
   refusal: string | undefined
   private readonly source: Source

@@ -38,7 +38,7 @@ const interrupted = Effect.fnUntraced(function* (log: Chat.Store, where: string,
     )
   const options = { [where]: [Tool.make("report", { contract: Contract.readOnly, handler })] }
   const chat = yield* serve(log, options)
-  for (const id of ids) yield* chat.send(id, "Go")
+  for (const id of ids) yield* chat.send(id, "Go", { key: "go" })
   yield* eventually(() => begun.length === ids.length)
   // an entry takes the name of its tool from this event, which may be stored after the handler has begun
   for (const id of ids) yield* until(chat, "Called", [], id)
@@ -72,6 +72,41 @@ for (const [where, session] of [
         assert.deepStrictEqual([begun, paged, (yield* Inbox.list(log)).items], [[], ["stalled"], []])
       })
     )
+
+for (const crashes of [3, 4])
+  it.live(`a call stays given up after ${crashes} crashes, although its client has sent the message again`, () =>
+    Effect.gen(function* () {
+      const log = yield* SqliteLog.make(":memory:")
+      const { begun, mayEnd, options } = yield* interrupted(log, "tools")
+      yield* mayEnd.open
+      yield* Session.send(log, "c", { text: "Go", key: "go" })
+      yield* crash(log, "c", crashes)
+      const chat = yield* serve(log, options)
+      yield* chat.work()
+      const before = yield* chat.history("c")
+      assert.strictEqual(brief(before).at(-1), "Ended Failed")
+      yield* chat.send("c", "Hello?")
+      assert.strictEqual(brief(yield* until(chat, "Ended", before)).at(-1), "Ended Answered")
+      assert.isEmpty(begun)
+    })
+  )
+
+it.live("a new message that waits is answered when the call before it is given up", () =>
+  Effect.gen(function* () {
+    const log = yield* SqliteLog.make(":memory:")
+    const { begun, options } = yield* interrupted(log, "tools")
+    yield* Session.send(log, "c", { text: "Hello?", key: "hello" })
+    yield* crash(log, "c", 3)
+    const chat = yield* serve(log, options)
+    yield* chat.work()
+    assert.deepStrictEqual(brief(yield* chat.history("c")).slice(-3), [
+      "Message Hello?",
+      "Text Done.",
+      "Ended Answered"
+    ])
+    assert.isEmpty(begun)
+  })
+)
 
 it.live("chats get their last try one at a time, while others run", () =>
   Effect.gen(function* () {

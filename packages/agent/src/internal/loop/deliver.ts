@@ -58,7 +58,7 @@ const take = Effect.fnUntraced(function* (
       break
     }
     state.read = number
-    if (signal === "halt") state.isHalted = true
+    if (signal === "halt" && !(isNew && message.sparesMessages === true)) state.isHalted = true
     if (signal === "halt" || signal === "withdraw" || (key !== undefined && state.keys.has(key))) continue
     if (again === true && target === undefined) continue
     if (key !== undefined) state.keys.add(key)

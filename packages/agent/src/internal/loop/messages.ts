@@ -23,6 +23,8 @@ export const Message = Schema.Struct({
   stop: Schema.optionalKey(Schema.Boolean),
   key: Schema.optionalKey(Schema.String),
   signal: Schema.optionalKey(Signal),
+  /** On a `halt`: see `haltAnswer`. */
+  sparesMessages: Schema.optionalKey(Schema.Boolean),
   context: Schema.optionalKey(Schema.Json),
   /** JSON for pages, which the model never reads. */
   shown: Schema.optionalKey(Schema.Json),

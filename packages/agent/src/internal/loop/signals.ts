@@ -12,6 +12,9 @@ export const Signal = Schema.Literals(["halt", "withdraw", "note"])
 
 export const halt = { text: "", stop: true, signal: "halt" } as const
 
+/** Stops the running answer in any case. A new message that waits before this is still answered; only the agent knows which are new. */
+export const haltAnswer = { ...halt, sparesMessages: true } as const
+
 /** With the `key` of a repeated message, this stops nothing. */
 export const withdraw = (about: number, key: string | undefined): Schema.Json => ({
   text: "",

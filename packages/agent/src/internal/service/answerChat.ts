@@ -13,7 +13,7 @@ import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import { begin } from "../loop/loop.ts"
 import { jsonOfAnswer } from "../loop/output.ts"
-import { halt, withdraw } from "../loop/signals.ts"
+import { haltAnswer, withdraw } from "../loop/signals.ts"
 import type { Options } from "../options/agent.ts"
 import type { Store } from "../options/host.ts"
 import type { Assignment } from "./assignment.ts"
@@ -97,7 +97,7 @@ export const answerChat = Effect.fnUntraced(function* (
   const isGivenUp = job.crashes >= maxCrashes
   if (isGivenUp) {
     yield* setbacks.hasCrashed(transcript.waitingTool)
-    if (!(yield* giveWay(log, chat, transcript.read))) yield* Session.send(log, chat, halt)
+    yield* Session.send(log, chat, haltAnswer)
     // even the stop has ended a process
     if (job.crashes > maxCrashes) return yield* rest(writer, "Failed", whyCrashed)
     yield* setbacks.report(new Error(whyCrashed), user)

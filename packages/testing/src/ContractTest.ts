@@ -3,9 +3,8 @@
  * world: without a stop, stopped at many points, repeated, and undone. After each run it looks at the world. If the tool
  * does not behave as its contract says, a check fails and says what to correct.
  *
- * The test sees only what `look` shows. It does not see changes that come later than `settle`.
- * It also misses mistakes that need two calls at once. It cannot watch the gate while a child run undoes something, or
- * calls a tool without a gate.
+ * The test sees only what `look` shows, and misses changes that come later than `settle` and mistakes that need two calls
+ * at once. Nor can it watch the gate while a child run undoes something, or calls a tool without a gate.
  *
  * @since 0.1.0
  */

@@ -118,8 +118,8 @@ export interface TurnOptions {
  * first.
  *
  * **Paused calls.** A call that the framework has paused for a person is `Suspended`: neither a success nor a failure.
- * It wins no `quorum`, fails no `all`, and holds no concurrency slot. If the plan is decided without it, it is
- * stopped.
+ * Such a call wins no `quorum`, fails no `all`, and holds no concurrency slot. If the plan is decided without the call,
+ * Toolscope stops it.
  *
  * If the framework sends a call again that has acted, the call gets its earlier result. The process keeps the newest
  * 1,000 of those. Across processes, pass the `requestId` to your service.

@@ -26,6 +26,7 @@ import { chat, encryption, Invoice, invoice, order, trip } from "../stored/progr
 import { answerAfter, reply, service } from "../stored/since-0.2.ts"
 import { bank, eventsAfter } from "../stored/since-0.3.ts"
 import { clerk } from "../stored/since-0.4.ts"
+import { job } from "../stored/since-0.5.ts"
 import { ledger } from "../stored/tools.ts"
 
 const tools = join(import.meta.dirname, "../stored/tools.ts")
@@ -110,10 +111,23 @@ const continuesSince04 = (log: Log.Log) =>
     })
   })
 
+const continuesSince05 = (log: Log.Log) =>
+  Effect.gen(function* () {
+    ledger.length = 0
+    const [approval] = yield* Session.questions(log, "job")
+    yield* Session.answer(log, "job", approval!.id, true)
+    assert.propertyVal(yield* Effect.flip(job(log, "user-2")), "_tag", "Diverged")
+    assert.deepStrictEqual(yield* job(log, "user-1"), [true, 402, "sent"])
+    assert.deepStrictEqual(ledger, ["mail"])
+  })
+
 describe.each(recordedVersions())("what %s stored", (version) => {
   const continuesAll = (log: Chat.Store) =>
     Effect.forEach(
-      [continuesBoth, continuesSince02, continuesSince03, continuesSince04].slice(0, Number(version.split(".")[1])),
+      [continuesBoth, continuesSince02, continuesSince03, continuesSince04, continuesSince05].slice(
+        0,
+        Number(version.split(".")[1])
+      ),
       (check) => Effect.scoped<void, unknown, Scope.Scope>(check(log))
     )
   let at: (file: string) => string

@@ -42,8 +42,7 @@ it.each([
     .useChat()
     .sendMessage({ text: "Pay" })
   await until(() => paid.length)
-  // a background call is judged in its turn, and in its own session
-  assert.deepStrictEqual(seen, "settings" in options ? [["user"], ["user"]] : [["user"]])
+  assert.deepStrictEqual(seen, [["user"]])
 })
 
 it("toolApproval replaces needsApproval, and authorize does not", async () => {

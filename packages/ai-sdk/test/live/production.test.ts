@@ -45,6 +45,18 @@ it.each(["offer", "instructions", "model", "mcp"] as const)(
   }
 )
 
+it("setupTimeout replaces the 30 seconds of instructions", async () => {
+  const errors: Array<unknown> = []
+  const instructions = () => gate().then(() => "Be brief.")
+  const { useChat } = await open([], {
+    setupTimeout: 50,
+    instructions,
+    onError: ({ error }) => void errors.push(error)
+  })
+  await useChat().sendMessage({ text: "Hello" })
+  assert.match(String(errors[0]), /no answer within 0.05 seconds/)
+})
+
 it("an offer that fails just before an approved call does not deny it", async () => {
   const paid: Array<number> = []
   let left = Infinity
@@ -265,6 +277,7 @@ it("a body is refused for the number of its different keys, but not for keys tha
 it.each([
   [{ concurrency: 0 }, "concurrency must be"],
   [{ maxQueued: "3" }, "maxQueued must be"],
+  [{ setupTimeout: "long" }, "setupTimeout must be"],
   [{ pollEvery: "often" }, "pollEvery must be"],
   [{ pollEvery: 5, waitUntil: () => {} }, "pollEvery needs a process"]
 ])("refuses %o", (options, error) => expect(open([], options as never)).rejects.toThrow(error))

@@ -126,7 +126,6 @@ const run = <A, E>(effect: Effect.Effect<A, E, any>) => Effect.runPromise(inThis
 
 /** With `restarts`, a new service takes over the log between any two actions. */
 export const chatOf = (given: Route, restarts: boolean): Path => ({
-  judgesTwice: given === background,
   open: async (first) => {
     const outer = Scope.makeUnsafe()
     const log = await run(Scope.provide(SqliteLog.make(":memory:"), outer))

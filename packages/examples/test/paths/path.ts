@@ -62,8 +62,6 @@ export interface Path {
   readonly usageOf?: (setup: Setup, calls: ReadonlyArray<Call>) => Promise<Budget.Usage>
   /** The characters at which a result is cut, if `resultLimits` cannot change that. */
   readonly fixedLimit?: number
-  /** Rules judge a call in its turn, and again in its own session. */
-  readonly judgesTwice?: boolean
 }
 
 export const longTime = 3_600_000

@@ -145,8 +145,7 @@ export const rules: ReadonlyArray<Rule> = [
       assert.include(chat.read(), "could not decide")
       assert.notInclude(chat.read(), "password")
       await chat.turn(call("pay", "allowed"))
-      const again = path.judgesTwice === true ? ["allowed"] : []
-      assert.deepStrictEqual([did, seen], [["pay"], ["denied", "throws", "allowed", ...again]])
+      assert.deepStrictEqual([did, seen], [["pay"], ["denied", "throws", "allowed"]])
     }
   },
   {

@@ -75,6 +75,13 @@ export interface Options<
    */
   readonly instructions?: string | ((current: Current) => string | Effect.Effect<string, unknown>)
   /**
+   * How long `instructions`, `services` and an Effect that lists the tools may each take before the answer fails. In `createChats`,
+   * this also covers the functions `model`, `mcp` and `offer`. A stop cuts it short. Default 30 seconds.
+   *
+   * @since 0.6.0
+   */
+  readonly setupTimeout?: Duration.Input
+  /**
    * `send` and `answer` refuse more than this with a `LogError` (`TooLarge`), before they store anything.
    *
    * @since 0.3.0
@@ -157,7 +164,7 @@ export interface Options<
 export interface WithServices<S, R> {
   /**
    * Makes services for the tools, their undos and probes, the list of tools and the model. The layer is built for each run of a
-   * chat or of a background call, and again when the context changes. Nothing of it is stored. If it fails or takes 30 seconds,
+   * chat or of a background call, and again when the context changes. Nothing of it is stored. If it fails or exceeds `setupTimeout`,
    * the answer ends as `Failed`. Calls that wait are neither started nor given up, and the service tries again.
    */
   readonly services: (current: Current) => Layer.Layer<S, unknown, R>
@@ -178,5 +185,6 @@ export const ofAgent = (settings: Settings): AgentOptions<any> =>
     "maxQueued",
     "pollEvery",
     "serviceName",
-    "services"
+    "services",
+    "setupTimeout"
   ])

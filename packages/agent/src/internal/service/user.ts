@@ -4,13 +4,14 @@
  *
  * - **No substitute.** If a function fails, its caller never continues, and `during` hands the session over. So no call
  *   starts, and none is given up.
- * - **Bounded.** A function gets 30 seconds, and a stop cuts that short.
+ * - **Bounded.** A function gets `setupTimeout`, and a stop cuts that short.
  */
 import { Remade } from "@toolscope/core/internal/shared/chats"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Data from "effect/Data"
 import * as Deferred from "effect/Deferred"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import * as Fiber from "effect/Fiber"
@@ -43,6 +44,8 @@ export const stopped: Error = new Error("the chat was stopped")
 export interface Application {
   /** Whether a call waits that would be given up if its tool were missing. */
   readonly hasCallsAtStake: boolean
+  /** The seconds that a function gets. */
+  readonly setupLimit: number
   /** Runs a function while calls may be running. A handover would cut those off, so we first repeat it in place. */
   readonly insist: <A>(option: string, effect: Effect.Effect<A, unknown>) => Effect.Effect<A>
 }
@@ -50,7 +53,7 @@ export interface Application {
 export const Application: Context.Reference<Application> = Context.Reference<Application>(
   "@toolscope/agent/Application",
   {
-    defaultValue: () => ({ hasCallsAtStake: false, insist: (_, effect) => Effect.orDie(effect) })
+    defaultValue: () => ({ hasCallsAtStake: false, setupLimit: timeLimit, insist: (_, effect) => Effect.orDie(effect) })
   }
 )
 
@@ -80,10 +83,11 @@ const [timeLimit, limitBesideCalls] = [30, 25]
 
 /** The services live as long as the scope. */
 export const openUser = Effect.fnUntraced(function* (
-  { instructions, services: makeLayer }: Pick<Settings, "instructions" | "services">,
+  { instructions, services: makeLayer, setupTimeout }: Pick<Settings, "instructions" | "services" | "setupTimeout">,
   { hasCallsAtStake, id, owner, untilStopped }: UserOptions
 ): Effect.fn.Return<User, never, Scope.Scope> {
   const [around, scope] = [yield* Effect.context<Scope.Scope>(), yield* Effect.scope]
+  const setupLimit = setupTimeout === undefined ? timeLimit : Duration.toSeconds(setupTimeout)
   const failed = Deferred.makeUnsafe<never, UserFailure>()
   const made = new Map<Current, Services>()
   let latest: Current = { id, owner, context: undefined }
@@ -112,7 +116,7 @@ export const openUser = Effect.fnUntraced(function* (
   const ask = <A, R>(
     option: string,
     effect: Effect.Effect<A, unknown, R>,
-    seconds = timeLimit
+    seconds = setupLimit
   ): Effect.Effect<A, never, R> =>
     Effect.catchCause(bounded(effect, seconds), (cause) => {
       const failure = new UserFailure({ option, cause: Cause.squash(cause), user: latest })
@@ -125,7 +129,7 @@ export const openUser = Effect.fnUntraced(function* (
       const repeated = Effect.retry(once, { schedule: Schedule.spaced("1 second"), times: 20 })
       return ask(option, outside(Effect.mapError(repeated, Cause.squash)), limitBesideCalls)
     })
-  const application = Context.make(Application, { hasCallsAtStake, insist })
+  const application = Context.make(Application, { hasCallsAtStake, insist, setupLimit })
 
   /** The layer gets a memo of its own, or two users would share the services of a layer that is defined once. */
   const build = (user: Current, own: Services): Effect.Effect<Services, unknown> =>

@@ -37,6 +37,7 @@ export const ofService = [
   "resultLimits",
   "serviceName",
   "session",
+  "setupTimeout",
   "shorten",
   "strict"
 ] as const

@@ -121,8 +121,8 @@ const runningOf = (options: ChatsOptions, replaced: Promise<void> | undefined): 
  *
  * ## When your application fails
  *
- * `services`, `model`, `mcp`, `offer` and `instructions` each get 30 seconds, and a stop cuts that short. So do
- * callbacks such as `onEnd`, which may continue after the chat has stopped waiting.
+ * `services`, `model`, `mcp`, `offer` and `instructions` each get `setupTimeout` (30 seconds), and a stop cuts that short.
+ * Callbacks such as `onEnd` get 30 seconds, and may continue after the chat has stopped waiting.
  *
  * | what happens | the browser | the work |
  * | --- | --- | --- |

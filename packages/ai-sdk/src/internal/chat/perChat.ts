@@ -70,9 +70,11 @@ const unlessAtStake = <A, R>(
   effect: Effect.Effect<A, unknown, R>,
   otherwise: (cause: Cause.Cause<unknown>) => Effect.Effect<A>
 ): Effect.Effect<A, unknown, R> =>
-  Application.use(({ hasCallsAtStake }) =>
-    hasCallsAtStake ? effect : Effect.catchCause(Effect.timeout(effect, "29 seconds"), otherwise)
-  )
+  Application.use(({ hasCallsAtStake, setupLimit }) => {
+    if (hasCallsAtStake) return effect
+    const seconds = Math.max(setupLimit - 1, setupLimit / 2)
+    return Effect.catchCause(Effect.timeout(effect, seconds * 1_000), otherwise)
+  })
 
 export const servicesOf = (
   { mcp, model }: Options,

@@ -7,6 +7,7 @@ export {
   amended,
   approvalBy,
   asOwn,
+  asStored,
   delegating,
   Messages,
   onlyFor,

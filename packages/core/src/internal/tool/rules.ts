@@ -68,6 +68,13 @@ export const onlyFor = <F extends object>(covers: Covers, rule: F): F => Object.
 export const covers = (rule: Rule, ...call: Parameters<Covers>): boolean =>
   (Reflect.get(rule, coversKey) as Covers | undefined)?.(...call) ?? true
 
+const storedKey = Symbol.for(`${prefix}stored`)
+
+/** Marks a rule that returns the stored verdict about a session's outermost call. Until an approval, no other rule judges that call. */
+export const asStored = (rule: Rule): Rule => Object.assign(rule, { [storedKey]: true })
+
+export const isStored = (rule: Rule): boolean => storedKey in rule
+
 /** Marks a tool of Toolscope that only leads to other calls. The rules decide about those. */
 export const asOwn = <T extends object>(tool: T): T => Object.assign(tool, { [ownKey]: true })
 

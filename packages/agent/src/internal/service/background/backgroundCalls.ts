@@ -5,7 +5,7 @@
  * - **No call slips past a stop.** A stop leaves a mark, and then reads the list. A call is listed, and then reads the marks.
  */
 import { Attempt, type Budget, Contract, type Log, type Question, Session, Tool } from "@toolscope/core"
-import { delegating, judgeDelegate, requiresApproval, type Verdict } from "@toolscope/core/internal/shared/authorize"
+import { delegating, judgeDelegate, requiresApproval } from "@toolscope/core/internal/shared/authorize"
 import { backgroundSessionOf, chatOf } from "@toolscope/core/internal/shared/chats"
 import { asStarter, type Guard } from "@toolscope/core/internal/shared/guard"
 import * as Clock from "effect/Clock"
@@ -64,7 +64,7 @@ const Entry = Schema.Struct({
   context: Schema.optionalKey(Schema.Json),
   /** Whether its approval is for a reviewer, so that no message withdraws it. */
   isReviewed: Schema.optionalKey(Schema.Boolean),
-  /** The verdict of the rules in its turn, where they saw the calls beside it. Absent if they allowed it. */
+  /** The verdict of the rules in its turn, where they saw the calls beside it. Releases up to 0.5 stored no "allow". */
   verdict: Schema.optionalKey(
     Schema.Struct({
       decision: Schema.Literals(["allow", "deny", "ask"]),
@@ -215,12 +215,7 @@ export interface Limits {
 const costOf = ({ cost, parameters }: Tool.Any, params: unknown): Budget.Amounts =>
   typeof cost !== "function" ? (cost ?? {}) : Schema.isSchema(parameters) ? cost(params as never) : {}
 
-const start = Effect.fnUntraced(function* (
-  tool: Tool.Any,
-  decoded: unknown,
-  verdict: Verdict,
-  { budget, maxRounds }: Limits
-) {
+const start = Effect.fnUntraced(function* (tool: Tool.Any, decoded: unknown, { budget, maxRounds }: Limits) {
   const { chat, guard, log, requests, writer } = yield* Owner
   const { keyRead, read } = writer.transcript
   const stored = <A>(effect: Stored<A>) => Effect.orDie(patiently(effect))
@@ -235,6 +230,7 @@ const start = Effect.fnUntraced(function* (
     )
   }
   const { call, idempotencyKey: key } = yield* Attempt.current
+  const verdict = calls.find((listed) => listed.key === key)?.verdict ?? (yield* Effect.interruptible(judgeDelegate))
   const paid = { ...cost, calls: 1, attempts: 1 }
   const left = yield* stored(Effect.flatMap(log.mail(controlOf(chat)), (control) => budgetAfter(budget, chat, control)))
   // clients must get the call before its approval
@@ -252,7 +248,7 @@ const start = Effect.fnUntraced(function* (
     answeredUpTo: guard.memory.answeredUpTo,
     ...(context === undefined ? {} : { context }),
     ...(tool.approver === undefined ? {} : { isReviewed: true }),
-    ...(verdict.decision !== "allow" && { verdict }),
+    verdict,
     paid,
     limits: leftFor(left, (yield* UsageOfTurn)(), paid)
   }
@@ -283,7 +279,7 @@ export const starterOf = (tool: Tool.Any, limits: Limits): Tool.Any => {
     // a start that outlasts an outage of the log still happens, and a model that had read of a timeout would repeat it
     timeout: Infinity,
     cost: (decoded: unknown) => costOf(tool, decoded),
-    handler: (decoded: unknown) => Effect.flatMap(judgeDelegate, (verdict) => start(tool, decoded, verdict, limits))
+    handler: (decoded: unknown) => start(tool, decoded, limits)
   })
   return delegating(asStarter(starter, tool), { tool, decode: (params) => outputs.get(params as object) ?? params })
 }

@@ -5,7 +5,7 @@
  *   that message makes the agent read it once.
  */
 import { type Budget, type Log, Plan, Report, Session, type Tool } from "@toolscope/core"
-import { Messages, onlyFor, Principal, withRule } from "@toolscope/core/internal/shared/authorize"
+import { asStored, Messages, onlyFor, Principal, withRule } from "@toolscope/core/internal/shared/authorize"
 import { endStalls, ownerIn, takenBefore } from "@toolscope/core/internal/shared/chats"
 import type { Guard } from "@toolscope/core/internal/shared/guard"
 import { Keeper } from "@toolscope/core/internal/shared/inbox"
@@ -200,13 +200,13 @@ const resultOf = Effect.fnUntraced(function* (
   return yield* lose(assignment, error?.message ?? "its session has died")
 })
 
-/** The verdict of the call's turn joins the rules, among which the strictest wins. */
+/** The verdict of the call's turn stands in for the rules. After an approval they judge again, and the strictest wins. */
 const storedRule = ({ tool, verdict }: BackgroundCall): Context.Context<never> => {
   if (verdict === undefined) return Context.empty()
   const rule: Parameters<typeof withRule>[1] = ({ around }) => (around.length === 0 ? verdict : "allow")
   return withRule(
     Context.empty(),
-    onlyFor((name) => name === tool, rule)
+    onlyFor((name) => name === tool, asStored(rule))
   )
 }
 

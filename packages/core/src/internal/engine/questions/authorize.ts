@@ -11,7 +11,17 @@ import type { CallToAuthorize, PlannedCall } from "../../../Format.ts"
 import type { CallSpec } from "../../plan/node.ts"
 import type { CallFacts } from "../../run/facts.ts"
 import { roleOf } from "../../tool/roles.ts"
-import { covers, delegateOf, isOwn, Messages, placesOfCalls, type Rule, ruleBehind, rulesIn } from "../../tool/rules.ts"
+import {
+  covers,
+  delegateOf,
+  isOwn,
+  isStored,
+  Messages,
+  placesOfCalls,
+  type Rule,
+  ruleBehind,
+  rulesIn
+} from "../../tool/rules.ts"
 import { allow, inTime, stricter, undecided, type Verdict, verdictOf, verdictOfTool } from "../../tool/verdicts.ts"
 import { callerOf, type LiveRun, type RunContext } from "../liveRun.ts"
 
@@ -71,6 +81,8 @@ export const consult = Effect.fnUntraced(
       user: principal?.userIn(services)
     }
     placesOfCalls.set(call, { path: spec.id, key: spec.node.options.idempotencyKey })
+    const stored = approval === undefined && live.caller === undefined ? rules.find(isStored) : undefined
+    if (stored !== undefined) return yield* verdictOf([stored], call)
     const verdict = yield* Effect.setContext(verdictOf(rules, call), services)
     if (verdict.decision === "deny" || ofTool === undefined) return verdict
     return stricter(verdict, yield* Effect.setContext(verdictOfTool(ofTool, call), services))

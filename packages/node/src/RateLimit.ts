@@ -1,6 +1,6 @@
 /**
- * A **rate limit** allows a tool only so many attempts per window of time. Further attempts wait in order of arrival, or are
- * refused. If the service asks for a pause, such as with `Retry-After`, all attempts of the limit respect it.
+ * A **rate limit** allows a tool only so many attempts per window of time. Further attempts wait, or are refused. Users take
+ * turns, or else sessions, and the attempts of each pass in order of arrival. If the service asks for a pause, such as with `Retry-After`, all attempts of the limit respect it.
  *
  * An attempt waits in the queue: it holds no permit, and its timeouts pause. A `deadline`, a stop and `maxWait` end the wait.
  *
@@ -13,12 +13,13 @@
  * @since 0.1.0
  */
 import type { Tool } from "@toolscope/core"
-import { currentParking } from "@toolscope/core/internal/shared/limits"
+import { currentParking, parkingIn } from "@toolscope/core/internal/shared/limits"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { dual } from "effect/Function"
 import { faultsOf, inFrontOf, keyOf } from "./internal/guards/options.ts"
-import { respectingPauses } from "./internal/guards/pauses.ts"
+import { lineOfPause, respectingPauses } from "./internal/guards/pauses.ts"
+import { counterOf, type Limit } from "./internal/guards/rateLimiter.ts"
 import { passLimit } from "./internal/guards/stacked.ts"
 
 /** Default `maxWait` for a pause that the service asks for, in milliseconds. */
@@ -108,12 +109,20 @@ export const tool: {
   faults.check()
   const patience = { onExceeded, onStoreError, maxWait: longest, waiting }
   const longestPause = onExceeded === "fail" ? 0 : maxWait === undefined ? defaultPause : longest
-  return inFrontOf("RateLimit.tool", self, (reach, params) => {
+  const makeLimit = (name: string): Limit | undefined =>
+    limit === undefined || window === undefined ? undefined : { key: name, limit, window, algorithm }
+  const listLines = (params: unknown): ReadonlyArray<string> => {
     const name = keyOf(self, key, params)
-    const counted = limit === undefined || window === undefined ? undefined : { key: name, limit, window, algorithm }
+    const counted = makeLimit(name)
+    return counted === undefined ? [lineOfPause(name)] : [lineOfPause(name), counterOf(counted)]
+  }
+  const guard: Tool.Guard = (reach, params) => {
+    const name = keyOf(self, key, params)
+    const counted = makeLimit(name)
     return Effect.flatMap(currentParking, (parking) => {
       const inTurn = counted === undefined ? Effect.void : passLimit(counted, patience, parking)
       return respectingPauses(name, longestPause, parking, inTurn, reach)
     })
-  })
+  }
+  return inFrontOf("RateLimit.tool", self, parkingIn(listLines, guard))
 })

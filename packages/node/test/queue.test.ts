@@ -105,8 +105,8 @@ describe.each([{ concurrency: 2 }, { limits: { concurrency: 2 } }])("under %j", 
       yield* TestClock.adjust(0)
       const report = yield* lawful(calls(4, tool.pipe(perSecond(1, { maxWait: 2_500 }))), options)
       assert.deepStrictEqual(
-        report.calls.map((call) => `${reasonOf(call)?._tag} ${call.settledAt}`),
-        ["NotReached 2500", "NotReached 2500", "NotReached 5000", "NotReached 5000"]
+        report.calls.map((call) => `${(reasonOf(call) ?? call.outcome)._tag} ${call.settledAt}`),
+        ["Succeeded 2000", "NotReached 2500", "Succeeded 4000", "NotReached 5000"]
       )
     })
   )

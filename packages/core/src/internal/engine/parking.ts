@@ -4,10 +4,12 @@
  * - **Parked is not begun.** The log knows that a parked attempt has done nothing, so a crash leaves no doubt. It learns
  *   the opposite before the attempt can reach its tool ("Stored first").
  */
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Contract from "../../Contract.ts"
-import type { Bottleneck, Parking } from "../tool/parking.ts"
+import { type Bottleneck, JobOwner, type Parking } from "../tool/parking.ts"
 import type { Attempt } from "./attempt.ts"
+import { findWindow } from "./findWindow.ts"
 import type { LiveRun } from "./liveRun.ts"
 import { whenMayStart } from "./lateWork.ts"
 import { continueTimeouts, pauseTimeouts } from "./questions/waiting.ts"
@@ -22,11 +24,12 @@ export const makeParking = (live: LiveRun, attempt: Attempt, holdsGuard: boolean
   const isLimited = terms.resource !== undefined && live.context.admission.hasLimitOn(terms.resource)
   return {
     attempt,
+    owner: findOwner(live),
     run: keepsPermits ? attempt : live,
     permits: JSON.stringify([tool.name, isLimited && terms.resource]),
     concurrency: live.run.opening.concurrency,
     bottleneck: findBottleneck(live, attempt),
-    park: Effect.sync(() => park(live, attempt, keepsPermits)),
+    park: (line) => Effect.sync(() => park(live, attempt, line, keepsPermits)),
     unpark: (onDelay) =>
       Effect.suspend(() => {
         if (attempt.parked === undefined) return Effect.void
@@ -36,6 +39,13 @@ export const makeParking = (live: LiveRun, attempt: Attempt, holdsGuard: boolean
         })
       })
   }
+}
+
+export const findOwner = ({ caller, context, engine: { storage } }: LiveRun): string => {
+  if (caller !== undefined) return findOwner(caller.live)
+  const marks = storage?.lateWork.marks
+  const user = marks?.user ?? Context.get(context.services, JobOwner)
+  return user === undefined ? `session ${marks?.conversation ?? storage?.home.id ?? context.id}` : `user ${user}`
 }
 
 const findBottleneck = (live: LiveRun, { spec }: Attempt): Bottleneck => {
@@ -48,7 +58,7 @@ const findBottleneck = (live: LiveRun, { spec }: Attempt): Bottleneck => {
   return widestFirst.reduce((least, next) => (next.size < least.size ? next : least))
 }
 
-const park = (live: LiveRun, attempt: Attempt, keepsPermits: boolean): void => {
+const park = (live: LiveRun, attempt: Attempt, line: string, keepsPermits: boolean): void => {
   if (attempt.parked !== undefined) return
   const { account, headStart } = live.context
   const { index: node, terms } = attempt.spec
@@ -57,7 +67,8 @@ const park = (live: LiveRun, attempt: Attempt, keepsPermits: boolean): void => {
   headStart?.giveUp("waits for a rate limit")
   if (keepsPermits) return
   live.member?.pause(node)
-  live.push({ type: account?.limitsAnyOf(terms.cost) === true ? "parksWithCost" : "parks", node })
+  const type = account?.limitsAnyOf(terms.cost) === true ? "parksWithCost" : "parks"
+  live.push({ type, node, ...findWindow(live.run, attempt.spec, line) })
 }
 
 const comeBack = Effect.fnUntraced(function* (live: LiveRun, attempt: Attempt, onDelay: () => void) {

@@ -34,7 +34,7 @@ import { closeByLateEnd, whenMayStart } from "./lateWork.ts"
 import type { Caller, LiveRun } from "./liveRun.ts"
 import { servicesFor } from "./questions/authorize.ts"
 import { afterOvertime, timeBefore, timeToUndo } from "./undo/overtime.ts"
-import { makeParking } from "./parking.ts"
+import { findOwner, makeParking } from "./parking.ts"
 import { isPause } from "./places.ts"
 import { ask } from "./questions/questions.ts"
 import {
@@ -530,6 +530,9 @@ class InHandler implements Caller {
   }
   get signal(): Caller["signal"] {
     return this.own.signal
+  }
+  get owner(): string {
+    return findOwner(this.live)
   }
   get isStored(): boolean {
     return this.live.engine.storage !== undefined

@@ -90,6 +90,8 @@ const CallJson = Schema.Struct({
   nested: Schema.Array(Schema.NullOr(Schema.suspend((): Schema.Codec<Fanout> => FanoutJson)))
 })
 const EventJson = Schema.Struct({
+  window: Schema.optionalKey(Schema.Int),
+  calls: Schema.optionalKey(Schema.Array(Schema.Int)),
   type: Schema.String,
   node: Schema.Int,
   result: Schema.optionalKey(Schema.String),

@@ -9,10 +9,12 @@ export interface Step {
   readonly node: number
   readonly result?: string
   readonly acted?: string
+  readonly window?: number
+  readonly calls?: ReadonlyArray<number>
 }
 
-/** The events in order. Each instant ends with `endOfInstant`. */
-export type Steps = Array<number>
+/** The events in order. Each instant ends with `endOfInstant`. An event that names a window does not fit into an integer. */
+export type Steps = Array<number | Step>
 
 const endOfInstant = -1
 
@@ -24,9 +26,11 @@ export const stepTypes = [
 export const results = [undefined, "success", "failure", "retry"]
 export const acts = [undefined, "no", "undoable", "stuck"]
 
+const encode = ({ acted, node, result, type }: Step): number =>
+  node * 512 + stepTypes.indexOf(type) * 16 + results.indexOf(result) * 4 + acts.indexOf(acted)
+
 export const keepSteps = (steps: Steps, events: ReadonlyArray<Step>): void => {
-  for (const { acted, node, result, type } of events)
-    steps.push(node * 512 + stepTypes.indexOf(type) * 16 + results.indexOf(result) * 4 + acts.indexOf(acted))
+  for (const event of events) steps.push(event.window === undefined ? encode(event) : event)
   steps.push(endOfInstant)
 }
 
@@ -35,6 +39,10 @@ export const instantsOf = (steps: Steps): Array<Array<Step>> => {
   for (const code of steps) {
     if (code === endOfInstant) {
       instants.push([])
+      continue
+    }
+    if (typeof code !== "number") {
+      instants.at(-1)!.push(code)
       continue
     }
     const [result, acted] = [results[(code >> 2) & 3], acts[code & 3]]

@@ -6,6 +6,7 @@ import * as Schedule from "effect/Schedule"
 import { Current as CurrentLog } from "../../Log.ts"
 import { sha256 } from "../data/digest.ts"
 import { mustBe } from "../plan/faults.ts"
+import { JobOwner } from "../tool/parking.ts"
 import type { End } from "./program.ts"
 import { run } from "./runProgram.ts"
 import type { ResumableOptions } from "./types.ts"
@@ -43,5 +44,6 @@ export const resumable = <A, E, R>(
     const { owner, ...rest } = options
     const job = owner === undefined ? {} : { owner: sha256(JSON.stringify([id, owner])) }
     const settings = { ...rest, id, log, job, onInterrupt: "handOver", ifRunning: "wait" } as const
-    return run(Effect.updateContext(program, hideRetry<R>), settings)
+    const owned = owner === undefined ? program : Effect.provideService(program, JobOwner, owner)
+    return run(Effect.updateContext(owned, hideRetry<R>), settings)
   })

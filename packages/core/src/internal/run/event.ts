@@ -139,7 +139,14 @@ export type Event =
   /** `asks`: a call releases its permit to wait for people. `answered`: the call needs a permit again. */
   | { readonly type: "asks" | "answered"; readonly node: number }
   /** An attempt returns to the queue to wait for a rate limit, or needs its permit again. `parksWithCost`: it has reserved part of a budget. */
-  | { readonly type: "parks" | "parksWithCost" | "unparks"; readonly node: number }
+  | {
+      readonly type: "parks" | "parksWithCost" | "unparks"
+      readonly node: number
+      /** The number of the limit's window, if the run has more calls for that limit than fit into one. */
+      readonly window?: number
+      /** Those calls. Each process lists them once, because a reader of the log lacks the tools. */
+      readonly calls?: ReadonlyArray<number>
+    }
   /** A handler has begun a child run, and gives up its place on its resource. */
   | { readonly type: "yields"; readonly node: number }
   /**

@@ -4,10 +4,12 @@
  *
  * - **Waiting ties up little budget.** A parked attempt keeps its reservation. Once `concurrency` attempts of a tool do,
  *   its further calls stay in the queue, where they reserve nothing. Otherwise the budget would refuse calls that it can pay.
+ * - **Few wait at a limit.** See `windows.ts`.
  */
 import type { Holds } from "../../Decision.ts"
 import type { Event } from "./event.ts"
 import type { Calls } from "./facts.ts"
+import { Windows } from "./windows.ts"
 
 export type Parking = Extract<Event, { readonly type: "parks" | "parksWithCost" | "unparks" }>
 
@@ -21,22 +23,28 @@ interface Costly {
 }
 
 export class Parked implements Holds {
+  readonly windows: Windows
   private readonly parked = new Set<number>()
   private readonly costlyByTool = new Map<string, Costly>()
   private readonly freed: Array<number> = []
   private readonly calls: Calls
   private readonly concurrency: number
   private readonly others: Holds | undefined
+  private readonly needsApproval: (call: number) => boolean
 
-  constructor(calls: Calls, concurrency: number, others: Holds | undefined) {
+  constructor(calls: Calls, concurrency: number, others: Holds | undefined, needsApproval: Parked["needsApproval"]) {
+    this.windows = new Windows(concurrency)
+    this.needsApproval = needsApproval
     this.calls = calls
     this.concurrency = concurrency
     this.others = others
   }
 
-  add(call: number, hasCost: boolean): void {
+  add({ calls, node: call, type, window }: Parking): void {
     this.parked.add(call)
-    if (!hasCost) return
+    if (window === undefined) this.windows.leave(call)
+    else this.windows.enter(call, window, calls)
+    if (type !== "parksWithCost") return
     const costly = this.findCostly(call) ?? { parked: new Set(), behind: new Set() }
     costly.parked.add(call)
     this.costlyByTool.set(this.calls.get(call)!.spec.tool.name, costly)
@@ -50,6 +58,7 @@ export class Parked implements Holds {
   /** The attempt is over, or now waits for a person. */
   remove(call: number): void {
     this.parked.delete(call)
+    this.windows.leave(call)
     const costly = this.findCostly(call)
     if (costly?.parked.delete(call) !== true) return
     for (const behind of costly.behind) this.freed.push(behind)
@@ -57,9 +66,19 @@ export class Parked implements Holds {
   }
 
   isHeld(call: number): boolean {
-    if (this.parked.has(call) || this.others?.isHeld(call) === true) return true
+    if (this.parked.has(call)) return true
+    const isHeldByOthers = this.others?.isHeld(call) === true
+    if (this.calls.get(call)!.isRunning) return isHeldByOthers
+    // a call asks for its approval at once, so that a person sees all questions together
+    if (!isHeldByOthers && !this.needsApproval(call) && this.windows.hold(call)) return true
+    const isHeld = isHeldByOthers || this.holdForBudget(call)
+    if (isHeld) this.windows.leave(call)
+    return isHeld
+  }
+
+  private holdForBudget(call: number): boolean {
     const costly = this.findCostly(call)
-    if (costly === undefined || costly.parked.size < this.concurrency || this.calls.get(call)!.isRunning) return false
+    if (costly === undefined || costly.parked.size < this.concurrency) return false
     costly.behind.add(call)
     return true
   }
@@ -69,7 +88,7 @@ export class Parked implements Holds {
   }
 
   changed(): ReadonlyArray<number> {
-    return [...this.freed.splice(0), ...(this.others?.changed() ?? [])]
+    return [...this.freed.splice(0), ...this.windows.wake(), ...(this.others?.changed() ?? [])]
   }
 
   private findCostly(call: number): Costly | undefined {

@@ -165,6 +165,8 @@ export class Run {
     if (decisive.length > 0 || answers.length === 0 || moves.length > 0) {
       if (this.steps !== undefined) keepSteps(this.steps, moves.length === 0 ? deciding : [...deciding, ...moves])
       Decision.step(this.core, requeued === undefined ? deciding : [...deciding, ...requeued], this.listener)
+      // a call that was woken and then held has passed its place on
+      while (this.parked?.windows.mayWake === true) Decision.step(this.core, [], this.listener)
     }
     // last, because a call that was stopped in this instant does not start
     for (const answer of answers) {
@@ -185,15 +187,18 @@ export class Run {
   }
 
   /** Returns the events by which the decision core takes the permit back. */
-  private park({ node, type }: Parking): ReadonlyArray<Decisive> {
+  private park(event: Parking): ReadonlyArray<Decisive> {
+    const { node, type } = event
     const { calls, program } = this
-    const parked = (this.parked ??= new Parked(calls, program.concurrency, program.holds))
+    const parked = (this.parked ??= new Parked(calls, program.concurrency, program.holds, (call) =>
+      this.needsApproval(call)
+    ))
     program.holds = parked
     if (type === "unparks") {
       parked.release(node)
       return []
     }
-    parked.add(node, type === "parksWithCost")
+    parked.add(event)
     const call = calls.get(node)!
     // recovery must still examine the effects of an earlier attempt
     if (call.effects.length === 0) call.note({ type: "notBegun", node })
@@ -479,6 +484,7 @@ export class Run {
     this.over.push(call)
     this.checking?.delete(call.spec.index)
     this.screen?.over?.(call)
+    this.parked?.windows.leave(call.spec.index)
     this.lines?.leave(call.spec.index)
     this.approveFirst?.decide(call.spec.index)
   }

@@ -1,6 +1,7 @@
 /**
  * Lets a guard wait without the permits of its attempt. `engine/parking.ts` implements it.
  */
+import * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
 
 /** The scarcest permits that an attempt needs: who has them, and how many. */
@@ -12,14 +13,16 @@ export interface Bottleneck {
 export interface Parking {
   /** The same for all guards in front of one attempt. */
   readonly attempt: object
+  /** The user for whom the attempt runs, or else its outermost session. Owners take turns at a limit. */
+  readonly owner: string
   /** Attempts with the same `run` and `permits` need the same permits: while one cannot get them, neither can the others. */
   readonly run: object
   readonly permits: string
   /** How many attempts of the run may hold permits. */
   readonly concurrency: number
   readonly bottleneck: Bottleneck
-  /** Pauses the timeouts of the attempt, and gives its permits back. Safe to repeat. */
-  readonly park: Effect.Effect<void>
+  /** Pauses the timeouts of the attempt, and gives its permits back. Safe to repeat. `line` names what it waits for. */
+  readonly park: (line: string) => Effect.Effect<void>
   /** Waits until a parked attempt may reach its tool. Calls `onDelay` once if that is not at once. */
   readonly unpark: (onDelay: () => void) => Effect.Effect<void>
 }
@@ -33,3 +36,20 @@ const holdsNothingKey = Symbol.for("@toolscope/core/Guard/holdsNothing")
 export const holdingNothing = <G extends object>(guard: G): G => Object.assign(guard, { [holdsNothingKey]: true })
 
 export const holdsNothing = (guard: object): boolean => holdsNothingKey in guard
+
+const linesKey = Symbol.for("@toolscope/core/Guard/lines")
+
+type ListLines = (params: unknown) => ReadonlyArray<string>
+
+/** Tells a run in which lines a guard may park a call, before that call starts. */
+export const parkingIn = <G extends object>(lines: ListLines, guard: G): G =>
+  Object.assign(guard, { [linesKey]: lines })
+
+export const listLines = (guard: object, params: unknown): ReadonlyArray<string> =>
+  (Reflect.get(guard, linesKey) as ListLines | undefined)?.(params) ?? []
+
+/** The option `owner` of the durable program around a fiber. */
+export const JobOwner: Context.Reference<string | undefined> = Context.Reference<string | undefined>(
+  "@toolscope/core/JobOwner",
+  { defaultValue: () => undefined }
+)

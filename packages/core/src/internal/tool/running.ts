@@ -99,6 +99,7 @@ export interface Running extends Attempt {
   mayHoldGuard?: boolean
   /** Absent once the tool's own code has begun, which may be busy beside the guard of another tool. */
   readonly parking: (keepsPermits: boolean) => Parking | undefined
+  readonly owner: Parking["owner"]
   /** Whether a log stores this attempt. */
   readonly isStored: boolean
   /** Whether the fence is still open. */
@@ -147,11 +148,12 @@ export const currentParking: Effect.Effect<Parking> = Effect.withFiber((fiber) =
   return Effect.succeed(
     parking ?? {
       attempt: {},
+      owner: attempt?.owner ?? "",
       run: {},
       permits: "",
       concurrency: 1,
       bottleneck: { owner: {}, size: 1 },
-      park: Effect.void,
+      park: () => Effect.void,
       unpark: () => Effect.void
     }
   )

@@ -1,5 +1,5 @@
 /**
- * Attempts that wait for a token. Each store and limit has one queue, served in order of arrival. Only the first attempt in the queue asks the
+ * Attempts that wait for a token. Each store and limit has one queue, in which owners take turns. Only the first attempt in the queue asks the
  * store, so an attempt that leaves the queue uses up no token.
  *
  * - **Permits first.** An attempt waits without its permits, and takes its token only when it has them again. Tokens that
@@ -50,18 +50,18 @@ export const token = (store: Store, limit: Limit, patience: Patience, parking: P
       const { dueAt } = line
       if (line.first !== waiter) {
         waiter.changed.closeUnsafe()
-        if (dueAt !== undefined) yield* parking.park
+        if (dueAt !== undefined) yield* parking.park(counter)
         yield* waiter.changed.await
         // the attempt before this one reaches its tool first, and a long line needs no deep stack
         yield* Effect.yieldNow
       } else if (dueAt !== undefined && dueAt > now) {
         if (dueAt - now > maxWait - waiter.time.elapsed) return yield* usedUp(dueAt - now)
-        yield* parking.park
+        yield* parking.park(counter)
         yield* Effect.sleep(dueAt - now)
       } else {
         yield* parking.unpark(() => line.delay(waiter))
         const millis = yield* ask
-        if (millis === 0) return
+        if (millis === 0) return line.endTurn(waiter)
         line.postpone(waiter, (yield* Clock.currentTimeMillis) + millis)
       }
     }

@@ -13,6 +13,8 @@ import { perStore } from "./own.ts"
 /** When each pause ends, by the key of its limit. Times of two clocks cannot be compared. */
 const pausesOf = perStore((_: Clock.Clock) => new Map<string, number>())
 
+export const lineOfPause = (key: string): string => `${key}:pause`
+
 /**
  * Waits for the pause and for `inTurn`, then runs `reach`. Refuses the attempt if the pause takes longer than `longest`
  * milliseconds. Waiting attempts continue at random moments within the next quarter of the pause.
@@ -39,7 +41,9 @@ export const respectingPauses = <A, E, R>(
           new CallError.NotReached({ why: `the service of ${key} asked for a pause`, retryAfterMillis: millis })
         )
       const wait = Effect.flatMap(Random.next, (random) => Effect.sleep(Math.ceil(millis * (1 + random / 4))))
-      return parking.park.pipe(Effect.andThen(wait), Effect.andThen(parking.unpark(constVoid)), Effect.andThen(pause))
+      return parking
+        .park(lineOfPause(key))
+        .pipe(Effect.andThen(wait), Effect.andThen(parking.unpark(constVoid)), Effect.andThen(pause))
     })
     // a pause may begin while the attempt waits for its turn
     const admitted: Effect.Effect<void, CallError.NotReached> = Effect.andThen(

@@ -1,7 +1,8 @@
 /**
  * A `Line` owns the order of the attempts that wait for one limit.
  *
- * - **Oldest first.** The turn belongs to the oldest attempt whose group is not delayed.
+ * - **Owners take turns.** A token goes to the first owner, who then moves to the end.
+ * - **Oldest first.** The turn of an owner belongs to their oldest attempt whose group is not delayed.
  * - **No idle token.** The attempts of a group need the same permits. While one of them waits for those, the group is
  *   delayed, and others overtake it. The rest of the group stays asleep, so a token wakes few attempts.
  */
@@ -33,12 +34,13 @@ export class Line {
   /** How many attempts wait. A group counts only up to the `concurrency` of its run, whose own queue has no limit. */
   length = 0
   private departures = 0
-  private readonly waiters = new Set<Waiter>()
+  private readonly byOwner = new Map<string, Set<Waiter>>()
   private readonly groups = new WeakMap<object, Map<string, Group>>()
   private readonly rivalsAt = perStore((_owner: object) => new Rivals())
 
   get first(): Waiter | undefined {
-    for (const waiter of this.waiters) if (waiter.group.delayedBy === undefined) return waiter
+    for (const own of this.byOwner.values())
+      for (const waiter of own) if (waiter.group.delayedBy === undefined) return waiter
     return undefined
   }
 
@@ -51,13 +53,23 @@ export class Line {
     }
     group.size++
     const waiter = { parking, group, time: new WaitTime(group.watch), changed: Latch.makeUnsafe() }
-    this.waiters.add(waiter)
+    const own = this.byOwner.get(parking.owner) ?? new Set<Waiter>()
+    this.byOwner.set(parking.owner, own.add(waiter))
     this.rivalsAt(parking.bottleneck.owner).add(waiter.time, parking)
     return waiter
   }
 
+  /** The waiter has taken a token ("Owners take turns"). */
+  endTurn({ parking: { owner } }: Waiter): void {
+    const own = this.byOwner.get(owner)!
+    this.byOwner.delete(owner)
+    this.byOwner.set(owner, own)
+  }
+
   leave(waiter: Waiter): void {
-    this.waiters.delete(waiter)
+    const own = this.byOwner.get(waiter.parking.owner)!
+    own.delete(waiter)
+    if (own.size === 0) this.byOwner.delete(waiter.parking.owner)
     this.departures++
     if (--waiter.group.size < waiter.parking.concurrency) this.length--
     this.rivalsAt(waiter.parking.bottleneck.owner).remove(waiter.time)
@@ -65,7 +77,7 @@ export class Line {
   }
 
   delay(waiter: Waiter): void {
-    if (!this.waiters.has(waiter)) return
+    if (this.byOwner.get(waiter.parking.owner)?.has(waiter) !== true) return
     waiter.group.delayedBy = waiter
     waiter.group.departures = this.departures
     waiter.group.watch.stop()
@@ -77,7 +89,7 @@ export class Line {
     const wasMoving = this.dueAt === undefined
     this.dueAt = dueAt
     // they have kept their permits so far
-    if (wasMoving) for (const { changed } of [...this.waiters]) changed.openUnsafe()
+    if (wasMoving) for (const { changed } of [...this.byOwner.values()].flatMap((own) => [...own])) changed.openUnsafe()
     const { delayedBy, departures, watch } = waiter.group
     // it has lost its token only for want of a permit
     if (delayedBy === waiter && departures !== this.departures) watch.resume(dueAt)

@@ -6,6 +6,7 @@
 import * as Data from "effect/Data"
 import * as Duration from "effect/Duration"
 import { isRefusal } from "./internal/data/refusal.ts"
+import { findRetryAfter } from "./internal/data/retryAfter.ts"
 import { withoutUrlSecrets } from "./internal/data/urlSecrets.ts"
 
 const TypeId = "~@toolscope/core/CallError"
@@ -378,7 +379,8 @@ export const isHeldBack = (error: unknown): boolean =>
 
 /**
  * How many milliseconds an error asks to wait before the next attempt, or 0. Reads `retryAfterMillis`, or a duration
- * `retryAfter`, of the error, of its `reason`, or of what a promise was rejected with.
+ * `retryAfter`, of the error, of its `reason`, or of what a promise was rejected with. Otherwise reads the header
+ * `Retry-After` in a client's error or its causes.
  *
  * @example
  * ```ts
@@ -392,7 +394,7 @@ export const isHeldBack = (error: unknown): boolean =>
  */
 export const retryAfterMillis = (error: unknown): number => {
   try {
-    return askedOf(error, 0)
+    return askedOf(error, 0) || findRetryAfter(error, Date.now())
   } catch {
     return 0
   }

@@ -43,8 +43,8 @@ export type { AnySchema, Input, Value } from "./internal/data/codec.ts"
  * Further attempts: a number of them, after 100 ms, 200 ms, 400 ms … (at most 10 s), or an Effect `Schedule` that gets
  * the error.
  *
- * With a number, each pause is up to a quarter longer, at random. An error with a field `retryAfterMillis` says how long to
- * wait at least. If that is more than 10 s, or 1 minute with a schedule, and longer than the pause, no attempt follows.
+ * With a number, each pause is up to a quarter longer, at random. A client's error with `Retry-After`, or an error with a
+ * field `retryAfterMillis`, says how long to wait at least. If that is more than a minute, and longer than the pause, no attempt follows.
  *
  * @since 0.1.0
  */

@@ -12,6 +12,7 @@
  * @since 0.1.0
  */
 import {
+  baseFormat,
   currentFormat,
   type MailName,
   newerSession,
@@ -19,6 +20,7 @@ import {
   type Packer,
   PackKey,
   PeekKey,
+  readFormat,
   record,
   WorkKey
 } from "@toolscope/core/internal/shared/chats"
@@ -102,6 +104,7 @@ const incarnationKey = ""
 const freshMillis = 250
 
 interface Row {
+  readonly format: number
   readonly owner: Owner
   readonly seq: number
   readonly time: number
@@ -253,10 +256,20 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
       return [byColumns, columns.map((_, i) => rows.map((row) => String(row[i])))]
     }
 
-    // every call waits for this, so we do without the spans and templates of the client
+    /** Keeps an earlier release from taking over a session that it could not continue. */
+    const raiseFormat = ({ format, owner: { session, token } }: Row) =>
+      sql`UPDATE toolscope_sessions SET format = ${format} WHERE id = ${session} AND owner = ${token}`
+
     const store = (rows: ReadonlyArray<Row>): Effect.Effect<void, SqlError | LogError> => {
+      const raising = rows.filter(({ format }) => hasWork && format > baseFormat)
+      if (raising.length === 0) return insertRows(rows)
+      return Effect.flatMap(Effect.forEach(raising, raiseFormat), () => insertRows(rows))
+    }
+
+    // every call waits for this, so we do without the spans and templates of the client
+    const insertRows = (rows: ReadonlyArray<Row>): Effect.Effect<void, SqlError | LogError> => {
       if (rows.length > rowsPerInsert)
-        return Effect.forEach(Arr.chunksOf(rows, rowsPerInsert), store, { discard: true })
+        return Effect.forEach(Arr.chunksOf(rows, rowsPerInsert), insertRows, { discard: true })
       const sentAt = performance.now()
       const encoded = Result.try(() =>
         rows.map(({ isQuiet, marks, owner: { session, token }, seq, text, time }) => {
@@ -482,10 +495,9 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
         })
       })
 
-    const ownFormat = sql.literal(String(currentFormat))
     const unlessNewer = hasWork
-      ? sql`, format = ${ownFormat}, format_owner = toolscope_sessions.owner + 1
-          WHERE COALESCE(toolscope_sessions.format, 1) <= ${ownFormat}`
+      ? sql`, format = COALESCE(toolscope_sessions.format, excluded.format), format_owner = toolscope_sessions.owner + 1
+          WHERE COALESCE(toolscope_sessions.format, 1) <= ${sql.literal(String(currentFormat))}`
       : sql``
 
     const refuseNewer = (session: string) =>
@@ -499,7 +511,7 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
         const clock = yield* Clock.Clock
         const first = newToken()
         if (hasWork) yield* upgrade.begin
-        const format = hasWork && { format: currentFormat, format_owner: first }
+        const format = hasWork && { format: baseFormat, format_owner: first }
         const [taken] = yield* persist(sql<Readonly<Record<"begun" | "held" | "owner", number>>>`
           INSERT INTO toolscope_sessions ${sql.insert({ id: session, owner: first, ...thisProcess(), ...format })}
           ON CONFLICT (id) DO UPDATE SET owner = toolscope_sessions.owner + 1, host = excluded.host, pid = excluded.pid
@@ -525,6 +537,7 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
               seq: seq++,
               time,
               text: JSON.stringify(tick),
+              format: readFormat(tick),
               isQuiet: !concernsInbox(tick),
               marks: writes?.marksOf(tick) ?? ""
             })

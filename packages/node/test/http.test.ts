@@ -7,7 +7,8 @@ import { Http, HttpError } from "@toolscope/node"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
-import { idempotencyKey, retryAfter } from "../src/internal/http/fields.ts"
+import { readRetryAfter } from "@toolscope/core/internal/shared/clients"
+import { idempotencyKey } from "../src/internal/http/fields.ts"
 import { keyed } from "./servers.ts"
 
 it("the idempotency key is encoded as a string for structured fields, whatever it contains", () => {
@@ -17,6 +18,9 @@ it("the idempotency key is encoded as a string for structured fields, whatever i
   for (const key of ["", "\u0000", "😀", "\ud800", "%"])
     assert.match(idempotencyKey(key), /^"(?:[\x20-\x21\x23-\x5b\x5d-\x7e]|\\["\\])*"$/)
 })
+
+const retryAfter = (value: string | undefined, date: string | undefined, now: number) =>
+  readRetryAfter({ "retry-after": value, date }, now)
 
 describe("options", () => {
   it("that are wrong are all reported when the tool is made", () => {

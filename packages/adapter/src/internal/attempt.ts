@@ -18,7 +18,7 @@ import type { Member } from "./conversation.ts"
 import { HiddenFailure } from "./hiddenFailure.ts"
 import { type CallSettings, type MadeOfTools, Reply, type Request, type Result, type Settings } from "./types.ts"
 import { caveatOf, withNotice, wordingOf } from "./wording.ts"
-import { captureAsyncContext, throwIfLost, withoutClients } from "@toolscope/promise/internal/shared/clients"
+import { captureAsyncContext, throwIfLost } from "@toolscope/promise/internal/shared/clients"
 
 /** An attempt whose tool has not ended. */
 interface Live {
@@ -137,7 +137,7 @@ export class Joined implements Member {
       return this.give({
         ...common,
         stands: true,
-        value: withoutClients(output),
+        value: output,
         message: withNotice(caveatOf(report, judgement), notice)
       })
     }

@@ -15,7 +15,7 @@ import {
 import { wrongIdentity } from "@toolscope/promise/internal/shared/repeats"
 import { defined } from "./conversation.ts"
 import type { MadeOfTools, Preset, Settings } from "./types.ts"
-import { throwIfLost, withoutClient } from "@toolscope/promise/internal/shared/clients"
+import { throwIfLost, withoutClients } from "@toolscope/promise/internal/shared/clients"
 
 /** We assume the worst of a tool without a contract. */
 export const careful = { effect: "destructive", openWorld: true, asserted: "default" } as const
@@ -103,7 +103,7 @@ export class Attempts {
     try {
       const output = await execute(stop.signal)
       throwIfLost(context, output)
-      if (number === this.count) this.output = forFramework(output)
+      if (number === this.count) this.output = withoutClients(output)
       return output
     } catch (error) {
       // The tool has stopped because of the signal. That is not an error.
@@ -112,16 +112,6 @@ export class Attempts {
       signal.removeEventListener("abort", onStop)
       alone?.removeEventListener("abort", onAlone)
     }
-  }
-}
-
-/** A framework passes this value on to its model and its page. */
-const forFramework = (output: unknown): unknown => {
-  try {
-    return output instanceof Error ? output : withoutClient(output)
-  } catch {
-    // the framework cannot read it either
-    return output
   }
 }
 

@@ -2,7 +2,12 @@
  * Runs the `execute` of an AI SDK tool as an attempt. A stop aborts its signal, and its `outputSchema` checks the answer. The AI SDK and the model get
  * the answer itself, whatever that schema would strip or transform.
  */
-import { careful, contractOf as stated, toTool as bridge } from "@toolscope/adapter/internal/shared/portable"
+import {
+  careful,
+  contractOf as stated,
+  toTool as bridge,
+  withoutClients
+} from "@toolscope/adapter/internal/shared/portable"
 import type {
   Contract,
   ExecuteContext,
@@ -131,7 +136,7 @@ const lastOf = async (
     if (signal.aborted) throw signal.reason
     last = value
     progress({ done: ++done })
-    arrival.onPreliminary(value)
+    arrival.onPreliminary(withoutClients(value))
   }
   return last
 }

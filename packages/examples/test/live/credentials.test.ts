@@ -1,7 +1,7 @@
 /**
  * The errors and responses of real HTTP clients hold their requests. No log and no report may get the credentials.
  */
-import { assert, it } from "@effect/vitest"
+import { assert, expect, it } from "@effect/vitest"
 import { Contract, Fanout, Log, Plan, Report, Session, Tool } from "@toolscope/core"
 import axios from "axios"
 import * as Effect from "effect/Effect"
@@ -68,27 +68,33 @@ for (const [client, send] of Object.entries(clients))
     }
   )
 
-it.each(["axios", "got"])("a response of %s gives only its status and body, and its write is done", async (client) => {
-  using service = await http("acts", (response) => response.setHeader("set-cookie", secret).end("paid"))
-  const execute = async () => ({
-    response: await clients[client]!(`http://127.0.0.1:${service.port}/?appid=${secret}`)
-  })
-  const Pay = Tool.fromPromise("pay", { contract: Contract.irreversible, execute })
-  const log = Log.memory()
-  const run = Effect.provide(Session.run(Fanout.call(Pay), { id: "s", log }), Logger.layer([]))
-  assert.nestedProperty(await Effect.runPromise(run), "response.headers")
-  const response = client === "got" ? { statusCode: 200, body: "paid" } : { status: 200, data: "paid" }
-  assert.deepStrictEqual(await Effect.runPromise(run), { response })
-  const stored = JSON.stringify(await Effect.runPromise(log.read("s")))
-  assert.deepStrictEqual([stored.includes(secret), stored.includes('"committed"')], [false, true])
-})
+it.each(["axios", "got"])(
+  "a response of %s keeps its status, body and harmless headers, and its write is done",
+  async (client) => {
+    using service = await http("acts", (response) => response.setHeader("set-cookie", secret).end("paid"))
+    const execute = async () => ({
+      response: await clients[client]!(`http://127.0.0.1:${service.port}/?appid=${secret}`)
+    })
+    const Pay = Tool.fromPromise("pay", { contract: Contract.irreversible, execute })
+    const log = Log.memory()
+    const run = Effect.provide(Session.run(Fanout.call(Pay), { id: "s", log }), Logger.layer([]))
+    assert.nestedProperty(await Effect.runPromise(run), "response.headers")
+    const response = client === "got" ? { statusCode: 200, body: "paid" } : { status: 200, data: "paid" }
+    expect(await Effect.runPromise(run)).toMatchObject({
+      response: { ...response, headers: { "content-length": "4" } }
+    })
+    const stored = JSON.stringify(await Effect.runPromise(log.read("s")))
+    assert.deepStrictEqual([stored.includes(secret), stored.includes('"committed"')], [false, true])
+    assert.notInclude(stored, '"format":3')
+  }
+)
 
-it("a program finds the status and the start of the body after a restart, where it found them before", async () => {
+it("a program finds the status and the body after a restart, where it found them before", async () => {
   using service = await http("refuses", (response) => response.writeHead(404).end("x".repeat(5_000)))
   const execute = () => clients["axios"]!(`http://127.0.0.1:${service.port}`)
   const Ask = Tool.fromPromise("ask", { contract: Contract.readOnly, execute })
   const run = Session.run(Effect.flip(Fanout.call(Ask)), { id: "s", log: Log.memory() })
   assert.isTrue(axios.isAxiosError((await Effect.runPromise(run)).cause))
   const { code, response } = Object((await Effect.runPromise(run)).cause)
-  assert.deepStrictEqual([code, response], ["ERR_BAD_REQUEST", { status: 404, data: `${"x".repeat(2_000)}…` }])
+  expect([code, response]).toMatchObject(["ERR_BAD_REQUEST", { status: 404, data: "x".repeat(5_000) }])
 })

@@ -52,6 +52,7 @@ const openAiSdk = async (setup: Setup, adapt: typeof adaptSdkTools) => {
   const { toolApproval, ts } = await adapt(setup, stop.signal)
   const messages: Array<ModelMessage> = []
   let read = ""
+  let page = ""
   let approvalId: string | undefined
   const generate = async (message: ModelMessage, calls: ReadonlyArray<Call>) => {
     const turn = messages.push(message)
@@ -74,6 +75,7 @@ const openAiSdk = async (setup: Setup, adapt: typeof adaptSdkTools) => {
       }
     })
     const result = await generateText({ model, messages, tools: ts.tools, toolApproval, stopWhen: isStepCount(2) })
+    page += JSON.stringify(result.steps.flatMap(({ toolResults }) => toolResults))
     messages.push(...result.responseMessages)
     approvalId = result.content.find((part) => part.type === "tool-approval-request")?.approvalId
   }
@@ -88,6 +90,7 @@ const openAiSdk = async (setup: Setup, adapt: typeof adaptSdkTools) => {
       return act({ role: "user", content: "Do it" }, calls)
     },
     read: () => read,
+    page: async () => page,
     stop: () => (stop.abort(), settle()),
     approve: (approved: boolean) => {
       if (approvalId === undefined) throw new Error("no approval is open")

@@ -163,6 +163,7 @@ export const chatOf = (given: Route, restarts: boolean): Path => ({
         return act((chat) => chat.send("7", requestOf(calls)))
       },
       read: () => read,
+      page: async () => JSON.stringify(await run(service.chat.history("7"))),
       stop: () => act((chat) => Effect.timeout(chat.stop("7"), "1 minute")),
       approve: (isApproved, tool) =>
         act((chat) =>

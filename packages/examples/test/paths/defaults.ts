@@ -4,7 +4,7 @@
 import { assert } from "@effect/vitest"
 import { Refusal } from "@toolscope/promise"
 import axios, { type AxiosAdapter, AxiosError } from "axios"
-import { call, type Conversation, sleep, type Spec } from "./path.ts"
+import { call, type Conversation, type Params, sleep, type Spec } from "./path.ts"
 import { everywhere, type Rule, sayNo } from "./rules.ts"
 
 const paying = (did: Array<string>, answer: () => unknown): Spec => ({
@@ -24,6 +24,7 @@ const request = (status: number) => {
   return axios.get("/", { adapter, params: { appid: "planted" }, headers: { "x-shop": "planted" } })
 }
 
+const noReplay = "nothing is replayed"
 const ownCode = "the value goes to the handler's own code"
 const noAgent = "no agent runs the turn"
 
@@ -81,6 +82,46 @@ export const defaults: ReadonlyArray<Rule> = [
         await chat.turn(call("ask", status))
         assert.include(chat.read(), word!)
         assert.notInclude(chat.read(), "planted")
+      }
+    }
+  },
+  {
+    name: "neither the model nor the page reads a request in a client's error that a tool has caught and returned",
+    cells: everywhere,
+    check: async (path, { write }) => {
+      class Result {}
+      const forms: Record<string, (error: AxiosError) => unknown> = {
+        bare: (error) => error,
+        nested: (error) => ({ ok: false, errors: [error] }),
+        instance: (error) => Object.assign(new Result(), { error }),
+        wrapped: (error) => ({ error: Object.assign(new Error("failed"), { inner: error }) })
+      }
+      await using chat = await path.open({
+        tools: [write("ask", { execute: ({ id }) => request(404).catch(forms[id]) })]
+      })
+      for (const form of Object.keys(forms)) {
+        await chat.turn(call("ask", form))
+        assert.include(chat.read(), "404", form)
+        assert.notInclude(`${chat.read()} ${await chat.page?.()}`, "planted", form)
+      }
+    }
+  },
+  {
+    name: "a replay shows no more of a library's error than the first run did",
+    cells: { ...everywhere, aiSdk: noReplay, turns: noReplay, gateway: noReplay },
+    check: async (path, { write }) => {
+      const error = Object.assign(new AxiosError("declined"), { headers: {}, intent: { secret: "planted" } })
+      const execute = ({ id }: Params) => (id === "thrown" ? Promise.reject(error) : { error })
+      await using chat = await path.open({
+        tools: [write("ask", { execute }), write("mail")],
+        authorize: ({ tool }) => (tool === "mail" ? "ask" : "allow")
+      })
+      for (const form of ["returned", "thrown"]) {
+        await chat.turn(call("ask", form), call("mail", form))
+        // inside a composite tool, the failure has withdrawn the question
+        await chat.approve!(true).catch((error) => assert.strictEqual(form, "thrown", error))
+        const seen = [chat.read(), await chat.page?.(), await chat.inbox?.()]
+        assert.notInclude(JSON.stringify(seen), "planted")
       }
     }
   },

@@ -48,6 +48,8 @@ export interface Conversation extends AsyncDisposable {
   readonly turn: (...calls: ReadonlyArray<Call>) => Promise<void>
   /** Everything that a model on this path has read since the last `turn` began. */
   readonly read: () => string
+  /** Everything that a route would have sent to the browser. */
+  readonly page?: () => Promise<string>
   readonly stop: () => Promise<void>
   /** Replies to the open approval, and fails if there is none. A chat may have several: `tool` chooses. */
   readonly approve?: (isApproved: boolean, tool?: string) => Promise<void>

@@ -71,6 +71,12 @@ const watched = (original: object, invoke: Invoke): Invoke => {
   return own
 }
 
+/** Changes only `next`, so that LangChain still recognises and closes the generator. */
+const eachWithoutClients = (values: AsyncIterable<unknown>): unknown => {
+  const next = (values as Partial<AsyncIterator<unknown>>).next?.bind(values)
+  return next === undefined ? values : Object.assign(values, { next: async () => withoutClients(await next()) })
+}
+
 const awaited = (given: any, watch: Watch): object => {
   const { onAnswer, signal } = watch
   if (!isWrapper(given.func)) return given
@@ -78,8 +84,10 @@ const awaited = (given: any, watch: Watch): object => {
     watch.stage = "started"
     const run = () => given.func(input, manager, { ...config, signal: undefined })
     const answer: unknown = await lendConfig({ ...config, signal }, run)
-    // a generator has not answered yet, and a pair holds an artifact
-    if (Symbol.asyncIterator in Object(answer) || given.responseFormat === "content_and_artifact") return answer
+    // a generator has not answered yet, and a pair holds an artifact, which is for the application
+    if (Symbol.asyncIterator in Object(answer)) return eachWithoutClients(answer as AsyncIterable<unknown>)
+    if (given.responseFormat === "content_and_artifact")
+      return Array.isArray(answer) ? answer.map((part, i) => (i === 0 ? withoutClients(part) : part)) : answer
     onAnswer(answer)
     return withoutClients(answer)
   }

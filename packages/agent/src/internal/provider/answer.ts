@@ -1,6 +1,7 @@
 /**
  * The answer of a model: how we ask for it, and how we read it. With `effectAi.ts`, the adapter to `effect/ai`.
  */
+import { readRetryAfter } from "@toolscope/core/internal/shared/clients"
 import { Attempt, ExactJson } from "@toolscope/core"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -15,7 +16,6 @@ import * as Prompt from "effect/ai/Prompt"
 import * as Response from "effect/ai/Response"
 import type * as AiTool from "effect/ai/Tool"
 import type * as Toolkit from "effect/ai/Toolkit"
-import * as Headers from "effect/http/Headers"
 import { currentRules, Rules } from "../rules.ts"
 import { asObject, isCutOff, readCalls, type Received, type Repair } from "./readCalls.ts"
 import { withTrueLimit } from "./refusals.ts"
@@ -335,10 +335,5 @@ export const retryAfter = (error: unknown, now: number): number => {
   const { reason } = error
   if (error.retryAfter !== undefined) return Duration.toMillis(error.retryAfter)
   const headers = "http" in reason ? reason.http?.response?.headers : undefined
-  const header = headers?.["retry-after"]
-  if (typeof header !== "string") return Math.max(0, Number(headers?.["retry-after-ms"]) || 0)
-  // some providers write fractions of a second
-  if (/^\s*\d+\.\d+\s*$/.test(header)) return Math.ceil(Number(header) * 1_000)
-  const read = Headers.parseRetryAfter(header)
-  return read._tag === "Success" ? Duration.toMillis(Headers.retryAfterDelay(read.success, now)) : 0
+  return readRetryAfter(headers, now) ?? 0
 }

@@ -2,27 +2,9 @@
  * Reads what an error says about its request. Codes and statuses are evidence. Words are a guess, so they may only make
  * us more careful. An error that cannot be read counts as a loss.
  */
+import { isObject } from "effect/Predicate"
 import * as Result from "effect/Result"
-
-type Fields = { readonly [name: string]: unknown }
-
-const isObject = (value: unknown): value is Fields => typeof value === "object" && value !== null
-
-const links = ["message", "reason", "cause", "error", "errors", "response", "detail", "originalError", "$metadata"]
-
-/** An error, its causes and their texts. */
-const chainOf = (error: unknown): ReadonlyArray<unknown> => {
-  const chain = new Set([error])
-  for (const one of chain) {
-    if (chain.size > 200) break
-    if (Array.isArray(one)) for (const item of one) chain.add(item)
-    else if (isObject(one)) for (const inner of [...links.map((name) => one[name]), ...errorsIn(one)]) chain.add(inner)
-  }
-  return [...chain]
-}
-
-const errorsIn = (fields: Fields): ReadonlyArray<unknown> =>
-  Object.values(fields).filter((value) => value instanceof Error)
+import { type Fields, listCauses, readStatuses, wasResent } from "./clientShapes.ts"
 
 const safely = (test: () => boolean, otherwise: boolean): boolean => Result.getOrElse(Result.try(test), () => otherwise)
 
@@ -36,17 +18,13 @@ const lossNames = new Set<unknown>([
 const lossInWords =
   /^5\d\d$|\b(?:HTTP|status(?: code)?)[ :=]{0,3}(?:5\d\d|408)\b|internal.server.error|bad.gateway|service.unavailable|timed?[ _-]?out|deadline.?exceeded|ECONNRESET|EPIPE|socket hang up|fetch failed|network error|unexpected EOF|no (?:answer|response)|connection (?:was )?(?:reset|lost|closed|terminated)|(?:may have|has) acted/i
 
-const numbersIn = (fields: Fields, names: ReadonlyArray<string>): ReadonlyArray<number> =>
-  names.flatMap((name) => (isObject(fields[name]) ? [] : [Number(fields[name])]))
-
-const statusNames = ["status", "statusCode", "status_code", "httpStatus", "httpStatusCode"]
-
 const isLoss = (fields: Fields): boolean =>
   ["_tag", "name", "code", "type"].some((name) => lossNames.has(fields[name])) ||
-  numbersIn(fields, [...statusNames, "code"]).some((status) => status === 408 || (status >= 500 && status < 600))
+  readStatuses(fields, "code").some((status) => status === 408 || (status >= 500 && status < 600))
 
 /** Whether a code or a status, in an error or its causes, shows that the answer was lost. */
-export const showsLoss = (error: unknown): boolean => safely(() => chainOf(error).filter(isObject).some(isLoss), true)
+export const showsLoss = (error: unknown): boolean =>
+  safely(() => listCauses(error).filter(isObject).some(isLoss), true)
 
 const suggestsLoss = (one: unknown): boolean =>
   (isObject(one) ? [one["_tag"], one["code"]] : [one]).some(
@@ -55,15 +33,15 @@ const suggestsLoss = (one: unknown): boolean =>
 
 /** Whether an error shows a lost answer, or its words suggest one. */
 export const reportsLoss = (error: unknown): boolean =>
-  showsLoss(error) || safely(() => chainOf(error).some(suggestsLoss), true)
+  showsLoss(error) || safely(() => listCauses(error).some(suggestsLoss), true)
 
 /** A conflict may be the earlier request itself, and 499 is a client that gave up. */
 const isHttpRefusal = (status: number): boolean => status >= 400 && status < 499 && status !== 409
 
-/** Bad data, a constraint, a bad statement, or an exception that a procedure has raised. */
+/** Bad data, a constraint, a bad statement, or an exception that a procedure has raised. Prisma's codes stand for two constraints and a missing row. */
 const isSqlRefusal = ({ code, errcode, sqlState }: Fields): boolean =>
   [code, sqlState].some(
-    (one) => typeof one === "string" && /^(?:22|23|42|P0)[\dA-Z]{3}$|^SQLITE_CONSTRAINT/.test(one)
+    (one) => typeof one === "string" && /^(?:22|23|42|P0)[\dA-Z]{3}$|^P20(?:02|03|25)$|^SQLITE_CONSTRAINT/.test(one)
   ) ||
   (code === "ERR_SQLITE_ERROR" && Number(errcode) % 256 === 19)
 
@@ -72,7 +50,7 @@ const isSmtpRejection = ({ command, responseCode: code }: Fields): boolean =>
   typeof command === "string" && typeof code === "number" && code >= 400 && code < 600 && code !== 421
 
 const isRefusal = (fields: Fields): boolean =>
-  numbersIn(fields, statusNames).some(isHttpRefusal) || isSqlRefusal(fields) || isSmtpRejection(fields)
+  readStatuses(fields).some(isHttpRefusal) || isSqlRefusal(fields) || isSmtpRejection(fields)
 
 const unreachable = new Set<unknown>(["ECONNREFUSED", "ENOTFOUND", "EAI_AGAIN"])
 
@@ -83,12 +61,9 @@ export const isUnsentFetch = (error: unknown): boolean =>
     false
   )
 
-/** The last status of AWS's client says nothing about its earlier requests. */
-const wasRetried = ({ $metadata }: Fields): boolean => isObject($metadata) && Number($metadata["attempts"]) > 1
-
 const hasRefusal = (error: unknown): boolean => {
-  const chain = chainOf(error).filter(isObject)
-  return chain.some(isRefusal) && !chain.some(wasRetried)
+  const chain = listCauses(error).filter(isObject)
+  return chain.some(isRefusal) && !chain.some(wasResent)
 }
 
 export const isPlainRefusal = (error: unknown): boolean =>
@@ -105,14 +80,14 @@ const isOwnExit = (fields: Fields): boolean => {
 
 /** Whether an error has the exit code of a child process that has ended by itself. */
 export const hasExitCode = (error: unknown): boolean =>
-  safely(() => chainOf(error).filter(isObject).some(isOwnExit), false)
+  safely(() => listCauses(error).filter(isObject).some(isOwnExit), false)
 
 /** Whether this is an `Error` of that very class, as a handler throws after a check of its own. */
 export const isPlainError = (error: unknown): boolean =>
   safely(() => {
     if (!(error instanceof Error) || error.constructor !== Error || error.name !== "Error") return false
     // any other status is a refusal or a loss by now, but a conflict may be the request itself
-    const hasStatus = numbersIn(error as Error & Fields, statusNames).some((status) => status >= 400)
+    const hasStatus = readStatuses(error as Error & Fields).some((status) => status >= 400)
     return error.cause === undefined && !hasStatus && !/\b50[0234]\b/.test(error.message)
   }, false)
 
@@ -124,4 +99,4 @@ const isForeign = (one: unknown): boolean =>
   isObject(one) && (isObject(one["cause"]) || (one instanceof Error && !("_tag" in one)) || "request" in one)
 
 /** Whether an error is that of a library, or holds one, so that the tool's author has not said what it means. */
-export const wrapsForeign = (error: unknown): boolean => safely(() => chainOf(error).some(isForeign), true)
+export const wrapsForeign = (error: unknown): boolean => safely(() => listCauses(error).some(isForeign), true)

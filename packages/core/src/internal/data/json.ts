@@ -11,7 +11,9 @@ import * as Redacted from "effect/Redacted"
 import type { Json } from "effect/Schema"
 import { describe, isCallError } from "../../CallError.ts"
 import { attachment } from "./attachment.ts"
-import { isResponse, readableFields, readablePart, statusAndBody } from "./clientObjects.ts"
+import { keepError, keepResponse } from "./clientData.ts"
+import { readableFields, readablePart, statusAndBody } from "./clientObjects.ts"
+import { isHttpMessage, isInstance, isLibraryError, isResponse, listCauses, marks } from "./clientShapes.ts"
 import { isRefusal } from "./refusal.ts"
 import { withoutUrlSecrets } from "./urlSecrets.ts"
 
@@ -22,7 +24,7 @@ export const sanitize = (u: unknown): Json => visit(u, [], { left: 1_000_000, is
 const hasOwnJson = (object: object): boolean =>
   "toJSON" in object && typeof object.toJSON === "function" && !("pipe" in object)
 
-/** Returns {@link sanitize} of a value in which a `toJSON` may leave fields out, and `undefined` for any other. */
+/** Returns {@link sanitize} of a value that holds a client's object or a `toJSON`, which may leave fields out, and `undefined` for any other. */
 export const shownByToJson = (u: unknown): Json | undefined => {
   const walk: Walk = { left: 1_000_000, isShown: true }
   const json = visit(u, [], walk)
@@ -30,7 +32,11 @@ export const shownByToJson = (u: unknown): Json | undefined => {
 }
 
 /** Like {@link sanitize}, but truncates nothing and keeps the fields that a `toJSON` omits, because a replay needs the whole value. */
-export const sanitizeWhole = (u: unknown, onBytes?: Walk["onBytes"]): Json => visit(u, [], { left: Infinity, onBytes })
+export const sanitizeWhole = (u: unknown): Json => visit(u, [], { left: Infinity })
+
+/** Like {@link sanitizeWhole}, for the stored result of a call: also keeps bytes, and the data of a client's objects. */
+export const sanitizeResult = (u: unknown, onBytes: Walk["onBytes"]): Json =>
+  visit(u, [], { left: Infinity, onBytes, keepsData: true })
 
 /**
  * Like {@link sanitize}, but leaves out a client's objects (`clientObjects.ts`), and never calls `toJSON`. `isEncoded`:
@@ -39,38 +45,56 @@ export const sanitizeWhole = (u: unknown, onBytes?: Walk["onBytes"]): Json => vi
 export const sanitizeError = (u: unknown, isEncoded: boolean = false): Json =>
   visit(u, [], { left: 1_000_000, isError: true, isUndeclared: !isEncoded })
 
-/** Like {@link sanitizeError}, but truncates nothing, because the log stores the result. */
+/** Like {@link sanitizeError}, but keeps the data of a client's objects (`clientData.ts`), which a replay may read. */
+export const sanitizeForReplay = (u: unknown): Json =>
+  visit(u, [], { left: 1_000_000, isError: true, isUndeclared: true, keepsData: true })
+
+/** Like {@link sanitizeForReplay}, but truncates nothing, because the log stores the result. */
 export const sanitizeWholeError = (u: unknown, isEncoded: boolean = false): Json =>
-  visit(u, [], { left: Infinity, isStoredError: true, isUndeclared: !isEncoded })
+  visit(u, [], { left: Infinity, isStoredError: true, isUndeclared: !isEncoded, keepsData: true })
 
 /** Replaces a client's response or error, for code that writes JSON by itself. Returns any other value as it is. */
 export const withoutClient = (u: unknown): unknown => {
   if (isResponse(u)) return statusAndBody(u)
-  if (!(u instanceof Error)) return u
+  if (!(u instanceof Error) && !(isRecord(u) && marks.error in u)) return u
   const fields: object = readableFields(u)
   return sanitizeError(fields === u && "toJSON" in u ? (u.toJSON as () => unknown)() : { ...fields })
 }
 
-/** Replaces a client's objects at any depth of plain data, for a framework that writes JSON. Copies only what holds one. */
+/**
+ * The exit of a tool's value to a framework, which writes it as JSON for its model and its page. Replaces a client's
+ * objects at any depth, and copies only what holds one.
+ */
 export const withoutClients = (u: unknown, seen: Map<object, unknown> = new Map()): unknown => {
-  if (typeof u !== "object" || u === null) return u
+  if (typeof u !== "object" || u === null || ArrayBuffer.isView(u)) return u
   if (seen.has(u)) return seen.get(u)
   seen.set(u, u)
   try {
-    if (isResponse(u) || (u instanceof Error && !Object.is(readableFields(u), u))) seen.set(u, withoutClient(u))
-    else if (Array.isArray(u) || Object.getPrototypeOf(u) === Object.prototype) {
-      const changed = Object.entries(u).flatMap(([key, value]) => {
-        const reduced = withoutClients(value, seen)
-        return Object.is(reduced, value) ? [] : [[key, reduced] as const]
-      })
-      if (changed.length > 0)
-        seen.set(u, Object.assign(Array.isArray(u) ? u.slice() : { ...u }, Object.fromEntries(changed)))
-    }
+    seen.set(u, replaceClients(u, seen))
   } catch {
     // the framework cannot read it either
   }
   return seen.get(u)
 }
+
+const replaceClients = (object: object, seen: Map<object, unknown>): unknown => {
+  if (isResponse(object) || isLibraryError(object)) return withoutClient(object)
+  // the application's own error, or a tagged one, may hold a request
+  if (object instanceof Error && Object.values(object).some(isRecord) && listCauses(object).some(holdsRequest))
+    return sanitizeError(object)
+  // such a class decides itself what it shows, and may be a message of the framework
+  if (isInstance(object) && hasOwnJson(object) && !(object instanceof Error)) return object
+  const changed = Object.entries(object).flatMap(([key, value]) => {
+    const reduced = withoutClients(value, seen)
+    return Object.is(reduced, value) ? [] : [[key, reduced] as const]
+  })
+  if (changed.length === 0) return object
+  const replaced = Object.fromEntries(changed)
+  if (Array.isArray(object)) return Object.assign(object.slice(), replaced)
+  return Object.setPrototypeOf({ ...object, ...replaced }, Object.getPrototypeOf(object))
+}
+
+const holdsRequest = (u: unknown): boolean => isRecord(u) && Object.values(u).some(isHttpMessage)
 
 /**
  * How to show the parts of a report when they appear inside an error. Each function applies the schemas of the
@@ -94,6 +118,7 @@ interface Walk {
   hasHidden?: true
   readonly isError?: true
   readonly isStoredError?: true
+  readonly keepsData?: true
   /** Whether the walk is now inside an error whose fields no schema has declared. */
   isUndeclared?: boolean | undefined
   /** The failed fan-outs that this walk has written in full. */
@@ -134,21 +159,17 @@ const visit = (u: unknown, above: Array<object>, nodes: Walk): Json => {
     if (Array.isArray(object)) return object.map((item) => visit(item, above, nodes))
     if (Redacted.isRedacted(object)) return (object as { readonly toString: () => string }).toString()
     if (object instanceof Date) return Number.isNaN(object.getTime()) ? "Invalid Date" : object.toISOString()
-    if (object instanceof Error) {
-      nodes.isUndeclared = true
-      const json = {
-        name: visit(object.name, above, nodes),
-        message: visit(object.message, above, nodes),
-        ...(isRepeatedFanout(object, nodes) ? { _tag: "FanoutError" } : own(readableFields(object), above, nodes))
-      }
-      return nodes.isError ? withoutCredentials(json) : json
-    }
+    if (object instanceof Error || marks.error in object) return visitError(object as Error, above, nodes)
     if (object instanceof Map || object instanceof Set) return [...object].map((item) => visit(item, above, nodes))
     if (ArrayBuffer.isView(object) || object instanceof ArrayBuffer)
       return nodes.onBytes?.(object) ?? `[${object.byteLength} bytes]`
+    if (isResponse(object)) {
+      nodes.hasHidden = true
+      if (nodes.keepsData) return own(keepResponse(object), above, nodes)
+      if (isUndeclared !== true) return own(statusAndBody(object), above, nodes)
+    }
     const readable = isUndeclared === true ? readablePart(object) : object
     if (readable !== object) return own(readable, above, nodes)
-    if (isResponse(object)) return own(statusAndBody(object), above, nodes)
     const { toJSON } = object as { readonly toJSON?: unknown }
     // an object such as a `URL` has no visible fields
     const isOpaque = typeof toJSON === "function" && Object.keys(object).length === 0 && nodes.isError !== true
@@ -166,6 +187,22 @@ const visit = (u: unknown, above: Array<object>, nodes: Walk): Json => {
     above.pop()
     nodes.isUndeclared = isUndeclared
   }
+}
+
+const visitError = (error: Error, above: Array<object>, nodes: Walk): Json => {
+  nodes.isUndeclared = true
+  let fields: object = error
+  if (isRepeatedFanout(error, nodes)) fields = { _tag: "FanoutError" }
+  else if (isLibraryError(error)) {
+    nodes.hasHidden = true
+    fields = nodes.keepsData ? keepError(error) : readableFields(error)
+  }
+  const json = {
+    name: visit(error.name, above, nodes),
+    message: visit(error.message, above, nodes),
+    ...own(fields, above, nodes)
+  }
+  return nodes.isError ? withoutCredentials(json) : json
 }
 
 /** Headers that a tool itself puts into its error stay, but a report shows none of the usual credentials. */

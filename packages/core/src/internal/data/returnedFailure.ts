@@ -1,11 +1,10 @@
 /**
- * Recognises the failures that clients return and do not throw: a response with a status from 400, and
- * `{ data: null, error }`, as from Resend and Supabase.
+ * Recognises the failures that clients return and do not throw.
  */
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import { isObject } from "effect/Predicate"
-import { isResponse, readStatus } from "./clientObjects.ts"
+import { readReturned } from "./clientShapes.ts"
 import { showsLoss } from "./evidence.ts"
 import { messageOf, text } from "./json.ts"
 
@@ -22,21 +21,14 @@ export class ReturnedLoss extends Data.TaggedError("ReturnedLoss")<{
 
 export const isReturnedLoss = (error: unknown): boolean => text(error, "_tag") === "ReturnedLoss"
 
-const make = (isLost: boolean, status: number | undefined, words?: string): ReturnedFailure | ReturnedLoss => {
-  const message = `the request failed${status ? ` with status ${status}` : ""}${words ? `: ${words}` : ""}`
-  return isLost ? new ReturnedLoss({ message, status }) : new ReturnedFailure({ message, status })
-}
-
 const read = (value: unknown): ReturnedFailure | ReturnedLoss | undefined => {
-  if (!isObject(value)) return undefined
-  if ("error" in value && value["data"] === null && Boolean(value["error"])) {
-    const error = Object(value["error"]) as typeof value
-    const statuses = [value, error].flatMap(({ status, statusCode }) => [status, statusCode])
-    const hasNoResponse = statuses.includes(0) || statuses.includes(null)
-    return make(hasNoResponse || showsLoss(value), readStatus(value) ?? readStatus(error), messageOf(value["error"]))
-  }
-  const status = isResponse(value) ? readStatus(value)! : 0
-  return status < 400 ? undefined : make(showsLoss({ status }), status)
+  const returned = isObject(value) ? readReturned(value) : undefined
+  if (returned === undefined) return undefined
+  const { error, evidence, hasNoResponse = false, status } = returned
+  const words = messageOf(error)
+  const message = `the request failed${status ? ` with status ${status}` : ""}${words ? `: ${words}` : ""}`
+  const isLost = hasNoResponse || showsLoss(evidence)
+  return isLost ? new ReturnedLoss({ message, status }) : new ReturnedFailure({ message, status })
 }
 
 export const findReturnedFailure = (value: unknown): ReturnedFailure | ReturnedLoss | undefined => {

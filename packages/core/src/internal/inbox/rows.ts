@@ -11,6 +11,7 @@ import { isCallError } from "../../CallError.ts"
 import { defined, describeError, sanitize, text } from "../data/json.ts"
 import { requestIdOf } from "../data/requestId.ts"
 import type { Tick } from "../log/encode.ts"
+import { describeCodes } from "../data/clientShapes.ts"
 import { checkFormat } from "../log/format.ts"
 import { never, type Row } from "../log/inboxIndex.ts"
 import { readRecords, type Records } from "../log/records.ts"
@@ -74,10 +75,7 @@ const aboutCall = (session: string, stored: StoredCall) => {
 
 /** An error without a message may say no more than "Error". Its other fields may hold credentials. */
 const withCodes = (error: unknown): string => {
-  const codes = ["status", "statusCode", "code"].flatMap((name) => {
-    const value: unknown = Object(error)[name]
-    return typeof value === "number" || typeof value === "string" ? [`${name} ${value}`] : []
-  })
+  const codes = describeCodes(error)
   if (text(error, "message") !== undefined || codes.length === 0) return describeError(error)
   return `${describeError(error)} (${codes.join(", ")})`
 }

@@ -4,7 +4,7 @@
 import * as Base64 from "effect/encoding/Base64"
 import * as Result from "effect/Result"
 import type { Json } from "effect/Schema"
-import { sanitizeWhole } from "../data/json.ts"
+import { sanitizeResult } from "../data/json.ts"
 
 export interface WithBytes {
   /** Holds the marker of each entry of `bytes` in its place. */
@@ -14,7 +14,7 @@ export interface WithBytes {
 
 export const saveBytes = (value: unknown, prefix = "bytes:"): WithBytes => {
   const bytes: Array<readonly [string, string, string]> = []
-  const json = sanitizeWhole(value, (data) => {
+  const json = sanitizeResult(value, (data) => {
     const view = ArrayBuffer.isView(data)
       ? new Uint8Array(data.buffer, data.byteOffset, data.byteLength)
       : new Uint8Array(data)

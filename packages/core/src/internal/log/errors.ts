@@ -16,13 +16,14 @@ import {
   defined,
   isPlain,
   isRecord,
-  sanitizeError,
+  sanitizeForReplay,
   sanitizeWhole,
   sanitizeWholeError,
   text,
   thrown
 } from "../data/json.ts"
-import { readableFields, readablePart } from "../data/clientObjects.ts"
+import { readablePart } from "../data/clientObjects.ts"
+import { isLibraryError, marks } from "../data/clientShapes.ts"
 import { asPassedOn, isRefusal, Refusal } from "../data/refusal.ts"
 import { withoutUrlSecrets } from "../data/urlSecrets.ts"
 
@@ -65,7 +66,7 @@ export const saveError = (error: unknown, tool: Tool.Any): SavedError => {
 const saveCallError = ({ cause, reason: { _tag, ...fields } }: CallErrors.CallError): SavedError => ({
   of: "toolscope",
   tag: _tag,
-  fields: sanitizeError(fields) as { readonly [key: string]: Json },
+  fields: sanitizeForReplay(fields) as { readonly [key: string]: Json },
   ...(_tag === "Rejected" && isRefusal(cause) && { isRefusal: true }),
   ...saveCause(cause)
 })
@@ -83,9 +84,9 @@ const declaredCause = (error: unknown): unknown => {
 const saveCause = (error: unknown, depth = 3): { readonly cause?: Json } => {
   const cause = Result.getOrUndefined(Result.try(() => declaredCause(error)))
   if (cause === undefined || depth === 0) return {}
-  const json = sanitizeError(cause)
+  const json = sanitizeForReplay(cause)
   if (!isRecord(json)) return Array.isArray(json) ? {} : { cause: json }
-  return { cause: { ...withoutObjects(json), ...saveCause(cause, depth - 1) } }
+  return { cause: { ...(marks.error in json ? json : withoutObjects(json)), ...saveCause(cause, depth - 1) } }
 }
 
 /** Omits untagged objects, such as a request with its credentials. */
@@ -130,7 +131,9 @@ const saveUndeclared = (error: unknown, depth: number): SavedError => {
   const fields = Result.try(() => {
     // spreading skips these, because they are not enumerable
     const { cause, errors } = Object(error)
-    const readable = isError(error) ? readableFields(error) : readablePart(Object(error))
+    if (isLibraryError(Object(error)))
+      return saveFields({ ...(sanitizeWholeError(error) as object), cause, errors }, depth)
+    const readable: object = isError(error) ? error : readablePart(Object(error))
     return saveFields({ name: text(error, "name"), cause, errors, ...readable }, depth)
   })
   const message =

@@ -1,21 +1,63 @@
 /**
- * The number of the format in which this release writes a session. Raise it when a tick gains anything that an earlier
- * release would misread. Sessions of the releases up to 0.4 have no number, which counts as 1.
+ * The formats of a session. A tick raises the number only if an earlier release would misread it, so that all other
+ * sessions survive a rollback.
+ *
+ * | format | since | a session has it |
+ * | --- | --- | --- |
+ * | 1 | 0.1 | if it names no format |
+ * | 2 | 0.5 | once a process of 0.5 or later has run it |
+ * | 3 | 0.6 | from its first event that {@link needsFormat3} |
  */
 import * as Effect from "effect/Effect"
+import type { Json } from "effect/Schema"
 import { LogError, NewerSchema, type Opened } from "../../Log.ts"
+import { marks } from "../data/clientShapes.ts"
 
-export const currentFormat = 2
+/** The format that every owner names. */
+export const baseFormat = 2
+
+/** The newest format that this release reads and writes. */
+export const currentFormat = 3
+
+interface StoredEvent {
+  readonly type: string
+  readonly end?: { readonly error?: Json; readonly json?: Json; readonly shown?: Json }
+  readonly failure?: { readonly error?: Json }
+}
+
+const hasMark = (json: Json | undefined, mark: string): boolean =>
+  json !== undefined && JSON.stringify(json).includes(`"${mark}":`)
+
+/** Release 0.5 would show all the data of a library's error. Of a returned response, it shows only `shown`. */
+const holdsLibraryError = ({ end, failure }: StoredEvent): boolean => {
+  if (end?.shown !== undefined) return hasMark(end.json, marks.error)
+  const error = end?.error ?? failure?.error
+  return hasMark(error, marks.error) || hasMark(error, marks.response)
+}
+
+const needsFormat3 = (event: StoredEvent): boolean => holdsLibraryError(event)
+
+const raisesFormat = (tick: Json): boolean => {
+  const { parts = [] } = tick as { readonly parts?: ReadonlyArray<{ readonly events: ReadonlyArray<StoredEvent> }> }
+  return parts.some(({ events }) => events.some(needsFormat3))
+}
+
+/** The format that a tick names, or else 1. */
+export const readFormat = (tick: unknown): number => (Object(tick) as { readonly format?: number }).format ?? 1
 
 export const newerSession = (session: string, found: number): LogError =>
   new LogError({ reason: new NewerSchema({ session, found, supported: currentFormat }) })
 
-/** Each owner of a session names its format in its first tick. */
+/** Each owner of a session names its format in its first tick, and again in the tick that raises it. */
 export const namingFormat = (opened: Opened): Opened => {
-  let appended = 0
+  let named = 0
   return {
     ticks: opened.ticks,
-    append: (tick) => opened.append(appended++ === 0 ? { ...(tick as object), format: currentFormat } : tick),
+    append: (tick) => {
+      const format = named < currentFormat && raisesFormat(tick) ? currentFormat : baseFormat
+      opened.append(format > named ? { ...(tick as object), format } : tick)
+      named = Math.max(named, format)
+    },
     flush: opened.flush,
     mail: Effect.suspend(() => opened.mail),
     drop: (mail, isUsed) => opened.drop(mail, isUsed)
@@ -24,7 +66,7 @@ export const namingFormat = (opened: Opened): Opened => {
 
 export const checkFormat = (session: string, ticks: ReadonlyArray<unknown>): Effect.Effect<void, LogError> => {
   for (const tick of ticks) {
-    const { format = 1 } = Object(tick) as { readonly format?: number }
+    const format = readFormat(tick)
     if (format > currentFormat) return Effect.fail(newerSession(session, format))
   }
   return Effect.void

@@ -20,8 +20,8 @@ export type Retries = (error: unknown, done: number) => Effect.Effect<Delay, Cal
 
 const first = 100
 const longest = 10_000
-/** The longest delay that a service may request when the application supplies the schedule. */
-const longestScheduled = 60_000
+/** The longest delay that a service may request. */
+const longestAsked = 60_000
 
 /** Adds up to 25% of jitter, so that calls that failed together do not retry together. */
 const spread = (pause: number): Effect.Effect<number> =>
@@ -29,13 +29,13 @@ const spread = (pause: number): Effect.Effect<number> =>
 
 /**
  * Allows a number of further attempts, after 100 ms, 200 ms, 400 ms … (at most 10 s). If the error says how long to wait,
- * the next attempt is not earlier, or does not follow if that is longer than 10 s.
+ * the next attempt is not earlier, or does not follow if that is longer than a minute. A circuit or a limit may ask for 10 s.
  */
 const counted =
   (times: number): Retries =>
   (error, done) => {
     const asked = retryAfterMillis(error)
-    if (done >= times || asked > longest) return Effect.succeed(undefined)
+    if (done >= times || asked > (isHeldBack(error) ? longest : longestAsked)) return Effect.succeed(undefined)
     return spread(Math.max(asked, Math.min(first * 2 ** done, longest)))
   }
 
@@ -67,7 +67,7 @@ const scheduled = (schedule: Schedule.Schedule<unknown>): Retries => {
       if (taken <= done) return retries(error, done)
       const asked = isHeldBack(error) ? 0 : retryAfterMillis(error)
       if (asked <= delay) return Effect.succeed(delay)
-      return asked > longestScheduled ? Effect.succeed(undefined) : spread(asked)
+      return asked > longestAsked ? Effect.succeed(undefined) : spread(asked)
     })
   return retries
 }

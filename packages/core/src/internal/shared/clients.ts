@@ -1,5 +1,6 @@
 export { withoutClient, withoutClients } from "../data/json.ts"
 export { isRefusal } from "../data/refusal.ts"
+export { readRetryAfter } from "../data/retryAfter.ts"
 export { withoutUrlSecrets } from "../data/urlSecrets.ts"
 export { captureAsyncContext } from "../engine/asyncContext.ts"
 export { throwIfLost } from "../engine/returned.ts"

@@ -1,6 +1,7 @@
 /**
  * Watches the HTTP requests of the SDK's transports: tells which requests were refused and why, and limits the size of answers.
  */
+import { readRetryAfter } from "@toolscope/core/internal/shared/clients"
 import { SdkErrorCode, SdkHttpError, UnauthorizedError } from "@modelcontextprotocol/client"
 import { adviceOnBody } from "../unsupported.ts"
 import { Lost, NotSent, Refused, TooLarge } from "./connection.ts"
@@ -57,7 +58,7 @@ export class Watch {
     // some older servers accept a request that they do not know, and never answer it
     if (isDiscover && response.status === 202) return new Response(null, { status: 400 })
     if (response.status < 400) return this.prepared(response, id)
-    const later = retryAfter(response)
+    const later = readRetryAfter(response.headers, Date.now())
     if (later !== undefined) this.listener.onBusy(later)
     const words = await textOf(response)
     const { status } = response
@@ -139,15 +140,6 @@ const reasonIn = (words: string): string => {
     // not JSON
   }
   return /^\s*</.test(words) ? "a web page instead of an MCP answer" : words
-}
-
-/** In milliseconds. A date is read by the clock of the server. */
-const retryAfter = ({ headers }: Response): number | undefined => {
-  const value = headers.get("retry-after")
-  if (value === null) return undefined
-  const now = Date.parse(headers.get("date") ?? "") || Date.now()
-  const millis = /^\d+(\.\d+)?$/.test(value) ? Math.ceil(Number(value) * 1_000) : Date.parse(value) - now
-  return Number.isFinite(millis) ? Math.max(0, millis) : undefined
 }
 
 /** Errors of requests that never had a connection. */

@@ -9,9 +9,9 @@
  * | any other 3xx, 5xx | it may have happened |
  * | a broken connection | nothing happened if there was no connection yet, otherwise it may have |
  */
+import { readRetryAfter } from "@toolscope/core/internal/shared/clients"
 import { MaybeDone, NotDone, type Reason } from "../../HttpError.ts"
 import { type Answer, Broken, TooLarge } from "./exchange.ts"
-import { retryAfter } from "./fields.ts"
 import { type Prepared, shown } from "./prepare.ts"
 
 export type Meaning = "nothing" | "maybe"
@@ -66,7 +66,7 @@ const read = (
 ): readonly [Meaning, Reason] => {
   const text = textOf(bytes).slice(0, maxBody)
   const body = text === "" ? {} : { body: text }
-  const millis = retryAfter(headers["retry-after"], headers.date, Date.now())
+  const millis = readRetryAfter(headers, Date.now())
   const later = millis === undefined ? {} : { retryAfterMillis: millis }
   if (status < 400) {
     const elsewhere = status === 307 || status === 308

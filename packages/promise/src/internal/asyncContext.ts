@@ -58,8 +58,8 @@ export const asProgram = async <A>(call: () => A | PromiseLike<A>): Promise<A> =
   }
 }
 
-/** Whether a replay runs the current code again: it belongs to a running program, outside its steps, tools and callbacks. */
-export const isInProgram = (): boolean => storage?.getStore()?.isProgram === true
+/** Whether a replay may run the current code again: it belongs to a running program or step, outside tools and callbacks. */
+export const isInProgram = (): boolean => storage?.getStore()?.isProgram === true || current()?.kind === "step"
 
 /** An atomic scope whose function has begun. */
 export interface Enclosing {

@@ -141,7 +141,7 @@ const closes = (live: LiveRun, watch: Watch): Effect.Effect<void> =>
     const { caller, engine, phase, run } = live
     // after a restart, the owner may need the value before the result arrives, even if a stop followed the decision
     if (run.isClosed && Decision.decision(run.core, 0) === "succeeded") watch.succeeded?.()
-    const continuesElsewhere = phase === "suspended" && caller === undefined && engine.storage !== undefined
+    const continuesElsewhere = phase === "suspended" && caller === undefined && engine.storage?.isReplayable === true
     resume(continuesElsewhere ? Effect.interrupt : Effect.void)
   })
 

@@ -44,6 +44,7 @@ import { forCaller, undoLate, undoLeftovers, undoScope } from "./undo/undo.ts"
 import * as waiting from "./questions/waiting.ts"
 import { warnOfAgree } from "./warnings.ts"
 import { screenOf, suspendScreen } from "./watching.ts"
+import { leaveToRetry } from "./outerRetry.ts"
 
 /** Engines without a log share one counter, because an atomic scope orders the effects of runs that have one each. */
 let sharedOrder = 0
@@ -74,7 +75,7 @@ export class TickEngine implements Engine {
   private isAwaited = false
 
   /** How long the session had been alive when this process opened its log, and when that was. */
-  private readonly since: { readonly age: number; readonly now: number }
+  private since: { readonly age: number; readonly now: number }
 
   /** `past` holds the stored age of the session, and the first unused order for an effect. */
   constructor(
@@ -115,6 +116,11 @@ export class TickEngine implements Engine {
     this.phase = "scheduled"
     // the ends of one instant are decided together ("Sorted")
     this.later(this.tick)
+  }
+
+  /** A stored turn uses the budget of its session, and so needs the age of that session. */
+  takeAge(age: number): void {
+    this.since = { age, now: this.now() }
   }
 
   later(task: () => void): void {
@@ -437,7 +443,7 @@ const close = (live: LiveRun, isSuspended: boolean): void => {
   } else {
     context.close()
     runAfterTick(live)
-    if (!isSuspended || engine.storage === undefined) live.owner?.closed()
+    if (!isSuspended || engine.storage?.isReplayable !== true) live.owner?.closed()
     engine.storage?.closed(live)
   }
 }
@@ -467,6 +473,6 @@ const resultOf = (live: LiveRun, isSuspended: boolean, drained: boolean): Closed
     (ended ??=
       reason === undefined
         ? Exit.succeed(valueOf(run, 0))
-        : Exit.fail(new FanoutError({ reason, report: report() }, agreeErrorOf(run))))
+        : Exit.fail(leaveToRetry(live, new FanoutError({ reason, report: report() }, agreeErrorOf(run)))))
   return { report, exit }
 }

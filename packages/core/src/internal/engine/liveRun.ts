@@ -56,6 +56,7 @@ import type { Closed, Owner, RunState } from "./runLifecycle.ts"
 import type { BoundUndo, Undoing } from "./undo/undoing.ts"
 import { captureAsyncContext, type InContext } from "./asyncContext.ts"
 import { describeMember, type InTurn, type Turn, turnKey } from "./turn.ts"
+import { findRetryGuard } from "./outerRetry.ts"
 
 /** The state that the runs of a session or a stored program share. */
 export interface SessionContext {
@@ -231,8 +232,9 @@ export class RunContext {
     this.pace = session?.pace
     this.pools = pools
     this.onSettled = placement?.onSettled
-    this.guard = options[guardKey]
-    this.watch = watchOf(this.guard, parent?.watch)
+    const guard = options[guardKey] ?? (parent?.watch === undefined ? findRetryGuard(fiber, engine.storage) : undefined)
+    this.guard = guard?.settings.onlyLost === undefined ? guard : undefined
+    this.watch = watchOf(guard, parent?.watch)
     this.headStart = options[headStartKey]
     this.headStarts = options[headStartsKey]
     this.top = parent?.top ?? place
@@ -595,6 +597,8 @@ export class LiveRun {
     })
     context.quarantine.add(member)
     if (what.mayAct) engine.storage?.lateWork.hold(run.opening.place, index, fiber)
+    const abandoned = what.mayAct ? context.watch?.root.memory.abandoned.add(member) : undefined
+    fiber.addObserver(() => abandoned?.delete(member))
     fiber.addObserver(() => context.quarantine.remove(member))
   }
 

@@ -75,8 +75,10 @@ export interface MarksHost {
   readonly conversation: string | undefined
   readonly started: (run: Run, call: CallFacts, identity: string | undefined) => void
   readonly over: (run: Run, call: CallFacts) => void
+  /** Lets the later turns of a conversation find a success with an identity, and a repeat, even a refused one. */
+  readonly keep: (run: Run, call: CallFacts, identity: string | undefined) => void
   /** This process no longer runs a call. */
-  readonly left: (run: Run, call: number) => void
+  readonly suspended: (run: Run, call: CallFacts) => void
   readonly undoing: (key: string) => void
   /** Whether another session may hold this call back. Only then call `elsewhere`. */
   readonly isShared: (subject: Subject) => boolean
@@ -101,6 +103,8 @@ export interface LateWorkHost {
 
 export interface ProgramHost<Live extends { readonly caller: unknown }> {
   readonly lateWork: LateWorkHost
+  /** `false` for a stored turn of a conversation (`program/conversation.ts`). */
+  readonly isReplayable: boolean
   /** Learns of every run, at any depth. `end` stores the ticks that wait since a model has failed. */
   readonly outage: { opened(live: Live): void; closed(live: Live): void; end(): void }
   /** Collects effects that the undo of a later owner may have overtaken. */

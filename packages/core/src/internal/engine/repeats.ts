@@ -18,15 +18,23 @@ import { type Match, matchesOf, type Situation, type Source, standing } from "..
 import { idOf } from "../repeats/memory.ts"
 import { asShown, type Consent, decide } from "../repeats/rule.ts"
 import { decodedBy, type Subject } from "../repeats/sameness.ts"
-import { adviseDeveloper, linesOf, refusalOf, warningOf } from "../repeats/wording.ts"
+import {
+  adviseDeveloper,
+  linesOf,
+  lostAnswerHeld,
+  lostAnswerRepeated,
+  refusalOf,
+  warningOf
+} from "../repeats/wording.ts"
 import { isInside, landsWithin } from "../repeats/writes.ts"
 import { callId } from "../run/looseEnds.ts"
 import { closeEntries, entryOf, readClosings } from "./closings.ts"
 import { asks } from "./gate.ts"
 import type { LiveRun } from "./liveRun.ts"
 import { awaitTurn, runsHere } from "./sameCalls.ts"
-import { callersOf, mayBeHeld, memoryOfProgram, needsLookup, repeatOf, takesTurns } from "./watching.ts"
+import { callersOf, mayBeHeld, memoryOfProgram, missesLog, needsLookup, repeatOf, takesTurns } from "./watching.ts"
 import { warnOnce } from "../data/mistakes.ts"
+import { findLostAnswers, mayHoldLost, type Repeater } from "../repeats/lostAnswers.ts"
 
 /** The result of a check. `lines` follow the prompt of the approval. */
 export type Checked = { readonly repeat?: Repeat | undefined } & (
@@ -39,6 +47,7 @@ export type Checked = { readonly repeat?: Repeat | undefined } & (
 export const check = Effect.fnUntraced(
   function* (live: LiveRun, subject: Subject, isBeforeApproval: boolean): Effect.fn.Return<Checked, LogError> {
     const { spec } = subject
+    if (missesLog(live, spec)) return notStored()
     if (!isBeforeApproval && takesTurns(live, spec)) {
       const first = yield* awaitTurn(live, live.run.calls.get(spec.index)!, subject)
       if (first !== undefined)
@@ -46,19 +55,24 @@ export const check = Effect.fnUntraced(
     }
     const situation = yield* situationOf(live, subject)
     const isHeld = mayBeHeld(live, spec)
-    const ruling = () => decide(situation, matchesOf(situation), consentOf(live, spec, isBeforeApproval))
+    const repeater = findRepeater(live)
+    const findMatches = () => (repeater === undefined ? matchesOf(situation) : findLostAnswers(situation, repeater))
+    if (repeater !== undefined && !(isHeld && mayHoldLost(situation, repeater))) {
+      if (isBeforeApproval) return { _tag: "ask", lines: [], warning: undefined }
+      return lendKeyOrWarn(live, situation, isHeld ? findMatches() : [], repeater)
+    }
+    const ruling = () => decide(situation, findMatches(), consentOf(live, spec, isBeforeApproval))
     // the earlier key makes a probe needless, and so does a yes
     if (isHeld && ruling().repeat?.keys === undefined) {
       const { approved } = consentOf(live, spec, isBeforeApproval)
-      for (const match of matchesOf(situation))
-        if (!approved.has(asShown(match.doubt))) yield* probe(live, situation, match)
+      for (const match of findMatches()) if (!approved.has(asShown(match.doubt))) yield* probe(live, situation, match)
     }
     const { holding, repeat } = isHeld ? ruling() : { holding: [], repeat: undefined }
     if (repeat?.then === "check") {
-      warnOnce(adviseDeveloper(subject, holding))
+      warnOnce(repeater === undefined ? adviseDeveloper(subject, holding) : lostAnswerHeld(subject))
       return { _tag: "refused", repeat, error: refusalOf(subject, holding, consentOf(live, spec, false).messageAllows) }
     }
-    if (isBeforeApproval || repeat?.then === "ask") return questionFor(situation, holding)
+    if (isBeforeApproval || repeat?.then === "ask") return questionFor(situation, findMatches(), holding)
     if (repeat?.isAllowed === true) situation.sources[0].memory.useUp(repeat.doubts)
     return { _tag: "passed", repeat }
   },
@@ -68,6 +82,24 @@ export const check = Effect.fnUntraced(
     return Effect.as(Effect.logWarning(`toolscope: a write did not start, because ${error.message}`), refused)
   })
 )
+
+const notStored = (): Checked => {
+  const why = "the log cannot store this call: try again later"
+  return { _tag: "refused", error: new CallError({ reason: new NotReached({ why }) }) }
+}
+
+const findRepeater = ({ context, run }: LiveRun): Repeater | undefined => {
+  const by = context.watch!.root.settings.onlyLost
+  return by && { by, isFinal: run.opening.final !== undefined }
+}
+
+const lendKeyOrWarn = (live: LiveRun, situation: Situation, lost: ReadonlyArray<Match>, { by }: Repeater): Checked => {
+  const equal = lost.filter(({ likeness }) => likeness === "equal")
+  const { repeat } = decide(situation, equal, consentOf(live, situation.spec, false))
+  if (repeat?.keys !== undefined) return { _tag: "passed", repeat }
+  if (lost.some(({ isRuledOut }) => !isRuledOut)) warnOnce(lostAnswerRepeated(situation, by))
+  return { _tag: "passed" }
+}
 
 const stillOpen = (key: string, at: number): Checked => {
   const why = `the same call has begun and not ended: wait for its result`
@@ -91,6 +123,10 @@ const situationOf = Effect.fnUntraced(function* (
     }
     if (mayBeHeld(live, spec) && needsLookup(live, subject))
       others.push(...(yield* storage.lateWork.marks.elsewhere(subject, engine.instant().time)))
+    if (!storage.isReplayable)
+      own.memory.adopt(
+        others.filter((one) => one.only !== undefined && one.owner === owner).map(({ memory }) => memory)
+      )
   }
   const callers = callersOf(live).map((caller) => [caller.live, caller.own.spec] as const)
   const session = defined({ session: storage?.home.id })
@@ -142,10 +178,10 @@ const allowedAround = (live: LiveRun, { tool }: CallSpec): ReadonlyArray<string>
   })
 
 /** An approval also lists the other loose ends of its tool, and the equal calls that have succeeded. */
-const questionFor = (situation: Situation, holding: ReadonlyArray<Match>): Checked => {
+const questionFor = (situation: Situation, found: ReadonlyArray<Match>, holding: ReadonlyArray<Match>): Checked => {
   const { now, params, sources, spec } = situation
   const { memory } = sources[0]
-  const matches = matchesOf(situation).filter(({ isRuledOut }) => !isRuledOut)
+  const matches = found.filter(({ isRuledOut }) => !isRuledOut)
   const unmatched = (write: Match["write"]) =>
     write.tool === spec.tool.name && !matches.some((one) => one.write === write)
   const others = memory.inDoubt
@@ -180,7 +216,8 @@ const quietSince = Effect.fnUntraced(function* (
   const wasLeftBehind = chain.some(({ leftBehind }) => leftBehind)
   if (write.end === "open") return Infinity
   if (engine.storage === undefined || write.session === undefined) {
-    if (context.quarantine.list().some(({ mayAct, tool }) => mayAct && tool === write.tool)) return Infinity
+    const running = [...context.quarantine.list(), ...source.memory.abandoned]
+    if (running.some(({ mayAct, tool }) => mayAct && tool === write.tool)) return Infinity
     return wasLeftBehind ? now : write.endedAt
   }
   const records = yield* readRecords(engine.storage.home.log, write.session)

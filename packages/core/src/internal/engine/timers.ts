@@ -105,7 +105,9 @@ export class Timers {
     this.sleepsSince = now
     this.sleepsUntil = next
     const millis = Math.max(0, next - now)
-    const sleeper = this.fork(this.clock.sleep(Duration.millis(millis)))
+    let sleeper = this.fork(this.clock.sleep(Duration.millis(millis)))
+    // the clock of a test may return at once without advancing, and we would then recurse without end
+    if (sleeper.pollUnsafe() !== undefined && this.now() < next) sleeper = this.fork(Effect.yieldNow)
     // during the fork, an earlier timer was armed or all were cleared
     if (this.sleepsUntil !== next) {
       sleeper.interruptUnsafe()

@@ -9,6 +9,7 @@ import { type AttemptEnd, ownError } from "../run/outcomeRules.ts"
 import type { Attempt } from "./attempt.ts"
 import type { LiveRun } from "./liveRun.ts"
 import { mayBeHeld } from "./watching.ts"
+import { wholeGuard } from "../repeats/guard.ts"
 
 export const warnOfDefect = (
   live: LiveRun,
@@ -37,7 +38,7 @@ export const warnOfAgree = ({ context, run, wasClosed }: LiveRun): void => {
 
 /** An unexplained error is the one fate without a guarantee, and one line of the contract ends it. */
 export const warnOfUnexplained = (live: LiveRun, { spec }: Attempt, end: AttemptEnd): void => {
-  if (!mayBeHeld(live, spec)) return
+  if (!mayBeHeld(live, spec) || wholeGuard(live.context.watch) === undefined) return
   const tag = end._tag === "failure" ? text(ownError(end.error), "_tag") : undefined
   const line = tag === undefined ? "isAnswer: (error) => …" : `failure: { ${JSON.stringify(tag)}: "nothing" }`
   warnOnce(
@@ -49,7 +50,7 @@ export const warnOfUnexplained = (live: LiveRun, { spec }: Attempt, end: Attempt
 
 /** Only a model or an inbox treats a plain `Error` differently from a `Refusal`. */
 export const warnOfPlainError = ({ context, engine }: LiveRun, { spec }: Attempt): void => {
-  if ((context.watch ?? engine.storage) === undefined || spec.node.inline) return
+  if ((wholeGuard(context.watch) ?? engine.storage) === undefined || spec.node.inline) return
   warnOnce(
     `"${spec.tool.name}" failed with a plain Error, which does not say whether it has acted, and pages nobody. ` +
       "If nothing has happened, throw new Refusal(message), so that a model may call again. Otherwise give the error its status or its cause",

@@ -45,7 +45,9 @@ export const recallWrites = ({ watch }: RunContext, plan: Compiled, { caller, en
   const program = memoryOfProgram(engine)!
   for (const stored of engine.storage.writes()) {
     const write = program.get(idOf(stored)) ?? stored
-    ;(write.place.startsWith(prefix) ? watch.root.memory : program).note(write)
+    // a retry knows only the writes of its own earlier tries
+    const isOwn = write.place.startsWith(prefix) && watch.root.settings.onlyLost !== "retry"
+    ;(isOwn ? watch.root.memory : program).note(write)
   }
 }
 
@@ -78,13 +80,27 @@ export const mayBeHeld = ({ context }: LiveRun, { contract }: CallSpec): boolean
 const isKnown = ({ run }: LiveRun, { index, tool }: CallSpec): boolean =>
   isKnownWrite(tool, run.promptOf(index) !== undefined)
 
+/** Whether the log is the only memory of a write's conversation, and does not get this run. */
+export const missesLog = (live: LiveRun, spec: CallSpec): boolean =>
+  live.context.watch?.root.settings.storeTurn !== undefined && live.engine.storage === undefined && isKnown(live, spec)
+
+/** Code may make equal calls at once, until one of them has lost its answer. */
+const mayOverlap = ({ context: { watch } }: LiveRun, { contract, tool }: CallSpec): boolean => {
+  const { memory, settings } = watch!.root
+  if (settings.onlyLost === undefined || (settings.onlyLost === "model" && hasIdentity(contract))) return false
+  return memory.troubled(tool.name).length === 0
+}
+
 /** The calls inside a tool made of tools take turns themselves. */
 export const takesTurns = (live: LiveRun, spec: CallSpec): boolean =>
-  spec.contract.composite !== true && isKnown(live, spec)
+  spec.contract.composite !== true && isKnown(live, spec) && !mayOverlap(live, spec)
 
-/** A tool that may be a read pays for no lookup. */
-export const needsLookup = (live: LiveRun, subject: Subject): boolean =>
-  isKnown(live, subject.spec) && live.engine.storage?.lateWork.marks.isShared(subject) === true
+/** A tool that may be a read pays for no lookup, unless its own conversation lies in other sessions. */
+export const needsLookup = (live: LiveRun, subject: Subject): boolean => {
+  const { storage } = live.engine
+  if (storage === undefined || live.context.watch!.root.settings.onlyLost === "retry") return false
+  return (!storage.isReplayable || isKnown(live, subject.spec)) && storage.lateWork.marks.isShared(subject)
+}
 
 export const callersOf = ({ caller }: LiveRun): ReadonlyArray<Caller> =>
   caller === undefined ? [] : [caller, ...callersOf(caller.live)]
@@ -95,6 +111,7 @@ export const repeatOf = ({ run }: LiveRun, spec: CallSpec): CallSpec["repeat"] =
 /** Most writes concern nothing that we remember, and start in the instant of their turn. */
 export const needsCheck = (live: LiveRun, call: CallFacts): boolean => {
   const { attempts, spec } = call
+  if (attempts === 0 && missesLog(live, spec)) return true
   const subject = attempts === 0 && mayBeHeld(live, spec) ? subjectIn(live, spec) : undefined
   if (subject === undefined) return false
   if (takesTurns(live, spec) && takeTurn(live, call, subject) !== undefined) return true
@@ -136,6 +153,8 @@ export const screenOf = (live: LiveRun): Partial<Screen> | undefined => {
     over: (call) => {
       // an attempt that was stopped before its handler began does not count, but has its marks
       marksOf(call, begun.delete(call.spec.index) || call.attempts > 0)?.over(run, call)
+      if (engine.storage?.isReplayable === false && isRemembered(call))
+        engine.storage.lateWork.marks.keep(run, call, subjectIn(live, call.spec)?.identity)
       // a call in an undo scope settles only with its scope, which may wait for the next call
       remember(live, call, live.earlier === undefined ? [opened, ++moments] : undefined)
       leaveTurn(call)
@@ -165,7 +184,7 @@ export const suspendScreen = ({ checks, engine, run }: LiveRun): void => {
   for (const check of [...(checks?.values() ?? [])]) check.interruptUnsafe()
   for (const call of run.calls.values()) {
     leaveTurn(call)
-    engine.storage?.lateWork.marks.left(run, call.spec.index)
+    engine.storage?.lateWork.marks.suspended(run, call)
   }
 }
 

@@ -22,6 +22,7 @@ import type { CallSpec } from "../plan/node.ts"
 import { callId, type Change, entryId } from "../run/looseEnds.ts"
 import type { Reading } from "./bookmarks.ts"
 import { Marks } from "./marks.ts"
+import { isStoredTurn } from "../log/storedTurns.ts"
 
 /**
  * The service that runs a session, and works on its loose ends. A program inside that session has no keeper. `head` is
@@ -77,7 +78,7 @@ export class LateWork implements LateWorkHost {
     this.place = { clock: fiber.getRef(Clock.Clock), log, session }
     const head = keeper?.session === session ? keeper.head : undefined
     this.ofFamily = head === undefined ? undefined : Effect.suspend(() => guarded(readFamily(log, head)))
-    this.marks = new Marks(log, session, keeper?.user, head)
+    this.marks = new Marks(log, session, keeper?.user, head, isStoredTurn(this.keeper))
     this.services = fiber.context
     this.undosLeft = new UndosLeft(reading.ticks)
     this.hadUndosLeft = reading.mark?.hasUndosLeft === true

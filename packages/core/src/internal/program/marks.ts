@@ -51,6 +51,8 @@ export const userIn = (ticks: ReadonlyArray<Tick>): string | undefined =>
 export class Marks implements MarksHost {
   readonly user: string | undefined
   readonly conversation: string | undefined
+  /** Whether the session is a stored turn of a named conversation. */
+  readonly isTurn: boolean
   private readonly log: Log
   private readonly session: string
   private readonly index: WriteIndex<LogError> | undefined
@@ -59,7 +61,8 @@ export class Marks implements MarksHost {
   private stopShowing: (() => void) | undefined
 
   /** `conversation` is the head of the session's family. */
-  constructor(log: Log, session: string, user: string | undefined, conversation: string | undefined) {
+  constructor(log: Log, session: string, user: string | undefined, conversation: string | undefined, isTurn: boolean) {
+    this.isTurn = isTurn
     this.log = log
     this.session = session
     this.user = user
@@ -96,7 +99,25 @@ export class Marks implements MarksHost {
     this.left(run, index)
   }
 
-  left({ opening }: Run, call: number): void {
+  keep({ opening }: Run, { end, spec }: CallFacts, identity: string | undefined): void {
+    const isRepeat = (spec.repeat ?? opening.repeats?.[spec.index]) !== undefined
+    if (this.index === undefined || !(isRepeat || (identity !== undefined && end?._tag === "success"))) return
+    const call = `${callId(this.session, opening.place, spec.index)} kept`
+    this.pending.push({ op: "start", call, hash: this.kept(spec.tool.name, identity) }, { op: "done", call })
+  }
+
+  private kept(tool: string, identity = ""): string {
+    return hashOf("kept", tool, this.user!, identity)
+  }
+
+  suspended(run: Run, { openQuestions, spec: { index } }: CallFacts): void {
+    const call = callId(this.session, run.opening.place, index)
+    // the framework makes a paused call again in a later turn, which this row would block
+    if (this.isTurn && this.running.has(call) && openQuestions.length > 0) this.pending.push({ op: "forget", call })
+    this.left(run, index)
+  }
+
+  private left({ opening }: Run, call: number): void {
     this.running.delete(callId(this.session, opening.place, call))
     if (this.running.size > 0) return
     this.stopShowing?.()
@@ -121,9 +142,17 @@ export class Marks implements MarksHost {
 
   elsewhere({ identity, spec: { tool } }: Subject, now: number): Effect.Effect<ReadonlyArray<Source>, LogError> {
     const own = hashesOf({ tool: tool.name, identity, resource: undefined, params: undefined })
-    return Effect.flatMap(this.index!.open([...own, ...this.shared(tool.name)], this.session), (rows) =>
+    const open = this.index!.open([...own, ...this.shared(tool.name)], this.session)
+    const kept = this.isTurn
+      ? this.index!.since([this.kept(tool.name, identity)], identity === undefined ? now - day : 0)
+      : Effect.succeed([])
+    // in this order, so that we miss no write that succeeds between the two lookups
+    return Effect.flatMap(Effect.all([open, kept]), (rows) =>
       Effect.forEach(
-        Map.groupBy(rows, ({ session }) => session),
+        Map.groupBy(
+          rows.flat().filter(({ session }) => session !== this.session),
+          ({ session }) => session
+        ),
         ([session, rows]) => readSource(this.log, session, rows, now)
       )
     )

@@ -221,6 +221,10 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
     }
   }
 
+  get isReplayable(): boolean {
+    return !this.lateWork.marks.isTurn
+  }
+
   isAway(since: number): boolean {
     return !this.isHandingOver && this.flushing.since <= since
   }
@@ -430,8 +434,10 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
   leave(why: string | End): void {
     const isEnd = typeof why !== "string"
     this.endAs("halted")
+    // a model reads the report of a stored turn, and the error of a log may name a host or a file
+    const reason = !isEnd ? why : this.isReplayable ? why.message : "the log cannot be used"
     // close the fences now: the interruption may come late, and a new effect would not be stored
-    for (const live of this.open) live.requestStop({ source: "parent", reason: isEnd ? why.message : why })
+    for (const live of this.open) live.requestStop({ source: "parent", reason })
     if (isEnd) this.end(why)
     this.turnsOf(undefined).end()
   }
@@ -553,7 +559,7 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
     this.open.delete(live)
     this.mailbox.outdate()
     this.changed()
-    if (live.phase === "suspended") this.suspended.add(live)
+    if (live.phase === "suspended" && this.isReplayable) this.suspended.add(live)
     if (this.isInterrupted) this.releasePauses()
     // the remaining runs may all be idle
     if (this.open.size > 0) return this.idle()

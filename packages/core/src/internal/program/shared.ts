@@ -49,7 +49,8 @@ export const refusalFor = (
 ): Reason | undefined => {
   const caller = callerOf(fiber)
   const program = programOf(fiber)
-  if (program !== undefined && program.engine !== engine) return new OutsideProgram({ session: id })
+  if (program !== undefined && program.engine !== engine && program.engine.storage!.isReplayable)
+    return new OutsideProgram({ session: id })
   const isStored = engine.storage !== undefined && caller?.live.engine === engine
   return (isStored && caller !== owner) || isInside(fiber, quarantine) ? new InsideHandler() : undefined
 }

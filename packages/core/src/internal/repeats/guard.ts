@@ -5,6 +5,7 @@
  * - **One memory.** A model inside a call, such as a sub-agent, shares the memory of the outermost one.
  * - **A notice holds nothing back.** Polling and pressing "next" are legitimate, so equal calls that succeed still run.
  */
+import type * as Effect from "effect/Effect"
 import * as Hash from "effect/Hash"
 import type { Contract } from "../../Contract.ts"
 import { sanitizeWhole } from "../data/json.ts"
@@ -12,7 +13,7 @@ import { mustBe } from "../plan/faults.ts"
 import type { CallFacts } from "../run/facts.ts"
 import { findReturnedFailure } from "../data/returnedFailure.ts"
 import { Memory } from "./memory.ts"
-import { repeatedRead, repeatedWrite } from "./wording.ts"
+import { closeInInbox, repeatedRead, repeatedWrite } from "./wording.ts"
 import { paramsOf, type Write } from "./writes.ts"
 import { statesWrite } from "../run/fate.ts"
 
@@ -34,7 +35,17 @@ export interface Settings {
   readonly ignores?: Contract
   /** `writes`: equal answers get no notice, because code may poll. `stated`: nor do tools without a contract. */
   readonly notices?: "writes" | "stated" | "none"
+  /** Present if the log is the memory of this conversation (`program/conversation.ts`). */
+  readonly storeTurn?: StoreTurn
+  /** The guard hears no person, so it holds only lost answers (`lostAnswers.ts`). Says who repeats the calls. */
+  readonly onlyLost?: "model" | "retry"
 }
+
+/** Stores a fan-out as a session of its own. `ifCutOff` gives the result if a failure of the log has stopped that fan-out. */
+export type StoreTurn = <A, E, R>(
+  fanout: Effect.Effect<A, E, R>,
+  ifCutOff: Effect.Effect<A, E>
+) => Effect.Effect<A, E, R>
 
 /** The guard that decides for a run. */
 export interface Watch {
@@ -42,10 +53,15 @@ export interface Watch {
   readonly holds: boolean
 }
 
+/** The guard of a conversation, unless only lost answers are watched. */
+export const wholeGuard = (watch: Watch | undefined): Guard | undefined =>
+  watch?.root.settings.onlyLost === undefined ? watch?.root : undefined
+
 export const watchOf = (own: Guard | undefined, around: Watch | undefined): Watch | undefined => {
   if (own === undefined) return around
   const { holds } = own.settings
-  if (around === undefined || (holds === "always" && !around.holds)) return { root: own, holds: holds !== false }
+  if (around === undefined || wholeGuard(around) === undefined || (holds === "always" && !around.holds))
+    return { root: own, holds: holds !== false }
   return { root: around.root, holds: around.holds && holds !== false }
 }
 
@@ -54,8 +70,11 @@ const equalAnswers = 4
 const pause = 300_000
 const remembered = 1_000
 
+/** Processes share no counter, so a stored conversation numbers its messages by time. */
+let lastStoredMessage = 0
+
 export class Guard {
-  readonly memory: Memory
+  memory: Memory
   readonly settings: Settings
   readonly options: Guarded = { [guardKey]: this }
   /** Whether the memory has the writes that earlier processes have stored. */
@@ -70,6 +89,11 @@ export class Guard {
 
   /** A person has written. Pass the `number` of the message if a replay may skip earlier ones. */
   hear(number: number = this.memory.heard + 1): void {
+    if (this.settings.storeTurn !== undefined) {
+      // the log has the earlier writes, and knows which of them were deleted since
+      this.memory = new Memory([], this.memory.abandoned)
+      number = lastStoredMessage = Math.max(lastStoredMessage + 1, Date.now())
+    }
     this.memory.heard = this.memory.written = number
     this.answers.clear()
   }
@@ -78,6 +102,7 @@ export class Guard {
   closeDoubt(key: string, as: "happened" | "notHappened", now: number = Date.now()): boolean {
     if (!["happened", "notHappened"].includes(as))
       throw new TypeError(`closeDoubt: ${mustBe("as", '"happened" or "notHappened"', as)}`)
+    if (this.settings.storeTurn !== undefined) throw new TypeError(closeInInbox)
     return this.memory.close(key, as, now)
   }
 

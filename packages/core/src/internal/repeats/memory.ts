@@ -8,7 +8,7 @@
  * - **One message, one repeat.** A refusal notes the last message of a person. Where messages count as consent, a
  *   later one allows one repeat.
  */
-import type { InboxClosing } from "../../Format.ts"
+import type { InboxClosing, LeftBehind } from "../../Format.ts"
 import { defined } from "../data/json.ts"
 import { type Doubt, nameOf } from "../plan/repeat.ts"
 import { isInside, type OwnChange, type Undo, type Write } from "./writes.ts"
@@ -23,6 +23,12 @@ const signatureOf = (tool: string, params: string): string => `${tool} ${params}
 const isGone = ({ contract }: Write, closing: InboxClosing | undefined): boolean =>
   closing?.as === "undone" ||
   (closing?.as === "notHappened" && (closing.through === undefined || contract.repeat !== "keyed"))
+
+/** Within one message, a repeat that was allowed comes before the refusal of the next. */
+const byMessage = (a: Write, b: Write): number =>
+  (a.repeat?.heard ?? 0) - (b.repeat?.heard ?? 0) ||
+  Number(a.end === "refused") - Number(b.end === "refused") ||
+  a.at - b.at
 
 export class Memory {
   /** The number of the last message of a person. */
@@ -50,7 +56,11 @@ export class Memory {
   /** By doubt: the message of a person that had been heard at its first refusal. */
   private readonly refused = new Map<string, number>()
 
-  constructor(writes: Iterable<Write> = []) {
+  /** The attempts and undos that may still act in this process. They outlive the session that has left them behind. */
+  readonly abandoned: Set<LeftBehind>
+
+  constructor(writes: Iterable<Write> = [], abandoned: Set<LeftBehind> = new Set()) {
+    this.abandoned = abandoned
     for (const write of writes) this.note(write)
   }
 
@@ -75,6 +85,15 @@ export class Memory {
     if (repeat !== undefined && end === "refused" && before?.end !== "refused")
       for (const name of repeat.doubts.map(nameOf)) if (!this.refused.has(name)) this.refused.set(name, repeat.heard)
     if (this.writes.size > most) this.forgetOldest()
+  }
+
+  /** Adds the stored turns of this conversation. A write without an end may yet get one, so it stays with its turn. */
+  adopt(turns: ReadonlyArray<Memory>): void {
+    const ended = turns
+      .flatMap(({ all }) => all)
+      .filter((write) => write.end !== "open" && !this.writes.has(idOf(write)))
+    for (const write of ended.sort(byMessage)) this.note(write)
+    for (const { closings } of turns) for (const [name, closing] of closings) this.closings.set(name, closing)
   }
 
   private noteDenial({ params, tool }: Write, after: number): void {

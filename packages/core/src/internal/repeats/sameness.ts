@@ -30,7 +30,8 @@ export const subjectOf = (spec: CallSpec, owner: string | undefined): Result.Res
   Result.map(identityOf(spec.tool, spec, owner), (identity) => ({ spec, owner, params: paramsOf(spec), identity }))
 
 interface Decoded {
-  readonly tool: Tool.Any
+  /** A named conversation outlives the request that has made this tool. */
+  readonly tool: WeakRef<Tool.Any>
   readonly params: Result.Result<unknown, unknown>
   readonly identity: string | undefined
 }
@@ -40,11 +41,11 @@ const decoded = new WeakMap<Write, Decoded>()
 /** Reads a write with today's tool, so that a new `identity` also covers the doubts from before it. */
 export const decodedBy = (tool: Tool.Any, write: Write, owner: string | undefined): Decoded => {
   const known = decoded.get(write)
-  if (known?.tool === tool) return known
+  if (known?.tool.deref() === tool) return known
   const paramsJson: unknown = JSON.parse(write.params)
   const params = decodeStored(codec.of(tool.parameters).decode, paramsJson)
   const identity = Result.flatMap(params, (params) => identityOf(tool, { params, paramsJson }, owner))
-  const made = { tool, params, identity: Result.getOrUndefined(identity) }
+  const made = { tool: new WeakRef(tool), params, identity: Result.getOrUndefined(identity) }
   decoded.set(write, made)
   return made
 }

@@ -99,3 +99,16 @@ export const repeatedWrite = (times: number): string =>
 
 export const repeatedRead = (times: number): string =>
   `This call has now given the same answer ${times} times. Unless you are waiting for a change, do something else.`
+
+export const lostAnswerHeld = ({ spec }: Subject): string =>
+  `a call of "${spec.tool.name}" was refused, because an earlier one may have happened. It runs once a probe or the inbox has ruled that out, or with holdRepeats: false in its contract`
+
+export const lostAnswerRepeated = ({ spec }: Subject, by: "model" | "retry"): string => {
+  const remedy =
+    by === "model"
+      ? "An identity in its contract blocks that duplicate"
+      : "Use the call's own option retry in place of Effect.retry: it repeats only what the contract allows"
+  return `"${spec.tool.name}" runs again, although an earlier call may have happened. ${remedy}`
+}
+
+export const closeInInbox = "closeDoubt: with a log, close the entry in the inbox: inboxOf(log).close(id, as)"

@@ -453,7 +453,10 @@ export class PlannerSession {
     const { engine } = this
     const placement = { ...this.placement(this.epoch + 1, request), account }
     return Effect.withFiber((fiber) => {
-      const prepared = prepare(fiber, Plan.toNode(plan), options, false, { engine, placement })
+      const program = programOf(fiber)
+      const ofStoredTurn = program instanceof Program && !program.isReplayable ? program.engine : undefined
+      ofStoredTurn?.takeAge(engine.age())
+      const prepared = prepare(fiber, Plan.toNode(plan), options, false, { engine: ofStoredTurn ?? engine, placement })
       if (engine.storage !== undefined) this.compareWithLog(request, placement.place, prepared)
       return prepared
     })

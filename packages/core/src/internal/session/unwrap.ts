@@ -9,6 +9,7 @@ import { AtomicError } from "../../AtomicError.ts"
 import { isCallError } from "../../CallError.ts"
 import type { FanoutError } from "../../FanoutError.ts"
 import { deciderOf, type Report } from "../../Report.ts"
+import { passDoubtsOn } from "../engine/outerRetry.ts"
 
 /** `catchTag` passes on only the error, so we find the report by it. We must not add a field to the user's error. */
 const reports = new WeakMap<object, Report>()
@@ -35,7 +36,10 @@ const unwrapped = (reason: Cause.Reason<unknown>): ReadonlyArray<Cause.Reason<un
   const { report } = reason.error
   const error = declaredIn(reason.error)
   if (error === undefined) return [reason]
-  if (isObjectKeyword(error)) reports.set(error, report)
+  if (isObjectKeyword(error)) {
+    passDoubtsOn(reason.error, error, (reports.get(error) ?? report) !== report)
+    reports.set(error, report)
+  }
   return Cause.annotate(Cause.fail(error), Context.add(Cause.reasonAnnotations(reason), Unwrapped, report), {
     overwrite: true
   }).reasons

@@ -10,6 +10,9 @@ import type { Guard } from "../repeats/guard.ts"
 import { isInside, type Write } from "../repeats/writes.ts"
 
 export { actElsewhere } from "../engine/elsewhere.ts"
+export { isStoredTurn } from "../log/storedTurns.ts"
+export { makeNamedGuard } from "../program/conversation.ts"
+export { Names } from "../repeats/names.ts"
 export { isBackgroundStart } from "../repeats/writes.ts"
 export { hasIdentity, wrongIdentity } from "../tool/identity.ts"
 

@@ -20,9 +20,11 @@ export const coreLog = (log: Log): Core.Log => logs.get(log)!.core
 /** `run` gets `Session.run` from its log, so that the bundle of a program without a log leaves it out. */
 export const sessionRunOf = (log: Log): typeof Session.run => logs.get(log)!.run
 
+export const isLog = (u: unknown): u is Log => isObject(u) && logs.has(u)
+
 export const checkStored = (where: string, { id, log }: { readonly [K in keyof StoredSession]?: unknown }): void => {
   if (typeof id !== "string" || id === "") throw mustBe(where, "the id of the session", "a non-empty string", id)
-  if (!isObject(log) || !logs.has(log)) throw mustBe(where, "log", "opened by openLog()", log)
+  if (!isLog(log)) throw mustBe(where, "log", "opened by openLog()", log)
 }
 
 export const logError = (error: Core.LogError | Diverged): LogError => {

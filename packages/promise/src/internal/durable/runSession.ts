@@ -12,7 +12,7 @@ import { checkDuration, checkOptions, mustBe, wrong } from "../arguments.ts"
 import { asProgram, current, CurrentSession, within } from "../asyncContext.ts"
 import { fromFunction, handled } from "../promises.ts"
 import { checkAtomic, checkOutsideComposite, scopeOf, servicesOfScope } from "../run/atomic.ts"
-import { checkFanout, checkTools, coreTools, knownOptions, pick, start } from "../run/fanout.ts"
+import { checkFanout, checkTools, coreTools, guardingModel, knownOptions, pick, start } from "../run/fanout.ts"
 import type { FanoutOptions } from "../run/fanoutTypes.ts"
 import { checkOwner, ownerOptions, provideOwner } from "../run/owner.ts"
 import type { OnAbort, RunSessionOptions, SessionContext } from "../run/runTypes.ts"
@@ -37,8 +37,8 @@ const StepAnswer = Schema.Struct({ value: Schema.optionalKey(Schema.Json) })
  * differ into `step`. Inside a step, a tool, an undo, a probe or `onQuestion`, `run` and `step` reject with a
  * `TypeError`, because a replay would skip them.
  *
- * Only the `run` that the program receives is stored. A write through the imported `run` or an adapter belongs in a `step`.
- * Outside one, it runs again on each replay, and Toolscope warns once for each tool.
+ * Only the `run` that the program receives is stored. A write through the imported `run` or an adapter may run again after
+ * a crash, even inside a `step`, and Toolscope warns once for each tool. For a durable agent, use `send` of `createChats`.
  *
  * Toolscope recognises nested calls with `AsyncLocalStorage`. If a queue or a pool runs your callback in another task's
  * context, wrap it in `AsyncResource.bind`.
@@ -117,6 +117,7 @@ export const bodyOf = <A>(
   const identity = {}
   const body = Effect.flatMap(Effect.context<Scope.Scope>(), (ofProgram) => {
     let isOver = false
+    const withGuard = guardingModel()
     /** Nothing reaches a program that has ended, or that was left because its session does not continue here. */
     const unlessOver = <B>(promise: () => Promise<B>): Promise<B> =>
       isOver ? over() : handled(promise().finally(() => (isOver || isHandingOver() ? over() : undefined)))
@@ -146,7 +147,7 @@ export const bodyOf = <A>(
         } catch (error) {
           return Promise.reject(error)
         }
-        const report = Effect.flatten(start(plan, settings, id, true))
+        const report = Effect.flatten(start(plan, withGuard(settings), id, true))
         return unlessOver(() => Effect.runPromiseWith(services)(report))
       },
       step: <B>(name: string, call: () => B | PromiseLike<B>): Promise<B> => {

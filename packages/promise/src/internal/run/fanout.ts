@@ -4,7 +4,7 @@
 import { readOnly } from "@toolscope/core/Contract"
 import * as Fanout from "@toolscope/core/Fanout"
 import type { RunEvent } from "@toolscope/core/Format"
-import { type Guarded, guardKey } from "@toolscope/core/internal/shared/guard"
+import { Guard, type Guarded, guardKey, type InTurn, turnKey } from "@toolscope/core/internal/shared/guard"
 import * as Journal from "@toolscope/core/Journal"
 import * as CorePlan from "@toolscope/core/Plan"
 import * as PlanDocument from "@toolscope/core/PlanDocument"
@@ -82,12 +82,22 @@ export const prepare = (
       settings: {
         ...decoded.settings,
         ...pick(options, passed),
-        ...pick(options as Guarded, [guardKey]),
+        ...pick(options as Guarded & InTurn, [guardKey, turnKey]),
         ...(options.approval === undefined ? {} : { approval: approvalOf(options.approval) })
       },
       plain: (report) => plainReport(report, parts)
     }
   })
+}
+
+/** Returns a function that gives all plans of a model in one session the same guard. */
+export const guardingModel = (): (<O extends FanoutOptions>(options: O) => O) => {
+  let guard: Guard | undefined
+  return (options) => {
+    if (options.author !== "model") return options
+    guard ??= new Guard({ holds: true, notices: "none", onlyLost: "model" })
+    return { ...guard.options, ...options }
+  }
 }
 
 /** The properties that are not `undefined`. */

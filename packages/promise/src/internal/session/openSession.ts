@@ -7,6 +7,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Scope from "effect/Scope"
+import { type Guarded, guardKey } from "@toolscope/core/internal/shared/guard"
 import * as Journal from "@toolscope/core/Journal"
 import type { PlanError } from "@toolscope/core/PlanError"
 import type * as CoreReport from "@toolscope/core/Report"
@@ -18,7 +19,7 @@ import { handled } from "../promises.ts"
 import { answersOf, provideQuestions } from "../questions/answering.ts"
 import type { QuestionOptions } from "../questions/question.ts"
 import { checkOutsideComposite, servicesOfScope } from "../run/atomic.ts"
-import { journalOf, type Prepared, pick, prepare, Tools, withTools } from "../run/fanout.ts"
+import { coreTools, guardingModel, journalOf, type Prepared, pick, prepare, Tools, withTools } from "../run/fanout.ts"
 import { refused } from "../run/plainReport.ts"
 import type { Report } from "../run/report.ts"
 import { eitherOf, onAbort, reasonOf, soon, until } from "../signals.ts"
@@ -132,6 +133,7 @@ class State {
   private readonly questions: QuestionOptions
   private readonly plain = new WeakMap<CoreReport.Report, Report>()
   private closing: Promise<void> | undefined
+  private readonly withGuard = guardingModel()
   private ignore = () => {}
 
   constructor(
@@ -250,10 +252,10 @@ class State {
     if (signal?.aborted === true) return handled(Promise.reject(aborted(signal)))
     const launch: Launch = { fiber: undefined, runId: undefined, resumes, closed: false, report: undefined }
     const tools = withTools(this.tools, options.tools)
-    const run = Effect.withFiber((fiber) => {
+    const fanout = Effect.withFiber((fiber) => {
       launch.fiber = fiber
       this.launches.set(fiber, launch)
-      return Effect.flatMap(prepare(plan, tools, options), (prepared) =>
+      return Effect.flatMap(prepare(plan, tools, this.withGuard(options)), (prepared) =>
         Effect.onExit(start(prepared, { ...prepared.settings, ...(despite === undefined ? {} : { despite }) }), () =>
           Effect.sync(() => {
             this.keep(launch, prepared)
@@ -261,6 +263,7 @@ class State {
         )
       )
     })
+    const run = storeIfNamed(fanout, options)
     return handled(
       new Promise((resolve, reject: (error: unknown) => void) => {
         // Listen before anything starts, because a tool may abort the signal at once.
@@ -282,10 +285,12 @@ class State {
           const fiber = Effect.runForkWith(services)(
             provideQuestions(Effect.provideService(run, Tools, tools), this.questions)
           )
+          // a stored turn gets a fiber of its own, but only once its log is open
+          launch.fiber ??= fiber
           fiber.addObserver((exit) => {
             forget()
             stay()
-            this.launches.delete(fiber)
+            this.launches.delete(launch.fiber)
             const error = Exit.isFailure(exit) ? Cause.findErrorOption(exit.cause) : undefined
             // A fan-out that has started has a report, no matter how it ended.
             if (launch.report !== undefined) resolve(launch.report)
@@ -321,6 +326,14 @@ class State {
     const isAwaited = [...this.launches.values()].some(({ runId }) => runId === undefined)
     if (!isAwaited) Effect.runFork(this.core.cancel(reasonOf(signal)))
   }
+}
+
+/** Stores the turn of an adapter that has a log, unless the turn only reads. A turn that is cut off still has its report. */
+const storeIfNamed = (fanout: Started, options: ReplanOptions & Guarded): Started => {
+  const storeTurn = options[guardKey]?.settings.storeTurn
+  if (storeTurn === undefined) return fanout
+  const mayWrite = coreTools(options.tools ?? []).some(({ contract }) => contract.effect !== "none")
+  return mayWrite ? storeTurn(fanout, Effect.void) : fanout
 }
 
 /** The core cannot tell which handler or program a promise belongs to: inside a handler, it reports `Busy`. */

@@ -1,0 +1,120 @@
+import { assert, describe, it } from "@effect/vitest"
+import { Attempt, Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import * as Logger from "effect/Logger"
+import * as Schema from "effect/Schema"
+
+class Http extends Schema.TaggedError<Http>()("Http", { status: Schema.Number }) {}
+
+/** The bank fails its first requests with these errors. */
+const makeBank = (contract: Partial<Contract.Acting>, errors = [new Http({ status: 502 })]) => {
+  const keys: Array<string> = []
+  const Pay = Tool.make("pay", {
+    parameters: Schema.Struct({ order: Schema.Number }),
+    failure: Http,
+    contract: Contract.make({ effect: "destructive", ...contract } as never) as Contract.Contract,
+    handler: () =>
+      Effect.flatMap(Attempt.current, ({ requestId }) => {
+        const error = errors[keys.push(requestId) - 1]
+        return error === undefined ? Effect.void : Effect.fail(error)
+      })
+  })
+  return { Pay, pay: Fanout.call(Pay, { order: 1 }), seen: () => `${keys.length} requests, ${new Set(keys).size} keys` }
+}
+
+const keyed = { repeat: "keyed" } as const
+const twice = { times: 2 }
+
+describe("Effect.retry around a write that has lost its answer", () => {
+  it.effect("repeats a keyed call under its key, through the causes of its error", () =>
+    Effect.gen(function* () {
+      const { pay, seen } = makeBank(keyed, [new Http({ status: 502 }), new Http({ status: 504 })])
+      yield* Effect.retry(
+        Effect.mapError(pay, (cause) => new Error("no checkout", { cause })),
+        twice
+      )
+      assert.strictEqual(seen(), "3 requests, 1 keys")
+    })
+  )
+
+  it.effect("gives a new key after a declined card", () =>
+    Effect.gen(function* () {
+      const { pay, seen } = makeBank(keyed, [new Http({ status: 402 })])
+      yield* Effect.retry(pay, twice)
+      assert.strictEqual(seen(), "2 requests, 2 keys")
+    })
+  )
+
+  it.effect("runs an unkeyed call again, even with an identity, and warns", () =>
+    Effect.gen(function* () {
+      const { pay, seen } = makeBank({ identity: ["order"] })
+      const lines: Array<unknown> = []
+      yield* Effect.provide(Effect.retry(pay, twice), Logger.layer([Logger.make(({ message }) => lines.push(message))]))
+      assert.strictEqual(seen(), "2 requests, 2 keys")
+      assert.match(lines.join(), /"pay" runs again.*own option retry/)
+    })
+  )
+
+  it.effect("never replaces a key that the application has chosen", () =>
+    Effect.gen(function* () {
+      const { Pay, seen } = makeBank(keyed)
+      let tries = 0
+      const pay = Effect.suspend(() => Fanout.run(Plan.call(Pay, { order: 1 }, { idempotencyKey: `try ${++tries}` })))
+      yield* Effect.retry(pay, twice)
+      assert.strictEqual(seen(), "2 requests, 2 keys")
+    })
+  )
+
+  it.effect.each([
+    ["refuses a final call with any parameters", {}, {}, "1 requests, 1 keys"],
+    ["runs a final call whose contract opts out", { holdRepeats: false }, {}, "2 requests, 2 keys"],
+    ["runs a final call with the same explicit key", {}, { idempotencyKey: "k" }, "2 requests, 1 keys"]
+  ] as const)("%s", ([, contract, options, expected]) =>
+    Effect.gen(function* () {
+      const { Pay, seen } = makeBank({ ...keyed, ...contract })
+      let order = 0
+      const pay = Effect.suspend(() => Fanout.run(Plan.call(Pay, { order: ++order }, options), { final: true }))
+      yield* Effect.exit(Effect.retry(Fanout.atomic(pay), twice))
+      assert.strictEqual(seen(), expected)
+    })
+  )
+
+  it.effect("finds an identity in the memory of its job, if the error leads nowhere", () =>
+    Effect.gen(function* () {
+      const { pay, seen } = makeBank({ ...keyed, identity: ["order"] })
+      const job = pay.pipe(
+        Effect.mapError(() => "failed"),
+        Effect.retry(twice),
+        Session.resumable("job")
+      )
+      yield* Effect.provide(Effect.andThen(job, job), Log.layerMemory)
+      assert.strictEqual(seen(), "2 requests, 1 keys")
+    })
+  )
+
+  it.effect("gives each round of Effect.repeat a new key", () =>
+    Effect.gen(function* () {
+      const { pay, seen } = makeBank(keyed)
+      yield* pay.pipe(Effect.result, Effect.repeat(twice), Session.resumable("job"), Effect.provide(Log.layerMemory))
+      assert.strictEqual(seen(), "3 requests, 3 keys")
+    })
+  )
+
+  it.effect("lends no key to another user through a constant error", () =>
+    Effect.gen(function* () {
+      const down = new Http({ status: 502 })
+      const { pay, seen } = makeBank(keyed, [down, down])
+      yield* Effect.all([Effect.retry(pay, { times: 0 }), Effect.retry(pay, twice)], { mode: "result" })
+      assert.strictEqual(seen(), "3 requests, 3 keys")
+    })
+  )
+})
+
+it.effect("a call ends under a clock whose sleep returns at once", () =>
+  Effect.gen(function* () {
+    const clock: Clock.Clock = Object.create(yield* Clock.Clock, { sleep: { value: () => Effect.void } })
+    const plan = Plan.effect(Effect.as(Effect.yieldNow, "done"), Contract.readOnly)
+    assert.strictEqual(yield* Effect.provideService(Fanout.run(plan), Clock.Clock, clock), "done")
+  })
+)

@@ -136,6 +136,7 @@ const situationOf = Effect.fnUntraced(function* (
     isAlive: (write) => storage !== undefined && runsHere(storage.home.log, write),
     now: engine.instant().time,
     key: ownKeyOf(run.opening, spec, 0),
+    storedTurn: storage?.isReplayable === false ? storage.home.id : undefined,
     chain: [[live, spec] as const, ...callers].map(([{ run }, { index }]) =>
       idOf({ ...session, place: run.opening.place, index })
     ),

@@ -48,12 +48,10 @@ const storingTurns = (name: string, { log, run }: Storage): StoreTurn =>
   })
 
 export const makeNamedGuard = (name: string, settings: Settings, storage?: Storage): Guard => {
+  const here = memories.use(name, () => new Memory())
   if (storage !== undefined && writeIndexOf(storage.log) !== undefined)
-    return new Guard({ ...settings, storeTurn: storingTurns(name, storage) })
+    return new Guard({ ...settings, storeTurn: storingTurns(name, storage) }, new Memory([], here.abandoned))
   if (storage !== undefined)
     warnOnce("this log has no index of writes, so only this process remembers the writes of a conversation")
-  return new Guard(
-    settings,
-    memories.use(name, () => new Memory())
-  )
+  return new Guard(settings, here)
 }

@@ -26,6 +26,8 @@ export interface Situation extends Subject {
   readonly isAlive: (write: Write) => boolean
   /** The key that the call gets by itself. */
   readonly key: string
+  /** The session of the call, if that is a stored turn of a named conversation. */
+  readonly storedTurn: string | undefined
   /** The ids of the call and of the calls around it. */
   readonly chain: ReadonlyArray<string>
   /** The earlier calls that its callers repeat, as the prefixes of the places inside them. */
@@ -60,6 +62,10 @@ export const standing = (
     return expires && now - (closing?.at ?? write.endedAt) >= day ? [] : [{ doubt: { ...doubt, kind } }]
   })
 
+/** The retry of a caller makes a call again under its key. A framework that sends a call to a later turn is no such caller. */
+const isRetried = ({ key, storedTurn }: Situation, write: Write): boolean =>
+  write.key === key && (storedTurn === undefined || write.session === storedTurn)
+
 /** A model also rewords the calls of an answer that was dropped. */
 const holdsNearCalls = ({ isAlive }: Situation, { doubt: { kind }, write }: Match): boolean =>
   write.isKnown &&
@@ -76,7 +82,7 @@ const reachesHere = ({ now, owner, sources: [own] }: Situation, { doubt, source,
 }
 
 const matchesIn = (situation: Situation, source: Source): ReadonlyArray<Match> => {
-  const { chain, key, now, params, sources, spec } = situation
+  const { chain, now, params, sources, spec } = situation
   const { memory, only, owner } = source
   const isOwn = source === sources[0]
   // a caller that runs again may give its call other parameters, such as the time
@@ -86,7 +92,7 @@ const matchesIn = (situation: Situation, source: Source): ReadonlyArray<Match> =
     !memory.equalTo(write.tool, params).some((one) => isRepeated(situation, one))
   return memory.troubled(spec.tool.name).flatMap((earlier) => {
     // the retry of a caller has rules of its own
-    if (chain.includes(idOf(earlier)) || !(only?.(earlier) ?? earlier.key !== key)) return []
+    if (chain.includes(idOf(earlier)) || !(only?.(earlier) ?? !isRetried(situation, earlier))) return []
     if (!isOwn && sources[0].memory.get(idOf(earlier)) !== undefined) return []
     const likeness = hasDrifted(earlier) ? "same" : likenessOf(situation, earlier, owner)
     if (likeness === undefined) return []
@@ -106,7 +112,7 @@ const matchesIn = (situation: Situation, source: Source): ReadonlyArray<Match> =
 const successesIn = (situation: Situation, source: Source): ReadonlyArray<Match> =>
   source.memory.all.flatMap((write): ReadonlyArray<Match> => {
     const { at, end, key, place, session, tool } = write
-    if (tool !== situation.spec.tool.name || end !== "succeeded" || key === situation.key) return []
+    if (tool !== situation.spec.tool.name || end !== "succeeded" || isRetried(situation, write)) return []
     const likeness = likenessOf(situation, write, source.owner)
     if (likeness === undefined || likeness === "near" || source.memory.doubtsOf(write).length > 0) return []
     const inner = () => source.memory.all.filter((one) => isInside(one, write))

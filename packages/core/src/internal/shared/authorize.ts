@@ -14,6 +14,7 @@ export {
   placesOfCalls,
   Principal,
   ruleBehind,
+  rulesIn,
   withRule
 } from "../tool/rules.ts"
 export { type Verdict, verdictOf } from "../tool/verdicts.ts"

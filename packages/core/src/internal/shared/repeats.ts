@@ -13,6 +13,7 @@ export { actElsewhere } from "../engine/elsewhere.ts"
 export { isStoredTurn } from "../log/storedTurns.ts"
 export { makeNamedGuard } from "../program/conversation.ts"
 export { Names } from "../repeats/names.ts"
+export { statesWrite } from "../run/fate.ts"
 export { isBackgroundStart } from "../repeats/writes.ts"
 export { hasIdentity, wrongIdentity } from "../tool/identity.ts"
 

@@ -62,6 +62,7 @@ const agentLayers = [
   ["provider"],
   ["tools", "StrictSchema"],
   ["turn"],
+  ["ownLoop"],
   ["model"],
   ["loop"],
   ["service"],

@@ -137,7 +137,7 @@ describe("a conversation", () => {
     const { message } = await turns.join(request("next", answers(1), { turn: "2" }))
     assert.strictEqual(
       message,
-      "not started: deaf from an earlier turn may still act: no call starts until that has ended"
+      "not started: deaf from an earlier turn may still act: only reads start until that has ended"
     )
     await turns.drained()
     assert.strictEqual(turns.size, 1)

@@ -1,5 +1,6 @@
 /**
- * Converts toolkits of `effect/ai` into tools of Toolscope, and back. Handlers stay as they are.
+ * Adds Toolscope to a loop on `effect/ai`: see {@link guarded} and {@link conversation}. Also converts toolkits into tools of
+ * Toolscope, and back. Handlers stay as they are.
  *
  * | `effect/ai` | Toolscope |
  * | --- | --- |
@@ -13,15 +14,18 @@
  *
  * @since 0.1.0
  */
-import { type Contract as CoreContract, Fanout, Plan, PlanDocument, type Tool } from "@toolscope/core"
-import { Guard } from "@toolscope/core/internal/shared/guard"
+import type { Contract as CoreContract, Tool } from "@toolscope/core"
+import { mustBe } from "@toolscope/core/internal/shared/mistakes"
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import type * as Layer from "effect/Layer"
-import * as Schema from "effect/Schema"
+import * as Layer from "effect/Layer"
+import type * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import { guardHandlers } from "./internal/ownLoop/guarded.ts"
+import { makeHandler } from "./internal/ownLoop/ownTools.ts"
 import * as Ai from "./internal/provider/ai.ts"
+import { Answer, CurrentAnswer, findMistake } from "./internal/tools/conversation.ts"
 import * as Toolkits from "./internal/tools/toolkit.ts"
-import { withoutUrlSecrets } from "@toolscope/core/internal/shared/clients"
 
 /**
  * Annotates a tool of `effect/ai` with its contract: `tool.annotate(AiTools.Contract, Contract.readOnly)`.
@@ -29,6 +33,62 @@ import { withoutUrlSecrets } from "@toolscope/core/internal/shared/clients"
  * @since 0.1.0
  */
 export const Contract: Context.Reference<CoreContract.Contract | undefined> = Toolkits.ContractOf
+
+/**
+ * Runs the handlers of a layer under the contracts of their tools: `Kit.toLayer({ … }).pipe(AiTools.guarded(Kit))`. Inside a
+ * {@link conversation}, a model's duplicate of a write that may have happened is blocked.
+ *
+ * Tools, types, call ids, errors, approvals and preliminary results stay those of `effect/ai`, and no timeout is added. A tool
+ * without a contract or hints is never blocked as a duplicate. `Authorize` covers every tool.
+ *
+ * | `failureMode` | a failed write that may have happened | a call that is blocked or denied |
+ * | --- | --- | --- |
+ * | `"return"` | the model reads an `AiError` that says so, and quotes the tool's error | the model reads an `AiError` |
+ * | `"error"` | the generation fails with the tool's error | the generation fails with an `AiError` |
+ *
+ * The layer dies with a `TypeError` if it provides no handler of the toolkit, or if an `identity` names no parameter.
+ *
+ * @since 0.6.0
+ */
+export const guarded =
+  <All extends Ai.AiTools>(toolkit: Ai.Toolkit.Toolkit<All>) =>
+  <A, E, R>(handlers: Layer.Layer<A, E, R>): Layer.Layer<A, E, R> =>
+    Layer.flatMap(handlers, (services) => Layer.succeedContext(guardHandlers(toolkit.tools, services)))
+
+/**
+ * Names the conversation of an Effect or a Stream that answers one message of a user. All answers under one name know each
+ * other's writes: those of {@link guarded}, of {@link toToolkit} and of agents. Pass the id of one chat of one user, because
+ * a constant name would give one user the idempotency key of another.
+ *
+ * With `Log.Current`, each write is stored as a session `NAME/UUID`, so its doubt survives the process and reaches the inbox.
+ * Otherwise the process remembers the last 10,000 names. Inside `Session.resumable`, the job stores and replays the calls, and
+ * the name is unused.
+ *
+ * | `holdRepeats` | a blocked duplicate runs |
+ * | --- | --- |
+ * | `true` (default, unless an agent has its own) | once a probe or the inbox says that the first call did not happen |
+ * | `"ask"` | if a person approves it, through `Questions.answering` |
+ * | `"message"` | once, after the user's next message, whatever that says |
+ * | `false` | always |
+ *
+ * Dies with a `TypeError` if the name is empty or an option is wrong.
+ *
+ * @since 0.6.0
+ */
+export const conversation = (
+  name: string,
+  options: { readonly holdRepeats?: boolean | "ask" | "message" } = {}
+): (<Self extends Effect.Effect<any, any, any> | Stream.Stream<any, any, any>>(answer: Self) => Self) => {
+  const begin = Effect.sync(() => {
+    const mistake = findMistake(name, options)
+    if (mistake !== undefined) throw new TypeError(`AiTools.conversation: ${mistake}`)
+    return new Answer(name, options.holdRepeats)
+  })
+  return (answer: Effect.Effect<any, any, any> | Stream.Stream<any, any, any>) =>
+    (Effect.isEffect(answer)
+      ? Effect.provideServiceEffect(answer, CurrentAnswer, begin)
+      : Stream.provideServiceEffect(answer as Stream.Stream<unknown>, CurrentAnswer, begin)) as never
+}
 
 /**
  * The tools of a toolkit by name, without those that only a provider can run.
@@ -82,21 +142,43 @@ export const fromToolkit: {
   ) as never
 
 /**
+ * Tools of Toolscope by name, as `effect/ai` sees them.
+ *
+ * @since 0.6.0
+ */
+export type ToToolkit<T extends Tool.Any, Mode extends Ai.AiTool.FailureMode = "return"> = {
+  readonly [One in T as One["name"]]: Ai.AiTool.Tool<
+    One["name"],
+    {
+      readonly parameters: Schema.Codec<One extends Tool.Tool<any, infer I, any, any, any> ? I : any, any>
+      readonly success: Schema.Codec<One extends Tool.Tool<any, any, infer A, any, any> ? A : any, any>
+      readonly failure: Schema.Codec<One extends Tool.Tool<any, any, any, infer E, any> ? E : any, any>
+      readonly failureMode: Mode
+    }
+  >
+}
+
+/**
  * Makes a toolkit of tools, with the layer of its handlers, for modules that expect one: `LanguageModel`, `Chat`,
  * `McpServer`.
  *
  * Each call runs as a fan-out of its own, with the contract, timeout and retries of its tool. A typed error of the tool
- * stays as it is; any other failure becomes an `AiError`. Whoever runs the toolkit has to ask for approvals.
+ * stays as it is; any other failure becomes an `AiError`, without the text of a defect. The model reads both, unless you
+ * pass `failureMode: "error"`: they then fail the generation. Inside a {@link conversation}, duplicates are blocked, and the model
+ * reads of a write that may have happened, as with {@link guarded}.
+ *
+ * Whoever runs the toolkit has to ask for approvals.
  * Those cannot expire, so a tool with `approvalExpires` is refused with a `TypeError`.
  *
  * @since 0.1.0
  */
-export const toToolkit = <T extends Tool.Any>(
-  tools: ReadonlyArray<T>
+export const toToolkit = <T extends Tool.Any, Mode extends Ai.AiTool.FailureMode = "return">(
+  tools: ReadonlyArray<T>,
+  options?: { readonly failureMode?: Mode }
 ): {
-  readonly toolkit: Ai.Toolkit.Toolkit<{ readonly [Name in T["name"]]: Ai.AiTool.Any }>
+  readonly toolkit: Ai.Toolkit.Toolkit<ToToolkit<T, Mode>>
   readonly layer: Layer.Layer<
-    Ai.AiTool.Handler<T["name"]>,
+    Ai.AiTool.Handler<T["name"]> | Ai.AiTool.HandlersFor<ToToolkit<T, Mode>>,
     never,
     T extends Tool.Tool<any, any, any, any, infer R> ? R : never
   >
@@ -106,35 +188,13 @@ export const toToolkit = <T extends Tool.Any>(
     throw new TypeError(
       `tool ${JSON.stringify(expiring.name)} has approvalExpires, but the approvals of effect/ai cannot expire: run the tool with Agent.run, or remove the limit`
     )
-  const toolkit = Ai.Toolkit.make(...tools.map(Toolkits.toAiTool))
-  const handlers = tools.map((tool) => {
-    const withoutApproval = Object.assign(Object.create(Object.getPrototypeOf(tool) as object), tool, {
-      approval: undefined
-    }) as Tool.Any
-    return [tool.name, (params: unknown) => runOne(withoutApproval, params)] as const
-  })
+  const failureMode = options?.failureMode ?? "return"
+  if (!["return", "error"].includes(failureMode))
+    throw new TypeError(`AiTools.toToolkit: ${mustBe("failureMode", '"return" or "error"', failureMode)}`)
+  const toolkit = Ai.Toolkit.make(...tools.map((tool) => Toolkits.toAiTool(tool, failureMode)))
+  const handlers = tools.map((tool) => [tool.name, makeHandler(tool, failureMode)] as const)
   return {
     toolkit,
     layer: toolkit.toLayer(Effect.map(Effect.context(), () => Object.fromEntries(handlers) as never))
   } as never
-}
-
-/** A guard tells `run_code` that a model has written its program. A toolkit sees no conversation, so the guard lasts for one call. */
-const optionsFor = ({ name }: Tool.Any): Fanout.Options =>
-  (name === "run_code" ? new Guard({ holds: true, notices: "none" }).options : {}) as Fanout.Options
-
-const runOne = (tool: Tool.Any, params: unknown): Effect.Effect<unknown, unknown, any> => {
-  const plan = Schema.isSchema(tool.parameters)
-    ? Effect.succeed(Plan.call(tool as Tool.Tool<string, unknown, unknown, unknown, unknown>, params))
-    : Effect.map(PlanDocument.decode({ toolscope: 1, plan: { call: tool.name, params } }, [tool]), ({ plan }) => plan)
-  return Effect.catch(
-    Effect.flatMap(plan as Effect.Effect<Plan.Any>, (plan) => Fanout.run(plan, optionsFor(tool))),
-    (error): Effect.Effect<never, unknown> => {
-      const own = "reason" in error && "calls" in error.reason ? error.reason.calls[0]?.error : undefined
-      if (own !== undefined && !Ai.isCallError(own)) return Effect.fail(own)
-      return Effect.fail(
-        Ai.unknownError(own instanceof Error ? withoutUrlSecrets(own.message) : (error as Error).message)
-      )
-    }
-  )
 }

@@ -190,7 +190,7 @@ describe("tools converted to a toolkit", () => {
       assert.deepInclude(yield* handled(-1), { isFailure: true, result: new NotFound({ id: "-1" }) })
       const broken = yield* handled(0)
       assert.isTrue(broken.isFailure)
-      assert.include((broken.result as Error).message, "zero")
+      assert.match((broken.result as Error).message, /: The tool failed with an internal error\.$/)
     })
   )
 

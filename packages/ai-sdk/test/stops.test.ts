@@ -151,11 +151,15 @@ for (const [name, run] of both) {
       assert.deepStrictEqual(results.d, ["done"])
     })
 
-    it("leaves a tool behind that ignores its signal, and refuses the next turn while it may act", async () => {
+    it("leaves a tool behind that ignores its signal, and refuses only writes while it may act", async () => {
       const { ledger, tools } = world()
       const options = { contracts: { quick: "readOnly" }, settings: { deaf: { timeout: 40 } }, drain: 40 } as const
       await using ts = await toolscope(tools, options)
-      const { model, shown } = modelOf([said("d", "deaf")], [said("q", "quick")])
+      const { model, shown } = modelOf(
+        [said("d", "deaf")],
+        [said("p", "polite")],
+        [said("w", "polite"), said("q", "quick")]
+      )
       const { millis, results } = await run({ model, tools: ts.tools })
       // 40 ms until the timeout, 40 ms of drain
       assert.strictEqual(millis, 80)
@@ -164,8 +168,12 @@ for (const [name, run] of both) {
         results.d![0] as string,
         /^outcome unknown \(no answer within 40 ms\): it may have acted; check what happened, and tell the person; it is still running$/
       )
-      assert.deepStrictEqual(results.q, ["not started: deaf from an earlier turn may still act: try again later"])
-      assert.strictEqual(shown.length, 3)
+      assert.deepStrictEqual(results.p, ["not started: deaf from an earlier turn may still act: try again later"])
+      assert.deepStrictEqual(results.w, [
+        "not started: deaf from an earlier turn may still act: only reads start until that has ended"
+      ])
+      assert.deepStrictEqual(results.q, ["quick"])
+      assert.strictEqual(shown.length, 4)
       await sleep(800)
       const { results: later } = await run({ model: modelOf([said("q", "quick")]).model, tools: ts.tools })
       assert.deepStrictEqual(later, { q: ["quick"] })

@@ -52,9 +52,9 @@ const joinTurn = ({ contract, name }: Pay) =>
 describe.each([
   ["the imported run", (pay: Pay) => run(call(pay)), "runSession(({ run })"],
   ["runAtomic", (pay: Pay) => runAtomic(() => run(call(pay), { final: true })), "runSession(({ run })"],
-  ["generateText", askWith(generate), "runSession(({ step })"],
-  ["streamText", askWith(stream), "runSession(({ step })"],
-  ["the adapter of another framework", joinTurn, "runSession(({ step })"]
+  ["generateText", askWith(generate), "send() of createChats"],
+  ["streamText", askWith(stream), "send() of createChats"],
+  ["the adapter of another framework", joinTurn, "send() of createChats"]
 ] as const)("%s inside runSession", (_, use, line) => {
   it("warns once of a write, with the line to write", async () => {
     const warnings = await collectWarnings(use)
@@ -62,9 +62,13 @@ describe.each([
     assert.include(warnings[0], line)
   })
 
-  it("is silent about a read, and inside a step", async () => {
+  it("is silent about a read", async () => {
     assert.isEmpty(await collectWarnings(use, contract.readOnly))
-    assert.isEmpty(await collectWarnings((pay, { step }) => step("pay", () => use(pay).then(() => null))))
+  })
+
+  it("warns inside a step too", async () => {
+    const [warning] = await collectWarnings((pay, { step }) => step("pay", () => use(pay).then(() => null)))
+    assert.include(warning, "if the process dies before its step has ended")
   })
 })
 

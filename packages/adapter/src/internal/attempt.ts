@@ -17,7 +17,7 @@ import { anything, Attempts, toTool } from "./bridge.ts"
 import type { Member } from "./conversation.ts"
 import { HiddenFailure } from "./hiddenFailure.ts"
 import { type CallSettings, type MadeOfTools, Reply, type Request, type Result, type Settings } from "./types.ts"
-import { caveatOf, withNotice, wordingOf } from "./wording.ts"
+import { caveatOf, whyBlocked, withNotice, wordingOf } from "./wording.ts"
 import { captureAsyncContext, throwIfLost } from "@toolscope/promise/internal/shared/clients"
 
 /** An attempt whose tool has not ended. */
@@ -141,7 +141,8 @@ export class Joined implements Member {
         message: withNotice(caveatOf(report, judgement), notice)
       })
     }
-    if (report.error?._tag === "RepeatRefused") return this.refuse(report.error.message)
+    const blocked = whyBlocked(report)
+    if (blocked !== undefined) return this.refuse(blocked)
     const reply = output instanceof Reply ? output : undefined
     if (reply?.kind === "paused" && (outcome === "Suspended" || this.request.keepsPause === true))
       return this.give({ ...common, outcome: "Suspended", reply })

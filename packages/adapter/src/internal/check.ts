@@ -2,6 +2,7 @@
  * Checks the options of an adapter, and lists everything that is wrong.
  */
 import { type Duration, millisOf } from "@toolscope/promise"
+import { isLog } from "@toolscope/promise/internal/shared/repeats"
 import { isObject } from "effect/Predicate"
 
 /** Says what is wrong with an option or a setting that is given. */
@@ -112,6 +113,7 @@ const sharedOptions: Rules = {
   despite: expectFunction,
   holdRepeats: expecting('true, false or "message"', (u) => typeof u === "boolean" || u === "message"),
   onRepeat: expectFunction,
+  log: expecting("the result of await openLog()", isLog),
   authorize: expectFunction,
   onEvent: expectFunction,
   drain: expectFinite,

@@ -22,6 +22,8 @@ import {
   type Tool
 } from "@toolscope/promise"
 import { warnOnce } from "@toolscope/promise/internal/shared/mistakes"
+import { startingBeside } from "@toolscope/promise/internal/shared/repeats"
+import type { CoreTool } from "@toolscope/promise/internal/shared/tools"
 import { deciding } from "./callbacks.ts"
 import { guardsOfTurns } from "./guardOf.ts"
 import { jsonOf } from "./json.ts"
@@ -62,6 +64,12 @@ export interface TurnState {
   readonly isReadAtEnd?: boolean | undefined
   /** Called when the turns before this one have ended. */
   readonly onStart?: () => void
+  /**
+   * The work that earlier requests of the conversation have left behind.
+   *
+   * @internal
+   */
+  readonly abandoned?: Iterable<LeftBehind>
   readonly paths: Map<Member, string>
   report: Report | undefined
 }
@@ -159,8 +167,14 @@ export class Conversation {
     const tools = [...new Set(calls.map(({ tool }) => this.toolOf(tool)))]
     const settings = { ...defined({ tools, signal, abandon, concurrency, drain, timeout, undo }), ...guard?.options }
     if (inside !== undefined) return inside.fanout(plan, settings)
-    const left: ReadonlyArray<LeftBehind> = this.session.quarantine.list()
-    const isBegun = left.length > 0 && deciding("despite", () => despite?.(left, calls)) === true
+    const left = [...new Set([...this.session.quarantine.list(), ...(state.abandoned ?? [])])]
+    const isOverridden = left.length > 0 && deciding("despite", () => despite?.(left, calls)) === true
+    // the session refuses a turn that has only writes as a whole
+    const mayBegin = isOverridden || (left.length > 0 && tools.some(mayOnlyRead))
+    const beside = {
+      ...(mayBegin && { despite: left.map(({ id }) => id) }),
+      ...(!isOverridden && startingBeside(left))
+    }
     // listening costs about a tenth of a short turn, and a single call settles with its report
     if (!this.isListening && calls.length > 1 && isReadAtEnd !== true) void this.giveAsTheySettle()
     this.running = {
@@ -169,7 +183,7 @@ export class Conversation {
       noticeOf: (runId, call) => guard?.noticeOf(runId, call)
     }
     try {
-      return await this.session.fanout(plan, isBegun ? { ...settings, despite: left.map(({ id }) => id) } : settings)
+      return await this.session.fanout(plan, { ...settings, ...beside })
     } finally {
       this.running = undefined
     }
@@ -194,6 +208,9 @@ export class Conversation {
     }
   }
 }
+
+/** The calls inside a tool made of tools are checked one by one. */
+const mayOnlyRead = ({ contract }: CoreTool): boolean => contract.effect === "none" || contract.composite === true
 
 /** A conversation with the session that runs its turns. */
 export interface Opened {

@@ -1,13 +1,15 @@
 import type { SessionOptions } from "@toolscope/promise"
 import { amended } from "@toolscope/promise/internal/shared/authorize"
-import { Guard } from "@toolscope/promise/internal/shared/repeats"
+import { Guard, namedGuard } from "@toolscope/promise/internal/shared/repeats"
 import type { Options } from "./types.ts"
 
 /** A tool without a contract may well read, so its results stay as the framework would give them. */
-export const guardOf = ({ holdRepeats: holds = true, onRepeat }: OfRepeats): Guard =>
-  new Guard({ holds: holds !== false && onRepeat !== undefined ? "ask" : holds, notices: "stated" })
+export const guardOf = ({ holdRepeats: holds = true, log, onRepeat }: OfRepeats, name?: string): Guard => {
+  const settings = { holds: holds !== false && onRepeat !== undefined ? "ask" : holds, notices: "stated" } as const
+  return name === undefined ? new Guard(settings) : namedGuard(name, settings, log)
+}
 
-export type OfRepeats = Pick<Options, "holdRepeats" | "onRepeat">
+export type OfRepeats = Pick<Options, "holdRepeats" | "log" | "onRepeat">
 
 type OnQuestion = NonNullable<SessionOptions["onQuestion"]>
 

@@ -2,7 +2,8 @@
  * Keeps the guard of each conversation, which remembers its changes in doubt. A session may close between two turns, and
  * a conversation may have several, so guards are kept apart from them.
  */
-import type { Guard } from "@toolscope/promise/internal/shared/repeats"
+import { warnOnce } from "@toolscope/promise/internal/shared/mistakes"
+import { closeInInbox, type Guard, Names } from "@toolscope/promise/internal/shared/repeats"
 import { guardOf, type OfRepeats } from "./guardOf.ts"
 import { nameOf } from "./sessions.ts"
 
@@ -12,13 +13,9 @@ interface Guarded {
   readonly prompts: Set<unknown>
 }
 
-/** No framework says when a conversation is over. Beyond so many, we forget the oldest, and those without doubts first. */
-const most = 10_000
-
 export class Guards {
   private readonly byObject = new WeakMap<object, Guarded>()
-  /** The one that was used longest ago comes first. */
-  private readonly byName = new Map<string, Guarded>()
+  private readonly byName = new Names<Guarded>(({ guard }) => guard.memory)
   private readonly unnamed = new Set<WeakRef<Guard>>()
   private readonly collected = new FinalizationRegistry<WeakRef<Guard>>((one) => this.unnamed.delete(one))
   private readonly options: OfRepeats
@@ -40,26 +37,32 @@ export class Guards {
 
   /** Keys are unique, so the caller need not know how its framework names a conversation. */
   closeDoubt(key: string, as: "happened" | "notHappened"): boolean {
+    if (this.options.log !== undefined) throw new TypeError(closeInInbox)
     const guards = [
-      ...Array.from(this.byName.values(), ({ guard }) => guard),
+      ...Array.from(this.byName.entries.values(), ({ guard }) => guard),
       ...Array.from(this.unnamed, (one) => one.deref())
     ]
     return guards.some((guard) => guard?.closeDoubt(key, as) === true)
   }
 
   end(conversation: string | object): void {
-    if (typeof conversation === "string") this.byName.delete(conversation)
+    if (typeof conversation === "string") this.byName.entries.delete(conversation)
     else this.byObject.delete(conversation)
   }
 
   private entryOf(conversation: string | object): Guarded {
-    const known = typeof conversation === "string" ? this.byName.get(conversation) : this.byObject.get(conversation)
-    const entry = known ?? { guard: guardOf(this.options), prompts: new Set() }
-    if (typeof conversation !== "string") return known ?? this.addUnnamed(conversation, entry)
-    this.byName.delete(conversation)
-    if (this.byName.size >= most) this.makeRoom()
-    this.byName.set(conversation, entry)
-    return entry
+    if (typeof conversation === "string") return this.byName.use(conversation, () => this.makeEntry(conversation))
+    return this.byObject.get(conversation) ?? this.addUnnamed(conversation, this.makeEntry())
+  }
+
+  private makeEntry(name?: string): Guarded {
+    const { options } = this
+    if (options.log === undefined) return { guard: guardOf(options), prompts: new Set() }
+    if (name === undefined)
+      warnOnce(
+        "a conversation has no name, so its next request cannot find its writes in the log: pass a thread_id in LangGraph, or the option conversation in OpenAI Agents"
+      )
+    return { guard: guardOf(options, name ?? crypto.randomUUID()), prompts: new Set() }
   }
 
   private addUnnamed(conversation: object, entry: Guarded): Guarded {
@@ -68,13 +71,5 @@ export class Guards {
     this.unnamed.add(weak)
     this.collected.register(entry.guard, weak)
     return entry
-  }
-
-  private makeRoom(): void {
-    for (const keepsDoubts of [true, false])
-      for (const [name, { guard }] of this.byName) {
-        if (this.byName.size < most * 0.9) return
-        if (!keepsDoubts || guard.memory.inDoubt.length === 0) this.byName.delete(name)
-      }
   }
 }

@@ -17,7 +17,7 @@ import { ParsedInputs } from "./parsedInputs.ts"
 import { Room, shorten } from "./room.ts"
 import { nameOf, Sessions } from "./sessions.ts"
 import type { Options, Request, Result } from "./types.ts"
-import { refusalOf } from "./wording.ts"
+import { onlyReads, refusalOf } from "./wording.ts"
 
 /**
  * An adapter's description of its framework.
@@ -240,7 +240,7 @@ export class Turns {
     } catch (error) {
       refusal = error instanceof Error ? error : new Error(String(error))
       // after an unknown outcome, a model must never read that it should try again
-      const why = refusalOf(refusal, "no call starts until that has ended")
+      const why = refusalOf(refusal, onlyReads)
       for (const call of calls) call.refuse(why, refusal)
     }
     for (const key of state.keys.values()) this.byKey.delete(key)

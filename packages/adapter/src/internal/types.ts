@@ -8,6 +8,7 @@ import type {
   Contract,
   Duration,
   LeftBehind,
+  Log,
   Outcome,
   Plan,
   Question,
@@ -101,7 +102,7 @@ export interface TurnOptions {
   readonly concurrency?: number
   /** How long an attempt may take, unless its tool has another limit. Default: no limit. */
   readonly timeout?: Duration
-  /** Return `true` to start a turn even though these calls were left behind and may still act. Default: such a turn is refused. */
+  /** Return `true` to start a turn even though these calls were left behind and may still act. Default: its reads run, and its writes are refused. */
   readonly despite?: (leftBehind: ReadonlyArray<LeftBehind>, calls: ReadonlyArray<Call>) => boolean
 }
 
@@ -156,6 +157,13 @@ export interface Options extends TurnOptions, Pick<SessionOptions, "budget" | "l
    * @since 0.3.0
    */
   readonly holdRepeats?: boolean | "message"
+  /**
+   * Stores each turn that may write, under the name of its conversation. Doubts then survive the process, and you close them in the inbox instead of with
+   * `closeDoubt`. While the log is down, no write starts. Default: this adapter object remembers them.
+   *
+   * @since 0.6.0
+   */
+  readonly log?: Log
   /**
    * Asks a person whether a held call may run. Show them the question's `warning`. Only `true` allows the call, once. Its turn waits meanwhile.
    *

@@ -5,6 +5,7 @@ import {
   Attempts,
   captureAsyncContext,
   caveatOf,
+  whyBlocked,
   withNotice,
   wordingOf
 } from "@toolscope/adapter/internal/shared/portable"
@@ -105,7 +106,8 @@ export class Arrival {
       this.give({ _tag: "Value", value: Judgement.isProgram(report) ? report.value : output, report })
       return
     }
-    if (report.error?._tag === "RepeatRefused") return this.refuse(report.error.message)
+    const blocked = whyBlocked(report)
+    if (blocked !== undefined) return this.refuse(blocked)
     const message = wordingOf(report, questions)
     this.give({ _tag: "Error", error: this.error(message, report.outcome, report, report.error?.cause) })
   }

@@ -2,7 +2,7 @@
  * Tools that call other tools, such as the code mode of the AI SDK. Before each step, the AI SDK binds such a tool to the tools that it may
  * call. The bound tool joins its turn like any other, and the calls that it makes run as a part of its own call.
  */
-import { experimental_toolCaller as toolCaller, type ToolSet } from "ai"
+import type { ToolSet } from "ai"
 import type { Definition } from "./execute.ts"
 import type { Around } from "./scope.ts"
 
@@ -25,7 +25,8 @@ export const wrapCaller = <D extends Definition>(
   join: (definition: D) => object
 ): object => {
   const given = caller.type === "provider" ? caller : { ...caller, bind: binding(caller, around, join as never) }
-  return toolCaller(join(definition) as never, given as never)
+  // the AI SDK has a function for this, but not before 7.1
+  return Object.defineProperty(join(definition), "experimental_toolCaller", { value: given })
 }
 
 const binding =

@@ -25,6 +25,7 @@ const ownOptions = {
   signal: expecting("an AbortSignal", (u) => u instanceof AbortSignal),
   toolApproval: undefined,
   id: undefined,
+  conversation: expecting("the id of one chat, as text", (u) => typeof u === "string" && u !== ""),
   keep: undefined,
   onQuestion: expectFunction
 }
@@ -36,6 +37,9 @@ export const check = (tools: ToolSet, options: Options<any>): void => {
     tools: Object.keys(tools),
     together: () => [
       ...wrongToolApproval({ tools, toolApproval: options.toolApproval }),
+      ...(options.log !== undefined && options.conversation === undefined
+        ? ["log needs conversation: pass the id of the chat"]
+        : []),
       ...wrongOwnTools(tools, options),
       ...wrongContracts(tools, options),
       ...(options.code ? wrongWithCode(tools, options) : [])

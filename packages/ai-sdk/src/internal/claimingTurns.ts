@@ -7,7 +7,8 @@ import {
   jsonOf,
   type Opened,
   refusalOf,
-  reportTo
+  reportTo,
+  warnOnce
 } from "@toolscope/adapter/internal/shared/portable"
 import type { CallReport, ExecuteContext, Report, Session } from "@toolscope/promise"
 import type { ModelMessage } from "ai"
@@ -53,7 +54,7 @@ export class ClaimingTurns {
   constructor({ conversation, session }: Opened, byKey: Map<string, Arrival>, options: Options<any>) {
     this.session = session
     this.conversation = conversation
-    this.guard = guardOf(options)
+    this.guard = guardOf(options, options.conversation)
     this.byKey = byKey
     this.options = options
   }
@@ -216,13 +217,24 @@ export class ClaimingTurns {
   }
 
   private async fanout(messages: object, arrivals: ReadonlyArray<Arrival>, state: State): Promise<void> {
-    const turn = { ...state, inside: state.inside?.context, onStart: () => this.noticeUser(messages) }
+    const { abandoned } = this.guard.memory
+    const turn = { ...state, abandoned, inside: state.inside?.context, onStart: () => this.noticeUser(messages) }
     guardsOfTurns.set(turn, this.guard)
     try {
       await this.conversation.run(arrivals, turn)
     } finally {
       state.report = turn.report
+      this.warnOfDoubts()
     }
+  }
+
+  private warnOfDoubts(): void {
+    if (this.options.conversation !== undefined || this.options.holdRepeats === false) return
+    for (const { changes, contract, isKnown, tool } of this.guard.memory.inDoubt)
+      if (isKnown && contract.repeat !== "natural" && changes.some(({ kind }) => kind === "doubt"))
+        warnOnce(
+          `"${tool}" may have happened, and a request with a new toolscope() may repeat it: pass the option conversation`
+        )
   }
 
   /** A new message of the user resets the counts of repeated failures, and tells the guard. An application may send the whole conversation, or only its end. */
@@ -230,7 +242,9 @@ export class ClaimingTurns {
     if (!Array.isArray(messages) || this.heard?.messages === messages) return
     const isUsers = (messages as ReadonlyArray<ModelMessage>).map(({ role }) => role === "user")
     const count = isUsers.filter(Boolean).length
-    if (isUsers.at(-1) === true || count > (this.heard?.count ?? 0)) {
+    // a request may continue the answer of an earlier one, as after an approval. That must not allow what the answer was refused
+    const continuesRefusal = this.heard === undefined && messages.slice(isUsers.lastIndexOf(true) + 1).some(hasError)
+    if (isUsers.at(-1) === true || (count > (this.heard?.count ?? 0) && !continuesRefusal)) {
       this.session.forgetFailures()
       this.guard.hear()
     }
@@ -267,3 +281,6 @@ export class ClaimingTurns {
 }
 
 const neverStarted = ({ given }: Arrival): boolean => given?._tag === "Error" && given.error.outcome === "Skipped"
+
+const hasError = ({ content, role }: ModelMessage): boolean =>
+  role === "tool" && content.some((part) => part.type === "tool-result" && part.output.type.startsWith("error"))

@@ -3,8 +3,11 @@
  *
  * The model never reads more than `resultLimits`, and gets a tool for the rest. If a call was stopped and answered all the same, the model reads
  * both.
+ *
+ * The AI SDK shows no tool its `activeTools`, but asks for the lazy schema of each tool that it offers. If it has run a step without ever asking
+ * for ours, the model cannot read on, so the default limits cut nothing.
  */
-import { hasJson, notShown, readingOn, resultJson, Room } from "@toolscope/adapter/internal/shared/portable"
+import { hasJson, notShown, readingOn, resultJson, Room, warnOnce } from "@toolscope/adapter/internal/shared/portable"
 import { Excerpt } from "@toolscope/promise"
 import { jsonSchema, type Tool, tool, type ToolExecutionOptions, type ToolSet } from "ai"
 
@@ -29,8 +32,26 @@ export class Reading {
   /** The texts that the model has read only in part. */
   private readonly texts = new Map<string, string>()
 
-  constructor({ call = Excerpt.defaultLimits.call, turn = Excerpt.defaultLimits.turn }: Partial<Excerpt.Limits>) {
+  private readonly hasOwnLimits: boolean
+  private readMoreIs: "unknown" | "offered" | "hidden" = "unknown"
+
+  constructor(given: Partial<Excerpt.Limits>) {
+    const { call = Excerpt.defaultLimits.call, turn = Excerpt.defaultLimits.turn } = given
     this.limits = { call, turn }
+    this.hasOwnLimits = (given.call ?? given.turn) !== undefined
+  }
+
+  /** The AI SDK has offered its tools to the model, which has called one. */
+  noteStep(): void {
+    if (this.readMoreIs === "unknown") this.readMoreIs = "hidden"
+    this.warnOfLoss()
+  }
+
+  private warnOfLoss(): void {
+    if (this.readMoreIs === "hidden" && this.texts.size > 0)
+      warnOnce(
+        `a result was cut, but the model cannot read the rest: add "${Excerpt.toolName}" to activeTools, or raise resultLimits`
+      )
   }
 
   /** The model will read the result of this call. The calls of a turn have the same messages. */
@@ -77,7 +98,10 @@ export class Reading {
   /** The tool for the rest. How much fits is known when the turn has ended. */
   readonly readMore: Tool<Place, Place> = tool({
     description: readingOn.description,
-    inputSchema: jsonSchema<Place>(readingOn.parameters as never),
+    inputSchema: () => {
+      this.readMoreIs = "offered"
+      return jsonSchema<Place>(readingOn.parameters as never)
+    },
     execute: (place, options) => {
       this.expect(options)
       return place
@@ -96,11 +120,13 @@ export class Reading {
     const isTaken = Object.entries(texts).some(([id, text]) => (this.texts.get(id) ?? text) !== text)
     if (isTaken) return this.excerpt(id, value, room, number + 1)
     for (const [id, text] of Object.entries(texts)) this.texts.set(id, text)
+    this.warnOfLoss()
     return short
   }
 
   /** Gives a result its share of what is left for its turn. Short results leave room for later ones. */
   private shorten(id: string, length: number, make: (room: number) => unknown): unknown {
+    if (this.readMoreIs === "hidden" && !this.hasOwnLimits) return make(Infinity)
     const call = this.calls.get(id)
     // another process ran it, and the application sends its messages again
     if (call === undefined) return make(this.limits.call)

@@ -10,7 +10,8 @@ import {
   jsonOf,
   nobody,
   openConversation,
-  type TurnOptions
+  type TurnOptions,
+  warnOnce
 } from "@toolscope/adapter/internal/shared/portable"
 import { Excerpt, type Contract, type SessionOptions, type Tool } from "@toolscope/promise"
 import type { FlexibleSchema, ToolExecutionOptions, ToolSet } from "ai"
@@ -35,9 +36,13 @@ import type { Code, CodeTools, MixedTools, Options, SdkTools, Toolscope } from "
 
 const ofSession = ["id", "budget", "limits", "loop", "retryRatio", "keep", "onEvent"] as const
 
+const closedTooEarly =
+  "a call did not run, because its toolscope() was closed: in a route that returns a stream, write const instead of await using, and do not call close()"
+
 /**
  * Runs the tool calls of one conversation under plans. All calls that the model makes in one turn run as one fan-out. Call it once for each
- * conversation, and close it when the conversation ends, with `await using` or with `close()` in a `finally` block.
+ * conversation, or once for each request with the option `conversation`. `close()` and `await using` stop what runs, and nothing starts
+ * afterwards. So a route that returns a stream must not use them: the object holds nothing that needs closing.
  *
  * A tool of `@toolscope/promise` goes under its own name, and brings its contract and settings. Its `approval` becomes the
  * AI SDK's `needsApproval`, which a `toolApproval` for that tool replaces. If the tool runs a model itself,
@@ -69,8 +74,8 @@ const ofSession = ["id", "budget", "limits", "loop", "retryRatio", "keep", "onEv
  * `await ts.drained()` waits for the calls. Since those results are lost, every `atomic` of the turn is undone, unless
  * you use the option `signal`.
  *
- * The next turn waits for a stopped one. While a call that was left behind may still act, Toolscope refuses the next
- * turn and tells the model why: see `ts.leftBehind()` and `despite`. The AI SDK's own `timeout: { tools }` only aborts
+ * The next turn waits for a stopped one. While a call that was left behind may still act, reads run, but Toolscope
+ * refuses writes and tells the model why: see `ts.leftBehind()` and `despite`. The AI SDK's own `timeout: { tools }` only aborts
  * the signal, whereas `timeout` in `settings` also limits the wait.
  *
  * **Approvals.** Approved calls run later, in a fan-out of their own, so an `atomic` does not tie them to the rest of
@@ -198,7 +203,9 @@ export const toolscope: {
     }
   })
 
+  let isClosed = false
   const arrive = (requested: Requested, refusal: string | undefined): Arrival => {
+    if (isClosed) warnOnce(closedTooEarly)
     const inside = around.current()
     // the code of a code mode reads its results itself
     if (inside?.arrival.options.messages !== requested.options.messages) reading.expect(requested.options)
@@ -245,6 +252,7 @@ export const toolscope: {
 
   const close = async (): Promise<void> => {
     options.signal?.removeEventListener("abort", onAbort)
+    isClosed = true
     await session.close()
     await drained()
   }
@@ -291,6 +299,7 @@ const wrap = (
   ...definition,
   toModelOutput: (given: Parameters<Reading["outputOf"]>[1]) => reading.outputOf(definition as object, given),
   onInputAvailable: (given: { readonly messages: object; readonly toolCallId: string; readonly input: unknown }) => {
+    reading.noteStep()
     gather.announce(given.messages, given.toolCallId)
     approveFirst?.announce(given.messages, given.toolCallId)
     order.announce(given.messages, { toolCallId: given.toolCallId, toolName: name, input: given.input })

@@ -9,6 +9,7 @@ import type {
   Duration,
   Json,
   LeftBehind,
+  Log,
   Outcome,
   CallReport,
   Plan,
@@ -194,6 +195,21 @@ export interface Options<TOOLS extends ToolSet> extends Pick<
   "id" | "budget" | "limits" | "loop" | "retryRatio" | "keep" | "onEvent" | "onQuestion"
 > {
   /**
+   * The id of one chat of one user. All requests under this name know each other's writes, so a later one cannot repeat a write that may have happened.
+   * Never pass a constant, which would give one user the idempotency key of another. Without `log`, the process remembers the last 10,000 names.
+   * Default: this object is the whole conversation.
+   *
+   * @since 0.6.0
+   */
+  readonly conversation?: string
+  /**
+   * Stores each turn of the `conversation` that may write. Doubts then survive the process, and you close them in the inbox instead of with `closeDoubt`.
+   * While the log is down, no write starts.
+   *
+   * @since 0.6.0
+   */
+  readonly log?: Log
+  /**
    * Holds back a call that may repeat a change. A keyed call runs under the earlier key. Any other is refused until you call `closeDoubt`, unless you pass
    * `onRepeat`. With `"message"`, the user's next message allows one repeat, whatever it says. Default `true`.
    *
@@ -271,7 +287,7 @@ export interface Options<TOOLS extends ToolSet> extends Pick<
   readonly concurrency?: number
   /** How long an attempt may take, unless its tool has another limit. Default 30 seconds. */
   readonly timeout?: Duration
-  /** Return `true` to start a turn even though these calls were left behind and may still act. Default: such a turn is refused. */
+  /** Return `true` to start a turn even though these calls were left behind and may still act. Default: its reads run, and its writes are refused. */
   readonly despite?: (leftBehind: ReadonlyArray<LeftBehind>, calls: ReadonlyArray<Call<TOOLS>>) => boolean
   /**
    * Records approvals in your database, so that each works once in all processes. Default: once in this process.
@@ -318,6 +334,9 @@ export interface Options<TOOLS extends ToolSet> extends Pick<
   /**
    * How much the model reads of the result of a call (default 50,000 characters), and of all results of a turn (default 200,000). For the rest it
    * has the tool `toolscope_read_more`. Your program gets whole results.
+   *
+   * If `activeTools` has hidden that tool in every step so far, the defaults do not apply, and the model reads whole results. If `prepareStep` hides it
+   * only later, pass `Infinity` for both limits.
    */
   readonly resultLimits?: { readonly call?: number; readonly turn?: number }
   /** Stops what runs when it is aborted, and nothing starts afterwards. See {@link Toolscope.signal}. */
@@ -356,7 +375,7 @@ export interface Toolscope<TOOLS extends ToolSet> extends AsyncDisposable {
   readonly drained: () => Promise<void>
   /**
    * Closes a change in doubt by its idempotency key, after you have asked a person. After `"notHappened"`, a model may repeat the call. Returns whether
-   * that change was in doubt.
+   * that change was in doubt. With a `log`, throws a `TypeError`: use the inbox.
    *
    * @since 0.4.0
    */

@@ -39,6 +39,7 @@ import type { Output } from "../internal/terminal/output.ts"
 import { reportText } from "../internal/terminal/reportText.ts"
 import { flag, sessionFlag, shellLine } from "../internal/terminal/shell.ts"
 import { oneLine, paintFor, table } from "../internal/terminal/text.ts"
+import { isStoredTurn } from "@toolscope/core/internal/shared/repeats"
 
 export const sessions = (flags: SessionsFlags, output: Output): Promise<number> => print(run(flags), flags.json, output)
 
@@ -246,8 +247,11 @@ const remove = (
     const isOld = ({ updatedAt }: SqlLog.StoredSession) => until !== undefined && updatedAt < until
     // a background call goes with its chat
     const old = all.filter((one) => isOld(one) && (chatOf(one.id) === one.id || !stored.has(chatOf(one.id))))
+    // nobody continues the turn of a conversation, even if it was paused or its process has died
+    const isTurn = ({ id }: SqlLog.StoredSession) => Effect.map(log.read(id), ([first]) => isStoredTurn(first as never))
+    const turns = new Set((yield* orRefuse(target, Effect.filter(old, isTurn))).map(({ id }) => id))
     const over = (yield* Effect.forEach(old, ({ id }) => familyOf(id))).filter((family) =>
-      family.every((one) => isOld(one) && isOver(one) && !held.includes(one.id))
+      family.every((one) => isOld(one) && (isOver(one) || turns.has(one.id)) && !held.includes(one.id))
     )
     // a service that still works on a chat starts nothing more, and removes the rest, when it finds these marks
     const busy = named.filter(({ id, state }) => ["running", "unfinished"].includes(state) || held.includes(id))

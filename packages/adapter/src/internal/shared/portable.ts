@@ -12,7 +12,7 @@ export { askingRepeats, guardOf, guardsOfTurns } from "../guardOf.ts"
 export { hasJson, jsonOf, notShown, resultJson } from "../json.ts"
 export { readingOn, Room } from "../room.ts"
 export type { TurnOptions } from "../types.ts"
-export { caveatOf, nobody, refusalOf, withNotice, wordingOf } from "../wording.ts"
+export { caveatOf, nobody, refusalOf, whyBlocked, withNotice, wordingOf } from "../wording.ts"
 export {
   captureAsyncContext,
   isRefusal,

@@ -35,6 +35,7 @@ import { addResults, commonOf, countTokens, type Run, type State } from "./runSt
 import { endOf, runTurn } from "./runTurn.ts"
 import { asUser, contextOf, open, refreshTools, stateOf } from "./setUp.ts"
 import { whyHalted } from "./signals.ts"
+import { CurrentAnswer } from "../tools/conversation.ts"
 
 /** `reader` gets the events, `Ended` last. */
 export const begin = (
@@ -51,7 +52,9 @@ export const begin = (
     // a session that the application passes may have counted failures before this message
     const isAsked = isFromPerson(history.content.at(-1))
     if (isAsked) yield* run.session.forgetFailures
-    if (isAsked && options.chat !== true && (yield* Attempt.Current) === undefined) run.guard.hear()
+    // a named conversation has heard its message already
+    const hearsItself = options.chat !== true && ((yield* Attempt.Current) ?? (yield* CurrentAnswer)) === undefined
+    if (isAsked && hearsItself) run.guard.hear()
     const state = stateOf(history)
     if (from !== undefined) continueAt(from, run, state)
     continuing?.onOpen?.(run, state)

@@ -16,6 +16,11 @@ const guards = new WeakMap<Session.Session, Guard>()
 export const guardOf = ({ chat, holdRepeats = true }: Options<any>, session: Session.Session, given?: Guard): Guard => {
   const known = chat === true ? given : guards.get(session)
   const guard = known?.settings.holds === holdRepeats ? known : new Guard({ holds: holdRepeats }, known?.memory)
+  return useGuard(session, guard)
+}
+
+/** Lets `closeDoubt` find the guard of a named conversation through the session of one of its runs. */
+export const useGuard = (session: Session.Session, guard: Guard): Guard => {
   guards.set(session, guard)
   return guard
 }

@@ -20,6 +20,7 @@ import { refuseAll, resultsOf } from "../turn/results.ts"
 import { RepeatsUndos, withUndoNotice } from "../turn/undoNotice.ts"
 import { giveUp, giveUpRest } from "./giveUp.ts"
 import { continuesAfter, stopFor } from "./messages.ts"
+import { findStore } from "./namedRuns.ts"
 import { observe } from "./observe.ts"
 import { addResults, commonOf, keepReport, type Run, type State } from "./runState.ts"
 import { isAllBlocked, stillActing, turnOptions } from "./leftBehind.ts"
@@ -58,15 +59,19 @@ export const runTurn = (run: Run, state: State, turn: Turn): Effect.Effect<End.E
     const settings = { ...run.options.fanout, ...(turn.planned.length === 1 ? turn.planned[0]!.settings : {}) }
     const places = placesOf(plan, turn.planned)
     state.running = { turn, places, epoch: run.session.epoch() + 1, history: state.history }
+    const storeTurn = findStore(run.guard, places.tools.values())
     const fanout: Effect.Effect<unknown, FanoutError.FanoutError<unknown> | RunError, any> = run.session.replan(plan, {
       ...settings,
       ...run.guard.options,
-      ...turn.early,
+      // an early read belongs to the engine of the session
+      ...(storeTurn === undefined && turn.early),
       ...turnOptions(run, turn, places),
       ...(run.options.chat === true ? { stopFor: stopFor(state) } : {}),
       reason: "the model made new calls"
     })
-    return conclude(run, state, turn, places, observe(run, state, turn, places, fanout))
+    // a turn that is cut off still has its report
+    const stored = storeTurn?.(fanout, Effect.void) ?? fanout
+    return conclude(run, state, turn, places, observe(run, state, turn, places, stored))
   })
 
 export const planOf = (run: Run, turn: Turn): Plan.Plan<unknown, unknown, any> | undefined => {

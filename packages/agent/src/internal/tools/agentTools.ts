@@ -20,7 +20,7 @@ import { toolsFor } from "../provider/schemas.ts"
 import { byTools } from "./listCache.ts"
 import { isLoader, withLoaded } from "./loaders.ts"
 import { readMoreDefinition } from "./readMore.ts"
-import { fromToolkit } from "./toolkit.ts"
+import { refuseClientTools, fromToolkit } from "./toolkit.ts"
 import { withUnstoredPauses } from "./unstoredPauses.ts"
 
 const fanoutTool: Offered = {
@@ -132,7 +132,11 @@ export const toolsOf = (
     const tools =
       code === undefined ? given : [yield* programsOver(given.slice(0, given.length - own.length), code), ...own]
     const provided: ReadonlyArray<AiTool.Any> = kit?.provided ?? []
-    const faults = faultsOf(tools, declarations)
+    const ofClient = isToolkit(input) ? refuseClientTools(input) : []
+    const faults = [
+      ...ofClient.map((message): PlanError.Fault => ({ pointer: "/tools", _tag: "BadSetting", message })),
+      ...faultsOf(tools, declarations)
+    ]
     if (faults.length > 0) return yield* new PlanError.PlanError({ faults })
 
     const needsReadMore = tools.length > 0 && !tools.some(({ name }) => name === Excerpt.toolName)

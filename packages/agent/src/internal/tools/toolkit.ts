@@ -23,6 +23,23 @@ export const ContractOf: Context.Reference<Contract.Contract | undefined> = Cont
 
 export { CallIds }
 
+interface Outer {
+  readonly name: string
+  readonly context: Toolkit.HandlerContext<any>
+}
+
+/** The call that `effect/ai` has made of a tool of `toToolkit`. If that tool came from a toolkit, its handler gets this context. */
+export const OuterCall: Context.Reference<Outer | undefined> = Context.Reference<Outer | undefined>(
+  "@toolscope/agent/internal/OuterCall",
+  { defaultValue: () => undefined }
+)
+
+/** The id of the tool whose handler an attempt is about to call. */
+export const RunningTool: Context.Reference<string | undefined> = Context.Reference<string | undefined>(
+  "@toolscope/agent/internal/RunningTool",
+  { defaultValue: () => undefined }
+)
+
 const isAnnotated = (tool: AiTool.Any, key: { readonly key: string }): boolean =>
   tool.annotations.mapUnsafe.has(key.key)
 
@@ -62,13 +79,13 @@ const unchecked = (schema: object): StandardSchemaV1<unknown, unknown> =>
     }
   }) as never
 
-const hasHandler = (tool: AiTool.Any): boolean =>
+export const hasHandler = (tool: AiTool.Any): boolean =>
   !AiTool.isProviderDefined(tool) || (tool as AiTool.AnyProviderDefined).requiresHandler
 
 type Kit = Toolkit.WithHandler<AiTools>
 
 /** Runs a handler with parameters that Toolscope has decoded. */
-type Handle = (tool: AiTool.Any, params: unknown, id: string) => ReturnType<Kit["handle"]>
+type Handle = (tool: AiTool.Any, params: unknown, id: string | undefined) => ReturnType<Kit["handle"]>
 
 /** A toolkit with its handlers decodes for itself, so it gets the JSON of the call. */
 const withJson =
@@ -115,10 +132,20 @@ const fromAiTool = (handle: Handle, tool: AiTool.Any): Tool.Any => {
     handler: (params: unknown) =>
       Effect.gen(function* () {
         const { call, progress } = yield* Attempt.current
-        const id = (yield* CallIds).get(call) ?? call
-        const results = yield* handle(tool, params, id)
+        const around = yield* OuterCall
+        const outer = around?.name === tool.name ? around?.context : undefined
+        const id = outer === undefined ? ((yield* CallIds).get(call) ?? call) : outer.toolCallId
+        const results = yield* handle(tool, params, id).pipe(
+          Effect.provideService(RunningTool, tool.id),
+          Effect.provideService(OuterCall, undefined)
+        )
+        const passedOn =
+          outer &&
+          Stream.tap(results, ({ preliminary, result }) =>
+            preliminary ? outer.preliminary(result as never) : Effect.void
+          )
         let done = 0
-        const final = Stream.filter(results, ({ preliminary }) => {
+        const final = Stream.filter(passedOn ?? results, ({ preliminary }) => {
           if (preliminary) progress({ done: ++done })
           return !preliminary
         })
@@ -126,6 +153,7 @@ const fromAiTool = (handle: Handle, tool: AiTool.Any): Tool.Any => {
         if (Option.isNone(last)) return yield* Effect.die(new Error(`the toolkit returned no result for ${tool.name}`))
         const { isFailure, modelOutput: parts, result } = last.value
         if (isFailure) return yield* Effect.fail(result)
+        if (parts !== undefined && outer !== undefined) yield* outer.modelOutput(parts)
         return parts === undefined ? result : new ValueForModel(result, storedOutput(parts))
       }).pipe(
         Effect.catch((error: unknown) => {
@@ -157,8 +185,19 @@ export const fromToolkit = (
     }
   })
 
+/** Only the caller of `effect/ai` could give the result of such a tool. */
+export const refuseClientTools = (toolkit: AnyToolkit<any>): ReadonlyArray<string> =>
+  Object.values(toolkit.tools as AiTools)
+    .filter(AiTool.isClientExecuted)
+    .map(
+      ({ name }) =>
+        `the client runs "${name}", but an agent needs a handler for each tool: leave it out, let a handler call Question.ask, or use ChatRoutes.withBrowserTools`
+    )
+
 /** Converts a toolkit before its handlers exist: each call looks for them. */
 export const listOfToolkit = (where: string, toolkit: AnyToolkit<any>): ReadonlyArray<Tool.Any> => {
+  const [refusal] = refuseClientTools(toolkit)
+  if (refusal !== undefined) throw new TypeError(`${where}: ${refusal}`)
   const found = handleOf(toolkit)
   const handle: Handle = (...call) => Effect.flatMap(found, (handle) => handle(...call))
   return Object.values(toolkit.tools as AiTools).map((tool) => {
@@ -168,7 +207,7 @@ export const listOfToolkit = (where: string, toolkit: AnyToolkit<any>): Readonly
 }
 
 /** Converts a tool of Toolscope, without its handler. */
-export const toAiTool = (tool: Tool.Any): AiTool.Any => {
+export const toAiTool = (tool: Tool.Any, failureMode: AiTool.FailureMode): AiTool.Any => {
   const { approval, contract } = tool
   const needsApproval =
     typeof approval === "function"
@@ -185,7 +224,7 @@ export const toAiTool = (tool: Tool.Any): AiTool.Any => {
     description: tool.description,
     success: Schema.isSchema(tool.success) ? tool.success : Schema.Unknown,
     failure: tool.failure,
-    failureMode: "return",
+    failureMode,
     needsApproval: (originalRules.get(approval as object) ?? needsApproval) as AiTool.NeedsApproval<any>,
     ...(tool.toModelOutput === undefined ? {} : { toModelOutput: (value: unknown) => modelOutput(tool, value) ?? [] })
   } as const

@@ -36,6 +36,7 @@ import { findStranded, listKept } from "./finals.ts"
 import { withoutUrlSecrets } from "../data/urlSecrets.ts"
 import { isUnexplained } from "../run/effects.ts"
 import { stallItems } from "./stalls.ts"
+import { isStoredTurn } from "../log/storedTurns.ts"
 
 /** The first pause after a failure, in milliseconds. Each later one is twice as long. */
 export const firstPause = 1_000
@@ -220,7 +221,10 @@ const questionItems = (
     for (const event of parts.flatMap(eventsOf))
       if (event.type === "reply" || event.type === "withdrawn") closedAt.set(event.question, time)
   const replies = new Map(mail.map((one) => [`${one.askedAt} ${one.question}`, one]))
-  return questionsOf(ticks).map(({ question: asked, run }): Item => {
+  // only its own process can answer the question of a stored turn
+  const listsOpen = !ticks.some(isStoredTurn)
+  const listed = questionsOf(ticks).filter(({ question }) => listsOpen || question.state !== "open")
+  return listed.map(({ question: asked, run }): Item => {
     const { askedAt, expiresAt = never, kind } = asked
     const at = Math.floor(askedAt)
     const of = history.at(run)

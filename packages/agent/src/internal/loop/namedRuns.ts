@@ -1,0 +1,22 @@
+/**
+ * Joins a run of an agent to the conversation that `AiTools.conversation` has named.
+ */
+import type { Tool } from "@toolscope/core"
+import { Guard } from "@toolscope/core/internal/shared/guard"
+import * as Effect from "effect/Effect"
+import type { Options } from "../options/agent.ts"
+import { CurrentAnswer } from "../tools/conversation.ts"
+
+/** A chat is a conversation of its own. */
+export const findNamedGuard = ({ chat, holdRepeats = true }: Options<any>): Effect.Effect<Guard | undefined> =>
+  Effect.map(Effect.fiber, (fiber) => {
+    const answer = chat === true ? undefined : fiber.getRef(CurrentAnswer)
+    const named = answer?.findGuard(fiber)
+    if (named === undefined) return undefined
+    const { storeTurn } = named.settings
+    return new Guard({ holds: answer!.holds ?? holdRepeats, ...(storeTurn && { storeTurn }) }, named.memory)
+  })
+
+/** Returns `undefined` unless the conversation has a log, and one of these tools may write. */
+export const findStore = ({ settings }: Guard, tools: Iterable<Tool.Any>): Guard["settings"]["storeTurn"] =>
+  settings.storeTurn && [...tools].some(({ contract }) => contract.effect !== "none") ? settings.storeTurn : undefined

@@ -1,0 +1,155 @@
+/**
+ * Wraps the handlers of a toolkit, so that each call runs under the contract of its tool.
+ *
+ * - **The handler's own end goes on.** Its value, error or defect reaches `effect/ai` unchanged, unless a model would read an
+ *   error that hides a change.
+ * - **No contract, no hold.** Such a tool only passes `Authorize`, and is stored only by a program around it.
+ */
+import { Contract, Fanout, Plan, Questions, Tool } from "@toolscope/core"
+import { guardAround, programAround, ValueForModel } from "@toolscope/core/internal/shared/agents"
+import { rulesIn } from "@toolscope/core/internal/shared/authorize"
+import { isRefusal } from "@toolscope/core/internal/shared/clients"
+import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Schema from "effect/Schema"
+import * as Scope from "effect/Scope"
+import { AiError, type AiTool, type AiTools, type Toolkit } from "../effectAi.ts"
+import { CurrentAnswer } from "../tools/conversation.ts"
+import { outputOfCall, storedOutput } from "../tools/modelOutput.ts"
+import { contractOf, hasHandler, RunningTool } from "../tools/toolkit.ts"
+import { failInWords, type Failure, findDefect, findOwnError, leavesChanges, mayHaveHappened } from "./failures.ts"
+import { copyTool, type Run, runCall } from "./runCall.ts"
+
+type CallContext = Toolkit.HandlerContext<any>
+export type Handler = (params: any, context: CallContext) => Effect.Effect<unknown, unknown>
+
+const unheld: Contract.Acting = { ...(Contract.unknown as Contract.Acting), holdRepeats: false }
+
+const guardedHandlers = new WeakSet<Handler>()
+
+/** A second `guarded` leaves this handler alone. */
+export const markGuarded = (handler: Handler): Handler => {
+  guardedHandlers.add(handler)
+  return handler
+}
+
+/** Each call copies this tool, and adds its handler. A replay decodes with its schemas. */
+const describeTool = (tool: AiTool.Any, contract: Contract.Contract): Tool.Any =>
+  Tool.make(tool.name as string, {
+    parameters: tool.parametersSchema as Schema.Codec<unknown>,
+    success: tool.successSchema as Schema.Codec<unknown>,
+    failure: Schema.Union([tool.failureSchema as Schema.Codec<unknown>, AiError.AiError]),
+    contract,
+    timeout: Infinity,
+    handler: () => Effect.void
+  })
+
+/** `effect/ai` also accepts schemas that only decode, or that need services. We then compare the decoded parameters. */
+const planCall = (tool: Tool.Any, params: unknown): Plan.Plan<unknown, unknown, unknown> => {
+  const canEncode = Exit.isSuccess(Schema.encodeUnknownExit(tool.parameters as Schema.Codec<unknown>)(params))
+  const fitting = canEncode ? tool : copyTool(tool, { parameters: Schema.Unknown })
+  return Plan.call(fitting as Tool.Tool<string, unknown, unknown, unknown, unknown>, params)
+}
+
+/** A replay skips the handler, whose `modelOutput` may hide fields of the value. So we read that output from the report. */
+const runReplayable = (params: unknown, context: CallContext): Run =>
+  Effect.fnUntraced(function* (tool, options) {
+    const started = Fanout.start(planCall(tool, params), options)
+    const handle = yield* (yield* Questions.Current) === undefined
+      ? Effect.provide(started, Questions.suspend)
+      : started
+    const parts = outputOfCall({}, (yield* handle.report).calls[0]!.outcome)
+    if (parts !== undefined) yield* context.modelOutput(parts)
+    return yield* handle.result
+  }, Effect.scoped)
+
+const keepingModelOutput = (handler: Handler): Handler =>
+  Effect.fnUntraced(function* (params, context) {
+    const given: Array<Parameters<CallContext["modelOutput"]>[0]> = []
+    const value = yield* handler(params, {
+      ...context,
+      modelOutput: (parts) => Effect.sync(() => void given.push(parts))
+    })
+    const parts = given.at(-1)
+    return parts === undefined ? value : new ValueForModel(value, storedOutput(parts))
+  })
+
+/** See "The handler's own end goes on". `own` is absent if the handler has not ended in this process. */
+const conclude = (
+  { failureMode }: AiTool.Any,
+  own: Exit.Exit<unknown, unknown> | undefined,
+  failure: Failure
+): Effect.Effect<unknown, unknown> => {
+  const modelReads = failureMode === "return"
+  // a value may itself report a lost answer
+  if (own?._tag === "Success") return modelReads && mayHaveHappened(failure) ? failInWords(failure) : own
+  if (failure._tag === "CutOff") return failInWords(failure)
+  const stored = findOwnError(failure)
+  const cause = own?.cause ?? findDefect(failure) ?? (stored === undefined ? undefined : Cause.fail(stored))
+  if (cause === undefined || isRefusal(Cause.squash(cause))) return failInWords(failure)
+  return modelReads && Cause.hasFails(cause) && leavesChanges(failure) ? failInWords(failure) : Effect.failCause(cause)
+}
+
+const guardHandler = (tool: AiTool.Any, handler: Handler): Handler => {
+  const hasContract = contractOf(tool) !== Contract.unknown
+  const described = describeTool(tool, hasContract ? contractOf(tool) : unheld)
+
+  const runUnderContract = Effect.fnUntraced(function* (params: unknown, context: CallContext, isReplayable: boolean) {
+    const seen: { exit?: Exit.Exit<unknown, unknown> } = {}
+    // an attempt has a scope of its own, which would end what the handler forks into the application's
+    const scope = Context.pick(Scope.Scope)((yield* Effect.context()) as Context.Context<Scope.Scope>)
+    const watched: Handler = (params, context) =>
+      Effect.suspend(() => handler(params, context)).pipe(
+        Effect.provideContext(scope),
+        Effect.onExit((exit) => Effect.sync(() => (seen.exit = exit)))
+      )
+    const attempt = isReplayable ? keepingModelOutput(watched) : watched
+    const run: Run = isReplayable
+      ? runReplayable(params, context)
+      : (tool, options) => Fanout.run(planCall(tool, params), options)
+    // a person may have edited the parameters
+    const call = copyTool(described, { handler: Effect.succeed((approved: unknown) => attempt(approved, context)) })
+    return yield* Effect.matchEffect(runCall(call, params, run), {
+      onSuccess: (value) => seen.exit ?? Effect.succeed(value),
+      onFailure: (failure) => conclude(tool, seen.exit, failure)
+    })
+  })
+
+  /** Returns the parameters with which the call may run. */
+  const authorize = (params: unknown): Effect.Effect<unknown, unknown, unknown> => {
+    let approved = params
+    const note = (given: unknown) => Effect.sync(() => void (approved = given))
+    const standIn = copyTool(described, { success: Schema.Void, handler: Effect.succeed(note) })
+    return Effect.map(Effect.catch(Fanout.run(planCall(standIn, params)), failInWords), () => approved)
+  }
+
+  return Effect.fnUntraced(function* (params: unknown, context: CallContext) {
+    const fiber = yield* Effect.fiber
+    // an agent or a plan that was given this toolkit runs the call under its contract already
+    if (fiber.getRef(RunningTool) === tool.id)
+      return yield* Effect.provideService(handler(params, context), RunningTool, undefined)
+    const isReplayable = programAround(fiber) !== undefined
+    if (hasContract || isReplayable) return yield* runUnderContract(params, context, isReplayable)
+    const answer = fiber.getRef(CurrentAnswer)
+    if (answer !== undefined && guardAround(fiber) === undefined)
+      yield* answer.order.enqueue({ isStoredWrite: false, resource: undefined }, () => Effect.void)
+    return yield* handler(rulesIn(fiber.context).length === 0 ? params : yield* authorize(params), context)
+  }) as Handler
+}
+
+export const guardHandlers = <A>(tools: AiTools, services: Context.Context<A>): Context.Context<A> => {
+  const all = new Map(services.mapUnsafe)
+  const handled = Object.values(tools).filter(({ id }) => all.has(id))
+  if (handled.length === 0 && Object.values(tools).some((tool) => hasHandler(tool) && tool.execution !== "client"))
+    throw new TypeError(
+      `AiTools.guarded: this layer provides no handler of ${Object.keys(tools).join(", ")}: write Kit.toLayer({ … }).pipe(AiTools.guarded(Kit))`
+    )
+  for (const tool of handled) {
+    const found = all.get(tool.id) as AiTool.Handler<string>
+    if (!guardedHandlers.has(found.handler))
+      all.set(tool.id, { ...found, handler: markGuarded(guardHandler(tool, found.handler)) })
+  }
+  return Context.makeUnsafe(all)
+}

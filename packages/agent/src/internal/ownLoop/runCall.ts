@@ -1,0 +1,58 @@
+/**
+ * Runs one call of the application's own loop as a fan-out, under the guard of its conversation.
+ */
+import type { Fanout, FanoutError, PlanError, Tool } from "@toolscope/core"
+import { guardAround } from "@toolscope/core/internal/shared/agents"
+import { Guard, startingBeside } from "@toolscope/core/internal/shared/guard"
+import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
+import * as Effect from "effect/Effect"
+import * as Result from "effect/Result"
+import { CurrentAnswer } from "../tools/conversation.ts"
+import { CutOff, type Failure, mayHaveHappened } from "./failures.ts"
+
+export type Run = (
+  tool: Tool.Any,
+  options: Fanout.Options
+) => Effect.Effect<unknown, FanoutError.FanoutError<unknown> | PlanError.PlanError, any>
+
+export const copyTool = (tool: Tool.Any, changes: object): Tool.Any =>
+  Object.assign(Object.create(Object.getPrototypeOf(tool) as object), tool, changes) as Tool.Any
+
+/** If its function throws, the plan is refused. */
+const findResource = ({ contract: { resource } }: Tool.Any, params: unknown): string | undefined =>
+  typeof resource === "function" ? Result.getOrUndefined(Result.try(() => resource(params as never))) : resource
+
+const runUnnamed = (tool: Tool.Any, run: Run, isGuarded: boolean): ReturnType<Run> => {
+  // a guard tells `run_code` that a model has written its program
+  const options = tool.name === "run_code" ? new Guard({ holds: true, notices: "none" }).options : {}
+  const warn = (failure: Failure): void => {
+    const { contract, name } = tool
+    if (isGuarded || contract.effect === "none" || contract.repeat === "natural") return
+    if (contract.holdRepeats !== false && mayHaveHappened(failure))
+      warnOnce(
+        `"${name}" may have happened, and a model may repeat it: put AiTools.conversation(chatId) around the loop`
+      )
+  }
+  return Effect.tapError(run(tool, options as Fanout.Options), (failure) => Effect.sync(() => warn(failure)))
+}
+
+export const runCall = (tool: Tool.Any, params: unknown, run: Run): Effect.Effect<unknown, Failure, any> =>
+  Effect.withFiber((fiber): Effect.Effect<unknown, Failure, any> => {
+    const answer = fiber.getRef(CurrentAnswer)
+    const guard = answer?.findGuard(fiber)
+    if (answer === undefined || guard === undefined) return runUnnamed(tool, run, guardAround(fiber) !== undefined)
+    const storeTurn = tool.contract.effect === "none" ? undefined : guard.settings.storeTurn
+    const call = (onStart: () => void): Effect.Effect<unknown, Failure, any> => {
+      const options = { ...guard.options, ...startingBeside([...guard.memory.abandoned]) } as Fanout.Options
+      if (storeTurn === undefined) return run(tool, options)
+      let hasStarted = false
+      const handler = Effect.map(tool.handler, (handle) => (params: never) => {
+        hasStarted = true
+        onStart()
+        return handle(params)
+      })
+      const cutOff = Effect.failSync((): Failure => new CutOff({ hasStarted }))
+      return storeTurn(run(copyTool(tool, { handler }), options), cutOff)
+    }
+    return answer.order.enqueue({ isStoredWrite: storeTurn !== undefined, resource: findResource(tool, params) }, call)
+  })

@@ -1,0 +1,76 @@
+/**
+ * One answer of a named conversation, in a loop of the application's own. It finds the guard of each call where that call is
+ * made, because the log may be provided further inside.
+ */
+import { Log, Session } from "@toolscope/core"
+import { guardAround, ownerOf, programAround } from "@toolscope/core/internal/shared/agents"
+import { Guard } from "@toolscope/core/internal/shared/guard"
+import { mustBe, warnOnce } from "@toolscope/core/internal/shared/mistakes"
+import { makeNamedGuard } from "@toolscope/core/internal/shared/repeats"
+import * as Context from "effect/Context"
+import type * as Fiber from "effect/Fiber"
+import * as Predicate from "effect/Predicate"
+import { CallOrder } from "./callOrder.ts"
+
+type Holds = boolean | "ask" | "message"
+
+export const CurrentAnswer: Context.Reference<Answer | undefined> = Context.Reference<Answer | undefined>(
+  "@toolscope/agent/internal/CurrentAnswer",
+  { defaultValue: () => undefined }
+)
+
+/** A stored program stores and replays its own calls, so it is one conversation, whatever the name. */
+const memoriesOfPrograms = new WeakMap<object, Guard["memory"]>()
+
+export const findMistake = (name: unknown, options: unknown): string | undefined => {
+  if (typeof name !== "string" || name === "") return mustBe("name", "the id of one chat, as text", name)
+  if (!Predicate.isObject(options)) return mustBe("options", "an object such as { holdRepeats }", options)
+  const { holdRepeats = true, ...others } = options
+  const [unknown] = Object.keys(others)
+  if (unknown !== undefined) return `there is no option ${unknown}: the only option is holdRepeats`
+  const allowed: ReadonlyArray<unknown> = [true, false, "ask", "message"]
+  return allowed.includes(holdRepeats)
+    ? undefined
+    : mustBe("holdRepeats", 'true, false, "ask" or "message"', holdRepeats)
+}
+
+/** A call or an atomic scope must be able to undo the writes inside it, so these cannot be sessions of their own. */
+const findLog = (fiber: Fiber.Fiber<unknown, unknown>): Log.Log | undefined => {
+  const log = Context.getOrUndefined(fiber.context, Log.Current)
+  if (log === undefined || ownerOf(fiber) === undefined) return log
+  warnOnce(
+    "inside a call or an atomic scope, AiTools.conversation cannot use the log, so only this process remembers its writes: run the loop outside, or put Session.resumable around both"
+  )
+  return undefined
+}
+
+export class Answer {
+  readonly order: CallOrder = new CallOrder()
+  readonly holds: Holds | undefined
+  private readonly name: string
+  /** By the program or the log that remembers the writes. `undefined` stands for this process. */
+  private readonly guards = new Map<object | undefined, Guard>()
+
+  constructor(name: string, holds: Holds | undefined) {
+    this.name = name
+    this.holds = holds
+  }
+
+  /** Returns `undefined` inside a model's call, whose guard the inner calls inherit. */
+  findGuard(fiber: Fiber.Fiber<unknown, unknown>): Guard | undefined {
+    if (guardAround(fiber) !== undefined) return undefined
+    const program = programAround(fiber)
+    const log = program === undefined ? findLog(fiber) : undefined
+    const known = this.guards.get(program ?? log)
+    if (known !== undefined) return known
+    const settings = { holds: this.holds ?? true, notices: "none" } as const
+    const guard =
+      program === undefined
+        ? makeNamedGuard(this.name, settings, log && { log, run: Session.run })
+        : new Guard(settings, memoriesOfPrograms.get(program))
+    if (program !== undefined) memoriesOfPrograms.set(program, guard.memory)
+    this.guards.set(program ?? log, guard)
+    guard.hear()
+    return guard
+  }
+}

@@ -300,9 +300,12 @@ export const mayHaveActed = (contract: Contract, error: unknown): boolean => {
 
 /**
  * Whether the data of an error, or of its causes, shows that a service has refused a request: HTTP 4xx other than 408,
- * 409 and 499, also in AWS's `$metadata`; the SQLSTATE classes 22, 23, 42 and P0; a constraint of SQLite; or an SMTP
- * rejection. It also accepts ECONNREFUSED, ENOTFOUND and EAI_AGAIN, but only in the unwrapped error of `fetch`: a client
+ * 409 and 499, also in AWS's `$metadata`; the SQLSTATE classes 22, 23, 42 and P0; a constraint of SQLite; Prisma's P2002,
+ * P2003 and P2025; or an SMTP rejection. It also accepts ECONNREFUSED, ENOTFOUND and EAI_AGAIN, but only in the unwrapped error of `fetch`: a client
  * that retries reports them after its service has acted and crashed.
+ *
+ * A status is no refusal if the error shows a redirect or a retry, because the earlier request may have acted. Neither is
+ * Stripe's 429, whose client retries without showing it.
  *
  * Use it as the `isAnswer` of a tool that makes one request. It says nothing about the earlier requests of a handler.
  *

@@ -93,7 +93,6 @@ for (const [entry, name, value] of [
   ["Tool.make", "authorize", deny],
   ["a contract", "approval", "always"],
   ["Plan.call", "approval", "always"],
-  ["Session.make", "authorize", deny],
   ["Session.run", "budget", {}]
 ] as const)
   it.effect(`${entry} says where ${name} belongs`, () =>
@@ -110,4 +109,29 @@ it.effect("a reviewer beside an approval is meant as its approver", () =>
   Effect.map(runTwice("Tool.make", { approval: "always", reviewer: "legal" }), ({ error }) =>
     assert.include(error, "write approver")
   )
+)
+
+it.effect("one object of options serves a session and its fan-outs, and a fan-out without its rule is refused", () =>
+  Effect.gen(function* () {
+    const options = { budget: { calls: 10 }, authorize: () => "deny" as const }
+    const Pay = Tool.make("pay", { contract: Contract.irreversible, handler: () => Effect.die("ran") })
+    const plan = Plan.settled(Plan.call(Pay))
+    const session = yield* Session.make(options)
+    yield* session.fanout(plan, options)
+    assert.strictEqual(session.reports()[0]!.calls[0]!.outcome._tag, "Denied")
+    assert.include((yield* Effect.flip(session.fanout(plan))).message, "authorize is an option of")
+  })
+)
+
+it.effect("a tool's own field is refused only where no rule covers its call", () =>
+  Effect.gen(function* () {
+    const row = { contract: Contract.irreversible, requiresConfirmation: true, handler: () => Effect.succeed("wiped") }
+    const Wipe = Tool.make("wipe", row)
+    const Steps = Tool.composite("steps", { tools: [Wipe], handler: () => Fanout.call(Wipe) })
+    for (const tool of [Wipe, Steps as never]) {
+      assert.strictEqual(yield* Fanout.call(tool, {}, { authorize: () => "allow" }), "wiped")
+      assert.include((yield* Effect.flip(Fanout.call(tool))).message, "would guard nothing")
+    }
+    assert.throws(() => Tool.make("wipe", { ...row, ...{ aproval: "always" } }), /write approval/)
+  })
 )

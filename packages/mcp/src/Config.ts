@@ -14,7 +14,7 @@
  * | `type` | optional: `stdio`, `http`, or `sse` for the older HTTP transport |
  * | `envFile` | a file with further environment variables, one `NAME=value` per line |
  * | `includeTools`, `excludeTools` | offer only these tools · all but these |
- * | `timeout` | milliseconds that lengthen the default timeout of this server's calls, such as `600000` for a build. A shorter value changes nothing |
+ * | `timeout` | lengthens the default timeout of this server's calls, such as `"10 minutes"` for a build. A number up to 3,600 means seconds, and a larger one milliseconds. A shorter value changes nothing |
  * | `disabled` | `true`: do not use this server |
  * | `toolscope` | `tools`, `trust`, `unresponsive`, `ended` and `maxMessageBytes`: see `McpTools` · `startTimeout`: how long the server may take to start, such as `"2 minutes"` |
  *
@@ -37,8 +37,7 @@
  * - If a server requires OAuth and has no `Authorization` header, the command opens a browser and waits five minutes,
  *   as it does for `mcp-remote`. Tokens are refreshed, and kept in private files in `~/.config/toolscope/mcp-login`.
  *   `run` and `tools` use them only on a terminal.
- * - Toolscope resumes a broken stream and respects `Retry-After`, but never sends a call again. After five minutes of
- *   silence, the answer is lost.
+ * - Toolscope resumes a broken stream and respects `Retry-After`, but never sends a call again.
  *
  * @since 0.1.0
  */
@@ -103,7 +102,7 @@ const respelled = (own: unknown): unknown => {
  * A configuration from JSON.
  *
  * Unknown keys are refused, because an ignored filter could offer a forbidden tool; a few harmless ones of other
- * clients, such as `description` and `timeout`, are ignored. Filters that Toolscope cannot apply are
+ * clients, such as `description`, are ignored. Filters that Toolscope cannot apply are
  * refused too: an excluded pattern such as `delete_*`, or a filter for the whole file.
  *
  * `serverUrl` and `httpUrl` mean the same as `url`, and the types `streamable-http` and `streamableHttp` the same as

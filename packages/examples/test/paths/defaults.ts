@@ -107,6 +107,15 @@ export const defaults: ReadonlyArray<Rule> = [
     }
   },
   {
+    name: "a timeout in any spelling works",
+    cells: everywhere,
+    check: async (path, { did, write }) => {
+      await using chat = await path.open({ tools: [write("pay", { timeout: "30s" as never })] })
+      await chat.turn(call("pay"))
+      assert.deepStrictEqual(did, ["pay"])
+    }
+  },
+  {
     name: "a replay shows no more of a library's error than the first run did",
     cells: { ...everywhere, aiSdk: noReplay, turns: noReplay, gateway: noReplay },
     check: async (path, { write }) => {

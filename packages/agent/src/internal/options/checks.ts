@@ -102,6 +102,14 @@ export const refusal = (option: string, why: string): PlanError.PlanError =>
 const namesUnder = (prefix: string): ReadonlyArray<string> =>
   Object.keys(all).flatMap((name) => (name.startsWith(prefix) ? [name.slice(prefix.length)] : []))
 
+/** One object may serve as `session` and as `fanout`, but only the latter applies these safeguards. */
+const onlyInSession = ({ fanout, session }: Partial<Given>): object =>
+  Object.fromEntries(
+    ["authorize", "approval", "approvalExpires", "approveFirst"]
+      .filter((name) => Object(fanout)[name] === undefined)
+      .map((name) => [name, Object(session)[name]])
+  )
+
 /** Also warns of the other unknown options. A session checks its own. */
 const findLostSafeguards = (options: object, further: ReadonlyArray<string> = []) => {
   const inGroup = (group: string, names: ReadonlyArray<string>) =>
@@ -109,7 +117,8 @@ const findLostSafeguards = (options: object, further: ReadonlyArray<string> = []
   return [
     findLostSafeguard("the agent", options, [...namesUnder(""), ...further]),
     ...groups.map((group) => inGroup(group, namesUnder(`${group}.`))),
-    inGroup("fanout", fanoutOptionNames)
+    inGroup("fanout", fanoutOptionNames),
+    findLostSafeguard("the agent", onlyInSession(options), [], "session.")
   ].filter(Predicate.isNotUndefined)
 }
 

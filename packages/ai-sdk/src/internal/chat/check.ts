@@ -9,6 +9,7 @@ import {
 } from "@toolscope/adapter/internal/shared/portable"
 import { ofTools } from "@toolscope/agent/internal/shared/chats"
 import { isTool } from "@toolscope/core/Tool"
+import { respellOption } from "@toolscope/promise/internal/shared/mistakes"
 import * as Duration from "effect/Duration"
 import { isFunction, isObject, isString } from "effect/Predicate"
 import * as Struct from "effect/Struct"
@@ -225,7 +226,9 @@ export const check = (given: ChatsOptions): ChatsOptions => {
     tools: Object.keys(options.tools ?? {}),
     together: () => wrongTogether(options)
   })
-  return normalized(options)
+  const durations = Struct.pick(options, ["drain", "setupTimeout"])
+  const respelled = Object.entries(durations).map(([name, value]) => [name, respellOption(value)] as const)
+  return normalized({ ...options, ...Object.fromEntries(respelled) })
 }
 
 export const checkWork = (given: unknown): void => {

@@ -2,6 +2,7 @@
  * Reads a duration as people write it. Effect reads only its own spelling ("300 millis"), and the usual libraries
  * either refuse sums ("1h 30m") or skip the words that they do not know.
  */
+import * as Duration from "effect/Duration"
 
 const second = 1_000
 const minute = 60 * second
@@ -46,4 +47,10 @@ export const parseDuration = (given: string): number | undefined => {
   }
   // 1.1 * 3,600,000 is not a whole number in floating point
   return read > 0 && read === text.length ? Number(total.toPrecision(15)) : undefined
+}
+
+/** Turns an option such as `"30s"` into milliseconds. Leaves Effect's spellings, which logs store, and anything unreadable. */
+export const respellOption = <A>(given: A): A | number => {
+  if (typeof given !== "string" || Duration.fromInput(given as Duration.Input)._tag === "Some") return given
+  return parseDuration(given) ?? given
 }

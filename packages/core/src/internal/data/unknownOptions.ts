@@ -2,6 +2,7 @@
  * Finds the options that a function does not have. `node` runs TypeScript without checking it.
  *
  * - **A lost safeguard is refused.** That is an approval, a rule or a budget, misspelt or in the wrong place.
+ * - **Unless the application enforces it.** That shows only when a plan runs: see `engine/ownFields.ts`.
  * - **Anything else gets a warning**, because programs that pass it work.
  */
 import { warnOnce } from "./mistakes.ts"
@@ -51,8 +52,10 @@ const isTypo = (given: string, name: string): boolean => {
   return isSwap || a.slice(1) === b || a === b.slice(1) || a.slice(1) === b.slice(1)
 }
 
+const keepLetters = (key: string): string => key.toLowerCase().replace(/[^a-z]/g, "")
+
 const findSafeguard = (key: string): Safeguard | undefined => {
-  const letters = key.toLowerCase().replace(/[^a-z]/g, "")
+  const letters = keepLetters(key)
   if (letters === "approved") return undefined
   return safeguards.find(({ aliases, name }) => aliases.test(letters) || isTypo(letters, name.toLowerCase()))
 }
@@ -84,16 +87,19 @@ const wouldGuard = ({ name }: Safeguard, value: unknown, options: object): boole
 export interface LostSafeguard {
   readonly key: string
   readonly message: string
+  /** Whether it may be the application's own field, which its rule reads. A typo is none. */
+  readonly mayBeOwn: boolean
 }
 
-/** Returns the first lost safeguard, and warns of the other unknown options. `prefix` names a group, as in `model.`. */
-export const findLostSafeguard = (
+/** Returns the lost safeguards, and warns of the other unknown options. `prefix` names a group, as in `model.`. */
+export const listLostSafeguards = (
   where: string,
   options: object | undefined,
   known: ReadonlyArray<string>,
   prefix = ""
-): LostSafeguard | undefined => {
-  if (typeof options !== "object") return undefined
+): ReadonlyArray<LostSafeguard> => {
+  const lost: Array<LostSafeguard> = []
+  if (typeof options !== "object") return lost
   for (const key in options) {
     if (known.includes(key) || !Object.hasOwn(options, key)) continue
     const value: unknown = Reflect.get(options, key)
@@ -108,10 +114,14 @@ export const findLostSafeguard = (
       continue
     }
     const advice = belongsHere ? `write ${meant.name}` : `${meant.name} is an option of ${meant.places}`
-    return { key: prefix + key, message: `${unknown}, so it would guard nothing: ${advice}` }
+    const mayBeOwn = ["approval", "authorize", "budget"].includes(meant.name) && !isTypo(keepLetters(key), meant.name)
+    lost.push({ key: prefix + key, message: `${unknown}, so it would guard nothing: ${advice}`, mayBeOwn })
   }
-  return undefined
+  return lost
 }
+
+export const findLostSafeguard = (...given: Parameters<typeof listLostSafeguards>): LostSafeguard | undefined =>
+  listLostSafeguards(...given)[0]
 
 /** Throws a `TypeError` for a lost safeguard. */
 export const checkOptionNames = (...given: Parameters<typeof findLostSafeguard>): void => {

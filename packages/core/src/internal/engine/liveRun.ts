@@ -28,6 +28,7 @@ import { Account } from "../admission/account.ts"
 import { Admission, Member, type Pace } from "../admission/admission.ts"
 import type { Pool } from "../admission/pool.ts"
 import type { SnapshotError } from "../legacy/errors.ts"
+import type { LostSafeguard } from "../data/unknownOptions.ts"
 import { encodePart } from "../log/encode.ts"
 import { toMillis } from "../plan/faults.ts"
 import type { Limits, RunOptions } from "../plan/limits.ts"
@@ -73,6 +74,8 @@ export interface SessionContext {
 
 /** The place that a session or a stored program gives a run. */
 export interface Placement extends SessionContext {
+  /** The options of fan-outs that the session was given. They guard nothing unless this run has them too. */
+  readonly sharedSafeguards?: ReadonlyArray<LostSafeguard>
   readonly epoch: number
   readonly runId: string
   readonly place: string
@@ -184,6 +187,7 @@ export class RunContext {
   /** Milliseconds. */
   readonly approvalExpires: number
   readonly approveFirst: boolean
+  readonly statesTimeout: boolean
   /** The rules of `authorize`. */
   readonly rules: ReadonlyArray<Rule>
   readonly principal: Principal | undefined
@@ -249,6 +253,7 @@ export class RunContext {
         ? services
         : services.pipe(Context.add(Clock, engine.clock), Context.add(IsInRun, true))
     this.limits = limits
+    this.statesTimeout = options.timeout !== undefined
     this.approval = options.approval ?? parent?.approval
     this.approvalExpires = toMillis(options.approvalExpires ?? parent?.approvalExpires ?? Infinity)!
     this.approveFirst = options.approveFirst ?? parent?.approveFirst ?? false

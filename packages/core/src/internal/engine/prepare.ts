@@ -25,6 +25,7 @@ import { linesOf } from "../run/lines.ts"
 import { Run } from "../run/runState.ts"
 import { Telemetry } from "../telemetry/spans.ts"
 import { toolsInside } from "../tool/composite.ts"
+import { roleOf } from "../tool/roles.ts"
 import { isRuled } from "./questions/authorize.ts"
 import { assign, atomicOf, checkUndoable } from "./undo/atomic.ts"
 import { checkFinal, listEarlier } from "./undo/final.ts"
@@ -34,6 +35,7 @@ import { placeAfterStop, placeOf, placeOfChild, programOf } from "./identity.ts"
 import { reachOf } from "./lateWork.ts"
 import { withListedLimits } from "./listedLimits.ts"
 import { type Caller, callerOf, type Engine, LiveRun, type Request, RunContext } from "./liveRun.ts"
+import { checkOwnFields } from "./ownFields.ts"
 import { renewedKeys } from "./renewedKeys.ts"
 import { enter } from "./runAttempt.ts"
 import { transactionFault } from "./transactions.ts"
@@ -128,7 +130,12 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   if (inTransaction !== undefined)
     return Exit.fail(new PlanError({ faults: [{ pointer: "/plan", _tag: "Misplaced", message: inTransaction }] }))
   // a stored run replays, even if its release has ignored a misspelt safeguard
-  if (stored === undefined) faults.optionNames("a fan-out", options, runOptionNames)
+  if (stored === undefined) {
+    faults.optionNames("a fan-out", options, runOptionNames)
+    for (const { key, message } of placement?.sharedSafeguards ?? [])
+      if (Reflect.get(options, key) === undefined && program.typical.some(({ tool }) => roleOf(tool) === undefined))
+        faults.add(`/${key}`, "BadSetting", message)
+  }
   if (faults.all.length > 0) return Exit.fail(new PlanError({ faults: faults.all }))
   // a stored run keeps its budget, as the reports from its log do
   const kept = stored && { ...limits, budget: stored.opening.budget && new Map(stored.opening.budget) }
@@ -138,6 +145,8 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   const { resumption } = context
   recallWrites(context, program, request)
   const opening = stored?.opening ?? openingOf(place, program, context, request)
+  if (stored === undefined) checkOwnFields(program, opening, context, faults)
+  if (faults.all.length > 0) return Exit.fail(new PlanError({ faults: faults.all }))
   const run = new Run(program, resumption?.opening(opening, program) ?? opening)
   const isNew = stored === undefined && resumption === undefined
   const tracer = tracerOf(fiber)

@@ -3,6 +3,7 @@ import type * as Duration from "effect/Duration"
 import { hasProperty } from "effect/Predicate"
 import type { Budget } from "../../Budget.ts"
 import type { Approval } from "../../Tool.ts"
+import { respellOption } from "../data/duration.ts"
 import type { Rule } from "../tool/rules.ts"
 import { limitsOfBudget } from "./budgets.ts"
 import { type Faults, mustBe } from "./faults.ts"
@@ -97,7 +98,7 @@ export interface RunOptions<R = never> extends Settings {
 }
 
 /** Times in milliseconds. */
-const defaults = { drain: 2_000, undo: 5_000, timeout: 30_000, concurrency: 8 }
+export const defaults = { drain: 2_000, undo: 5_000, timeout: 30_000, concurrency: 8 }
 
 /** Returns the limits of a run. */
 export const limitsOf = (options: RunOptions, faults: Faults): Limits => {
@@ -114,7 +115,8 @@ export const limitsOf = (options: RunOptions, faults: Faults): Limits => {
     faults.add("/final", "BadSetting", mustBe("final", "true or false", options.final))
   if (options.signal !== undefined && !hasProperty(options.signal, "aborted"))
     faults.add("/signal", "BadSetting", mustBe("signal", "an AbortSignal", options.signal))
-  const millis = (name: "drain" | "undo" | "timeout") => faults.millis(`/${name}`, options[name] ?? defaults[name], 0)
+  const millis = (name: "drain" | "undo" | "timeout") =>
+    faults.millis(`/${name}`, respellOption(options[name]) ?? defaults[name], 0)
   const finite = (name: "drain" | "undo"): number => {
     const value = millis(name)
     if (value === Infinity)

@@ -451,7 +451,11 @@ export class PlannerSession {
     { account }: Pick<SessionContext, "account"> = this.shared
   ): Effect.Effect<LiveRun, PlanError> {
     const { engine } = this
-    const placement = { ...this.placement(this.epoch + 1, request), account }
+    const placement = {
+      ...this.placement(this.epoch + 1, request),
+      account,
+      sharedSafeguards: this.settings.sharedSafeguards
+    }
     return Effect.withFiber((fiber) => {
       const program = programOf(fiber)
       const ofStoredTurn = program instanceof Program && !program.isReplayable ? program.engine : undefined

@@ -2,8 +2,10 @@
  * Checks the settings of a session, and fills in their defaults.
  */
 import type * as Tool from "../../Tool.ts"
+import { listLostSafeguards, type LostSafeguard } from "../data/unknownOptions.ts"
 import { limitsOfBudget } from "../plan/budgets.ts"
 import { Faults, mustBe } from "../plan/faults.ts"
+import { fanoutOptionNames } from "../plan/optionNames.ts"
 import { type Names, type Permits, permitsOf } from "../plan/permits.ts"
 import { toolsInside } from "../tool/composite.ts"
 import type { Options } from "./types.ts"
@@ -13,6 +15,7 @@ export interface Checked extends Permits {
   readonly loop: number
   readonly retryRatio: number | undefined
   readonly keep: number
+  readonly sharedSafeguards: ReadonlyArray<LostSafeguard>
   /** The limits for the journal, without those that do not apply. */
   readonly limits: { readonly [name: string]: unknown }
 }
@@ -22,7 +25,10 @@ const optionNames = ["id", "budget", "limits", "tools", "loop", "retryRatio", "k
 /** `isLimited` says that a handler opens the session, and that its parent session has permits. */
 export const settingsOf = (options: Options, isLimited: boolean, faults: Faults): Checked => {
   const { keep = 100, limits = {}, loop = 3, retryRatio, tools } = options
-  faults.optionNames("a session", options, optionNames)
+  // one object of options may serve a session and its fan-outs
+  const sharedSafeguards = listLostSafeguards("a session", options, optionNames)
+  for (const { key, message } of sharedSafeguards)
+    if (!fanoutOptionNames.includes(key)) faults.add(`/${key}`, "BadSetting", message)
   const permits = permitsOf(limits, faults, tools && namesOf(tools))
   if (isLimited && permits.permits !== undefined) {
     const message = "a session inside a handler uses the permits of its parent session: remove limits"
@@ -35,7 +41,7 @@ export const settingsOf = (options: Options, isLimited: boolean, faults: Faults)
   const budget = options.budget === undefined ? undefined : limitsOfBudget(options.budget, faults)
   const { concurrency, resources, tools: byTool } = limits
   const named = { concurrency, tools: finite(byTool), resources: finite(resources), loop, retryRatio }
-  return { ...permits, budget, loop, retryRatio, keep, limits: finite(named) ?? {} }
+  return { ...permits, budget, loop, retryRatio, keep, sharedSafeguards, limits: finite(named) ?? {} }
 }
 
 const namesOf = (listed: ReadonlyArray<Tool.Any>): Names => {

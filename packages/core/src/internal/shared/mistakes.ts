@@ -11,6 +11,7 @@ import { limitsOf, type RunOptions } from "../plan/limits.ts"
 
 export { describeError } from "../data/json.ts"
 export { warnOfThrow, warnOnce, WarnsByDefault } from "../data/mistakes.ts"
+export { respellOption } from "../data/duration.ts"
 export { checkOptionNames, findLostSafeguard } from "../data/unknownOptions.ts"
 export { fanoutOptionNames } from "../plan/optionNames.ts"
 export { wrongAmounts } from "../plan/budgets.ts"

@@ -5,8 +5,9 @@ import * as Option from "effect/Option"
 import { pipeArguments } from "effect/Pipeable"
 import * as Schema from "effect/Schema"
 import type { Acting, Contract } from "../../Contract.ts"
+import { respellOption } from "../data/duration.ts"
 import { show } from "../data/json.ts"
-import { checkOptionNames } from "../data/unknownOptions.ts"
+import { checkOptionNames, listLostSafeguards, type LostSafeguard } from "../data/unknownOptions.ts"
 import { wrongIdentity } from "./identity.ts"
 import { parametersOf } from "./parametersSchema.ts"
 import { withUndo } from "./undoOptions.ts"
@@ -87,9 +88,18 @@ const contractOf = (name: string, options: Options): Contract => {
   return withUndo(name, options)
 }
 
+const ownFieldKey = Symbol.for("@toolscope/core/Tool/ownField")
+
+/** An unknown option of a tool that looks like a safeguard, such as `requiresConfirmation`. */
+export const findOwnField = (tool: object): LostSafeguard | undefined =>
+  (tool as { readonly [ownFieldKey]?: LostSafeguard })[ownFieldKey]
+
 export const build = (name: string, options: Options, core: Core): object => {
   const where = `tool ${JSON.stringify(name)}`
-  checkOptionNames(where, options, optionNames)
+  const lost = listLostSafeguards(where, options, optionNames)
+  const mistake = lost.find(({ mayBeOwn }) => !mayBeOwn)
+  if (mistake !== undefined) throw new TypeError(mistake.message)
+  const ownField = lost[0] ?? findOwnField(options)
   checkOptionNames(where, options.contract, contractNames, "contract.")
   return Object.assign(Object.create(Proto), {
     name,
@@ -98,15 +108,16 @@ export const build = (name: string, options: Options, core: Core): object => {
     parameters: options.parameters ?? Nothing,
     success: options.success ?? Schema.Unknown,
     failure: options.failure ?? Schema.Never,
-    timeout: options.timeout,
-    totalTimeout: options.totalTimeout,
+    timeout: respellOption(options.timeout),
+    totalTimeout: respellOption(options.totalTimeout),
     retry: options.retry,
     cost: options.cost,
     approval: options.approval,
-    approvalExpires: options.approvalExpires,
+    approvalExpires: respellOption(options.approvalExpires),
     approver: options.approver,
     toModelOutput: options.toModelOutput,
     wholeInPrograms: options.wholeInPrograms,
+    ...(ownField && { [ownFieldKey]: ownField }),
     ...core
   })
 }

@@ -341,3 +341,12 @@ it("disturbs the handler, the commit, the undo and the probe of a tool of promis
   for (const sender of ["book", "commit of book", "undo of book", "probe of book"])
     expect(tried.flat()).toContain(`503 after HTTP request of ${sender} #1`)
 })
+
+it("an outage outlasts a client's own retries, and reaches the code behind them", async () => {
+  const withFallback = ({ url }: Account) => {
+    const send = (path: string) => Effect.tryPromise(() => post(`${url}/${path}`))
+    return pay(Effect.catch(Effect.retry(send("pay"), { times: 4 }), () => Effect.sync(() => fallbacks++)))
+  }
+  let fallbacks = 0
+  await expect(sweep(withFallback, () => fallbacks === 0)).rejects.toThrow("outage from HTTP request of pay #1")
+})

@@ -2,6 +2,7 @@
  * Reads the entry of one server as the common MCP clients write it. A key that we do not know is refused by name: it may be a filter, or a secret that
  * the server needs.
  */
+import { PlanDocument } from "@toolscope/core"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { escapeToken } from "effect/JsonPointer"
@@ -141,11 +142,12 @@ const ownKeys = (entry: Record<string, unknown>): Record<string, unknown> => {
   const valueOf = (names: ReadonlyArray<string>) =>
     names.map((name) => entry[name]).find((value) => value !== undefined)
   const [included, excluded] = [valueOf(include), valueOf(exclude)]
+  const timeout = toNumber(entry["timeout"])
   const isAll = Array.isArray(included) && included.includes("*")
   const read = new Set(["type", ...urls, ...include, ...exclude, ...approvalKeys])
   return {
     ...Object.fromEntries(Object.entries(rest).filter(([key]) => !harmless.has(key) && !read.has(key))),
-    ...(readTimeout(entry) === undefined ? {} : { timeout: entry["timeout"] }),
+    ...(timeout === undefined ? {} : { timeout }),
     ...(enabled === false ? { disabled: true } : {}),
     ...(included === undefined || isAll ? {} : { includeTools: included }),
     ...(excluded === undefined ? {} : { excludeTools: excluded })
@@ -167,9 +169,23 @@ export const needsApproval = (name: string, server: Filter, tool: string, writes
   return approval === "writes" ? writes : approval !== "never"
 }
 
-/** Other clients may give this key another form, so we ignore a value that is no number of milliseconds. */
-export const readTimeout = ({ timeout }: { readonly timeout?: unknown }): number | undefined =>
-  typeof timeout === "number" && timeout > 0 ? timeout : undefined
+/** Cline counts a `timeout` in seconds, up to an hour. Other clients count milliseconds. */
+const maxSeconds = 3_600
+
+/** Writes a `timeout` as the number that means the same. Other clients may give this key any form, so we ignore the rest. */
+const toNumber = (timeout: unknown): number | undefined => {
+  if (typeof timeout === "number") return timeout > 0 ? timeout : undefined
+  if (typeof timeout !== "string") return undefined
+  const millis = PlanDocument.millisOf(timeout)
+  if (millis === undefined) return toNumber(Number(timeout))
+  return toNumber(millis <= maxSeconds ? millis / 1_000 : millis)
+}
+
+/** In milliseconds. */
+export const readTimeout = ({ timeout }: { readonly timeout?: unknown }): number | undefined => {
+  const number = toNumber(timeout)
+  return number !== undefined && number <= maxSeconds ? number * 1_000 : number
+}
 
 /** Says what was expected, but not what was found, which may be secret. */
 export const pointersOf = (at: string, error: Schema.SchemaError): ReadonlyArray<ConfigFault> =>

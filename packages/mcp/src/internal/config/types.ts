@@ -100,7 +100,8 @@ export interface Stdio extends Filter {
   /** Default: the folder of this process. */
   readonly cwd?: string
   /**
-   * Lengthens the default timeout of this server's calls to so many milliseconds. It never shortens it.
+   * Lengthens the default timeout of this server's calls, and never shortens it. A number up to 3,600 means seconds, and a
+   * larger one milliseconds.
    *
    * @since 0.5.0
    */
@@ -113,8 +114,7 @@ export interface Stdio extends Filter {
  * A server that we reach over HTTP.
  *
  * - Without a `type`, Toolscope tries streamable HTTP, and then SSE if the server answers 400, 404 or 405.
- * - Toolscope resumes a broken stream after 250 ms, 500 ms, 1 s and 2 s, but never sends its call again. Node's `fetch`
- *   gives up after five minutes of silence, and the answer is then lost.
+ * - Toolscope resumes a broken stream after 250 ms, 500 ms, 1 s and 2 s, but never sends its call again.
  * - After `Retry-After`, calls to that server wait up to 10 seconds. A longer pause fails them with `McpServerGone`;
  *   `CallError.retryAfterMillis(error)` says when to try again.
  *
@@ -127,7 +127,8 @@ export interface Http extends Filter {
   /** Sent with every request: `{ "Authorization": "Bearer …" }`. */
   readonly headers?: { readonly [name: string]: string }
   /**
-   * Lengthens the default timeout of this server's calls to so many milliseconds. It never shortens it.
+   * Lengthens the default timeout of this server's calls, and never shortens it. A number up to 3,600 means seconds, and a
+   * larger one milliseconds.
    *
    * @since 0.5.0
    */

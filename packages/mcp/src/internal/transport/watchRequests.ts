@@ -6,6 +6,7 @@ import { SdkErrorCode, SdkHttpError, UnauthorizedError } from "@modelcontextprot
 import { adviceOnBody } from "../unsupported.ts"
 import { Lost, NotSent, Refused, TooLarge } from "./connection.ts"
 import { messagesOf } from "./nulls.ts"
+import { patientFetch } from "./patientFetch.ts"
 
 const maxErrorBytes = 64 * 1024
 
@@ -46,13 +47,13 @@ export class Watch {
   readonly fetch = async (url: string | URL, init: RequestInit = {}): Promise<Response> => {
     const headers = new Headers(init.headers)
     if (init.method === "POST") return this.post(url, init, headers)
-    const response = await fetch(url, init)
+    const response = await patientFetch(url, init)
     if (init.method === "GET") this.noteSession(response.status, headers)
     return this.prepared(response, undefined)
   }
 
   private async post(url: string | URL, init: RequestInit, headers: Headers): Promise<Response> {
-    const response = await fetch(url, init)
+    const response = await patientFetch(url, init)
     const id = idOfRequest(init.body)
     const isDiscover = headers.get("mcp-method") === "server/discover"
     // some older servers accept a request that they do not know, and never answer it

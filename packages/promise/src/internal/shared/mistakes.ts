@@ -1,1 +1,1 @@
-export { warnOfThrow, warnOnce } from "@toolscope/core/internal/shared/mistakes"
+export { respellOption, warnOfThrow, warnOnce } from "@toolscope/core/internal/shared/mistakes"

@@ -54,6 +54,8 @@ export interface Point {
   readonly beginsOutage?: boolean
   /** Only a request has this field: the name of its tool, if it has one. */
   readonly sender?: string | undefined
+  /** The attempt, undo or probe that has sent an HTTP request. */
+  readonly work?: object | undefined
 }
 
 export interface Fault {
@@ -64,7 +66,8 @@ export interface Fault {
   readonly words: string
 }
 
-export const reachesService = ({ how }: Fault): boolean => how === "lost answer of" || how === "503 after"
+export const reachesService = ({ how }: Fault): boolean =>
+  how === "lost answer of" || how === "outage from" || how === "503 after"
 
 export const answersWith503 = ({ how }: Fault): boolean => how === "503 before" || how === "503 after"
 
@@ -76,3 +79,18 @@ export const faultsAt = (point: Point): ReadonlyArray<Fault> =>
     group,
     words: words.replace("%", () => point.words)
   }))
+
+/** An outage ends after so many requests, in case a client never gives up. */
+export const maxClientTries = 12
+
+export const isResent = (first: Point, later: Point): boolean =>
+  first.kind === "http" && first.work === later.work && first.words === later.words
+
+/** Loses the answer of an HTTP request, and of all its repeats within the attempt. Worth a run only if there are any. */
+export const outageAt = (point: Point): Fault => ({
+  id: `outage from ${point.name}`,
+  how: "outage from",
+  point,
+  group: "outages",
+  words: `${point.words} reached the service, but an outage lost its answer`
+})

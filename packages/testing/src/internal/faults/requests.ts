@@ -15,7 +15,7 @@ export const requestPoint = (work: Work | undefined, target?: string): Point => 
   const name = `request ${from.replace(/^of the /, "of ").replaceAll("`", "")}`
   const isProbe = work?.kind === "probe"
   const common = { isRemedy: isProbe || work?.kind === "undo", beginsOutage: isProbe, sender: work?.tool }
-  if (target !== undefined) return { ...common, kind: "http", name: `HTTP ${name}`, words: `${target} ${from}` }
+  if (target !== undefined) return { ...common, work, kind: "http", name: `HTTP ${name}`, words: `${target} ${from}` }
   return { ...common, kind: isProbe ? "lookup" : "request", name, words: `a request ${from}` }
 }
 

@@ -50,6 +50,7 @@ export const search = Effect.fnUntraced(
       context: (yield* Effect.context()) as never
     }
     const runs: Array<ReadonlyArray<Fault>> = []
+    const outages: Array<ReadonlyArray<Fault>> = []
     const failures: Array<string> = []
     const coverage = new Coverage()
     let misses = 0
@@ -72,6 +73,7 @@ export const search = Effect.fnUntraced(
         for (const [words, why] of trial.failed) failures.push(`${words} failed without any fault: ${why}`)
       if (missed !== undefined) misses++
       else if (faults.length > 0) runs.push(trial.struck)
+      if (missed === undefined && trial.withOutage !== undefined) outages.push(trial.withOutage)
       return { tools: trial.tools, next: trial.points.flatMap(faultsAt) }
     })
 
@@ -84,6 +86,7 @@ export const search = Effect.fnUntraced(
     const others = depth === 2 ? pairs.filter((pair) => !remedies.has(pair)) : []
     const sampled = (yield* Random.withSeed(Random.shuffle(others), String(seed))).slice(0, sample)
     for (const pair of [...remedies, ...sampled]) yield* run(idsOf(pair))
+    for (const faults of outages) yield* run(idsOf(faults))
     const pairsLeft = pairs.length - remedies.size - sampled.length
     return sweptOf(runs, tools, coverage.gaps(options, pairsLeft), caveats())
   },

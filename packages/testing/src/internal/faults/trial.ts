@@ -5,7 +5,7 @@ import { type Site, type SiteCall, messageOf } from "@toolscope/core/internal/sh
 import * as Cause from "effect/Cause"
 import { inspect } from "node:util"
 import type { Finding } from "./error.ts"
-import { type Fault, faultsAt, outageLength, type Point } from "./faults.ts"
+import { type Fault, faultsAt, isResent, maxClientTries, outageAt, outageLength, type Point } from "./faults.ts"
 import { Flights } from "./http/flights.ts"
 import type { Work } from "./realTime.ts"
 import { Storage, type Write } from "./storage.ts"
@@ -70,6 +70,13 @@ export class Trial {
     return [...new Set([...this.calls.values()].filter(isTool).map(({ tool }) => tool))]
   }
 
+  /** The same faults with an outage in place of the last, if that was a lost answer which a client has retried. */
+  get withOutage(): ReadonlyArray<Fault> | undefined {
+    const last = this.struck.at(-1)
+    if (last?.how !== "lost answer of" || !this.points.some((later) => isResent(last.point, later))) return undefined
+    return this.struck.with(-1, outageAt(last.point))
+  }
+
   /** Returns 1 the first time that it gets a name, then 2, and so on. */
   count(name: string): number {
     const count = (this.counts.get(name) ?? 0) + 1
@@ -85,7 +92,10 @@ export class Trial {
     const recent = Array.from({ length: outageLength }, (_, back) => `${unnumbered.name} #${count - back}`)
     const outage = this.struck.find(({ point }) => point.beginsOutage === true && recent.includes(point.name))
     if (outage !== undefined) return outage
-    const fault = faultsAt(point).find(({ id }) => this.only.includes(id))
+    const ofClient = this.struck.find((one) => one.how === "outage from" && isResent(one.point, point))
+    if (ofClient !== undefined && this.count(ofClient.id) < maxClientTries) return ofClient
+    const possible = point.kind === "http" ? [...faultsAt(point), outageAt(point)] : faultsAt(point)
+    const fault = possible.find(({ id }) => this.only.includes(id))
     if (fault === undefined) this.points.push(point)
     else {
       this.struck.push(fault)

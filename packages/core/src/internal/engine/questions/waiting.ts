@@ -19,6 +19,7 @@ import type { CallFacts, Due } from "../../run/facts.ts"
 import { type Attempt, Timeouts } from "../attempt.ts"
 import type { Caller, LiveRun } from "../liveRun.ts"
 import { isPause } from "../places.ts"
+import { warnOfDefaultTimeout } from "../defaultTimeout.ts"
 
 /** Adds an open question, which may make the call wait. */
 export const opened = (live: LiveRun, node: number, id: string): void => {
@@ -178,6 +179,7 @@ const watch = (live: LiveRun, attempt: Attempt, timeouts: Timeouts): void => {
     const millis = silence === live.run.opening.timeout ? terms.timeout : silence
     const limit = totalAt < silentAt ? { isTotal: true as const, millis: terms.totalTimeout } : { millis }
     const timeout = { type: "timeout", node, ...defined(limit) } as const
+    if (totalAt >= silentAt) warnOfDefaultTimeout(live, attempt.spec)
     live.push(timeout)
     live.context.headStart?.timedOut(timeout)
   })

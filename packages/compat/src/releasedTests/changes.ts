@@ -1,0 +1,19 @@
+/**
+ * The last release, and those of its tests that fail now on purpose. Empty the list when you record the next release.
+ */
+import type { Change } from "./judge.ts"
+
+export const lastRelease = { version: "0.5.0", commit: "b8292bf92260b53ef0202d1a65cd51e0f750cb47" } as const
+
+export const changes: ReadonlyArray<Change> = [
+  {
+    reason: "corrected",
+    what: "A replay reads the whole body and the headers of a client's error or response",
+    tests: { "examples/test/live/credentials.test.ts": ["gives only its status and body", "the start of the body"] }
+  },
+  {
+    reason: "corrected",
+    what: "A session accepts the options of its fan-outs, and refuses only a fan-out that lacks them",
+    tests: { "core/test/unknownOptions.test.ts": ["Session.make says where authorize belongs"] }
+  }
+]

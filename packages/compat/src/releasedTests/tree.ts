@@ -1,0 +1,52 @@
+/**
+ * Lays out a folder with the packages of one checkout, and the tests, examples and manual of an earlier commit.
+ */
+import { execFileSync } from "node:child_process"
+import { cpSync, existsSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs"
+import { dirname, join } from "node:path"
+
+const isOfRelease = (file: string): boolean =>
+  /^(?:packages\/[^/]+\/test\/|packages\/examples\/(?:src|demo)\/|docs\/|README\.md$|scripts\/vitest\/|vitest\.)/.test(
+    file
+  )
+
+/** These tests judge the repository, and are no programs of a user. */
+const ofRepository =
+  /^packages\/(?:bench|compat|proof)\/|\/test\/proof\/|examples\/test\/(?:live\/)?(?:links|install\w*)\.test/
+
+const importsInternals = /(?:from |import\()"[^"]*\/internal\//
+
+const git = (root: string, ...args: ReadonlyArray<string>): Buffer =>
+  execFileSync("git", args, { cwd: root, maxBuffer: 1e9 })
+
+const splitNames = (output: Buffer): ReadonlyArray<string> => output.toString().split("\0").filter(Boolean)
+
+/** Our own packages are relative links, so their copies lead into the new folder. */
+const linkModules = (from: string, to: string): void => {
+  mkdirSync(to, { recursive: true })
+  for (const name of readdirSync(from)) {
+    if (["@toolscope", "toolscope", ".bin"].includes(name))
+      cpSync(join(from, name), join(to, name), { recursive: true, verbatimSymlinks: true })
+    else if (!/^\.(?:cache|vite)/.test(name)) symlinkSync(join(from, name), join(to, name))
+  }
+}
+
+/** `checkout` must be installed and built. Returns the test files that were left out. */
+export const layOut = (folder: string, checkout: string, commit: string): ReadonlyArray<string> => {
+  const own = splitNames(git(checkout, "ls-files", "-z", "--cached", "--others", "--exclude-standard"))
+  for (const file of [...own, ...globSync("packages/*/dist", { cwd: checkout })]) {
+    if (isOfRelease(file) || !existsSync(join(checkout, file))) continue
+    mkdirSync(dirname(join(folder, file)), { recursive: true })
+    cpSync(join(checkout, file), join(folder, file), { recursive: true })
+  }
+  for (const modules of globSync(["node_modules", "packages/{*,eval/peers}/node_modules"], { cwd: checkout }))
+    linkModules(join(checkout, modules), join(folder, modules))
+
+  const released = splitNames(git(checkout, "ls-tree", "-rz", "--name-only", commit)).filter(isOfRelease)
+  execFileSync("tar", ["-x"], { cwd: folder, input: git(checkout, "archive", commit, "--", ...released) })
+  const leftOut = released
+    .filter((file) => file.endsWith(".test.ts"))
+    .filter((file) => ofRepository.test(file) || importsInternals.test(readFileSync(join(folder, file), "utf8")))
+  for (const file of leftOut) rmSync(join(folder, file))
+  return leftOut
+}

@@ -24,6 +24,7 @@ import { defined, show } from "./internal/data/json.ts"
 import { findLostSafeguard } from "./internal/data/unknownOptions.ts"
 import { type CallNode, type Group, type Node, outline, type Place } from "./internal/plan/node.ts"
 import { callOptionNames } from "./internal/plan/optionNames.ts"
+import { warnOfPolicyOptions } from "./internal/plan/policyOptions.ts"
 import type { Outcome } from "./Outcome.ts"
 import * as Tool from "./Tool.ts"
 
@@ -338,10 +339,12 @@ export const effect = <A, E, R>(
  *
  * @since 0.1.0
  */
-export const all = <const C extends Children<Any | AnyAdvisory>>(
+export const all: <const C extends Children<Any | AnyAdvisory>>(
   children: C
-): Plan<Values<C>, Error<Members<C>>, Services<Members<C>>, OutcomesOf<C>> =>
-  fromNode({ policy: "all", ...toChildren(children) })
+) => Plan<Values<C>, Error<Members<C>>, Services<Members<C>>, OutcomesOf<C>> = (children, options?: unknown) => {
+  warnOfPolicyOptions("Plan.all", options)
+  return fromNode({ policy: "all", ...toChildren(children) })
+}
 
 /**
  * Marks a child of {@link all} as optional. Its value is `Some`, or `None` if it failed or was too late.
@@ -417,8 +420,10 @@ export const quorum = <const C extends Children<Any>>(
      */
     readonly surplus?: "keep" | "undo"
   }
-): Plan<SomeValues<C>, Error<Members<C>>, Services<Members<C>>, OutcomesOf<C>> =>
-  fromNode({ policy: "quorum", quorum: n, ...toChildren(children), ...(options as {}) })
+): Plan<SomeValues<C>, Error<Members<C>>, Services<Members<C>>, OutcomesOf<C>> => {
+  warnOfPolicyOptions("Plan.quorum", options, ["agree", "surplus"])
+  return fromNode({ policy: "quorum", quorum: n, ...toChildren(children), ...(options as {}) })
+}
 
 /**
  * Needs one result and takes the first that comes. Toolscope stops the other children and undoes what they changed,
@@ -454,8 +459,10 @@ export const firstSuccess = <const C extends Children<Any>>(
      */
     readonly stagger?: Duration.Input | "infinity"
   }
-): Plan<Value<Members<C>>, Error<Members<C>>, Services<Members<C>>, OutcomesOf<C>> =>
-  fromNode({ policy: "firstSuccess", ...toChildren(children), ...options })
+): Plan<Value<Members<C>>, Error<Members<C>>, Services<Members<C>>, OutcomesOf<C>> => {
+  warnOfPolicyOptions("Plan.firstSuccess", options, ["stagger"])
+  return fromNode({ policy: "firstSuccess", ...toChildren(children), ...options })
+}
 
 /**
  * Gives the outcomes of its calls instead of their values, so that a failure does not fail the plan. `settled` succeeds

@@ -19,6 +19,10 @@ export const listKept = (looseEnd: LooseEnd): NonNullable<Opening["final"]>["cha
   return changes?.length === 0 ? undefined : changes
 }
 
+/** An error pages nobody, unless other changes stay because of it. */
+export const raiseIfKeeping = (looseEnd: LooseEnd): LooseEnd =>
+  looseEnd.kind === "error" && listKept(looseEnd) !== undefined ? { ...looseEnd, kind: "doubt" } : looseEnd
+
 const strand = (history: History, final: StoredRun, at: number): ReadonlyArray<LooseEnd> => {
   const { changes, places } = final.run.opening.final!
   const keys = new Set(changes.map(({ key }) => key))

@@ -32,7 +32,7 @@ import {
   type StoredRun
 } from "./changes.ts"
 import { cutOffIn } from "./cutOff.ts"
-import { findStranded, listKept } from "./finals.ts"
+import { findStranded, listKept, raiseIfKeeping } from "./finals.ts"
 import { withoutUrlSecrets } from "../data/urlSecrets.ts"
 import { isUnexplained } from "../run/effects.ts"
 import { stallItems } from "./stalls.ts"
@@ -278,7 +278,7 @@ const read = (log: Log, session: string, how: "whole" | "excerpt"): Effect.Effec
     const history = new History(ticks)
     const keeper = keeperIn(ticks)
     const toItem = (looseEnd: LooseEnd) => looseItem(session, keeper, records, looseEnd)
-    const loose = [...looseEndsIn(history), ...cutOffIn(session, history, records)].map(toItem)
+    const loose = [...looseEndsIn(history), ...cutOffIn(session, history, records)].map(raiseIfKeeping).map(toItem)
     const items = [
       ...loose,
       ...findStranded(history, loose).map(toItem),

@@ -2,7 +2,7 @@
  * `npm run bench features [-- --calls 100000] [-- --only TEXT] [-- --json]` checks that the time of a fan-out grows linearly, whichever feature
  * it uses. Compares the cost of a call in a large plan with that in a plan of a tenth of the size. Exits with 1 if a ratio is over its limit.
  */
-import { Commit, Contract, Fanout, Log, Plan, Quarantine, Question, Questions, Session, Tool } from "@toolscope/core"
+import { Commit, Contract, Fanout, Log, Plan, Question, Questions, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
 import * as References from "effect/References"
@@ -137,9 +137,7 @@ const features: { readonly [name: string]: (n: number) => Run } = {
 /** Microseconds per call. */
 const costOf = async (feature: (n: number) => Run, n: number, runs: number): Promise<number> => {
   const started = performance.now()
-  // the quarantine of the process would keep the calls that never end, and fill the heap of later features
-  for (let i = 0; i < runs; i++)
-    await Effect.runPromise(Effect.provideService(feature(n), Quarantine.Current, Quarantine.make()))
+  for (let i = 0; i < runs; i++) await Effect.runPromise(feature(n))
   return ((performance.now() - started) * 1_000) / (n * runs)
 }
 

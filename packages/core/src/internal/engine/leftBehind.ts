@@ -5,11 +5,9 @@
  * - **A write is refused** until that work has ended, or a person has closed its entries.
  * - **A cancelled MCP call only delays the writes of its server.** A correct server never answers it, so it never ends.
  */
-import * as Duration from "effect/Duration"
+import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
-import * as Fiber from "effect/Fiber"
 import { CallError, WriteBlocked } from "../../CallError.ts"
-import type * as Contract from "../../Contract.ts"
 import type { LeftBehind } from "../../Format.ts"
 import { readRecords } from "../log/records.ts"
 import type { CallSpec } from "../plan/node.ts"
@@ -18,26 +16,9 @@ import { entryId, looseEndsOf } from "../run/looseEnds.ts"
 import { standsFor } from "../tool/roles.ts"
 import { servedBy } from "../tool/served.ts"
 import type { LiveRun } from "./liveRun.ts"
-import { orderingServer, type Origin, readOrigin } from "./turn.ts"
+import { mayWrite, orderingServer, readOrigin } from "./turn.ts"
 
-/** How long a server may still work on a cancelled call, unless its contract has `landsWithin`. */
-const cancelledWorksFor = "30 seconds"
-
-const mayWrite = (spec: CallSpec): boolean => {
-  const tool = standsFor(spec.tool)
-  return tool.contract.effect !== "none" && servedBy(tool)?.onlyReads !== true
-}
-
-/** The server that was told to cancel this call. Without an interruption it hears nothing, and will answer. */
-const cancellingServer = (member: LeftBehind): string | undefined => {
-  const { contract, tool } = readOrigin(member).call.spec
-  return member.undo === true || (contract as Contract.Acting).interruption === "never"
-    ? undefined
-    : servedBy(tool)?.server
-}
-
-const quietAt = ({ call, stoppedAt }: Origin): number =>
-  stoppedAt + Duration.toMillis((call.spec.contract as Contract.Acting).landsWithin ?? cancelledWorksFor)
+const cancellingServer = (member: LeftBehind): string | undefined => readOrigin(member).cancellingServer
 
 /** The work that may hold this call back. A tool made of tools may start, because its own calls are checked. */
 export const findObstacles = ({ context, engine }: LiveRun, spec: CallSpec): ReadonlyArray<LeftBehind> => {
@@ -48,24 +29,25 @@ export const findObstacles = ({ context, engine }: LiveRun, spec: CallSpec): Rea
   const ofThisTurn = orderingServer(turn, spec) === undefined ? [] : quarantine.list().filter(cancellingServer)
   return [...new Set([...beside, ...ofThisTurn])].filter((member) => {
     const origin = readOrigin(member)
-    if (!member.mayAct || origin.fiber.pollUnsafe() !== undefined || !mayWrite(origin.call.spec)) return false
+    if (!member.mayAct || Deferred.isDoneUnsafe(origin.ended) || !origin.mayWrite) return false
     const server = cancellingServer(member)
     if (server === undefined) return true
-    return server === servedBy(standsFor(spec.tool))?.server && engine.instant().time < quietAt(origin)
+    return server === servedBy(standsFor(spec.tool))?.server && engine.instant().time < origin.quietAt
   })
 }
 
 /** If the log cannot be read, the entries count as open. */
 const isClosedByPerson = Effect.fnUntraced(
-  function* ({ context, engine: { storage } }: LiveRun, { call, run, session }: Origin) {
+  function* ({ context, engine: { storage } }: LiveRun, member: LeftBehind) {
+    const { history, place, session } = readOrigin(member)
     const records = storage && session !== undefined ? yield* readRecords(storage.home.log, session) : undefined
     const isClosed = ({ key }: { readonly key: string }): boolean => {
-      const change = { place: run.opening.place, tool: call.spec.tool.name, key, restarts: call.history.restarts }
+      const change = { place, tool: member.tool, key, restarts: history.restarts }
       const stored = (["doubt", "undo"] as const).map((kind) => records?.closingOf(entryId(session!, change, kind)))
       const closings = [...stored, context.watch?.root.memory.closings.get(nameOf(change))]
       return closings.some((closing) => closing !== undefined && closing.through === undefined)
     }
-    const looseEnds = looseEndsOf(call)
+    const looseEnds = looseEndsOf({ history })
     return looseEnds.length > 0 && looseEnds.every(isClosed)
   },
   Effect.orElseSucceed(() => false)
@@ -77,7 +59,7 @@ export const findBlock = Effect.fnUntraced(function* (
   obstacles: ReadonlyArray<LeftBehind>
 ): Effect.fn.Return<CallError | undefined> {
   for (const member of obstacles) {
-    if (cancellingServer(member) !== undefined || (yield* isClosedByPerson(live, readOrigin(member)))) continue
+    if (cancellingServer(member) !== undefined || (yield* isClosedByPerson(live, member))) continue
     return new CallError({ reason: new WriteBlocked({ call: member.call, tool: member.tool, leftBehind: member.id }) })
   }
   return undefined
@@ -88,8 +70,9 @@ export const awaitServer = Effect.fnUntraced(function* (
   live: LiveRun,
   obstacles: ReadonlyArray<LeftBehind>
 ): Effect.fn.Return<void> {
-  for (const origin of obstacles.filter(cancellingServer).map(readOrigin)) {
-    if (yield* isClosedByPerson(live, origin)) continue
-    yield* Effect.timeoutOption(Fiber.await(origin.fiber), Math.max(0, quietAt(origin) - live.engine.instant().time))
+  for (const member of obstacles.filter(cancellingServer)) {
+    if (yield* isClosedByPerson(live, member)) continue
+    const { ended, quietAt } = readOrigin(member)
+    yield* Effect.timeoutOption(Deferred.await(ended), Math.max(0, quietAt - live.engine.instant().time))
   }
 })

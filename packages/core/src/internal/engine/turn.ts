@@ -1,12 +1,17 @@
 /**
  * The facts that an agent gives the fan-out of its turn. `leftBehind.ts` and `run/lines.ts` act on them.
  */
+import * as Deferred from "effect/Deferred"
+import * as Duration from "effect/Duration"
+import * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
+import type * as Contract from "../../Contract.ts"
 import type { LeftBehind } from "../../Format.ts"
 import type { CallSpec } from "../plan/node.ts"
 import type { CallFacts } from "../run/facts.ts"
 import { statesWrite } from "../run/fate.ts"
 import type { Run } from "../run/runState.ts"
+import { standsFor } from "../tool/roles.ts"
 import { servedBy } from "../tool/served.ts"
 
 export const turnKey: unique symbol = Symbol.for("@toolscope/core/turn")
@@ -29,20 +34,56 @@ export const orderingServer = (turn: Turn | undefined, { id, terms, tool }: Call
   return statesWrite(tool.contract) && turn!.isSingle(id) ? server : undefined
 }
 
-/** The facts about a member of a quarantine that its public form lacks. */
+export const mayWrite = (spec: CallSpec): boolean => {
+  const tool = standsFor(spec.tool)
+  return tool.contract.effect !== "none" && servedBy(tool)?.onlyReads !== true
+}
+
+/**
+ * The facts about a member of a quarantine that decide about later writes. A call may never end, so they must not lead to
+ * its run, its tool or its fiber.
+ */
 export interface Origin {
-  readonly run: Run
-  readonly call: CallFacts
+  readonly place: string
   /** The session in the log, if there is one. */
   readonly session: string | undefined
+  readonly history: CallFacts["history"]
+  readonly mayWrite: boolean
+  /** The server that was told to cancel the call. Without an interruption it hears nothing, and will answer. */
+  readonly cancellingServer: string | undefined
+  /** When that server has had its time, in milliseconds since 1970. */
+  readonly quietAt: number
+  readonly ended: Deferred.Deferred<void>
+}
+
+interface Source extends Pick<Origin, "session"> {
+  readonly run: Run
+  readonly call: CallFacts
   readonly fiber: Fiber.Fiber<unknown, unknown>
   /** Milliseconds since 1970. */
   readonly stoppedAt: number
 }
 
+/** How long a server may still work on a cancelled call, unless its contract has `landsWithin`. */
+const cancelledWorksFor = "30 seconds"
+
 const originKey: unique symbol = Symbol.for("@toolscope/core/LeftBehind/origin")
 
-export const describeMember = (member: LeftBehind, origin: Origin): void =>
-  void Object.defineProperty(member, originKey, { value: origin })
+export const describeMember = (member: LeftBehind, { call, fiber, run, session, stoppedAt }: Source): void => {
+  const { spec } = call
+  const { interruption, landsWithin = cancelledWorksFor } = spec.contract as Contract.Acting
+  const origin: Origin = {
+    place: run.opening.place,
+    session,
+    // the end of the attempt has yet to add its effects
+    history: member.mayAct ? call.writable : call.history,
+    mayWrite: mayWrite(spec),
+    cancellingServer: member.undo === true || interruption === "never" ? undefined : servedBy(spec.tool)?.server,
+    quietAt: stoppedAt + Duration.toMillis(landsWithin),
+    ended: Deferred.makeUnsafe()
+  }
+  fiber.addObserver(() => Deferred.doneUnsafe(origin.ended, Exit.void))
+  Object.defineProperty(member, originKey, { value: origin })
+}
 
 export const readOrigin = (member: LeftBehind): Origin => Reflect.get(member, originKey) as Origin

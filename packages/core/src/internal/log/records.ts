@@ -96,13 +96,14 @@ export const hold = (
     Effect.runFork(Effect.ignoreCause(Effect.suspend(record)))
   const [here, work] = [heldHere.get(log) ?? new Set<{ readonly subject: string }>(), { subject }]
   heldHere.set(log, here.add(work))
+  // a sweep has one process at a time, and a real timer would make its runs differ
+  const isSwept = fiber.getRef(Harness) !== undefined
   let timer: ReturnType<typeof setTimeout> | undefined
   const showLife = (count: number): void => {
     const pause = Math.min((lease / 3) * 2 ** count, 3_600_000)
     const until = clock.currentTimeMillisUnsafe() + pause * 2 + lease / 3
     store(() => write(log, session, ["held", subject, `${of}.${count}`], { of, until }))
-    // a sweep has one process at a time, and a real timer would make its runs differ
-    if (fiber.getRef(Harness) !== undefined) return
+    if (isSwept) return
     // work that was left behind must not keep its process alive, which a sleep of the clock would
     timer = setTimeout(showLife, pause, count + 1)
     ;(Object(timer) as { readonly unref?: () => void }).unref?.()

@@ -14,7 +14,7 @@ export type LooseKind = "doubt" | "undo" | "error"
 
 /** `mustGo`: a scope around the call was discarded, and only a late undo can still reach this effect. */
 export const kindOf = (
-  { history }: CallFacts,
+  { history }: Pick<CallFacts, "history">,
   { isUndoing, ordinal, state }: KnownEffect,
   mustGo = false
 ): LooseKind | undefined => {
@@ -55,7 +55,9 @@ export const entryId = (session: string, { key, place, restarts, tool }: Change,
 export const callId = (session: string, place: string, node: number): string => digest(session, place, node)
 
 /** The loose ends among a call's own effects, as far as the call knows. A caller may undo them later. */
-export const looseEndsOf = (call: CallFacts): ReadonlyArray<{ readonly key: string; readonly kind: LooseKind }> =>
+export const looseEndsOf = (
+  call: Pick<CallFacts, "history">
+): ReadonlyArray<{ readonly key: string; readonly kind: LooseKind }> =>
   call.history.own.flatMap((effect) => {
     const kind = kindOf(call, asSeen(effect))
     return kind === undefined ? [] : [{ key: effect.key, kind }]

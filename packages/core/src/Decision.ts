@@ -31,7 +31,7 @@
  * count. Its undo starts when all its calls have ended.
  *
  * {@link step} applies all events of one instant in a fixed order: first the ends, after which the nodes decide from
- * the bottom up; then the timers, inner ones first; then a stop from the owner.
+ * the bottom up; then the stops of single calls; then the timers, inner ones first; then a stop from the owner.
  *
  * The core never starts a call after its stop, never decides a node twice, and never depends on the order in which the
  * events are listed.
@@ -76,6 +76,7 @@ import {
   settle,
   State,
   stopAll,
+  stopOne,
   stopped,
   stuck,
   succeeded,
@@ -209,6 +210,8 @@ const record = (state: State, commands: Commands, event: Event): void => {
         commands.queued(event.node)
       }
       return
+    case "stopCall":
+      return stopOne(state, commands, event.node)
     case "timeout":
       if (state.phase[event.node] === phaseRunning) endCall(state, commands, event.node, event.node)
       return

@@ -30,6 +30,7 @@ import { callerOf, type LiveRun } from "./internal/engine/liveRun.ts"
 import { prepare } from "./internal/engine/prepare.ts"
 import { questionsInView } from "./internal/engine/questions/questionsInView.ts"
 import type { Closed } from "./internal/engine/runLifecycle.ts"
+import { makeStopCall, type StopsCalls } from "./internal/engine/stopCall.ts"
 import { awaitEarlierRuns } from "./internal/engine/undo/final.ts"
 import type { SnapshotError } from "./internal/legacy/errors.ts"
 import type { Snapshot } from "./internal/legacy/format.ts"
@@ -44,15 +45,16 @@ import { atomic as runAtomic } from "./internal/session/atomic.ts"
 import { unlessShared } from "./internal/session/sharedLookup.ts"
 import * as Unwrap from "./internal/session/unwrap.ts"
 
+export type { StopsCalls } from "./internal/engine/stopCall.ts"
 export type { ResumeOptions } from "./internal/legacy/options.ts"
 export type { RunOptions as Options } from "./internal/plan/limits.ts"
 
 /**
- * A fan-out that runs in the background.
+ * A fan-out that runs in the background. Only a test double may lack `stopCall`.
  *
  * @since 0.1.0
  */
-export interface Handle<out A, out E> extends Questions {
+export interface Handle<out A, out E> extends Questions, Partial<StopsCalls> {
   readonly runId: string
   /** Waits for the end of the fan-out, then returns the value, or fails as {@link run} does. */
   readonly result: Effect.Effect<A, FanoutError<E>>
@@ -133,7 +135,7 @@ export const run = <A, E, R, O, RRule = never>(
 export const start = <A, E, R, O, RRule = never>(
   plan: Plan.Plan<A, E, R, O>,
   options: RunOptions<RRule> = {}
-): Effect.Effect<Handle<A, E>, PlanError, R | Types.NoInfer<RRule> | Scope.Scope> =>
+): Effect.Effect<Handle<A, E> & StopsCalls, PlanError, R | Types.NoInfer<RRule> | Scope.Scope> =>
   inItsTurn(
     options,
     Effect.withFiber((owner) => inBackground(request(plan, options, true), owner, options.signal))
@@ -410,6 +412,7 @@ const inBackground = <E>(
           stop(reason)
           return report
         }),
+      stopCall: makeStopCall(() => live),
       journal: live.context.journal,
       ...questionsInView({
         context: live.context,

@@ -36,3 +36,13 @@ it.live("a call of that log is in doubt once it proceeds", () =>
     assert.deepStrictEqual(acts, [])
   })
 )
+
+it.live("a log of 0.6.0 runs the calls behind its windows, and no others", () =>
+  Effect.gen(function* () {
+    const text = readFileSync(new URL("golden/0.6.0/parked.json", import.meta.url), "utf8")
+    assert.match(text, /"window":[^]*"format": ?3/)
+    const acts: Array<string> = []
+    assert.deepStrictEqual(yield* resume(JSON.parse(text), acts), [1, 2, 3, 1, 2, 3])
+    assert.sameMembers(acts, ["pay 3", "mail 3"])
+  })
+)

@@ -118,6 +118,8 @@ export const Scenario = Schema.Struct({
   /** A document in the plan format. */
   plan: Schema.Json,
   interruption: Schema.optionalKey(Interruption),
+  /** At each of these times, the owner stops one of the calls that have been queued, at any depth. `pick` counts through them. */
+  callStops: Schema.optionalKey(Schema.Array(Schema.Struct({ millis: Schema.Number, pick: Schema.Int }))),
   /** Lets tools ask people. The tools then include `agent`, `acting`, `steadfast`, `steps` and `reversible`, as in a session. */
   questions: Schema.optionalKey(QuestionsData),
   schedule: Schedule
@@ -153,6 +155,12 @@ export type SessionScenario = typeof SessionScenario.Type
  * @since 0.1.0
  */
 export interface Bounds {
+  /**
+   * The owner of a scenario also stops single calls. Default `false`.
+   *
+   * @since 0.6.0
+   */
+  readonly callStops?: boolean
   /** The most policies above a call. Default 3. */
   readonly depth?: number
   /** The most children of a policy. Default 3. */
@@ -247,7 +255,7 @@ export const scenarios = (
     })
   )
   const bounds = { depth: options.depth ?? (asks ? 2 : 3), width: options.width ?? 3 }
-  return A.flatMap(tools, (tools): Arbitrary.Arbitrary<Scenario> =>
+  const drawn = A.flatMap(tools, (tools): Arbitrary.Arbitrary<Scenario> =>
     A.map(
       A.all([
         asks ? askers.plans(toolsOf(tools), settings, bounds) : nodes(toolsOf(tools), bounds),
@@ -265,7 +273,14 @@ export const scenarios = (
       })
     )
   )
+  if (options.callStops !== true) return drawn
+  return A.map(A.all([drawn, callStops]), ([scenario, callStops]) => ({ ...scenario, callStops }))
 }
+
+const callStops: Arbitrary.Arbitrary<NonNullable<Scenario["callStops"]>> = A.array(
+  object({ millis: A.map(index(7), (n) => 5 * n), pick: index(12) }),
+  { minLength: 1, maxLength: 4 }
+)
 
 const questions: Arbitrary.Arbitrary<typeof QuestionsData.Type> = object({
   when: value("wait", "suspend", "suspend"),

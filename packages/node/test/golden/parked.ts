@@ -1,5 +1,5 @@
 /**
- * The program of `0.5.0/parked.json`. Its process died after 1.5 seconds, while the third call of each tool waited.
+ * The program of `0.5.0/parked.json`, and of `0.6.0/parked.json`, which has windows. Its process died after 1.5 seconds, while the third call of each tool waited.
  */
 import { Contract, Fanout, Plan, Tool } from "@toolscope/core"
 import { RateLimit } from "@toolscope/node"

@@ -45,6 +45,27 @@ export const suites: ReadonlyArray<Suite> = [
     size: "small"
   },
   {
+    name: "1 call, everything, and a stop of that call",
+    trees: () => treesOf(1, 2),
+    alphabet: { ...everything, callStops: true },
+    concurrency: [1],
+    size: "small"
+  },
+  {
+    name: "2 calls, undo, questions, and stops of single calls",
+    trees: () => treesOf(2, 0, { surplus }),
+    alphabet: { ...everything, attempts: 1, callStops: true },
+    concurrency: [1, 2],
+    size: "quick"
+  },
+  {
+    name: "3 calls, verdicts, and stops of single calls",
+    trees: () => treesOf(3, 1),
+    alphabet: { ...verdicts, callStops: true },
+    concurrency: [2],
+    size: "quick"
+  },
+  {
     name: "1 call, and what comes too late",
     trees: () => treesOf(1, 2),
     alphabet: { ...actions, late: true },

@@ -35,6 +35,24 @@ describe("simulation", () => {
     })
   )
 
+  it.effect.each([false, true])(
+    "every law holds for 200 random fan-outs whose owners stop single calls; questions: %s",
+    (questions) =>
+      Effect.gen(function* () {
+        let stops = 0
+        for (let seed = 0; seed < 200; seed++) {
+          const { events, violations } = yield* Simulation.run(
+            yield* Simulation.scenarioOf(seed, { callStops: true, questions })
+          )
+          assert.deepStrictEqual(violations.map(Laws.show), [], `seed ${seed}`)
+          stops += events.filter(
+            (event) => event.type === "stop.requested" && event.source === "user" && event.origin === event.call
+          ).length
+        }
+        assert.isAbove(stops, 50)
+      })
+  )
+
   it.effect("every law holds for 60 random sessions that replan with small budgets and few permits", () =>
     Effect.gen(function* () {
       const { failures, ...summary } = yield* Simulation.runSessions(60)

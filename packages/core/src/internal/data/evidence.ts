@@ -61,6 +61,15 @@ export const isUnsentFetch = (error: unknown): boolean =>
     false
   )
 
+const awayTags = new Set<unknown>(["McpServerGone", "NotConnected", "AnswerLost", "TooManyRequests"])
+
+const isAway = (fields: Fields): boolean =>
+  unreachable.has(fields["code"]) || awayTags.has(fields["_tag"]) || readStatuses(fields, "code").includes(429)
+
+/** Whether the same request may succeed later: its answer was lost, or its service is down or has too much work. */
+export const isTransient = (error: unknown): boolean =>
+  reportsLoss(error) || safely(() => listCauses(error).filter(isObject).some(isAway), false)
+
 const hasRefusal = (error: unknown): boolean => {
   const chain = listCauses(error).filter(isObject)
   return chain.some(isRefusal) && !chain.some(wasResent)

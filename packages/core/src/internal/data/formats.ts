@@ -142,7 +142,7 @@ export type Progress = {
  * | `deadline`, `timeout`, `budget` | the limit of that name was reached |
  * | `replan` | the session runs another plan |
  * | `parent` | the owner of the fan-out was interrupted or has ended |
- * | `user` | somebody asked: a signal was aborted, or `stop` or `cancel` was called |
+ * | `user` | somebody asked: a signal was aborted, or `stop` or `cancel` was called. After `stopCall`, `call` names the stopped call |
  * | `suspend` | the run is being suspended. Only attempts are stopped by it: their calls continue when the run is resumed |
  *
  * @since 0.1.0

@@ -9,12 +9,13 @@ const rank = {
   undone: 3,
   retryDue: 4,
   answered: 4,
-  timeout: 5,
-  grace: 5,
-  stagger: 5,
-  deadline: 5,
-  stop: 6,
-  abandoned: 7
+  stopCall: 5,
+  timeout: 6,
+  grace: 6,
+  stagger: 6,
+  deadline: 6,
+  stop: 7,
+  abandoned: 8
 } as const
 
 /** Whether the event must be recorded before any node decides: ends, undos, and calls that wait for a person. */
@@ -24,8 +25,8 @@ export const isEnd = (event: Event): boolean => rank[event.type] <= rank.undone
 export const isStop = (event: Event): boolean => rank[event.type] >= rank.stop
 
 /**
- * Sorts the events of one instant in place: questions first, then ends in plan order, then timers with the inner ones
- * first, then a stop from the owner. A parent has a lower index than its children.
+ * Sorts the events of one instant in place: questions first, then ends in plan order, then stops of single calls,
+ * then timers with the inner ones first, then a stop from the owner. A parent has a lower index than its children.
  *
  * @since 0.1.0
  */

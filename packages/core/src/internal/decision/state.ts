@@ -495,6 +495,20 @@ export const applyDeadline = (state: State, commands: Commands, deadline: number
   }
 }
 
+/** The `cause` of a stop that the owner has asked of one call. */
+export const ownerStopsCall = -2
+
+/** Ends one active call as a deadline would. */
+export const stopOne = (state: State, commands: Commands, call: number): void => {
+  if (state.status[call] !== active) return
+  endCall(state, commands, call, ownerStopsCall)
+  giveVerdict(state, call, failed, byStop)
+}
+
+/** Whether {@link stopOne} has decided this call. */
+export const isStoppedAlone = (state: State, call: number): boolean =>
+  state.status[call] === failed && state.by[call] === byStop
+
 /** Applies a stop from the owner to every undecided node. A root that has decided stays decided. */
 export const stopAll = (state: State, commands: Commands, isAbandoned: boolean): void => {
   state.isAbandoned ||= isAbandoned

@@ -88,6 +88,7 @@ export type Acted = "no" | "undoable" | "stuck"
  * - `asks`: a call waits for a person, during an attempt or before its first one · `answered`: it can continue
  * - `timeout`: the attempt has used up its time and must stop
  * - `retryDue`, `grace`, `stagger`, `deadline`: a timer has elapsed
+ * - `stopCall`: the owner stops one call, which counts as failed
  * - `stop`: the owner stops everything
  * - `abandoned`: the owner is gone, and nobody will get the result. This stops everything and discards every `atomic`,
  *   also those that have succeeded
@@ -105,6 +106,7 @@ export type Event =
   | { readonly type: "undone"; readonly node: number; readonly result: "success" | "failure" }
   | { readonly type: "asks" | "answered"; readonly node: number }
   | { readonly type: "timeout" | "retryDue" | "grace" | "stagger" | "deadline"; readonly node: number }
+  | { readonly type: "stopCall"; readonly node: number }
   | { readonly type: "stop" | "abandoned"; readonly node: 0 }
 
 /**
@@ -124,7 +126,7 @@ export interface Commands {
   decided(node: number): void
   /**
    * Stops the attempt of a call. `cause` is the node that asks for it: one that decided, a deadline, or the call itself
-   * for its timeout. `-1` means that the owner stops everything.
+   * for its timeout. `-1` means that the owner stops everything, and `-2` only this call.
    */
   stop(call: number, cause: number): void
   /** Ends a call that was waiting for a permit or for its next attempt. */

@@ -148,8 +148,8 @@ export class Attempt {
   hasReached = false
   /** Present while a guard waits for a rate limit, and then for the permits of the attempt. */
   parked: { onPermits?: () => void } | undefined
-  /** When a stopped or answered attempt must have ended, and how to kill it. */
-  bound: { at: number; kill: (() => void) | undefined } | undefined
+  /** When a stopped or answered attempt must have ended, and how to kill it. For `isSpared`, see `spared.ts`. */
+  bound: { at: number; kill: (() => void) | undefined; isSpared?: boolean } | undefined
   /** Absent until the handler first waits, and after a timeout has elapsed. */
   timeouts: Timeouts | undefined
   gate: AtGate | undefined

@@ -32,6 +32,7 @@ import { clear, clearEarly } from "./questions/clearance.ts"
 import { asLeftovers } from "./undo/atomic.ts"
 import { keepEarlierRuns } from "./undo/final.ts"
 import { isAtRest, isIdle, isRestingPause, waitsForPeople } from "./idle.ts"
+import { keepAge } from "./keepAge.ts"
 import { type Caller, type Engine, type LiveRun, placeOfAttempt } from "./liveRun.ts"
 import type { ProgramHost } from "./programHost.ts"
 import { refuse, withdrawAll } from "./recordEnd.ts"
@@ -39,9 +40,11 @@ import { recover } from "./replay/recovery.ts"
 import { doneInSuspended } from "./replay/restoreChildRuns.ts"
 import * as attempts from "./runAttempt.ts"
 import type { Closed } from "./runLifecycle.ts"
+import { offerStops } from "./stopCall.ts"
 import { Timers } from "./timers.ts"
 import { forCaller, undoLate, undoLeftovers, undoScope } from "./undo/undo.ts"
 import * as waiting from "./questions/waiting.ts"
+import { warnOfUnreadDoubts } from "./unreadDoubts.ts"
 import { warnOfAgree } from "./warnings.ts"
 import { screenOf, suspendScreen } from "./watching.ts"
 import { leaveToRetry } from "./outerRetry.ts"
@@ -170,6 +173,8 @@ export class TickEngine implements Engine {
     else if (!caller.own.isDone) waiting.childHasBegun(caller.live, caller.own)
     const after = this.storage?.turnsOf(caller).begins(live.run.opening.place, past !== undefined)
     if (live.member !== undefined) this.admissions.add(live.member.admission)
+    offerStops(live)
+    if (live.run.opening.pause !== undefined) keepAge(live, live.run.opening.pause)
     if (context.resumption !== undefined) return context.resumption.begin(live)
     if (this.storage === undefined && caller === undefined && live.whenOnlyQuestionsRemain === "suspend")
       live.run.steps = []
@@ -399,6 +404,7 @@ const close = (live: LiveRun, isSuspended: boolean): void => {
   if (isSuspended) suspendScreen(live)
   engine.closed()
   engine.storage?.outage.closed(live)
+  engine.storage?.stops.closed(live)
   const leftBehind = [...run.leftBehind].sort((a, b) => a.spec.index - b.spec.index)
   // if an earlier process closed the run, it has already journaled the close
   if (run.trace !== undefined) recorder.closed(drained, result.report)
@@ -408,6 +414,7 @@ const close = (live: LiveRun, isSuspended: boolean): void => {
   // a run that an earlier process closed has no trace yet, and late undos belong in the journal
   if (recorder.isRead) run.trace ??= recorder
   keepEarlierRuns(live)
+  warnOfUnreadDoubts(live)
   // before the owner is notified, so that it starts nothing that a late undo would disturb
   if (leftBehind.length > 0) undoLate(live, leftBehind)
   if (caller !== undefined) {

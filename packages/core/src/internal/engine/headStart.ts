@@ -123,6 +123,15 @@ export class HeadStart implements Ahead, Adoptable<Caller> {
     this.own.live.requestStop(reason === suspension ? { source: "parent", reason: reason.reason } : reason)
   }
 
+  /** Stops a head start for a person, who also stops the real call. Returns whether it was still running. */
+  stopCall(call: string, reason: string): boolean {
+    const { isOver, stopping } = this.own.live
+    if (this.state._tag !== "ahead" || isOver || stopping !== undefined) return false
+    this.isGivenUp = true
+    this.stop({ source: "user", call, reason })
+    return true
+  }
+
   /** Stops a head start that no call has adopted. Its owner must then wait until it has `drained`. */
   drop(reason: StopReason): void {
     if (this.state._tag !== "ahead") return

@@ -47,6 +47,7 @@ import { Principal, type Rule, ruleBehind, rulesIn, withRule } from "../tool/rul
 import type { Running } from "../tool/running.ts"
 import type { Answering } from "./questions/answering.ts"
 import { type Attempt, suspension, type Waits } from "./attempt.ts"
+import { CallHooks } from "./callHooks.ts"
 import { Board } from "./questions/board.ts"
 import type { EarlierContracts } from "./replay/earlierContracts.ts"
 import { IsInRun, outsideAtomic } from "./enclosing.ts"
@@ -201,6 +202,7 @@ export class RunContext {
   readonly asOwner: InContext = captureAsyncContext()
   /** Present if this run is the turn of an agent. */
   readonly turn: Turn | undefined
+  readonly hooks: CallHooks | undefined
   /** The work that the turns around this run have started beside, although it may still act. */
   readonly beside: ReadonlyArray<Quarantine.LeftBehind>
   /** Whether a question can reach anybody, now or through the log. */
@@ -265,6 +267,7 @@ export class RunContext {
       typical.some(({ tool }) => ruleBehind(tool.approval) !== undefined)
     this.questions = parent?.questions ?? fiber.getRef(Questions.Current)
     this.turn = options[turnKey]
+    this.hooks = fiber.getRef(CallHooks) ?? parent?.hooks
     this.beside = [...(parent?.beside ?? []), ...(this.turn?.beside ?? [])]
     this.canAsk = parent?.canAsk ?? (engine.storage !== undefined || reachesAnybody(this.questions, hasHandle))
     this.isAlone = session === undefined

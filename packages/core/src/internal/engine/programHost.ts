@@ -107,6 +107,8 @@ export interface ProgramHost<Live extends { readonly caller: unknown }> {
   readonly isReplayable: boolean
   /** Learns of every run, at any depth. `end` stores the ticks that wait since a model has failed. */
   readonly outage: { opened(live: Live): void; closed(live: Live): void; end(): void }
+  /** Learns of every run too, and gives it the stops that wait in the mailbox. */
+  readonly stops: { opened(live: Live): void; closed(live: Live): void }
   /** Collects effects that the undo of a later owner may have overtaken. */
   readonly overtaken: {
     readonly add: (acted: Acted<Live>) => void
@@ -119,6 +121,8 @@ export interface ProgramHost<Live extends { readonly caller: unknown }> {
   readonly append: (parts: ReadonlyArray<Part>, now: Instant) => void
   /** Waits until everything appended is stored. If the log fails, or belongs to another process, the program ends. */
   readonly flush: Effect.Effect<void, LogError>
+  /** Stores an empty tick, unless another tick is younger than `millis`. */
+  readonly refreshAge: (millis: number) => void
   /** Whether a flush has been pending since this time, in monotonic milliseconds. */
   readonly isAway: (since: number) => boolean
   /** The messages that people have sent to the program. */

@@ -94,7 +94,13 @@ const addEffects = (live: LiveRun, attempt: Attempt, call: CallFacts, event: Dra
     const { index, tool } = call.spec
     const reached = effect === undefined ? (attempt.gate?.commits ?? 0) : 1
     const isWrite = live.run.opening.final !== undefined || isKnownWrite(tool, live.run.promptOf(index) !== undefined)
-    event.fates = fatesAfter(call, { own: judged, reached, end: event.end, isWrite })
+    event.fates = fatesAfter(call, {
+      own: judged,
+      reached,
+      end: event.end,
+      isWrite,
+      isSpared: attempt.bound?.isSpared === true
+    })
     if (live.context.watch !== undefined && Object.values(event.fates).includes("unexplained")) {
       event.heard = live.context.watch.root.memory.heard
       warnOfUnexplained(live, attempt, event.end)

@@ -48,6 +48,7 @@ import {
   withdrawOpen
 } from "./recordEnd.ts"
 import { newTimeSlice } from "../data/fiberInternals.ts"
+import { maySpare, spare } from "./spared.ts"
 import { blockedWrite, blockWrites } from "./strays.ts"
 import {
   isWaiting,
@@ -158,7 +159,8 @@ type Handler = ((params: unknown) => Effect.Effect<unknown, unknown>) & Pick<Han
 const call = (caller: InHandler, handler: Handler): Effect.Effect<unknown, unknown> => {
   const { live, own: attempt } = caller
   try {
-    attempt.hasReached = handler.isGuard !== true
+    attempt.hasReached = false
+    if (handler.isGuard !== true) caller.reach()
     const harness = Context.get(live.context.services, Harness)
     if (harness === undefined || isPause(live.run.opening)) return handler(attempt.spec.params)
     const call = siteCallOf(live.run, attempt.spec, live.bounds.drain)
@@ -227,8 +229,9 @@ export const bound = (live: LiveRun, attempt: Attempt): void => {
   const at = engine.running() + bounds.drain
   engine.limit(attempt, at, leave)
   if (at >= attempt.boundAt) return
-  const kill = attempt.bound?.kill
+  const { isSpared, kill } = attempt.bound ?? {}
   attempt.bound = { at, kill }
+  if (isSpared === true) spare(live, attempt)
   if (kill !== undefined) armKill(live, attempt)
   for (const child of [...live.childrenOf(attempt)]) hurry(child)
 }
@@ -291,7 +294,8 @@ export const stop = (live: LiveRun, calls: ReadonlyArray<number>): void => {
   }
   for (const attempt of running) {
     const { index } = attempt.spec
-    live.context.asOwner(() => attempt.tellToStop(attempt.signal.reason!))
+    if (maySpare(live, attempt)) spare(live, attempt)
+    else live.context.asOwner(() => attempt.tellToStop(attempt.signal.reason!))
     stopChildren(live, attempt)
     release(live, index)
     // an attempt needs no permit to end
@@ -604,7 +608,9 @@ class InHandler implements Caller {
   }
 
   reach(): void {
+    if (this.own.hasReached) return
     this.own.hasReached = true
+    this.live.context.hooks?.onBegin?.({ run: this.runId, call: this.call, attempt: this.attempt })
   }
 
   parking(keepsPermits: boolean): ReturnType<Caller["parking"]> {

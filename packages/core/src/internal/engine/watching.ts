@@ -11,7 +11,7 @@ import { warnOfThrow } from "../data/mistakes.ts"
 import type { CallSpec, Compiled } from "../plan/node.ts"
 import { idOf, Memory } from "../repeats/memory.ts"
 import { type Subject, subjectOf } from "../repeats/sameness.ts"
-import { isRemembered, isTroubled, isWrite, undoOf, type Write, writeOf } from "../repeats/writes.ts"
+import { isRemembered, isTroubled, isWrite, paramsOf, undoOf, type Write, writeOf } from "../repeats/writes.ts"
 import type { KnownEffect } from "../run/effects.ts"
 import type { CallFacts, Screen } from "../run/facts.ts"
 import { isKnownWrite } from "../run/fate.ts"
@@ -125,6 +125,10 @@ export const needsCheck = (live: LiveRun, call: CallFacts): boolean => {
   )
 }
 
+/** Whether a model makes a write again that a person has stopped. */
+export const repeatsStopped = ({ context: { watch } }: LiveRun, spec: CallSpec): boolean =>
+  watch?.root.memory.isStopped(spec.tool.name, () => paramsOf(spec)) === true
+
 const acts = ({ contract, node }: CallSpec): boolean => contract.effect !== "none" && node.options.isStep !== true
 
 /** Counts the openings of runs and the ends of writes. */
@@ -143,7 +147,7 @@ export const screenOf = (live: LiveRun): Partial<Screen> | undefined => {
     holds: (call) =>
       needsVerdict(live, call) ||
       needsCheck(live, call) ||
-      (call.attempts === 0 && findObstacles(live, call.spec).length > 0),
+      (call.attempts === 0 && (repeatsStopped(live, call.spec) || findObstacles(live, call.spec).length > 0)),
     started: (call) => {
       const marks = marksOf(call)
       marks?.started(run, call, Result.getOrUndefined(identityOf(call.spec.tool, call.spec, marks.user)))

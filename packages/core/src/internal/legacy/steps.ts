@@ -21,7 +21,7 @@ const endOfInstant = -1
 export const stepTypes = [
   ...["ended", "leftBehind", "gaveUp", "undone", "asks", "answered", "yields"],
   ...["retryDue", "timeout", "grace", "stagger", "deadline", "stop", "abandoned"],
-  ...["parks", "parksWithCost", "unparks"]
+  ...["parks", "parksWithCost", "unparks", "stopCall"]
 ]
 export const results = [undefined, "success", "failure", "retry"]
 export const acts = [undefined, "no", "undoable", "stuck"]

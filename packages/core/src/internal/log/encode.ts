@@ -83,7 +83,7 @@ export interface Tick {
   readonly salt?: string
   /** Only in the first tick: the rules under which the session began. Absent under rules 1. */
   readonly rules?: Rules
-  /** Only in the first tick of a session that `Session.resumable` has begun. */
+  /** Only in the first tick of a session that `Session.resumable` has begun, or that has an owner. */
   readonly job?: Job
   /** Only in the first tick of each later owner of the session. */
   readonly isResumed?: true
@@ -100,6 +100,8 @@ export interface Tick {
 export interface Job {
   /** A digest of the session's id and of the user who may run it. */
   readonly owner?: string
+  /** `Session.run` has begun it, so only its owner is checked. */
+  readonly isPlain?: true
 }
 
 /** `owner` counts the processes that had stored ticks before the one that stored this part. */

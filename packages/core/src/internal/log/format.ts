@@ -21,6 +21,7 @@ export const currentFormat = 3
 
 interface StoredEvent {
   readonly type: string
+  readonly window?: number
   readonly end?: { readonly error?: Json; readonly json?: Json; readonly shown?: Json }
   readonly failure?: { readonly error?: Json }
 }
@@ -35,7 +36,10 @@ const holdsLibraryError = ({ end, failure }: StoredEvent): boolean => {
   return hasMark(error, marks.error) || hasMark(error, marks.response)
 }
 
-const needsFormat3 = (event: StoredEvent): boolean => holdsLibraryError(event)
+/** Release 0.5 would run a stopped call, and start the calls behind a rate limit's window. */
+const holdsCallsBack = ({ type, window }: StoredEvent): boolean => type === "stopCall" || window !== undefined
+
+const needsFormat3 = (event: StoredEvent): boolean => holdsCallsBack(event) || holdsLibraryError(event)
 
 const raisesFormat = (tick: Json): boolean => {
   const { parts = [] } = tick as { readonly parts?: ReadonlyArray<{ readonly events: ReadonlyArray<StoredEvent> }> }

@@ -2,13 +2,22 @@
  * A job is a session that `Session.resumable` has begun. Its first tick says so, and fixes its owner.
  *
  * - **Read before open.** Opening a session takes it from the process that runs it, so a stranger is refused by a read.
- * - **The log decides.** A session that `Session.run` has begun has no owner, and keeps its rules under `resumable`.
+ * - **The log decides.** A session that `Session.run` has begun keeps its rules under `resumable`. It has an owner if it was given one.
  */
 import * as Effect from "effect/Effect"
 import type { Log, LogError } from "../../Log.ts"
 import { Diverged } from "../../SessionError.ts"
+import { sha256 } from "../data/digest.ts"
 import type { Job } from "../log/encode.ts"
 import { readAtBookmark, type Reading } from "./bookmarks.ts"
+
+/** Whether this is an id or an owner. An owner that is empty or null must not pass for no owner. */
+export const isName = (u: unknown): boolean => typeof u === "string" && u !== ""
+
+export const withOwner = (id: string, owner: string, job: Job = { isPlain: true }): Job => ({
+  ...job,
+  owner: sha256(JSON.stringify([id, owner]))
+})
 
 export const checkOwner = (
   id: string,
@@ -17,7 +26,12 @@ export const checkOwner = (
 ): Effect.Effect<void, Diverged> => {
   if (job === undefined || first === undefined || first.job?.owner === job.owner) return Effect.void
   const had = first.job?.owner === undefined ? "without an owner" : "with another owner"
-  return Effect.fail(new Diverged({ run: id, why: `it began ${had}, so give Session.resumable another id` }))
+  return Effect.fail(
+    new Diverged({
+      run: id,
+      why: `it began ${had}, so give Session.${job.isPlain === true ? "run" : "resumable"} another id`
+    })
+  )
 }
 
 /** See "Read before open". */

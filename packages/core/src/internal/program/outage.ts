@@ -1,22 +1,28 @@
 /**
  * `Outage` owns the ticks that follow a failed call of a model, until the program does something that must be stored.
+ * In a job, a read whose service is away begins an outage too.
  *
  * - **An outage is not a result.** If the program fails first, we drop those ticks. The log then looks as after a crash
  *   during that call, so the next run asks the model again, at any depth and under any policy.
  * - **Only reads wait.** A tick that concerns a write, an undo, a question or an input is stored at once, after all that
  *   wait. So "Stored first" holds for every change.
  * - **An answer waits for a moment at most**, which gives the failure time to stop its siblings and reach the program.
+ * - **A handled failure is a result.** A read's outage is over once its plan has succeeded, or a later fan-out has an answer.
  */
 import * as Cause from "effect/Cause"
 import type { Clock } from "effect/Clock"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
+import { isCallError } from "../../CallError.ts"
+import * as Decision from "../../Decision.ts"
 import { errorsIn } from "../data/causes.ts"
+import { isTransient } from "../data/evidence.ts"
 import type { LiveRun } from "../engine/liveRun.ts"
 import { isPause } from "../engine/places.ts"
 import type { Part, Tick } from "../log/encode.ts"
 import type { Event, Note } from "../run/event.ts"
+import type { AttemptEnd } from "../run/outcomeRules.ts"
 import { roleOf } from "../tool/roles.ts"
 
 type Type = (Event | Note)["type"]
@@ -29,7 +35,7 @@ interface Stored {
   readonly isOrphan?: true
 }
 
-const ofPolicies: ReadonlyArray<Type> = ["stop", "abandoned", "grace", "stagger", "deadline"]
+const ofPolicies: ReadonlyArray<Type> = ["stop", "abandoned", "grace", "stagger", "deadline", "drained"]
 const ofAttempts: ReadonlyArray<Type> = [
   "granted",
   "timeout",
@@ -38,7 +44,14 @@ const ofAttempts: ReadonlyArray<Type> = [
   "ended",
   "backoff",
   "retryDue",
-  "gaveUp"
+  "gaveUp",
+  "leftBehind",
+  "late",
+  "passed",
+  "parks",
+  "parksWithCost",
+  "unparks",
+  "proceeds"
 ]
 
 const eventsOf = ({ events }: Part) => events as unknown as ReadonlyArray<Stored>
@@ -53,6 +66,24 @@ const isOutage = (part: Part, { run }: LiveRun): boolean => {
     ({ isOrphan, type }) => type === "timeout" || (type === "ended" && isOrphan !== true && call.stop === undefined)
   )
 }
+
+/** A rate limit or an open circuit stands for the service behind it. */
+const isServiceAway = (end: AttemptEnd | undefined): boolean => {
+  if (end?._tag !== "failure" && end?._tag !== "noAnswer") return end?._tag === "notReached"
+  const { error } = end
+  return isTransient(isCallError(error) && "defect" in error.reason ? error.reason.defect : error)
+}
+
+/** A step may do anything, and its errors are stored. A composite tool only passes the outage of its reads on. */
+const isOutageOfRead = (part: Part, { run }: LiveRun): boolean =>
+  eventsOf(part).some(({ end, isOrphan, node, type }) => {
+    if (type !== "timeout" && (type !== "ended" || isOrphan === true || end?.end === "success")) return false
+    const call = run.calls.get(node)!
+    const { contract, node: planned, tool } = call.spec
+    if (contract.effect !== "none" || planned.options.isStep === true || roleOf(tool) !== undefined) return false
+    if (type === "timeout") return true
+    return contract.composite !== true && call.stop === undefined && isServiceAway(call.end ?? call.history.last?.end)
+  })
 
 /** Whether an ordinary tool has ended by itself. A tool made of tools may only be passing the outage on. */
 const hasOwnEnd = (part: Part, { run }: LiveRun): boolean =>
@@ -77,11 +108,14 @@ const onlyReads = (part: Part, { run }: LiveRun): boolean => {
 export const namesOutage = (cause: Cause.Cause<unknown>): boolean =>
   errorsIn(Cause.squash(cause)).some(({ _tag, end }) => _tag === "ModelFailed" || end === "ModelFailed")
 
-const moment = Duration.seconds(1)
+/** Milliseconds. */
+const moment = 1_000
 
 interface Waiting {
-  /** The session whose model has failed. */
-  readonly session: string
+  /** The session whose model has failed. Absent if only reads have. */
+  readonly session?: string
+  /** If a read has failed: its run, and the runs that were open then. Their ends say nothing about the program. */
+  read?: { readonly live: LiveRun; readonly beside: ReadonlySet<string> }
   readonly stores: Array<() => void>
   /** Whether a call has ended since the latest outage, which gives the program another reason to fail. */
   hasMovedOn?: boolean
@@ -94,8 +128,10 @@ export class Outage {
   private readonly runs = new Map<string, LiveRun>()
   private readonly clock: Clock
   private waiting: Waiting | undefined
+  private readonly isJob: () => boolean
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, isJob: () => boolean) {
+    this.isJob = isJob
     this.clock = clock
   }
 
@@ -105,6 +141,7 @@ export class Outage {
 
   closed(live: LiveRun): void {
     this.runs.delete(live.run.opening.place)
+    if (this.waiting?.read?.live === live && Decision.decision(live.run.core, 0) === "succeeded") this.end()
   }
 
   /** Calls `store` now, later or never, but always in the order of the ticks. */
@@ -112,21 +149,39 @@ export class Outage {
     const failed = parts.find((part) => this.holds(isOutage, part))
     if (failed !== undefined) {
       // the next run continues at the latest outage, and keeps the answers before it
-      if (this.waiting?.timer !== undefined) this.end()
+      if ((this.waiting?.timer ?? this.waiting?.read) !== undefined) this.end()
       this.waiting ??= { session: this.runs.get(failed.run)!.context.id, stores: [] }
     }
+    const failedRead =
+      this.isJob() && this.waiting?.session === undefined
+        ? parts.find((part) => this.holds(isOutageOfRead, part))
+        : undefined
+    if (failedRead !== undefined) this.beginForRead(this.runs.get(failedRead.run)!)
     const { waiting } = this
     if (waiting === undefined) return store()
     waiting.stores.push(store)
-    if (failed !== undefined) waiting.hasMovedOn = false
-    else waiting.hasMovedOn ||= parts.some((part) => this.holds(hasOwnEnd, part))
+    const { read } = waiting
+    const later = read === undefined ? parts : parts.filter(({ run }) => !read.beside.has(run))
+    if ((failed ?? failedRead) !== undefined) waiting.hasMovedOn = false
+    else waiting.hasMovedOn ||= later.some((part) => this.holds(hasOwnEnd, part))
     const answers = parts.filter(hasAnswer)
-    const isOvercome = answers.some(({ run }) => this.runs.get(run)?.context.id === waiting.session)
+    const isOvercome =
+      read !== undefined
+        ? later.some(hasAnswer)
+        : answers.some(({ run }) => this.runs.get(run)?.context.id === waiting.session)
     const isOnlyTurn = rest?.turn !== undefined && rest.input === undefined
     const mayWait = parts.length === 0 ? isOnlyTurn : parts.every((part) => this.holds(onlyReads, part))
     if (isOvercome || !mayWait) this.end()
-    else if (answers.length > 0)
-      waiting.timer ??= Effect.runFork(Effect.map(this.clock.sleep(moment), () => this.end()))
+    else if (answers.length > 0) {
+      // a read's failure reaches the program only after the drain of its run
+      const patience = Duration.millis(moment + (read?.live.bounds.drain ?? 0))
+      waiting.timer ??= Effect.runFork(Effect.map(this.clock.sleep(patience), () => this.end()))
+    }
+  }
+
+  private beginForRead(live: LiveRun): void {
+    this.waiting ??= { stores: [] }
+    this.waiting.read = { live, beside: new Set(this.runs.keys()) }
   }
 
   /** Stores the ticks that wait. */
@@ -138,7 +193,7 @@ export class Outage {
   dropFor(cause: Cause.Cause<unknown>): boolean {
     const { runs, waiting } = this
     // the program may have replaced the error, so we trust the order of events unless something has ended since
-    const isLast = waiting?.timer === undefined && waiting?.hasMovedOn !== true
+    const isLast = (waiting?.timer === undefined || waiting.read !== undefined) && waiting?.hasMovedOn !== true
     const isCause = waiting !== undefined && runs.size === 0 && (isLast || namesOutage(cause))
     if (isCause) this.take()
     return isCause

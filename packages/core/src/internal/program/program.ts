@@ -44,6 +44,7 @@ import { leaveUndos } from "../engine/undo/undo.ts"
 import { showLife } from "../engine/questions/waiting.ts"
 import { type Input, type Part, type Status, type Tick } from "../log/encode.ts"
 import { Mailbox, RerunForMail, type Running } from "../log/mailbox.ts"
+import { PeekKey } from "../log/peek.ts"
 import { unread } from "../report/recorder.ts"
 import type { Instant } from "../run/event.ts"
 import type { Reading } from "./bookmarks.ts"
@@ -55,6 +56,7 @@ import { Overtaken } from "./overtaken.ts"
 import { statusIn, StoredPast } from "./readLog.ts"
 import { CountingScheduler } from "./scheduler.ts"
 import { quarantineIn, writeEvent } from "./shared.ts"
+import { StopRequests } from "./stopRequests.ts"
 
 export type End = Suspended | Diverged | LogError
 
@@ -129,12 +131,15 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
   readonly overtaken: Overtaken
   readonly lateWork: LateWork
   readonly outage: Outage
+  readonly stops: StopRequests
   private readonly replies: Replies
   private readonly flushing = new Flushing(() => this.engine.now())
   readonly places: Places
   /** Runs of the program whose plans were not refused. */
   private fanouts = 0
   private seq: number
+  /** The age in the last tick of this process. */
+  private storedAge = -Infinity
   /** The place of the first divergence. */
   divergedAt: string | undefined
   /** `Session.run` passes this on when it runs the program again. */
@@ -176,13 +181,14 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
     const clock = fiber.getRef(Clock.Clock)
     const guarded = <A>(effect: Effect.Effect<A, LogError>) =>
       this.whileBusy(Effect.provideService(Effect.tapError(effect, halt), Clock.Clock, clock))
-    this.outage = new Outage(clock)
+    this.outage = new Outage(clock, () => this.isJob)
+    this.stops = new StopRequests(log, mail, PeekKey in stored)
     this.overtaken = new Overtaken(stored, id, ticks.length === 0)
     this.lateWork = new LateWork(stored, id, reading, fiber, guarded)
     this.flush = log.flush === Effect.void ? Effect.void : this.flushing.watch(guarded(this.overtaken.watch(log.flush)))
     // if the log fails, interrupt the fiber that is reading messages
     this.mailbox = new Mailbox(
-      log,
+      this.stops.log,
       reading.lastMessage,
       mail,
       (effect) => Effect.catch(guarded(effect), () => Effect.interrupt),
@@ -210,7 +216,7 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
     this.places = new Places(this.session)
     const { board } = this.session
     const now = () => this.engine.clock.currentTimeMillisUnsafe()
-    this.replies = new Replies(log, mail, (mail) => guarded(stored.post(id, mail)), board, now, this.flush)
+    this.replies = new Replies(this.stops.log, mail, (mail) => guarded(stored.post(id, mail)), board, now, this.flush)
     for (const { question, run, top } of reading.questions) board.remember(question, top, run)
     board.onReply = (question, reply) => this.replies.reply(question, reply, () => this.hasEnded)
     board.hasReply = (question) => this.replies.has(question)
@@ -253,6 +259,7 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
     const isNews = this.seq === 0 ? status === "interrupted" : before === "open" || isCorrected
     this.status = this.hasAppended || isNews ? status : before
     if (this.hasAppended || isNews) this.append([], now)
+    this.stops.dropRest()
     this.turnsOf(undefined).end()
   }
 
@@ -339,6 +346,7 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
         : { isResumed: true as const }
     const first = this.hasAppended ? {} : { ...start, ...this.lateWork.keeper }
     this.lateWork.appended(parts)
+    this.storedAge = now.age
     const end = this.status === "open" ? {} : { end: this.status }
     const marks = this.lateWork.marks.take()
     try {
@@ -476,6 +484,18 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
   /** Stores an empty tick, so that pauses and deadlines keep the time that has passed since the last one. */
   storeAge(): void {
     if (this.hasAppended && this.open.size > 0) this.append([], this.engine.instant())
+  }
+
+  refreshAge(millis: number): void {
+    const now = this.engine.instant()
+    if (this.isEnding || now.age - this.storedAge < millis) return
+    this.append([], now)
+    Effect.runFork(Effect.ignore(this.flush))
+  }
+
+  /** Whether `Session.resumable` has begun this session. */
+  get isJob(): boolean {
+    return this.job !== undefined && this.job.isPlain !== true
   }
 
   /**

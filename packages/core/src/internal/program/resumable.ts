@@ -4,14 +4,11 @@ import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
 import * as Schedule from "effect/Schedule"
 import { Current as CurrentLog } from "../../Log.ts"
-import { sha256 } from "../data/digest.ts"
 import { mustBe } from "../plan/faults.ts"
-import { JobOwner } from "../tool/parking.ts"
+import { isName } from "./job.ts"
 import type { End } from "./program.ts"
 import { run } from "./runProgram.ts"
 import type { ResumableOptions } from "./types.ts"
-
-const isName = (u: unknown): boolean => typeof u === "string" && u !== ""
 
 /** An owner that is misspelt, empty or null must not pass for no owner. */
 const findMistake = (id: unknown, options: unknown): string | undefined => {
@@ -41,9 +38,6 @@ export const resumable = <A, E, R>(
     if (mistake !== undefined) return refuse(mistake)
     const log = Context.getOrUndefined(context, CurrentLog)
     if (log === undefined) return refuse(noLog)
-    const { owner, ...rest } = options
-    const job = owner === undefined ? {} : { owner: sha256(JSON.stringify([id, owner])) }
-    const settings = { ...rest, id, log, job, onInterrupt: "handOver", ifRunning: "wait" } as const
-    const owned = owner === undefined ? program : Effect.provideService(program, JobOwner, owner)
-    return run(Effect.updateContext(owned, hideRetry<R>), settings)
+    const settings = { ...options, id, log, job: {}, onInterrupt: "handOver", ifRunning: "wait" } as const
+    return run(Effect.updateContext(program, hideRetry<R>), settings)
   })

@@ -24,8 +24,9 @@ import { transactionsIn } from "../log/transactions.ts"
 import { mustBe, notADuration, toMillis } from "../plan/faults.ts"
 import { DocumentRules } from "../plan/sessionRules.ts"
 import { SessionSpan } from "../telemetry/sessionSpan.ts"
+import { JobOwner } from "../tool/parking.ts"
 import { openAtBookmark } from "./bookmarks.ts"
-import { checkOwner, refuseStranger } from "./job.ts"
+import { checkOwner, isName, refuseStranger, withOwner } from "./job.ts"
 import { Outdated } from "./outdated.ts"
 import { type End, Program } from "./program.ts"
 import { insideParent, isFinal, withPauses } from "./replayClock.ts"
@@ -36,7 +37,7 @@ interface Options extends ProgramOptions {
   readonly job?: Job | undefined
 }
 
-const optionNames = ["id", "log", "onInterrupt", "ifRunning", "stop", "drain", "tools", "job"] satisfies Array<
+const optionNames = ["id", "log", "onInterrupt", "ifRunning", "stop", "drain", "tools", "owner", "job"] satisfies Array<
   keyof Options
 >
 
@@ -50,7 +51,7 @@ export const run = <A, E, R>(program: Effect.Effect<A, E, R>, options: Options):
       return Effect.fail(new LogError({ reason: new Unavailable({ cause: aroundProgram }) }))
     const headStart = callerOf(fiber)?.live.context.headStart
     if (headStart === undefined)
-      return insideParent(runStored(withPauses(program), { ...options, ...(log && { log }) }))
+      return insideParent(runAsOwner(withPauses(program), { ...options, ...(log && { log }) }))
     // the program's log would keep the stop of a head start that nobody wants
     headStart.giveUp("runs a durable program")
     return Effect.interrupt
@@ -58,6 +59,14 @@ export const run = <A, E, R>(program: Effect.Effect<A, E, R>, options: Options):
 
 const insideAtomic =
   "Session.run: an atomic scope cannot undo a program that has a log of its own: put the atomic scope inside the program"
+
+const runAsOwner = <A, E, R>(program: Effect.Effect<A, E, R>, options: Options): Effect.Effect<A, E | End, R> => {
+  const { id, job, owner } = options
+  if (owner === undefined) return runStored(program, options)
+  if (!isName(owner))
+    return Effect.die(new TypeError(`Session.run: ${mustBe("owner", "a string that is not empty", owner)}`))
+  return runStored(Effect.provideService(program, JobOwner, owner), { ...options, job: withOwner(id, owner, job) })
+}
 
 const runStored = <A, E, R>(program: Effect.Effect<A, E, R>, options: Options): Effect.Effect<A, E | End, R> => {
   const { drain: time = "2 seconds", id, ifRunning = "takeOver", log, onInterrupt = "stop" } = options
@@ -78,7 +87,7 @@ const runStored = <A, E, R>(program: Effect.Effect<A, E, R>, options: Options): 
     const start = (entry: Running) => runNow(program, log, entry, drain, interruption, isParentStopping, options)
     if (options.job === undefined) return inTurn(log, id, ifRunning === "wait", start)
     const admit = refuseStranger(log, id, options.job)
-    const inOwnTurn = inTurn(log, id, true, (entry) => Effect.andThen(admit, () => start(entry)))
+    const inOwnTurn = inTurn(log, id, ifRunning === "wait", (entry) => Effect.andThen(admit, () => start(entry)))
     // a stranger does not wait for the owner's run
     return runningIn(log, id) === undefined ? inOwnTurn : Effect.andThen(admit, inOwnTurn)
   })

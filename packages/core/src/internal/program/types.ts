@@ -25,6 +25,13 @@ export interface ProgramOptions {
   /** Default: the service `Log.Current`, or else a log in memory, which ends with this call. */
   readonly log?: Log
   /**
+   * The user for whom the session runs. If it began with another owner or with none, the run fails with `Diverged`, before
+   * the session is taken over. Without this option, `Session.run` acts for the application, and checks no owner.
+   *
+   * @since 0.6.0
+   */
+  readonly owner?: string
+  /**
    * Decides what an interruption of `Session.run` does:
    *
    * - `"stop"` stops all calls for good. This is the default.

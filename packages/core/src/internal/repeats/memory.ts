@@ -44,6 +44,8 @@ export class Memory {
   private readonly equal = new Map<string, Set<string>>()
   /** By tool and parameters: the message after which a person has denied such a call. */
   private readonly denied = new Map<string, number>()
+  /** The same for the writes that a person has stopped, which need no approval to be denied. */
+  private readonly stopped = new Map<string, number>()
   private readonly ownerOf = new Map<string, string>()
   /** The ids of the writes that may be in doubt, so that a decision need not look at the others. */
   private readonly suspects = new Set<string>()
@@ -66,7 +68,8 @@ export class Memory {
 
   /** Adds a write, or replaces it by its newer state. */
   note(write: Write): void {
-    if (write.deniedAfter !== undefined) return this.noteDenial(write, write.deniedAfter)
+    if (write.stoppedAfter !== undefined) this.noteDenial(this.stopped, write, write.stoppedAfter)
+    if (write.deniedAfter !== undefined) return this.noteDenial(this.denied, write, write.deniedAfter)
     const id = idOf(write)
     const before = this.writes.get(id)
     const { changes, end, params, repeat, tool, undos } = write
@@ -96,15 +99,20 @@ export class Memory {
     for (const { closings } of turns) for (const [name, closing] of closings) this.closings.set(name, closing)
   }
 
-  private noteDenial({ params, tool }: Write, after: number): void {
+  private noteDenial(denials: Map<string, number>, { params, tool }: Write, after: number): void {
     const signature = signatureOf(tool, params)
-    this.denied.set(signature, Math.max(after, this.denied.get(signature) ?? 0))
-    if (this.denied.size > most) this.denied.delete(this.denied.keys().next().value!)
+    denials.set(signature, Math.max(after, denials.get(signature) ?? 0))
+    if (denials.size > most) denials.delete(denials.keys().next().value!)
   }
 
   /** Whether a person has denied an equal call since their last message. */
   isDenied(tool: string, params: string): boolean {
     return this.denied.get(signatureOf(tool, params)) === this.written
+  }
+
+  /** Whether a person has stopped an equal write since their last message. */
+  isStopped(tool: string, readParams: () => string): boolean {
+    return this.stopped.size > 0 && this.stopped.get(signatureOf(tool, readParams())) === this.written
   }
 
   noteUndo(undo: Undo): void {

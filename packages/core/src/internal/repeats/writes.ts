@@ -51,6 +51,8 @@ export interface Write {
   readonly heard?: number
   /** The call never ran, because a person denied it after their message with this number. */
   readonly deniedAfter?: number
+  /** A person stopped the call after their message with this number. */
+  readonly stoppedAfter?: number
   readonly restarts?: number
   /** Whether its tool is known to write. */
   readonly isKnown: boolean
@@ -73,10 +75,10 @@ const onlyStarts = ({ end }: CallFacts): boolean => end?._tag === "success" && i
 
 const wasHeld = ({ end }: CallFacts): boolean => end?._tag === "refused" && end.error?.reason._tag === "RepeatRefused"
 
-/** Whether a call has run, was refused as a repeat, or was denied by a person. Any other call is no change. */
+/** Whether a call has run, was refused as a repeat, or was denied or stopped by a person. Any other call is no change. */
 export const isRemembered = (call: CallFacts): boolean =>
   (isWrite(call.spec) && (call.attempts > 0 || wasHeld(call)) && !onlyStarts(call)) ||
-  (call.history.deniedAfter !== undefined && !call.spec.node.inline)
+  ((call.history.deniedAfter ?? call.history.stoppedAfter) !== undefined && !call.spec.node.inline)
 
 /** Whether a call that is over may hold another one back. */
 export const isTroubled = ({ effects, end, history }: CallFacts): boolean =>
@@ -108,7 +110,8 @@ export const writeOf = (session: string | undefined, run: Run, call: CallFacts):
       session,
       repeat: spec.repeat ?? opening.repeats?.[spec.index],
       heard: history.heard,
-      deniedAfter: history.deniedAfter,
+      deniedAfter: history.deniedAfter ?? (call.attempts === 0 ? history.stoppedAfter : undefined),
+      stoppedAfter: history.stoppedAfter,
       restarts: history.restarts
     }),
     place: opening.place,

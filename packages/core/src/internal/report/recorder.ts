@@ -239,9 +239,13 @@ export class Recorder implements Trace {
     this.writeUsual(usual.settled, call.spec.index)
   }
 
-  stopRequested({ attempts: attempt, isRunning, spec: { id, index }, stop }: CallFacts): void {
-    const { call: origin, reason, source } = stop!.reason
-    const isHere = isRunning && !this.source.isAsleep(index)
+  stopRequested(
+    { attempts: attempt, isRunning, spec: { id, index }, stop }: CallFacts,
+    why: StopReason = stop!.reason
+  ): void {
+    const { call: origin, reason, source } = why
+    // a second stop concerns the call, because its attempt is stopping already
+    const isHere = isRunning && why === stop!.reason && !this.source.isAsleep(index)
     this.write({
       type: "stop.requested",
       call: id,

@@ -129,6 +129,17 @@ export type Reply =
   | ({ readonly _tag: "answer"; readonly by?: string; readonly edit?: Edit } & Encoded)
   | { readonly _tag: "denied"; readonly by?: string; readonly reason?: string; readonly expired: boolean }
 
+/** Somebody stops one call. This changes nothing if the call is not active. */
+export interface StopCall {
+  readonly type: "stopCall"
+  readonly node: number
+  readonly reason: string
+  /** For a model's write: the number of the last message that a person had written. */
+  readonly heard?: number
+  /** The name under which the mailbox has asked for it. */
+  readonly name?: string
+}
+
 /** Events that affect decisions, so all those of one instant are applied together. */
 export type Event =
   | Over
@@ -155,6 +166,7 @@ export type Event =
    */
   | { readonly type: "timeout"; readonly node: number; readonly isTotal?: true; readonly millis?: number }
   | { readonly type: "retryDue" | "grace" | "stagger" | "deadline"; readonly node: number }
+  | StopCall
   | { readonly type: "stop"; readonly node: 0; readonly reason: StopReason }
   /**
    * The owner is gone, and nobody will get the result. `byProgram`: the enclosing program or handler interrupted the

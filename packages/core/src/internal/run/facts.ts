@@ -59,6 +59,8 @@ class History {
   heard: number | undefined
   /** If a person has denied a model's call: the number of their last message then. */
   deniedAfter: number | undefined
+  /** The same if a person has stopped a model's write. */
+  stoppedAfter: number | undefined
   /** How often the call has begun again after a crash, under that rule. */
   restarts: number | undefined
   /** When its last attempt with a change ended, in milliseconds since 1970. */
@@ -594,7 +596,7 @@ export interface Trace {
   readonly abandoned: (reason: StopReason) => void
   readonly discarded: (note: Discarded) => void
   readonly decided: (node: number) => void
-  readonly stopRequested: (call: CallFacts) => void
+  readonly stopRequested: (call: CallFacts, reason?: StopReason) => void
   readonly effect: (call: CallFacts, effect: EffectFact) => void
   readonly settled: (call: CallFacts) => void
   readonly note: (note: CallNote, call: CallFacts) => void

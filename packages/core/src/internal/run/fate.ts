@@ -84,13 +84,18 @@ export interface Ending {
   readonly reached: number
   readonly end: AttemptEnd
   readonly isWrite: boolean
+  /** The handler has not heard of its stop. */
+  readonly isSpared?: boolean
 }
 
 /** The fates of a call's own changes, once an attempt has ended. */
 export const fatesAfter = ({ history, spec: { tool }, stop }: CallFacts, ending: Ending): Fates => {
   const { end, isWrite, own, reached } = ending
   // an error after a stop may only echo that stop
-  const last = (end._tag === "failure" || end._tag === "malformed") && stop === undefined ? [end.error] : []
+  const last =
+    (end._tag === "failure" || end._tag === "malformed") && (stop === undefined || ending.isSpared === true)
+      ? [end.error]
+      : []
   const errorsOf = ({ order, ordinal }: KnownEffect): ReadonlyArray<unknown> => {
     if ((tool.contract as Contract.Acting).commit === "atStart") return last
     const failure = history.failures.get(order)

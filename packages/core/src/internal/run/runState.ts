@@ -13,12 +13,13 @@
 import type * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
 import type { StopReason } from "../../Format.ts"
+import { isStoppedAlone, ownerStopsCall } from "../decision/state.ts"
 import { keepSteps, type Steps } from "../legacy/steps.ts"
 import { revisionOf } from "../plan/edit.ts"
 import type { CallSpec, Compiled, Edit, Opening } from "../plan/node.ts"
 import { ApproveFirst } from "./approveFirst.ts"
 import { outermostDeadlines } from "./deadlines.ts"
-import type { Discarded, Event, Instant, Note, Over } from "./event.ts"
+import type { Discarded, Event, Instant, Note, Over, StopCall } from "./event.ts"
 import { Agreements, type CallFacts, Calls, Commands, type Due, type Screen, type Trace } from "./facts.ts"
 import { Lines } from "./lines.ts"
 import { stopReason } from "./outcomeRules.ts"
@@ -76,6 +77,8 @@ export class Run {
   /** The contracts that each deployment has brought, by name. */
   readonly laterContracts: Array<Readonly<Record<string, Contract.Data>>> = []
   private readonly reasons = new Map<number, StopReason>()
+  /** By call: the stops of single calls in this instant. */
+  private callStops: Map<number, StopCall> | undefined
   /** Calls that are over and whose effects may still be undone. */
   private readonly provisional = new Set<number>()
   /** The nodes that were decided or undone in this instant, if any call is provisional. */
@@ -168,6 +171,7 @@ export class Run {
       // a call that was woken and then held has passed its place on
       while (this.parked?.windows.mayWake === true) Decision.step(this.core, [], this.listener)
     }
+    if (this.callStops !== undefined) this.concludeCallStops(this.callStops)
     // last, because a call that was stopped in this instant does not start
     for (const answer of answers) {
       const { node } = answer
@@ -184,6 +188,17 @@ export class Run {
     events.length = 0
     for (const event of decisive) events.push(event)
     for (const event of answers) events.push(event)
+  }
+
+  private concludeCallStops(stops: ReadonlyMap<number, StopCall>): void {
+    for (const { heard, node } of stops.values()) {
+      if (!isStoppedAlone(this.core, node)) continue
+      const call = this.calls.get(node)!
+      call.writable.stoppedAfter = heard
+      // the attempt was stopping already, and now gets no retry
+      if (call.stop!.timeout !== undefined) this.trace?.stopRequested(call, this.reasonFor(ownerStopsCall, node))
+    }
+    this.callStops = undefined
   }
 
   /** Returns the events by which the decision core takes the permit back. */
@@ -322,13 +337,13 @@ export class Run {
     stop: (index, cause) => {
       const call = this.calls.get(index)!
       const timeout = cause === index ? { timeout: this.elapsedOf(call.spec) } : {}
-      call.stop ??= { reason: this.reasonFor(cause), ...timeout }
+      call.stop ??= { reason: this.reasonFor(cause, index), ...timeout }
       this.trace?.stopRequested(call)
       this.commands.stops.push(index)
     },
     drop: (index, cause) => {
       const call = this.calls.get(index)!
-      call.stop ??= { reason: this.reasonFor(cause) }
+      call.stop ??= { reason: this.reasonFor(cause, index) }
       this.trace?.stopRequested(call)
       this.commands.drops.push(index)
       this.markOver(call)
@@ -393,7 +408,9 @@ export class Run {
     this.commands.starts.push(index)
   }
 
-  private reasonFor(cause: number): StopReason {
+  private reasonFor(cause: number, call: number): StopReason {
+    if (cause === ownerStopsCall)
+      return { source: "user", call: this.compiled.pathAt(call), reason: this.callStops!.get(call)!.reason }
     if (cause === -1) return this.stopped!
     let reason = this.reasons.get(cause)
     if (reason === undefined)
@@ -435,6 +452,11 @@ export class Run {
         break
       case "stop":
         this.stopped ??= event.reason
+        break
+      case "stopCall":
+        this.callStops ??= new Map()
+        if (!this.callStops.has(event.node) && !isStoppedAlone(this.core, event.node))
+          this.callStops.set(event.node, event)
         break
       case "timeout":
         this.recordTimeout(event)

@@ -15,11 +15,12 @@ import { Faults } from "../plan/faults.ts"
 import { quarantineIn } from "../program/shared.ts"
 import { readable, unread } from "../report/recorder.ts"
 import { PlannerSession } from "./plannerSession.ts"
+import type { StopsCalls } from "../engine/stopCall.ts"
 import { Loops, paceOf } from "./planners.ts"
 import { settingsOf } from "./settings.ts"
 import type { Options, Session } from "./types.ts"
 
-export const open = (options: Options): Effect.Effect<Session, PlanError, Scope.Scope> =>
+export const open = (options: Options): Effect.Effect<Session & StopsCalls, PlanError, Scope.Scope> =>
   Effect.withFiber((fiber) => {
     const caller = callerOf(fiber)
     const faults = new Faults()

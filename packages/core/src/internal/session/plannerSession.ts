@@ -35,6 +35,7 @@ import type { Engine, LiveRun, Placement, SessionContext } from "../engine/liveR
 import { CurrentProgram, Places } from "../engine/places.ts"
 import { divergeFor, prepare, tracerOf } from "../engine/prepare.ts"
 import { questionsInView } from "../engine/questions/questionsInView.ts"
+import { makeStopCall, type StopsCalls } from "../engine/stopCall.ts"
 import { withTally } from "../engine/tally.ts"
 import { admitted, resuming } from "../legacy/resume.ts"
 import type { Mailbox } from "../log/mailbox.ts"
@@ -62,7 +63,7 @@ import type { Checked } from "./settings.ts"
 import type { Begun, Bookmark, FanoutOptions, Message, Session, Settled } from "./types.ts"
 
 export class PlannerSession {
-  readonly session: Session
+  readonly session: Session & StopsCalls
   private readonly shared: SessionContext
   private readonly engine: Engine
   private readonly place: string
@@ -114,6 +115,7 @@ export class PlannerSession {
       resume: (plan, snapshot, options = {}) =>
         Effect.flatMap(resuming(snapshot, options), (options) => this.traced(this.fanout(plan, options))) as never,
       cancel: (reason = "stop requested") => this.cancel(reason),
+      stopCall: makeStopCall(() => this.fanouts.current?.live),
       drained: this.fanouts.drained,
       forgetFailures: Effect.sync(() => this.forgetFailures()),
       receive: this.receive,

@@ -27,6 +27,7 @@ import type { PermitLimits } from "../plan/permits.ts"
 export { type ProgramOptions, type StoredRun } from "../program/types.ts"
 
 export type { Message } from "../log/mailbox.ts"
+import type { StopsCalls } from "../engine/stopCall.ts"
 
 /**
  * @since 0.1.0
@@ -132,7 +133,7 @@ export interface Settled {
 /**
  * @since 0.1.0
  */
-export interface Session extends Questions {
+export interface Session extends Questions, Partial<StopsCalls> {
   /** Unique. Run ids and idempotency keys begin with it. */
   readonly id: string
   /** How many fan-outs have started. */

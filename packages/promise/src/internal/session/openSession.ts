@@ -78,7 +78,7 @@ interface Launch {
  *
  * @since 0.1.0
  */
-export const openSession = (options: SessionOptions): Promise<Session> =>
+export const openSession = (options: SessionOptions): Promise<Required<Session>> =>
   new Promise((resolve) => {
     checkOutsideComposite("openSession()", "fanout()")
     resolve(open(options))
@@ -93,7 +93,7 @@ export const checkSessionOptions = (options: SessionOptions): void => {
   void open(options).close()
 }
 
-const open = (options: SessionOptions): Session => {
+const open = (options: SessionOptions): Required<Session> => {
   checkSession(options)
   const { onEvent, signal, tools } = options
   const given: Record<string, unknown> = {}
@@ -125,7 +125,7 @@ const open = (options: SessionOptions): Session => {
 }
 
 class State {
-  readonly session: Session
+  readonly session: Required<Session>
   private readonly core: Core.Session
   private readonly scope: Scope.Closeable
   private readonly launches: Map<unknown, Launch>
@@ -184,6 +184,8 @@ class State {
           checkText("cancel()", "reason", reason)
           return core.cancel(reason)
         }),
+      stopCall: (path, reason) =>
+        new Promise((resolve) => soon(() => resolve(Effect.runPromise(core.stopCall!(path, reason))))),
       drained: (given = {}) => until("drained()", given, () => core.drained),
       forgetFailures: () => {
         Effect.runSync(core.forgetFailures)

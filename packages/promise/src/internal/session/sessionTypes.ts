@@ -147,6 +147,13 @@ export interface Session extends AsyncDisposable, Answers {
   /** Stops what runs, and waits until it has ended. The session stays open. Aborting the signal ends only the wait. */
   readonly cancel: (reason?: string, options?: WaitOptions) => Promise<void>
   /**
+   * Stops the call at this path, such as `"/search"`. It ends as at a deadline, and its policies count it as failed, so wrap it in `settled`
+   * if the others must go on. Resolves to `false` if no such call is running or waiting. Only a test double may lack this method.
+   *
+   * @since 0.6.0
+   */
+  readonly stopCall?: (path: string, reason?: string) => Promise<boolean>
+  /**
    * Allows calls again that the session refuses as a loop, and starts their counts again. Call it when something has changed that the session cannot
    * see, such as a new message of a person. A successful call that changed something has the same effect.
    */

@@ -145,11 +145,11 @@ const checkRace = (
 
 /** Progress: until the run is closed, something can happen even without a stop from above. */
 export const canGoOn = (slots: ReadonlyArray<ReadonlyArray<Decision.Event>>): boolean =>
-  slots.some((options) => options.some(({ type }) => type !== "stop" && type !== "abandoned"))
+  slots.some((options) => options.some(({ type }) => type !== "stop" && type !== "stopCall" && type !== "abandoned"))
 
 /** True for a node that its children or its grace decided in this step. A deadline stops calls before its nodes decide. */
 const isDecisive = (program: Decision.Program, state: Decision.State, was: Before, cause: number): boolean =>
-  cause !== -1 &&
+  cause >= 0 &&
   program.nodes[cause]!.policy !== "call" &&
   program.nodes[cause]!.policy !== "deadline" &&
   was[cause] === undefined &&

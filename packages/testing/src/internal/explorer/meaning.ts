@@ -2,7 +2,7 @@
  * A reference model of the decision core, written from the design a second time. It walks the whole tree for every event, keeps no counters, and
  * shares no code with the core. The explorer runs both side by side and compares them after every instant.
  *
- * The order within an instant: record ends; decide nodes (children before parents); handle retries that are due; fire timers (inner first, later
+ * The order within an instant: record ends; decide nodes (children before parents); handle retries that are due; stop single calls; fire timers (inner first, later
  * in the plan first, each followed by decisions); apply a stop from above; undo; and finally start calls.
  */
 import type * as Decision from "@toolscope/core/Decision"
@@ -97,6 +97,7 @@ export class Meaning implements Rules {
       if (type === "answered" && this.phase[node] === phases.waiting) this.wait(node, phases.returning)
     }
     // events are in plan order
+    for (const { node, type } of events) if (type === "stopCall") this.stopCall(node)
     for (let i = events.length - 1; i >= 0; i--) if (isTimer(events[i]!)) this.elapse(events[i]!)
     if (events.some(({ type }) => type === "stop" || type === "abandoned")) this.stop()
     if (events.some(({ type }) => type === "abandoned")) this.scalars[2] = 1
@@ -203,6 +204,13 @@ export class Meaning implements Rules {
       if (isCall) this.over(i, deadline)
     }
     this.decide(deadline)
+  }
+
+  private stopCall(call: number): void {
+    if (this.status[call] !== status.active) return
+    this.fix(call, status.failed, by.stop)
+    this.over(call, -2)
+    this.decide(-1)
   }
 
   private stop(): void {

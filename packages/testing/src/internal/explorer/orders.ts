@@ -35,7 +35,7 @@ export class Orders {
   }
 
   add(kind: Asked, node: number, cause = -1): void {
-    this.list.push((codes[kind] << 16) | (node << 8) | (cause + 1))
+    this.list.push((codes[kind] << 16) | (node << 8) | (cause + 2))
   }
 
   /** The order must be: stops, undos, starts, and then changes of deadlines. */
@@ -59,12 +59,12 @@ export class Orders {
     return this.list.some(isStart) ? this.list.filter(isStart).map((order) => (order >> 8) & 255) : none
   }
 
-  /** A decision must come before the stops that it causes. A `cause` of -1 or of a call is not a decision. */
+  /** A decision must come before the stops that it causes. A negative `cause`, or a call, is not a decision. */
   stopsFollow(isDecisive: (cause: number) => boolean): boolean {
     return this.list.every((order, i) => {
-      const cause = (order & 255) - 1
+      const cause = (order & 255) - 2
       if (!isStop(order) || !isDecisive(cause)) return true
-      return this.list.indexOf((codes.decided << 16) | (cause << 8)) < i
+      return this.list.indexOf((codes.decided << 16) | (cause << 8) | 1) < i
     })
   }
 
@@ -114,6 +114,6 @@ const without = (list: ReadonlyArray<number>, others: ReadonlyArray<number>): Re
 const show = (order: number): string => {
   const kind = kinds[order >> 16]!
   const node = (order >> 8) & 255
-  const cause = (order & 255) - 1
+  const cause = (order & 255) - 2
   return kind === "stop" || kind === "drop" ? `${kind} ${node} because of ${cause}` : `${kind} ${node}`
 }

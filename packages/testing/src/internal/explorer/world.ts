@@ -18,6 +18,12 @@ export interface Alphabet {
   readonly timeouts: boolean
   /** Each call may ask one question. */
   readonly questions: boolean
+  /**
+   * The owner may stop any single call. Default `false`.
+   *
+   * @since 0.6.0
+   */
+  readonly callStops?: boolean
   /** Several events may happen in the same instant. */
   readonly together: boolean
   /**
@@ -27,7 +33,7 @@ export interface Alphabet {
   readonly late: boolean
 }
 
-/** All events of a running fan-out, except those that come too late. */
+/** All events of a running fan-out, except stops of single calls, and those that come too late. */
 export const everything: Alphabet = {
   attempts: 2,
   effects: true,
@@ -143,6 +149,7 @@ export class World {
           break
         case "answered":
         case "gaveUp":
+        case "stopCall":
           break
         case "ended":
         case "leftBehind":
@@ -199,11 +206,13 @@ export class World {
   /** Fills `slots` with the events that may happen in this state. */
   enable(state: Decision.State): void {
     const { nodes } = this.program
-    const { late, undo } = this.alphabet
+    const { callStops, late, undo } = this.alphabet
     this.slots.length = 0
     for (let i = 0; i < nodes.length; i++) {
       const options = nodes[i]!.policy === "call" ? this.ofCall(state, i) : this.ofTimer(state, i)
       if (options.length > 0) this.slots.push(options)
+      if (callStops === true && nodes[i]!.policy === "call" && Decision.isActive(state, i))
+        this.slots.push([{ type: "stopCall", node: i }])
       if (undo && this.isScope[i]!) this.addUndone(i)
       if (late && nodes[i]!.policy === "call") this.addLate(state, i)
     }

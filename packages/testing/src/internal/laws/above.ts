@@ -12,10 +12,16 @@ const isOwnTimeout = ({ index, tolerance }: Run, { attempt, call, origin, source
   return started !== undefined && Math.abs(time - started.time - trace!.node.timeout) <= tolerance
 }
 
+const namesOwnCall = ({ call, origin, source }: Of<"stop.requested">): boolean => source === "user" && origin === call
+
+/** Did somebody stop only this call? The stop of a caller with the same path looks the same. */
+export const isSingleStop = (run: Run, stop: Of<"stop.requested">): boolean =>
+  namesOwnCall(stop) && !isFromAbove(run, stop)
+
 /** Did this stop end the whole run? */
 export const isFromAbove = (run: Run, event: Of<"stop.requested">): boolean => {
   const { origin, reason, source } = event
-  if (outside.has(source)) return true
+  if (outside.has(source) && !namesOwnCall(event)) return true
   const isEarlier = (stop: Event) => run.whole.place(stop) < run.whole.place(event)
   // with nested child runs, any of the callers may have received the stop first
   for (

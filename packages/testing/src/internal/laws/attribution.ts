@@ -120,8 +120,8 @@ export const everyFailureKept = law(
       const undone = report.effects.map(({ error }) => error)
       const late = call.events.map((event) => (event.type === "effect.compensationFailed" ? event.error : undefined))
       // the journal names an error without a message by its tag
-      const own = report.error?.message === "" ? report.error._tag : report.error?.message
-      const reported = [own, report.afterStop?.message, report.cleanup, ...undone, ...late]
+      const own = [report.error, report.afterStop].map((error) => (error?.message === "" ? error._tag : error?.message))
+      const reported = [...own, report.cleanup, ...undone, ...late]
       const isKept = (error: string, also: string | undefined) =>
         [...reported, also].some((text) => text?.includes(error) === true)
       const attempt = call.attempts.filter(began).at(-1)
@@ -240,7 +240,7 @@ const isFrom = (origin: PlanNode | undefined, call: string | undefined): boolean
 
 /** Finds what closed a call: the nearest node above it that decided by its own rule, or a stop from above. */
 const causeOf = (call: PlanNode, derived: Derived, source: string): Because | undefined => {
-  if (source === "timeout") return { source, origin: call, node: undefined }
+  if (source === "timeout" || source === "user") return { source, origin: call, node: undefined }
   if (source === "deadline") {
     const isThere = [...upwards(call)].some(({ policy }) => policy === "deadline")
     return { source: isThere ? source : "no deadline", origin: undefined, node: undefined }

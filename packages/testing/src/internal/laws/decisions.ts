@@ -5,7 +5,7 @@
  * were *stopped* or never started were still open.
  */
 import * as Predicate from "effect/Predicate"
-import { isFromAbove, stopFromAbove } from "./above.ts"
+import { isFromAbove, isSingleStop, stopFromAbove } from "./above.ts"
 import { type Complain, law } from "./law.ts"
 import {
   canUndo,
@@ -345,7 +345,8 @@ const checkCall = (run: Run, node: PlanNode, derived: Derived, complain: Complai
           : stoppedBy.source === "deadline"
             ? [outcome === "Skipped" && verdict === "none" ? "none" : "failed"]
             : ["none"]
-  if (!expected.includes(verdict))
+  const isStoppedAlone = call.stops.some((stop) => isSingleStop(run, stop))
+  if (isStoppedAlone ? verdict !== "failed" : !expected.includes(verdict))
     say(
       `is ${outcome} and was ${stoppedBy === undefined ? "never stopped" : `stopped (${stoppedBy.source})`}, but has the verdict ${verdict}`
     )
@@ -467,13 +468,13 @@ const checkOrder = (run: Run, node: PlanNode, decided: Of<"policy.decided">, com
   }
 }
 
-/** If a deadline failed the call, its end may come later than the decision. The same holds for a call that had timed out by then. */
+/** If a deadline or its own stop failed the call, its end may come later than the decision. The same holds for a call that had timed out by then. */
 const lastEnd = (run: Run, node: PlanNode, decided: Of<"policy.decided">): Of<"attempt.ended"> | undefined => {
   const call = run.index.call(node.path)!
   const elapsed = decided.time - run.index.opened!.time + run.tolerance
   const source = call.report?.stoppedBy?.source
   const isDue = [...upwards(node)].some(({ millis, policy }) => policy === "deadline" && millis <= elapsed)
-  return source === "deadline" || (source === "timeout" && isDue)
+  return source === "deadline" || (source === "timeout" && isDue) || call.stops.some((stop) => isSingleStop(run, stop))
     ? undefined
     : call.attempts.flatMap(({ ended }) => ended).at(-1)
 }

@@ -78,7 +78,7 @@ interface Runnable {
 }
 
 const simulate = async (
-  { interruption, questions, schedule }: Scenario,
+  { callStops = [], interruption, questions, schedule }: Scenario,
   fanout: Runnable,
   settings: PlanDocument.Settings,
   signal: AbortSignal
@@ -109,11 +109,19 @@ const simulate = async (
     Context.add(Questions.Current, people === undefined ? undefined : policyOf(people, questions!.when))
   )
 
+  let handle: Fanout.Handle<unknown, unknown> | undefined
+  const start = Effect.map(fanout.start, (started) => (handle = started))
+  const stoppable: Runnable = { start, run: Effect.scoped(Effect.flatMap(start, ({ result }) => result)) }
+  const stopCall = (pick: number): Effect.Effect<unknown> => {
+    const paths = journal.events.flatMap((event) => (event.type === "call.queued" ? [event.call] : []))
+    return handle?.stopCall?.(paths[pick % paths.length] ?? "/") ?? Effect.void
+  }
+
   const owner = world.spawn(
     Effect.withFiber((fiber) => {
       steps.armed = true
       const next = people === undefined ? undefined : answersOf(people)
-      return owning(interruption?.by, fanout, next, (how) => {
+      return owning(interruption?.by, callStops.length === 0 ? fanout : stoppable, next, (how) => {
         end = () => {
           if (owner.exit !== undefined || endedAt !== undefined) return
           endedAt = world.now
@@ -133,6 +141,11 @@ const simulate = async (
       context
     )
   }
+  for (const { millis, pick } of callStops)
+    world.spawn(
+      Effect.andThen(Effect.sleep(millis), () => stopCall(pick)),
+      context
+    )
   const hang = await world.run(() => owner.exit !== undefined)
   steps.armed = false
   const returnedAt = hang === undefined ? world.now : undefined

@@ -55,6 +55,8 @@ export function* smaller(scenario: Scenario): Generator<Scenario> {
     }
   }
   if (interruption !== undefined) yield { ...rest, plan, schedule, tools }
+  const { callStops = [] } = scenario
+  for (const i of callStops.keys()) yield { ...scenario, callStops: callStops.toSpliced(i, 1) }
   if (schedule.order !== "plain" || Object.keys(schedule).length > 2) {
     yield { ...scenario, schedule: { order: "plain", seed: 0 } }
     const { changes: _, yields: __, ...simpler } = schedule

@@ -18,7 +18,7 @@ import { allow, type Verdict } from "../../tool/verdicts.ts"
 import type { LiveRun } from "../liveRun.ts"
 import { refuse } from "../recordEnd.ts"
 import { check, type Checked } from "../repeats.ts"
-import { needsCheck, repeatOf, subjectIn } from "../watching.ts"
+import { needsCheck, repeatOf, repeatsStopped, subjectIn } from "../watching.ts"
 import { ask, type Asking, deny } from "./approvals.ts"
 import { consult, needsVerdict } from "./authorize.ts"
 import { awaitServer, findBlock, findObstacles } from "../leftBehind.ts"
@@ -88,6 +88,8 @@ const checkBeside = Effect.fnUntraced(function* (
 const follow = (live: LiveRun, { approval, spec }: CallFacts, found: Checked, demand: Verdict | undefined): void => {
   const { context, run } = live
   const { index: node, tool } = spec
+  if (found._tag !== "refused" && repeatsStopped(live, spec))
+    return deny(live, spec, "a person stopped this call, and has not written since")
   // an earlier decision about this call may have lent it a key
   const repeat = found.repeat ?? (repeatOf(live, spec) && ({ then: "run", doubts: [], heard: 0 } as const))
   if (repeat !== undefined) live.note({ type: "repeat", call: node, repeat })

@@ -17,6 +17,7 @@ import { type Account, describeShortage } from "../../admission/account.ts"
 import { defined } from "../../data/json.ts"
 import type { CallFacts, Due } from "../../run/facts.ts"
 import { type Attempt, Timeouts } from "../attempt.ts"
+import { keepAge } from "../keepAge.ts"
 import type { Caller, LiveRun } from "../liveRun.ts"
 import { isPause } from "../places.ts"
 import { warnOfDefaultTimeout } from "../defaultTimeout.ts"
@@ -114,6 +115,7 @@ export const arm = (live: LiveRun, due: Due): void => {
     if (run.due.get(due.node) === due && !live.isOver) live.push({ type: due.type, node: due.node })
   }
   engine.after(Math.max(0, due.at - engine.age()), elapsed, live)
+  keepAge(live, due.at - engine.age(), () => run.due.get(due.node) === due && Decision.isActive(run.core, due.node))
 }
 
 /** Stops the run when the wall clock limit of its budget, or of one above, has passed. */

@@ -1,0 +1,43 @@
+/** Lets agents, chats and the console stop single calls. */
+import * as Effect from "effect/Effect"
+import * as Decision from "../../Decision.ts"
+import type { Log, LogError } from "../../Log.ts"
+import { isStoppedAlone } from "../decision/state.ts"
+import { isOver, readHistory } from "../inbox/changes.ts"
+import { decodeOpening } from "../log/encode.ts"
+import { eventsOf } from "../log/signs.ts"
+import { nameByPlace } from "../log/stopMail.ts"
+
+export { type BegunAttempt, CallHooks, type OpenRun } from "../engine/callHooks.ts"
+export { stoppedByUser } from "../engine/stopCall.ts"
+export { isStopWaiting, postStop } from "../log/stopMail.ts"
+
+/** Whether a request under this name has stopped a call. */
+export const hasStopped = (log: Log, session: string, name: string): Effect.Effect<boolean, LogError> =>
+  Effect.map(readHistory(log, session), (history) =>
+    [...history.parts].some(([place, parts]) =>
+      parts
+        .flatMap(eventsOf)
+        .some(
+          (event) =>
+            event.type === "stopCall" && event.name === name && isStoppedAlone(history.at(place).run.core, event.node)
+        )
+    )
+  )
+
+/** Names a call for `postStop`, unless it has ended. `earlier` counts the earlier runs with the same id. */
+export const nameOpenCall = (
+  log: Log,
+  session: string,
+  { earlier, path, runId }: { readonly runId: string; readonly earlier: number; readonly path: string }
+): Effect.Effect<string | undefined, LogError> =>
+  Effect.map(readHistory(log, session), (history) => {
+    const place = [...history.parts].filter(([, [first]]) => decodeOpening(first!.opened!).opening.id === runId)[
+      earlier
+    ]?.[0]
+    if (place === undefined) return undefined
+    const of = history.at(place)
+    const node = of.nodeOf(path)
+    const isOpen = Decision.isActive(of.run.core, node) && !isOver({ of, call: of.run.calls.get(node)! })
+    return isOpen ? nameByPlace(place, path) : undefined
+  })

@@ -80,7 +80,7 @@ export const make: {
   <T extends Agent.AnyTools, S, RS, E = never, R = never, B extends Agent.ToolList = readonly [], RRule = never>(
     options: Options<T, E, R, B, RRule> & WithServices<S, RS>
   ): Effect.Effect<
-    Service,
+    Required<Service>,
     E | Agent.RunError | Log.LogError,
     | R
     | RS
@@ -90,7 +90,7 @@ export const make: {
   <T extends Agent.AnyTools, E = never, R = never, B extends Agent.ToolList = readonly [], RRule = never>(
     options: Options<T, E, R, B, RRule>
   ): Effect.Effect<
-    Service,
+    Required<Service>,
     E | Agent.RunError | Log.LogError,
     R | Agent.Services<T> | Agent.Services<B> | Types.NoInfer<RRule> | LanguageModel.LanguageModel | Scope.Scope
   >
@@ -136,3 +136,13 @@ export const layer: {
     Exclude<R | Agent.Services<T> | Agent.Services<B> | Types.NoInfer<RRule> | LanguageModel.LanguageModel, Scope.Scope>
   >
 } = ((options: Settings) => Layer.effect(Chat, make(options))) as never
+
+/**
+ * Stops one call of a chat, and lets the answer go on: see `stopCall` of {@link Service}.
+ *
+ * @since 0.6.0
+ */
+export const stopCall = (
+  ...request: Parameters<Required<Service>["stopCall"]>
+): Effect.Effect<boolean, Log.LogError, Chat> =>
+  Chat.use((chat) => chat.stopCall?.(...request) ?? Effect.succeed(false))

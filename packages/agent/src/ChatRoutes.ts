@@ -14,6 +14,7 @@
  * | `GET /ID/allowances` | lists the tools that the user has allowed for the whole chat |
  * | `POST /ID/revoke` | takes `{ tool }`, and ends that allowance |
  * | `POST /ID/stop` | stops the chat. A client that only aborts its request stops nothing |
+ * | `POST /ID/stop-call` | takes `{ call, reason? }`, stops the tool call with that id, and returns `{ stopped }` |
  *
  * @since 0.3.0
  */

@@ -72,7 +72,7 @@ export type Detail =
       readonly calls: ReadonlyArray<{ readonly id: string; readonly name: string; readonly params: unknown }>
     }
   /**
-   * An attempt of a call has started. With the option `early`, this and `Progress` may come before `Called`. So does the
+   * The handler of a call has begun, after any wait for a permit or a rate limit. With the option `early`, this and `Progress` may come before `Called`. So does the
    * `Settled` of an early read that the turn does not run, and `Called` may never list that call.
    */
   | (OfCall & { readonly _tag: "Started"; readonly attempt: number })

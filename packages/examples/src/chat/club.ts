@@ -1,5 +1,5 @@
 /**
- * The tools of a club's treasurer: two slow reads, and a payment that needs an approval.
+ * The tools of a club's treasurer: two slow reads, a search that hangs, and a payment that needs an approval.
  */
 import { tool } from "ai"
 import { appendFileSync } from "node:fs"
@@ -19,6 +19,11 @@ export const toolsOf = (ledger: string) => ({
     description: "Reads the balance of the club's account",
     inputSchema: z.object({}),
     execute: (_, { abortSignal: signal }) => setTimeout(2500, { euros: 940 }, { signal })
+  }),
+  search: tool({
+    description: "Searches the club's archive",
+    inputSchema: z.object({ query: z.string() }),
+    execute: (_, { abortSignal: signal }) => setTimeout(3_600_000, [], { signal })
   }),
   pay: tool({
     description: "Pays an invoice from the club's account",

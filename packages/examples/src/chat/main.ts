@@ -20,7 +20,7 @@ mkdirSync(folder, { recursive: true })
 const chats = await createChats({
   model,
   tools: toolsOf(join(folder, "ledger.txt")),
-  contracts: { invoices: "readOnly", balance: "readOnly", pay: "irreversible" },
+  contracts: { invoices: "readOnly", balance: "readOnly", search: "readOnly", pay: "irreversible" },
   log: join(folder, "chats.db"),
   // everybody is the treasurer here: read your application's session instead
   user: () => ({ id: "treasurer" })

@@ -12,10 +12,14 @@ export const explanation =
 
 const answerTo = (prompt: Prompt): Answer => {
   const last = prompt.at(-1)!
+  if (/search/i.test(JSON.stringify(last.content)))
+    return last.role === "tool"
+      ? ["Without the archive, I know of one invoice: 120 euros for the town hall."]
+      : ["Let me search.", { invoices: {}, search: { query: "town hall" } }]
   if (last.role !== "tool")
     return /pay/i.test(JSON.stringify(last.content))
       ? ["Let me look.", { invoices: {}, balance: {} }]
-      : ['I only follow a script. Try "Pay the hall".']
+      : ['I only follow a script. Try "Pay the hall" or "Search the archive".']
   const paid = last.content.find((part) => part.type === "tool-result" && part.toolName === "pay")
   if (paid?.type !== "tool-result") return [explanation, { pay: { to: "the town hall", euros: 120 } }]
   if (/"outcome":"Unknown"/.test(JSON.stringify(paid.output)))

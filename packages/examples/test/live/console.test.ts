@@ -390,3 +390,24 @@ describe("the inbox", () => {
     await check({ view: "sessions" }, "Last active from")
   })
 })
+
+it("stops one call of a job in another process, and the job goes on", async () => {
+  const begun = Promise.withResolvers<void>()
+  const Search = Tool.make("search", {
+    contract: Contract.readOnly,
+    timeout: "5 minutes",
+    handler: () => Effect.andThen(Effect.sync(begun.resolve), Effect.never)
+  })
+  const job = run(Session.run(Effect.flip(Fanout.call(Search)), { id: "stuck-job", log }))
+  await begun.promise
+  const readOnly = mounted({ log: file, user: () => "Ada", readOnly: true })
+  expect((await readOnly("session=stuck-job")).text).not.toContain("Stop this call")
+  const page = await open("session=stuck-job")
+  await page.locator("#session .call>summary").click()
+  const id = (await page.locator("#session form").getAttribute("data-entry"))!
+  await press(page, "Stop this call")
+  expect(Fanout.reportOf(await job)!.calls[0]!.stoppedBy?.reason).toBe("Ada stopped this call in the console")
+  await sees(page, "Cancelled")
+  const again = await mounted({ log: file, user: () => "Ada" })("", decision(id, "stopCall", { session: "stuck-job" }))
+  expect(again.status).toBe(409)
+})

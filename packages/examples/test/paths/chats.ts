@@ -165,6 +165,16 @@ export const chatOf = (given: Route, restarts: boolean): Path => ({
       read: () => read,
       page: async () => JSON.stringify(await run(service.chat.history("7"))),
       stop: () => act((chat) => Effect.timeout(chat.stop("7"), "1 minute")),
+      stopCall: async () => {
+        let isStopped = false
+        await act(
+          Effect.fnUntraced(function* (chat) {
+            const { id } = (yield* chat.history("7")).findLast((event) => event._tag === "Called")!
+            isStopped = yield* chat.stopCall!("7", id)
+          })
+        )
+        return isStopped
+      },
       approve: (isApproved, tool) =>
         act((chat) =>
           Effect.flatMap(openQuestion(chat, tool), (id) =>

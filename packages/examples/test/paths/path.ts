@@ -51,6 +51,8 @@ export interface Conversation extends AsyncDisposable {
   /** Everything that a route would have sent to the browser. */
   readonly page?: () => Promise<string>
   readonly stop: () => Promise<void>
+  /** Stops the last call of the model. */
+  readonly stopCall?: () => Promise<boolean>
   /** Replies to the open approval, and fails if there is none. A chat may have several: `tool` chooses. */
   readonly approve?: (isApproved: boolean, tool?: string) => Promise<void>
   /** Restarts with these tools. With `isDirect`, the model calls them directly from then on. */

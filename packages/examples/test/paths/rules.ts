@@ -122,7 +122,35 @@ const deployOf = (what: string, deploy: (tools: Record<"book" | "pay", Spec>) =>
 
 const stricter = (spec: Spec): Spec => ({ ...spec, parameters: parameters.extend({ guest: z.string() }) })
 
+const ownLoop = "the framework or the client stops its own calls, through their signals"
+const stopsCalls = { ...chats, restart: runs, aiSdk: ownLoop, turns: ownLoop, gateway: ownLoop } as const
+
 export const rules: ReadonlyArray<Rule> = [
+  {
+    name: "a person stops one call that hangs, and the model reads that",
+    cells: stopsCalls,
+    check: async (path) => {
+      await using chat = await path.open({ tools: [read("search", hang), ping] })
+      await chat.turn(call("search"))
+      assert.deepStrictEqual([await chat.stopCall!(), await chat.stopCall!()], [true, false])
+      assert.include(chat.read(), "the user stopped this call")
+      await chat.turn(call("ping"))
+      assert.include(chat.read(), "pong")
+    }
+  },
+  {
+    name: "a write that is stopped under its approval runs only if the person asks again",
+    cells: stopsCalls,
+    check: async (path, { did, write }) => {
+      await using chat = await path.open({ tools: [write("pay", { approval: "always" })] })
+      await chat.turn(call("pay"))
+      assert.isTrue(await chat.stopCall!())
+      assert.deepStrictEqual([did, await chat.inbox!()], [[], []])
+      await chat.turn(call("pay"))
+      await chat.approve!(true)
+      assert.deepStrictEqual(did, ["pay"])
+    }
+  },
   {
     name: "authorize decides once about each read and write, tells the model its reason, and fails closed",
     cells: everywhere,

@@ -15,6 +15,7 @@ import {
   startAhead,
   type WithHeadStarts
 } from "@toolscope/core/internal/shared/headStarts"
+import { CallHooks } from "@toolscope/core/internal/shared/stops"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { Detail } from "../../Event.ts"
@@ -29,6 +30,7 @@ import { underRule } from "../tools/approvalRules.ts"
 import { CallIds } from "../tools/toolkit.ts"
 import { keyOf, readTurn } from "../turn/readTurn.ts"
 import type { Run, State } from "./runState.ts"
+import { withStop } from "./turnStops.ts"
 
 interface Started {
   readonly call: Ai.ModelCall
@@ -151,7 +153,7 @@ export class EarlyReads {
   }
 
   private start(request: Request, call: Ai.ModelCall, key: string): Effect.Effect<Started | undefined> {
-    const { model, options, session } = this.run
+    const { model, options, session, stops } = this.run
     const tools = narrowed(this.run.tools, model.follower?.steps.decided().active)
     return Effect.gen({ self: this }, function* () {
       const [planned] = (yield* readTurn(tools, [call], currentRules)).planned
@@ -160,12 +162,14 @@ export class EarlyReads {
       const place = { id: call.id, call: path, tool: call.name }
       const ids = new Map([[path, call.id]])
       let started: Started | undefined
+      const show = (detail: Detail) => this.emit(withStop(detail, stops.forId(call.id)))
+      const onBegin = () => show({ _tag: "Started", ...place, attempt: 1 })
       const observer = {
         started: (headStart: HeadStart) => {
           this.started.add((started = { call, path, headStart, isCalled: false }))
-          this.emit({ _tag: "Started", ...place, attempt: 1 })
+          stops.early.set(call.id, (reason) => headStart.stopCall(path, reason))
         },
-        progress: (progress: Attempt.Progress) => this.emit({ _tag: "Progress", ...place, progress }),
+        progress: (progress: Attempt.Progress) => show({ _tag: "Progress", ...place, progress }),
         closed: () => void this.news.openUnsafe(),
         dropped: (report: Report.CallReport) => {
           this.started.delete(started!)
@@ -173,7 +177,10 @@ export class EarlyReads {
         }
       }
       const ahead = startAhead(session, key, planned.plan, options.fanout ?? {}, observer)
-      yield* Effect.provideService(withCallIds(ids, underRule(options, ahead)), CallIds, ids)
+      yield* withCallIds(ids, underRule(options, ahead)).pipe(
+        Effect.provideService(CallIds, ids),
+        Effect.provideService(CallHooks, { onBegin })
+      )
       return started
     })
   }

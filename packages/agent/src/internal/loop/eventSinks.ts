@@ -8,6 +8,7 @@ import * as Queue from "effect/Queue"
 import * as Stream from "effect/Stream"
 import type { Detail, Event } from "../../Event.ts"
 import { CallIds } from "../tools/toolkit.ts"
+import { withStopOf } from "./turnStops.ts"
 
 export type Sink = (event: Event) => void
 export type Emit = ((turn: number, detail: Detail) => void) | undefined
@@ -36,7 +37,7 @@ export const sinkOf = (own: Sink | undefined): Effect.Effect<Sink | undefined> =
     const place = call === "/" ? `/${ids.get(call) ?? ""}` : call
     return (event) => {
       own?.(event)
-      around({ ...event, path: event.path === "/" ? place : `${place}${event.path}` })
+      around(withStopOf(event, { ...event, path: event.path === "/" ? place : `${place}${event.path}` }))
     }
   })
 

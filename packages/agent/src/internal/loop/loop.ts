@@ -33,6 +33,7 @@ import { continuesAfter, stopFor } from "./messages.ts"
 import { addNote, answerWith, isFromPerson, offerOf, withValue } from "./output.ts"
 import { addResults, commonOf, countTokens, type Run, type State } from "./runState.ts"
 import { endOf, runTurn } from "./runTurn.ts"
+import { TurnStops, withStop } from "./turnStops.ts"
 import { asUser, contextOf, open, refreshTools, stateOf } from "./setUp.ts"
 import { whyHalted } from "./signals.ts"
 import { CurrentAnswer } from "../tools/conversation.ts"
@@ -147,6 +148,7 @@ const takeTurn = (
   isClosing: boolean,
   instructions: Instructions
 ): Effect.Effect<End.End | "stoppedForMessage" | undefined, RunError, any> => {
+  const stops = (run.stops = new TurnStops())
   // the application's plan may leave any call out
   const isEarly = run.options.early === true && run.options.plan === undefined && !isClosing
   const early = isEarly ? new EarlyReads(run, state) : undefined
@@ -156,7 +158,7 @@ const takeTurn = (
     if ("_tag" in answered) return "by" in answered && continuesAfter(answered.by) ? "stoppedForMessage" : answered
     if (early !== undefined) yield* early.keep(mayRunCalls(answered) ? answered.calls : [])
     return yield* asUser(run, state, afterAnswer(run, state, answered, isClosing, early?.options))
-  })
+  }).pipe(Effect.ensuring(Effect.sync(() => stops.end())))
   return early === undefined ? taken : Effect.ensuring(taken, early.end)
 }
 
@@ -248,7 +250,7 @@ const afterAnswer = (
         ? yield* answerWith(run, state, text)
         : new End.CutOff({ ...commonOf(run, state), reason: ending.cutOff, text })
     }
-    emit?.(state.turns, { _tag: "Called", calls })
+    emit?.(state.turns, { _tag: "Called", calls: calls.map((call) => withStop({ ...call }, run.stops.forId(call.id))) })
     state.calls = rulesOf(answer) > 2 ? calls : undefined
     // a plan, of the model or of the application, needs the real ends of its calls
     const hasPlan = run.options.plan !== undefined || (tools.hasFanout && calls.some(({ name }) => name === fanoutName))

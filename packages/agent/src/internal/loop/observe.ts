@@ -3,7 +3,7 @@
  */
 import type { Budget, FanoutError, Journal, Question, Report, Tool } from "@toolscope/core"
 import { Messages } from "@toolscope/core/internal/shared/authorize"
-import { headStartsKey } from "@toolscope/core/internal/shared/headStarts"
+import { type BegunAttempt, CallHooks } from "@toolscope/core/internal/shared/stops"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
@@ -20,13 +20,14 @@ import type { Places } from "../turn/places.ts"
 import type { Turn } from "../turn/readTurn.ts"
 import { inOrder, outerCallOf, receiving, type Sink } from "./eventSinks.ts"
 import type { Run, State } from "./runState.ts"
+import { nameInTurn, withStop } from "./turnStops.ts"
 
 /** The tool of each call in a `Settled` event. */
 export const toolOfReport: WeakMap<Report.CallReport, Tool.Any> = new WeakMap()
 
 /** `fanout` runs in the session of the run. */
 export const observe = <E>(
-  { options, price, session, sink }: Run,
+  { options, price, session, sink, stops }: Run,
   state: State,
   turn: Turn,
   { byPath, tools }: Places,
@@ -58,18 +59,19 @@ export const observe = <E>(
     }
   )
   if (sink === undefined) return reported
-  const emit = (detail: Detail, key?: string): void => {
-    events.send({ path: "/", turn: state.turns, ...detail }, key)
+  const emitAt = (path: string, detail: Detail, key?: string): void => {
+    const stop = "tool" in detail ? stops.forPath(detail.call, detail.runId) : undefined
+    events.send(withStop({ path, turn: state.turns, ...detail }, stop), key)
   }
+  const emit = (detail: Detail, key?: string): void => emitAt("/", detail, key)
   const children = new ChildRuns(tools)
-  const startedEarly = turn.early?.[headStartsKey]
   /** Emits an event about a call inside a call of the turn, under the path of that call. */
   const emitInner = (runId: string, call: string, tool: string, detailAt: (place: OfCall) => Detail | undefined) => {
     const outer = children.find(runId, call)?.outer
     const id = outer === undefined ? undefined : ids.get(outer)
     const detail = id === undefined ? undefined : detailAt({ id, call, tool, runId })
     // a plan of the application may be a single call, which has no path
-    if (detail !== undefined) events.send({ path: outer === "/" ? `/${id!}` : outer!, turn: state.turns, ...detail })
+    if (detail !== undefined) emitAt(outer === "/" ? `/${id!}` : outer!, detail)
   }
   const emitted = new Set<string>()
   const emitCall = (call: Report.CallReport): void => {
@@ -114,7 +116,6 @@ export const observe = <E>(
         const { call } = event
         const id = ids.get(call)
         if (id === undefined) return
-        if (event.type === "attempt.started" && event.attempt === 1 && startedEarly?.has(call) === true) return
         // The report of the call arrives later, through `session.outcomes`.
         if (event.type === "call.settled" && !emitted.has(call)) events.reserve(call)
         const detail = detailOf(event, { id, call, tool: tools.get(call)!.name })
@@ -144,7 +145,21 @@ export const observe = <E>(
         ),
         { startImmediately: true }
       )
-      const withUsage = Effect.provideService(reported, UsageOfTurn, session.usage)
+      const onBegin = ({ attempt, call, run: runId }: BegunAttempt): void => {
+        const started = (place: OfCall): Detail => ({ _tag: "Started", ...place, attempt })
+        const [id, inner] = [ids.get(call), children.find(runId, call)?.tool]
+        if (runId === run && id !== undefined) emit(started({ id, call, tool: tools.get(call)!.name }))
+        else if (inner !== undefined) emitInner(runId, call, inner.name, started)
+      }
+      const hooks: CallHooks = {
+        onBegin,
+        onOpen: (open) => stops.open(open, ids),
+        nameCall: (path) => (ids.has(path) ? nameInTurn(state.turns, ids.get(path)!) : undefined)
+      }
+      const withUsage = reported.pipe(
+        Effect.provideService(UsageOfTurn, session.usage),
+        Effect.provideService(CallHooks, hooks)
+      )
       return yield* Effect.tapError(Effect.tap(withUsage, emitRest), (error) =>
         isSuspended(error) || !isFanoutError(error) ? Effect.void : emitRest(error.report)
       )
@@ -156,8 +171,6 @@ type Asked = Pick<Question.Question, "id" | "call" | "kind" | "prompt" | "params
 
 const detailOf = (event: Journal.Event, place: OfCall): Detail | undefined => {
   switch (event.type) {
-    case "attempt.started":
-      return { _tag: "Started", ...place, attempt: event.attempt }
     case "attempt.progress": {
       const { done, message, total } = event
       const progress = {

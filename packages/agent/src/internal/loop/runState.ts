@@ -21,11 +21,14 @@ import type { Emit, Sink } from "./eventSinks.ts"
 import type { Link } from "./link.ts"
 import type { Refusals } from "./repeats.ts"
 import type { Said } from "./said.ts"
+import type { TurnStops } from "./turnStops.ts"
 import { holdUnanswered } from "./unanswered.ts"
 
 export interface Run {
   /** The tools of the current turn. */
   tools: AgentTools
+  /** Those of the current turn. */
+  stops: TurnStops
   /** The texts that the model has read only in part. */
   readonly texts: CutTexts
   /** The names of the tools that loaders have added. */

@@ -213,6 +213,16 @@ const stop = ({ chat, owner, request }: Visit, id: string): Response =>
     ? refuse(403, "a request from another site must have the content type application/json")
     : Effect.as(chat.stop(id, { owner }), HttpServerResponse.empty())
 
+const CallToStop = Schema.Struct({ call: Schema.String, reason: Schema.optionalKey(Schema.String) })
+
+const stopCall = (visit: Visit, id: string): Response =>
+  bodyOf(visit, CallToStop).pipe(
+    Effect.flatMap(
+      ({ call, reason }) => visit.chat.stopCall?.(id, call, { owner: visit.owner, reason }) ?? Effect.succeed(false)
+    ),
+    Effect.map((stopped) => HttpServerResponse.jsonUnsafe({ stopped }))
+  )
+
 const rename = (visit: Visit, id: string): Response =>
   Effect.flatMap(bodyOf(visit, Schema.Struct({ title: Schema.String })), ({ title }) =>
     Effect.as(visit.chat.rename(id, title, { owner: visit.owner }), HttpServerResponse.empty())
@@ -289,6 +299,7 @@ export const routesOf = <E, R>(
     ),
     route("GET", "/:id/files/:message/:index", file),
     route("POST", "/:id/stop", stop),
+    route("POST", "/:id/stop-call", stopCall),
     route("PATCH", "/:id", rename),
     route("DELETE", "/:id", ({ owner }, id) => Effect.as(chat.delete(id, { owner }), HttpServerResponse.empty())),
     route("GET", "/:id/allowances", ({ owner }, id) =>

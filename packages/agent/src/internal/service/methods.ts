@@ -137,6 +137,20 @@ export interface Service {
    * conversation, and the next message continues it.
    */
   readonly stop: (id: string, options?: AsOwner) => Effect.Effect<void, Log.LogError>
+  /**
+   * Stops one call, in its turn or in the background, and lets the answer go on. `call` is the `id` of its `Called` event.
+   * The model reads that a person stopped it, and an equal write is denied until the user writes again.
+   *
+   * Returns `true` once the stop is stored, and `false` if no such call is running or waiting. Only a test double may lack
+   * this method: `Chat.stopCall` calls it without that check.
+   *
+   * @since 0.6.0
+   */
+  readonly stopCall?: (
+    id: string,
+    call: string,
+    options?: AsOwner & { readonly reason?: string | undefined }
+  ) => Effect.Effect<boolean, Log.LogError>
   /** Stops the chat, then deletes its conversation and events, and logs a warning for each open loose end. Its id cannot be used again. */
   readonly delete: (id: string, options?: AsOwner) => Effect.Effect<void, Log.LogError>
   /**

@@ -79,7 +79,11 @@ export const explain = (
   const { changes, remaining } = judgement
   const isProgram = Judgement.isProgram(call)
   const keys = judgement.check
-  const message = [messageOf(call, judgement, outcome, readable), ...editOf(call, judgement)].join(" ")
+  const message = [
+    messageOf(call, judgement, outcome, readable),
+    ...editOf(call, judgement),
+    ...adviseAfterStop(call)
+  ].join(" ")
   const error = restOf(Judgement.forModel(call).error?.details, message)
   const calls = Judgement.linesInside(call)
   const undone = changes === "undone" ? "Undone" : changes === "partlyUndone" ? "PartlyUndone" : "Unknown"
@@ -113,6 +117,11 @@ export const caveatOf = (call: CallJson, readable: (text: string) => string, not
   if (inside.length > 0) caveats.push(["Its calls:", ...inside].join("\n- "))
   return caveats.length === 0 ? undefined : caveats.join(" ")
 }
+
+const adviseAfterStop = ({ id, stoppedBy }: CallJson): ReadonlyArray<string> =>
+  stoppedBy?.source === "user" && stoppedBy.call === id
+    ? ["A person chose to stop it, so do not repeat it unless they ask."]
+    : []
 
 const editOf = ({ attempts }: CallJson, { editedParams }: Judgement.Judgement): ReadonlyArray<string> => {
   if (editedParams === undefined) return []

@@ -183,7 +183,9 @@ const runningOf = (options: ChatsOptions, replaced: Promise<void> | undefined): 
  *
  * @since 0.3.0
  */
-export const createChats = async <TOOLS extends ChatTools>(given: ChatsOptions<TOOLS, ChatModels>): Promise<Chats> => {
+export const createChats = async <TOOLS extends ChatTools>(
+  given: ChatsOptions<TOOLS, ChatModels>
+): Promise<Required<Chats>> => {
   const options = check(given as ChatsOptions)
   const slot = slotOf<Running>(options, createChats)
   const { close, started } = (slot.current = runningOf(options, slot.current?.close()))
@@ -195,7 +197,7 @@ export const createChats = async <TOOLS extends ChatTools>(given: ChatsOptions<T
     return run(request(running.service))
   }
   /** For a method that may start work. Outside a request, `after` of Next.js throws, so the caller waits instead. */
-  const act = async (request: (service: Chat.Service) => Effect.Effect<void, unknown>): Promise<void> => {
+  const act = async <A>(request: (service: Chat.Service) => Effect.Effect<A, unknown>): Promise<A> => {
     if (options.waitUntil === undefined) return ask(request)
     const service = await ask(Effect.succeed)
     const done = run(request(service))
@@ -232,6 +234,7 @@ export const createChats = async <TOOLS extends ChatTools>(given: ChatsOptions<T
     deny: (chat, question, options) => act((service) => service.deny(chat, question, options)),
     allowances: (chat) => ask((service) => service.allowances(chat)),
     revoke: (chat, tool) => ask((service) => service.revoke(chat, tool)),
+    stopCall: (chat, call, options) => act((service) => service.stopCall!(chat, call, options)),
     delete: (chat) => ask((service) => service.delete(chat)),
     work: async (limits = {}) => {
       checkWork(limits)

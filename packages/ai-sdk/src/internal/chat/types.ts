@@ -234,6 +234,17 @@ export interface Chats extends AsyncDisposable {
    * @since 0.4.0
    */
   readonly revoke: (chat: string, tool: string) => Promise<void>
+  /**
+   * Stops the call that has this `toolCallId` on the page, and lets the answer go on. Resolves to `false` if no such call is running or
+   * waiting. With an `owner`, rejects for the chat of another user. Only a test double may lack this method.
+   *
+   * @since 0.6.0
+   */
+  readonly stopCall?: (
+    chat: string,
+    call: string,
+    options?: { readonly owner?: string; readonly reason?: string }
+  ) => Promise<boolean>
   /** Stops a chat and deletes it. Its id cannot be used again. */
   readonly delete: (chat: string) => Promise<void>
   /**

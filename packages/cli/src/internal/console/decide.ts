@@ -8,6 +8,7 @@ import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { filled, formOf } from "./form.ts"
 import { orProblem, Problem, type Visit } from "./parts.ts"
+import { stopCall } from "./stopCall.ts"
 
 const Decision = Schema.Struct({
   entry: Schema.String,
@@ -15,7 +16,12 @@ const Decision = Schema.Struct({
   form: Schema.Record(Schema.String, Schema.String)
 })
 type Decision = typeof Decision.Type
-const readDecision = Schema.decodeUnknownEffect(Schema.fromJsonString(Decision))
+const Stop = Schema.Struct({
+  entry: Schema.String,
+  action: Schema.Literal("stopCall"),
+  form: Schema.Struct({ session: Schema.String })
+})
+const readDecision = Schema.decodeUnknownEffect(Schema.fromJsonString(Schema.Union([Decision, Stop])))
 
 const wrong = (message: string): Problem => new Problem({ status: 400, message })
 
@@ -42,9 +48,11 @@ const store = Effect.fnUntraced(function* (log: Log.Log, entry: Inbox.Entry, { a
 })
 
 /** Returns the sentence that confirms the decision. */
-export const decide = ({ by, stories: { log } }: Visit, body: string): Effect.Effect<string, Problem> =>
+export const decide = (visit: Visit, body: string): Effect.Effect<string, Problem> =>
   Effect.gen(function* () {
     const decision = yield* Effect.mapError(readDecision(body), ({ message }) => wrong(message))
+    if (decision.action === "stopCall") return yield* stopCall(visit, decision.form.session, decision.entry)
+    const { log } = visit.stories
     const { id, session } = yield* Inbox.get(log, decision.entry)
     // the index may be a moment behind the session
     const open = Effect.filterOrFail(
@@ -52,6 +60,6 @@ export const decide = ({ by, stories: { log } }: Visit, body: string): Effect.Ef
       ({ closed }) => closed === undefined,
       (first) => new Problem({ status: 409, message: `Too late, so nothing was changed. ${decisionOf(first)}.` })
     )
-    yield* Effect.tapError(store(log, yield* open, decision, by), () => open)
+    yield* Effect.tapError(store(log, yield* open, decision, visit.by), () => open)
     return decision.action === "retry" ? "The runtime will try again." : "Your decision is stored."
   }).pipe(orProblem)

@@ -21,6 +21,7 @@ import * as Effect from "effect/Effect"
 import { cursorOf, placeOf } from "../sessions/sessionList.ts"
 import { states, type Told } from "../sessions/stories.ts"
 import { ago, linkTo, orProblem, Problem, type Query, search, select, type Visit } from "./parts.ts"
+import { stopFormIn } from "./stopCall.ts"
 
 export const linksIn = ({ all, session }: Query): NonNullable<View["links"]> => ({
   call: ({ id }) => linkTo({ session, all, call: id }),
@@ -30,7 +31,7 @@ export const linksIn = ({ all, session }: Query): NonNullable<View["links"]> => 
 
 const maxOpen = 10
 
-export const sessionView = ({ query, stories }: Visit): Effect.Effect<Markup, Problem> =>
+export const sessionView = ({ query, readOnly, stories }: Visit): Effect.Effect<Markup, Problem> =>
   Effect.map(orProblem(stories.find(query["session"]!)), (told) => {
     if (told === undefined) return markup`<main class="page"><p class="empty">The log has no such session.</p></main>`
     const { background, entries, id, owner, startedAt, status, story } = told
@@ -44,7 +45,7 @@ export const sessionView = ({ query, stories }: Visit): Effect.Effect<Markup, Pr
           (entry) =>
             markup`<a href="${linkTo({ entry: entry.id })}">${entry.tool}: ${statusOfEntry(entry).words.toLowerCase()}</a>`
         )}</p>
-        ${stepsOf(story.steps, { focus: query["call"], links: linksIn(query) })}
+        ${stepsOf(story.steps, { focus: query["call"], links: linksIn(query), actions: readOnly ? undefined : stopFormIn(id) })}
         ${background.length > 0 && markup`<h2>Background calls</h2>${background.map(link)}`}
       </main>`
   })

@@ -1,5 +1,5 @@
 /**
- * One call of a tool: its state, its parameters and result as lists, and the buttons of its approval.
+ * One call of a tool: its state, its parameters and result as lists, and the buttons that approve or skip it.
  */
 import { type ChatAddToolApproveResponseFunction, type DynamicToolUIPart, getToolName, type ToolUIPart } from "ai"
 
@@ -33,9 +33,10 @@ const labels = {
 interface Props {
   readonly part: ToolUIPart | DynamicToolUIPart
   readonly reply: ChatAddToolApproveResponseFunction
+  readonly skip: (call: string) => void
 }
 
-export const Call = ({ part, reply }: Props) => (
+export const Call = ({ part, reply, skip }: Props) => (
   <section className={`call ${part.state}`}>
     <header>
       <b>{getToolName(part)}</b>
@@ -51,6 +52,11 @@ export const Call = ({ part, reply }: Props) => (
       </div>
     )}
     {part.state === "output-error" && <div className="result">{part.errorText}</div>}
+    {part.state === "input-available" && (
+      <footer>
+        <button onClick={() => skip(part.toolCallId)}>Skip</button>
+      </footer>
+    )}
     {part.state === "approval-requested" && (
       <footer>
         <p>{part.approval.requestReason}</p>

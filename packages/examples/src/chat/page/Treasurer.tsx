@@ -52,6 +52,12 @@ const Chat = ({ id, messages: history }: Stored) => {
     const timer = setInterval(() => void resumeStream(), 1000)
     return () => clearInterval(timer)
   }, [isOffline, resumeStream])
+  const skip = (call: string) =>
+    void fetch(routeOf(id, "stop-call"), {
+      method: "POST",
+      headers: { "content-type": "application/json" },
+      body: JSON.stringify({ call })
+    })
 
   return (
     <>
@@ -59,7 +65,7 @@ const Chat = ({ id, messages: history }: Stored) => {
         {messages.flatMap(({ id, parts, role }) =>
           parts.map((part, i) => {
             const key = `${id}/${i}`
-            if (isToolUIPart(part)) return <Call key={key} part={part} reply={addToolApprovalResponse} />
+            if (isToolUIPart(part)) return <Call key={key} part={part} reply={addToolApprovalResponse} skip={skip} />
             return part.type === "text" ? (
               <p key={key} className={role}>
                 {part.text}

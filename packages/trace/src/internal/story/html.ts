@@ -15,6 +15,8 @@ import type { Call, Said, Status, Step, Story } from "./types.ts"
 export interface View {
   /** The id of a call to unfold and mark. */
   readonly focus?: string | undefined
+  /** The forms with which a person acts on a call. */
+  readonly actions?: ((call: Call) => Content) | undefined
   /** Absent in a file, which shows all calls of a long turn at once. */
   readonly links?: {
     readonly call: (call: Call) => string
@@ -75,6 +77,7 @@ const bodyOf = (call: Call, view: View): Markup => {
   )
   return markup`
     <div class="body">
+      ${view.actions?.(call)}
       ${rowsOf([
         ["Parameters", params !== undefined && valueOf(params, maxText)],
         ["Before the edit", planned !== undefined && valueOf(planned, maxText)],

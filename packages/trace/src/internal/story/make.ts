@@ -20,6 +20,7 @@ interface Run {
   readonly id: string
   /** The id in the log, which several runs may share. */
   readonly name: string
+  readonly earlier: number
   readonly opened: Of<"fanout.opened">
   readonly charges: ReadonlyMap<string, ReadonlyArray<readonly [string, Amounts]>>
   readonly replies: Array<Of<"question.answered">>
@@ -58,6 +59,7 @@ const index = ({ costs, events }: Facts) => {
       const run: Run = {
         id,
         name,
+        earlier: count,
         opened: event,
         charges: own,
         replies: [],
@@ -159,6 +161,7 @@ export const make = (session: string, facts: Facts, entries: ReadonlyArray<Inbox
       return {
         id: createHash("sha256").update(placeOf(run.id, path)).digest("hex").slice(0, 12),
         tool: lane.tool === "" ? path.slice(path.lastIndexOf("/") + 1) || "inline Effect" : lane.tool,
+        run: { runId: run.name, earlier: run.earlier },
         lane,
         status: started === undefined ? statusOfCall(lane, own, steps, isRunning) : statusOfStart(own),
         params: edit ?? planned.get(path),

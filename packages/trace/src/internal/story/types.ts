@@ -15,6 +15,8 @@ export interface Call {
   /** Identifies the call in its session, and is safe in a link. */
   readonly id: string
   readonly tool: string
+  /** Its run, and how many earlier runs of the session have that id. */
+  readonly run: { readonly runId: string; readonly earlier: number }
   readonly lane: Lane
   readonly status: Status
   /** With the edit of an approver, if there was one. */

@@ -11,6 +11,7 @@ import type { Guard } from "@toolscope/core/internal/shared/guard"
 import { Keeper } from "@toolscope/core/internal/shared/inbox"
 import { WarnsByDefault } from "@toolscope/core/internal/shared/mistakes"
 import { hasIdentity } from "@toolscope/core/internal/shared/repeats"
+import { CallHooks } from "@toolscope/core/internal/shared/stops"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -21,6 +22,7 @@ import * as Stream from "effect/Stream"
 import * as Struct from "effect/Struct"
 import { outerCallOf, receiving, type Sink } from "../../loop/eventSinks.ts"
 import { messageOfResult, whyGivenUp } from "../../loop/messages.ts"
+import { nameInBackground } from "../stopCall.ts"
 import { toolsAtHand } from "../../loop/setUp.ts"
 import { backgroundKey, halt, whyHalted } from "../../loop/signals.ts"
 import { PriceAround, statedPrice } from "../../model/price.ts"
@@ -101,14 +103,13 @@ const programOf = (
     )
     yield* Effect.forkScoped(watch, { startImmediately: true })
     const children = new ChildRuns(new Map(tool === undefined ? [] : [["/", tool]]))
+    const showInner = (at: { readonly run: string; readonly call: string }, state: string): void => {
+      const inner = children.find(at.run, at.call)?.tool
+      if (inner !== undefined) writer.add(writer.transcript.ofInner(call.id, `${at.run}${at.call}`, inner.name, state))
+    }
     const forget = session.journal.listen((event) => {
       if (event.type === "fanout.opened" || event.type === "fanout.resumed") children.add(event)
-      if (event.type === "attempt.started" || event.type === "call.settled") {
-        const inner = children.find(event.run, event.call)?.tool
-        const state = event.type === "call.settled" ? event.outcome : "Running"
-        if (inner !== undefined)
-          writer.add(writer.transcript.ofInner(call.id, `${event.run}${event.call}`, inner.name, state))
-      }
+      if (event.type === "call.settled") showInner(event, event.outcome)
       if (event.type !== "attempt.progress" || event.run !== `${session.id}.1`) return
       const progress = Struct.pick(event, ["done", "total", "message"])
       writer.add([{ _tag: "Progress", id: call.id, tool: call.tool, ...progress }])
@@ -136,6 +137,7 @@ const programOf = (
     }
     const told = yield* receiving(ofSubAgent, withCallIds(new Map([["/", call.id]]), ran)).pipe(
       Effect.provideService(WarnsByDefault, true),
+      Effect.provideService(CallHooks, { onBegin: (at) => showInner(at, "Running"), nameCall: () => nameInBackground }),
       belowAgent(maxDepth),
       Effect.provideService(PriceAround, yield* statedPrice(model)),
       Effect.andThen(reported),

@@ -20,11 +20,6 @@ export const toolsOf = (ledger: string) => ({
     inputSchema: z.object({}),
     execute: (_, { abortSignal: signal }) => setTimeout(2500, { euros: 940 }, { signal })
   }),
-  search: tool({
-    description: "Searches the club's archive",
-    inputSchema: z.object({ query: z.string() }),
-    execute: (_, { abortSignal: signal }) => setTimeout(3_600_000, [], { signal })
-  }),
   pay: tool({
     description: "Pays an invoice from the club's account",
     inputSchema: z.object({ to: z.string(), euros: z.number() }),
@@ -35,4 +30,10 @@ export const toolsOf = (ledger: string) => ({
       return `paid ${euros} euros to ${to}`
     }
   })
+})
+
+export const search = tool({
+  description: "Searches the club's archive",
+  inputSchema: z.object({ query: z.string() }),
+  execute: (_, { abortSignal: signal }) => setTimeout(3_600_000, [], { signal })
 })

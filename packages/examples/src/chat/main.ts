@@ -11,7 +11,7 @@ import { createServer } from "node:http"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { build } from "rolldown"
-import { toolsOf } from "./club.ts"
+import { search, toolsOf } from "./club.ts"
 import { model } from "./model.ts"
 
 const [folder = join(tmpdir(), "toolscope-chat"), port = "3000"] = process.argv.slice(2)
@@ -19,7 +19,7 @@ mkdirSync(folder, { recursive: true })
 
 const chats = await createChats({
   model,
-  tools: toolsOf(join(folder, "ledger.txt")),
+  tools: { ...toolsOf(join(folder, "ledger.txt")), search },
   contracts: { invoices: "readOnly", balance: "readOnly", search: "readOnly", pay: "irreversible" },
   log: join(folder, "chats.db"),
   // everybody is the treasurer here: read your application's session instead

@@ -16,7 +16,7 @@
  * | `includeTools`, `excludeTools` | offer only these tools · all but these |
  * | `timeout` | lengthens the default timeout of this server's calls, such as `"10 minutes"` for a build. A number up to 3,600 means seconds, and a larger one milliseconds. A shorter value changes nothing |
  * | `disabled` | `true`: do not use this server |
- * | `toolscope` | `tools`, `trust`, `unresponsive`, `ended` and `maxMessageBytes`: see `McpTools` · `startTimeout`: how long the server may take to start, such as `"2 minutes"` |
+ * | `toolscope` | `tools`, `trust`, `unresponsive`, `ended` and `maxMessageBytes`: see `McpTools` · `startTimeout`: how long the server may take to start, such as `"2 minutes"` · `roots`: see {@link Own} |
  *
  * Variables work in `command`, `args`, `env`, `envFile`, `cwd`, `url` and `headers`. If one has no value, no server
  * starts. Without a terminal, and at the gateway, an input needs a `default`.
@@ -56,6 +56,9 @@ import { type Config, type Server, ToolContract } from "./internal/config/types.
 export type { Config, Filter, Http, Input, Own, Server, Stdio } from "./internal/config/types.ts"
 
 const OwnSchema = Schema.Struct({
+  roots: Schema.optionalKey(
+    Schema.Boolean.annotate({ description: "Whether the gateway gives this server the roots of its host" })
+  ),
   unresponsive: Schema.optionalKey(
     Schema.Literals(["fence", "restart"]).annotate({
       description: "What to do with a server that does not answer when a call is stopped"

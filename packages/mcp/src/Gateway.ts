@@ -22,7 +22,7 @@
  * names.
  *
  * Requests share no session, so every limit and budget applies to a single request. Several gateways may share the
- * file of `--journal`. Sampling and roots are not supported, even if the host offers them; the gateway passes every
+ * file of `--journal`. Sampling is not supported, nor are roots over HTTP; the gateway passes every
  * other scenario of the official conformance suite.
  *
  * ## Results
@@ -93,12 +93,14 @@ import * as Stream from "effect/Stream"
 import * as Struct from "effect/Struct"
 import { Repeats } from "./internal/gateway/repeats.ts"
 import type { Servers } from "./McpTools.ts"
+import { HostRoots } from "./internal/gateway/hostRoots.ts"
 import { HttpHosts } from "./internal/gateway/httpHosts.ts"
 import { fitLog, Rest } from "./internal/gateway/largeResults.ts"
 import { fanout, hosted, listing } from "./internal/gateway/listing.ts"
 import { Offer } from "./internal/gateway/offer.ts"
 import { Requests } from "./internal/gateway/requests.ts"
 import { serverOf, type Shared, subscribe } from "./internal/gateway/server.ts"
+import { type Roots, RootsKey } from "./internal/server/roots.ts"
 import { writable } from "./internal/transport/wire.ts"
 
 export { StdioServerTransport } from "./internal/gateway/stdio.ts"
@@ -233,6 +235,9 @@ export class GatewayError extends Data.TaggedError("GatewayError")<{ readonly re
  * host is notified of every change. A server that cannot start is left out, and tried again after 1, 2, 4, 8, 16 and 32
  * seconds, then every minute.
  *
+ * Servers that start after the greeting get the host's roots: see `roots` in `Config.Own`. So give each host `servers` of
+ * its own. A tool that runs only as a task is left out.
+ *
  * | from your servers | at the host |
  * | --- | --- |
  * | resources and their templates | all of them, under their own URI. If several servers have the same URI, it belongs to the first one in your configuration, and the others become `toolscope://SERVER/URI` |
@@ -292,7 +297,8 @@ export const serve = (transport: Transport, options: Options): Effect.Effect<Gat
     const tell = (notice: Notification) => {
       void server?.notification(notice).catch(() => {})
     }
-    const shared = yield* sharedOf(options, tell)
+    const ofServers = options.servers && (Reflect.get(options.servers, RootsKey) as Roots | undefined)
+    const shared = { ...(yield* sharedOf(options, tell)), roots: ofServers && new HostRoots(ofServers) }
     const { requests } = shared
     const gone = Deferred.makeUnsafe<void>()
     const open = () => {
@@ -300,6 +306,7 @@ export const serve = (transport: Transport, options: Options): Effect.Effect<Gat
       const handle = serveStdio(({ era }) => (server = serverOf(shared, era)), { transport, onerror: () => {} })
       const { onclose, onmessage } = transport
       transport.onmessage = (message, extra) => {
+        shared.roots?.watch(message)
         subscribe(shared, message)
         onmessage?.(message, extra)
       }

@@ -102,6 +102,7 @@ import { inputsOf, resolve } from "./internal/config/variables.ts"
 import type { Elicit } from "./internal/server/fetchItem.ts"
 import { Fleet } from "./internal/server/fleet.ts"
 import { type Passed, Passing } from "./internal/server/forwarding.ts"
+import { RootsKey } from "./internal/server/roots.ts"
 
 export type {
   /**
@@ -258,6 +259,7 @@ export const open = (config: Config, options: Options = {}): Effect.Effect<Serve
         return [...tools, ...passing.leftOut]
       },
       ready,
+      [RootsKey]: fleet.roots,
       instructions: () => passing.instructions(),
       pass: (request, signal, elicit) => passing.answer(request, signal, elicit),
       notices: Stream.fromPubSub(notices),

@@ -178,7 +178,7 @@ it("gives 500 for a user without an id, who would otherwise reach every chat", a
 const pay = payInto([], false)
 it.each(
   [
-    [{ user: undefined }, "user is required"],
+    [{ user: "ada" }, "user must be a function"],
     [{ log: undefined }, "log is required"],
     [{ model: "openai/gpt-5" }, "model must be a model of the AI SDK"],
     [{ sytem: "Be nice" }, 'unknown option "sytem"'],

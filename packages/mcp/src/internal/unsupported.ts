@@ -1,6 +1,5 @@
 /**
- * Refuses sampling and roots in words that name the cause. We declare neither to servers: a server starts before any host and serves many, so no single
- * model or set of roots belongs to it. Pure.
+ * Refuses sampling, and roots for a server that gets none (`server/roots.ts`), in words that name the cause. Pure.
  */
 import { ProtocolError, ProtocolErrorCode } from "@modelcontextprotocol/client"
 import { isObject } from "effect/Predicate"
@@ -16,8 +15,7 @@ const features = [
   {
     capability: "roots",
     method: "roots/list",
-    refusal:
-      "Toolscope does not support roots: name the folders in the server's arguments, or connect it to the host directly"
+    refusal: `Toolscope does not support roots: name the folders in the server's arguments. Only a gateway over stdio passes on those of its host, to a server with "toolscope": { "roots": true }`
   }
 ]
 

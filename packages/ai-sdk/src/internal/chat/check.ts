@@ -155,10 +155,9 @@ const wrongInTool = (name: string, tool: object, options: ChatsOptions): Readonl
 }
 
 const wrongTogether = (options: ChatsOptions): ReadonlyArray<string> => {
-  const { cluster, log = "", model, tools = {}, user } = options as Partial<ChatsOptions>
+  const { cluster, log = "", model, tools = {} } = options as Partial<ChatsOptions>
   return [
     model === undefined && "model is required",
-    user === undefined && "user is required: pass a function that returns { id } for a request, or nothing for 401",
     log === "" && 'log is required: pass the name of a file, such as "chats.db"',
     isPostgres(log) &&
       cluster !== undefined &&

@@ -3,16 +3,25 @@
  */
 /// <reference lib="esnext.disposable" preserve="true" />
 import { Chat, ChatRoutes } from "@toolscope/agent"
-import { defaultDrain, importChat, MakeSteps, OnFailure, readMessages } from "@toolscope/agent/internal/shared/chats"
+import {
+  defaultDrain,
+  importChat,
+  lifecycleOf,
+  MakeSteps,
+  OnFailure,
+  readMessages
+} from "@toolscope/agent/internal/shared/chats"
 import { Tool } from "@toolscope/core"
 import type { InboxEntry } from "@toolscope/promise"
 import type { ToolSet, UIMessage } from "ai"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
 import * as Scope from "effect/Scope"
 import * as Struct from "effect/Struct"
+import { AsyncLocalStorage } from "node:async_hooks"
 import { check, checkWork, ofService } from "./check.ts"
 import { contextOf } from "./context.ts"
 import { modelOf, ofModelCalls } from "./models.ts"
@@ -22,6 +31,7 @@ import { importedFrom } from "./imports.ts"
 import { instructionsOf, OwnServers, servicesOf } from "./perChat.ts"
 import { slotOf } from "./reload.ts"
 import { Rules } from "./rules.ts"
+import { checkSend, send } from "./send.ts"
 import { Follower, type Shared } from "./steps/follower.ts"
 import { reportFailure } from "./steps/generation.ts"
 import { detached, Stores } from "./stores.ts"
@@ -77,12 +87,21 @@ export const serviceOf = Effect.fnUntraced(function* (options: ChatsOptions, sto
   return service
 })
 
+const refuseRequest = (): Promise<never> =>
+  Promise.reject(
+    new TypeError(
+      "chats.fetch(): user is required: pass createChats() a function that returns { id } for a request, or nothing for 401"
+    )
+  )
+
 const start = Effect.fnUntraced(function* (options: ChatsOptions) {
   const stores = new Stores()
   const service = yield* serviceOf(options, stores)
-  const handler = yield* handlerOf(service, options, stores)
+  const closed = yield* Effect.acquireRelease(Latch.make(), (latch) => latch.open)
+  const hasUser = (options as Partial<ChatsOptions>).user !== undefined
+  const handler = hasUser ? yield* handlerOf(service, options, stores) : refuseRequest
   yield* Effect.addFinalizer(() => service.drain(options.drain ?? defaultDrain))
-  return { handler, service }
+  return { closed, handler, service, stores }
 })
 
 /** Rejects with the error itself, which the application can read. */
@@ -118,6 +137,8 @@ const runningOf = (options: ChatsOptions, replaced: Promise<void> | undefined): 
  *
  * The promise rejects with a `TypeError` if an option is missing, misspelt or wrong, and with the cause if the log or an MCP server
  * cannot be used. During `next build`, which loads every route, nothing starts before the first request.
+ *
+ * Only `fetch` needs the option `user`. A script calls `send` instead.
  *
  * ## When your application fails
  *
@@ -184,7 +205,7 @@ const runningOf = (options: ChatsOptions, replaced: Promise<void> | undefined): 
  * @since 0.3.0
  */
 export const createChats = async <TOOLS extends ChatTools>(
-  given: ChatsOptions<TOOLS, ChatModels>
+  given: Omit<ChatsOptions<TOOLS, ChatModels>, "user"> & Partial<Pick<ChatsOptions, "user">>
 ): Promise<Required<Chats>> => {
   const options = check(given as ChatsOptions)
   const slot = slotOf<Running>(options, createChats)
@@ -213,6 +234,18 @@ export const createChats = async <TOOLS extends ChatTools>(
     fetch: async (request) =>
       (await slot.current!.started())?.handler(request) ??
       new Response("the server is shutting down: try again", { status: 503 }),
+    send: async (chat, message, sender) => {
+      checkSend(message, sender)
+      const running = await slot.current!.started()
+      if (running === undefined) throw new Error("the chats were closed")
+      running.stores.keep({ chatId: chat, userId: sender.owner }, AsyncLocalStorage.snapshot())
+      const closed = Effect.flatMap(running.closed.await, () =>
+        Effect.fail(new Error("the chats were closed before the answer: send the message again with the same id"))
+      )
+      // `close` waits for a visit, so an answer that ends during the drain still arrives
+      const answered = Effect.andThen(lifecycleOf(running.service).visit, send(running.service, chat, message, sender))
+      return run(Effect.raceFirst(Effect.scoped(answered), closed))
+    },
     messages: async (chat, { owner } = {}) =>
       JSON.parse(
         JSON.stringify(await ask((service) => readMessages(service, chat, owner, options.showErrors === true)))

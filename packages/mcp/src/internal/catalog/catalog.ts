@@ -118,6 +118,8 @@ export class Catalog {
       const name = toolName(this.supervisor.name, tool)
       if (names.has(name)) unusable.push({ kind: "tool", name: tool, why: "another tool has the same name" })
       else if (wrong !== undefined) unusable.push({ kind: "tool", name: tool, why: wrong.message })
+      else if (item.execution?.taskSupport === "required" && isWanted(tool))
+        unusable.push({ kind: "tool", name: tool, why: "it runs only as a task, which Toolscope does not support" })
       else if (isWanted(tool)) return names.add(name)
       return false
     })

@@ -39,6 +39,13 @@ export interface Own {
    */
   readonly unresponsive?: "fence" | "restart"
   /**
+   * Whether a gateway over stdio gives this server the roots of its host. Default: only if it has a `command` whose arguments name no folder and no URL,
+   * because the filesystem server would replace those folders by the roots.
+   *
+   * @since 0.6.0
+   */
+  readonly roots?: boolean
+  /**
    * Applies when the server, or its session, has ended by itself. `"restart"` (default): start it again for the next call. `"stay"`: later calls fail.
    *
    * The first restart comes at once, and further ones after 100, 200, 400 and 800 ms (over HTTP: 0.5, 1, 2 and 4 s), at

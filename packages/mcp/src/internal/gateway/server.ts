@@ -17,6 +17,7 @@ import * as Effect from "effect/Effect"
 import type { Servers } from "../../McpTools.ts"
 import { type Passed, passedMethods } from "../server/forwarding.ts"
 import { exactOf, rounded, writable } from "../transport/wire.ts"
+import type { HostRoots } from "./hostRoots.ts"
 import { checkSize, readRest, type Rest, restTool } from "./largeResults.ts"
 import type { Request } from "./link.ts"
 import { fanout, hasStructure, instructions, instructionsOfCode } from "./listing.ts"
@@ -33,6 +34,8 @@ export interface Shared {
   readonly repeatsOf: (era: "legacy" | "modern") => Repeats
   readonly rest: Rest
   readonly servers: Servers | undefined
+  /** Absent if several hosts share the servers. */
+  readonly roots?: HostRoots | undefined
   /** Receive the log messages of the servers. */
   readonly logs: Set<Log>
 }
@@ -48,7 +51,7 @@ const besideTools = {
 
 /** If several hosts share the gateway, pass `subscribed` to track the URIs that this host subscribes to. */
 export const serverOf = (
-  { info, logs, offer, repeatsOf, requests, rest, servers }: Shared,
+  { info, logs, offer, repeatsOf, requests, rest, roots, servers }: Shared,
   era: "legacy" | "modern",
   subscribed?: Set<string>
 ): McpServer["server"] => {
@@ -59,6 +62,7 @@ export const serverOf = (
     instructions: offer.hasFanout ? instructions : instructionsOfCode
   })
   if (era === "legacy") {
+    roots?.followOlder(server)
     Effect.runFork(offer.ready)
     const log: Log = (said) => server.sendLoggingMessage(said, server.transport?.sessionId)
     logs.add(log)
@@ -82,6 +86,8 @@ export const serverOf = (
     const tools = await offer.toolsFor(name, args)
     const tool = tools.find((one) => one.name === name)
     if (tool === undefined && !(name === fanout && offer.hasFanout)) throw unknown(name, offer.starting(name))
+    const question = roots && (await roots.beforeCall(context.mcpReq))
+    if (question !== undefined) return question
     const request = requestOf(context)
     // since 2026-07-28 log messages belong to a request
     const log: Log = ({ data, level, logger }) => context.mcpReq.log(level, data, logger)

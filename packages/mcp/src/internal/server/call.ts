@@ -141,7 +141,7 @@ const exchange = (
     }
     send({})
       // since 2026-07-28 a question ends the request, and its answer comes with another
-      .then((result) => answerQuestions(result, listener.ask!, resume))
+      .then((result) => answerQuestions(result, listener.ask!, resume, live.listRoots))
       .then(
         (result) => {
           if (isTooDeep(result)) throw unreadable(called, "it is nested too deeply")

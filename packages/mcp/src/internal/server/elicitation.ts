@@ -14,6 +14,7 @@ import { Lost } from "../transport/connection.ts"
 import { marked } from "../transport/wire.ts"
 import type { Ask } from "./serverClient.ts"
 import { unsupportedMethod } from "../unsupported.ts"
+import type { RootList } from "./roots.ts"
 
 const maxPrompt = 4_000
 /** A tool that asks more often asks forever. */
@@ -64,7 +65,8 @@ export const askerOf =
 export const answerQuestions = async (
   result: unknown,
   ask: Ask,
-  send: (more: object) => Promise<unknown>
+  send: (more: object) => Promise<unknown>,
+  listRoots?: () => Promise<RootList>
 ): Promise<unknown> => {
   let last = result
   for (let round = 0; isInputRequiredResult(last); round++) {
@@ -72,17 +74,15 @@ export const answerQuestions = async (
     const { inputRequests = {}, requestState } = last
     // before we trouble a person with the other questions
     const refusal = Object.values(inputRequests)
+      .filter(({ method }) => method !== "roots/list" || listRoots === undefined)
       .map(({ method }) => unsupportedMethod(method))
       .find((why) => why !== undefined)
     if (refusal !== undefined) throw new Lost(refusal)
-    const answers = Object.entries(inputRequests).map(
-      async ([id, { method, params }]): Promise<[string, ElicitResult]> => [
-        id,
-        method === "elicitation/create" && "requestedSchema" in params
-          ? await ask(params, undefined, id)
-          : { action: "cancel" }
-      ]
-    )
+    const answers = Object.entries(inputRequests).map(async ([id, { method, params }]): Promise<[string, object]> => {
+      if (method === "roots/list") return [id, await listRoots!()]
+      const isForm = method === "elicitation/create" && "requestedSchema" in params
+      return [id, isForm ? await ask(params, undefined, id) : { action: "cancel" }]
+    })
     const inputResponses = Object.fromEntries(await Promise.all(answers))
     last = await send({ inputResponses, ...(requestState === undefined ? {} : { requestState }) })
   }

@@ -66,7 +66,8 @@ export const fetchItem = async (
   }
 
   try {
-    const { resultType: _, ...result } = ((await answerQuestions(await send({}), ask, send)) ?? {}) as Item
+    const { resultType: _, ...result } = ((await answerQuestions(await send({}), ask, send, live.listRoots)) ??
+      {}) as Item
     const read = schemas[method].safeParse(result)
     if (!read.success) throw new Lost(`the server's answer to ${method} is invalid: ${issueOf(read.error)}`)
     return read.data

@@ -8,6 +8,7 @@ import type { ServerReason } from "../../McpError.ts"
 import { Catalog } from "../catalog/catalog.ts"
 import type { Resolved } from "../config/variables.ts"
 import { pause } from "../transport/busy.ts"
+import { getsRoots, Roots } from "./roots.ts"
 import { type ShowLogin, Supervisor } from "./supervisor.ts"
 
 const firstPause = 1_000
@@ -30,6 +31,7 @@ export class Fleet {
   onChange: () => void = () => {}
   /** Called with what a server tells beside changes of its tools. */
   onNotice: (supervisor: Supervisor, notice: Notification) => void = () => {}
+  readonly roots: Roots = new Roots()
   private readonly members: ReadonlyArray<Member>
   private readonly retries: boolean
   private started: Promise<void> | undefined
@@ -39,6 +41,7 @@ export class Fleet {
     this.retries = retries
     this.members = servers.map((resolved) => {
       const supervisor = new Supervisor(resolved, startMillis, login)
+      if (getsRoots(resolved.server)) supervisor.roots = this.roots
       const catalog = new Catalog(supervisor)
       supervisor.onList = (list) => {
         if (catalog.take(list)) this.onChange()

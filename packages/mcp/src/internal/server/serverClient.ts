@@ -39,6 +39,7 @@ import { cleaned } from "../text.ts"
 import { type Connection, failed, Lost, NotSent, Refused } from "../transport/connection.ts"
 import { initializeFirst } from "../transport/negotiateVersion.ts"
 import { explained, unsupportedMethod } from "../unsupported.ts"
+import type { RootList, Roots } from "./roots.ts"
 
 /** The longest timer that Node allows. The timeout of the attempt decides instead. */
 const noTimeout = 2 ** 31 - 1
@@ -51,6 +52,8 @@ const patience = 15_000
 const subscribeMillis = 1_000
 const info = { name: "toolscope", version }
 const capabilities = { elicitation: { form: {} } }
+
+const withRoots = { ...capabilities, roots: { listChanged: true } }
 
 const late = Symbol("late")
 
@@ -112,6 +115,8 @@ export class Live {
   private onIdle = () => {}
   /** Has nobody started the server yet? */
   isNew = true
+  /** Present if we have offered roots to the server. */
+  listRoots: (() => Promise<RootList>) | undefined
 
   constructor(connection: Connection, secrets: Secrets) {
     this.connection = connection
@@ -144,6 +149,17 @@ export class Live {
       const { stream } = (this.last = { id: Number(message.id), stream: new AbortController() })
       return send(message, { ...options, requestSignal: options?.requestSignal ?? stream.signal })
     }
+  }
+
+  /** Call this before `start`. */
+  offerRoots(server: string, roots: Roots): void {
+    this.listRoots = roots.askHost
+    this.client.registerCapabilities(withRoots)
+    this.client.setRequestHandler("roots/list", () => roots.list())
+    roots.followers.set(server, async () => {
+      // a newer server asks within each call
+      if (!this.isModern) await this.client.notification({ method: "notifications/roots/list_changed" })
+    })
   }
 
   /** Does the server speak the revision of 2026-07-28? */
@@ -180,7 +196,11 @@ export class Live {
     this.client.setVersionNegotiation({ mode: "auto", probe: { timeoutMs } })
     if (!overHttp) {
       const [protocolVersion] = SUPPORTED_PROTOCOL_VERSIONS
-      initializeFirst(connection, { protocolVersion, capabilities, clientInfo: info })
+      initializeFirst(connection, {
+        protocolVersion,
+        capabilities: this.listRoots === undefined ? capabilities : withRoots,
+        clientInfo: info
+      })
     }
     const work = async () => {
       const prior = isOlder ? { prior: { kind: "legacy" as const } } : {}

@@ -18,6 +18,7 @@ import type { EndOf } from "../transport/connection.ts"
 import { HttpConnection } from "../transport/http.ts"
 import { Login } from "../transport/login.ts"
 import { ServerProcess } from "../transport/process.ts"
+import type { Roots } from "./roots.ts"
 import { Live, Misunderstood } from "./serverClient.ts"
 
 /** We restart a server at most five times within this window. */
@@ -61,6 +62,8 @@ export class Supervisor {
   onList: (list: Listed) => void = () => {}
   /** Called with what the server tells beside changes of its tools. */
   onNotice: (notice: Notification) => void = () => {}
+  /** Present if this server may learn the roots of a host. */
+  roots: Roots | undefined
   private readonly startMillis: number
   private readonly login: Login | undefined
   /** Shows a person the address at which the server itself lets them log in. */
@@ -118,8 +121,10 @@ export class Supervisor {
   /** Starts the current server. Connects once more over HTTP, if the server has misunderstood our first question, or if a person has to log in. */
   private async startLive(): Promise<Listed> {
     const start = async (isOlder: boolean) => {
+      if (this.roots?.askHost !== undefined) this.live.offerRoots(this.name, this.roots)
       const list = await this.live.start(this.startMillis, this.closing.signal, isOlder)
       this.isOlder = !this.live.isModern
+      await this.roots?.awaitApplied()
       return list
     }
     const again = async (isOlder: boolean) => {

@@ -1,0 +1,67 @@
+/**
+ * Lets a script send a message and wait for its answer. The id of the message is its key, so a script that runs again
+ * finds the same answer, or continues it.
+ */
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import type * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import type { Service } from "../service/methods.ts"
+import { awaitRest } from "../service/rest.ts"
+import { type EventOf, type Exchange, type Exchanges, hasFailed, type Question } from "./exchanges.ts"
+import { type Failure, refuse } from "./http.ts"
+import { exchangesOf } from "./readExchanges.ts"
+
+export interface Sender {
+  readonly owner: string
+  readonly id: string
+  readonly context: Schema.JsonObject
+}
+
+export interface Answered {
+  readonly ended: Pick<EventOf<"Ended">, "end" | "value" | "why">
+  readonly text: string
+  readonly questions: ReadonlyArray<Question>
+}
+
+/** A message that arrives during an answer joins it, so the two share the end of the later one. */
+const findAnswer = ({ all }: Exchanges, id: string): Exchange | undefined => {
+  const at = all.findLastIndex((one) => one.id === id)
+  return at < 0 ? undefined : all.slice(at).find(({ end }) => end !== undefined)
+}
+
+const readLastText = ({ parts }: Exchange): string => {
+  const all = [...parts.values()]
+  const lastStep = all.filter(({ step }) => step === all.at(-1)!.step)
+  return lastStep.map((part) => (part.kind === "text" ? part.text : "")).join("")
+}
+
+export const sendAndWait = Effect.fnUntraced(function* (
+  chat: Service,
+  chatId: string,
+  text: string,
+  { context, id, owner }: Sender
+): Effect.fn.Return<Answered, Failure> {
+  const read = Effect.tap(exchangesOf({ chat, owner }, chatId), ({ all, keys }) =>
+    keys.has(id) && all.findLast((one) => one.id === id)?.message.text !== text
+      ? refuse(409, `the id ${JSON.stringify(id)} belongs to another or a dropped message of this chat: pass a new id`)
+      : Effect.void
+  )
+  const before = yield* read
+  const isFailedAnswer = hasFailed(before.last) && findAnswer(before, id) === before.last
+  if (!before.keys.has(id) || isFailedAnswer) yield* chat.send(chatId, text, { owner, context, key: id })
+  for (;;) {
+    yield* awaitRest(chat, chatId)
+    const exchanges = yield* read
+    const answer = findAnswer(exchanges, id)
+    const questions = [...exchanges.open.values()]
+    if (answer !== undefined) return { ended: answer.end!, text: readLastText(answer), questions }
+    // the chat reads no message while it waits for a reviewer, or cannot run
+    const { ended, last } = exchanges
+    const waitsForReviewer = last?.end?.end === "Suspended" && questions.some(({ approver }) => approver !== undefined)
+    if (waitsForReviewer || (ended?.end === "Failed" && ended.cursor === exchanges.cursor))
+      return { ended: ended!, text: "", questions }
+    if (Option.isNone(yield* Stream.runHead(chat.events(chatId, { owner, after: exchanges.cursor }))))
+      return yield* refuse(404, "the chat was deleted")
+  }
+})

@@ -1,0 +1,9 @@
+/** Lets server code wait for the work of one chat. */
+import type { Service } from "./methods.ts"
+import type { Stored } from "./records.ts"
+
+export const RestKey: unique symbol = Symbol.for("@toolscope/agent/Rest")
+
+/** Runs the chat, or waits for the process that does, until it has used every message and reply that is stored now. */
+export const awaitRest = (service: Service, chat: string): Stored<unknown> =>
+  (Reflect.get(service, RestKey) as (chat: string) => Stored<unknown>)(chat)

@@ -37,7 +37,7 @@ import type { Code, CodeTools, MixedTools, Options, SdkTools, Toolscope } from "
 const ofSession = ["id", "budget", "limits", "loop", "retryRatio", "keep", "onEvent"] as const
 
 const closedTooEarly =
-  "a call did not run, because its toolscope() was closed: in a route that returns a stream, write const instead of await using, and do not call close()"
+  "did not run, because its toolscope() was closed: in a route that returns a stream, write const instead of await using, and do not call close()"
 
 /**
  * Runs the tool calls of one conversation under plans. All calls that the model makes in one turn run as one fan-out. Call it once for each
@@ -205,7 +205,7 @@ export const toolscope: {
 
   let isClosed = false
   const arrive = (requested: Requested, refusal: string | undefined): Arrival => {
-    if (isClosed) warnOnce(closedTooEarly)
+    if (isClosed) warnOnce(`"${requested.tool}" ${closedTooEarly}`)
     const inside = around.current()
     // the code of a code mode reads its results itself
     if (inside?.arrival.options.messages !== requested.options.messages) reading.expect(requested.options)

@@ -4,9 +4,9 @@
 import { Client } from "@modelcontextprotocol/client"
 import { InMemoryTransport } from "@modelcontextprotocol/server"
 import { currentContext, Turns } from "@toolscope/adapter"
-import { contextOf, toolscope } from "@toolscope/ai-sdk"
+import { contextOf, type Options, toolscope } from "@toolscope/ai-sdk"
 import { Gateway } from "@toolscope/mcp"
-import { all, atomic, type Plan } from "@toolscope/promise"
+import { all, atomic, inboxOf, type Log, openLog, type Plan } from "@toolscope/promise"
 import { generateText, isStepCount, type ModelMessage, tool, type ToolSet } from "ai"
 import { MockLanguageModelV4 } from "ai/test"
 import * as Effect from "effect/Effect"
@@ -37,19 +37,26 @@ const aiToolOf = ({ execute, toModelOutput }: Spec) =>
     ...(toModelOutput && { toModelOutput: ({ output }) => ({ type: "text", value: toModelOutput(output) }) })
   })
 
-const adaptSdkTools = async (setup: Setup, signal: AbortSignal) => ({
-  ts: await toolscope<ToolSet>(byName(setup.tools, aiToolOf), { ...optionsOf(setup), signal }),
+type More = Pick<Options<ToolSet>, "conversation" | "log" | "onRepeat" | "signal">
+
+const withInbox = (log: Log | undefined) => log && { inbox: async () => (await inboxOf(log).list()).items }
+
+const adaptSdkTools = async (setup: Setup, more: More) => ({
+  ts: await toolscope<ToolSet>(byName(setup.tools, aiToolOf), { ...optionsOf(setup), ...more }),
   toolApproval: byName(setup.tools, ({ approval }) => (approval ? ("user-approval" as const) : undefined))
 })
 
-const adaptOwnTools: typeof adaptSdkTools = async (setup, signal) => {
-  const options = { ...optionsOf(setup), contracts: {}, settings: {}, signal }
+const adaptOwnTools: typeof adaptSdkTools = async (setup, more) => {
+  const options = { ...optionsOf(setup), contracts: {}, settings: {}, ...more }
   return { ts: await toolscope<ToolSet>(byName(setup.tools, toolOf) as never, options), toolApproval: {} }
 }
 
-const openAiSdk = async (setup: Setup, adapt: typeof adaptSdkTools) => {
+const openAiSdk = async (setup: Setup, adapt: typeof adaptSdkTools, route?: More) => {
   const stop = new AbortController()
-  const { toolApproval, ts } = await adapt(setup, stop.signal)
+  const repeats: Array<(approved: boolean) => void> = []
+  const onRepeat = () => new Promise<boolean>((resolve) => repeats.push(resolve))
+  const more = { ...route, signal: stop.signal, ...(setup.asksRepeats && { onRepeat }) }
+  const { toolApproval, ts } = await adapt(setup, more)
   const messages: Array<ModelMessage> = []
   let read = ""
   let page = ""
@@ -74,7 +81,8 @@ const openAiSdk = async (setup: Setup, adapt: typeof adaptSdkTools) => {
         }
       }
     })
-    const result = await generateText({ model, messages, tools: ts.tools, toolApproval, stopWhen: isStepCount(2) })
+    const { tools } = route === undefined ? ts : (await adapt(setup, more)).ts
+    const result = await generateText({ model, messages, tools, toolApproval, stopWhen: isStepCount(2) })
     page += JSON.stringify(result.steps.flatMap(({ toolResults }) => toolResults))
     messages.push(...result.responseMessages)
     approvalId = result.content.find((part) => part.type === "tool-approval-request")?.approvalId
@@ -93,10 +101,12 @@ const openAiSdk = async (setup: Setup, adapt: typeof adaptSdkTools) => {
     page: async () => page,
     stop: () => (stop.abort(), settle()),
     approve: (approved: boolean) => {
+      if (repeats.length > 0) return (repeats.pop()!(approved), settle())
       if (approvalId === undefined) throw new Error("no approval is open")
       return act({ role: "tool", content: [{ type: "tool-approval-response", approvalId, approved }] })
     },
     usage: ts.usage,
+    ...withInbox(route?.log),
     [Symbol.asyncDispose]: ts.close
   }
 }
@@ -113,17 +123,31 @@ const throughAiSdk = (adapt: typeof adaptSdkTools): Path => ({
 export const aiSdk: Path = throughAiSdk(adaptSdkTools)
 export const ownInAiSdk: Path = throughAiSdk(adaptOwnTools)
 
-export const turns: Path = {
+/** Makes its tools for each request. */
+export const aiSdkRoute = (hasLog: boolean): Path => ({
+  hasLog,
+  open: async (setup) =>
+    openAiSdk(setup, adaptSdkTools, { conversation: crypto.randomUUID(), ...(hasLog && { log: await openLog() }) })
+})
+
+export const turns = (hasLog: boolean): Path => ({
+  hasLog,
   open: async (setup) => {
     const open: Array<(approved: boolean) => void> = []
     const onApproval = () => new Promise<boolean>((resolve) => open.push(resolve))
-    const turns = new Turns("paths", { ...optionsOf(setup), ...(setup.authorize && { onApproval }) })
+    const [conversation, log] = [crypto.randomUUID(), hasLog ? await openLog() : undefined]
+    const turns = new Turns("paths", {
+      ...optionsOf(setup),
+      ...(log && { log }),
+      ...(setup.asksRepeats && { onRepeat: onApproval }),
+      ...(setup.authorize && { onApproval })
+    })
     const stop = new AbortController()
     let read = ""
     const join = async (turn: object, { call, params }: Call, i: number) => {
       const { execute } = setup.tools.find(({ name }) => name === call)!
       const request = {
-        ...{ conversation: "7", turn, prompt: () => turn, id: `call_${i}`, tool: call, input: params },
+        ...{ conversation, turn, prompt: () => turn, id: `call_${i}`, tool: call, input: params },
         signal: stop.signal,
         run: async () => execute(params, currentContext()!)
       }
@@ -139,21 +163,22 @@ export const turns: Path = {
       read: () => read,
       stop: () => (stop.abort(), settle()),
       approve: (isApproved) => (open.pop()!(isApproved), settle()),
+      ...withInbox(log),
       [Symbol.asyncDispose]: () => (stop.abort(), turns.drained())
     }
   }
-}
+})
 
 /** The host calls a single tool by its name, and several with `fanout`. */
 export const gateway: Path = {
   fixedLimit: 4 * 1024 * 1024,
-  open: async ({ authorize, isAtomic, tools }) => {
+  open: async ({ asksRepeats, authorize, isAtomic, tools }) => {
     const scope = Scope.makeUnsafe()
     const [ours, theirs] = InMemoryTransport.createLinkedPair()
     await Effect.runPromise(
       Scope.provide(Gateway.serve(ours, { tools: tools.map(toolOf), ...(authorize && { authorize }) }), scope)
     )
-    const asks = authorize !== undefined || tools.some(({ approval }) => approval !== undefined)
+    const asks = asksRepeats === true || authorize !== undefined || tools.some(({ approval }) => approval !== undefined)
     const host = new Client({ name: "host", version: "1.0.0" }, { capabilities: asks ? { elicitation: {} } : {} })
     const open: Array<(approved: boolean) => void> = []
     if (asks)

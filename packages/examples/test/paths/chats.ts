@@ -100,7 +100,7 @@ const optionsOf = (route: Route, setup: Setup) => ({
 })
 
 /** A provider sends the `modelOutput` of a result in place of its value, and none of our metadata. */
-const sentOf = ({ content }: Prompt.Message): ReadonlyArray<unknown> =>
+export const sentOf = ({ content }: Prompt.Message): ReadonlyArray<unknown> =>
   typeof content === "string"
     ? [content]
     : content.map((part) =>

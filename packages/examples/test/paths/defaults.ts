@@ -5,7 +5,7 @@ import { assert } from "@effect/vitest"
 import { Refusal } from "@toolscope/promise"
 import axios, { type AxiosAdapter, AxiosError } from "axios"
 import { call, type Conversation, type Params, sleep, type Spec } from "./path.ts"
-import { everywhere, type Rule, sayNo } from "./rules.ts"
+import { everywhere, onlyJson, outsideChats, type Rule, sayNo } from "./rules.ts"
 
 const paying = (did: Array<string>, answer: () => unknown): Spec => ({
   name: "pay",
@@ -26,7 +26,6 @@ const request = (status: number) => {
 
 const noReplay = "nothing is replayed"
 const ownCode = "the value goes to the handler's own code"
-const noAgent = "no agent runs the turn"
 
 export const defaults: ReadonlyArray<Rule> = [
   {
@@ -43,7 +42,7 @@ export const defaults: ReadonlyArray<Rule> = [
   },
   {
     name: "a plain Error pages nobody and is told calmly, but its repeat is held, even after another write",
-    cells: everywhere,
+    cells: { ...everywhere, guarded: "a handler of effect/ai declares its errors, which reach the model as they are" },
     check: async (path, { did, write }) => {
       const pay = paying(did, () => Promise.reject(new Error("Could not save")))
       await using chat = await path.open({ tools: [pay, write("card")] })
@@ -72,7 +71,7 @@ export const defaults: ReadonlyArray<Rule> = [
   },
   {
     name: "the model reads no request in a client's error or response",
-    cells: everywhere,
+    cells: { ...everywhere, ...onlyJson },
     check: async (path, { write }) => {
       await using chat = await path.open({ tools: [write("ask", { execute: ({ id }) => request(Number(id)) })] })
       for (const [status, word] of [
@@ -87,7 +86,7 @@ export const defaults: ReadonlyArray<Rule> = [
   },
   {
     name: "neither the model nor the page reads a request in a client's error that a tool has caught and returned",
-    cells: everywhere,
+    cells: { ...everywhere, ...onlyJson },
     check: async (path, { write }) => {
       class Result {}
       const forms: Record<string, (error: AxiosError) => unknown> = {
@@ -117,7 +116,7 @@ export const defaults: ReadonlyArray<Rule> = [
   },
   {
     name: "a replay shows no more of a library's error than the first run did",
-    cells: { ...everywhere, aiSdk: noReplay, turns: noReplay, gateway: noReplay },
+    cells: { ...everywhere, ...outsideChats(noReplay) },
     check: async (path, { write }) => {
       const error = Object.assign(new AxiosError("declined"), { headers: {}, intent: { secret: "planted" } })
       const execute = ({ id }: Params) => (id === "thrown" ? Promise.reject(error) : { error })
@@ -140,9 +139,8 @@ export const defaults: ReadonlyArray<Rule> = [
       ...everywhere,
       restart: "a restart ends that write",
       background: "each call has a session of its own",
-      aiSdk: noAgent,
-      turns: noAgent,
-      gateway: noAgent
+      guarded: "it adds no timeout, so only an interruption abandons a call, which its own tests check",
+      gateway: "one connection may serve many conversations, and one call must not block the writes of all"
     },
     check: async (path, { did, write }) => {
       const deaf = write("deaf", { contract: { effect: "destructive" }, timeout: 10, execute: () => sleep(60_000) })

@@ -9,7 +9,7 @@ import { everywhere, type Rule } from "./rules.ts"
 export const limits: ReadonlyArray<Rule> = [
   {
     name: "a rate limit spaces the calls, and their wait is no timeout",
-    cells: everywhere,
+    cells: { ...everywhere, guarded: "it adds no limit and no timeout: the handler has its own" },
     check: async (path) => {
       const times: Array<number> = []
       const limit = RateLimit.tool({ key: crypto.randomUUID(), limit: 1, window: 200 })

@@ -34,6 +34,8 @@ export const call = (name: string, id = "a"): Call => ({ call: name, params: { i
 export interface Setup {
   readonly tools: ReadonlyArray<Spec>
   readonly authorize?: Authorize
+  /** The application asks a person about a held call. A chat always does. */
+  readonly asksRepeats?: boolean
   /** The calls of a turn stand or fall together. */
   readonly isAtomic?: boolean
   readonly budget?: { readonly costs: Budget.Amounts }
@@ -61,6 +63,8 @@ export interface Conversation extends AsyncDisposable {
 }
 
 export interface Path {
+  /** An adapter or a loop of the application was given a log. */
+  readonly hasLog?: boolean
   readonly open: (setup: Setup) => Promise<Conversation>
   /** Runs one turn, and returns the usage that the application is shown. */
   readonly usageOf?: (setup: Setup, calls: ReadonlyArray<Call>) => Promise<Budget.Usage>

@@ -9,7 +9,18 @@ import * as z from "zod"
 import { call, type Conversation, parameters, type Path, sleep, type Spec } from "./path.ts"
 
 export type Column =
-  "direct" | "plan" | "composite" | "program" | "subAgent" | "background" | "aiSdk" | "turns" | "gateway"
+  | "direct"
+  | "plan"
+  | "composite"
+  | "program"
+  | "subAgent"
+  | "background"
+  | "aiSdk"
+  | "turns"
+  | "gateway"
+  | "route"
+  | "toolkit"
+  | "guarded"
 
 export const runs = true
 
@@ -53,21 +64,39 @@ const losing = (did: Array<string>): Spec => ({
 })
 
 /** A chat asks about a held call. The other paths have refused it. */
-export const sayNo = async ({ approve, inbox, read }: Conversation) =>
-  inbox === undefined ? assert.match(read(), /already (have )?happened/) : approve!(false)
-
-const optsIn = "asks only through onRepeat, which the adapter's own tests cover"
+export const sayNo = async ({ approve, deploy, read }: Conversation) =>
+  deploy === undefined ? assert.match(read(), /already (have )?happened/) : approve!(false)
 
 const ping = read("ping", () => "pong")
 
 const user = read("user", () => ({ name: "Ada", pin: "hidden" }), { toModelOutput: ({ name }) => name })
 
 const chats = { direct: runs, plan: runs, composite: runs, program: runs, subAgent: runs, background: runs } as const
-export const everywhere = { ...chats, restart: runs, aiSdk: runs, turns: runs, gateway: runs } as const
-const noLog = "stores nothing in a log"
-const withLog = { ...chats, restart: runs, aiSdk: noLog, turns: noLog, gateway: noLog } as const
+export const onEffectAi = <Cell>(cell: Cell) => ({ toolkit: cell, guarded: cell })
+/** The cells of the paths on which the application runs the loop. */
+export const outsideChats = <const Cell>(cell: Cell) => ({
+  aiSdk: cell,
+  route: cell,
+  turns: cell,
+  gateway: cell,
+  ...onEffectAi(cell)
+})
+export const everywhere = { ...chats, restart: runs, ...outsideChats(runs) } as const
+/** Such a cell runs in the columns that were given a log. */
+export const noLog = "stores nothing in a log"
+const withLog = { ...everywhere, ...outsideChats(noLog) } as const
+export const onlyJson = onEffectAi("effect/ai encodes a value with its schema, and refuses one that is not JSON")
+const noPlan = onEffectAi("effect/ai starts each call by itself, so no plan spans them")
+const perRequest = {
+  route: "a budget belongs to one request, as the columns aiSdk and direct check",
+  ...onEffectAi("the application's loop sets its own limits")
+}
 const oneTurn = { ...everywhere, restart: "the rule has a single action" } as const
-const deploys = { ...withLog, restart: "a deploy is a restart" } as const
+const deploys = {
+  ...chats,
+  ...outsideChats("the application keeps its open approvals, and Toolscope replays nothing"),
+  restart: "a deploy is a restart"
+} as const
 const noOuter = "no tool is around the call"
 const noBudget = "each request is a fan-out of its own, and no budget spans them"
 
@@ -89,7 +118,7 @@ const spending = (unit: string) => {
 
 const budgetIn = (unit: string, name: string): Rule => ({
   name: `a budget in ${name} covers tools and models, at what they really spend`,
-  cells: { ...everywhere, gateway: noBudget },
+  cells: { ...everywhere, ...perRequest, gateway: noBudget },
   check: async (path) => {
     const { setup, spent } = spending(unit)
     await using chat = await path.open(setup)
@@ -178,7 +207,7 @@ export const rules: ReadonlyArray<Rule> = [
   },
   {
     name: "a final call keeps the changes before it, unless it is refused",
-    cells: { ...everywhere, turns: "the framework runs the function" },
+    cells: everywhere,
     check: async (path, { did, write }) => {
       const book = tool({ parameters, ...write("book") })
       const pay = tool({
@@ -248,7 +277,7 @@ export const rules: ReadonlyArray<Rule> = [
   },
   {
     name: "a tool that is a generator runs to its end",
-    cells: { ...oneTurn, turns: "the framework runs the function" },
+    cells: { ...oneTurn, turns: "the framework runs the function", guarded: "its handlers are Effects" },
     check: async (path, { did, write }) => {
       async function* execute() {
         yield "sending"
@@ -266,6 +295,7 @@ export const rules: ReadonlyArray<Rule> = [
     name: "usage is what tools and models have spent",
     cells: {
       ...oneTurn,
+      ...perRequest,
       background: "a chat service shows no usage; the rows of the budgets check what it counts",
       turns: "shows no usage; the rows of the budgets check what it counts",
       gateway: noBudget
@@ -282,7 +312,7 @@ export const rules: ReadonlyArray<Rule> = [
   },
   {
     name: "a long result is cut, and the model learns how to read the rest",
-    cells: oneTurn,
+    cells: { ...oneTurn, ...onEffectAi("effect/ai gives a model whole results, as it does without Toolscope") },
     check: async (path) => {
       const length = (path.fixedLimit ?? 2_000) + 50_000
       const tools = [read("dump", () => `BEGIN${"x".repeat(length)}`)]
@@ -310,7 +340,7 @@ export const rules: ReadonlyArray<Rule> = [
   },
   {
     name: "no model reads a secret",
-    cells: oneTurn,
+    cells: { ...oneTurn, ...onlyJson },
     check: async (path) => {
       await using chat = await path.open({
         tools: [read("login", () => ({ user: "Ada", token: Redacted.make("s3cret") }))]
@@ -335,7 +365,7 @@ export const rules: ReadonlyArray<Rule> = [
   },
   {
     name: "a failure undoes the other changes of its atomic",
-    cells: oneTurn,
+    cells: { ...oneTurn, ...noPlan },
     check: async (path, { did, write }) => {
       await using chat = await path.open({ tools: [write("book"), fails], isAtomic: true })
       await chat.turn(call("book"), call("fails"))
@@ -345,7 +375,7 @@ export const rules: ReadonlyArray<Rule> = [
   },
   {
     name: "each call has a UUID of its own as its request id, and its undo gets the same",
-    cells: oneTurn,
+    cells: { ...oneTurn, ...noPlan },
     check: async (path, { write }) => {
       const [sent, undone] = [new Set<string>(), new Set<string>()]
       const book = write("book", {
@@ -360,7 +390,7 @@ export const rules: ReadonlyArray<Rule> = [
   },
   {
     name: "a stop ends the running calls, and undoes their unfinished atomic",
-    cells: everywhere,
+    cells: { ...everywhere, ...noPlan },
     check: async (path, { did, write }) => {
       let running = 0
       const wait = read("wait", async (params, context) => {
@@ -445,9 +475,9 @@ export const rules: ReadonlyArray<Rule> = [
   },
   {
     name: "a held repeat is an approval, and one yes allows one call",
-    cells: { ...withLog, aiSdk: optsIn, turns: optsIn, gateway: "the host of this table cannot ask" },
+    cells: everywhere,
     check: async (path, { did }) => {
-      await using chat = await path.open({ tools: [losing(did)] })
+      await using chat = await path.open({ tools: [losing(did)], asksRepeats: true })
       await chat.turn(call("pay"))
       for (const isApproved of [true, false]) {
         await chat.turn(call("pay"))
@@ -506,7 +536,7 @@ export const rules: ReadonlyArray<Rule> = [
   },
   {
     name: "every loose end has one entry, under the innermost call",
-    cells: withLog,
+    cells: { ...withLog, ...noPlan },
     check: async (path, { write }) => {
       const compensate = () => Promise.reject(new Error("the service is down"))
       const book = write("book", { contract: { effect: "additive", compensate } })

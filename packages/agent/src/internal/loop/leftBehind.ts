@@ -7,8 +7,8 @@ import type { Places } from "../turn/places.ts"
 import type { Turn } from "../turn/readTurn.ts"
 import type { Run } from "./runState.ts"
 
-export const stillActing = ({ session }: Run): ReadonlyArray<Quarantine.LeftBehind> =>
-  session.quarantine.list().filter(({ mayAct }) => mayAct)
+export const stillActing = ({ abandoned, session }: Run): ReadonlyArray<Quarantine.LeftBehind> =>
+  [...new Set([...session.quarantine.list(), ...(abandoned ?? [])])].filter(({ mayAct }) => mayAct)
 
 export const turnOptions = (
   run: Run,

@@ -38,6 +38,8 @@ export interface Run {
   readonly isBudgetClosing?: (() => boolean) | undefined
   readonly session: Session.Session
   readonly guard: Guard
+  /** The work that any run of a named conversation has left behind. */
+  readonly abandoned: Guard["memory"]["abandoned"] | undefined
   /** In a sub-agent: the guard of the outermost model, which has the memory. */
   readonly outerGuard: Guard | undefined
   readonly refusals: Refusals

@@ -269,7 +269,7 @@ export class RunContext {
     this.turn = options[turnKey]
     this.hooks = fiber.getRef(CallHooks) ?? parent?.hooks
     this.beside = [...(parent?.beside ?? []), ...(this.turn?.beside ?? [])]
-    this.canAsk = parent?.canAsk ?? (engine.storage !== undefined || reachesAnybody(this.questions, hasHandle))
+    this.canAsk = parent?.canAsk ?? (engine.storage?.isReplayable === true || reachesAnybody(this.questions, hasHandle))
     this.isAlone = session === undefined
     this.knownAdmission = permits === undefined ? session?.admission : new Admission(permits.permits, permits.waiting)
     this.knownBoard = session?.board

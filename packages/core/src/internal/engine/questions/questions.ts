@@ -263,9 +263,9 @@ const expireAt = ({ context: { board, limits }, engine }: LiveRun, id: string, a
   })
 }
 
-/** A handler can vouch only for itself, not for its ancestors. A stored run ignores `mayRestart`. */
+/** A handler can vouch only for itself, not for its ancestors. A run that is replayed ignores `mayRestart`. */
 const forbidsSuspension = (caller: Caller, { mayRestart }: QuestionOptions<any>): boolean =>
-  isInsideActing(mayRestart === true && caller.live.engine.storage === undefined ? caller.live.caller : caller)
+  isInsideActing(mayRestart === true && caller.live.engine.storage?.isReplayable !== true ? caller.live.caller : caller)
 
 /** Whether this handler or an ancestor commits at start, and so cannot be suspended and run again. */
 export const isInsideActing = (caller: Caller | undefined): boolean =>

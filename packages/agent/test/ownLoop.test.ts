@@ -1,0 +1,314 @@
+/**
+ * A loop of the application's own on `effect/ai`. The table of paths has the rules that it shares with agents.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Agent, AiTools, ScriptedModel } from "@toolscope/agent"
+import { Authorize, Contract, Fanout, Inbox, Log, Tool as OurTool, Session } from "@toolscope/core"
+import { makeNamedGuard } from "@toolscope/core/internal/shared/repeats"
+import { Sweep } from "@toolscope/testing"
+import { Chat, LanguageModel, Prompt, Tool, Toolkit } from "effect/ai"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as Latch from "effect/Latch"
+import * as Layer from "effect/Layer"
+import * as Logger from "effect/Logger"
+import * as Schema from "effect/Schema"
+import * as SchemaGetter from "effect/SchemaGetter"
+import * as Stream from "effect/Stream"
+import * as TestClock from "effect/testing/TestClock"
+
+class Http extends Schema.TaggedError<Http>()("Http", { status: Schema.Number }) {}
+
+const contract = Contract.make({ effect: "destructive", identity: ["order"], isAnswer: Contract.isPlainRefusal })
+const shape = { parameters: Schema.Struct({ order: Schema.String }), success: Schema.String, failure: Http }
+const Pay = Tool.make("pay", { ...shape, failureMode: "return" }).annotate(AiTools.Contract, contract)
+const Look = Tool.make("look", { ...shape, failureMode: "return" })
+const Kit = Toolkit.make(Pay, Look)
+
+const call = (name: string, order = "1") => ({ call: name, params: { order } })
+const fails = (status: number) => Effect.fail(new Http({ status }))
+type Holds = Parameters<typeof AiTools.conversation>[1]
+
+const makeShop = (answer: (context: Toolkit.HandlerContext<typeof Pay>) => Effect.Effect<string, Http>) => {
+  const [paid, name] = [new Array<string>(), crypto.randomUUID()]
+  const plain = Kit.toLayer({
+    pay: ({ order }, context) => Effect.suspend(() => (paid.push(order), answer(context))),
+    look: () => Effect.sync(() => `${paid.length} paid`)
+  })
+  const handlers = plain.pipe(AiTools.guarded(Kit))
+  const generate = (calls = [call("pay")]) =>
+    LanguageModel.generateText({ prompt: "Go", toolkit: Kit }).pipe(
+      Effect.map(({ toolResults }) => JSON.stringify(toolResults.map((one) => one.modelOutput ?? one.encodedResult))),
+      Effect.provide([handlers, ScriptedModel.layer([calls])])
+    )
+  const send = (calls = [call("pay")], options?: Holds) => AiTools.conversation(name, options)(generate(calls))
+  return { generate, handlers, name, paid, plain, send }
+}
+
+const logged = Effect.fnUntraced(function* <E>(effect: Effect.Effect<unknown, E>) {
+  const lines: Array<string> = []
+  yield* Effect.provide(effect, Logger.layer([Logger.map(Logger.formatJson, (line) => lines.push(line))]))
+  return lines
+})
+
+describe.each([
+  ["in the process", Layer.empty],
+  ["in a log", Log.layerMemory]
+])("a conversation %s", (_, memory: Layer.Layer<never>) => {
+  it.effect("tells the model of a doubt at once, and lets one later message allow one repeat", () =>
+    Effect.gen(function* () {
+      const { paid, send } = makeShop(() => fails(502))
+      assert.match(yield* send(), /502.*may have happened|may have happened.*502/)
+      const counts = []
+      for (const _ of [1, 2, 3]) {
+        yield* send([call("pay"), call("pay")], { holdRepeats: "message" })
+        counts.push(paid.length)
+      }
+      assert.deepStrictEqual(counts, [1, 2, 3])
+    }).pipe(Effect.provide(memory))
+  )
+
+  it.effect("passes on a declined card as it is, and lets the model try again", () =>
+    Effect.gen(function* () {
+      const { send } = makeShop(() => fails(402))
+      for (const _ of [1, 2]) assert.strictEqual(yield* send(), '[{"_tag":"Http","status":402}]')
+    }).pipe(Effect.provide(memory))
+  )
+
+  it.effect("lets no read overtake a write, and pays once for two requests at once", () =>
+    Effect.gen(function* () {
+      const { paid, send } = makeShop(() => Effect.succeed("done"))
+      assert.include(yield* send([call("pay"), call("look")]), "1 paid")
+      yield* Effect.all([send([call("pay", "2")]), send([call("pay", "2")])], { concurrency: 2 })
+      assert.deepStrictEqual(paid, ["1", "2"])
+    }).pipe(Effect.provide(memory))
+  )
+
+  it.effect("streams preliminary results under the model's call id, and joins an agent", () =>
+    Effect.gen(function* () {
+      const { handlers, name, paid } = makeShop(({ preliminary, toolCallId }) =>
+        Effect.as(preliminary(toolCallId!), "done")
+      )
+      const services = Layer.merge(handlers, ScriptedModel.layer([[call("pay")], "Done."]))
+      const parts = yield* LanguageModel.streamText({ prompt: "Go", toolkit: Kit }).pipe(
+        AiTools.conversation(name),
+        Stream.runCollect,
+        Effect.provide(services)
+      )
+      assert.deepStrictEqual(
+        parts.flatMap((part) => (part.type === "tool-result" ? [part.result] : [])),
+        ["call_1_1", "done"]
+      )
+      const model = ScriptedModel.layer([[call("pay"), call("pay", "2")], "Done."])
+      yield* Agent.make("clerk", { tools: Kit })
+        .run("Go")
+        .pipe(AiTools.conversation(name), Effect.provide([handlers, model]))
+      assert.deepStrictEqual(paid, ["1", "2"])
+    }).pipe(Effect.provide(memory))
+  )
+
+  it.effect("runs only reads beside a write that an interrupted request has abandoned", () =>
+    Effect.gen(function* () {
+      const [started, ends] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
+      const { paid, send } = makeShop(() =>
+        started.open.pipe(Effect.andThen(ends.await), Effect.as("done"), Effect.uninterruptible)
+      )
+      const request = yield* Effect.forkChild(send())
+      yield* started.await
+      const stop = yield* Effect.forkChild(Fiber.interrupt(request))
+      while (stop.pollUnsafe() === undefined) yield* TestClock.adjust("1 second")
+      assert.include(yield* send([call("pay", "2"), call("look")]), "1 paid")
+      assert.deepStrictEqual(paid, ["1"])
+      yield* ends.open
+    }).pipe(Effect.provide(memory))
+  )
+
+  it.effect("asks Authorize about every tool, and says so if nobody can approve", () =>
+    Effect.gen(function* () {
+      const { paid, send } = makeShop(() => Effect.succeed("done"))
+      const rule = Authorize.layer(({ tool }) => (tool === "look" ? "deny" : "ask"))
+      assert.include(yield* Effect.provide(send([call("look")]), rule), "Not allowed")
+      assert.include(yield* Effect.provide(send(), rule), "nobody can answer")
+      assert.isEmpty(paid)
+      assert.include(yield* send(), "done")
+    }).pipe(Effect.provide(memory))
+  )
+})
+
+describe("with a log", () => {
+  it.effect("a doubt blocks its identity in every conversation, until the inbox closes it", () =>
+    Effect.gen(function* () {
+      const [ann, bob, log] = [makeShop(() => fails(502)), makeShop(() => Effect.succeed("done")), yield* Log.Current]
+      yield* Effect.andThen(ann.send(), bob.send())
+      assert.isEmpty(bob.paid)
+      const { items } = yield* Inbox.list(log)
+      assert.deepStrictEqual(
+        items.map(({ kind, session }) => [kind, session.split("/")[0]]),
+        [["doubt", ann.name]]
+      )
+      yield* Inbox.close(log, items[0]!.id, "notHappened")
+      yield* ann.send()
+      assert.lengthOf(ann.paid, 2)
+    }).pipe(Effect.provide(Log.layerMemory))
+  )
+
+  const down = Effect.fail(new Log.LogError({ reason: new Log.Unavailable({ cause: "db.internal" }) }))
+  it.effect.each(["open", "flush"])("no write starts if its %s fails, and the model reads no host", (part) =>
+    Effect.gen(function* () {
+      const { paid, send } = makeShop(() => Effect.succeed("done"))
+      const log = Log.memory()
+      const open = (id: string) =>
+        part === "open" ? down : Effect.map(log.open(id), (opened) => ({ ...opened, flush: down }))
+      const read = yield* Effect.provideService(send([call("pay"), call("look")]), Log.Current, { ...log, open })
+      assert.isEmpty(paid)
+      assert.match(read, /^(?=.*the log cannot)(?=.*0 paid)(?!.*db\.internal)/)
+    })
+  )
+
+  it.effect("a job replays a call, with the output that its handler chose for the model", () =>
+    Effect.gen(function* () {
+      const { paid, send } = makeShop(({ modelOutput }) =>
+        Effect.as(modelOutput([Prompt.textPart({ text: "shown" })]), "hidden")
+      )
+      for (const _ of [1, 2]) assert.match(yield* send().pipe(Session.resumable("job")), /^(?=.*shown)(?!.*hidden)/)
+      assert.lengthOf(paid, 1)
+    }).pipe(Effect.provide(Log.layerMemory))
+  )
+
+  it.live("no crash and no lost answer makes a stubborn model pay twice, as it does without the guard", () =>
+    Effect.gen(function* () {
+      const loop = Effect.gen(function* () {
+        const chat = yield* Chat.fromPrompt("Pay")
+        for (let turn = 0; turn < 3; turn++) yield* chat.generateText({ prompt: [], toolkit: Kit })
+      })
+      const sweep = (holdRepeats: boolean) =>
+        Sweep.everyFault(
+          {
+            setup: Effect.sync(() => makeShop(() => Effect.succeed("done"))),
+            start: ({ handlers, name }) => ({
+              program: loop.pipe(AiTools.conversation(name, { holdRepeats })),
+              layer: Layer.merge(
+                handlers,
+                ScriptedModel.layer(() => [call("pay")])
+              )
+            }),
+            invariant: ({ paid }) => paid.length <= 1
+          },
+          { faults: "all", traces: false }
+        )
+      console.log((yield* sweep(true)).summary)
+      assert.include((yield* Effect.flip(sweep(false))).message, "the invariant failed")
+    })
+  )
+})
+
+describe("guarded", () => {
+  it.effect("blocks nothing without a name, and warns once of a doubt", () =>
+    Effect.gen(function* () {
+      const { generate, paid } = makeShop(() => fails(502))
+      const lines = yield* logged(Effect.andThen(generate(), generate()))
+      assert.deepStrictEqual(
+        [paid.length, lines.filter((line) => line.includes("AiTools.conversation")).length],
+        [2, 1]
+      )
+    })
+  )
+
+  it.effect('fails the generation under failureMode "error", also with a schema that cannot encode', () =>
+    Effect.gen(function* () {
+      const oneWay = { decode: SchemaGetter.trim(), encode: SchemaGetter.forbidden<string, string>(() => "one way") }
+      const parameters = Schema.Struct({ order: Schema.String.pipe(Schema.decodeTo(Schema.String, oneWay)) })
+      const kit = Toolkit.make(Tool.make("pay", { ...shape, parameters }).annotate(AiTools.Contract, contract))
+      const error = LanguageModel.generateText({ prompt: "Go", toolkit: kit }).pipe(
+        AiTools.conversation(crypto.randomUUID()),
+        Effect.provide([
+          kit.toLayer({ pay: () => fails(502) }).pipe(AiTools.guarded(kit)),
+          ScriptedModel.layer(() => [call("pay")])
+        ]),
+        Effect.flip
+      )
+      assert.deepStrictEqual(yield* error, new Http({ status: 502 }))
+      assert.include((yield* error).message, "may already have happened")
+    })
+  )
+
+  it("refuses a wrong layer, name or option", () => {
+    const run = (effect: Effect.Effect<void>) => () => Effect.runSync(effect)
+    assert.throws(
+      run(Effect.provide(Effect.void, AiTools.guarded(Kit)(Layer.empty))),
+      /provides no handler of pay, look/
+    )
+    assert.throws(run(AiTools.conversation("")(Effect.void)), /name must be/)
+    assert.throws(run(AiTools.conversation("7", { log: 1 } as never)(Effect.void)), /no option log/)
+  })
+
+  it.effect("forgets the names without a doubt first", () =>
+    Effect.gen(function* () {
+      const [doubted, settled] = [makeShop(() => fails(502)), makeShop(() => Effect.succeed("done"))]
+      const both = Effect.andThen(doubted.send(), settled.send())
+      yield* both
+      for (let i = 0; i < 10_000; i++) makeNamedGuard(`other ${i}`, { holds: true })
+      yield* both
+      assert.deepStrictEqual([doubted.paid.length, settled.paid.length], [1, 2])
+    })
+  )
+})
+
+describe("the bridge", () => {
+  const model = ScriptedModel.layer(() => [call("pay")])
+
+  it.effect("keeps call ids, preliminary results and typed errors, there and back", () =>
+    Effect.gen(function* () {
+      const { plain } = makeShop(({ preliminary, toolCallId }) => Effect.andThen(preliminary(toolCallId!), fails(402)))
+      const tools = Object.values(yield* Effect.provide(AiTools.fromToolkit(Kit), plain))
+      const { layer, toolkit } = AiTools.toToolkit(tools)
+      const parts = yield* LanguageModel.streamText({ prompt: "Go", toolkit }).pipe(
+        Stream.runCollect,
+        Effect.provide([layer, model])
+      )
+      const results = parts.filter((part) => part.type === "tool-result")
+      assert.deepStrictEqual(
+        results.map(({ result }) => result),
+        [results[0]!.id, new Http({ status: 402 })]
+      )
+      const failing = AiTools.toToolkit(tools, { failureMode: "error" })
+      const status = yield* LanguageModel.generateText({ prompt: "Go", toolkit: failing.toolkit }).pipe(
+        Effect.catchTag("Http", ({ status }) => Effect.succeed(status)),
+        Effect.provide([failing.layer, model])
+      )
+      assert.strictEqual(status, 402)
+    })
+  )
+
+  it.effect("logs the defect of an inner call, and shows it to no client", () =>
+    Effect.gen(function* () {
+      const Row = OurTool.make("row", {
+        contract: Contract.irreversible,
+        handler: () => Effect.die(new Error("secret row"))
+      })
+      const Outer = OurTool.composite("pay", {
+        tools: [Row],
+        parameters: shape.parameters,
+        handler: () => Fanout.call(Row)
+      })
+      const { layer, toolkit } = AiTools.toToolkit([Outer])
+      const lines = yield* LanguageModel.generateText({ prompt: "Go", toolkit }).pipe(
+        Effect.map(({ toolResults }) =>
+          assert.match(JSON.stringify(toolResults), /^(?=.*may have happened)(?!.*secret)/)
+        ),
+        Effect.provide([layer, model]),
+        logged
+      )
+      assert.include(lines.join(), "secret row")
+    })
+  )
+
+  it.effect("refuses a tool of the client before an agent starts", () =>
+    Effect.gen(function* () {
+      const tools = Toolkit.make(Tool.make("locate", { execution: "client" }))
+      assert.throws(() => Agent.make("clerk", { tools }), /the client runs "locate"/)
+      const error = yield* Effect.flip(Effect.provide(Agent.run({ prompt: "Go", tools }), model))
+      assert.include(error.message, 'the client runs "locate"')
+    })
+  )
+})

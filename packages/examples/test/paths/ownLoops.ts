@@ -1,0 +1,101 @@
+/**
+ * The paths of a loop on `effect/ai`, with a named conversation. Each message of the user is a request of its own.
+ */
+import { Agent, AiTools, ScriptedModel } from "@toolscope/agent"
+import { Authorize, Inbox, Log, Questions } from "@toolscope/core"
+import { Chat, type Prompt, Tool, Toolkit } from "effect/ai"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Schema from "effect/Schema"
+import { direct, sentOf } from "./chats.ts"
+import { type Call, type Path, settle, type Setup, type Spec, toolOf } from "./path.ts"
+
+type Loop = (setup: Setup, ask: Effect.Effect<boolean>) => Effect.Effect<unknown, unknown, any>
+
+const chatWith = Effect.fnUntraced(function* (toolkit: Toolkit.Toolkit<any>, ask: Effect.Effect<boolean>) {
+  const chat = yield* Chat.fromPrompt("Do it")
+  const { content } = yield* chat.generateText({ prompt: [], toolkit })
+  const replies = yield* Effect.forEach(
+    content.filter((part) => part.type === "tool-approval-request"),
+    ({ approvalId }) =>
+      Effect.map(ask, (approved) => ({ type: "tool-approval-response" as const, approvalId, approved }))
+  )
+  yield* chat.generateText({ prompt: replies.length === 0 ? [] : [{ role: "tool", content: replies }], toolkit })
+})
+
+export const toToolkit: Loop = ({ tools }, ask) => {
+  const { layer, toolkit } = AiTools.toToolkit(tools.map(toolOf))
+  return Effect.provide(chatWith(toolkit, ask), layer)
+}
+
+const declare = (spec: Spec) =>
+  Tool.make(spec.name, {
+    parameters: Schema.Struct({ id: Schema.String, note: Schema.optionalKey(Schema.String) }),
+    success: Schema.Unknown,
+    failure: Schema.String,
+    failureMode: "return",
+    needsApproval: spec.approval !== undefined,
+    ...(spec.toModelOutput && {
+      toModelOutput: (value: unknown) => [{ type: "text", text: spec.toModelOutput!(value) }] as never
+    })
+  }).annotate(AiTools.Contract, toolOf(spec).contract)
+
+/** As an application would, this gives a handler its timeout, and declares the errors that a model may read. */
+const handle = (spec: Spec) => (params: never) => {
+  let value: unknown
+  const { handler, timeout } = toolOf({ ...spec, execute: async (...given) => (value = await spec.execute(...given)) })
+  return Effect.flatMap(handler, (run) => run(params)).pipe(
+    Effect.map(() => value),
+    Effect.timeout(timeout!),
+    Effect.mapError((error) => (spec.contract.effect === "none" ? String(error) : error))
+  )
+}
+
+export const guarded: Loop = ({ tools }, ask) => {
+  const kit = Toolkit.make(...tools.map(declare))
+  const handlers = kit.toLayer(Object.fromEntries(tools.map((spec) => [spec.name, handle(spec)])) as never)
+  return Effect.provide(chatWith(kit, ask), handlers.pipe(AiTools.guarded(kit)))
+}
+
+export const agentRuns: Loop = (setup) =>
+  Agent.run({
+    prompt: "Do it",
+    ...direct.options(setup.tools.map(toolOf), setup),
+    ...(setup.resultLimits && { resultLimits: setup.resultLimits })
+  })
+
+export const named = (loop: Loop, hasLog: boolean): Path => ({
+  hasLog,
+  open: async (setup) => {
+    const [name, log, stop] = [crypto.randomUUID(), Log.memory(), new AbortController()]
+    const open: Array<(approved: boolean) => void> = []
+    const ask = Effect.promise(() => new Promise<boolean>((resolve) => open.push(resolve)))
+    const services = Layer.mergeAll(
+      Questions.answering(({ id }, { answer }) => Effect.flatMap(ask, (approved) => answer(id, approved))),
+      hasLog ? Layer.succeed(Log.Current, log) : Layer.empty,
+      setup.authorize === undefined ? Layer.empty : Authorize.layer(setup.authorize as Authorize.Rule)
+    )
+    let read = ""
+    const modelOf = (calls: ReadonlyArray<Call>) =>
+      ScriptedModel.layer(({ content }: Prompt.Prompt) => {
+        read += JSON.stringify(content.flatMap(sentOf))
+        return content.at(-1)!.role === "user" ? calls : "Done."
+      })
+    return {
+      turn: (...calls) => {
+        read = ""
+        const answer = loop(setup, ask).pipe(
+          AiTools.conversation(name, { holdRepeats: setup.asksRepeats === true ? "ask" : true }),
+          Effect.provide([services, modelOf(calls)])
+        )
+        Effect.runFork(answer as Effect.Effect<unknown>, { signal: stop.signal })
+        return settle()
+      },
+      read: () => read,
+      stop: () => (stop.abort(), settle()),
+      approve: (isApproved) => (open.pop()!(isApproved), settle()),
+      ...(hasLog && { inbox: async () => (await Effect.runPromise(Inbox.list(log))).items }),
+      [Symbol.asyncDispose]: () => (stop.abort(), settle())
+    }
+  }
+})

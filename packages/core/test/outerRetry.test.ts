@@ -80,6 +80,17 @@ describe("Effect.retry around a write that has lost its answer", () => {
     })
   )
 
+  it.effect.each(["scope", "caller"])("gives a new key to a write that its %s has undone since", (undoer) =>
+    Effect.gen(function* () {
+      const { Pay, pay, seen } = makeBank({ ...keyed, compensate: () => Effect.void })
+      const Checkout = Tool.composite("checkout", { tools: [Pay], handler: () => pay })
+      const undone: Effect.Effect<unknown, unknown> =
+        undoer === "scope" ? Fanout.atomic(pay) : Fanout.run(Plan.atomic(Plan.call(Checkout, {})))
+      yield* Effect.retry(undone, twice)
+      assert.strictEqual(seen(), "2 requests, 2 keys")
+    })
+  )
+
   it.effect("finds an identity in the memory of its job, if the error leads nowhere", () =>
     Effect.gen(function* () {
       const { pay, seen } = makeBank({ ...keyed, identity: ["order"] })

@@ -4,7 +4,7 @@
 /* eslint-disable @typescript-eslint/no-deprecated -- hosts still offer roots */
 import { assert, describe, it } from "@effect/vitest"
 import { Client, InMemoryTransport } from "@modelcontextprotocol/client"
-import { Gateway, McpTools } from "@toolscope/mcp"
+import { type Config, Gateway, McpTools } from "@toolscope/mcp"
 import * as Effect from "effect/Effect"
 import { createRequire } from "node:module"
 import { dirname } from "node:path"
@@ -21,7 +21,7 @@ const official = (name: string, ...args: ReadonlyArray<string>) => ({
   args: [createRequire(import.meta.url).resolve(`@modelcontextprotocol/server-${name}/dist/index.js`), ...args]
 })
 
-const connect = Effect.fnUntraced(function* (up: object, mode: "auto" | "legacy") {
+const connect = Effect.fnUntraced(function* (up: Config.Server, mode: "auto" | "legacy") {
   const servers = yield* McpTools.open(config({ up }), { unusable: "retry" })
   const [ours, theirs] = InMemoryTransport.createLinkedPair()
   yield* Gateway.serve(ours, { tools: [], servers })
@@ -63,7 +63,7 @@ describe.each(["legacy", "auto"] as const)("a host that negotiates as %s", (mode
         Effect.promise(() => serve(newer())),
         ({ close }) => Effect.sync(close)
       )
-      const ask = (up: object) =>
+      const ask = (up: Config.Server) =>
         Effect.flatMap(connect(up, mode), ({ call }) => call("test_input_required_result_list_roots"))
       assert.include(yield* ask({ url }), "does not support roots")
       assert.include(yield* ask({ url, toolscope: { roots: true } }), pathToFileURL(here).href)

@@ -4,15 +4,18 @@
  *
  * - **One error, one try.** A constant or cached error may reach the retries of several users. It leads only the first try
  *   that asks to its writes, and none once a second run has failed with it.
+ * - **An undone key is spent.** A scope undoes a run after its end, so we read the writes only when the next try asks. The undo
+ *   of a caller leaves no trace in a child run, so there a write that can be undone lends no key.
  * - **A round is no retry.** `Effect.repeat` passes its last value in the same way, and each round needs new keys.
  */
+import type * as Context from "effect/Context"
+import type * as Fiber from "effect/Fiber"
 import * as Schedule from "effect/Schedule"
+import { canUndo } from "../../Contract.ts"
 import { errorsIn } from "../data/causes.ts"
 import { text } from "../data/json.ts"
 import { Guard, type Watch } from "../repeats/guard.ts"
-import { isRemembered, isTroubled, writeOf } from "../repeats/writes.ts"
-import type * as Context from "effect/Context"
-import type * as Fiber from "effect/Fiber"
+import { isRemembered, isTroubled, type Write, writeOf } from "../repeats/writes.ts"
 import type { Run } from "../run/runState.ts"
 
 /** The stored program around a run. */
@@ -21,11 +24,13 @@ type Storage = { readonly home: { readonly id: string } } | undefined
 interface Doubts {
   readonly guard: Guard
   readonly storage: Storage
+  readonly readWrites: () => ReadonlyArray<Write>
   takenBy?: Schedule.Metadata
 }
 
 interface FailedRun {
   readonly run: Run
+  readonly caller: object | undefined
   readonly engine: { readonly storage: Storage }
   readonly context: { readonly services: Context.Context<never>; readonly watch: Watch | undefined }
 }
@@ -35,14 +40,19 @@ const byError = new WeakMap<object, Doubts>()
 const makeGuard = (): Guard => new Guard({ holds: true, notices: "none", onlyLost: "retry" })
 
 /** Returns the error of a run, which now leads to its writes in doubt. */
-export const leaveToRetry = <E extends object>({ context, engine: { storage }, run }: FailedRun, error: E): E => {
+export const leaveToRetry = <E extends object>(
+  { caller, context, engine: { storage }, run }: FailedRun,
+  error: E
+): E => {
   const { services, watch } = context
   if (!services.mapUnsafe.has(Schedule.CurrentMetadata.key)) return error
   if (watch !== undefined && watch.root.settings.onlyLost !== "retry") return error
-  const guard = watch?.root ?? makeGuard()
-  for (const call of run.calls.values())
-    if (isRemembered(call) && isTroubled(call)) guard.memory.note(writeOf(storage?.home.id, run, call))
-  if (guard.memory.inDoubt.length > 0) byError.set(error, { guard, storage })
+  const troubled = run.calls
+    .values()
+    .filter((call) => isRemembered(call) && isTroubled(call) && (caller === undefined || !canUndo(call.spec.contract)))
+  if (troubled.length === 0 && (watch === undefined || watch.root.memory.inDoubt.length === 0)) return error
+  const readWrites = () => troubled.map((call) => writeOf(storage?.home.id, run, call))
+  byError.set(error, { guard: watch?.root ?? makeGuard(), storage, readWrites })
   return error
 }
 
@@ -64,8 +74,10 @@ export const findRetryGuard = (fiber: Fiber.Fiber<unknown, unknown>, storage: St
   for (const error of looksLikeError(thisTry.input) ? errors : errors.slice(0, 1)) {
     const doubts = byError.get(error)
     if (doubts === undefined || doubts.storage !== storage) continue
+    if (doubts.takenBy === undefined) for (const write of doubts.readWrites()) doubts.guard.memory.note(write)
     doubts.takenBy ??= thisTry
-    if (doubts.takenBy === thisTry) return doubts.guard
+    if (doubts.takenBy === thisTry && doubts.guard.memory.all.some(({ changes }) => changes.length > 0))
+      return doubts.guard
   }
   // a stored program remembers its own writes, and finds them by their identity
   return storage && makeGuard()

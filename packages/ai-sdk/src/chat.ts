@@ -9,6 +9,13 @@
 export { createChats } from "./internal/chat/createChats.ts"
 export { currentChat } from "./internal/chat/context.ts"
 export type { ChatContext } from "./internal/chat/context.ts"
-export type { ChatAnswer, SendingChats } from "./internal/chat/send.ts"
-export type { ChatModels, Chats, ChatsOptions, ChatSettings, ChatTools, ListedModel } from "./internal/chat/types.ts"
+export type {
+  ChatAnswer,
+  ChatModels,
+  Chats,
+  ChatsOptions,
+  ChatSettings,
+  ChatTools,
+  ListedModel
+} from "./internal/chat/types.ts"
 export { type ChatWriter, writerOf } from "./internal/chat/writer.ts"

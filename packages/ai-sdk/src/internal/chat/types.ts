@@ -190,6 +190,21 @@ type User = { readonly id: string; readonly context?: { readonly [field: string]
 export interface Chats extends AsyncDisposable {
   /** Serves `useChat` below `path` (default `/api/chat`), and AG-UI below `PATH/ag-ui`. */
   readonly fetch: (request: Request) => Promise<Response>
+  /**
+   * Sends a message as `owner`, and resolves with the answer, or with the questions for which it waits.
+   *
+   * `id` names the message in its chat. Send the same message and id again to continue after a crash, after a failure of the model, or after you have
+   * answered its questions: no finished call runs twice, and a finished answer is returned as it is. Tools get the fields of `context`, which is stored.
+   *
+   * Rejects if the model fails, if the chat is another user's, if the id belongs to another text, or if the chats are closed before the answer.
+   *
+   * @since 0.6.0
+   */
+  readonly send?: (
+    chat: string,
+    message: string,
+    options: { readonly owner: string; readonly id: string; readonly context?: { readonly [field: string]: Json } }
+  ) => Promise<ChatAnswer>
   /** Answers a question of the inbox, as a reviewer: `chat` may be the `session` of its entry. Pass `true` to approve. Rejects if the question is unknown or closed. */
   readonly answer: (chat: string, question: string, answer: Json, options?: Signed) => Promise<void>
   readonly deny: (chat: string, question: string, options?: Signed & { readonly reason?: string }) => Promise<void>
@@ -261,4 +276,29 @@ export interface Chats extends AsyncDisposable {
    * A call that ignores its abort signal delays this by another two seconds.
    */
   readonly close: () => Promise<void>
+}
+
+/**
+ * How far the agent has got with a message.
+ *
+ * @since 0.6.0
+ */
+export interface ChatAnswer {
+  /** `"Answered"`, `"Suspended"` while the answer waits for a person, or another end of an agent, such as `"Stopped"` or `"BudgetExceeded"`. */
+  readonly end: string
+  /** The text of the model's last step. */
+  readonly text: string
+  /** The JSON of the answer, with the option `output`. */
+  readonly value?: Json
+  /** The open questions of the chat. Pass an `id` to `answer` or `deny`. With a `warning`, a yes may repeat a write. */
+  readonly questions: ReadonlyArray<{
+    readonly id: string
+    readonly kind: "approval" | "browser" | "question"
+    readonly tool: string
+    readonly prompt: string
+    readonly schema: Json
+    readonly params?: Json
+    readonly warning?: string
+    readonly approver?: "reviewer"
+  }>
 }

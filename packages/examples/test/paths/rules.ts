@@ -152,7 +152,7 @@ const deployOf = (what: string, deploy: (tools: Record<"book" | "pay", Spec>) =>
 const stricter = (spec: Spec): Spec => ({ ...spec, parameters: parameters.extend({ guest: z.string() }) })
 
 const ownLoop = "the framework or the client stops its own calls, through their signals"
-const stopsCalls = { ...chats, restart: runs, aiSdk: ownLoop, turns: ownLoop, gateway: ownLoop } as const
+const stopsCalls = { ...chats, restart: runs, ...outsideChats(ownLoop) } as const
 
 export const rules: ReadonlyArray<Rule> = [
   {

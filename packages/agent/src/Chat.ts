@@ -19,6 +19,7 @@ import type { Current, Options, Settings, WithServices } from "./internal/option
 import type { Host, Store } from "./internal/options/host.ts"
 import { checkService } from "./internal/service/checks.ts"
 import * as User from "./internal/service/current.ts"
+import type { Health } from "./internal/service/host/figures.ts"
 import { localHost } from "./internal/service/host/localHost.ts"
 import type { Service } from "./internal/service/methods.ts"
 import { makeService } from "./internal/service/service.ts"
@@ -26,6 +27,7 @@ import { makeService } from "./internal/service/service.ts"
 export { ChatEvent as Event } from "./internal/service/events/chatEvent.ts"
 export type { Current, Options, WithServices } from "./internal/options/chat.ts"
 export type { Host, Requests, Store } from "./internal/options/host.ts"
+export type { Health } from "./internal/service/host/figures.ts"
 export type { Allowance, Listed, Service } from "./internal/service/methods.ts"
 
 /**
@@ -146,3 +148,13 @@ export const stopCall = (
   ...request: Parameters<Required<Service>["stopCall"]>
 ): Effect.Effect<boolean, Log.LogError, Chat> =>
   Chat.use((chat) => chat.stopCall?.(...request) ?? Effect.succeed(false))
+
+/**
+ * The readiness and the work of this instance, for a health route. The metrics `toolscope.chats.*` have the same figures.
+ *
+ * @since 0.6.0
+ */
+export const health: Effect.Effect<Health, never, Chat> = Chat.use(
+  (chat) =>
+    chat.health ?? Effect.die(new TypeError("Chat.health: this Chat service has no health: add it to your test double"))
+)

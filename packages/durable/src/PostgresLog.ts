@@ -18,8 +18,11 @@ import type * as SqlLog from "./SqlLog.ts"
  * connections close with the scope.
  *
  * Any number of processes may use one database. Each session belongs to the process that ran it last, wherever that is. While the database restarts,
- * sessions wait for it, for up to 15 seconds. After that, with a full disk, or if a write gets no answer within a minute, `Session.run` fails with a
+ * sessions wait for it, for up to 15 seconds. After that, with a full disk, or if a write gets no answer within about a minute, `Session.run` fails with a
  * `LogError`.
+ *
+ * A statement gets 10 seconds, and 4 more for each megabyte that it sends. The log then warns, drops its silent connections, and gives
+ * a statement that may be repeated another 50 seconds. Migrations, deletions and the list of all sessions get 10 minutes.
  *
  * The server's settings do not weaken the log: its writes wait for the disk even with `synchronous_commit = off`, and
  * are retried after a serialization failure. A session id may have up to 2,000 bytes.

@@ -7,11 +7,12 @@
  *   asks who the owner is unless a recent statement has shown that.
  * - **Group commit.** All ticks that wait share one statement. Ticks that nobody waits for are stored within milliseconds. If the
  *   database refuses that statement, each session stores its own ticks, so that only the one at fault fails.
- * - **Storing twice is storing once.** After a lost connection nobody knows whether a transaction was committed, so every write may be repeated.
+ * - **Storing twice is storing once.** After a lost or silent connection nobody knows whether a transaction was committed, so every write may be repeated.
  *
  * @since 0.1.0
  */
 import {
+  awaitingLog,
   baseFormat,
   currentFormat,
   type MailName,
@@ -52,6 +53,9 @@ import { makeIndex, mayHaveEntries, readOnlyIndex, sessionIds, withLooseEndsName
 import { inboxTables } from "./internal/inboxSchema.ts"
 import { durably, inTransaction } from "./internal/postgres.ts"
 import { listSessions, type Page } from "./internal/listing.ts"
+import { listingTables } from "./internal/listingSchema.ts"
+import { NamedSchema, qualify } from "./internal/inSchema.ts"
+import { unhurried, withTimeLimits } from "./internal/timeLimit.ts"
 import { makePeek, selectNamed } from "./internal/peek.ts"
 import { migrate } from "./internal/schema.ts"
 import { prepare } from "./internal/sideTables.ts"
@@ -174,6 +178,11 @@ const refuseToMix = Effect.fnUntraced(function* (encryption: RowCodec) {
   if (refusal !== undefined) return yield* new LogError({ reason: refusal })
 })
 
+const limitedClient = Effect.gen(function* () {
+  const [sql, schema] = [yield* SqlClient.SqlClient, yield* NamedSchema]
+  return isPostgres(sql) ? yield* withTimeLimits(sql, (text) => qualify(text, schema)) : sql
+})
+
 /**
  * A log in the database of the `SqlClient`. Creates its tables (`toolscope_…`) if they are missing. Fails as
  * `Unreadable` if you open a plain log with a key, or an encrypted log without the right key.
@@ -189,6 +198,7 @@ const refuseToMix = Effect.fnUntraced(function* (encryption: RowCodec) {
  * | `toolscope_secrets` | in an encrypted log, the encrypted secret that keys the hashes, so that nobody can guess parameters from them |
  * | `toolscope_writes_migrations` | the version of those two tables |
  * | `toolscope_work` | one row for each chat that runs or is due. `toolscope_sessions` gains the format of each session with it |
+ * | `toolscope_listing_migrations` | the version of two indexes, which find the latest sessions and the held ones |
  *
  * A model's write costs at most one indexed lookup, and one more after an approval. If that fails, the write does not start. Reads cost none.
  *
@@ -203,10 +213,11 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
     const isReadOnly = "readOnly" in options && options.readOnly === true
     const sql = yield* SqlClient.SqlClient
     const upgrade = yield* whenFree(migrate)
-    yield* refuseToMix(encryption)
+    yield* unhurried(refuseToMix(encryption))
     const hasIndex = yield* prepare(inboxTables, isReadOnly)
     const hasWrites = hasIndex && !isReadOnly && (yield* prepare(writeTables, false))
     const hasWork = hasWrites && (yield* prepare(workTables, false))
+    const hasListing = (hasWork || isReadOnly) && (yield* prepare(listingTables, isReadOnly))
     const writes = hasWrites ? yield* makeWriteIndex(sql, options.encryption) : undefined
     const inTurn = makeTurns()
     const isRemote = isPostgres(sql)
@@ -220,7 +231,7 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
       sql`toolscope_sessions.host = ${host} AND toolscope_sessions.pid = ${pid}`
 
     const use = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, LogError> =>
-      Effect.mapError(Effect.withTracerEnabled(effect, false), toLogError)
+      Effect.mapError(Effect.withTracerEnabled(isRemote ? awaitingLog(effect) : effect, false), toLogError)
 
     const decode = <A>(session: string, row: string, place: string, body: string) =>
       Effect.try({
@@ -303,11 +314,7 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
       )
     }
 
-    /** A connection that has gone silent must not hold up every session of this process. */
-    const storeInTime: (rows: ReadonlyArray<Row>) => Effect.Effect<void, unknown> = sql.onDialectOrElse({
-      pg: () => (rows: ReadonlyArray<Row>) => Effect.timeout(Effect.interruptible(store(rows)), "30 seconds"),
-      orElse: () => (rows: ReadonlyArray<Row>) => gathering.watch(rows, store(rows))
-    })
+    const commit = (rows: ReadonlyArray<Row>) => (isRemote ? store(rows) : gathering.watch(rows, store(rows)))
 
     /** Stores the waiting ticks, or only those of one owner. If that fails, they keep waiting for the next flush. */
     const storeWaiting = (only?: Owner) =>
@@ -320,7 +327,7 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
           else waiting = [...rows, ...waiting]
         }
         return Effect.uninterruptible(
-          Effect.onExit(storeInTime(rows), ({ _tag }) => Effect.sync(() => settle(_tag === "Success")))
+          Effect.onExit(commit(rows), ({ _tag }) => Effect.sync(() => settle(_tag === "Success")))
         )
       })
 
@@ -575,7 +582,7 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
       )
     }
 
-    const page = (page: Page) => use(persist(listSessions(sql, page)))
+    const page = (page: Page) => use(persist(listSessions(sql, page, hasListing)))
 
     const log: SqlLog = {
       sessions: page({}),
@@ -607,7 +614,7 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
                   yield* sql`DELETE FROM toolscope_sessions WHERE id = ${session}`
                   yield* sql`DELETE FROM toolscope_ticks WHERE session = ${session}`
                   yield* sql`DELETE FROM toolscope_mail WHERE session = ${session}`
-                })
+                }).pipe(unhurried)
               )
             )
           )
@@ -652,4 +659,4 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
     // the index reads through the object that programs use, to share their bookmarks
     const index = hasIndex ? (isReadOnly ? readOnlyIndex : makeIndex)(sql, whole, encryption) : sessionIds(sql)
     return Object.assign(whole, { [IndexKey]: index })
-  }).pipe(Effect.mapError(toLogError))
+  }).pipe(Effect.provideServiceEffect(SqlClient.SqlClient, limitedClient), Effect.mapError(toLogError))

@@ -4,7 +4,7 @@
 import { assert, it } from "@effect/vitest"
 import { Chat, ScriptedModel } from "@toolscope/agent"
 import { Contract, Inbox, Session, Tool } from "@toolscope/core"
-import { eventPageOf, postAllOf, record, requestsOf } from "@toolscope/core/internal/shared/chats"
+import { controlOf, eventPageOf, postAllOf, record, requestsOf } from "@toolscope/core/internal/shared/chats"
 import { SqliteLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
@@ -13,6 +13,7 @@ import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { expect } from "vitest"
 import { Feed } from "../../src/internal/service/events/feed.ts"
+import { renewAll } from "../../src/internal/service/host/leases.ts"
 import { brief, eventually, questionIn, rowsOf, until } from "./chats.ts"
 
 const callsOnce = ScriptedModel.layer(({ content }) => (content.length === 1 ? [{ call: "report" }] : "Done."))
@@ -121,6 +122,115 @@ it.live("chats get their last try one at a time, while others run", () =>
     yield* mayEnd.open
     assert.strictEqual(brief(yield* until(chat, "Ended", [], "b")).at(-1), "Ended Answered")
   })
+)
+
+it.live("each crash among suspects halves their group, and only one that has run alone is given up", () =>
+  Effect.gen(function* () {
+    const [log, ids] = [yield* SqliteLog.make(":memory:"), "abcdefgh".split("")]
+    const { begun, options } = yield* interrupted(log, "tools", ids)
+    const rows = rowsOf(log)
+    for (const id of ids) yield* crash(log, id, 2)
+    const seen: Array<ReadonlyArray<number>> = []
+    while (seen.at(-1)?.includes(3) !== true) {
+      const held = yield* Effect.gen(function* () {
+        yield* serve(log, options)
+        const isUnderWay = Effect.map(
+          rows.look(0),
+          ({ due }) => begun.length > 0 && begun.length + due.length === ids.length
+        )
+        yield* eventually(isUnderWay)
+        return begun
+      }).pipe(Effect.scoped)
+      for (const id of held) yield* crash(log, id, 1)
+      seen.push((yield* Effect.forEach(held.splice(0), rows.read)).map((row) => row!.crashes))
+    }
+    assert.deepStrictEqual([...new Set(seen.map((crashes) => crashes.join(" ")))], ["2 2 2 2", "2 2", "3"])
+  })
+)
+
+for (const [where, session] of [
+  ["tools", "c"],
+  ["background", "c#call-1"]
+] as const)
+  it.live(`a call among ${where} is given up after six handovers without progress, and its chat continues`, () =>
+    Effect.gen(function* () {
+      const log = yield* SqliteLog.make(":memory:")
+      const { begun, options } = yield* interrupted(log, where)
+      // in the chat itself, the first try has made the call
+      const tries = where === "tools" ? 6 : 5
+      for (let i = 1; i <= tries; i++)
+        yield* Effect.scoped(
+          Effect.andThen(
+            serve(log, options),
+            eventually(() => begun.length === i)
+          )
+        )
+      const chat = yield* serve(log, options)
+      yield* chat.work()
+      const before = yield* chat.history("c")
+      assert.include(JSON.stringify(before), "run out of time 6 times")
+      assert.deepInclude((yield* Inbox.list(log)).items[0], { kind: "stalled", session })
+      assert.notInclude(JSON.stringify(yield* log.mail(controlOf("c"))), "handover")
+      yield* chat.send("c", "Hello?")
+      assert.deepStrictEqual(
+        [brief(yield* until(chat, "Ended", before)).at(-1), begun.length],
+        ["Ended Answered", tries]
+      )
+    })
+  )
+
+it.live("an answer that makes progress between its handovers is never given up", () =>
+  Effect.gen(function* () {
+    const log = yield* SqliteLog.make(":memory:")
+    let [allowed, waits] = [0, 0]
+    const handler = ({ step }: { readonly step: number }) =>
+      step < allowed
+        ? Effect.void
+        : Effect.andThen(
+            Effect.sync(() => waits++),
+            Effect.never
+          )
+    const parameters = Schema.Struct({ step: Schema.Number })
+    const tools = [Tool.make("report", { contract: Contract.readOnly, parameters, handler })]
+    const model = ScriptedModel.layer(({ content: { length } }) =>
+      length < 7 ? [{ call: "report", params: { step: length >> 1 } }] : "Done."
+    )
+    for (let i = 0; i < 12; allowed = ++i >> 2)
+      yield* Effect.gen(function* () {
+        const chat = yield* serve(log, { tools }, model)
+        if (i === 0) yield* chat.send("c", "Go")
+        yield* eventually(() => waits > i)
+      }).pipe(Effect.scoped)
+    assert.strictEqual(brief(yield* until(yield* serve(log, { tools }, model), "Ended")).at(-1), "Ended Answered")
+  })
+)
+
+it.live("the table of work adopts an answer that was handed over in mailboxes", () =>
+  Effect.gen(function* () {
+    const log = yield* SqliteLog.make(":memory:")
+    const { mayEnd, options } = yield* interrupted(Object.fromEntries(Object.entries(log)) as Chat.Store, "tools")
+    yield* mayEnd.open
+    assert.strictEqual(brief(yield* until(yield* serve(log, options), "Ended")).at(-1), "Ended Answered")
+    assert.isFalse((yield* rowsOf(log).look(0)).hasOldRequests)
+  })
+)
+
+it.live("work that is stuck on its log loses its row without a crash, and gets it back when it recovers", () =>
+  Effect.gen(function* () {
+    const rows = rowsOf(yield* SqliteLog.make(":memory:"), "us")
+    const lease = Effect.fnUntraced(function* (session: string, since: number) {
+      const row = yield* rows.request({ session, takes: true, dueIn: 0 })
+      return [session, { row, waits: new Set([{ since }]), isFreed: false }] as const
+    })
+    const held = new Map([yield* lease("stuck", -Infinity), yield* lease("busy", Infinity)])
+    const round = Effect.andThen(renewAll(rows, { held, queued: new Map() }), rows.look(0))
+    assert.deepStrictEqual(
+      (yield* round).due.map(({ crashes, session }) => [session, crashes]),
+      [["stuck", 0]]
+    )
+    held.get("stuck")!.waits.clear()
+    assert.isEmpty((yield* round).due)
+  }).pipe(Effect.provide(Logger.layer([])))
 )
 
 it.live("a log of the application's own continues its chats after a restart", () =>

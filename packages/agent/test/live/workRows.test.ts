@@ -68,6 +68,18 @@ describe.concurrent.each([
     })
   )
 
+  it.live("stay out of a look while they are postponed, and lose only the crash that is spared", () =>
+    Effect.gen(function* () {
+      const [a, b] = yield* two
+      yield* a.release({ ...(yield* a.request(now)), crashes: 2 }, 0)
+      yield* a.postpone(["c"], 600_000)
+      assert.deepInclude(yield* b.look(0), { due: [], overdue: 0 })
+      yield* a.postpone(["c"], -5_000)
+      assert.isAtLeast((yield* b.look(0)).overdue, 5_000)
+      for (let i = 0; i < 2; i++) assert.deepInclude(yield* b.take("c", undefined, 2), { holder: "b", crashes: 1 })
+    })
+  )
+
   it.live("end a lease only after a warning that its holder has not answered", () =>
     Effect.gen(function* () {
       const [a, b] = yield* two

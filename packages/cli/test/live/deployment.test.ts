@@ -56,9 +56,9 @@ describe("the compose file", () => {
 })
 
 describe("the Kubernetes manifest", () => {
-  const documents = (): ReadonlyArray<any> =>
+  const documents = (file = "kubernetes.yaml"): ReadonlyArray<any> =>
     load("yaml")
-      .parseAllDocuments(read("kubernetes.yaml"))
+      .parseAllDocuments(read(file))
       .map((document: { readonly toJS: () => unknown }) => document.toJS())
   const validate = async (document: any) => {
     const models = join(folder, "node_modules/kubernetes-models", document.apiVersion, "index.js")
@@ -67,7 +67,7 @@ describe("the Kubernetes manifest", () => {
   }
 
   it("is valid", async () => {
-    for (const document of documents()) await validate(document)
+    for (const document of [...documents(), ...documents("kubernetes-chats.yaml")]) await validate(document)
     const deployment = documents().find(({ kind }) => kind === "Deployment")
     const wrong = validate({ ...deployment, spec: { ...deployment.spec, replicas: "three" } })
     assert.isTrue(

@@ -12,6 +12,7 @@ import { readFileSync } from "node:fs"
 import nodeTls, { type ConnectionOptions } from "node:tls"
 import { completeUrl } from "./address.ts"
 import { toLogError } from "./failure.ts"
+import { within } from "./timeLimit.ts"
 import { type Check, type Tls, tlsOf } from "./tls.ts"
 
 export interface Server {
@@ -154,4 +155,4 @@ export const reach = (address: string | Redacted.Redacted): Effect.Effect<Server
       )
     // behind a pooler, the next statement may reach a connection that has not prepared it
     return { driver: loaded[0], config: { ...config, prepare: !isPooled }, isPooled, schema, mustQualify }
-  }).pipe(Effect.scoped, Effect.mapError(toLogError))
+  }).pipe((trial) => within(60_000, trial), Effect.scoped, Effect.mapError(toLogError))

@@ -1,10 +1,12 @@
 /**
  * Errors of databases as errors of a log.
  */
+import { awaitingLog } from "@toolscope/core/internal/shared/chats"
 import { Full, LogError, Unavailable } from "@toolscope/core/Log"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import { isSqlError } from "effect/sql/SqlError"
+import { asSecondTry, isSilence } from "./timeLimit.ts"
 
 /** SQLite: the disk or the file is full, or the row is too long. PostgreSQL: the disk is full, or a limit of the server is exceeded. */
 const fullCodes = new Set<unknown>([13, 18, 4874, "53100", "54000"])
@@ -55,9 +57,12 @@ export const cannotOpen = (error: unknown): boolean => hasCode(error, new Set([1
 export const mayPass = (error: unknown): boolean =>
   isSqlError(error) && (error.isRetryable || hasCode(error, busyCodes)) && !cannotOpen(error)
 
-/** Tries again while the database restarts or is busy. Only for what may happen twice. */
-export const persist = retryWhile(mayPass)
+const whileDown = retryWhile((error) => mayPass(error) && !isSilence(error))
+
+/** Tries again while the database restarts or is busy, and once after its time limit. Only for what may happen twice. */
+export const persist = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.catchIf(whileDown(effect), isSilence, () => asSecondTry(whileDown(effect)))
 
 /** Runs a statement that may happen twice, without a span. */
 export const use = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, LogError> =>
-  Effect.mapError(Effect.withTracerEnabled(persist(effect), false), toLogError)
+  Effect.mapError(Effect.withTracerEnabled(awaitingLog(persist(effect)), false), toLogError)

@@ -15,6 +15,7 @@ import type { SqlClient } from "effect/sql/SqlClient"
 import type { Fragment } from "effect/sql/Statement"
 import { use } from "./failure.ts"
 import { durably } from "./postgres.ts"
+import { unhurried } from "./timeLimit.ts"
 
 export const isHeld = (sql: SqlClient, session: string | Fragment): Fragment =>
   sql`EXISTS (SELECT 1 FROM toolscope_mail WHERE session = ${session} AND question = 'toolscope hold')`
@@ -47,7 +48,7 @@ export const makeHolds = (sql: SqlClient): Holds => {
         sql<{
           readonly session: string
         }>`SELECT DISTINCT session FROM toolscope_mail WHERE ${condition} ORDER BY session`
-      ),
+      ).pipe(unhurried),
       Arr.map(({ session }) => session)
     )
   return {

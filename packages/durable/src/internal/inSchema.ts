@@ -1,43 +1,27 @@
 /**
- * A client that names the log's schema in every statement. A pooler in transaction mode keeps no `search_path`, and
+ * Names the log's schema in every statement. A pooler in transaction mode keeps no `search_path`, and
  * setting one for each statement would take three more round trips. Values are parameters, so only our own text changes.
  */
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Reactivity from "effect/reactivity/Reactivity"
-import * as SqlClient from "effect/sql/SqlClient"
-import type { Connection } from "effect/sql/SqlConnection"
+import type * as SqlClient from "effect/sql/SqlClient"
 import type { SqlError } from "effect/sql/SqlError"
-import type { Compiler } from "effect/sql/Statement"
 
 /** The place before the name of a table or function. Indexes and triggers belong to the schema of their table. */
 const beforeName = /(?<=(?:\b(?:FROM|FUNCTION|INTO|JOIN|ON|TABLE|UPDATE)|,)\s+)(?="?toolscope_\w+\b(?!\.))/g
 
-const qualifying = (connection: Connection, schema: string): Connection => {
-  const qualify = (text: string): string =>
-    text
-      .replace(beforeName, () => `${schema}.`)
-      .replace("to_regclass(", (call) => `${call}'${schema.replaceAll("'", "''")}.' || `)
-  return {
-    execute: (text, ...rest) => connection.execute(qualify(text), ...rest),
-    executeRaw: (text, ...rest) => connection.executeRaw(qualify(text), ...rest),
-    executeValues: (text, ...rest) => connection.executeValues(qualify(text), ...rest),
-    executeUnprepared: (text, ...rest) => connection.executeUnprepared(qualify(text), ...rest),
-    executeValuesUnprepared: (text, ...rest) => connection.executeValuesUnprepared(qualify(text), ...rest),
-    executeStream: (text, ...rest) => connection.executeStream(qualify(text), ...rest)
-  }
-}
+/** The schema that the statements of a new log must name, if any. */
+export const NamedSchema: Context.Reference<string | undefined> = Context.Reference<string | undefined>(
+  "@toolscope/durable/NamedSchema",
+  { defaultValue: () => undefined }
+)
 
-export const inSchema = Effect.fnUntraced(function* (
-  sql: SqlClient.SqlClient,
-  compiler: Compiler,
-  schema: string
-): Effect.fn.Return<SqlClient.SqlClient> {
-  const acquirer = Effect.map(sql.reserve, (connection) => qualifying(connection, schema))
-  return yield* Effect.provide(
-    SqlClient.make({ driver: "pg", acquirer, compiler, spanAttributes: [] }),
-    Reactivity.layer
-  )
-})
+export const qualify = (text: string, schema: string | undefined): string => {
+  if (schema === undefined) return text
+  return text
+    .replace(beforeName, () => `${schema}.`)
+    .replace("to_regclass(", (call) => `${call}'${schema.replaceAll("'", "''")}.' || `)
+}
 
 /** Gives the triggers their schema. Those that a direct connection has created rely on the `search_path` of their caller. */
 export const pinTriggers = Effect.fnUntraced(function* (

@@ -5,6 +5,7 @@
 import * as Effect from "effect/Effect"
 import type * as SqlClient from "effect/sql/SqlClient"
 import type { SqlError } from "effect/sql/SqlError"
+import { unhurried } from "./timeLimit.ts"
 
 /**
  * A session, as the database knows it without reading its ticks.
@@ -45,7 +46,8 @@ export interface Page {
 
 export const listSessions = (
   sql: SqlClient.SqlClient,
-  { after, before, id, limit, since }: Page
+  { after, before, id, limit, since }: Page,
+  hasIndex: boolean
 ): Effect.Effect<ReadonlyArray<StoredSession>, SqlError> => {
   if (limit !== undefined && !(Number.isSafeInteger(limit) && limit >= 1))
     return Effect.die(new RangeError(`page: limit must be a whole number of at least 1, got ${limit}`))
@@ -57,19 +59,25 @@ export const listSessions = (
     ...(before === undefined ? [] : [sql`updated < ${time(before)}`]),
     ...(after === undefined
       ? []
-      : [sql`(updated < ${time(after.updatedAt)} OR (updated = ${time(after.updatedAt)} AND id > ${after.id}))`])
+      : [sql`updated <= ${time(after.updatedAt)} AND (updated < ${time(after.updatedAt)} OR id > ${after.id})`])
   ]
   type Row = Pick<StoredSession, "id" | "host" | "pid"> & { readonly started: unknown; readonly updated: unknown }
+  // without statistics, SQLite would rather sort the whole table
+  const hint = sql.onDialectOrElse({ pg: () => sql``, orElse: () => sql`INDEXED BY toolscope_ticks_by_time` })
+  // from the latest tick backwards, a page reads only the ticks that are newer than its last session
+  const byTime = sql`SELECT session AS id, time AS updated FROM toolscope_ticks AS latest ${hint}
+    WHERE seq = (SELECT MAX(seq) FROM toolscope_ticks WHERE session = latest.session)`
+  const byId = sql`SELECT id, (SELECT time FROM toolscope_ticks WHERE session = id ORDER BY seq DESC LIMIT 1) AS updated
+    FROM toolscope_sessions`
+  const isByTime = hasIndex && limit !== undefined && id === undefined
   const rows = sql<Row>`
-    SELECT * FROM (
-      SELECT id, host, pid,
-        (SELECT time FROM toolscope_ticks WHERE session = id ORDER BY seq LIMIT 1) AS started,
-        (SELECT time FROM toolscope_ticks WHERE session = id ORDER BY seq DESC LIMIT 1) AS updated
-      FROM toolscope_sessions
-    ) AS sessions
-    WHERE ${sql.and(conditions)} ORDER BY updated DESC, id ${limit === undefined ? sql`` : sql`LIMIT ${limit}`}`
+    SELECT id, host, pid, (SELECT time FROM toolscope_ticks WHERE session = id ORDER BY seq LIMIT 1) AS started, updated
+    FROM (
+      SELECT * FROM (${isByTime ? byTime : byId}) AS sessions WHERE ${sql.and(conditions)}
+      ORDER BY updated DESC, id ${sql.literal(limit === undefined ? "" : `LIMIT ${limit}`)}
+    ) AS page JOIN toolscope_sessions USING (id) ORDER BY updated DESC, id`
   // PostgreSQL returns a bigint
-  return Effect.map(rows, (rows) =>
+  return Effect.map(isByTime || id !== undefined ? rows : unhurried(rows), (rows) =>
     rows.map(({ started, updated, ...row }) => ({ ...row, startedAt: Number(started), updatedAt: Number(updated) }))
   )
 }

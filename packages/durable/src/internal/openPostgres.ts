@@ -10,7 +10,8 @@ import { SqlClient } from "effect/sql/SqlClient"
 import * as SqlLog from "../SqlLog.ts"
 import type { Server } from "./connect.ts"
 import { toLogError } from "./failure.ts"
-import { inSchema, pinTriggers } from "./inSchema.ts"
+import { NamedSchema, pinTriggers } from "./inSchema.ts"
+import { within } from "./timeLimit.ts"
 
 export const openPostgres = (
   { config, driver, mustQualify, schema }: Server,
@@ -18,8 +19,11 @@ export const openPostgres = (
 ): Effect.Effect<SqlLog.PagedLog, LogError, Scope.Scope> =>
   Effect.gen(function* () {
     const sql = Context.get(yield* Layer.build(driver.layer(config)), SqlClient)
-    const client = mustQualify ? yield* inSchema(sql, driver.makeCompiler(), schema) : sql
-    const log = yield* Effect.provideService(SqlLog.make(options), SqlClient, client)
-    if (mustQualify && !("readOnly" in options && options.readOnly === true)) yield* pinTriggers(sql, schema)
+    const log = yield* SqlLog.make(options).pipe(
+      Effect.provideService(SqlClient, sql),
+      Effect.provideService(NamedSchema, mustQualify ? schema : undefined)
+    )
+    if (mustQualify && !("readOnly" in options && options.readOnly === true))
+      yield* within(60_000, pinTriggers(sql, schema))
     return log
   }).pipe(Effect.mapError(toLogError))

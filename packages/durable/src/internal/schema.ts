@@ -9,6 +9,7 @@ import * as SqlClient from "effect/sql/SqlClient"
 import type { SqlError } from "effect/sql/SqlError"
 import { persist } from "./failure.ts"
 import { latestMigration } from "./sideTables.ts"
+import { unhurried } from "./timeLimit.ts"
 
 const migrations = {
   "0001_log": Effect.gen(function* () {
@@ -38,7 +39,7 @@ export const migrate = Effect.gen(function* () {
   const table = "toolscope_migrations"
   const found = yield* latestMigration(table)
   if (found > supported) return yield* new LogError({ reason: new NewerSchema({ found, supported }) })
-  if (found === 0) yield* Migrator.make({})({ table, loader: Migrator.fromRecord(migrations) })
+  if (found === 0) yield* unhurried(Migrator.make({})({ table, loader: Migrator.fromRecord(migrations) }))
   // in a log of an earlier release, the name of the migration ends with the time of the upgrade
   const [stored] = yield* sql<{ readonly name: string }>`SELECT name FROM toolscope_migrations WHERE migration_id = 2`
   let began = stored && Number(stored.name.split(" ")[1] ?? 0)

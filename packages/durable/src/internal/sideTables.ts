@@ -8,6 +8,7 @@ import * as Migrator from "effect/sql/Migrator"
 import * as SqlClient from "effect/sql/SqlClient"
 import { isLockedOut, mayPass, persist, toLogError, whenFree } from "./failure.ts"
 import { isPostgres } from "./ids.ts"
+import { unhurried } from "./timeLimit.ts"
 
 export type Triggers = Readonly<Record<string, readonly [event: string, condition: string, statements: string]>>
 
@@ -42,11 +43,14 @@ export const latestMigration = Effect.fnUntraced(function* (table: string) {
  * Locks tables for a migration. Name them in the order in which a writer locks them, so that it cannot deadlock with us.
  * Every running process queues behind a waiting lock, so we give up soon.
  */
-export const lockTables = Effect.fnUntraced(function* (tables: string) {
+export const lockTables = Effect.fnUntraced(function* (
+  tables: string,
+  mode: "ACCESS EXCLUSIVE" | "SHARE" = "ACCESS EXCLUSIVE"
+) {
   const sql = yield* SqlClient.SqlClient
   if (!isPostgres(sql)) return
   yield* sql`SET LOCAL lock_timeout = '500ms'`
-  yield* sql.unsafe(`LOCK TABLE ${tables} IN ACCESS EXCLUSIVE MODE`)
+  yield* sql.unsafe(`LOCK TABLE ${tables} IN ${mode} MODE`)
 })
 
 const afterBackup = <A, E, R>(migrate: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
@@ -78,7 +82,7 @@ export const prepare = Effect.fnUntraced(function* ({ migrations, table, without
   const migrate = Effect.mapError(Migrator.make({})({ table, loader: Migrator.fromRecord(migrations) }), (error) =>
     error._tag === "MigrationError" ? (error.cause ?? error) : error
   )
-  const migrated = yield* Effect.result(whenFree(afterBackup(migrate)))
+  const migrated = yield* Effect.result(whenFree(afterBackup(unhurried(migrate))))
   if (migrated._tag === "Success") return true
   const error = toLogError(migrated.failure)
   if (mayPass(migrated.failure)) return yield* error

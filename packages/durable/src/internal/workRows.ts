@@ -8,6 +8,7 @@ import {
   type Look,
   type OpenWorkRows,
   requestsOf,
+  rowMailboxOf,
   workLease,
   type WorkRequest,
   type WorkRow
@@ -45,7 +46,7 @@ const firstRow = (rows: Effect.Effect<ReadonlyArray<StoredRow>, SqlError>) =>
 
 /** One line of a look. The meaning of its columns depends on its `topic`. */
 interface Line {
-  readonly topic: "due" | "next" | "old" | "inbox" | "tally"
+  readonly topic: "due" | "next" | "old" | "late" | "inbox" | "tally"
   readonly name: string | null
   readonly a: unknown
   readonly b: unknown
@@ -54,7 +55,7 @@ interface Line {
 }
 
 const decodeLook = (lines: ReadonlyArray<Line>): Look => {
-  const { due = [], inbox = [], next = [], old, tally = [] } = Object.groupBy(lines, ({ topic }) => topic)
+  const { due = [], inbox = [], late = [], next = [], old, tally = [] } = Object.groupBy(lines, ({ topic }) => topic)
   return {
     due: due.map(({ a, b, crashes, failures, name }) => ({
       session: name!,
@@ -64,6 +65,7 @@ const decodeLook = (lines: ReadonlyArray<Line>): Look => {
       crashes,
       failures
     })),
+    overdue: Number(late[0]?.a ?? 0),
     next: next.map(({ a, name }) => ({ holder: name, dueIn: Number(a) })),
     hasOldRequests: old !== undefined,
     inbox: {
@@ -138,8 +140,10 @@ export const makeWorkRows =
         WHERE service = ${service} AND holder IS NULL AND due <= ${now} ORDER BY due LIMIT 1000) AS free
       UNION ALL SELECT 'next', holder, MIN(due) - ${now}, 0, 0, 0 FROM toolscope_work
         WHERE service = ${service} AND (holder IS NOT NULL OR due > ${now}) GROUP BY holder
+      UNION ALL SELECT 'late', '', ${now} - MIN(due), 0, 0, 0 FROM toolscope_work
+        WHERE service = ${service} AND holder IS NULL AND due <= ${now}
       UNION ALL SELECT 'old', '', 0, 0, 0, 0
-        WHERE EXISTS (SELECT 1 FROM toolscope_mail WHERE session = ${requestsOf(service)})
+        WHERE EXISTS (SELECT 1 FROM toolscope_mail WHERE session IN (${requestsOf(service)}, ${rowMailboxOf(service)}))
       UNION ALL SELECT 'inbox', '', 0, 0, 0, 0
         WHERE EXISTS (SELECT 1 FROM toolscope_inbox_sessions WHERE changed > indexed)
         OR EXISTS (SELECT 1 FROM toolscope_inbox_fill)
@@ -154,13 +158,16 @@ export const makeWorkRows =
       request: (request) => Effect.map(firstRow(upsert(request, sql`true`)), (row) => row!),
       admit,
       read: (session) => firstRow(sql<StoredRow>`SELECT ${columns} FROM toolscope_work WHERE ${is(session)}`),
-      take: (session, from = "") =>
+      take: (session, from = "", spared = -1) =>
         firstRow(sql<StoredRow>`UPDATE toolscope_work SET holder = ${holder}, due = ${after(workLease)}, warned = 0,
-            crashes = CASE WHEN holder = ${from} THEN crashes + 1 ELSE crashes END
+            crashes = CASE WHEN holder = ${from} THEN crashes + 1 WHEN crashes = ${whole(spared)} THEN crashes - 1 ELSE crashes END
           WHERE ${is(session)} AND (holder IS NULL OR holder = ${holder} OR holder = ${from}) RETURNING ${columns}`),
       renew: (sessions) =>
         use(sql`UPDATE toolscope_work SET due = ${after(workLease)}, warned = 0
           WHERE service = ${service} AND holder = ${holder} AND session IN ${listed(sessions)}`),
+      postpone: (sessions, dueIn) =>
+        use(sql`UPDATE toolscope_work SET due = ${after(dueIn)}
+          WHERE service = ${service} AND holder IS NULL AND session IN ${listed(sessions)}`),
       forgive: (session) => use(sql`UPDATE toolscope_work SET crashes = 0 WHERE ${isOurs(session)}`),
       finish: ({ session, wanted }) =>
         Effect.map(

@@ -6,6 +6,7 @@ import { Contract, Fanout, Inbox, type Log, Session, Tool } from "@toolscope/cor
 import { type WriteIndex, WritesKey } from "@toolscope/core/internal/shared/inbox"
 import * as PgClient from "@effect/sql-pg/PgClient"
 import * as SqliteClient from "@effect/sql-sqlite-node/SqliteClient"
+import { holdsOf } from "@toolscope/core/internal/shared/holds"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -165,4 +166,42 @@ it.live("finds a write among 50,000 with one indexed statement, in PostgreSQL", 
     lookUp("EXPLAIN", /toolscope_writes_by_state.*Index Cond[^"]*state[^"]*hash/),
     PgClient.layer({ url: Redacted.make(server.newDatabase()) })
   )
+)
+
+const listLatest = Effect.fnUntraced(function* (explain: string, scans: RegExp) {
+  const [sql, log] = [yield* SqlClient, yield* SqlLog.make()]
+  yield* sql`WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < 10000)
+    INSERT INTO toolscope_sessions (id, owner, host, pid) SELECT 's' || n, n, 'host', 0 FROM numbers`
+  for (const seq of ["0", "1"].map(sql.literal))
+    yield* sql`INSERT INTO toolscope_ticks (session, seq, time, body, owner, quiet)
+      SELECT id, ${seq}, owner / 2 + ${seq}, '{}', owner, 1 FROM toolscope_sessions`
+  yield* sql`INSERT INTO toolscope_mail SELECT id, 'event 1', 0, '{}' FROM toolscope_sessions`
+  if (explain === "EXPLAIN") yield* sql`ANALYZE`
+  const all = yield* log.sessions
+  const sent: Array<readonly [string, ReadonlyArray<unknown>]> = []
+  const found = yield* Effect.provideService(
+    Effect.all([
+      log.page({ limit: 4 }),
+      log.page({ limit: 4, after: all[3] }),
+      log.page({ id: all[9]!.id }),
+      holdsOf(log)!.list
+    ]),
+    Statement.CurrentTransformer,
+    (statement) => Effect.sync(() => (sent.push(statement.compile()), statement))
+  )
+  assert.deepStrictEqual(found, [all.slice(0, 4), all.slice(4, 8), [all[9]], []])
+  const plans = yield* Effect.forEach(sent, ([text, values]) => sql.unsafe(`${explain} ${text}`, values))
+  assert.match(JSON.stringify(plans), /toolscope_ticks_by_time.*toolscope_ticks_by_time.*toolscope_mail_holds/)
+  assert.notMatch(JSON.stringify(plans), scans)
+})
+
+it.live("finds a page, one session and the holds through indexes, in SQLite", () =>
+  Effect.provide(
+    listLatest("EXPLAIN QUERY PLAN", /SCAN toolscope_(sessions|ticks)/),
+    SqliteClient.layer({ filename: ":memory:" })
+  )
+)
+
+it.live("finds a page, one session and the holds through indexes, in PostgreSQL", () =>
+  Effect.provide(listLatest("EXPLAIN", /Seq Scan/), PgClient.layer({ url: Redacted.make(server.newDatabase()) }))
 )

@@ -1,9 +1,9 @@
 /**
- * `npm run outside deploy -- [--old FOLDER]`: a rolling deploy from release 0.4 to this checkout, both from their tarballs, while
- * users approve payments. `--old` names tarballs of 0.4, which are otherwise built from its commit.
+ * `npm run outside deploy -- [--old FOLDER]`: a rolling deploy from release 0.5 to this checkout and back, both from their tarballs, while
+ * users approve payments. `--old` names tarballs of 0.5, which are otherwise built from its commit.
  */
 import assert from "node:assert/strict"
-import { execFileSync, spawnSync } from "node:child_process"
+import { execFileSync } from "node:child_process"
 import { cpSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -27,7 +27,7 @@ const pack = (checkout: string, name: string): string => {
 const packRelease = (): string => {
   const checkout = join(folder, "checkout")
   run(root, "git", "clone", "--quiet", "--no-checkout", ".", checkout)
-  run(checkout, "git", "checkout", "--quiet", "6335aebb")
+  run(checkout, "git", "checkout", "--quiet", "b8292bf9")
   run(checkout, "npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund")
   return pack(checkout, "old-tarballs")
 }
@@ -88,9 +88,9 @@ const deploy = async (name: string, log: string, old: string, now: string): Prom
     for (const goal = paid + 12; paid < goal;) await sleep(50)
   }
   const roll = async (): Promise<void> => {
-    for (let i = 0; i < 2; i++) {
+    for (const next of [now, now, old, old]) {
       await untilMorePaid()
-      servers.push(await start(now))
+      servers.push(await start(next))
       await untilMorePaid()
       const leaving = servers.shift()!
       // a balancer needs a moment to deliver the requests that it has already assigned
@@ -110,10 +110,8 @@ const deploy = async (name: string, log: string, old: string, now: string): Prom
     payments,
     Array.from({ length: orders }, (_, i) => i + 1)
   )
-  const rollback = spawnSync(process.execPath, [old, log, ledger], { encoding: "utf8", timeout: 60_000 })
-  assert.match(rollback.stderr, /reads schemas up to 1: update Toolscope/)
   console.log(
-    `${name}: ${orders} approvals, each paid once; ${errors} needed a reload. Release 0.4 then refuses to start.`
+    `${name}: ${orders} approvals, each paid once; ${errors} needed a reload.`
   )
 }
 

@@ -112,7 +112,8 @@ export interface Options<
    * The most answers that wait in this process, of which one owner may have half. Further messages fail with a `LogError`
    * (`Refused`, with `retryAfter`), which the routes send as 429. Default: 20 times `concurrency`.
    *
-   * Answers wait on their open responses. A refused message is not stored, and replies to approvals are never refused.
+   * Answers wait on their open responses, and stay with this process until it closes or dies. The work that other processes
+   * have left does not count, and gets the next free place. A refused message is not stored, and replies to approvals are never refused.
    *
    * @since 0.5.0
    */

@@ -19,12 +19,12 @@ import type { Store } from "../options/host.ts"
 import type { Assignment } from "./assignment.ts"
 import { budgetAfter, Owner } from "./background/backgroundCalls.ts"
 import { mayPass, type Writer } from "./events/writer.ts"
-import { type Later, maxCrashes } from "./host/worker.ts"
+import { maxCrashes } from "./host/tries.ts"
+import type { Later } from "./host/worker.ts"
 import { linkOf } from "./link.ts"
 import { keeperOf } from "./looseEnds.ts"
 import type { Stored } from "./records.ts"
 import { guardOfChat } from "./repeats.ts"
-import { whyCrashed } from "./setbacks.ts"
 import { openUser, stopped, type UserFailure } from "./user.ts"
 import { isFromBackground, readWaiting, unreadIn, untilStopped, waitingIn } from "./waiting.ts"
 
@@ -96,17 +96,17 @@ export const answerChat = Effect.fnUntraced(function* (
   writer.add(transcript.ofReplies(mail))
   const isGivenUp = job.crashes >= maxCrashes
   if (isGivenUp) {
-    yield* setbacks.hasCrashed(transcript.waitingTool)
+    yield* setbacks.giveUp(transcript.waitingTool)
     yield* Session.send(log, chat, haltAnswer)
     // even the stop has ended a process
-    if (job.crashes > maxCrashes) return yield* rest(writer, "Failed", whyCrashed)
-    yield* setbacks.report(new Error(whyCrashed), user)
+    if (job.crashes > maxCrashes) return yield* rest(writer, "Failed", setbacks.whyGivenUp)
+    yield* setbacks.report(new Error(setbacks.whyGivenUp), user)
   }
   const exit = yield* runAgent(assignment)
   if (Exit.isSuccess(exit)) {
     const end = exit.value
     yield* endStalls(log, chat, records)
-    if (isGivenUp && end._tag === "Stopped") return yield* rest(writer, "Failed", whyCrashed)
+    if (isGivenUp && end._tag === "Stopped") return yield* rest(writer, "Failed", setbacks.whyGivenUp)
     if (end._tag !== "ModelFailed")
       return yield* rest(writer, end._tag, undefined, end.tokens, "value" in end ? jsonOfAnswer(end.text) : undefined)
     // the error itself may hold the request

@@ -30,5 +30,8 @@ export const withLifecycle = (
   const work: Service["work"] = Effect.fnUntraced(function* ({ timeout = "50 seconds" } = {}) {
     return { isDone: yield* watch.work(Duration.toMillis(timeout)) }
   })
-  return Object.assign({ ...methods, drain, work }, { [key]: { ...watch, drain: drain() } satisfies Lifecycle })
+  return Object.assign(
+    { ...methods, drain, work, health: watch.health },
+    { [key]: { ...watch, drain: drain() } satisfies Lifecycle }
+  )
 }

@@ -8,6 +8,7 @@ import type * as Schema from "effect/Schema"
 import type * as Stream from "effect/Stream"
 import type { SendOptions } from "../options/agent.ts"
 import type { ChatEvent } from "./events/chatEvent.ts"
+import type { Health } from "./host/figures.ts"
 
 /**
  * Makes a method act for one user.
@@ -192,19 +193,29 @@ export interface Service {
     options?: AsOwner
   ) => Effect.Effect<ReadonlyMap<number, ReadonlyArray<Attachment>>, Log.LogError>
   /**
-   * Prepares a shutdown: takes no further work from other processes, and waits until the running answers, background calls and
+   * Prepares a shutdown: leaves the queued answers and the work of other processes to a successor, and waits until the running answers, background calls and
    * responses have ended. The default `timeout` is the host's `drain`, or else 7 seconds. `ChatRoutes` run this when they close.
+   *
+   * Nothing new begins in the second half of `timeout`. A queued answer begins only while over 30 seconds are left.
    *
    * @since 0.5.0
    */
   readonly drain: (timeout?: Duration.Input) => Effect.Effect<void>
   /**
    * Does the work that is due: unfinished answers, replies from elsewhere, expired approvals, probes and undos. Returns when
-   * none is left, or after `timeout` (default 50 seconds). With `pollEvery: "never"`, it then hands over what still runs.
+   * none is left, or after `timeout` (default 50 seconds). With `pollEvery: "never"`, it begins work only in the first half of
+   * that time, and then hands over what still runs.
    *
    * @since 0.5.0
    */
   readonly work: (options?: {
     readonly timeout?: Duration.Input
   }) => Effect.Effect<{ readonly isDone: boolean }, Log.LogError>
+  /**
+   * Says whether this instance should get requests, and how much work it has. Sends one statement, and takes at most two seconds.
+   * Only a test double may lack this: `Chat.health` reads it without that check.
+   *
+   * @since 0.6.0
+   */
+  readonly health?: Effect.Effect<Health>
 }

@@ -7,6 +7,7 @@ import {
   backgroundSessionsIn,
   claimsOf,
   defaultService,
+  LogWaits,
   readMany,
   removeChat
 } from "@toolscope/core/internal/shared/chats"
@@ -42,6 +43,7 @@ import { makeDispatch } from "./host/dispatch.ts"
 import { earlierHosts } from "./host/earlierHosts.ts"
 import { isLocal } from "./host/localHost.ts"
 import { reallySleep } from "./host/processes.ts"
+import { maxCrashes, maxHandovers } from "./host/tries.ts"
 import { makeWatch } from "./host/watch.ts"
 import type { Job, Later } from "./host/worker.ts"
 import { withLifecycle } from "./lifecycle.ts"
@@ -122,7 +124,20 @@ export const makeService = Effect.fnUntraced(function* (options: Settings) {
     )
     if (yield* earlier.isClaimed(session, claims))
       return yield* Effect.andThen(reallySleep(500), workOnce(job, requests, setbacks))
-    const assignment = { place, feed, settings: options, requests, job, setbacks, control, mail, records }
+    job.thisTry.begin(control)
+    // too many handovers end the work as too many crashes do
+    const crashes = Math.max(job.crashes, job.thisTry.handovers < maxHandovers ? 0 : maxCrashes)
+    const assignment = {
+      place,
+      feed,
+      settings: options,
+      requests,
+      job: { ...job, crashes },
+      setbacks,
+      control,
+      mail,
+      records
+    }
     if (opened === undefined) return yield* unlessRemoved(log, session, runBackgroundCall(assignment), remove)
     if (control.some(({ question }) => question === drained.question)) return yield* Effect.as(remove(chat), undefined)
     const writer = yield* opened
@@ -144,7 +159,10 @@ export const makeService = Effect.fnUntraced(function* (options: Settings) {
     return Effect.gen(function* () {
       const { inbox, requests } = yield* Deferred.await(started)
       let next = yield* workOnce(job, requests, setbacks)
-      while (next === "again") next = yield* workOnce({ ...job, crashes: 0 }, requests, setbacks)
+      while (next === "again") {
+        yield* job.thisTry.succeed() ?? Effect.void
+        next = yield* workOnce({ ...job, crashes: 0 }, requests, setbacks)
+      }
       // a log without an index cannot find the sessions that have loose ends
       inbox.name(job.session)
       return next
@@ -153,6 +171,7 @@ export const makeService = Effect.fnUntraced(function* (options: Settings) {
       Effect.catchDefect(() => decline(job.session, "its work has died: see the log of the server")),
       Effect.catch((error) => setbacks.logHasFailed(error, () => onOutage(job.session, error))),
       Effect.provideService(RepeatsUndos, undoFor > 0),
+      Effect.provideService(LogWaits, job.waits),
       Effect.annotateSpans("gen_ai.conversation.id", chatOf(job.session)),
       // the services of the host, such as its SqlClient, must not reach the tools
       Effect.updateContext((_: Context.Context<never>) => services)
@@ -178,10 +197,11 @@ export const makeService = Effect.fnUntraced(function* (options: Settings) {
     router,
     concurrency,
     maxQueued,
+    isServerless: every === "never",
     onOutage,
     onQueued
   })
-  const inbox = yield* workOnLooseEnds(log, requests, options, agent)
+  const inbox = yield* workOnLooseEnds(log, { ...requests, start: requests.wake }, options, agent)
   yield* Deferred.succeed(started, { requests, inbox })
   const pollEvery = every === undefined || every === "never" ? every : Duration.toMillis(every)
   const watch = yield* makeWatch({ dispatch: requests, earlier, inbox, pollEvery })

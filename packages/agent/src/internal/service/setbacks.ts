@@ -8,7 +8,8 @@ import * as Effect from "effect/Effect"
 import type { Current, Settings } from "../options/chat.ts"
 import type { Store } from "../options/host.ts"
 import { mayPass } from "./events/writer.ts"
-import { type Job, type Later, maxCrashes } from "./host/worker.ts"
+import { maxCrashes, maxHandovers } from "./host/tries.ts"
+import type { Job, Later } from "./host/worker.ts"
 import type { Stored } from "./records.ts"
 import { stopped, type UserFailure } from "./user.ts"
 
@@ -20,7 +21,8 @@ export const OnFailure: Context.Reference<Listener | undefined> = Context.Refere
   { defaultValue: () => undefined }
 )
 
-export const whyCrashed: string = `the server has crashed ${maxCrashes} times while it worked on this`
+const whyCrashed = `the server has crashed ${maxCrashes} times while it worked on this`
+const whyHandedOver = `the server has run out of time ${maxHandovers} times while it worked on this`
 
 /** Counts of failures: after about a minute a person is told, and after about an hour we stop trying. */
 const [listedAfter, lastTry] = [12, 72]
@@ -74,7 +76,18 @@ export class Setbacks {
     return this.list(tool, "the present code cannot run it", error, true)
   }
 
-  hasCrashed(tool: string | undefined): Stored<undefined> {
+  get whyGivenUp(): string {
+    return this.job.crashes >= maxCrashes ? whyCrashed : whyHandedOver
+  }
+
+  giveUp(tool: string | undefined): Stored<undefined> {
+    if (this.job.crashes < maxCrashes)
+      return this.list(
+        tool,
+        "it was given up: it needs a longer timeout for work, or a longer drain",
+        whyHandedOver,
+        false
+      )
     return this.list(tool, "it was given up, so that it ends no further process", whyCrashed, false)
   }
 

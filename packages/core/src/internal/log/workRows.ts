@@ -5,7 +5,8 @@
  * - **Warned first.** A lease that has run out gets a last grace before it ends. Storing that warning proves that the
  *   holder could have renewed, so an outage of the database sets off no takeover.
  */
-import type * as Effect from "effect/Effect"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
 import type { LogError, Mail } from "../../Log.ts"
 import type { Tally } from "./inboxIndex.ts"
 
@@ -30,9 +31,11 @@ export interface WorkRow {
 export interface Look {
   /** Rows that nobody holds, the longest overdue first. */
   readonly due: ReadonlyArray<WorkRow>
+  /** How long the first of those has been due. */
+  readonly overdue: number
   /** The end of the first lease of each holder. Without a holder: when the next free row is due. */
   readonly next: ReadonlyArray<{ readonly holder: string | null; readonly dueIn: number }>
-  /** Whether a release up to 0.4 may have left requests in their mailbox. */
+  /** Whether a release up to 0.4, or a process without the table of work, may have left requests in mailboxes. */
   readonly hasOldRequests: boolean
   /** Absent if only the inbox's worker can tell. */
   readonly inbox?: { readonly dueIn: number; readonly tallies: ReadonlyArray<Tally> }
@@ -52,9 +55,11 @@ export interface WorkRows {
   /** Posts a message, and stores the request with it. Stores neither if the name of the message is taken. */
   readonly admit?: (request: WorkRequest, mail: Mail) => Stored<WorkRow | undefined>
   readonly read: (session: string) => Stored<WorkRow | undefined>
-  /** Takes a free row. With `from`, also takes it from that holder, which counts as a crash. */
-  readonly take: (session: string, from?: string) => Stored<WorkRow | undefined>
+  /** Takes a free row. With `from`, also takes it from that holder, which counts as a crash. A row with `spared` crashes loses one. */
+  readonly take: (session: string, from?: string, spared?: number) => Stored<WorkRow | undefined>
   readonly renew: (sessions: ReadonlyArray<string>) => Stored<unknown>
+  /** Sets when these rows are due, if they are free. Until then, no look finds them. */
+  readonly postpone: (sessions: ReadonlyArray<string>, dueIn: number) => Stored<unknown>
   readonly forgive: (session: string) => Stored<unknown>
   /** Removes our row, unless a request has come since we took it. Returns whether it did. */
   readonly finish: (taken: WorkRow) => Stored<boolean>
@@ -69,3 +74,26 @@ export interface WorkRows {
 export const WorkKey: unique symbol = Symbol.for("@toolscope/core/Log/work")
 
 export type OpenWorkRows = (service: string, holder: string) => WorkRows
+
+/** The operations of the log for which the work of one row waits, each with its start by `performance.now`. */
+export type LogWaits = Set<{ readonly since: number }>
+
+export const LogWaits: Context.Reference<LogWaits | undefined> = Context.Reference<LogWaits | undefined>(
+  "@toolscope/core/LogWaits",
+  { defaultValue: () => undefined }
+)
+
+/** Lets the holder of a row see that its work is stuck in this operation. */
+export const awaitingLog = <A, E>(operation: Effect.Effect<A, E>): Effect.Effect<A, E> =>
+  LogWaits.use((waits) => {
+    if (waits === undefined) return operation
+    const wait = { since: performance.now() }
+    return Effect.acquireUseRelease(
+      Effect.sync(() => waits.add(wait)),
+      () => operation,
+      () => Effect.sync(() => waits.delete(wait))
+    )
+  })
+
+/** The mailbox with the rows of a log that has no table for them. */
+export const rowMailboxOf = (service: string): string => `#requests-${service}#rows`

@@ -52,8 +52,8 @@ import {
 } from "./backgroundCalls.ts"
 import { budgetWith, extraIn } from "./budget.ts"
 import type { Assignment } from "../assignment.ts"
-import { type Later, maxCrashes } from "../host/worker.ts"
-import { whyCrashed } from "../setbacks.ts"
+import { maxCrashes } from "../host/tries.ts"
+import type { Later } from "../host/worker.ts"
 import { openUser, stopped, type User, type UserFailure } from "../user.ts"
 import { readWaiting, untilStopped } from "../waiting.ts"
 import { keeperOf } from "../looseEnds.ts"
@@ -91,7 +91,7 @@ const resultIn = (tool: Output, report: Report.Report, guard: Guard): Told => {
 
 const programOf = (
   tool: Tool.Any | undefined,
-  { call, job, settings: { fanout, maxDepth, model }, writer }: CallAssignment,
+  { call, job, setbacks, settings: { fanout, maxDepth, model }, writer }: CallAssignment,
   guard: Guard
 ) =>
   Effect.gen(function* () {
@@ -120,7 +120,7 @@ const programOf = (
     const settings = {
       ...fanout,
       ...guard.options,
-      stopFor: () => (job.crashes >= maxCrashes ? whyCrashed : whyHalted)
+      stopFor: () => (job.crashes >= maxCrashes ? setbacks.whyGivenUp : whyHalted)
     }
     const ran = begun?.giveUp(whyGivenUp) ?? (plan && session.fanout(plan, settings))
     if (ran === undefined) return { told: { result: notRun(whyGivenUp) }, usage: session.usage() }
@@ -265,8 +265,8 @@ const runAsUser = Effect.fnUntraced(function* (
 /** A stopped call must end even without the application. Its stop is waiting, so it runs no handler. */
 const endCall = Effect.fnUntraced(function* (assignment: CallAssignment) {
   const { call, job, place, setbacks, settings } = assignment
-  if (job.crashes >= maxCrashes) yield* setbacks.hasCrashed(call.tool)
-  if (job.crashes > maxCrashes) return yield* lose(assignment, whyCrashed)
+  if (job.crashes >= maxCrashes) yield* setbacks.giveUp(call.tool)
+  if (job.crashes > maxCrashes) return yield* lose(assignment, setbacks.whyGivenUp)
   yield* Session.send(place.log, call.session, halt)
   const tools: unknown = Array.isArray(settings.tools) ? settings.tools : []
   const bare: Settings = { ...Struct.omit(settings, ["services"]), tools }

@@ -3,12 +3,20 @@
  * ways store a request in the same row, so a deploy may add or remove the cluster.
  */
 import { Log } from "@toolscope/core"
-import { chatOf, postAllOf, workLease, type WorkRequest, type WorkRow } from "@toolscope/core/internal/shared/chats"
+import {
+  chatOf,
+  type Look,
+  postAllOf,
+  workLease,
+  type WorkRequest,
+  type WorkRow
+} from "@toolscope/core/internal/shared/chats"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type { Host, Requests } from "../../options/host.ts"
 import { patiently } from "../events/writer.ts"
 import type { Stored } from "../records.ts"
+import { keptFor } from "./leases.ts"
 import { endsWithin, reallySleep, realNow } from "./processes.ts"
 import { handOver, makeWorker, type Worker, type WorkerOptions } from "./worker.ts"
 
@@ -18,8 +26,10 @@ export interface Dispatch extends Requests {
   readonly post: (session: string, mail: Log.Mail) => Stored<boolean>
   /** Keeps a place in the queue until the scope closes. Fails if there is none. */
   readonly reserve: (chat: string, user: string | undefined) => Effect.Effect<void, Log.LogError, Scope.Scope>
-  /** Begins work that a look has found. */
-  readonly resume: (due: ReadonlyArray<WorkRow>) => Stored<void>
+  /** Requests work that belongs to no process, such as a reply from the console. Without a place here, any process may take it. */
+  readonly wake: (session: string) => Stored<void>
+  /** Begins work that a look has found, as places become free. */
+  readonly resume: (found: Look) => Stored<void>
 }
 
 export interface DispatchOptions extends Omit<WorkerOptions, "isRouted"> {
@@ -66,7 +76,8 @@ const awaitServed = Effect.fnUntraced(function* (worker: Worker, { session, want
     // a service without loops may not look meanwhile
     const isRetry = waits % 12 === 0 && !worker.tasks.has(session)
     if (isRetry) yield* Effect.ignore(worker.rows.expire([], workLease))
-    if (row !== undefined && (row.failures === 0 || isRetry)) worker.offer(row, "look")
+    const mayOffer = !worker.tasks.has(session) && worker.hasTime(session, "queue")
+    if (row !== undefined && mayOffer && (row.failures === 0 || isRetry)) worker.offer(row)
   }
 })
 
@@ -75,7 +86,7 @@ const runRouted = (worker: Worker, session: string): Effect.Effect<void> =>
   Effect.gen(function* () {
     // release 0.4 has stored its requests only with the router
     const row = (yield* worker.rows.read(session)) ?? (yield* worker.rows.request({ session, takes: true, dueIn: 0 }))
-    worker.offer(row, "request")
+    worker.offer(row)
     yield* worker.tasks.get(session)?.ended.await ?? Effect.void
     yield* awaitServed(worker, row)
   }).pipe(
@@ -93,12 +104,13 @@ export const makeDispatch = Effect.fnUntraced(function* (
   const routed = router && (yield* router.serve(service, (session) => runRouted(worker, session)))
   const { reserve, reserved } = makeReservations(worker, options)
 
+  const mayQueue = (session: string): boolean => options.concurrency !== undefined && worker.hasTime(session, "queue")
   const request = (session: string): WorkRequest =>
     routed === undefined
-      ? { session, takes: worker.hasRoom(session), dueIn: 0 }
+      ? { session, takes: worker.hasRoom(session, "request"), dueIn: mayQueue(session) ? keptFor : 0 }
       : { session, takes: false, dueIn: workLease }
   const deliver = (row: WorkRow): Stored<void> =>
-    routed?.start(row.session) ?? Effect.sync(() => worker.offer(row, "request", reserved.get(row.session)?.user))
+    routed?.start(row.session) ?? Effect.sync(() => worker.offer(row, reserved.get(row.session)?.user))
   const store = (session: string): Stored<WorkRow> => Effect.suspend(() => rows.request(request(session)))
   const start = (session: string): Stored<WorkRow> => Effect.uninterruptible(Effect.tap(store(session), deliver))
 
@@ -120,18 +132,26 @@ export const makeDispatch = Effect.fnUntraced(function* (
     return row !== undefined
   })
 
+  const wake: Dispatch["wake"] = Effect.fnUntraced(function* (session) {
+    if (routed !== undefined || worker.tasks.has(session)) return yield* Effect.asVoid(start(session))
+    const row = yield* rows.request({ session, takes: false, dueIn: 0 })
+    if (row.holder === null && !worker.hasRoom(session, "look")) yield* options.onQueued?.(session) ?? Effect.void
+    worker.proposeOne(row)
+  })
+
   /** When we gave each due session to the router, which may need a while to deliver it. */
   let passedOn = new Map<string, number>()
-  const resume: Dispatch["resume"] = Effect.fnUntraced(function* (due) {
-    if (routed === undefined) return due.forEach((row) => worker.offer(row, "look"))
+  const resume: Dispatch["resume"] = Effect.fnUntraced(function* (found) {
+    yield* worker.propose(found)
+    if (routed === undefined || worker.timeLeft.isDraining) return
     const now = yield* realNow
     passedOn = new Map([...passedOn].filter(([, at]) => now - at < workLease))
-    for (const { failures, session } of due) {
+    for (const { failures, session } of found.due) {
       if (passedOn.has(`${failures} ${session}`) || worker.tasks.has(session)) continue
       passedOn.set(`${failures} ${session}`, now)
       yield* routed.start(session)
     }
   })
 
-  return { worker, start: (session) => Effect.asVoid(start(session)), run, post, reserve, resume }
+  return { worker, start: (session) => Effect.asVoid(start(session)), run, post, reserve, wake, resume }
 })

@@ -1,14 +1,16 @@
 /**
  * Lets a service share a log with releases up to 0.4, which keep their requests, claims and heartbeats in mailboxes. We
- * adopt the requests that they have left, and leave a session alone while one of them works on it.
+ * adopt the requests that they have left, and leave a session alone while one of them works on it. We also adopt the
+ * rows that a process has kept in mailboxes, before the log got its table of work.
  */
 import type { Log } from "@toolscope/core"
-import { claimsOf, readMany, requestsOf } from "@toolscope/core/internal/shared/chats"
+import { claimsOf, readMany, requestsOf, WorkKey, workLease } from "@toolscope/core/internal/shared/chats"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import type { Requests, Store } from "../../options/host.ts"
+import type { Store } from "../../options/host.ts"
 import type { Stored } from "../records.ts"
-import { fateOf, Holder } from "./processes.ts"
+import { mailboxRows } from "./mailboxRows.ts"
+import { fateOf, Holder, isGone } from "./processes.ts"
 
 /** A claim ends after so many milliseconds without a new beat. */
 const silence = 15_000
@@ -17,11 +19,29 @@ const isHolder = Schema.is(Holder)
 
 const valueIn = ({ reply }: Log.Mail): unknown => ("answer" in reply ? reply.answer : undefined)
 
+type Wake = (session: string) => Stored<void>
+
+/** Returns whether any row remains. A row leaves its mailbox only when the table has it. */
+const adoptRows = Effect.fnUntraced(function* (log: Store, service: string, wake: Wake) {
+  if (Reflect.get(log, WorkKey) === undefined) return false
+  const rows = mailboxRows(log, service, crypto.randomUUID())
+  const holders = (yield* rows.look(0)).next.flatMap(({ holder }) => holder ?? [])
+  if (holders.length > 0) yield* rows.expire(holders.filter(isGone), workLease)
+  const { due, next } = yield* rows.look(0)
+  for (const { session } of due) {
+    const taken = yield* rows.take(session)
+    if (taken === undefined) continue
+    yield* wake(session)
+    if (!(yield* rows.finish(taken))) yield* rows.release(taken, 0)
+  }
+  return due.length + next.length > 0
+})
+
 export interface EarlierHosts {
   /** Removes the claims of dead hosts. */
   readonly isClaimed: (session: string, claims: ReadonlyArray<Log.Mail>) => Stored<boolean>
   /** Returns whether any request remains. */
-  readonly adopt: (requests: Requests) => Stored<boolean>
+  readonly adopt: (wake: Wake) => Stored<boolean>
 }
 
 export const earlierHosts = (log: Store, service: string): EarlierHosts => {
@@ -48,18 +68,18 @@ export const earlierHosts = (log: Store, service: string): EarlierHosts => {
     return false
   })
 
-  const adopt: EarlierHosts["adopt"] = Effect.fnUntraced(function* (requests) {
+  const adopt: EarlierHosts["adopt"] = Effect.fnUntraced(function* (wake) {
     const stored = yield* log.mail(requestsOf(service))
     const sessions = stored.map((request) => String(valueIn(request)))
     const claims = yield* readMany(log, sessions.map(claimsOf))
     let remaining = stored.length
     for (const [i, session] of sessions.entries()) {
       if (yield* isClaimed(session, claims[i]!)) continue
-      yield* requests.start(session)
+      yield* wake(session)
       yield* log.drop(requestsOf(service), stored[i]!)
       remaining--
     }
-    return remaining > 0
+    return (yield* adoptRows(log, service, wake)) || remaining > 0
   })
 
   return { isClaimed, adopt }

@@ -4,7 +4,7 @@
  * - **The highest version counts.** An entry cannot change, so a change posts the next version, which only one process can.
  */
 import type { Log } from "@toolscope/core"
-import { requestsOf, workLease, type WorkRow, type WorkRows } from "@toolscope/core/internal/shared/chats"
+import { rowMailboxOf, workLease, type WorkRow, type WorkRows } from "@toolscope/core/internal/shared/chats"
 import * as Effect from "effect/Effect"
 import type { Store } from "../../options/host.ts"
 import { record, type Stored } from "../records.ts"
@@ -22,7 +22,7 @@ const rowIn = (entry: Log.Mail | undefined): Row | null =>
   entry !== undefined && "answer" in entry.reply ? (entry.reply.answer as Row | null) : null
 
 export const mailboxRows = (log: Store, service: string, holder: string): WorkRows => {
-  const mailbox = `${requestsOf(service)}#rows`
+  const mailbox = rowMailboxOf(service)
   const readAll = Effect.map(
     Effect.suspend(() => log.mail(mailbox)),
     (mail) =>
@@ -73,12 +73,17 @@ export const mailboxRows = (log: Store, service: string, holder: string): WorkRo
         return takes ? leased(row, now) : { ...row, due: now + dueIn }
       }) as Stored<Row>,
     read: (session) => Effect.map(readVersions(session), (versions) => rowIn(versions.at(-1)) ?? undefined),
-    take: (session, from) =>
+    take: (session, from, spared) =>
       update(session, (row, now) => {
         if (row === null || ![null, holder, from].includes(row.holder)) return undefined
-        return { ...leased(row, now), crashes: row.crashes + Number(row.holder === from) }
+        if (row.holder === from) return { ...leased(row, now), crashes: row.crashes + 1 }
+        return { ...leased(row, now), crashes: row.crashes - Number(row.crashes === spared) }
       }).pipe(orNothing),
     renew: (sessions) => Effect.forEach(sessions, (session) => updateOurs(session, leased)),
+    postpone: (sessions, dueIn) =>
+      Effect.forEach(sessions, (session) =>
+        update(session, (row, now) => (row?.holder === null ? { ...row, due: now + dueIn } : undefined))
+      ),
     forgive: (session) => updateOurs(session, (row) => ({ ...row, crashes: 0 })),
     finish: ({ session, wanted }) =>
       Effect.map(
@@ -103,7 +108,8 @@ export const mailboxRows = (log: Store, service: string, holder: string): WorkRo
       const [rows, now] = [yield* readRows, yield* realNow]
       const isDue = (row: Row): boolean => row.holder === null && row.due <= now
       const next = rows.filter((row) => !isDue(row)).map(({ due, holder }) => ({ holder, dueIn: due - now }))
-      return { due: rows.filter(isDue), next, hasOldRequests: true }
+      const due = rows.filter(isDue)
+      return { due, overdue: now - (due[0]?.due ?? now), next, hasOldRequests: true }
     })
   }
 }

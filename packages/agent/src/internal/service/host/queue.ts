@@ -1,8 +1,9 @@
 /**
- * Decides which sessions of this process may run now. `Queue` owns the tickets that run and those that wait.
+ * Decides which sessions of this process may run now. `Queue` owns the tickets that run, and the order of the requests to
+ * this process that wait. All other work waits only in its row.
  *
  * - **Users take turns.** A free place goes to the first waiting user, who then moves to the end.
- * - **Suspects run apart.** A crash counts against every session of its process. So only one at a time gets its last try.
+ * - **Suspects run apart.** A crash counts against every session of its process, so only some suspects run together.
  * - **A stop waits for nobody.**
  */
 
@@ -10,16 +11,19 @@ export interface Ticket {
   readonly session: string
   /** A background call needs no place, because an answer may wait for its end. */
   readonly isAnswer: boolean
-  isSuspect: boolean
+  /** For a suspect: the most suspects that may run while it does, itself included. */
+  group: number | undefined
 }
 
 type User = string | undefined
+
+type OnTurn = (hasPlace: boolean) => void
 
 export class Queue {
   private readonly concurrency: number
   private readonly isUrgent: (session: string) => boolean
   private readonly running = new Set<Ticket>()
-  private readonly waiting = new Map<User, Map<Ticket, () => void>>()
+  private readonly waiting = new Map<User, Map<Ticket, OnTurn>>()
   private answers = 0
 
   constructor(concurrency: number, isUrgent: Queue["isUrgent"]) {
@@ -27,10 +31,12 @@ export class Queue {
     this.isUrgent = isUrgent
   }
 
-  mayRun({ isAnswer, isSuspect, session }: Ticket): boolean {
+  mayRun({ group, isAnswer, session }: Ticket): boolean {
     if (this.isUrgent(session)) return true
     if (isAnswer && this.answers >= this.concurrency) return false
-    return !isSuspect || ![...this.running.values()].some((other) => other.isSuspect)
+    if (group === undefined) return true
+    const others = [...this.running].flatMap((other) => other.group ?? [])
+    return others.length < Math.min(group, ...others)
   }
 
   /** Returns whether the ticket got a place. */
@@ -41,29 +47,28 @@ export class Queue {
     return true
   }
 
-  wait(ticket: Ticket, user: User, onTurn: () => void): void {
-    const own = this.waiting.get(user) ?? new Map<Ticket, () => void>()
+  wait(ticket: Ticket, user: User, onTurn: OnTurn): void {
+    const own = this.waiting.get(user) ?? new Map<Ticket, OnTurn>()
     this.waiting.set(user, own.set(ticket, onTurn))
-    this.advance()
   }
 
   leave(ticket: Ticket): void {
     if (this.running.delete(ticket) && ticket.isAnswer) this.answers--
     for (const [user, own] of this.waiting) if (own.delete(ticket) && own.size === 0) this.waiting.delete(user)
-    this.advance()
   }
 
-  /** Gives out the free places. The loop meets a user again who has moved to the end. */
-  advance(): void {
+  /** Turns away the sessions that have no time left, and gives out the free places. The loop meets a user again who has moved to the end. */
+  advance(hasTime: (session: string) => boolean): void {
     const turns: Array<() => void> = []
     for (const [user, own] of this.waiting) {
-      const next = [...own.keys()].find((ticket) => this.enter(ticket))
+      const next = [...own].find(([ticket]) => !hasTime(ticket.session) || this.enter(ticket))
       if (next === undefined) continue
-      turns.push(own.get(next)!)
-      own.delete(next)
+      const [ticket, onTurn] = next
+      turns.push(() => onTurn(this.running.has(ticket)))
+      own.delete(ticket)
       this.waiting.delete(user)
       if (own.size > 0) this.waiting.set(user, own)
     }
-    for (const onTurn of turns) onTurn()
+    for (const turn of turns) turn()
   }
 }

@@ -16,7 +16,10 @@ import * as Semaphore from "effect/Semaphore"
 import type { Stored } from "../records.ts"
 import type { Dispatch } from "./dispatch.ts"
 import type { EarlierHosts } from "./earlierHosts.ts"
+import type { Health } from "./figures.ts"
+import { makeHealth } from "./health.ts"
 import { endsWithin, isGone, reallySleep, realNow } from "./processes.ts"
+import type { Shift } from "./timeLeft.ts"
 import { handOver } from "./worker.ts"
 
 /** Milliseconds: between two looks, at least and usually; and from the warning to the end of a lease. */
@@ -35,15 +38,22 @@ export interface Watch {
   readonly visit: Effect.Effect<void, never, Scope.Scope>
   /** Waits for the work that this process has now, and for all that follows from it. */
   readonly settle: Effect.Effect<void>
-  /** Waits for all work and all visits, and takes no further work meanwhile. Of several calls, the first sets the limit. */
+  /** Waits for all work and all visits, and gives the queued answers back. Of several calls, the first sets the limit. */
   readonly drain: (millis: number) => Effect.Effect<void>
   /** Does what is due, and returns whether it has ended in time. */
   readonly work: (millis: number) => Stored<boolean>
+  readonly health: Effect.Effect<Health>
 }
 
 /** A test that moves the application's clock expects the inbox to follow, while other processes live in real time. */
 const sleepOnAnyClock = (millis: number): Effect.Effect<void> =>
   Effect.raceFirst(reallySleep(millis), Effect.sleep(millis))
+
+const listed = <A>(among: Set<A>, one: A): Effect.Effect<unknown, never, Scope.Scope> =>
+  Effect.acquireRelease(
+    Effect.sync(() => among.add(one)),
+    () => Effect.sync(() => among.delete(one))
+  )
 
 export const makeWatch = Effect.fnUntraced(function* ({
   dispatch,
@@ -51,13 +61,10 @@ export const makeWatch = Effect.fnUntraced(function* ({
   inbox,
   pollEvery = usualPause
 }: WatchOptions): Effect.fn.Return<Watch, never, Scope.Scope> {
-  const { refusals, rows, stirred, tasks } = dispatch.worker
+  const { worker } = dispatch
+  const { refusals, rows, stirred, tasks, timeLeft } = worker
   const [rounds, looking] = [yield* FiberHandle.make<void, never>(), Semaphore.makeUnsafe(1)]
   const [visited, unvisited] = [Latch.makeUnsafe(), Latch.makeUnsafe(true)]
-  let visits = 0
-  let drainsUntil = -Infinity
-  /** A service may outlive the routes that have drained it, and must then look again. */
-  const isDraining = (now: number): boolean => now < drainsUntil + grace
   /** Until then, other processes may still be connecting again after an outage. */
   let shakyUntil = 0
 
@@ -86,9 +93,9 @@ export const makeWatch = Effect.fnUntraced(function* ({
   /** Returns the milliseconds until anything is due. */
   const look = Effect.gen(function* () {
     const found = yield* endDeadLeases(yield* read)
-    if (isDraining(yield* realNow)) return usualPause
-    yield* dispatch.resume(found.due)
-    const hasOldRequests = found.hasOldRequests && (yield* earlier.adopt(dispatch))
+    yield* dispatch.resume(found)
+    if (timeLeft.isDraining) return usualPause
+    const hasOldRequests = found.hasOldRequests && (yield* earlier.adopt(dispatch.wake))
     if (inbox !== undefined) yield* tendInbox(inbox, found.inbox)
     const mustReturn = hasOldRequests || found.due.some(({ session }) => !refusals.has(session))
     return Math.min(
@@ -110,7 +117,7 @@ export const makeWatch = Effect.fnUntraced(function* ({
   const pause = Effect.fnUntraced(function* (dueIn: number) {
     const whole = Math.min(Math.max(dueIn, shortestPause), pollEvery === "never" ? usualPause : pollEvery)
     yield* sleepOnAnyClock(Math.min(whole, usualPause))
-    const isNeeded = visits > 0 || (inbox !== undefined && (yield* inbox.needsRounds))
+    const isNeeded = timeLeft.visits > 0 || (inbox !== undefined && (yield* inbox.needsRounds))
     if (whole > usualPause && !isNeeded) yield* Effect.raceFirst(stirred.await, sleepOnAnyClock(whole - usualPause))
     stirred.closeUnsafe()
   })
@@ -124,8 +131,8 @@ export const makeWatch = Effect.fnUntraced(function* ({
 
   const countVisit = (change: number): Effect.Effect<void> =>
     Effect.sync(() => {
-      visits += change
-      const [opens, closes] = visits > 0 ? [visited, unvisited] : [unvisited, visited]
+      timeLeft.visits += change
+      const [opens, closes] = timeLeft.visits > 0 ? [visited, unvisited] : [unvisited, visited]
       closes.closeUnsafe()
       opens.openUnsafe()
       stirred.openUnsafe()
@@ -139,54 +146,62 @@ export const makeWatch = Effect.fnUntraced(function* ({
     }
   })
 
-  /** The chats for which each caller of `settle` waits. */
-  const awaited = new Set<ReadonlySet<string>>()
-  const isAwaited = (session: string): boolean => [...awaited.values()].some((chats) => chats.has(chatOf(session)))
-
-  const settle = Effect.gen(function* () {
+  const awaitInbox = Effect.gen(function* () {
     yield* looking.withPermits(1)(Effect.void)
     yield* FiberHandle.awaitEmpty(rounds)
     yield* inbox?.idle ?? Effect.void
-    const chats = new Set([...tasks.keys()].map(chatOf))
-    awaited.add(chats)
-    yield* Effect.ensuring(
-      awaitTasks((session) => chats.has(chatOf(session))),
-      Effect.sync(() => awaited.delete(chats))
-    )
   })
+
+  const settle = Effect.gen(function* () {
+    // a short request must still get to begin what its own look finds
+    yield* Effect.acquireUseRelease(
+      Effect.sync(() => timeLeft.settling++),
+      () => awaitInbox,
+      () => Effect.sync(() => timeLeft.settling--)
+    )
+    const chats = new Set([...tasks.keys()].map(chatOf))
+    yield* listed(timeLeft.awaited, chats)
+    yield* awaitTasks((session) => chats.has(chatOf(session)))
+  }).pipe(Effect.scoped)
 
   const drain: Watch["drain"] = Effect.fnUntraced(function* (millis) {
-    const now = yield* realNow
-    if (!isDraining(now)) drainsUntil = now + millis
-    yield* endsWithin(
-      Effect.andThen(
-        unvisited.await,
-        awaitTasks(() => true)
-      ),
-      drainsUntil - now
+    const left = timeLeft.beginDrain(millis)
+    worker.advance()
+    const idle = Effect.andThen(
+      unvisited.await,
+      awaitTasks(() => true)
     )
+    if (yield* endsWithin(idle, left)) timeLeft.finishDrain()
   })
 
-  const workAll = Effect.gen(function* () {
+  const workAll = Effect.fnUntraced(function* ({ halfAt }: Shift) {
     // the inbox may stay due for a session that only another process can read
     for (let emptyLooks = 0; emptyLooks < 20; emptyLooks++) {
       const dueIn = yield* look
       if (tasks.size > 0) emptyLooks = 0
-      yield* settle
-      if (dueIn > grace) break
+      yield* awaitInbox
+      const chats = new Set([...tasks.keys()].map(chatOf))
+      yield* awaitTasks((session) => chats.has(chatOf(session)))
+      // work that has ended late may have left some that follows from it
+      const isLate = timeLeft.now() >= halfAt
+      if (isLate && tasks.size === 0 && worker.figures().unclaimed > refusals.size) return false
+      if (dueIn > grace && !(isLate && chats.size > 0)) break
       yield* reallySleep(250)
     }
     return true
   })
 
   const work: Watch["work"] = Effect.fnUntraced(function* (millis) {
-    const isDone = yield* Effect.raceFirst(workAll, Effect.as(reallySleep(millis), false))
+    const halfAt = pollEvery === "never" ? timeLeft.now() + millis / 2 : Infinity
+    const shift: Shift = { halfAt, endsAt: timeLeft.now() + millis, chats: new Set([...tasks.keys()].map(chatOf)) }
+    yield* listed(timeLeft.shifts, shift)
+    const isDone = yield* Effect.raceFirst(workAll(shift), Effect.as(reallySleep(millis), false))
     // a function that is frozen with its leases would count as a crash
-    const isKeptAwake = pollEvery !== "never" || visits > 0
-    if (!isDone && !isKeptAwake)
-      yield* handOver([...tasks].map(([session, task]) => (isAwaited(session) ? undefined : task)))
+    if (!isDone)
+      yield* handOver([...tasks].map(([session, task]) => (timeLeft.outlasts(shift, session) ? undefined : task)))
     return isDone
-  })
+  }, Effect.scoped)
 
-  return { visit: Effect.acquireRelease(countVisit(1), () => countVisit(-1)), settle, drain, work }
+  const visit = Effect.acquireRelease(countVisit(1), () => countVisit(-1))
+  return { visit, settle, drain, work, health: yield* makeHealth(worker) }
 })

@@ -1,13 +1,23 @@
 /**
- * Does the work of one service in this process. A `Worker` owns one fiber for each session that runs or waits here, and
- * the leases of those that run.
+ * Does the work of one service in this process. A `Worker` owns one fiber for each session that runs here, or whose
+ * request waits here.
  *
  * - **Due until done.** A row is removed only after work that began behind its last request has ended.
- * - **Only running work is held.** So another process may take what waits here, and a crash does not count against it.
- * - **A handover counts against nobody.**
+ * - **A place and time first.** Until it has both, this process takes no row.
+ * - **Unclaimed work goes first.** It has waited through a crash or a deploy, and a busy instance would never get to it.
  */
 import type { Log } from "@toolscope/core"
-import { chatOf, type OpenWorkRows, WorkKey, type WorkRow, type WorkRows } from "@toolscope/core/internal/shared/chats"
+import {
+  chatOf,
+  type LogWaits,
+  type Look,
+  type OpenWorkRows,
+  WorkKey,
+  type WorkRow,
+  type WorkRows
+} from "@toolscope/core/internal/shared/chats"
+import { Harness } from "@toolscope/core/internal/shared/sweep"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
@@ -15,17 +25,21 @@ import * as Scope from "effect/Scope"
 import type { Store } from "../../options/host.ts"
 import { patiently } from "../events/writer.ts"
 import { ownerOf } from "../owners.ts"
+import type { Stored } from "../records.ts"
+import { type Figures, makeMeter } from "./figures.ts"
+import { keptFor, type Lease, makeLeases } from "./leases.ts"
 import { mailboxRows } from "./mailboxRows.ts"
 import { endsWithin, enter, inRealTime, isGone, readHolder, reallySleep } from "./processes.ts"
 import { Queue, type Ticket } from "./queue.ts"
-
-/** Work is given up after so many crashes without progress. */
-export const maxCrashes = 3
+import { type Origin, TimeLeft } from "./timeLeft.ts"
+import { maxCrashes, maxHandovers, noteGroup, suspectAt, Suspects, Try } from "./tries.ts"
 
 export interface Job extends Pick<WorkRow, "crashes" | "failures" | "session"> {
   /** False if this only repeats a try that has failed. */
   readonly isRequested: boolean
   readonly onProgress: () => void
+  readonly thisTry: Try
+  readonly waits: LogWaits
 }
 
 /** Work that must be tried again. */
@@ -43,6 +57,8 @@ export interface WorkerOptions {
   readonly work: (job: Job) => Effect.Effect<Later | undefined>
   readonly isRouted: boolean
   readonly concurrency?: number | undefined
+  /** Whether the platform may freeze this process between requests. */
+  readonly isServerless?: boolean
   /** Runs before a session waits for its turn. */
   readonly onQueued?: (session: string) => Effect.Effect<void>
   /** Gets the lasting failures of the log. */
@@ -66,9 +82,17 @@ export interface Worker {
   /** Opens when a task ends. */
   readonly stirred: Latch.Latch
   readonly isClosed: () => boolean
-  readonly hasRoom: (session: string) => boolean
-  /** Begins the work of a row, unless a living process has it. */
-  readonly offer: (row: WorkRow, from: "request" | "look", user?: string) => void
+  readonly timeLeft: TimeLeft
+  readonly hasTime: (session: string, origin: Origin) => boolean
+  readonly hasRoom: (session: string, origin: Origin) => boolean
+  /** Begins or queues the work of a request, unless a living process has it. */
+  readonly offer: (row: WorkRow, user?: string) => void
+  /** Replaces the unclaimed rows, from which free places are filled. */
+  readonly propose: (found: Pick<Look, "due" | "overdue">) => Effect.Effect<void>
+  readonly proposeOne: (row: WorkRow) => void
+  /** Gives out the free places, and gives back the queued rows for which no time is left. */
+  readonly advance: () => void
+  readonly figures: (found?: Pick<Look, "due" | "overdue">) => Figures
   /** Lets a session skip the queue until the scope closes. */
   readonly urge: (session: string) => Effect.Effect<unknown, never, Scope.Scope>
 }
@@ -76,15 +100,15 @@ export interface Worker {
 export const handOver = (tasks: Iterable<Task | undefined>): Effect.Effect<void> =>
   Fiber.interruptAll([...tasks].flatMap((task) => task?.fiber ?? []))
 
-const makeTicket = (session: string, crashes: number): Ticket => ({
-  session,
-  isAnswer: session === chatOf(session),
-  isSuspect: crashes >= maxCrashes - 1
-})
+const isAnswer = (session: string): boolean => session === chatOf(session)
+
+/** A shutdown must not wait for a log that is down. */
+const briefly = (write: Stored<unknown>): Effect.Effect<void> => Effect.asVoid(endsWithin(Effect.ignore(write), 1_000))
 
 export const makeWorker = Effect.fnUntraced(function* ({
   concurrency = Infinity,
   isRouted,
+  isServerless = false,
   log,
   onOutage,
   onQueued,
@@ -98,18 +122,17 @@ export const makeWorker = Effect.fnUntraced(function* ({
   const refusals = new Map<string, Log.LogError>()
   const urgent: Array<string> = []
   const queue = new Queue(concurrency, (session) => urgent.includes(session))
-  const held = new Set<string>()
-  const [holdsAny, stirred] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
+  const stirred = Latch.makeUnsafe()
+  const clock = yield* inRealTime(Effect.service(Clock.Clock))
+  const timeLeft = new TimeLeft(() => clock.currentTimeMillisUnsafe(), !isServerless)
+  const measure = makeMeter(service, yield* Effect.context())
+  /** What the last look has found, and since when its first row is due. */
+  let unclaimed = { rows: new Map<string, WorkRow>(), since: 0 }
+  const suspects = new Suspects(log)
+  let takeovers = 0
 
-  // forked first, so that it outlives the handovers
-  yield* Effect.gen(function* () {
-    for (let isRenewed = true; ;) {
-      yield* holdsAny.await
-      yield* reallySleep(isRenewed ? 3_000 : 500)
-      if (held.size === 0) holdsAny.closeUnsafe()
-      else isRenewed = yield* Effect.isSuccess(inRealTime(Effect.timeout(rows.renew([...held]), "5 seconds")))
-    }
-  }).pipe(Effect.forkScoped)
+  // made first, so that it outlives the handovers
+  const leases = yield* makeLeases(rows, () => advance())
 
   // in sequence, a shutdown would take one drain for each chat, while the others begin new calls
   const scope = yield* Scope.fork(yield* Effect.scope, "parallel")
@@ -118,6 +141,41 @@ export const makeWorker = Effect.fnUntraced(function* ({
   // a request may come from a handler, whose session must not own the new fiber
   const runFork = Effect.runForkWith(yield* Effect.context())
   const fork = (effect: Effect.Effect<void>) => Fiber.runIn(runFork(Effect.andThen(Effect.yieldNow, effect)), scope)
+
+  const hasTime = (session: string, origin: Origin): boolean =>
+    !isClosed && (urgent.includes(session) || timeLeft.allows(session, origin))
+
+  const makeTicket = (row: Pick<WorkRow, "crashes" | "session">): Ticket => ({
+    session: row.session,
+    isAnswer: isAnswer(row.session),
+    group: suspects.groupFor(row)
+  })
+
+  const figures: Worker["figures"] = (found) => {
+    const now = timeLeft.now()
+    const overdue = found?.overdue ?? (unclaimed.rows.size > 0 ? now - unclaimed.since : 0)
+    const [firstQueuedAt = now] = leases.queued.values()
+    return {
+      running: [...leases.held.keys()].filter(isAnswer).length,
+      queued: [...leases.queued.keys()].filter(isAnswer).length,
+      unclaimed: found?.due.length ?? unclaimed.rows.size,
+      oldestWaitSeconds: Math.max(overdue, now - firstQueuedAt) / 1_000,
+      takeovers
+    }
+  }
+
+  const advance = (): void => {
+    // a router decides where a session runs
+    for (const row of isRouted ? [] : unclaimed.rows.values()) {
+      if (refusals.has(row.session) || !hasTime(row.session, "look")) continue
+      const ticket = makeTicket(row)
+      if (!queue.enter(ticket)) continue
+      timeLeft.noteBegun(row.session)
+      begin(row, undefined, ticket)
+    }
+    queue.advance((session) => hasTime(session, "queue"))
+    measure(figures())
+  }
 
   /** A host that routes has decided that the other holder is dead. */
   const mayReplace = (holder: string): boolean => isGone(holder) || (isRouted && readHolder(holder)?.isRouted === true)
@@ -139,48 +197,94 @@ export const makeWorker = Effect.fnUntraced(function* ({
     return undefined
   })
 
-  const runHeld = (taken: WorkRow, ticket: Ticket): Effect.Effect<WorkRow | undefined, Log.LogError> => {
-    const { session } = taken
-    let row = taken
+  const runHeld = Effect.fnUntraced(function* (taken: WorkRow, ticket: Ticket) {
+    const { crashes, failures, session } = taken
+    const lease: Lease = { row: taken, waits: new Set(), isFreed: false }
+    const [thisTry, isRequested] = [new Try(log, session), taken.wanted > taken.served]
     const onProgress = (): void => {
       // the results of an answer that is being given up are no progress
-      if (row.crashes === 0 || row.crashes >= maxCrashes) return
-      row = { ...row, crashes: 0 }
-      ticket.isSuspect = false
+      if (crashes >= maxCrashes || thisTry.handovers >= maxHandovers) return
+      const forget = thisTry.succeed()
+      if (forget !== undefined) fork(forget)
+      if (lease.row.crashes === 0) return
+      lease.row = { ...taken, crashes: 0 }
+      const acquit = (): void => {
+        ticket.group = undefined
+        advance()
+      }
       // first, because the next suspect may end this process
-      fork(Effect.map(Effect.ignore(rows.forgive(session)), () => queue.advance()))
+      fork(Effect.map(Effect.ignore(rows.forgive(session)), acquit))
     }
-    held.add(session)
-    holdsAny.openUnsafe()
-    return work({ ...taken, isRequested: taken.wanted > taken.served, onProgress }).pipe(
-      Effect.flatMap((later) => patiently(conclude(row, later), (error) => onOutage?.(session, error))),
-      Effect.onInterrupt(() => endsWithin(Effect.ignore(rows.release(row, 0)), 1_000)),
-      Effect.ensuring(Effect.sync(() => held.delete(session)))
+    const run = Effect.gen(function* () {
+      yield* leases.hold(lease)
+      if (crashes > 0 && (isRequested || failures === 0)) yield* noteTakeover(session)
+      measure(figures())
+      const later = yield* work({ ...taken, isRequested, onProgress, thisTry, waits: lease.waits })
+      if (later === undefined) yield* thisTry.succeed() ?? Effect.void
+      return yield* patiently(conclude(lease.row, later), (error) => onOutage?.(session, error))
+    })
+    return yield* Effect.onInterrupt(run, () =>
+      briefly(Effect.andThen(rows.release(lease.row, 0), thisTry.handOver()))
     )
-  }
+  })
 
-  const runInTurn = Effect.fnUntraced(function* (task: Task, known: WorkRow) {
+  const noteTakeover = Effect.fnUntraced(function* (session: string) {
+    takeovers++
+    // a sweep kills hundreds of processes
+    if ((yield* Harness) !== undefined) return
+    yield* Effect.logWarning(
+      `toolscope: this instance takes over the chat ${JSON.stringify(session)}, whose process has died or lost its lease`
+    )
+  })
+
+  /** Returns whether the ticket got a place. Otherwise its row is due for any process. */
+  const awaitTurn = Effect.fnUntraced(function* (task: Task, row: WorkRow, ticket: Ticket) {
+    const { session } = row
+    const wait = Effect.gen(function* () {
+      yield* leases.keep(session, timeLeft.now())
+      yield* row.holder === self ? rows.release(row, keptFor) : rows.postpone([session], keptFor)
+      yield* onQueued?.(session) ?? Effect.void
+      task.user ??= yield* ownerOf(log, chatOf(session))
+      return yield* Effect.callback<boolean>((resume) => {
+        queue.wait(ticket, task.user, (hasPlace) => resume(Effect.succeed(hasPlace)))
+        advance()
+      })
+    })
+    const giveBack = Effect.suspend(() => briefly(rows.postpone([session], 0)))
+    return yield* Effect.onExit(Effect.scoped(wait), (exit) =>
+      exit._tag === "Success" && exit.value ? Effect.void : giveBack
+    )
+  })
+
+  /** `placed` is a ticket that has its place. Returns the row if it must run again. */
+  const runInTurn = Effect.fnUntraced(function* (task: Task, known: WorkRow, placed: Ticket | undefined) {
     const { holder, session } = known
     const isOfOther = holder !== null && holder !== self
     let row = isOfOther ? yield* rows.take(session, holder) : known
     if (row === undefined) return undefined
-    const ticket = makeTicket(session, row.crashes)
-    yield* Effect.addFinalizer(() => Effect.sync(() => queue.leave(ticket)))
-    if (!queue.enter(ticket)) {
-      if (row.holder === self) yield* rows.release(row, 0)
-      row = undefined
-      yield* onQueued?.(session) ?? Effect.void
-      task.user ??= yield* ownerOf(log, chatOf(session))
-      yield* Effect.callback<void>((resume) => queue.wait(ticket, task.user, () => resume(Effect.void)))
-    }
-    if (row?.holder !== self) {
+    if (placed === undefined) yield* suspects.add([row])
+    const ticket = placed ?? makeTicket(row)
+    yield* Effect.addFinalizer(() => Effect.sync(() => leave(ticket)))
+    const mustWait = placed === undefined && !(hasTime(session, "request") && queue.enter(ticket))
+    if (mustWait && !(yield* awaitTurn(task, row, ticket))) return undefined
+    const { group = 1 } = ticket
+    if (group > 1) yield* noteGroup(log, session, group)
+    if (mustWait || group > 1 || row.holder !== self) {
       task.next = undefined
-      row = yield* rows.take(session)
+      row = yield* rows.take(session, undefined, group > 1 ? suspectAt : undefined)
     }
-    return row && (yield* runHeld(row, ticket))
+    if (row === undefined) return undefined
+    // another process has crashed with it since we read the row
+    if (row.crashes >= suspectAt && ticket.group === undefined) return row
+    return yield* runHeld(row, ticket)
   }, Effect.scoped)
 
-  const serve = Effect.fnUntraced(function* (task: Task, first: WorkRow) {
+  const leave = (ticket: Ticket): void => {
+    queue.leave(ticket)
+    advance()
+  }
+
+  const serve = Effect.fnUntraced(function* (task: Task, first: WorkRow, placed: Ticket | undefined) {
     const { session } = first
     // the row stays, so a later look finds it
     const giveUp = (error: Log.LogError) =>
@@ -189,41 +293,82 @@ export const makeWorker = Effect.fnUntraced(function* ({
         undefined
       )
     for (let row: WorkRow | undefined = first; row !== undefined;) {
-      const again: WorkRow | undefined = yield* Effect.catch(runInTurn(task, row), giveUp)
+      const again: WorkRow | undefined = yield* Effect.catch(
+        runInTurn(task, row, row === first ? placed : undefined),
+        giveUp
+      )
       row = again ?? (task.next && { ...task.next, holder: null })
       task.next = undefined
     }
     tasks.delete(session)
   })
 
-  const offer: Worker["offer"] = (row, from, user) => {
-    const { holder, session } = row
-    if (isClosed || (from === "look" && refusals.has(session))) return
-    const known = tasks.get(session)
-    if (known !== undefined) {
-      if (from === "request") known.next = row
-      return
-    }
-    if (holder !== null && holder !== self && !mayReplace(holder)) return void stirred.openUnsafe()
+  const begin = (row: WorkRow, user: string | undefined, placed?: Ticket): void => {
+    const { session } = row
     const task: Task = { ended: Latch.makeUnsafe(), user, next: undefined }
     tasks.set(session, task)
-    task.fiber = fork(serve(task, row))
+    unclaimed.rows.delete(session)
+    task.fiber = fork(serve(task, row, placed))
     task.fiber.addObserver(() => {
       if (tasks.get(session) === task) tasks.delete(session)
+      // the fiber may have been interrupted before its first step
+      if (placed !== undefined) queue.leave(placed)
       task.ended.openUnsafe()
       stirred.openUnsafe()
     })
+  }
+
+  const offer: Worker["offer"] = (row, user) => {
+    const { holder, session } = row
+    if (isClosed) return
+    const known = tasks.get(session)
+    if (known !== undefined) known.next = row
+    else if (holder === null || holder === self || mayReplace(holder)) begin(row, user)
+    else stirred.openUnsafe()
+  }
+
+  const propose: Worker["propose"] = Effect.fnUntraced(function* ({ due, overdue }) {
+    yield* suspects.add(due)
+    const free = due.filter(({ session }) => !tasks.has(session))
+    unclaimed = { rows: new Map(free.map((row) => [row.session, row])), since: timeLeft.now() - overdue }
+    suspects.retain((session) => unclaimed.rows.has(session) || tasks.has(session))
+    advance()
+  })
+
+  const proposeOne: Worker["proposeOne"] = (row) => {
+    if (tasks.has(row.session)) return offer(row)
+    if (unclaimed.rows.size === 0) unclaimed.since = timeLeft.now()
+    if (row.holder === null) unclaimed.rows.set(row.session, row)
+    stirred.openUnsafe()
+    advance()
   }
 
   const urge: Worker["urge"] = (session) =>
     Effect.acquireRelease(
       Effect.sync(() => {
         urgent.push(session)
-        queue.advance()
+        advance()
       }),
       () => Effect.sync(() => urgent.splice(urgent.indexOf(session), 1))
     )
 
-  const hasRoom = (session: string): boolean => !isClosed && !tasks.has(session) && queue.mayRun(makeTicket(session, 0))
-  return { rows, tasks, refusals, stirred, isClosed: () => isClosed, hasRoom, offer, urge }
+  const hasRoom: Worker["hasRoom"] = (session, origin) =>
+    hasTime(session, origin) && !tasks.has(session) && queue.mayRun(makeTicket({ session, crashes: 0 }))
+
+  return {
+    rows,
+    tasks,
+    refusals,
+    stirred,
+    timeLeft,
+    isClosed: () => isClosed,
+    hasTime,
+    hasRoom,
+    offer,
+    propose,
+    proposeOne,
+    advance,
+    figures,
+    urge
+  }
 })

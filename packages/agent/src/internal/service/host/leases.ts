@@ -1,0 +1,97 @@
+/**
+ * Keeps the rows of this process from the others. `Leases` owns the loop that renews them.
+ *
+ * - **A queued row has no holder.** We only keep it from being due, so our crash does not count against it.
+ * - **Stuck work renews nothing.** Its row is freed, and taken again if the work recovers before another process has it.
+ * - **No round waits for another**, which may have met a silent connection.
+ */
+import type { LogWaits, WorkRow, WorkRows } from "@toolscope/core/internal/shared/chats"
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import type * as Scope from "effect/Scope"
+import * as Semaphore from "effect/Semaphore"
+import { inRealTime, reallySleep } from "./processes.ts"
+
+/** The milliseconds for which a queued row stays with its process. */
+export const keptFor = 8_000
+
+/** Milliseconds: between two rounds; and after which a log should have replaced a silent connection. */
+const [pause, stuckAfter] = [3_000, 20_000]
+
+/** Leaves most connections to the work. */
+const maxRounds = 3
+
+export interface Lease {
+  row: WorkRow
+  readonly waits: LogWaits
+  isFreed: boolean
+}
+
+export interface Leases {
+  readonly held: ReadonlyMap<string, Lease>
+  /** When each queued session began to wait. */
+  readonly queued: ReadonlyMap<string, number>
+  readonly hold: (lease: Lease) => Effect.Effect<void, never, Scope.Scope>
+  readonly keep: (session: string, since: number) => Effect.Effect<void, never, Scope.Scope>
+}
+
+const isStuck = ({ waits }: Lease): boolean => [...waits].some(({ since }) => performance.now() - since > stuckAfter)
+
+export const renewAll = Effect.fnUntraced(function* (
+  rows: WorkRows,
+  { held, queued }: Pick<Leases, "held" | "queued">
+) {
+  const moving = [...held].flatMap(([session, lease]) => (isStuck(lease) ? [] : session))
+  if (moving.length > 0) yield* rows.renew(moving)
+  if (queued.size > 0) yield* rows.postpone([...queued.keys()], keptFor)
+  for (const [session, lease] of held) {
+    const mustFree = isStuck(lease)
+    if (mustFree === lease.isFreed) continue
+    yield* mustFree ? rows.release(lease.row, 0) : rows.take(session)
+    lease.isFreed = mustFree
+    if (mustFree)
+      yield* Effect.logWarning(
+        `toolscope: the chat ${JSON.stringify(session)} is stuck on its log, so another instance may take it`
+      )
+  }
+})
+
+/** `onRound` runs every few seconds while any row is held or queued. */
+export const makeLeases = Effect.fnUntraced(function* (
+  rows: WorkRows,
+  onRound: () => void
+): Effect.fn.Return<Leases, never, Scope.Scope> {
+  const [held, queued] = [new Map<string, Lease>(), new Map<string, number>()]
+  const hasAny = Latch.makeUnsafe()
+  const round = renewAll(rows, { held, queued }).pipe(
+    inRealTime,
+    Effect.ignore,
+    Semaphore.makeUnsafe(maxRounds).withPermitsIfAvailable(1)
+  )
+
+  yield* Effect.gen(function* () {
+    for (;;) {
+      yield* hasAny.await
+      yield* reallySleep(pause)
+      onRound()
+      if (held.size + queued.size === 0) hasAny.closeUnsafe()
+      else yield* Effect.forkChild(round)
+    }
+  }).pipe(Effect.forkScoped)
+
+  const list = <A>(among: Map<string, A>, session: string, value: A): Effect.Effect<void, never, Scope.Scope> =>
+    Effect.acquireRelease(
+      Effect.sync(() => {
+        among.set(session, value)
+        hasAny.openUnsafe()
+      }),
+      () => Effect.sync(() => among.delete(session))
+    )
+
+  return {
+    held,
+    queued,
+    hold: (lease) => list(held, lease.row.session, lease),
+    keep: (session, since) => list(queued, session, since)
+  }
+})

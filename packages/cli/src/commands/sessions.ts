@@ -31,15 +31,15 @@ import { dateOf, entryLine } from "../internal/sessions/inboxText.ts"
 import { defaultLog, isDatabase, nameOf, openLog, orRefuse, readLog } from "../internal/sessions/logs.ts"
 import { copy, post } from "../internal/sessions/openSession.ts"
 import { print, type Printed } from "../internal/sessions/printed.ts"
+import { type Spared, sparedLines, whySpared } from "../internal/sessions/retention.ts"
 import { findSessions, type Listed, nextPageLine } from "../internal/sessions/sessionList.ts"
 import { Stories, type Told } from "../internal/sessions/stories.ts"
-import { isOver, isTaken, type Summary, summaryOf } from "../internal/sessions/summary.ts"
+import { isTaken, type Summary, summaryOf } from "../internal/sessions/summary.ts"
 import { userName } from "../internal/sessions/user.ts"
 import type { Output } from "../internal/terminal/output.ts"
 import { reportText } from "../internal/terminal/reportText.ts"
 import { flag, sessionFlag, shellLine } from "../internal/terminal/shell.ts"
 import { oneLine, paintFor, table } from "../internal/terminal/text.ts"
-import { isStoredTurn } from "@toolscope/core/internal/shared/repeats"
 
 export const sessions = (flags: SessionsFlags, output: Output): Promise<number> => print(run(flags), flags.json, output)
 
@@ -58,13 +58,12 @@ const run = (flags: SessionsFlags) =>
     if (flags.action === "release") return yield* release(flags, target, log)
     const held = orRefuse(target, heldIn(log))
     if (flags.action === "list") return withHeld(printList(flags, yield* findSessions(flags, target, log)), yield* held)
-    const all = yield* orRefuse(target, log.sessions)
-    const find = (id: string) => {
-      const session = all.find((one) => one.id === id)
-      return session === undefined
-        ? refuse(`${nameOf(target)} has no session ${id}: see \`toolscope sessions list\``)
-        : orRefuse(target, summaryOf(log, session))
-    }
+    const find = (id: string) =>
+      Effect.flatMap(orRefuse(target, log.page({ id })), ([session]) =>
+        session === undefined
+          ? refuse(`${nameOf(target)} has no session ${id}: see \`toolscope sessions list\``)
+          : orRefuse(target, summaryOf(log, session))
+      )
     switch (flags.action) {
       case "show": {
         const session = yield* find(flags.id)
@@ -85,7 +84,7 @@ const run = (flags: SessionsFlags) =>
           text: `copied session ${oneLine(flags.id)}: continue it with \`toolscope run PLAN ${shellLine(flag("--log", nameOf(flags.file)))}\`\n`
         }
       case "delete":
-        return yield* remove(flags, target, log, all, find)
+        return yield* remove(flags, target, log, find)
     }
   })
 
@@ -211,19 +210,19 @@ const remove = (
   { before, force, ids }: DeleteFlags,
   target: string,
   log: SqlLog.PagedLog,
-  all: ReadonlyArray<SqlLog.StoredSession>,
   find: (id: string) => Effect.Effect<Summary, Refusal>
 ): Effect.Effect<Printed, Refusal> =>
   Effect.gen(function* () {
     const until = yield* timeOf("--before", before)
     if (ids.length === 0 && until === undefined)
       return yield* refuse("name the sessions to delete, or use --before TIME")
-    const stored = new Set(all.map(({ id }) => id))
+    const isStored = (id: string) => Effect.map(orRefuse(target, log.page({ id })), ({ length }) => length > 0)
     /** A session, and those of its background calls if it is a chat. */
-    const familyOf = (id: string) =>
-      Effect.flatMap(orRefuse(target, readControl(log, id)), (control) =>
-        Effect.forEach([id, ...backgroundSessionsIn(id, control).filter((call) => stored.has(call))], find)
-      )
+    const familyOf = Effect.fnUntraced(function* (head: Summary) {
+      const calls = backgroundSessionsIn(head.id, yield* orRefuse(target, readControl(log, head.id)))
+      return [head, ...(yield* Effect.forEach(yield* Effect.filter(calls, isStored), find))]
+    })
+    const stored = new Set(yield* Effect.filter(ids, isStored))
     const held = yield* orRefuse(target, heldIn(log))
     // a chat has its first message before it has a tick
     const unbegun = yield* Effect.filter(
@@ -232,7 +231,7 @@ const remove = (
     )
     const named = (yield* Effect.forEach(
       ids.filter((id) => !unbegun.includes(id)),
-      familyOf
+      (id) => Effect.flatMap(find(id), familyOf)
     )).flat()
     const running = named.filter(isTaken)
     if (running.length > 0 && !force)
@@ -244,14 +243,14 @@ const remove = (
       return yield* refuse(
         `${unfinished.join(", ")} did not finish, and deleting a session erases the only record of its effects: finish or stop each session, or add --force`
       )
-    const isOld = ({ updatedAt }: SqlLog.StoredSession) => until !== undefined && updatedAt < until
     // a background call goes with its chat
-    const old = all.filter((one) => isOld(one) && (chatOf(one.id) === one.id || !stored.has(chatOf(one.id))))
-    // nobody continues the turn of a conversation, even if it was paused or its process has died
-    const isTurn = ({ id }: SqlLog.StoredSession) => Effect.map(log.read(id), ([first]) => isStoredTurn(first as never))
-    const turns = new Set((yield* orRefuse(target, Effect.filter(old, isTurn))).map(({ id }) => id))
-    const over = (yield* Effect.forEach(old, ({ id }) => familyOf(id))).filter((family) =>
-      family.every((one) => isOld(one) && (isOver(one) || turns.has(one.id)) && !held.includes(one.id))
+    const old = yield* Effect.filter(
+      until === undefined ? [] : yield* orRefuse(target, log.page({ before: until })),
+      ({ id }) => (chatOf(id) === id ? Effect.succeed(true) : Effect.map(isStored(chatOf(id)), (hasChat) => !hasChat))
+    )
+    const families = yield* Effect.forEach(
+      old.filter(({ id }) => !ids.includes(id)),
+      (session) => Effect.flatMap(orRefuse(target, summaryOf(log, session)), familyOf)
     )
     // a service that still works on a chat starts nothing more, and removes the rest, when it finds these marks
     const busy = named.filter(({ id, state }) => ["running", "unfinished"].includes(state) || held.includes(id))
@@ -260,8 +259,13 @@ const remove = (
         for (const mark of [deletedMark, drained]) yield* orRefuse(target, log.post(controlOf(id), mark))
     const deleted = [...new Set([...named.map(({ id }) => id), ...unbegun])]
     const looseEnds = yield* orRefuse(target, removeAll(log, deleted))
-    for (const family of over) {
-      if (!(yield* orRefuse(target, isAtRest(log, family[0]!)))) continue
+    const spared: Array<Spared> = []
+    for (const family of families) {
+      const reason = yield* orRefuse(target, whySpared(log, family, until!, held))
+      if (reason !== undefined) {
+        spared.push({ id: family[0]!.id, reason })
+        continue
+      }
       const own = family.map(({ id }) => id).filter((id) => !ids.includes(id))
       looseEnds.push(...(yield* orRefuse(target, removeAll(log, own))))
       deleted.push(...own)
@@ -269,16 +273,14 @@ const remove = (
     yield* orRefuse(target, forgetFirst(log))
     yield* orRefuse(target, log.compact)
     const count = `deleted ${deleted.length} session${deleted.length === 1 ? "" : "s"}`
-    if (looseEnds.length === 0) return { json: { deleted }, text: `${count}\n` }
-    const lines = looseEnds.map((entry) => `  ${entryLine(entry)} (key ${oneLine(entry.key!)})\n`)
-    return { json: { deleted, looseEnds }, text: `${count}, with these loose ends:\n${lines.join("")}` }
+    const lines = [
+      looseEnds.length === 0 ? count : `${count}, with these loose ends:`,
+      ...looseEnds.map((entry) => `  ${entryLine(entry)} (key ${oneLine(entry.key!)})`),
+      ...sparedLines(spared)
+    ]
+    const json = { deleted, ...(looseEnds.length > 0 && { looseEnds }), ...(spared.length > 0 && { spared }) }
+    return { json, text: `${lines.join("\n")}\n` }
   })
-
-/** A chat counts as ended after each answer, and its user may have returned since we judged it. A note gets no answer. */
-const isAtRest = Effect.fnUntraced(function* (log: SqlLog.PagedLog, { id, updatedAt }: Summary) {
-  const isNote = ({ reply }: Log.Mail) => "answer" in reply && Object(reply.answer).signal === "note"
-  return (yield* log.mail(id)).every(isNote) && (yield* log.page({ id }))[0]?.updatedAt === updatedAt
-})
 
 /** Returns the open loose ends of the sessions. */
 const removeAll = Effect.fnUntraced(function* (log: SqlLog.SqlLog, ids: ReadonlyArray<string>) {

@@ -347,7 +347,10 @@ describe("toolscope sessions", () => {
     const copy = it.files.path("copy.db")
     assert.strictEqual((await it.sessions("export", "trip", copy)).code, 0)
     assert.strictEqual((await it.sessions("export", "trip", copy)).code, 2)
-    assert.strictEqual((await it.sessions("delete", "--before", "2100-01-01")).stdout, "deleted 0 sessions\n")
+    assert.strictEqual(
+      (await it.sessions("delete", "--before", "2100-01-01")).stdout,
+      "deleted 0 sessions\nspared 1 waiting for an approval or an answer: trip\n"
+    )
     assert.strictEqual((await it.sessions("delete", "trip")).stdout, "deleted 1 session\n")
     assert.strictEqual((await it.sessions("show", "trip")).code, 2)
     const done = await it.run(["--log", copy, "--answer", "trip.1/b?0=204"])

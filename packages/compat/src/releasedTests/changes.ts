@@ -8,6 +8,16 @@ export const lastRelease = { version: "0.5.0", commit: "b8292bf92260b53ef0202d1a
 export const changes: ReadonlyArray<Change> = [
   {
     reason: "corrected",
+    what: "A rule judges a background call once",
+    tests: { "ai-sdk/test/live/authorize.test.ts": ["reads the messages in the background"] }
+  },
+  {
+    reason: "reworded",
+    what: "`sessions delete --before` names the sessions that it has spared",
+    tests: { "cli/test/live/sessions.test.ts": ["copies a session into a log that continues it elsewhere"] }
+  },
+  {
+    reason: "corrected",
     what: "A replay reads the whole body and the headers of a client's error or response",
     tests: { "examples/test/live/credentials.test.ts": ["gives only its status and body", "the start of the body"] }
   },

@@ -99,6 +99,31 @@ describe.each([
     assert.deepStrictEqual([ledger.length, new Set(ledger).size], [2, 2])
   })
 
+  it("retention deletes a chat whose instructions have failed, and names the chats that it spares", async () => {
+    const { contents, log } = create()
+    watchOutput()
+    let isReached = false
+    const instructions = ({ chatId }: { readonly chatId: string }) => {
+      if (chatId === "failed") throw new Error("no connection")
+      return chatId === "slow" ? new Promise<string>(() => (isReached = true)) : "Be brief."
+    }
+    await using app = await openShop({ log, instructions, drain: 100 })
+    for (let tries = 0; tries < 2; tries++) await say(app, "failed", { word: "marzipan" })
+    await say(app, "open", { calls: ["pay"] })
+    await app.work()
+    void say(app, "slow")
+    await vi.waitUntil(() => isReached, 30_000)
+    await app.close()
+    assert.deepInclude(await sessions(log, "delete", "--before", "2100-01-01"), {
+      deleted: ["failed"],
+      spared: [
+        { id: "slow", reason: "unfinished" },
+        { id: "open", reason: "suspended" }
+      ]
+    })
+    assert.notInclude(contents(), "marzipan")
+  })
+
   it("retention leaves nothing of a chat, not even in the memory of a running instance", async () => {
     const { contents, log } = create()
     let id = "ada"

@@ -27,7 +27,7 @@ export interface Listed {
   readonly next: string | undefined
 }
 
-/** Each page makes the database look at every session, so pages for a filter are not small. */
+/** Without its index, each page makes the database look at every session, so pages for a filter are not small. */
 const filteredPage = 1_000
 
 export const cursorOf = ({ id, updatedAt }: SqlLog.StoredSession): string =>

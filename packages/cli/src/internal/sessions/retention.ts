@@ -1,0 +1,80 @@
+/**
+ * Decides which old sessions `toolscope sessions delete --before` spares, and says why.
+ */
+import type { Log } from "@toolscope/core"
+import {
+  chatOf,
+  type OpenWorkRows,
+  requestsOf,
+  rowMailboxOf,
+  serviceOfKeeper,
+  WorkKey
+} from "@toolscope/core/internal/shared/chats"
+import { keeperOf } from "@toolscope/core/internal/shared/inbox"
+import { isStoredTurn } from "@toolscope/core/internal/shared/repeats"
+import type { SqlLog } from "@toolscope/durable"
+import * as Effect from "effect/Effect"
+import { oneLine } from "../terminal/text.ts"
+import { isOver, type Summary } from "./summary.ts"
+
+const words = {
+  held: "held after a restore",
+  suspended: "waiting for an approval or an answer",
+  unfinished: "running or unfinished",
+  unread: "with an unread message",
+  changed: "with newer activity"
+}
+
+export interface Spared {
+  readonly id: string
+  readonly reason: keyof typeof words
+}
+
+const valueIn = ({ reply }: Log.Mail): { readonly session?: string; readonly signal?: string } =>
+  Object("answer" in reply ? reply.answer : undefined) as object
+
+/** Nobody continues the turn of a conversation, even if it was paused or its process has died. */
+const isTurn = (log: SqlLog.SqlLog, { id }: Summary): Effect.Effect<boolean, Log.LogError> =>
+  Effect.map(log.read(id), ([first]) => isStoredTurn(first as never))
+
+/** A chat whose application has failed stays open, but no call of it waits, and only its next message would continue it. */
+const isFailedChat = Effect.fnUntraced(function* (log: SqlLog.SqlLog, { id, runs }: Summary) {
+  if (chatOf(id) !== id || runs.some(({ state }) => state !== "ended")) return false
+  const service = serviceOfKeeper(yield* keeperOf(log, id))
+  if (service === undefined) return false
+  const rows = (Reflect.get(log, WorkKey) as OpenWorkRows | undefined)?.(service, "")
+  if (rows !== undefined && (yield* rows.read(id)) !== undefined) return false
+  if ((yield* log.mail(rowMailboxOf(service))).some((row) => valueIn(row).session === id)) return false
+  return !(yield* log.mail(requestsOf(service))).some(({ reply }) => "answer" in reply && reply.answer === id)
+})
+
+/** `family` is a session, followed by its background calls. Returns `undefined` if all of it may go. */
+export const whySpared = Effect.fnUntraced(function* (
+  log: SqlLog.PagedLog,
+  family: ReadonlyArray<Summary>,
+  until: number,
+  held: ReadonlyArray<string>
+): Effect.fn.Return<Spared["reason"] | undefined, Log.LogError> {
+  if (family.some(({ id }) => held.includes(id))) return "held"
+  for (const session of family) {
+    if (isOver(session) || (yield* isTurn(log, session)) || (yield* isFailedChat(log, session))) continue
+    return session.state === "suspended" ? "suspended" : "unfinished"
+  }
+  if (family.some(({ updatedAt }) => updatedAt >= until)) return "changed"
+  // a chat counts as ended after each answer, and its user may have returned since we listed it. A note gets no answer
+  const { id, updatedAt } = family[0]!
+  if ((yield* log.mail(id)).some((mail) => valueIn(mail).signal !== "note")) return "unread"
+  return (yield* log.page({ id }))[0]?.updatedAt === updatedAt ? undefined : "changed"
+})
+
+const maxNamed = 5
+
+export const sparedLines = (spared: ReadonlyArray<Spared>): ReadonlyArray<string> =>
+  Array.from(
+    Map.groupBy(spared, ({ reason }) => reason),
+    ([reason, all]) => {
+      const names = all.slice(0, maxNamed).map(({ id }) => oneLine(id))
+      const more = all.length > maxNamed ? ", … (--json lists all)" : ""
+      return `spared ${all.length} ${words[reason]}: ${names.join(", ")}${more}`
+    }
+  )

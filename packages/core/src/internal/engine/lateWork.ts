@@ -11,6 +11,7 @@ import { type AttemptEnd, mayHaveActed } from "../run/outcomeRules.ts"
 import type { Attempt } from "./attempt.ts"
 import { compositeOf, isOwnCode } from "./composite.ts"
 import type { Caller, LiveRun, Request } from "./liveRun.ts"
+import { startInOrder } from "./startOrder.ts"
 
 const hasLateWork = ({ contract }: CallSpec): boolean =>
   contract.effect !== "none" && (contract.composite ?? contract.probe ?? contract.compensate) !== undefined
@@ -54,9 +55,12 @@ export const closeByLateEnd = (live: LiveRun, { answer, spec }: Attempt, end: At
 }
 
 /** Waits until the start of an attempt is stored, and no late undo of its tool or resource is in flight. */
-export const whenMayStart = ({ engine, recorder: { kept } }: LiveRun, spec: CallSpec): Recorder["kept"] => {
+export const whenMayStart = (live: LiveRun, spec: CallSpec): Recorder["kept"] => {
+  const { caller, engine } = live
+  const { kept } = live.recorder
   const { contract } = spec
   const isWrite = contract.effect !== "none" && contract.composite !== true
   const undone = isWrite ? engine.storage?.lateWork.beforeWrite(spec) : undefined
-  return undone === undefined ? kept : Effect.andThen(kept, undone)
+  const mayStart = undone === undefined ? kept : Effect.andThen(kept, undone)
+  return caller === undefined && engine.storage?.isReplayable === false ? startInOrder(live, spec, mayStart) : mayStart
 }

@@ -12,6 +12,7 @@ import { sha256 } from "../data/digest.ts"
 import type { MarksHost } from "../engine/programHost.ts"
 import { readClosings } from "../engine/closings.ts"
 import type { Tick } from "../log/encode.ts"
+import { runningIn } from "../log/mailbox.ts"
 import { type Mark, type WriteIndex, writeIndexOf, type WriteRow } from "../log/writeIndex.ts"
 import { keyOf } from "../plan/node.ts"
 import { day, type Source, standing } from "../repeats/matches.ts"
@@ -166,6 +167,7 @@ const readSource = Effect.fnUntraced(function* (
   rows: ReadonlyArray<WriteRow>,
   now: number
 ): Effect.fn.Return<Source, LogError> {
+  const runsHere = runningIn(log, session) !== undefined
   const ticks = (yield* log.read(session)) as unknown as ReadonlyArray<Tick>
   const memory = new Memory(writesIn(session, ticks))
   yield* readClosings(log, memory, memory.inDoubt)
@@ -179,5 +181,11 @@ const readSource = Effect.fnUntraced(function* (
   const open = new Set(memory.all.filter(matters).map(idOf))
   for (const row of rows)
     if (row.state === "troubled" && !open.has(row.call)) yield* Effect.ignore(writeIndexOf(log)!.set(row, "done"))
-  return { memory, owner: userIn(ticks), only: (write) => rows.some(({ call }) => call === idOf(write)) }
+  // a tool without a contract may be a read, so equal calls of it may overlap
+  const mayOverlap = ({ end, isKnown }: Write) => runsHere && end === "open" && !isKnown
+  return {
+    memory,
+    owner: userIn(ticks),
+    only: (write) => !mayOverlap(write) && rows.some(({ call }) => call === idOf(write))
+  }
 })

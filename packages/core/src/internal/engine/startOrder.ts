@@ -1,0 +1,43 @@
+/**
+ * Keeps a read of a stored turn from overtaking the writes before it, which first look into the log. Without a log, the
+ * application's framework starts them in the model's order.
+ */
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import { memoize } from "effect/Function"
+import * as Latch from "effect/Latch"
+import type { CallSpec } from "../plan/node.ts"
+import type { LiveRun } from "./liveRun.ts"
+
+/** The check of a write may also wait for a probe or for an equal call. A read waits at most these milliseconds. */
+const patience = 1_000
+
+/** By call: opens once the handler of a write has started, or never will. */
+const startsOfWrites = memoize((_: LiveRun) => new Map<number, Latch.Latch>())
+
+const before = <A>({ index }: CallSpec, byCall: Iterable<readonly [number, A]> = []): ReadonlyArray<A> =>
+  [...byCall].filter(([call]) => call < index).map(([, one]) => one)
+
+const awaitEarlierWrites = Effect.fnUntraced(function* (live: LiveRun, spec: CallSpec): Effect.fn.Return<void> {
+  yield* Fiber.awaitAll(before(spec, live.checks))
+  // the next tick starts the writes that have passed
+  yield* Effect.callback<void>((resume) => live.engine.later(() => resume(Effect.void)))
+  for (const started of before(spec, startsOfWrites(live))) yield* started.await
+})
+
+export const startInOrder = <E>(
+  live: LiveRun,
+  spec: CallSpec,
+  mayStart: Effect.Effect<void, E>
+): Effect.Effect<void, E> => {
+  if (spec.contract.effect === "none") {
+    const millis = Math.min(patience, live.run.timeoutOf(spec) / 2)
+    return Effect.tap(mayStart, Effect.timeoutOption(awaitEarlierWrites(live, spec), millis))
+  }
+  const started = Latch.makeUnsafe()
+  startsOfWrites(live).set(spec.index, started)
+  return Effect.ensuring(
+    mayStart,
+    Effect.sync(() => live.engine.later(() => started.openUnsafe()))
+  )
+}

@@ -14,7 +14,7 @@ import {
 } from "@toolscope/promise"
 import { wrongIdentity } from "@toolscope/promise/internal/shared/repeats"
 import { defined } from "./conversation.ts"
-import type { MadeOfTools, Preset, Settings } from "./types.ts"
+import { type MadeOfTools, type Preset, Reply, type Settings } from "./types.ts"
 import { throwIfLost, withoutClients } from "@toolscope/promise/internal/shared/clients"
 
 /** We assume the worst of a tool without a contract. */
@@ -103,7 +103,7 @@ export class Attempts {
     try {
       const output = await execute(stop.signal)
       throwIfLost(context, output)
-      if (number === this.count) this.output = withoutClients(output)
+      if (number === this.count) this.output = isOfFramework(output) ? output : withoutClients(output)
       return output
     } catch (error) {
       // The tool has stopped because of the signal. That is not an error.
@@ -114,6 +114,9 @@ export class Attempts {
     }
   }
 }
+
+/** A framework recognises its own errors, such as an interrupt of LangGraph, by their class. */
+const isOfFramework = (output: unknown): boolean => output instanceof Reply && output.kind !== "failed"
 
 /** Libraries recognise an abort by this name. */
 const abortError = (reason: StopReason): Error =>

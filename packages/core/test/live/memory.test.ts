@@ -2,7 +2,7 @@
  * A session may serve one chat for months. The garbage collector must be able to free each fan-out that has ended.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Commit, Contract, Fanout, Log, Plan, Question, Questions, Session, Tool } from "@toolscope/core"
+import { Commit, Contract, Fanout, Log, Plan, Quarantine, Question, Questions, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type { Scope } from "effect/Scope"
@@ -70,3 +70,27 @@ for (const [owner, around] of Object.entries(owners))
         assert.strictEqual(await Effect.runPromise(Effect.scoped(Effect.provide(around(body), yes))), 0)
       })
   })
+
+for (const [kind, contract] of Object.entries({
+  write: Contract.irreversible,
+  "write with an undo": Contract.compensable({ compensate })
+}))
+  it.each([false, true])(
+    `a ${kind} that never ends stays in the quarantine without its fan-out; with a log: %s`,
+    async (isStored) => {
+      const [log, quarantine] = [Log.memory(), Quarantine.make()]
+      const abandon = async () => {
+        const tool = Tool.fromPromise("hangs", { contract, timeout: 1, execute: () => new Promise(() => {}) })
+        const call = Effect.ignore(Fanout.call(tool, {}, { drain: 1 }))
+        await Effect.runPromise(
+          Effect.provideService(isStored ? Session.run(call, { id: "s", log }) : call, Quarantine.Current, quarantine)
+        )
+        return new WeakRef(tool)
+      }
+      const watched = await abandon()
+      for (let i = 0; i < 3; i++) await setImmediate().then(() => collect())
+      assert.isUndefined(watched.deref())
+      assert.deepInclude(quarantine.list()[0], { tool: "hangs", mayAct: true })
+      assert.strictEqual((await Effect.runPromise(log.read("s"))).length > 0, isStored)
+    }
+  )

@@ -65,7 +65,7 @@ export interface Late {
   /** Whether the fiber undoes them. */
   isDue: boolean
   /** Ends after the call and its undo. */
-  fiber?: Fiber.Fiber<void>
+  readonly fiber: Fiber.Fiber<void>
 }
 
 /** The owner's part in the index of writes. `program/marks.ts` implements it. */
@@ -114,7 +114,7 @@ export interface ProgramHost<Live extends { readonly caller: unknown }> {
     readonly add: (acted: Acted<Live>) => void
     readonly ended: Effect.Effect<unknown>
     /** Registers a call that was left behind, for later owners in this process ("No overtaking within a process"). */
-    readonly keep: (late: Late, owner: { readonly isHalted: boolean }) => void
+    readonly keep: (late: Omit<Late, "fiber">, fiber: Late["fiber"], owner: { readonly isHalted: boolean }) => void
     /** The calls with one of these effects that earlier owners have left behind in this process. */
     readonly earlier: (effects: ReadonlyArray<{ readonly order: number }>) => ReadonlyArray<Late>
   }

@@ -18,8 +18,24 @@ import type { Acted, Late } from "../engine/programHost.ts"
 import { bounded } from "../engine/timers.ts"
 import { journalIn } from "./readLog.ts"
 
+/** The fiber leads to its whole session, so only the work for which it waits may keep it in memory. */
+interface Kept {
+  readonly late: Omit<Late, "fiber">
+  readonly fiber: WeakRef<Late["fiber"]>
+  hasEnded: boolean
+}
+
+/** A fiber that was collected has ended, or never will. */
+const restoreLate = ({ fiber, hasEnded, late }: Kept): Late => ({
+  orders: late.orders,
+  get isDue() {
+    return late.isDue
+  },
+  fiber: fiber.deref() ?? Effect.runFork(hasEnded ? Effect.void : Effect.never)
+})
+
 /** The calls that were left behind in this process, each with its session ("No overtaking within a process"). */
-const leftBehind = new WeakMap<Log, Map<Late, string>>()
+const leftBehind = new WeakMap<Log, Map<Kept, string>>()
 
 export class Overtaken {
   private readonly unconfirmed = new Set<Acted<LiveRun>>()
@@ -37,19 +53,21 @@ export class Overtaken {
     const known = [...(leftBehind.get(log) ?? [])].flatMap(([late, id]) => (id === session ? [late] : []))
     // a new session may have the id of a deleted one
     if (isNew) for (const late of known.splice(0)) leftBehind.get(log)!.delete(late)
-    this.inherited = known
+    this.inherited = known.map(restoreLate)
   }
 
   earlier(effects: ReadonlyArray<{ readonly order: number }>): ReadonlyArray<Late> {
     return this.inherited.filter(({ orders }) => effects.some(({ order }) => orders.includes(order)))
   }
 
-  keep(late: Late, owner: { readonly isHalted: boolean }): void {
-    const all = leftBehind.get(this.log) ?? new Map<Late, string>()
-    leftBehind.set(this.log, all.set(late, this.session))
-    late.fiber!.addObserver(() => {
+  keep(late: Kept["late"], fiber: Late["fiber"], owner: { readonly isHalted: boolean }): void {
+    const all = leftBehind.get(this.log) ?? new Map<Kept, string>()
+    const kept: Kept = { late, fiber: new WeakRef(fiber), hasEnded: false }
+    leftBehind.set(this.log, all.set(kept, this.session))
+    fiber.addObserver(() => {
+      kept.hasEnded = true
       // if the log could not record this undo, later owners must find it here
-      if (!late.isDue || !owner.isHalted) all.delete(late)
+      if (!late.isDue || !owner.isHalted) all.delete(kept)
     })
   }
 

@@ -27,7 +27,6 @@ import { Attempt } from "../attempt.ts"
 import { allContracts } from "../contracts.ts"
 import type { LiveRun } from "../liveRun.ts"
 import { overtimeIn } from "./overtime.ts"
-import type { Late } from "../programHost.ts"
 import { blockWrites } from "../strays.ts"
 import type { BoundUndo, Undoing } from "./undoing.ts"
 
@@ -310,11 +309,11 @@ const undoWhenEnded = (live: LiveRun, call: CallFacts, own: ReadonlyArray<Attemp
   // the next owner replays the program's own runs, but not the child runs of a call that has ended
   const mustUndo = isDiscarded && (storage?.isHandingOver !== true || live.caller !== undefined)
   // later owners rely on `isDue`, so we set it only once the log has confirmed this owner
-  const late: Late = { orders, isDue: false }
+  const late = { orders, isDue: false }
   // at once if possible, so that a caller does not count on these undos
   const items = mustUndo && running.length === 0 ? take(live, [call]) : undefined
   const stored = Effect.ignore(storage?.flush ?? Effect.void)
-  late.fiber = context.fork(
+  const fiber = context.fork(
     Effect.gen(function* () {
       yield* stored
       late.isDue = mustUndo && !isHalted(live)
@@ -337,11 +336,11 @@ const undoWhenEnded = (live: LiveRun, call: CallFacts, own: ReadonlyArray<Attemp
       if (storage !== undefined) yield* storage.overtaken.ended
     })
   )
-  storage?.overtaken.keep(late, storage)
+  storage?.overtaken.keep(late, fiber, storage)
   if (!mustUndo) return
   // nothing may begin that the undo would disturb
-  keepInQuarantine(live, call, late.fiber)
-  preventRetries(live, late.fiber)
+  keepInQuarantine(live, call, fiber)
+  preventRetries(live, fiber)
 }
 
 /** Whether the log lacks the end of anything that this call or its child runs left behind. */
@@ -420,7 +419,7 @@ export const hasLateUndo = (live: LiveRun, call: CallFacts): boolean => {
   const isRepeated = ({ key, state }: KnownEffect) => state === "compensated" && cutOff?.keys.has(key) === true
   if (cutOff?.hasUndo === true || call.history.adopted.some(isRepeated)) return true
   const isUndoneHere = (effect: KnownEffect) =>
-    engine.storage!.overtaken.earlier([effect]).some(({ fiber, isDue }) => isDue && fiber!.pollUnsafe() !== undefined)
+    engine.storage!.overtaken.earlier([effect]).some(({ fiber, isDue }) => isDue && fiber.pollUnsafe() !== undefined)
   const inherited = call.history.adopted.filter(
     (effect) => effect.isUndoneLate === true && effect.order < engine.firstOrder && !isUndoneHere(effect)
   )

@@ -85,6 +85,8 @@ export interface RunOptions<R = never> extends Settings {
    * could undo its scope. Toolscope cannot see an `Effect.race` or a retry around the scope, so each scope that reaches
    * its final call pays.
    *
+   * If the fan-out is stopped or interrupted, a write that has begun hears of that only after nine tenths of `drain`.
+   *
    * @since 0.5.0
    */
   readonly final?: boolean

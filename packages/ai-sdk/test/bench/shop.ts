@@ -67,7 +67,7 @@ export const toolsOf = (ledger: Array<number>) => ({
 })
 
 export const openShop = (
-  options: Pick<ChatsOptions, "log"> & Partial<Pick<ChatsOptions, "maxBytes" | "user">>,
+  options: Pick<ChatsOptions, "log"> & Partial<Pick<ChatsOptions, "drain" | "instructions" | "maxBytes" | "user">>,
   ledger: Array<number> = []
 ) =>
   createChats({

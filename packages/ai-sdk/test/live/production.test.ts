@@ -212,6 +212,27 @@ it("close lets an answer finish on its response, and refuses later requests", as
   assert.deepStrictEqual([page.error, paid, linesOf(page.messages).at(-1)], [undefined, [5], "assistant: Done."])
 })
 
+it("health counts the open approvals, and is not ready from the start of close", async () => {
+  const { chats, useChat } = await open([[pay(5)]], { tools: { pay: payInto([]) } })
+  await useChat().sendMessage({ text: "Pay" })
+  await chats.work()
+  assert.deepInclude(await chats.health(), { isReady: true, running: 0, inboxEntries: 1 })
+  const [closed, closing] = [chats.close(), { isReady: false, reason: "closing" } as const]
+  assert.deepInclude(await chats.health(), closing)
+  assert.deepInclude(await closed.then(chats.health), closing)
+})
+
+it("waitUntil covers the background call that send has begun", async () => {
+  const [paid, pending] = [new Array<number>(), new Array<Promise<void>>()]
+  const { chats } = await open([[pay(5)]], {
+    tools: { pay: payInto(paid, false) },
+    settings: { pay: { background: true } },
+    waitUntil: (work) => pending.push(work)
+  })
+  await chats.send("7", "Pay", { id: "1", owner: "ada" })
+  assert.deepStrictEqual([(await Promise.all(pending)).length, paid], [1, [5]])
+})
+
 it("waitUntil covers an answer whose client has left, with its background call, and then nothing runs", async () => {
   const [pause, paid, pending] = [gate(), new Array<number>(), new Array<Promise<void>>()]
   const { post, read } = await open([[pause, pay(5)]], {

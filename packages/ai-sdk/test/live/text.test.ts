@@ -16,7 +16,7 @@ it("joins the tokens of one text after its first, and keeps those before an erro
   }
   const seen: Array<unknown> = []
   const joined = joinDeltas(ReadableStream.from(parts()), (part) => part, 600_000)
-  await expect(Array.fromAsync(joined, (part) => seen.push(part))).rejects.toThrow("reset")
+  await expect(joined.pipeTo(new WritableStream({ write: (part) => void seen.push(part) }))).rejects.toThrow("reset")
   assert.deepStrictEqual(seen, [delta("a"), delta("bc"), delta("de", "u"), signed, delta("g"), delta("h")])
 })
 

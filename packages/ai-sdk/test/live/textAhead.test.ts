@@ -24,7 +24,7 @@ const cases: Record<string, readonly [stored: Drafts, shown: Drafts, later: Draf
     "follows an event of a background call": [
       [text("a")],
       [text("b")],
-      [{ _tag: "Progress", id: "x", tool: "build" }, text("bc")],
+      [{ _tag: "Progress", id: "x", tool: "build", done: 1 }, text("bc")],
       "abc",
       0
     ],
@@ -57,9 +57,8 @@ for (const [name, [stored, shown, later, expected, resets]] of Object.entries(ca
       yield* new Feed(log).put("c", cursor + 1, [...later, { _tag: "Ended", end: "Answered" }], "new")
       yield* eventually(() => view.ended !== undefined)
       const all = [...chunks, ...page.finish(view.last!)] as Array<UIMessageChunk>
-      const states = yield* Effect.promise(() =>
-        Array.fromAsync(readUIMessageStream({ stream: ReadableStream.from(all), terminateOnError: true }))
-      )
+      const read = readUIMessageStream({ stream: ReadableStream.from(all), terminateOnError: true })
+      const states = yield* Stream.runCollect(Stream.fromAsyncIterable(read, String))
       const texts = states.at(-1)!.parts.flatMap((part) => ("text" in part ? part.text : []))
       assert.deepStrictEqual(
         [texts.join("|"), all.filter(({ type }) => type === "reset-step").length],

@@ -13,6 +13,11 @@ export const changes: ReadonlyArray<Change> = [
   },
   {
     reason: "reworded",
+    what: "A dump of a new log also has the two indexes for listing sessions",
+    tests: { "durable/test/golden.test.ts": ["is what this version writes"] }
+  },
+  {
+    reason: "reworded",
     what: "`sessions delete --before` names the sessions that it has spared",
     tests: { "cli/test/live/sessions.test.ts": ["copies a session into a log that continues it elsewhere"] }
   },

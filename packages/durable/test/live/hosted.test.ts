@@ -189,7 +189,7 @@ const listLatest = Effect.fnUntraced(function* (explain: string, scans: RegExp) 
     Statement.CurrentTransformer,
     (statement) => Effect.sync(() => (sent.push(statement.compile()), statement))
   )
-  assert.deepStrictEqual(found, [all.slice(0, 4), all.slice(4, 8), [all[9]], []])
+  assert.deepStrictEqual(found, [all.slice(0, 4), all.slice(4, 8), [all[9]!], []])
   const plans = yield* Effect.forEach(sent, ([text, values]) => sql.unsafe(`${explain} ${text}`, values))
   assert.match(JSON.stringify(plans), /toolscope_ticks_by_time.*toolscope_ticks_by_time.*toolscope_mail_holds/)
   assert.notMatch(JSON.stringify(plans), scans)

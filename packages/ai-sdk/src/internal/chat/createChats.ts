@@ -115,7 +115,10 @@ interface Running {
   /** Returns `undefined` once the service is closing. */
   readonly started: () => Promise<Effect.Success<ReturnType<typeof start>>> | undefined
   readonly close: () => Promise<void>
+  readonly health: () => Promise<Chat.Health>
 }
+
+const noWork = { running: 0, queued: 0, unclaimed: 0, oldestWaitSeconds: 0, takeovers: 0 }
 
 /** Starts at the first use, once the service that it replaces has closed. */
 const runningOf = (options: ChatsOptions, replaced: Promise<void> | undefined): Running => {
@@ -125,8 +128,14 @@ const runningOf = (options: ChatsOptions, replaced: Promise<void> | undefined): 
   let starting: ReturnType<Running["started"]>
   const begin = () =>
     Promise.allSettled([replaced]).then(() => run(Effect.onError(Scope.provide(start(options), scope), () => end)))
+  const started: Running["started"] = () => (closing === undefined ? (starting ??= begin()) : undefined)
   return {
-    started: () => (closing === undefined ? (starting ??= begin()) : undefined),
+    started,
+    health: async () => {
+      const running = await (started() ?? starting)
+      const found = running && (await run(running.service.health!))
+      return closing === undefined ? found! : { ...noWork, ...found, isReady: false, reason: "closing" }
+    },
     close: () => (closing ??= Promise.allSettled([starting]).then(() => run(end)))
   }
 }
@@ -150,16 +159,17 @@ const runningOf = (options: ChatsOptions, replaced: Promise<void> | undefined): 
  * | one of those five fails, and no call waits | gets an error, as does `onError` | ends, and the user may try again. Only for `mcp`, the chat answers without those servers |
  * | it fails while a call waits, such as an approved one | gets an error, and shows the approval as given | is tried again for an hour. The call is neither started nor given up. After a minute, the inbox lists the chat |
  * | the new code cannot run the chat | gets an error | goes to the inbox |
- * | an answer ends its process three times without progress | shows a failed answer | is given up, and goes to the inbox. The chat takes its next message |
+ * | an answer ends its process three times, or is handed over six times, without progress | shows a failed answer | is given up, and goes to the inbox. The chat takes its next message |
  *
- * A crash counts against every chat of its process, so these chats get their third try one at a time. The inbox lists
+ * A crash counts against every chat of its process, so after two, these chats run in groups that each further crash
+ * halves. Only a crash without other suspects is the third. The inbox lists
  * a chat as `stalled`, and calls `onPerson`. Unless the answer was given up, `inbox retry ID` runs the chat again, and
  * the entry closes when that succeeds.
  *
  * ## Several instances
  *
  * A chat with work has one row in the log, which one instance at a time holds. A cluster uses the same rows, so a
- * deploy may add or remove it. Other instances see an event within a quarter of a second, and a stop reaches a running
+ * deploy may add or remove it. Other instances see a stored event within a quarter of a second, and a stop reaches a running
  * chat within a second. An idle instance sends one statement every `pollEvery`, and otherwise wakes only for a
  * request, or for work that it knows to be due. Each session carries the number of its format, and an instance leaves
  * a newer session to the instances that can read it.
@@ -189,6 +199,7 @@ const runningOf = (options: ChatsOptions, replaced: Promise<void> | undefined): 
  * | Answers have ids such as `answer-3`, and further `metadata` | every process must give the same |
  * | An answer has up to 20 steps, or 1,000 with `stopWhen`. Sources are sent | these are the defaults of `maxTurns` and `sendSources` |
  * | A transform starts anew for each step and each value of an AI SDK tool, and cannot change a call | calls may run days after their step |
+ * | The tokens of 80 ms arrive as one piece, unless you pass `onChunk`, `messageMetadata` or a transform | a page needs no more than 12 updates a second |
  * | Empty texts are dropped | providers refuse them |
  * | The URL of an attachment is not fetched without `experimental_download`. A client's `providerMetadata` stays in the browser | clients are not trusted |
  * | An `AsyncLocalStorage` is empty after a restart, in the background and in tools of `@toolscope/promise` | an answer outlives its request: use the chat's context |
@@ -244,7 +255,7 @@ export const createChats = async <TOOLS extends ChatTools>(
       )
       // `close` waits for a visit, so an answer that ends during the drain still arrives
       const answered = Effect.andThen(lifecycleOf(running.service).visit, send(running.service, chat, message, sender))
-      return run(Effect.raceFirst(Effect.scoped(answered), closed))
+      return act(() => Effect.raceFirst(Effect.scoped(answered), closed))
     },
     messages: async (chat, { owner } = {}) =>
       JSON.parse(
@@ -273,6 +284,7 @@ export const createChats = async <TOOLS extends ChatTools>(
       checkWork(limits)
       return ask((service) => service.work(limits))
     },
+    health: () => slot.current!.health(),
     close,
     [Symbol.asyncDispose]: close
   }

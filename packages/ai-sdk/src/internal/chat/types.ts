@@ -264,11 +264,19 @@ export interface Chats extends AsyncDisposable {
   readonly delete: (chat: string) => Promise<void>
   /**
    * Does the work that is due: unfinished answers, replies from the console, expired approvals, probes and undos. Resolves when none is
-   * left, or after `timeout` (default 50 seconds). With `waitUntil`, it then hands over what still runs, which takes up to 4 more seconds.
+   * left, or after `timeout` (default 50 seconds). With `waitUntil`, it begins work only in the first half of that time,
+   * and then hands over what still runs, which takes up to 4 more seconds.
    *
    * @since 0.5.0
    */
   readonly work: (options?: { readonly timeout?: Duration }) => Promise<{ readonly isDone: boolean }>
+  /**
+   * Says whether this instance should get requests, and how much work it has. Sends one statement, takes at most two seconds, and
+   * also answers after `close`. Only a test double may lack this method.
+   *
+   * @since 0.6.0
+   */
+  readonly health?: () => Promise<Chat.Health>
   /**
    * Lets the running answers finish on their open responses, for up to `drain`. Then hands the rest over to the next start or to another
    * process, for which running calls get up to 2 more seconds. Later requests get 503.

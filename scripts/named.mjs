@@ -32,6 +32,7 @@ const groups = {
   },
   outside: {
     deploy: source("packages/examples/test/deploy/main.ts"),
+    errands: source("packages/examples/test/errands/main.ts"),
     llama: source("packages/examples/test/llama/main.ts"),
     "mcp:conformance": source("packages/mcp/conformance/main.ts"),
     "mcp:servers": source("packages/mcp/servers/main.ts"),

@@ -180,6 +180,15 @@ export interface Acting extends Common {
    */
   readonly landsWithin?: Duration.Input
   /**
+   * The reads that show whether a call has happened, such as `["search_tickets"]`. After a call that may have happened, such
+   * a read first waits for `landsWithin`. Once the model has read its result, it may repeat the call once.
+   *
+   * Toolscope does not read that result, so a wrong query or an ignored hit makes a duplicate. For money, use a key or a probe.
+   *
+   * @since 0.6.0
+   */
+  readonly checkWith?: ReadonlyArray<string>
+  /**
    * Overrides `asserted` on whether the tool is known to write, for tools whose contract Toolscope has derived.
    *
    * @internal
@@ -402,7 +411,7 @@ export type Data = ContractData
  */
 export const toData = (contract: Contract): Data => {
   // the log stores what follows from these fields, so adding one changes no stored contract
-  const judging = ["isAnswer", "identity", "holdRepeats", "landsWithin", "writes"] as const
+  const judging = ["isAnswer", "identity", "holdRepeats", "landsWithin", "checkWith", "writes"] as const
   const { resource, ...others } = Struct.omit(contract as Acting, judging) as Contract
   const named = defined({ resource: shown(resource) })
   if (others.effect === "none") return { ...others, ...named }

@@ -12,7 +12,7 @@ import { failureText, withoutFrames, withoutReport, withoutStackFields } from ".
 import { type Leaf, leavesOf, type Line, quoted, summaryOf } from "./internal/data/innerCalls.ts"
 import { stillActingIn } from "./internal/data/mayStillAct.ts"
 import * as Programs from "./internal/data/programs.ts"
-import { calmSentence } from "./internal/data/advice.ts"
+import { calmPhrases } from "./internal/data/advice.ts"
 
 /**
  * The final state of the changes of a call. If several apply, the last one in this table counts.
@@ -182,7 +182,7 @@ const lineOf = ({ call, label }: Leaf, questions: ReadonlyArray<Format.Question>
     remain: ["its change remains"],
     partlyUndone: ["some of its changes were undone, and others remain"],
     undoFailed: ["its change could not be undone"],
-    inDoubt: isRefused(call) ? [] : [calmSentence(call) ?? "it may have acted"]
+    inDoubt: isRefused(call) ? [] : [...(calmPhrases(call) ?? ["it may have acted"])]
   }[changes]
   if (mayStillAct) rest.push("it may still act")
   if (editedParams !== undefined) rest.push(`a person changed its parameters to ${JSON.stringify(editedParams)}`)

@@ -24,6 +24,7 @@ import type { AnySchema, Input, Value } from "./internal/data/codec.ts"
 import { show } from "./internal/data/json.ts"
 import { strictOf } from "./internal/legacy/strict.ts"
 import { build, copyOf, guards, guardsOf, type Nothing, TypeId } from "./internal/tool/build.ts"
+import { adviseOnForeignTool, refuseAsyncHandler } from "./internal/tool/foreign.ts"
 import { contractOf, type HandlerError } from "./internal/tool/composite.ts"
 import { withGenerators } from "./internal/tool/generators.ts"
 import { parametersOf } from "./internal/tool/parametersSchema.ts"
@@ -347,6 +348,7 @@ export const make: {
   options: Options<any, any, any> & { readonly handler?: (params: any) => Effect.Effect<any, any, any> }
 ): any => {
   if (options.handler !== undefined) {
+    refuseAsyncHandler(name, options.handler, "Tool.fromPromise")
     return build(name, options, { handler: Effect.succeed(options.handler), answers: "value", drives: "effect" })
   }
   const key = Context.Service<Handler<string>, (params: never) => Effect.Effect<unknown, unknown>>(
@@ -421,14 +423,19 @@ export const fromPromise = <
   RProbe = never
 >(
   name: Name,
-  options: Options<P, S, F> &
-    UndoOptions<Value<P>, RCompensate, RProbe> & {
-      readonly execute: (
-        params: Value<P>,
-        context: PromiseContext
-      ) => PromiseLike<unknown> | AsyncGenerator<unknown, unknown>
-      readonly catch?: (rejection: unknown) => F["Type"] | Refusal
-    }
+  options: Options<P, S, F> & {
+    /** As in {@link UndoOptions}, and it may return a promise. */
+    readonly compensate?: (
+      done: Done<unknown, Value<P>>
+    ) => Effect.Effect<unknown, unknown, RCompensate> | PromiseLike<unknown>
+    /** As in {@link UndoOptions}, and it may return a promise. */
+    readonly probe?: (done: Done<unknown, Value<P>>) => Effect.Effect<boolean, unknown, RProbe> | PromiseLike<boolean>
+    readonly execute: (
+      params: Value<P>,
+      context: PromiseContext
+    ) => PromiseLike<unknown> | AsyncGenerator<unknown, unknown>
+    readonly catch?: (rejection: unknown) => F["Type"] | Refusal
+  }
 ): Tool<Name, Input<P>, Value<S>, F["Type"], UndoServices<RCompensate, RProbe>> =>
   build(name, options, {
     handler: Effect.succeed(promiseHandler(withGenerators(options.execute), options.catch)),
@@ -517,6 +524,7 @@ export const composite: {
   const { execute, handler, timeout = "Infinity" } = options
   const wrong = wrongTools(options.tools) ?? ((handler ?? execute) ? undefined : "handler is required")
   if (wrong !== undefined) throw new TypeError(`Tool.composite(${show(name)}): ${wrong}`)
+  refuseAsyncHandler(name, handler, "Tool.composite")
   const tools = [...new Set(options.tools)]
   const handle = handler ?? promiseHandler(withGenerators(execute!))
   const tool = build(
@@ -534,7 +542,7 @@ const wrongTools = (tools: unknown): string | undefined => {
   if (!Array.isArray(tools)) return `tools must be an array of tools, got ${show(tools)}`
   const byName = new Map<string, Any>()
   for (const [i, tool] of (tools as ReadonlyArray<unknown>).entries()) {
-    if (!isTool(tool)) return `tools[${i}] must be a tool, got ${show(tool)}`
+    if (!isTool(tool)) return `tools[${i}] must be a tool, got ${show(tool)}${adviseOnForeignTool(tool)}`
     if ((byName.get(tool.name) ?? tool) !== tool) return `two tools are named ${show(tool.name)}: rename one`
     byName.set(tool.name, tool)
   }

@@ -78,7 +78,7 @@ export interface TurnState {
 interface Running {
   readonly runId: string
   readonly byPath: ReadonlyMap<string, Member>
-  readonly noticeOf: (runId: string, call: string) => string | undefined
+  readonly state: TurnState
 }
 
 /**
@@ -150,8 +150,7 @@ export class Conversation {
       throw new Error(`the plan was refused: ${faults.join("; ")}`)
     }
     const { questions, runId } = state.report
-    for (const report of state.report.calls)
-      byPath.get(report.id)?.settle(report, questions, guardsOfTurns.get(state)?.noticeOf(runId, report.id))
+    for (const report of state.report.calls) settle({ runId, byPath, state }, report, questions)
     for (const member of members) member.refuse("the plan of the application does not include it")
   }
 
@@ -162,10 +161,13 @@ export class Conversation {
     state: TurnState
   ): Promise<Report> {
     const { abandon, inside, isReadAtEnd, signal } = state
-    const guard = guardsOfTurns.get(state)
+    const guarded = guardsOfTurns.get(state)
     const { concurrency, despite, drain, timeout, undo } = this.options
     const tools = [...new Set(calls.map(({ tool }) => this.toolOf(tool)))]
-    const settings = { ...defined({ tools, signal, abandon, concurrency, drain, timeout, undo }), ...guard?.options }
+    const settings = {
+      ...defined({ tools, signal, abandon, concurrency, drain, timeout, undo }),
+      ...guarded?.guard.optionsFor(guarded.response)
+    }
     if (inside !== undefined) return inside.fanout(plan, settings)
     const left = [...new Set([...this.session.quarantine.list(), ...(state.abandoned ?? [])])]
     const isOverridden = left.length > 0 && deciding("despite", () => despite?.(left, calls)) === true
@@ -180,7 +182,7 @@ export class Conversation {
     this.running = {
       runId: `${this.session.id}.${this.session.epoch() + 1}`,
       byPath,
-      noticeOf: (runId, call) => guard?.noticeOf(runId, call)
+      state
     }
     try {
       return await this.session.fanout(plan, { ...settings, ...beside })
@@ -204,13 +206,18 @@ export class Conversation {
       // the id of a child run begins with that of its parent
       const isOwn = ({ runId: own }: Question) => own.startsWith(runId) && !/^\d/.test(own.slice(runId.length))
       const questions = call.outcome === "Succeeded" ? [] : this.session.questions().filter(isOwn)
-      this.running.byPath.get(call.id)?.settle(call, questions, this.running.noticeOf(runId, call.id))
+      settle(this.running, call, questions)
     }
   }
 }
 
 /** The calls inside a tool made of tools are checked one by one. */
 const mayOnlyRead = ({ contract }: CoreTool): boolean => contract.effect === "none" || contract.composite === true
+
+const settle = ({ byPath, runId, state }: Running, call: CallReport, questions: ReadonlyArray<Question>): void => {
+  const guard = guardsOfTurns.get(state)?.guard
+  byPath.get(call.id)?.settle(guard?.advise(runId, call) ?? call, questions, guard?.noticeOf(runId, call.id))
+}
 
 /** A conversation with the session that runs its turns. */
 export interface Opened {

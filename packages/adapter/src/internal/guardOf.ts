@@ -1,6 +1,6 @@
 import type { SessionOptions } from "@toolscope/promise"
 import { amended } from "@toolscope/promise/internal/shared/authorize"
-import { Guard, namedGuard } from "@toolscope/promise/internal/shared/repeats"
+import { Guard, namedGuard, type ModelResponse } from "@toolscope/promise/internal/shared/repeats"
 import type { Options } from "./types.ts"
 
 /** A tool without a contract may well read, so its results stay as the framework would give them. */
@@ -44,4 +44,4 @@ export const askingApprovals = ({ authorize, onApproval }: Options): OnQuestion 
   })
 
 /** The guard of each turn that has one, by its `TurnState`. That type is public, and a guard is not. */
-export const guardsOfTurns: WeakMap<object, Guard> = new WeakMap()
+export const guardsOfTurns: WeakMap<object, { readonly guard: Guard; readonly response: ModelResponse }> = new WeakMap()

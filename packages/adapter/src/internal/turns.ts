@@ -9,6 +9,7 @@ import { asWrite, checkIdentity, contractOf } from "./bridge.ts"
 import { reportTo } from "./callbacks.ts"
 import { check, expectFunction, expecting } from "./check.ts"
 import { defined, openConversation, type TurnState } from "./conversation.ts"
+import { checkLookUps } from "./checkLookUps.ts"
 import { Gather } from "./gather.ts"
 import { askingApprovals, askingRepeats, guardsOfTurns, withoutMessages } from "./guardOf.ts"
 import { Guards } from "./guards.ts"
@@ -92,6 +93,7 @@ export class Turns {
       settings: { result: expectSchema },
       tools: framework.tools
     })
+    checkLookUps(where, Object.entries(options.contracts ?? {}))
     this.where = where
     this.options = options
     this.framework = framework
@@ -234,7 +236,11 @@ export class Turns {
           held.prompt = prompt
         }
         const turn = { ...state, onStart }
-        guardsOfTurns.set(turn, this.guardFor(name, calls))
+        const { response = key, thread = name } = calls[0]!.request
+        guardsOfTurns.set(turn, {
+          guard: this.guardFor(name, calls),
+          response: { model: `${nameOf(name)} ${branch}`, turn: response, mayForget: typeof thread !== "string" }
+        })
         await conversation.run(calls, turn).finally(() => (state.report = turn.report))
       })
     } catch (error) {

@@ -283,6 +283,12 @@ export interface Request {
   readonly branch?: string
   /** Calls with the same turn, in the same conversation and branch, run as one fan-out. */
   readonly turn: string | object
+  /**
+   * Tells the responses of the model apart, if `turn` does not. `checkWith` allows a repeat only in a later response than its read.
+   *
+   * @since 0.6.0
+   */
+  readonly response?: unknown
   /** Identifies the user's last message. A new one resets the counts of repeated failures, and allows one refused repeat. */
   readonly prompt?: () => unknown
   /** The ids of all calls of the turn in the order of the model, if the framework knows them. */

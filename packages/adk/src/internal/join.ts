@@ -25,7 +25,7 @@ export interface Answer {
 }
 
 /** Rejects only if a callback does, which ends the run as it does without Toolscope. */
-export const join = async (turns: Turns, given: ToolCall, turn: object): Promise<Answer> => {
+export const join = async (turns: Turns, given: ToolCall, turn: object, response: object = turn): Promise<Answer> => {
   const { input, refusal } = inputOf(given)
   const call = { ...given, toolArgs: input }
   const { tool, toolArgs: args, toolContext: context } = call
@@ -40,6 +40,7 @@ export const join = async (turns: Turns, given: ToolCall, turn: object): Promise
     conversation: conversationOf(session),
     branch: JSON.stringify([branch, agent?.name]),
     turn,
+    response,
     prompt: () => invocationId,
     id,
     tool: tool.name,

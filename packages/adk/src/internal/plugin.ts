@@ -211,7 +211,7 @@ export class ToolscopePlugin extends BasePlugin {
     if (this.mayFanOut && turn?.ran.length === 0) turn.ran = await this.runTogether(turn, invocationContext)
     const next = turn?.ran[0]
     if (next === undefined || next.call.toolContext.functionCallId !== functionCallId)
-      return join(this.turns, call, call.toolContext)
+      return join(this.turns, call, call.toolContext, turn ?? invocationContext)
     turn!.ran.shift()
     merge(call.toolContext, next.call.toolContext)
     return next.answer

@@ -219,7 +219,9 @@ export class ClaimingTurns {
   private async fanout(messages: object, arrivals: ReadonlyArray<Arrival>, state: State): Promise<void> {
     const { abandoned } = this.guard.memory
     const turn = { ...state, abandoned, inside: state.inside?.context, onStart: () => this.noticeUser(messages) }
-    guardsOfTurns.set(turn, this.guard)
+    const model = state.inside?.arrival.id ?? this.session.id
+    const response = { model, turn: messages, mayForget: this.options.conversation === undefined }
+    guardsOfTurns.set(turn, { guard: this.guard, response })
     try {
       await this.conversation.run(arrivals, turn)
     } finally {

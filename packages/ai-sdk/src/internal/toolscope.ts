@@ -6,6 +6,7 @@ import {
   askingRepeats,
   asWrite,
   checkIdentity,
+  checkLookUps,
   Gather,
   jsonOf,
   nobody,
@@ -174,6 +175,7 @@ export const toolscope: {
     )
     if ("tools" in contract) contracts.set(name, derivedContract(bridged.get(name)!))
   }
+  checkLookUps("toolscope()", [...contracts])
   const given = Object.fromEntries(
     ofSession.flatMap((key) => (options[key] === undefined ? [] : [[key, options[key]]]))
   )

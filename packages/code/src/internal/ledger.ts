@@ -6,7 +6,7 @@ import { ExactJson, type Format, Judgement, type Tool } from "@toolscope/core"
 import type { Call } from "../CodeError.ts"
 import type { Doubts, Permission } from "./legacy/doubts.ts"
 import type { Command } from "./protocol.ts"
-import { adviceAfter, calmSentence, servedBy } from "@toolscope/core/internal/shared/reports"
+import { adviceAfter, calmPhrases, servedBy } from "@toolscope/core/internal/shared/reports"
 import { capitalize } from "effect/String"
 
 type CallCommand = Extract<Command, { readonly op: "call" }>
@@ -48,7 +48,8 @@ const warnings: Readonly<Record<Judgement.Changes, string | undefined>> = {
 
 const warn = (call: Ended["call"], changes: Judgement.Changes): string | undefined => {
   if (changes !== "inDoubt") return warnings[changes]
-  return capitalize(calmSentence(call) ?? `${warnings.inDoubt!}. ${capitalize(adviceAfter(call))}`)
+  const phrases = calmPhrases(call) ?? [warnings.inDoubt!, adviceAfter(call)]
+  return phrases.length === 0 ? undefined : phrases.map(capitalize).join(". ")
 }
 
 /** Why a call gave no value, and what else its caller must know. The reason is cut after `most` characters, but no warning is. */

@@ -19,6 +19,11 @@ import { contract, tool } from "@toolscope/promise"
 import * as z from "zod"
 export const count = tool({ name: "count", contract: contract.readOnly, ${options} })`
 
+const withAgent = (options: string) => `
+import { Agent } from "@toolscope/agent"
+export const answer = Agent.make("clerk", {
+${options} }).run("Hello")`
+
 const wrongResult = /Type '(string|"3")' is not assignable to type 'number/
 const mistakes: Record<string, readonly [code: string, cause: RegExp]> = {
   result: [withEffect(`handler: () => Effect.succeed("3")`), wrongResult],
@@ -32,6 +37,8 @@ const mistakes: Record<string, readonly [code: string, cause: RegExp]> = {
     /'NotFound' is not assignable to type '.*Busy/
   ],
   misspelt: [withEffect(`timout: 1`), /'timout' does not exist/],
+  agentValue: [withAgent(`maxTurns: "3"`), /^agentValue.mts\(4,1\)(?![^]*agentValue.mts)/],
+  agentName: [withAgent(`maxSteps: 3`), /^agentName.mts\(4,1\)(?![^]*agentName.mts)/],
   promiseResult: [withPromises(`result: z.number(), execute: async (_) => "3"`), wrongResult],
   promiseParameter: [
     withPromises(`parameters: z.object({ n: z.number() }), execute: ({ m }) => m`),

@@ -3,6 +3,7 @@
  */
 import { assert, beforeEach, describe, it, vi } from "@effect/vitest"
 import { aiSdk, aiSdkRoute, gateway, ownInAiSdk, turns } from "./adapters.ts"
+import { advice } from "./advice.ts"
 import { background, chatOf, composite, direct, early, plan, program, type Route, subAgent } from "./chats.ts"
 import { defaults } from "./defaults.ts"
 import { limits } from "./limits.ts"
@@ -57,7 +58,7 @@ beforeEach(() => {
   return () => printed.mockRestore()
 })
 
-for (const { cells, check, name } of [...rules, ...defaults, ...limits])
+for (const { cells, check, name } of [...rules, ...defaults, ...limits, ...advice])
   describe(name, () => {
     for (const [column, { path, restarting }] of Object.entries(columns)) {
       const stated = cells[sameAs[column] ?? (column as Column)]

@@ -170,6 +170,7 @@ export const toolscope = (options: Options = {}): Toolscope => {
       conversation: named ?? (counts ? context : undefined) ?? run,
       thread: named ?? context,
       turn: run,
+      response: Object(run).usage?.requests,
       prompt: () => context,
       id: details?.toolCall?.callId ?? "",
       tool: tool.name,

@@ -158,6 +158,8 @@ export class EarlyReads {
     return Effect.gen({ self: this }, function* () {
       const [planned] = (yield* readTurn(tools, [call], currentRules)).planned
       if (planned === undefined || this.request !== request) return undefined
+      // its turn would wait for `landsWithin`, and then adopt a result from before that
+      if ((this.run.outerGuard ?? this.run.guard).memory.looks.invitedBy(call.name).length > 0) return undefined
       const path = `/${key}`
       const place = { id: call.id, call: path, tool: call.name }
       const ids = new Map([[path, call.id]])

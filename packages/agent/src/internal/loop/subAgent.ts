@@ -2,7 +2,7 @@
  * An agent as a tool made of tools.
  */
 import { Excerpt, Tool } from "@toolscope/core"
-import { describeError, mustBe } from "@toolscope/core/internal/shared/mistakes"
+import { describeError, adviseOnForeignTool, mustBe } from "@toolscope/core/internal/shared/mistakes"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
@@ -85,7 +85,11 @@ export const subAgent = (
     throw new TypeError(`${where}: ${mustBe("instructions", "a string", options.instructions)}: use Agent.make`)
   // a replay finds the schemas of the agent's own two tools in this list
   const own = [Tool.make("model", modelDefinition), readMore(new Map(), Excerpt.defaultLimits)]
-  if (!Array.isArray(options.tools)) throw new TypeError(`${where}: tools must be an array of tools`)
+  if (!Array.isArray(options.tools))
+    throw new TypeError(`${where}: tools must be an array of tools${adviseOnForeignTool(options.tools)}`)
+  for (const [i, tool] of options.tools.entries())
+    if (!Tool.isTool(tool))
+      throw new TypeError(`${where}: ${mustBe(`tools[${i}]`, "a tool", tool)}${adviseOnForeignTool(tool)}`)
   const tools = withLoaded(options.tools)
   const taken = own.find(({ name }) => tools.some((tool) => tool.name === name))
   if (taken !== undefined) throw new TypeError(`${where}: the agent needs the name "${taken.name}": rename that tool`)

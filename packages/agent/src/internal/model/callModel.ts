@@ -17,8 +17,10 @@ import { namesOf } from "../provider/names.ts"
 import { type Chunk, chunkIn } from "../provider/passed.ts"
 import type { Repair } from "../provider/readCalls.ts"
 import { request, type Watch } from "../provider/request.ts"
+import { type AgentTools, offerFor } from "../tools/agentTools.ts"
+import { currentModel } from "../options/missingModel.ts"
+import { mendPlans } from "../turn/mendPlans.ts"
 import { respectingPause, retryModel } from "../provider/retries.ts"
-import type { AgentTools } from "../tools/agentTools.ts"
 import { hidingIn } from "../tools/modelOutput.ts"
 import { withFallback } from "./fallback.ts"
 import type { Instruct } from "./instructions.ts"
@@ -162,7 +164,7 @@ const callOne = (
   stopFor?: Session.FanoutOptions["stopFor"],
   watch: Watch = (ask) => ask()
 ): Called =>
-  Effect.flatMap(Ai.LanguageModel.LanguageModel, (provider) => {
+  Effect.flatMap(currentModel, (provider) => {
     let hasEmitted = false
     let soFar = ""
     const inChat = <E, R>(answer: Effect.Effect<Ai.Answer, E, R>) =>
@@ -183,7 +185,7 @@ const callOne = (
     const write = writer(options, written)
     const ask = (history: Ai.Prompt.Prompt) =>
       Effect.flatMap(shortened(history, shorten, summaries, write), (prompt) =>
-        charged(options, prompt, tools.forModel, (onWritten) => {
+        charged(options, prompt, offerFor(tools, prompt).forModel, (onWritten) => {
           const onPart: Ai.OnText = (_tag, delta, call) => {
             onWritten(delta)
             if (call !== undefined) options.onWritten?.(turn, { ...call, delta })
@@ -193,7 +195,8 @@ const callOne = (
             onText?.(_tag, delta)
           }
           const shorter = shorten && afterOverflow(history, shorten, summaries, write)
-          return request(history, prompt, tools, options.repair, onPart, shorter, passingOn).pipe(
+          return request(history, prompt, offerFor(tools, prompt), options.repair, onPart, shorter, passingOn).pipe(
+            Effect.map((answer) => mendPlans(answer, tools)),
             Effect.provideService(Asking, follower?.steps)
           )
         })

@@ -123,17 +123,26 @@ export interface Options<T extends AnyTools, A = never, RRule = never> {
    */
   readonly plan?: (calls: ReadonlyArray<Call<Services<T>>>) => Plan.Plan<unknown, unknown, Services<T>>
   /**
-   * How the model may declare a policy. Default: in both ways, but not at all if you pass `plan` or `code`.
+   * How the model may declare a policy. Default: with `fanout`, but not at all if you pass `plan` or `code`.
    *
-   * `fanout` adds under 2,700 characters to a request, and `toolscope_policy` 116 per tool plus about 200. Each name is
+   * `fanout` adds about 1,050 characters to a request, and `toolscope_policy` 116 per tool plus about 200. Each name is
    * reserved while its way is on. A plan that sets `drain`, `undo`, `concurrency` or `budget` must be the only call of
    * its turn, and cannot override the option `fanout`.
    */
   readonly declares?: {
     /** Whole plans, with a tool named `fanout`. */
     readonly plans?: boolean
-    /** Whether a call is essential or advisory, with a parameter `toolscope_policy` that every tool gets. */
+    /**
+     * Whether a call is essential or advisory, with a parameter `toolscope_policy` that every tool gets. By default the
+     * agent accepts it, and declares it only if the instructions name it.
+     */
     readonly policies?: boolean
+    /**
+     * Declares `fanout` with its whole schema, in under 2,700 characters, for small models that need a grammar.
+     *
+     * @since 0.6.0
+     */
+    readonly fullSchema?: boolean
   }
   /**
    * Whether the model writes parameters in strict mode, wherever their schema allows that; see `StrictSchema`. Default

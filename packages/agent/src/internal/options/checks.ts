@@ -4,6 +4,7 @@
  */
 import { PlanError, Tool } from "@toolscope/core"
 import {
+  adviseOnForeignTool,
   fanoutOptionNames,
   faultsOfSettings,
   faultsOfTool,
@@ -19,6 +20,7 @@ import { memoize } from "effect/Function"
 import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import type { Options } from "./agent.ts"
+import { howToProvideModel, isModel } from "./missingModel.ts"
 import { whyTooDeep } from "./depth.ts"
 
 type Given = Omit<Options<any>, "prompt">
@@ -52,11 +54,12 @@ const fatal = {
 } satisfies Record<string, Check>
 
 type Nested<K extends keyof Given> = `${K}.${keyof NonNullable<Given[K]> & string}`
-type Name = keyof Options<any> | Nested<"declares"> | Nested<"model"> | Nested<"resultLimits">
+type Name = "instructions" | keyof Options<any> | Nested<"declares"> | Nested<"model"> | Nested<"resultLimits">
 
 const all: Readonly<Record<Name, Check>> = {
   ...fatal,
   name: rule("a string", Predicate.isString),
+  instructions: rule("a string (Agent.make also takes an Effect or a function)", Predicate.isString),
   prompt: checkedElsewhere,
   chat: aBoolean,
   tools: checkedElsewhere,
@@ -65,6 +68,7 @@ const all: Readonly<Record<Name, Check>> = {
   declares: anObject,
   "declares.plans": aBoolean,
   "declares.policies": aBoolean,
+  "declares.fullSchema": aBoolean,
   strict: aBoolean,
   early: aBoolean,
   holdRepeats: rule('true, false, "ask" or "message"', (u) => Predicate.isBoolean(u) || u === "ask" || u === "message"),
@@ -76,7 +80,8 @@ const all: Readonly<Record<Name, Check>> = {
   maxTurns: whole(1),
   session: anObject,
   fanout: anObject,
-  model: anObject,
+  model: (u) =>
+    isModel(u) ? `model holds only settings, such as timeout. ${howToProvideModel}` : anObject(u, "model"),
   "model.retries": whole(0)
 }
 
@@ -116,7 +121,9 @@ const findLostSafeguards = (options: object, further: ReadonlyArray<string> = []
     findLostSafeguard("the agent", Reflect.get(options, group) as object | undefined, names, `${group}.`)
   return [
     findLostSafeguard("the agent", options, [...namesUnder(""), ...further]),
-    ...groups.map((group) => inGroup(group, namesUnder(`${group}.`))),
+    ...groups
+      .filter((group) => !isModel(Reflect.get(options, group)))
+      .map((group) => inGroup(group, namesUnder(`${group}.`))),
     inGroup("fanout", fanoutOptionNames),
     findLostSafeguard("the agent", onlyInSession(options), [], "session.")
   ].filter(Predicate.isNotUndefined)
@@ -147,9 +154,11 @@ export const checkOptions = (options: Given): Effect.Effect<void, PlanError.Plan
 export const checkList = (name: string, list: unknown): Effect.Effect<ReadonlyArray<Tool.Any>, PlanError.PlanError> => {
   const faults = Array.isArray(list)
     ? list.flatMap((tool, i) =>
-        Tool.isTool(tool) ? [] : [badSetting(`${name}.${i}`, mustBe(`${name}[${i}]`, "a tool", tool))]
+        Tool.isTool(tool)
+          ? []
+          : [badSetting(`${name}.${i}`, mustBe(`${name}[${i}]`, "a tool", tool) + adviseOnForeignTool(tool))]
       )
-    : [badSetting(name, mustBe(name, "an array of tools", list))]
+    : [badSetting(name, mustBe(name, "an array of tools", list) + adviseOnForeignTool(list))]
   return faults.length === 0
     ? Effect.succeed(list as ReadonlyArray<Tool.Any>)
     : Effect.fail(new PlanError.PlanError({ faults }))

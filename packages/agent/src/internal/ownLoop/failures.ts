@@ -6,7 +6,7 @@ import { errorsIn } from "@toolscope/core/internal/shared/agents"
 import { isRefusal, withoutUrlSecrets } from "@toolscope/core/internal/shared/clients"
 import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import { statesWrite } from "@toolscope/core/internal/shared/repeats"
-import { calmSentence } from "@toolscope/core/internal/shared/reports"
+import { isOrdinary } from "@toolscope/core/internal/shared/reports"
 import * as Cause from "effect/Cause"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
@@ -22,7 +22,7 @@ const judge = (failure: Failure): Judgement.Judgement["changes"] => {
   if (failure._tag !== "FanoutError") return "none"
   const call = Report.toJson(failure.report).calls[0]!
   const { changes, isRefused } = Judgement.of(call)
-  return isRefused || calmSentence(call) !== undefined || !statesWrite(call.contract as never) ? "none" : changes
+  return isRefused || isOrdinary(call) || !statesWrite(call.contract as never) ? "none" : changes
 }
 
 export const mayHaveHappened = (failure: Failure): boolean => judge(failure) === "inDoubt"

@@ -7,7 +7,8 @@
  */
 import { Prompt } from "../effectAi.ts"
 import { changed } from "./changed.ts"
-import { type Names, uniqueIds } from "./names.ts"
+import { leanResult } from "./leanResults.ts"
+import { fanoutName, type Names, uniqueIds } from "./names.ts"
 import { isBlank, wellFormed } from "./text.ts"
 import { ownIn } from "./passed.ts"
 
@@ -28,10 +29,12 @@ const noOutput = "(no output)"
 
 const withOutput = (part: Result): Result => {
   const { modelOutput, result } = part
-  if (modelOutput === undefined)
-    return result === undefined || (typeof result === "string" && isBlank(result))
-      ? changed(part, { result: noOutput })
-      : part
+  if (modelOutput === undefined) {
+    if (result === undefined || (typeof result === "string" && isBlank(result)))
+      return changed(part, { result: noOutput })
+    const lean = leanResult(result, [fanoutName, "run_code"].includes(part.name))
+    return lean === result ? part : changed(part, { result: lean })
+  }
   const said = modelOutput.filter(isSaid)
   return changed(part, { modelOutput: said.length > 0 ? said : [Prompt.textPart({ text: noOutput })] })
 }

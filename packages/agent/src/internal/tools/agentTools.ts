@@ -11,24 +11,19 @@ import { Excerpt, PlanDocument, PlanError, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
 import * as StrictSchema from "../../StrictSchema.ts"
-import type { AiTool } from "../effectAi.ts"
+import type { AiTool, Prompt } from "../effectAi.ts"
 import { checkList, warnOfTools } from "../options/checks.ts"
 import { isToolkit, offer, type Offered } from "../provider/ai.ts"
 import { fanoutName, namesOf } from "../provider/names.ts"
 import type { Offer } from "../provider/request.ts"
 import { toolsFor } from "../provider/schemas.ts"
+import { checkLookUps } from "./checkLookUps.ts"
+import { fullFanout, shortFanout } from "./fanoutTool.ts"
 import { byTools } from "./listCache.ts"
 import { isLoader, withLoaded } from "./loaders.ts"
 import { readMoreDefinition } from "./readMore.ts"
 import { refuseClientTools, fromToolkit } from "./toolkit.ts"
 import { withUnstoredPauses } from "./unstoredPauses.ts"
-
-const fanoutTool: Offered = {
-  name: fanoutName,
-  description: PlanDocument.description,
-  schema: PlanDocument.jsonSchemaOf([], { form: "compact" }),
-  isStrict: false
-}
 
 /** Only declared: the tool that runs belongs to a run. */
 const readMoreDeclaration = Tool.make(Excerpt.toolName, readMoreDefinition)
@@ -46,13 +41,18 @@ export interface AgentTools extends Offer {
   readonly inStrictMode: ReadonlySet<string>
   /** The tools that have the parameter `toolscope_policy`. */
   readonly withPolicy: ReadonlySet<string>
-  /** The schemas that the model is offered, by the tools' own names. */
+  /** The full schemas, by which calls are read, under the tools' own names. */
   readonly schemas: ReadonlyMap<string, object>
+  /** As `forModel`, but declares `toolscope_policy` wherever it is accepted. */
+  readonly withPolicies: () => Offer["forModel"]
 }
 
 export interface Declarations {
   readonly plans: boolean
+  /** Whether `toolscope_policy` is accepted. */
   readonly policies: boolean
+  readonly showsPolicies?: boolean
+  readonly fullSchema?: boolean
   readonly strict: boolean
   /** Makes the one tool that the model gets instead of the application's. */
   readonly code?: ((tools: ReadonlyArray<Tool.Any>) => Tool.Any) | undefined
@@ -121,6 +121,8 @@ export const toolsOf = (
     const variant = [
       declarations.plans,
       declarations.policies,
+      declarations.showsPolicies,
+      declarations.fullSchema,
       declarations.strict,
       added.map(({ name }) => order.indexOf(name))
     ].join()
@@ -135,7 +137,8 @@ export const toolsOf = (
     const ofClient = isToolkit(input) ? refuseClientTools(input) : []
     const faults = [
       ...ofClient.map((message): PlanError.Fault => ({ pointer: "/tools", _tag: "BadSetting", message })),
-      ...faultsOf(tools, declarations)
+      ...faultsOf(tools, declarations),
+      ...checkLookUps(withLoaded(given), Array.isArray(input) || isToolkit(input))
     ]
     if (faults.length > 0) return yield* new PlanError.PlanError({ faults })
 
@@ -144,6 +147,7 @@ export const toolsOf = (
     const strict = StrictSchema.make(declared)
     const inStrictMode = new Set<string>()
     const withPolicy = new Set<string>()
+    const withoutPolicy = new Map<string, Offered>()
     const offered = declared.map((tool): Offered => {
       const { name } = tool
       const description = PlanDocument.descriptionOf(tool)
@@ -157,19 +161,25 @@ export const toolsOf = (
       )
       const isObject = schema.type === "object" && !Array.isArray(schema.anyOf)
       if (!declarations.policies || !isObject) return { name, description, schema, isStrict }
+      withoutPolicy.set(name, { name, description, schema, isStrict })
       const isFirst = withPolicy.size === 0
       withPolicy.add(name)
       // stored calls may have the parameter, but reading never needs it
       if (name === Excerpt.toolName) return { name, description, schema, isStrict }
       return { name, description, schema: addPolicy(schema, isStrict, isFirst), isStrict }
     })
-    if (declarations.plans && tools.length > 0) offered.push(fanoutTool)
+    if (declarations.plans && tools.length > 0) offered.push(fullFanout)
     const rankOf = ({ name }: Offered) => (added.some((tool) => tool.name === name) ? order.indexOf(name) : -1)
     const names = namesOf(offered.map(({ name }) => name))
     const shaped = toolsFor(
       offered.sort((a, b) => rankOf(a) - rankOf(b)),
       names
     )
+    const declare = (list: ReadonlyArray<Offered>): Offer["forModel"] => {
+      const shown = list.map((one) => (one === fullFanout && declarations.fullSchema !== true ? shortFanout : one))
+      return offer(toolsFor(shown, names), provided)
+    }
+    let withPolicies: Offer["forModel"] | undefined
     const made = {
       listed,
       byName: new Map(tools.map((tool) => [tool.name, tool])),
@@ -179,11 +189,22 @@ export const toolsOf = (
       hasFanout: declarations.plans,
       schemas: new Map(offered.map(({ name }, i) => [name, shaped[i]!.schema])),
       names,
-      forModel: offer(shaped, provided)
+      forModel: declare(
+        declarations.showsPolicies === true ? offered : offered.map((one) => withoutPolicy.get(one.name) ?? one)
+      ),
+      withPolicies: () => (withPolicies ??= declare(offered))
     }
     cache?.set(variant, made)
     return made
   })
+
+/** The tools of one request. In strict mode, a model could not follow instructions about a parameter that is not declared. */
+export const offerFor = (tools: AgentTools, { content }: Prompt.Prompt): Offer => {
+  const isNamed =
+    tools.instructions?.includes(policyName) === true ||
+    content.some((message) => message.role === "system" && message.content.includes(policyName))
+  return isNamed ? { ...tools, forModel: tools.withPolicies() } : tools
+}
 
 /** The tools that the calls of one turn may use, also inside a plan. */
 export const narrowed = (tools: AgentTools, active: ReadonlyArray<string> | undefined): AgentTools =>

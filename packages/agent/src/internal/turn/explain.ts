@@ -5,7 +5,14 @@ import { Judgement, type Outcome, type PlanError, type Report } from "@toolscope
 import * as Predicate from "effect/Predicate"
 import type * as Schema from "effect/Schema"
 import { findingsOf } from "./findings.ts"
-import { adviceAfter, calmSentence } from "@toolscope/core/internal/shared/reports"
+import {
+  adviceAfter,
+  calmPhrases,
+  isOrdinary,
+  nameWinner,
+  readAdvice,
+  withoutPrefixes
+} from "@toolscope/core/internal/shared/reports"
 import { capitalize } from "effect/String"
 
 /** The result that the model reads if there is no value. */
@@ -84,7 +91,7 @@ export const explain = (
     ...editOf(call, judgement),
     ...adviseAfterStop(call)
   ].join(" ")
-  const error = restOf(Judgement.forModel(call).error?.details, message)
+  const error = restOf(Judgement.forModel(call).error?.details, `${message} ${judgement.error ?? ""}`)
   const calls = Judgement.linesInside(call)
   const undone = changes === "undone" ? "Undone" : changes === "partlyUndone" ? "PartlyUndone" : "Unknown"
   return {
@@ -94,7 +101,7 @@ export const explain = (
     ...findingsOf(call),
     ...(calls.length === 0 ? {} : { calls }),
     ...(keys.length === 0 ? {} : { idempotencyKeys: keys }),
-    ...(calmSentence(call) === undefined ? {} : { unexplained: true }),
+    ...(isOrdinary(call) && { unexplained: true }),
     ...(call.value === undefined || remaining.length === 0 || isProgram ? {} : { value: call.value })
   }
 }
@@ -149,13 +156,16 @@ const messageOf = (
   outcome: Outcome.Outcome<unknown, unknown>,
   readable: (text: string) => string
 ): string => {
-  const { changes, error, remaining } = judgement
+  const { changes, remaining } = judgement
+  const error = withoutPrefixes(call, judgement.error)
   const why = reasonOf(call)
-  const stop = why === undefined ? undefined : readable(why)
+  const stop = nameWinner(call, readable) ?? (why === undefined ? undefined : readable(why))
   const say = (what: string, why: string | undefined, ...more: ReadonlyArray<string>) =>
     [
       sentence(why === undefined ? what : `${what}: ${why}`),
-      ...(judgement.isRefused ? [] : [changesOf(call, judgement)]),
+      ...(listCalmPhrases(call, judgement)?.map((phrase) => sentence(capitalize(phrase))) ?? [
+        changesOf(call, judgement)
+      ]),
       ...more
     ].join(" ")
   const running = call.leftBehind ? ["It may still be running."] : []
@@ -167,7 +177,9 @@ const messageOf = (
     case "Unknown":
       return say(changes === "inDoubt" ? "Outcome unknown" : "No result", error ?? stop, ...running)
     case "Failed":
-      return say("Failed", error, ...running)
+      return call.error?._tag === "Rejected" && error
+        ? say(error, undefined, ...running)
+        : say("Failed", error, ...running)
     case "Denied": {
       const why = outcome._tag === "Denied" ? outcome.why : undefined
       return say("Not allowed", why ?? "a person refused", "Ask before you repeat it.")
@@ -191,16 +203,17 @@ const reasonOf = ({ id, stoppedBy }: CallJson): string | undefined => {
   return call === undefined || call === id ? reason : `${reason} (${call})`
 }
 
+const listCalmPhrases = (call: CallJson, { isRefused }: Judgement.Judgement): ReadonlyArray<string> | undefined =>
+  isRefused ? [readAdvice(call) ?? []].flat() : calmPhrases(call)
+
 /** Says what a call that did not succeed has changed. */
 const changesOf = (call: CallJson, { changes, isFromEarlierAttempt, remaining }: Judgement.Judgement): string => {
-  const calm = calmSentence(call)
-  if (calm !== undefined) return sentence(capitalize(calm))
   const remains = `${isFromEarlierAttempt ? "An earlier attempt" : "It"} had already changed something, and that remains.`
   switch (changes) {
     case "none":
       return "Nothing was changed."
     case "undone":
-      return "What it had changed was undone."
+      return "Nothing of it remains."
     case "remain":
       return remains
     case "partlyUndone":
@@ -210,7 +223,7 @@ const changesOf = (call: CallJson, { changes, isFromEarlierAttempt, remaining }:
     case "inDoubt":
       if (remaining.length > 0) return `${remains} Another of its changes is in doubt. ${advise(call)}`
       if (isFromEarlierAttempt) return `An earlier attempt may have happened. ${advise(call)}`
-      return `It may have happened${call.outcome === "Unknown" ? "" : " anyway"}. ${advise(call)}`
+      return `It may have happened. ${advise(call)}`
   }
 }
 

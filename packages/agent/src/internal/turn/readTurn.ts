@@ -27,6 +27,7 @@ export interface Planned extends Call {
 
 export interface Turn {
   readonly tools: AgentTools["byName"]
+  readonly hasFanout?: boolean
   readonly calls: ReadonlyArray<ModelCall>
   readonly rules: Rules
   /** See the field of `Answer`. */
@@ -64,7 +65,7 @@ export const readTurn = (
       if (why !== undefined) refused.set(call.id, notRun(why))
       return why === undefined
     })
-    return { tools: tools.byName, calls, rules, planned: kept, refused }
+    return { tools: tools.byName, hasFanout: tools.hasFanout, calls, rules, planned: kept, refused }
   })
 
 /** Settings apply to the whole fan-out, so they need a turn of their own. */

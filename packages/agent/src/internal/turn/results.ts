@@ -3,6 +3,7 @@
  */
 import { Judgement, Report } from "@toolscope/core"
 import type { Guard } from "@toolscope/core/internal/shared/guard"
+import { countFailures, isSlowRead } from "@toolscope/core/internal/shared/reports"
 import type { Prompt } from "../effectAi.ts"
 import { type Result, textPart } from "../provider/ai.ts"
 import { type Output, outputOfCall } from "../tools/modelOutput.ts"
@@ -24,7 +25,7 @@ export const resultsOf = (turn: Turn, places: Places, report: Report.Report, gua
   const runsOf = turn.planned.map((): Array<Run> => [])
   json.calls.forEach((call, i) => {
     runsOf[places.byPath.get(call.id) ?? -1]?.push({
-      call,
+      call: guard.advise(report.runId, call),
       outcome: report.calls[i]!.outcome,
       notice: guard.noticeOf(report.runId, call.id)
     })
@@ -46,7 +47,14 @@ export const resultsOf = (turn: Turn, places: Places, report: Report.Report, gua
       runs.find(({ call }) => call.used && isSuccess(call)) ??
       runs.find(({ call }) => isSuccess(call)) ??
       runs.reduce((one, other) => (gravity(other.call) > gravity(one.call) ? other : one))
-    if (!isSuccess(call)) return { id, name, isFailure: true, result: explain(call, outcome, readable) }
+    if (!isSuccess(call)) {
+      const told = explain(call, outcome, readable)
+      const mayWaitLonger = turn.hasFanout === true && isSlowRead(call) && planned.tool.totalTimeout === undefined
+      const result = mayWaitLonger
+        ? { ...told, message: `${told.message} A timeout in fanout allows more time.` }
+        : told
+      return { id, name, isFailure: true, result }
+    }
     const shown = outputOfCall(planned.tool, outcome)
     return { id, name, ...resultOfSuccess(call, shown, readable, notice) }
   })
@@ -98,7 +106,8 @@ export const resultOfPlan = (
     const remains = changeOf(call) === "happened" ? { changes: "remain" } : {}
     return { id: readable(call.id), tool: call.tool, ...told, ...remains }
   })
-  const result = { plan: isFailure ? "failed" : "succeeded", calls }
+  const note = isFailure ? undefined : countFailures(runs.map(({ call }) => call))
+  const result = { plan: isFailure ? "failed" : "succeeded", ...(note !== undefined && { note }), calls }
   if (files.length === 0) return { isFailure, result }
   return { isFailure, result, modelOutput: [textPart(JSON.stringify(result)), ...files] }
 }

@@ -70,6 +70,7 @@ const maxTries = 5
 
 const looseEndOf = ({
   approvedBy,
+  repeatedAfter,
   closed,
   error,
   keeps,
@@ -88,6 +89,7 @@ const looseEndOf = ({
     ["Error", error !== undefined && valueOf(error, 5_000)],
     ["Keeps", keeps?.map(({ key, tool }) => markup`<div>${tool} (${key})</div>`)],
     ["Approved by", approvedBy],
+    ["Repeated", repeatedAfter && `by the model, after it had looked with ${repeatedAfter}`],
     ["Tries", [earlier, last]],
     ["The runtime", closed === undefined && next]
   ])}`

@@ -102,6 +102,7 @@ export const entryText = (entry: InboxEntry, now: number, log: ReadonlyArray<str
     ["error", error],
     ...(entry.keeps ?? []).map((kept) => ["keeps", `${kept.tool} (${kept.key})`] as const),
     ["approved by", approvedBy],
+    ["repeated", entry.repeatedAfter && `by the model, after it had looked with ${entry.repeatedAfter}`],
     ["owner", ownerOf(entry, now)],
     ...shown.map((text, i) => [`try ${tries.length - shown.length + i + 1}`, text] as const),
     ["closed as", closed && closingOf(closed)],

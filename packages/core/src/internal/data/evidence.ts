@@ -70,6 +70,12 @@ const isAway = (fields: Fields): boolean =>
 export const isTransient = (error: unknown): boolean =>
   reportsLoss(error) || safely(() => listCauses(error).filter(isObject).some(isAway), false)
 
+/** The code of a `fetch` that was never sent, also after a replay has taken its class. Only for words. */
+export const findUnsentCode = (error: unknown): string | undefined => {
+  const isUnsent = () => Object(error).message === "fetch failed" && unreachable.has(Object(Object(error).cause).code)
+  return safely(isUnsent, false) ? String(Object(error).cause.code) : undefined
+}
+
 const hasRefusal = (error: unknown): boolean => {
   const chain = listCauses(error).filter(isObject)
   return chain.some(isRefusal) && !chain.some(wasResent)

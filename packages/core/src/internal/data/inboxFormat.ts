@@ -82,6 +82,12 @@ export type InboxEntry = {
   /** The person who approved the call, if they gave a name. */
   readonly approvedBy?: string
   /**
+   * The read of `checkWith` after which a model has repeated the call. If you find the write twice, the model has missed it.
+   *
+   * @since 0.6.0
+   */
+  readonly repeatedAfter?: string
+  /**
    * Only for the final call of an atomic scope: the earlier changes that stay, because it may have happened. If it has not,
    * each of them gets an `undo` entry for a person.
    *

@@ -29,12 +29,13 @@ import { Admission, Member, type Pace } from "../admission/admission.ts"
 import type { Pool } from "../admission/pool.ts"
 import type { SnapshotError } from "../legacy/errors.ts"
 import type { LostSafeguard } from "../data/unknownOptions.ts"
+import type { Response } from "../repeats/looks.ts"
 import { encodePart } from "../log/encode.ts"
 import { toMillis } from "../plan/faults.ts"
 import type { Limits, RunOptions } from "../plan/limits.ts"
 import { type CallSpec, type Compiled, type Identity, type Opening, placeInside } from "../plan/node.ts"
 import type { Permits } from "../plan/permits.ts"
-import { type Guard, type Guarded, guardKey, type Watch, watchOf } from "../repeats/guard.ts"
+import { type Guard, type Guarded, guardKey, responseKey, type Watch, watchOf } from "../repeats/guard.ts"
 import type { KnownEffect } from "../run/effects.ts"
 import { readable, type Recorder, unread } from "../report/recorder.ts"
 import type { Event, Instant, Note } from "../run/event.ts"
@@ -188,6 +189,7 @@ export class RunContext {
   /** Milliseconds. */
   readonly approvalExpires: number
   readonly approveFirst: boolean
+  readonly response: Response | undefined
   readonly statesTimeout: boolean
   /** The rules of `authorize`. */
   readonly rules: ReadonlyArray<Rule>
@@ -241,6 +243,7 @@ export class RunContext {
     const guard = options[guardKey] ?? (parent?.watch === undefined ? findRetryGuard(fiber, engine.storage) : undefined)
     this.guard = guard?.settings.onlyLost === undefined ? guard : undefined
     this.watch = watchOf(guard, parent?.watch)
+    this.response = options[responseKey]
     this.headStart = options[headStartKey]
     this.headStarts = options[headStartsKey]
     this.top = parent?.top ?? place

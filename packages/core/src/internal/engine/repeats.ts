@@ -11,7 +11,6 @@ import * as Result from "effect/Result"
 import { CallError, NotReached, RepeatRefused } from "../../CallError.ts"
 import type { LogError } from "../../Log.ts"
 import { defined } from "../data/json.ts"
-import { readRecords } from "../log/records.ts"
 import { type CallSpec, keyOf, ownKeyOf, placeInside } from "../plan/node.ts"
 import { nameOf, type Repeat } from "../plan/repeat.ts"
 import { type Match, matchesOf, type Situation, type Source, standing } from "../repeats/matches.ts"
@@ -26,11 +25,13 @@ import {
   refusalOf,
   warningOf
 } from "../repeats/wording.ts"
-import { isInside, landsWithin } from "../repeats/writes.ts"
-import { callId } from "../run/looseEnds.ts"
-import { closeEntries, entryOf, readClosings } from "./closings.ts"
+import { landsWithin } from "../repeats/writes.ts"
+import { hasPersonToAsk } from "./adviseModel.ts"
+import { closeEntries, readClosings } from "./closings.ts"
 import { asks } from "./gate.ts"
 import type { LiveRun } from "./liveRun.ts"
+import { inviteLooks, listLooked, type Looked, recordRepeat } from "./lookUps.ts"
+import { quietSince } from "./quietSince.ts"
 import { awaitTurn, runsHere } from "./sameCalls.ts"
 import { callersOf, mayBeHeld, memoryOfProgram, missesLog, needsLookup, repeatOf, takesTurns } from "./watching.ts"
 import { warnOnce } from "../data/mistakes.ts"
@@ -61,19 +62,29 @@ export const check = Effect.fnUntraced(
       if (isBeforeApproval) return { _tag: "ask", lines: [], warning: undefined }
       return lendKeyOrWarn(live, situation, isHeld ? findMatches() : [], repeater)
     }
-    const ruling = () => decide(situation, findMatches(), consentOf(live, spec, isBeforeApproval))
+    const ruling = (looked: Looked = []) => {
+      const consent = consentOf(live, spec, isBeforeApproval)
+      const approved = new Set([...consent.approved, ...looked.map(([doubt]) => asShown(doubt))])
+      return decide(situation, findMatches(), { ...consent, approved })
+    }
     // the earlier key makes a probe needless, and so does a yes
     if (isHeld && ruling().repeat?.keys === undefined) {
       const { approved } = consentOf(live, spec, isBeforeApproval)
       for (const match of findMatches()) if (!approved.has(asShown(match.doubt))) yield* probe(live, situation, match)
     }
-    const { holding, repeat } = isHeld ? ruling() : { holding: [], repeat: undefined }
+    // an approval keeps its warning
+    const looked = isHeld && !isBeforeApproval ? (yield* listLooked(live, spec, findMatches))() : []
+    const { holding, repeat } = isHeld ? ruling(looked) : { holding: [], repeat: undefined }
     if (repeat?.then === "check") {
       warnOnce(repeater === undefined ? adviseDeveloper(subject, holding) : lostAnswerHeld(subject))
-      return { _tag: "refused", repeat, error: refusalOf(subject, holding, consentOf(live, spec, false).messageAllows) }
+      const ways = { ...consentOf(live, spec, false), reads: inviteLooks(live, spec, holding) }
+      return { _tag: "refused", repeat, error: refusalOf(subject, holding, ways) }
     }
     if (isBeforeApproval || repeat?.then === "ask") return questionFor(situation, findMatches(), holding)
-    if (repeat?.isAllowed === true) situation.sources[0].memory.useUp(repeat.doubts)
+    if (repeat?.isAllowed === true) {
+      situation.sources[0].memory.useUp(repeat.doubts)
+      yield* recordRepeat(live, looked)
+    }
     return { _tag: "passed", repeat }
   },
   Effect.catch((error) => {
@@ -149,10 +160,8 @@ const situationOf = Effect.fnUntraced(function* (
 
 const consentOf = (live: LiveRun, spec: CallSpec, isBeforeApproval: boolean): Consent => {
   const { context, run } = live
-  const { asks, countsRequests, holds } = context.watch!.root.settings
-  const { questions } = context
-  const isOptedIn = questions?.asksRepeats === true || asks?.(questions?.asked !== undefined) === true
-  const hasPerson = holds === "ask" || (holds !== "message" && isOptedIn)
+  const { countsRequests, holds } = context.watch!.root.settings
+  const hasPerson = hasPersonToAsk(live)
   const wasAsked = run.calls.get(spec.index)!.approval !== undefined
   const own = repeatOf(live, spec)
   const shown = wasAsked || own?.isAllowed === true ? (own?.doubts ?? []).map(asShown) : []
@@ -206,26 +215,6 @@ const questionFor = (situation: Situation, found: ReadonlyArray<Match>, holding:
 
 /** The model waits, so a probe gets at most so many milliseconds, and so does a request that may still land. */
 const patience = { probe: 10_000, landing: 60_000 }
-
-/** The time since which an earlier call has sent nothing. `Infinity` while it may still act, or is being undone. */
-const quietSince = Effect.fnUntraced(function* (
-  { context, engine }: LiveRun,
-  { doubt, source, write }: Match
-): Effect.fn.Return<number, LogError> {
-  const now = engine.instant().time
-  const chain = [write, ...source.memory.all.filter((outer) => isInside(write, outer))]
-  const wasLeftBehind = chain.some(({ leftBehind }) => leftBehind)
-  if (write.end === "open") return Infinity
-  if (engine.storage === undefined || write.session === undefined) {
-    const running = [...context.quarantine.list(), ...source.memory.abandoned]
-    if (running.some(({ mayAct, tool }) => mayAct && tool === write.tool)) return Infinity
-    return wasLeftBehind ? now : write.endedAt
-  }
-  const records = yield* readRecords(engine.storage.home.log, write.session)
-  if (doubt.kind === "undo" && records.isClaimed(entryOf(doubt), now)) return Infinity
-  const holders = chain.map(({ index, place }) => callId(write.session!, place, index))
-  return records.quietSince(holders, write.endedAt, wasLeftBehind, now)
-})
 
 /** Asks the probe about an earlier change, once its request can no longer land, and records the answer. */
 const probe = Effect.fnUntraced(function* (

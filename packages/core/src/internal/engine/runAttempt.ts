@@ -59,7 +59,7 @@ import {
   startTimeouts,
   stopChildren
 } from "./questions/waiting.ts"
-import { warnOfDefect, warnOfSchema } from "./warnings.ts"
+import { warnOfDefect, warnOfInnerPlan, warnOfSchema } from "./warnings.ts"
 import { withoutIdentity } from "./watching.ts"
 import { failIfLost } from "./returned.ts"
 
@@ -372,6 +372,7 @@ const ended = (live: LiveRun, attempt: Attempt, exit: Exit.Exit<unknown, unknown
   }
   if (end._tag === "noAnswer" && call.stop === undefined) warnOfDefect(live, attempt, end)
   if (end._tag === "failure") warnOfSchema(live, attempt, end.error)
+  if ("error" in end) warnOfInnerPlan(live, attempt, end.error)
   judge(live, attempt, "ended", end, answer)
   // a large run would otherwise retain every attempt
   live.attempts[node] = undefined

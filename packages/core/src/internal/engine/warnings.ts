@@ -29,6 +29,15 @@ export const warnOfSchema = (live: LiveRun, { spec }: Attempt, error: unknown): 
   if (defect !== undefined) live.warn(spec, `has a bug in its failure schema: ${defect}`)
 }
 
+/** Under a model, nobody else would learn that a composite tool makes a faulty plan. */
+export const warnOfInnerPlan = ({ context }: LiveRun, { spec }: Attempt, error: unknown): void => {
+  if (context.guard === undefined || !isCallError(error) || error.reason._tag !== "InnerFailed") return
+  const fault = error.reason.faults?.find(({ _tag }) => _tag !== "OverBudget")
+  if (fault === undefined) return
+  const { services } = context
+  warnOnce(`a plan inside "${spec.tool.name}" was refused, at ${fault.pointer}: ${fault.message}`, { services })
+}
+
 /** The plan may succeed although `agree` has thrown, and then no error has that cause. */
 export const warnOfAgree = ({ context, run, wasClosed }: LiveRun): void => {
   if (wasClosed || run.agreements.errors.size === 0) return

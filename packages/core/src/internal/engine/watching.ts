@@ -16,6 +16,9 @@ import type { KnownEffect } from "../run/effects.ts"
 import type { CallFacts, Screen } from "../run/facts.ts"
 import { isKnownWrite } from "../run/fate.ts"
 import { hasIdentity, identityOf } from "../tool/identity.ts"
+import { findReturnedFailure } from "../data/returnedFailure.ts"
+import { findNextStep } from "./adviseModel.ts"
+import { findLooks, isLookUp } from "./lookUps.ts"
 import { closeEntries } from "./closings.ts"
 import { type Caller, type Engine, type LiveRun, placeOfAttempt, type Request, type RunContext } from "./liveRun.ts"
 import { needsVerdict } from "./questions/authorize.ts"
@@ -138,7 +141,9 @@ let moments = 0
 export const screenOf = (live: LiveRun): Partial<Screen> | undefined => {
   const { context, engine, run } = live
   if ((context.watch ?? engine.storage) === undefined || !run.compiled.typical.some(acts))
-    return context.mayBeRuled ? { holds: (call) => needsVerdict(live, call) } : undefined
+    return context.mayBeRuled || findLooks(live)?.isEmpty === false
+      ? { holds: (call) => needsVerdict(live, call) || isLookUp(live, call) }
+      : undefined
   const opened = ++moments
   const marksOf = ({ attempts, spec }: CallFacts, hasBegun = attempts > 0) =>
     hasBegun && acts(spec) && !isIgnored(live, spec) ? engine.storage?.lateWork.marks : undefined
@@ -147,6 +152,7 @@ export const screenOf = (live: LiveRun): Partial<Screen> | undefined => {
     holds: (call) =>
       needsVerdict(live, call) ||
       needsCheck(live, call) ||
+      isLookUp(live, call) ||
       (call.attempts === 0 && (repeatsStopped(live, call.spec) || findObstacles(live, call.spec).length > 0)),
     started: (call) => {
       const marks = marksOf(call)
@@ -223,9 +229,16 @@ export const watchCalls = (live: LiveRun): void => {
   }
 }
 
+const hasShownResult = ({ end, stop }: CallFacts): boolean =>
+  end?._tag === "success" && stop === undefined && findReturnedFailure(end.value) === undefined
+
 const settled = (live: LiveRun, call: CallFacts): void => {
   const { context, engine, run } = live
   const write = remember(live, call)
+  const step = write && context.guard && findNextStep(live, call, write)
+  if (step !== undefined) context.guard!.noteNextStep(run.id, call.spec.id, step)
+  const looks = findLooks(live)
+  if (looks?.hasBegun(call) === true && hasShownResult(call)) looks.succeed(call)
   context.guard?.count(run.id, call, context.watch!.root.memory, write)
   if (write?.end !== "succeeded" || write.repeat?.keys === undefined) return
   const answered = write.repeat.doubts.filter(({ key }) => write.changes.some((change) => change.key === key))

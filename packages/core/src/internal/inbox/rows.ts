@@ -146,7 +146,15 @@ const looseItem = (session: string, keeper: string, records: Records, looseEnd: 
   )
   const approvedBy = chainOf(looseEnd).flatMap(({ call }) => call.approval?.by ?? [])[0]
   const keeps = listKept(looseEnd)
-  const more = defined({ refused, unexplained, approvedBy, keeps, tries: tries.length === 0 ? undefined : tries })
+  const repeatedAfter = records.get("repeated", id)?.read
+  const more = defined({
+    repeatedAfter,
+    refused,
+    unexplained,
+    approvedBy,
+    keeps,
+    tries: tries.length === 0 ? undefined : tries
+  })
   const entry = { id, kind, ...about, at, key: effect.key, error: errorOf(looseEnd), ...more }
   const row = { looseEnd, keeper, personAt: never, expiresAt: never, due: never }
   const toTell = (news: string) =>

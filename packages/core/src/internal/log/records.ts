@@ -38,6 +38,8 @@ interface Values {
   readonly closed: InboxClosing
   readonly claim: Claim
   readonly stalled: Stall
+  /** A model has repeated the call, after it had looked with this read. */
+  readonly repeated: { readonly read: string }
   /** Ends the claim with the same number. After an error, nobody tries before `next`. */
   readonly done: { readonly error?: string; readonly next?: number }
   /** The runtime leaves the entry to a person. The number counts the retries before. */

@@ -7,11 +7,13 @@
  */
 import type * as Effect from "effect/Effect"
 import * as Hash from "effect/Hash"
-import type { Contract } from "../../Contract.ts"
+import type { Acting, Contract } from "../../Contract.ts"
 import { sanitizeWhole } from "../data/json.ts"
 import { mustBe } from "../plan/faults.ts"
 import type { CallFacts } from "../run/facts.ts"
 import { findReturnedFailure } from "../data/returnedFailure.ts"
+import { adviceKey } from "../data/advice.ts"
+import type { Response } from "./looks.ts"
 import { Memory } from "./memory.ts"
 import { closeInInbox, repeatedRead, repeatedWrite } from "./wording.ts"
 import { paramsOf, type Write } from "./writes.ts"
@@ -20,7 +22,10 @@ import { statesWrite } from "../run/fate.ts"
 /** The promise API passes this key on, and two copies of the core agree on it. */
 export const guardKey: unique symbol = Symbol.for("@toolscope/core/guard")
 
+export const responseKey: unique symbol = Symbol.for("@toolscope/core/response")
+
 export interface Guarded {
+  readonly [responseKey]?: Response
   readonly [guardKey]?: Guard
 }
 
@@ -81,6 +86,7 @@ export class Guard {
   hasPast = false
   private readonly answers = new Map<string, { readonly hash: number; readonly times: number; readonly at: number }>()
   private readonly notices = new Map<string, string>()
+  private readonly nextSteps = new Map<string, string>()
 
   constructor(settings: Settings, memory: Memory = new Memory()) {
     this.memory = memory
@@ -96,6 +102,7 @@ export class Guard {
     }
     this.memory.heard = this.memory.written = number
     this.answers.clear()
+    this.memory.looks.forget()
   }
 
   /** Closes a doubt for an application that has asked in its own way. Returns whether the conversation has that doubt. */
@@ -111,6 +118,21 @@ export class Guard {
     return this.notices.size === 0 ? undefined : this.notices.get(`${runId} ${call}`)
   }
 
+  /** The options of a fan-out that makes the calls of this response. */
+  optionsFor(response: Response): Guarded {
+    return { ...this.options, [responseKey]: response }
+  }
+
+  noteNextStep(runId: string, call: string, step: string): void {
+    remember(this.nextSteps, `${runId} ${call}`, step)
+  }
+
+  /** Adds the step that works in this conversation to the report of a failed write, for `data/advice.ts`. */
+  advise<C extends { readonly id: string }>(runId: string, call: C): C {
+    const step = this.nextSteps.size === 0 ? undefined : this.nextSteps.get(`${runId} ${call.id}`)
+    return step === undefined ? call : { ...call, [adviceKey]: step }
+  }
+
   /** Counts a call of the model that has settled ("A notice holds nothing back"). */
   count(runId: string, call: CallFacts, memory: Memory, write: Write | undefined): void {
     const { end, spec } = call
@@ -123,6 +145,7 @@ export class Guard {
       statesWrite(spec.contract) &&
       call.effects.length > 0 &&
       findReturnedFailure(end.value) === undefined
+    if (isChange && (spec.contract as Acting).holdRepeats === false) return
     const notice = isChange ? ofWrite(memory, write) : notices === "writes" ? undefined : this.ofAnswer(call, end.json)
     if (notice !== undefined) remember(this.notices, `${runId} ${spec.id}`, notice)
   }

@@ -8,6 +8,7 @@
  * | is keyed, and the earlier key is still good | runs under that key |
  * | has its doubts in child runs, and would repeat nothing else | runs, and its inner calls are decided one by one |
  * | has the consent of a person who knew these doubts | runs, once |
+ * | follows a look of its model with `checkWith` | runs, once |
  * | any other | asks a person, or is refused where nobody can be asked |
  */
 import * as Equal from "effect/Equal"
@@ -124,7 +125,7 @@ const oneByOne = ({ now, sources: [own] }: Situation, matches: ReadonlyArray<Mat
 }
 
 /** A call that may still act may be undone when it ends, and its undo would remove the change of the repeat too. */
-const keyIsGood = (memory: Memory, write: Write, now: number): boolean =>
+export const keyIsGood = (memory: Memory, write: Write, now: number): boolean =>
   write.contract.repeat === "keyed" &&
   write.contract.key !== false &&
   now - (write.repeat?.since ?? write.at) < day &&

@@ -2,11 +2,13 @@
  * Phrases repeats: for the person who approves a call, and for a model that repeats itself.
  */
 import { CallError, RepeatRefused } from "../../CallError.ts"
+import type { Acting } from "../../Contract.ts"
 import * as codec from "../data/codec.ts"
 import { hideMarked } from "../data/effective.ts"
 import { sanitize } from "../data/json.ts"
 import type { Doubt } from "../plan/repeat.ts"
 import type { Match } from "./matches.ts"
+import { adviseAfterRefusal, type Ways } from "./nextStep.ts"
 import type { Subject } from "./sameness.ts"
 
 /** A prompt lists at most so many warnings of one kind. */
@@ -61,14 +63,28 @@ export const linesOf = (subject: Subject, { matches, others, succeeded }: Findin
   )
 ]
 
-/** Names the line of the contract that would let the call run. */
-const remedyOf = ({ identity }: Subject, { doubt: { kind }, likeness, write }: Match): string => {
-  if (!write.isKnown) return 'It would run if its tool had the contract "readOnly" or "idempotent"'
-  if (likeness === "near") return "It would run if its contract had an identity that tells the two calls apart"
-  if (kind === "unexplained") return "It would run if isAnswer or failure in its contract named that error as a refusal"
+/** Names the one line that would let the call run, and when that line is true. */
+const remedyOf = ({ identity, spec }: Subject, { doubt: { kind }, likeness, write }: Match): string => {
+  const { checkWith, effect, isAnswer } = spec.contract as Acting
+  if (!write.isKnown) return 'If its tool only reads, give it the contract "readOnly"'
+  if (likeness === "near")
+    return "If the two calls are different writes, add identity: [the parameters that tell them apart] to its contract"
   if (kind === "happened")
-    return `It would run with ${identity === undefined ? "holdRepeats: false" : "a narrower identity"} in its contract`
-  return 'It runs once that change is closed as not happened, or with a probe or repeat: "keyed" in its contract'
+    return `If it may happen twice, ${identity === undefined ? "add holdRepeats: false to" : "narrow the identity in"} its contract`
+  if (kind === "undo") return "It runs once the failed undo has succeeded, or a person has closed its entry"
+  if (write.error === "exitCode")
+    return "If running a command again does no harm, add holdRepeats: false to its contract"
+  if (write.error === "refusal" && isAnswer === undefined)
+    return "If the tool sends only one request, add isAnswer: Contract.isPlainRefusal to its contract"
+  if (kind === "unexplained")
+    return 'If that error means that nothing happened, add failure: { ITS_TAG: "nothing" } to its contract'
+  if (write.error === "plain")
+    return "If that error means that nothing happened, throw new Refusal(message) in its place"
+  if (checkWith !== undefined)
+    return "It runs once an agent's model has looked with checkWith. Anywhere else, add a probe to its contract"
+  if (effect === "additive")
+    return 'If a read shows this write, and a rare duplicate is bearable, add checkWith: ["that read"] to its contract'
+  return 'If the tool sends its requestId as an idempotency key, and the service honours it, add repeat: "keyed" to its contract'
 }
 
 const gravest = (holding: ReadonlyArray<Match>): Match =>
@@ -78,7 +94,7 @@ const gravest = (holding: ReadonlyArray<Match>): Match =>
 export const adviseDeveloper = (subject: Subject, holding: ReadonlyArray<Match>): string =>
   `a model's call of "${subject.spec.tool.name}" was refused as a repeat. ${remedyOf(subject, gravest(holding))}`
 
-export const refusalOf = (subject: Subject, holding: ReadonlyArray<Match>, messageAllows: boolean): CallError => {
+export const refusalOf = (subject: Subject, holding: ReadonlyArray<Match>, ways: Ways): CallError => {
   const foreign = holding.find(({ source }) => source.owner !== subject.owner)
   const match = foreign ?? gravest(holding)
   const { at, key, kind } = match.doubt
@@ -89,13 +105,12 @@ export const refusalOf = (subject: Subject, holding: ReadonlyArray<Match>, messa
     return new CallError({ reason: new RepeatRefused({ key: "", at: 0, hasHappened, why }) })
   }
   const call = match.likeness === "equal" ? "an equal call" : "a similar call"
-  const advice = messageAllows ? "ask whether to make it a second time" : "do not try it in another way"
-  const why = `${call} ${fate}: tell the person, and ${advice}`
+  const why = `${call} ${fate}: ${adviseAfterRefusal(ways, hasHappened)}`
   return new CallError({ reason: new RepeatRefused({ key, at, hasHappened, why }) })
 }
 
 export const repeatedWrite = (times: number): string =>
-  `This call has now succeeded ${times} times with the same parameters, and each time made its change. Do not repeat it unless that is wanted.`
+  times === 2 ? "This is the second equal call." : `This is equal call number ${times}.`
 
 export const repeatedRead = (times: number): string =>
   `This call has now given the same answer ${times} times. Unless you are waiting for a change, do something else.`

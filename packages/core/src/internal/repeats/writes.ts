@@ -4,6 +4,7 @@
  */
 import * as Duration from "effect/Duration"
 import * as Contract from "../../Contract.ts"
+import { hasExitCode, isPlainRefusal } from "../data/evidence.ts"
 import { canonical, defined, sanitizeWhole, text } from "../data/json.ts"
 import { type CallSpec, keyOf, placeInside } from "../plan/node.ts"
 import type { Doubt, Repeat } from "../plan/repeat.ts"
@@ -61,6 +62,8 @@ export interface Write {
   readonly changes: ReadonlyArray<OwnChange>
   readonly undos: ReadonlyArray<Undo>
   readonly leftBehind: boolean
+  /** The kind of its ordinary error. Only the advice for the developer reads this. */
+  readonly error?: "exitCode" | "refusal" | "plain"
   readonly repeat?: Repeat
 }
 
@@ -101,6 +104,14 @@ export const undoOf = ({ isUndoing, key, order, state }: KnownEffect): Undo | un
     ? { key, order, hasSucceeded: state === "compensated" }
     : undefined
 
+const classifyError = ({ history, lastError }: CallFacts): Write["error"] => {
+  const fates = Object.values(history.fates ?? {})
+  if (fates.includes("unclear")) return "plain"
+  if (!fates.includes("unexplained")) return undefined
+  if (hasExitCode(lastError)) return "exitCode"
+  return isPlainRefusal(ownError(lastError)) ? "refusal" : undefined
+}
+
 export const writeOf = (session: string | undefined, run: Run, call: CallFacts): Write => {
   const { now, opening } = run
   const { effects, history, spec, startedAt } = call
@@ -110,6 +121,7 @@ export const writeOf = (session: string | undefined, run: Run, call: CallFacts):
       session,
       repeat: spec.repeat ?? opening.repeats?.[spec.index],
       heard: history.heard,
+      error: classifyError(call),
       deniedAfter: history.deniedAfter ?? (call.attempts === 0 ? history.stoppedAfter : undefined),
       stoppedAfter: history.stoppedAfter,
       restarts: history.restarts

@@ -1,7 +1,7 @@
 import type { LeftBehind } from "../../Format.ts"
 import { type InTurn, turnKey } from "../engine/turn.ts"
 
-export { Guard, type Guarded, guardKey } from "../repeats/guard.ts"
+export { Guard, type Guarded, guardKey, responseKey } from "../repeats/guard.ts"
 export { type InTurn, turnKey } from "../engine/turn.ts"
 export { asStarter } from "../tool/roles.ts"
 export { closeInInbox } from "../repeats/wording.ts"
@@ -9,3 +9,4 @@ export { closeInInbox } from "../repeats/wording.ts"
 /** For a turn of the application's own loop: its reads run beside this work, and its writes are refused. */
 export const startingBeside = (beside: ReadonlyArray<LeftBehind>): InTurn =>
   beside.length === 0 ? {} : { [turnKey]: { beside, isSingle: () => false } }
+export type { Response as ModelResponse } from "../repeats/looks.ts"

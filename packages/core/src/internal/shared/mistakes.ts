@@ -35,3 +35,5 @@ export const faultsOfTool = (given: Tool.Any): ReadonlyArray<string> => {
     .map(({ message, pointer }) => (pointer.endsWith("/call") ? message : `${pointer.split("/").at(-1)}: ${message}`))
     .concat(cost === undefined ? [] : [`cost: ${cost}`])
 }
+export { wrongLookUps } from "../tool/checkWith.ts"
+export { adviseOnForeignTool } from "../tool/foreign.ts"

@@ -1,4 +1,14 @@
 export { stillActingIn } from "../data/mayStillAct.ts"
 export { reportsLoss, surroundsLossWords } from "../data/evidence.ts"
-export { adviceAfter, calmSentence } from "../data/advice.ts"
+export {
+  adviceAfter,
+  calmPhrases,
+  countFailures,
+  isOrdinary,
+  isSlowRead,
+  nameWinner,
+  readAdvice,
+  withoutPrefixes
+} from "../data/advice.ts"
+export { mendPlan } from "../plan/mend.ts"
 export { asServed, servedBy } from "../tool/served.ts"

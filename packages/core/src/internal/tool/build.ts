@@ -8,6 +8,7 @@ import type { Acting, Contract } from "../../Contract.ts"
 import { respellOption } from "../data/duration.ts"
 import { show } from "../data/json.ts"
 import { checkOptionNames, listLostSafeguards, type LostSafeguard } from "../data/unknownOptions.ts"
+import { isListOfNames } from "./checkWith.ts"
 import { wrongIdentity } from "./identity.ts"
 import { parametersOf } from "./parametersSchema.ts"
 import { withUndo } from "./undoOptions.ts"
@@ -60,6 +61,7 @@ const contractNames = Object.keys({
   identity: true,
   holdRepeats: true,
   landsWithin: true,
+  checkWith: true,
   writes: true,
   resource: true,
   openWorld: true,
@@ -78,13 +80,15 @@ interface Core {
 
 /** A misspelt name would give all calls of the tool one identity. */
 const contractOf = (name: string, options: Options): Contract => {
-  const { holdRepeats = true, identity, landsWithin = 0 } = Object(options.contract) as Partial<Acting>
+  const { checkWith = [], holdRepeats = true, identity, landsWithin = 0 } = Object(options.contract) as Partial<Acting>
   const refuse = (why: string) => new TypeError(`tool ${JSON.stringify(name)}: ${why}`)
   const wrong = wrongIdentity(identity, () => parametersOf({ parameters: (options.parameters ?? Nothing) as never }))
   if (wrong !== undefined) throw refuse(wrong)
   if (typeof holdRepeats !== "boolean") throw refuse(`holdRepeats must be true or false, got ${show(holdRepeats)}`)
   if (!Option.exists(Duration.fromInput(landsWithin), Duration.isFinite))
     throw refuse(`landsWithin must be a finite duration such as "5 seconds", got ${show(landsWithin)}`)
+  if (!isListOfNames(checkWith))
+    throw refuse(`checkWith must be a list of names such as ["search"], got ${show(checkWith)}`)
   return withUndo(name, options)
 }
 

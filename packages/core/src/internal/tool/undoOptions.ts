@@ -2,16 +2,31 @@
  * Moves the `compensate` and `probe` that stand beside a handler into the contract, where the engine looks for them.
  */
 import * as Effect from "effect/Effect"
+import { identity } from "effect/Function"
+import { isPromiseLike } from "effect/Predicate"
 import type { Compensate, Contract, Done, Probe } from "../../Contract.ts"
+import { isAsyncFunction } from "./foreign.ts"
 
 interface Options {
   readonly contract: Contract
-  readonly compensate?: (done: Done<unknown, never>) => Effect.Effect<unknown, unknown, unknown>
-  readonly probe?: (done: Done<unknown, never>) => Effect.Effect<boolean, unknown, unknown>
+  readonly compensate?: (done: Done<unknown, never>) => unknown
+  readonly probe?: (done: Done<unknown, never>) => unknown
+}
+
+const keepIfAsync = <F>(given: F): F | undefined => (isAsyncFunction(given) ? given : undefined)
+
+/** An async function has begun its work by the time that we see its promise. */
+const awaitIfPromise = <A, E, R>(result: Effect.Effect<A, E, R>): Effect.Effect<A, unknown, R> => {
+  if (Effect.isEffect(result as unknown) || !isPromiseLike(result)) return result
+  // nothing can stop the promise, so its end must stay known
+  return Effect.uninterruptible(Effect.tryPromise({ try: () => result as PromiseLike<A>, catch: identity }))
 }
 
 /** The type of the tool lists their services, and the engine runs them with those of the fan-out. */
-export const withUndo = (name: string, { compensate, contract, probe }: Options): Contract => {
+export const withUndo = (name: string, options: Options): Contract => {
+  const { contract } = options
+  const stated = Object(contract) as Partial<Options>
+  const { compensate = keepIfAsync(stated.compensate), probe = keepIfAsync(stated.probe) } = options
   if (compensate === undefined && probe === undefined) return contract
   const { effect = "none" } = Object(contract) as Partial<Contract>
   if (effect === "none")
@@ -20,7 +35,7 @@ export const withUndo = (name: string, { compensate, contract, probe }: Options)
     )
   return {
     ...contract,
-    ...(compensate && { compensate: compensate as Compensate }),
-    ...(probe && { probe: (done: Done) => Effect.scoped((probe as Probe)(done)) })
+    ...(compensate && { compensate: (done: Done) => awaitIfPromise((compensate as Compensate)(done)) }),
+    ...(probe && { probe: (done: Done) => Effect.scoped(awaitIfPromise((probe as Probe)(done))) })
   }
 }

@@ -16,7 +16,7 @@ import { call } from "../server/call.ts"
 import type { Supervisor } from "../server/supervisor.ts"
 import { cleaned, cleanedSchema } from "../text.ts"
 import { exactOf, roundedSchema } from "../transport/wire.ts"
-import { contractOf } from "./contract.ts"
+import { contractOf, withFullNames } from "./contract.ts"
 import { fromJsonSchema, isUsable, ofResults, withOptionalDefaults } from "./jsonSchema.ts"
 import type { LeftOut, Listed } from "./lists.ts"
 import { withoutKey, type WrongName, wrongNames } from "./namedParameters.ts"
@@ -168,7 +168,7 @@ export class Catalog {
         ? ofResults(outputSchema, this.shown(outputSchema))
         : Schema.Unknown) as typeof Schema.Unknown,
       failure: McpCallError,
-      contract,
+      contract: withFullNames(contract, (read) => toolName(supervisor.name, read)),
       ...(asks !== false && { approval: "always" }),
       toModelOutput,
       execute: (params: unknown, context) => call({ supervisor, tool, contract, changed, isChecked }, params, context),

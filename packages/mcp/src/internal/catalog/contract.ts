@@ -38,6 +38,12 @@ const ofOperator = (said: Exclude<NonNullable<Own["tools"]>[string], false>): Co
   }
 }
 
+/** A configuration names the reads of `checkWith` as their server does. */
+export const withFullNames = (contract: Contract.Contract, toFull: (name: string) => string): Contract.Contract =>
+  contract.effect === "none" || contract.checkWith === undefined
+    ? contract
+    : { ...contract, checkWith: contract.checkWith.map(toFull) }
+
 /** One warning for each tool that is called keyed, but whose server gets no key. */
 export const keyWarnings = ({ mcpServers }: Config): ReadonlyArray<string> =>
   Object.entries(mcpServers).flatMap(([server, { disabled, toolscope }]) =>

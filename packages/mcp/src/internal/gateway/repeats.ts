@@ -21,6 +21,11 @@ export class Repeats {
     return this.guard.options
   }
 
+  /** Adds the next step to each call that may have happened. */
+  advise(report: Report.Json): Report.Json {
+    return { ...report, calls: report.calls.map((call) => this.guard.advise(report.runId, call)) }
+  }
+
   /** Tells the model which of these calls repeat earlier ones. */
   withNotices(result: CallToolResult, { calls, runId }: Report.Json): CallToolResult {
     const notices = calls.flatMap(({ id, tool }) => {

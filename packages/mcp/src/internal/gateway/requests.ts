@@ -23,6 +23,7 @@ import {
 } from "@toolscope/core"
 import { warnOfThrow } from "@toolscope/core/internal/shared/mistakes"
 import type * as Context from "effect/Context"
+import { mendPlan } from "@toolscope/core/internal/shared/reports"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
@@ -168,12 +169,15 @@ export class Requests {
     const why = this.stopped ?? (request.signal.aborted ? cancelled(request.signal.reason) : undefined)
     if (why !== undefined) return refuse(why)
     const link = new Link(request)
-    const result = PlanDocument.decode({ toolscope: 1, ...document }, tools, { author: "model" }).pipe(
+    const mended = mendPlan({ toolscope: 1, ...document }, (name) => tools.find((tool) => tool.name === name)?.contract)
+    const result = PlanDocument.decode(mended, tools, { author: "model" }).pipe(
       Effect.flatMap((decoded) => {
         const settings = { ...decoded.settings, ...repeats.begin(link.elicit() !== undefined) }
         return this.run({ ...decoded, settings }, tools, steps, link, metaOf(request), hasAtomic(document.plan))
       }),
-      Effect.map((decided) => repeats.withNotices(resultOf(decided), decided.report)),
+      Effect.map((decided) =>
+        repeats.withNotices(resultOf({ ...decided, report: repeats.advise(decided.report) }), decided.report)
+      ),
       Effect.catchTag("PlanError", ({ faults }) => Effect.succeed(refused(faults)))
     )
     const promise: Promise<CallToolResult> = Effect.runPromiseWith(this.context)(result).finally(() =>

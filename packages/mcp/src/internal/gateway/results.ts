@@ -78,10 +78,12 @@ export const ofPlan = (whole: Report.Json, raws: ReadonlyMap<string, CallToolRes
     const isShown = outcome === "Succeeded" && (used || !("value" in report))
     return isShown && media.length > 0 ? [text(`${id} returned:`), ...media] : []
   })
-  // the lines about a failed child run come from the details of its error
-  const told = report.calls.map((call, i) =>
-    call.error === undefined ? call : { ...call, error: whole.calls[i]!.error! }
-  )
+  // the lines about a failed child run come from the details of its error, and a guard's advice is no JSON
+  const told = report.calls.map((call, i) => ({
+    ...whole.calls[i],
+    ...call,
+    ...(call.error && { error: whole.calls[i]!.error! })
+  }))
   // each value once
   const calls = "value" in report ? report.calls.map(({ value: _, ...call }) => call) : report.calls
   const structuredContent = { ...report, calls }

@@ -4,7 +4,16 @@
  * Text of tools, servers and people appears in quotes and on one line, so that it cannot pass for our own.
  */
 import { Judgement, type Report } from "@toolscope/core"
-import { adviceAfter, calmSentence } from "@toolscope/core/internal/shared/reports"
+import {
+  adviceAfter,
+  calmPhrases,
+  countFailures,
+  isOrdinary,
+  isSlowRead,
+  nameWinner,
+  readAdvice,
+  withoutPrefixes
+} from "@toolscope/core/internal/shared/reports"
 
 export type Call = Report.Json["calls"][number]
 
@@ -26,7 +35,8 @@ export const callText = (whole: Call, { questions }: Pick<Report.Json, "question
     ? []
     : [...new Set(effectTexts(call, judgement)), ...undoTexts(call, judgement)]
   const parts = [outcomeText(call, judgement), ...changes]
-  if (call.stoppedBy !== undefined) parts.push(`stopped: ${quote(call.stoppedBy.reason)}`)
+  if (call.stoppedBy !== undefined) parts.push(nameWinner(call, word) ?? `stopped: ${quote(call.stoppedBy.reason)}`)
+  if (isSlowRead(call) && call.id === "/") parts.push("a timeout in fanout allows more time")
   const harmless = call.contract.effect === "none" ? "it only reads" : "it can no longer act"
   if (call.leftBehind)
     parts.push(`left behind while still running${mayStillAct ? ": it may still act" : `, but ${harmless}`}`)
@@ -44,7 +54,7 @@ const errorText = ({ error }: Call, judgement: Judgement.Judgement): string => {
   if (error === undefined) return ""
   const fields = error.message === "" && error.details !== undefined ? ` ${JSON.stringify(error.details)}` : ""
   // a tag such as `McpToolError` adds nothing to the words of a server
-  const text = judgement.error!
+  const text = withoutPrefixes({ error }, judgement.error)!
   const tag = `${error._tag}: `
   const own = text.startsWith(tag) && text !== error.message ? text.slice(tag.length) : text
   return `: ${quote(`${own}${fields}`)}`
@@ -82,10 +92,11 @@ const effectTexts = (call: Call, judgement: Judgement.Judgement): ReadonlyArray<
   call.effects.flatMap(({ error, refused, state }): ReadonlyArray<string> => {
     switch (state) {
       case "unknown": {
+        if (judgement.isRefused) return [readAdvice(call) ?? []].flat()
         if (refused ?? isUnknown(call, judgement)) return []
         const isOneOfSeveral = call.outcome === "Succeeded" || judgement.remaining.length > 0
         const doubt = isOneOfSeveral ? "one of its effects is in doubt" : `${actorOf(judgement)} may have acted anyway`
-        return [calmSentence(call) ?? `${doubt}: ${adviceAfter(call)}`]
+        return calmPhrases(call) ?? [`${doubt}: ${adviceAfter(call)}`]
       }
       case "committed":
         return call.outcome === "Succeeded" ? [] : [`${actorOf(judgement)} has acted`]
@@ -98,7 +109,8 @@ const effectTexts = (call: Call, judgement: Judgement.Judgement): ReadonlyArray<
     }
   })
 
-const undoTexts = ({ effects, used }: Call, { changes }: Judgement.Judgement): ReadonlyArray<string> => {
+const undoTexts = ({ effects, outcome, used }: Call, { changes }: Judgement.Judgement): ReadonlyArray<string> => {
+  if (changes === "undone" && outcome === "Failed") return ["nothing of it remains"]
   if (changes === "undone") return [effects.length === 1 ? "its effect was undone" : "its effects were undone"]
   const isPartly = !used && effects.some(({ state }) => state === "compensated")
   return isPartly ? ["some of its effects were undone, but not all"] : []
@@ -132,9 +144,11 @@ const verdict = (report: Report.Json): string => {
         .filter(({ leftBehind }) => leftBehind)
         .map(({ id }) => word(id))
         .join(", ")}.`
+  const failures = status === "succeeded" ? countFailures(calls) : undefined
   const doubt = calls.filter(needsCheck)
   return [
     status === "interrupted" ? `The plan was stopped${why}.` : `The plan ${status}${why}.`,
+    ...(failures === undefined ? [] : [`${failures}.`]),
     ended,
     ...(doubt.length === 0 ? [] : [`Check what happened to: ${doubt.map(({ id }) => word(id)).join(", ")}.`]),
     ...(journalRefused === undefined
@@ -145,7 +159,7 @@ const verdict = (report: Report.Json): string => {
 
 const needsCheck = (call: Call): boolean => {
   const { changes, isRefused } = Judgement.of(call)
-  return changes === "undoFailed" || (changes === "inDoubt" && isRefused !== true && calmSentence(call) === undefined)
+  return changes === "undoFailed" || (changes === "inDoubt" && isRefused !== true && !isOrdinary(call))
 }
 
 /** Whether the model must read more than the value of a successful call. */

@@ -4,7 +4,7 @@
 import { readOnly } from "@toolscope/core/Contract"
 import * as Fanout from "@toolscope/core/Fanout"
 import type { RunEvent } from "@toolscope/core/Format"
-import { Guard, type Guarded, guardKey, type InTurn, turnKey } from "@toolscope/core/internal/shared/guard"
+import { Guard, type Guarded, guardKey, responseKey, type InTurn, turnKey } from "@toolscope/core/internal/shared/guard"
 import * as Journal from "@toolscope/core/Journal"
 import * as CorePlan from "@toolscope/core/Plan"
 import * as PlanDocument from "@toolscope/core/PlanDocument"
@@ -82,7 +82,7 @@ export const prepare = (
       settings: {
         ...decoded.settings,
         ...pick(options, passed),
-        ...pick(options as Guarded & InTurn, [guardKey, turnKey]),
+        ...pick(options as Guarded & InTurn, [guardKey, responseKey, turnKey]),
         ...(options.approval === undefined ? {} : { approval: approvalOf(options.approval) })
       },
       plain: (report) => plainReport(report, parts)

@@ -4,7 +4,7 @@ import { outsideScopes } from "../asyncContext.ts"
 import { type ExecuteContext, servicesKey } from "../tool/tool.ts"
 
 export { withoutClient, withoutClients, withoutUrlSecrets } from "@toolscope/core/internal/shared/clients"
-export { adviceAfter, calmSentence } from "@toolscope/core/internal/shared/reports"
+export { adviceAfter, calmPhrases, readAdvice } from "@toolscope/core/internal/shared/reports"
 
 /** Lets a tool run later in the asynchronous context of the current code. */
 export const captureAsyncContext = (): (<A>(run: () => A) => A) => {

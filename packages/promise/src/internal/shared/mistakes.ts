@@ -1,1 +1,1 @@
-export { respellOption, warnOfThrow, warnOnce } from "@toolscope/core/internal/shared/mistakes"
+export { respellOption, warnOfThrow, warnOnce, wrongLookUps } from "@toolscope/core/internal/shared/mistakes"

@@ -6,7 +6,7 @@ import { coreLog, sessionRunOf } from "../durable/logOf.ts"
 import type { Log } from "../durable/logTypes.ts"
 
 export { isLog } from "../durable/logOf.ts"
-export { closeInInbox, Guard, startingBeside } from "@toolscope/core/internal/shared/guard"
+export { closeInInbox, Guard, type ModelResponse, startingBeside } from "@toolscope/core/internal/shared/guard"
 export { Names, wrongIdentity } from "@toolscope/core/internal/shared/repeats"
 
 /** The idempotency key that the plan gave a call. Its context has another one if it repeats a change in doubt. */

@@ -49,6 +49,7 @@ export type Contract =
       readonly identity?: ReadonlyArray<string> | ((params: any, owner: string | undefined) => string)
       readonly holdRepeats?: boolean
       readonly landsWithin?: Duration
+      readonly checkWith?: ReadonlyArray<string>
       /** Says who vouches for the contract. Default `"operator"`: you do. */
       readonly asserted?: "operator" | "hint" | "default"
     }
@@ -105,6 +106,15 @@ export type Contract =
        * @since 0.4.0
        */
       readonly landsWithin?: Duration
+      /**
+       * The reads that show whether a call has happened, such as `["search_tickets"]`. After a call that may have happened, such
+       * a read first waits for `landsWithin`. Once the model has read its result, it may repeat the call once.
+       *
+       * Toolscope does not read that result, so a wrong query or an ignored hit makes a duplicate. For money, use a key or a probe.
+       *
+       * @since 0.6.0
+       */
+      readonly checkWith?: ReadonlyArray<string>
       readonly resource?: string | ((params: any) => string | undefined)
       readonly openWorld?: boolean
       readonly asserted?: "operator" | "hint" | "default"

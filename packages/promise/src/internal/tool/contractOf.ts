@@ -32,6 +32,7 @@ const read = Schema.decodeUnknownResult(
     holdRepeats: Schema.optionalKey(Schema.Boolean),
     // the core checks durations
     landsWithin: Schema.optionalKey(Schema.Any),
+    checkWith: Schema.optionalKey(Schema.Array(Schema.String)),
     writes: Schema.optionalKey(Schema.Boolean),
     resource: Schema.optionalKey(Schema.Union([AnyResource, Schema.String])),
     asserted: Schema.optionalKey(Core.Data.fields.asserted)

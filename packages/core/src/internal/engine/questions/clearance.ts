@@ -16,6 +16,7 @@ import { promptFor } from "../../run/approvalRule.ts"
 import type { CallFacts } from "../../run/facts.ts"
 import { allow, type Verdict } from "../../tool/verdicts.ts"
 import type { LiveRun } from "../liveRun.ts"
+import { beginLookUp, isLookUp } from "../lookUps.ts"
 import { refuse } from "../recordEnd.ts"
 import { check, type Checked } from "../repeats.ts"
 import { needsCheck, repeatOf, repeatsStopped, subjectIn } from "../watching.ts"
@@ -30,6 +31,7 @@ export const clearEarly = (live: LiveRun, spec: CallSpec): void => clear(live, s
 
 export const clear = (live: LiveRun, spec: CallSpec, isEarly = false): void => {
   const call = live.run.calls.get(spec.index)!
+  if (!isEarly && isLookUp(live, call)) return awaitStep(live, spec, beginLookUp(live, call), () => clear(live, spec))
   if (!needsVerdict(live, call)) return afterVerdict(live, call, allow, isEarly, true)
   awaitStep(live, spec, consult(live, call), (verdict) => afterVerdict(live, call, verdict, isEarly, false))
 }

@@ -1,0 +1,16 @@
+import type { Contract, PlanError, Tool } from "@toolscope/core"
+import { warnOnce, wrongLookUps } from "@toolscope/core/internal/shared/mistakes"
+
+/**
+ * Finds the names in `checkWith` that are no reads of this agent. A list that is not fixed gets a warning instead, because
+ * it may withhold a read from one user.
+ */
+export const checkLookUps = (tools: ReadonlyArray<Tool.Any>, isFixed: boolean): ReadonlyArray<PlanError.Fault> => {
+  const reads = tools.filter(({ contract }) => contract.effect === "none").map(({ name }) => name)
+  const messages = tools.flatMap(({ contract, name }) =>
+    wrongLookUps(name, (contract as Contract.Acting).checkWith, reads)
+  )
+  if (isFixed) return messages.map((message) => ({ pointer: "/tools", _tag: "BadContract", message }))
+  for (const message of messages) warnOnce(message)
+  return []
+}

@@ -1,0 +1,26 @@
+/**
+ * Corrects the formalities of a model's plans as its answer arrives. The log stores the corrected calls, so a stored
+ * refusal replays as it was, and an earlier release reads the same plan. The conversation keeps the model's own words.
+ */
+import { ExactJson } from "@toolscope/core"
+import { mendPlan } from "@toolscope/core/internal/shared/reports"
+import type { Answer, ModelCall } from "../provider/ai.ts"
+import { fanoutName } from "../provider/names.ts"
+import { withValues } from "../provider/textValues.ts"
+import type { AgentTools } from "../tools/agentTools.ts"
+
+export const mendPlans = (answer: Answer, { byName, hasFanout, schemas }: AgentTools): Answer => {
+  if (!hasFanout || !answer.calls.some(({ name }) => name === fanoutName)) return answer
+  const mendCall = (call: ModelCall): ModelCall => {
+    if (call.name !== fanoutName) return call
+    const written = withValues(
+      call.exact === undefined ? call.params : ExactJson.parse(call.exact),
+      schemas.get(fanoutName)
+    )
+    const mended = mendPlan(written, (tool) => byName.get(tool)?.contract)
+    const exact = ExactJson.stringify(mended)
+    // `exact` takes precedence over `params`, which events show
+    return exact === ExactJson.stringify(written) ? call : { ...call, exact }
+  }
+  return { ...answer, calls: answer.calls.map(mendCall) }
+}

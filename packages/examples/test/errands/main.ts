@@ -1,0 +1,53 @@
+/**
+ * Lets the model of any OpenAI-compatible endpoint run the errands, and prints what the ledgers show.
+ */
+import { createOpenAI } from "@ai-sdk/openai"
+import * as Effect from "effect/Effect"
+import { parseArgs } from "node:util"
+import { arms, play } from "./arms.ts"
+import { errands } from "./errands.ts"
+
+const usage = `Usage: npm run outside errands -- --url BASE_URL --model NAME [--only TEXT] [--concurrency N] [ARM…]
+The arms: ${Object.keys(arms).join(", ")}. ERRANDS_API_KEY holds the key, if the endpoint needs one.`
+
+const refuse = (why: string): never => {
+  console.error(`${why}\n${usage}`)
+  process.exit(2)
+}
+
+const readArguments = () => {
+  const text = { type: "string" } as const
+  try {
+    return parseArgs({ allowPositionals: true, options: { url: text, model: text, only: text, concurrency: text } })
+  } catch (error) {
+    return refuse((error as Error).message)
+  }
+}
+
+const { positionals, values } = readArguments()
+const { model = refuse("--model is missing"), only = "", url = refuse("--url is missing") } = values
+const concurrency = Number(values.concurrency ?? 4)
+const chosen = Object.entries(errands).filter(([name]) => name.includes(only))
+if (!URL.canParse(url)) refuse("--url must be a URL, such as http://localhost:8080/v1")
+if (!Number.isInteger(concurrency) || concurrency < 1) refuse("--concurrency must be a whole number of at least 1")
+if (chosen.length === 0) refuse(`no errand has "${only}" in its name`)
+for (const name of positionals) if (!Object.hasOwn(arms, name)) refuse(`there is no arm "${name}"`)
+
+const endpoint = createOpenAI({ baseURL: url, apiKey: process.env["ERRANDS_API_KEY"] ?? "none" }).chat(model)
+const rows = ["| arm | right | not done | twice | turns | characters |", "| --- | --- | --- | --- | --- | --- |"]
+for (const [name, arm] of Object.entries(arms)) {
+  if (positionals.length > 0 && !positionals.includes(name)) continue
+  const playOne = async ([title, make]: (typeof chosen)[number]) => {
+    const played = await play(arm, make(), endpoint)
+    console.log(`${name}: ${title}: ${played.verdict}${played.error === undefined ? "" : ` (${played.error})`}`)
+    if (played.error !== undefined) process.exitCode = 1
+    return played
+  }
+  const all = await Effect.runPromise(
+    Effect.forEach(chosen, (one) => Effect.promise(() => playOne(one)), { concurrency })
+  )
+  const counts = ["right", "not done", "twice"].map((one) => all.filter(({ verdict }) => verdict === one).length)
+  const sums = (["turns", "characters"] as const).map((key) => all.reduce((sum, one) => sum + one[key], 0))
+  rows.push(`| ${[name, ...counts, ...sums].join(" | ")} |`)
+}
+console.log(`\n${rows.join("\n")}`)

@@ -30,9 +30,10 @@ const blocks = (file: string, text: string): ReadonlyArray<Program> =>
       name: `${relative(root, file)}:${text.slice(0, match.index).split("\n").length}`,
       code: code!,
       prints: output === undefined ? (values.length === 0 ? undefined : values) : output.trimEnd().split("\n"),
-      isLive: /\bcreateServer\(|\b(?:CodeMode|Isolated|McpTools|Runner)\.|\bcodeTool\b|\bEval\.run\(|"node:test"/.test(
-        code!
-      )
+      isLive:
+        /\bcreateServer\(|\b(?:CodeMode|Isolated|McpTools|Runner)\.|\bcodeTool\b|\bEval\.run\(|"node:test"|\bpromisify\(exec\)|\bmkdtemp\(/.test(
+          code!
+        )
     }
   })
 

@@ -11,6 +11,7 @@
 import type { InboxClosing, LeftBehind } from "../../Format.ts"
 import { defined } from "../data/json.ts"
 import { type Doubt, nameOf } from "../plan/repeat.ts"
+import { Looks } from "./looks.ts"
 import { isInside, type OwnChange, type Undo, type Write } from "./writes.ts"
 
 const most = 10_000
@@ -39,6 +40,7 @@ export class Memory {
   answeredUpTo = 0
   /** By doubt: what a probe, a person or a repeat has found out since. */
   readonly closings: Map<string, InboxClosing> = new Map()
+  readonly looks: Looks = new Looks()
   private readonly writes = new Map<string, Write>()
   /** The ids of the writes with one tool and equal parameters, oldest first. */
   private readonly equal = new Map<string, Set<string>>()
@@ -85,6 +87,8 @@ export class Memory {
     if (repeat !== undefined && repeat.keys === undefined && end !== "refused")
       for (const doubt of repeat.doubts) if (doubt.kind === "unexplained") this.replaced.add(nameOf(doubt))
     if (repeat !== undefined && before === undefined && repeat.isAllowed === true) this.useUp(repeat.doubts)
+    // a look from before the end of a repeat may have missed it
+    if (repeat !== undefined && end !== "refused") this.looks.useUp(repeat.doubts)
     if (repeat !== undefined && end === "refused" && before?.end !== "refused")
       for (const name of repeat.doubts.map(nameOf)) if (!this.refused.has(name)) this.refused.set(name, repeat.heard)
     if (this.writes.size > most) this.forgetOldest()
@@ -125,6 +129,7 @@ export class Memory {
 
   /** Message `by` has dropped the answers that made these writes ("A dropped answer holds"). */
   drop(by: number, isDropped: (write: Write) => boolean): void {
+    this.looks.forget()
     this.drops.push([by, isDropped])
     for (const [id, write] of this.writes) if (isDropped(write)) this.suspects.add(id)
   }
@@ -159,6 +164,7 @@ export class Memory {
   }
 
   useUp(doubts: ReadonlyArray<Doubt>): void {
+    this.looks.useUp(doubts)
     for (const doubt of doubts) this.refused.delete(nameOf(doubt))
   }
 

@@ -185,7 +185,7 @@ describe("a plan that the contracts forbid", () => {
         "done"
       ])
       const results = resultsOf(end)
-      assert.match(results["1"]!.result.message, /^Not run: invalid plan\. .*forbids retries/)
+      assert.strictEqual(results["1"]!.result.plan, "succeeded", "only its retry is dropped")
       assert.match(results["2"]!.result.message, /^Not run: invalid plan\. .*cannot be undone/)
       assert.deepStrictEqual(results["3"]!.result.calls, [{ id: "/", tool: "free", value: 1 }])
     })
@@ -253,7 +253,9 @@ const shown = (options: Partial<Agent.Options<typeof tools>>): Effect.Effect<Rec
 describe("the tools that the model sees", () => {
   it.effect("are in strict mode wherever that is possible, and have the parameter toolscope_policy", () =>
     Effect.gen(function* () {
-      const tools = yield* shown({})
+      const tools = yield* shown({ declares: { policies: true } })
+      assert.notInclude(JSON.stringify(yield* shown({})), "toolscope_policy")
+      assert.deepStrictEqual(yield* shown({ instructions: "Set toolscope_policy." } as {}), tools)
       assert.deepStrictEqual(
         Object.entries(tools).map(([name, one]) => [name, one.isStrict]),
         [
@@ -281,8 +283,10 @@ describe("the tools that the model sees", () => {
   it.effect("include fanout, which takes at most 2,600 characters of a request, however many tools there are", () =>
     Effect.gen(function* () {
       const many = Array.from({ length: 50 }, (_, i) => Tool.make(`tool_${i}`, { contract: Contract.readOnly }))
-      const { fanout } = yield* shown({ tools: [...tools, ...many] as never })
-      const { fanout: other } = yield* shown({})
+      const declares = { fullSchema: true }
+      assert.isAtMost(JSON.stringify((yield* shown({})).fanout).length, 1_100)
+      const { fanout } = yield* shown({ declares, tools: [...tools, ...many] as never })
+      const { fanout: other } = yield* shown({ declares })
       assert.deepStrictEqual(fanout, other)
       assert.isAtMost(JSON.stringify([fanout!.description, fanout!.schema]).length, 2_600)
       const validate = new Ajv2020({ strict: false }).compile(fanout!.schema)

@@ -75,7 +75,7 @@ describe("the model reads", () => {
     Effect.gen(function* () {
       assert.deepStrictEqual(yield* messagesOf(["a", "mail"], ["b", "slow"], ["c", "post"]), {
         a: "Failed: the server hung up. The error does not say whether anything was changed.",
-        b: "Outcome unknown: no answer within 50 ms. It may have happened. Check what happened, and tell the person.",
+        b: "Outcome unknown: no answer within 50 ms. It may have happened. A repeat needs the user's consent, so tell them.",
         c: "Failed: posted, but the answer was lost. It had already changed something, and that remains."
       })
     })
@@ -126,7 +126,7 @@ describe("the model reads", () => {
       assert.deepStrictEqual(
         a.calls.map(({ id, message, value }: any) => [id, message ?? value]),
         [
-          ["/race/x", "Stopped: another call in /race succeeded (/race/y). Nothing was changed."],
+          ["/race/x", "Stopped: not needed: race/y answered first. Nothing was changed."],
           ["/race/y", 2]
         ]
       )

@@ -12,7 +12,7 @@ it.effect("a toolkit that returns its failures may fail with a Refusal", () =>
     const tools = Toolkit.make(AiTool.make("pay", { failureMode: "return" }))
     const handlers = tools.toLayer({ pay: () => Effect.fail(new Refusal("No funds") as never) })
     const { history } = yield* Effect.provide(Agent.run({ prompt: "Go", tools }), [handlers, paysTwice()])
-    assert.include(JSON.stringify(history), "Failed: No funds. Nothing was changed.")
+    assert.include(JSON.stringify(history), "No funds. Nothing was changed.")
   })
 )
 

@@ -54,7 +54,7 @@ describe("a repeat of a change in doubt", () => {
       const { results } = yield* run([pay, pay, [{ call: "pay", params: { to: "bob" } }]], { tools: [Pay] })
       assert.deepStrictEqual(results[1], {
         outcome: "Refused",
-        message: `Not run: an equal call may already have happened: tell the person, and do not try it in another way.`
+        message: `Not run: an equal call may already have happened: tell the person, and do not try it in another way. Only a person can lift this block.`
       })
       assert.deepStrictEqual([keys.length, results[2]], [2, "paid"])
     })
@@ -419,11 +419,11 @@ describe("a model that repeats itself", () => {
       const plan = [{ call: "fanout", params: { toolscope: 1, plan: { all: [{ id: "a", ...pay[0] }] } } }]
       const { results } = yield* run([[...pay, ...pay], plan], { tools: [Pay], strict: false })
       assert.deepStrictEqual([keys.length, results[0], results[1].value], [3, "paid", "paid"])
-      assert.include(results[1].message, "succeeded 2 times")
-      assert.include(results[2].calls[0].message, "succeeded 3 times")
+      assert.include(results[1].message, "second equal call")
+      assert.include(results[2].calls[0].message, "equal call number 3")
       const code = `await tools.pay({ to: "ada" }); await tools.pay({ to: "ada" })`
       const inCode = yield* run([[{ call: "run_code", params: { code } }]], { tools: [Pay], code: CodeMode.tool })
-      assert.include(inCode.results[0].calls[1].message, "succeeded 2 times")
+      assert.include(inCode.results[0].calls[1].message, "second equal call")
       const natural = yield* run([pay, pay], { tools: [bank(Contract.idempotent, {}, 0).Pay] })
       assert.deepStrictEqual(natural.results, ["paid", "paid"])
     })

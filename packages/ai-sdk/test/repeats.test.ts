@@ -59,7 +59,7 @@ for (const [name, run] of both)
       const { model, shown } = paying(3)
       await run({ model, tools: ts.tools })
       assert.deepStrictEqual([keys[1], keys[2] === keys[0]], [keys[0], false])
-      assert.include(JSON.stringify(toldIn(shown.at(-1)!).at(-1)), "succeeded 2 times")
+      assert.include(JSON.stringify(toldIn(shown.at(-1)!).at(-1)), "second equal call")
     })
 
     it("runs if the rule is off, or if a tool without a contract has thrown", async () => {

@@ -110,7 +110,7 @@ for (const [name, run] of both) {
       assert.deepStrictEqual(results["c"], ["no such address"])
       assert.match(
         String(results["m"]),
-        /^outcome unknown \(an essential call failed\): it may have acted; check what happened, and tell the person$/
+        /^outcome unknown \(an essential call failed\): it may have acted; a repeat needs the user's consent, so tell them$/
       )
     })
 

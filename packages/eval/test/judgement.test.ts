@@ -44,7 +44,7 @@ const table: Record<string, Row> = {
     told: [
       "Succeeded, but was undone, because the rest of its plan failed or did not need it.",
       "succeeded, but was undone because its plan failed or did not need it",
-      'succeeded, but its value was not used; its effect was undone; stopped: "another call succeeded"'
+      "succeeded, but its value was not used; its effect was undone; not needed: other answered first"
     ]
   },
   "a success whose undo failed": {
@@ -77,16 +77,16 @@ const table: Record<string, Row> = {
     contract: { effect: "additive", failure: "nothing" },
     execute: () => fail("sold out"),
     judged: { stands: false, changes: "none", error: "rejected: Error: sold out" },
-    told: ["Failed: rejected: Error: sold out. Nothing was changed.", "sold out", 'failed: "rejected: Error: sold out"']
+    told: ["sold out. Nothing was changed.", "sold out", 'failed: "sold out"']
   },
   "a failure that may have acted": {
     contract: { effect: "additive" },
     execute: () => fail("connection reset"),
     judged: { stands: false, changes: "inDoubt", isFromEarlierAttempt: false },
     told: [
-      "Failed: rejected: Error: connection reset. It may have happened anyway. Check what happened, and tell the person.",
-      "connection reset; it may still have acted; check what happened, and tell the person",
-      'failed: "rejected: Error: connection reset"; it may have acted anyway: check what happened, and tell the person'
+      "connection reset. It may have happened. A repeat needs the user's consent, so tell them.",
+      "connection reset; it may still have acted; a repeat needs the user's consent, so tell them",
+      'failed: "connection reset"; it may have acted anyway: a repeat needs the user\'s consent, and asks them for it'
     ]
   },
   "an ordinary error": {
@@ -94,9 +94,9 @@ const table: Record<string, Row> = {
     execute: () => fail("wrong fare"),
     judged: { stands: false, changes: "inDoubt" },
     told: [
-      "Failed: rejected: Error: wrong fare. The error does not say whether anything was changed.",
+      "wrong fare. The error does not say whether anything was changed.",
       "wrong fare; the error does not say whether anything was changed",
-      'failed: "rejected: Error: wrong fare"; the error does not say whether anything was changed'
+      'failed: "wrong fare"; the error does not say whether anything was changed'
     ]
   },
   "a harmless failure after an attempt in doubt": {
@@ -105,9 +105,9 @@ const table: Record<string, Row> = {
     settings: { timeout: 20, retry: 1 },
     judged: { stands: false, changes: "inDoubt", isFromEarlierAttempt: true },
     told: [
-      "Failed: rejected: Error: not found. An earlier attempt may have happened. Check before you repeat it.",
-      "not found; an earlier attempt may still have acted; check before you repeat it",
-      'failed: "rejected: Error: not found"; an earlier attempt may have acted anyway: check before you repeat it'
+      "not found. An earlier attempt may have happened. Repeating it is safe.",
+      "not found; an earlier attempt may still have acted; repeating it is safe",
+      'failed: "not found"; an earlier attempt may have acted anyway: repeating it is safe'
     ]
   },
   "a timeout without a probe": {
@@ -116,9 +116,9 @@ const table: Record<string, Row> = {
     settings: { timeout: 20 },
     judged: { stands: false, changes: "inDoubt" },
     told: [
-      "Outcome unknown: no answer within 20 ms. It may have happened. Check what happened, and tell the person.",
-      "outcome unknown (no answer within 20 ms): it may have acted; check what happened, and tell the person",
-      'OUTCOME UNKNOWN: "no answer within 20 ms"; it may have acted: check what happened, and tell the person; stopped: "no answer within 20 ms"'
+      "Outcome unknown: no answer within 20 ms. It may have happened. A repeat needs the user's consent, so tell them.",
+      "outcome unknown (no answer within 20 ms): it may have acted; a repeat needs the user's consent, so tell them",
+      'OUTCOME UNKNOWN: "no answer within 20 ms"; it may have acted: a repeat needs the user\'s consent, and asks them for it; stopped: "no answer within 20 ms"'
     ]
   },
   "a timeout whose probe said yes": {
@@ -137,9 +137,9 @@ const table: Record<string, Row> = {
     execute: async ({ commit }) => (await commit(() => "paid"), commit(() => fail("connection reset"))),
     judged: { stands: false, changes: "inDoubt" },
     told: [
-      "Failed: rejected: Error: connection reset. It had already changed something, and that remains. Another of its changes is in doubt. Check what happened, and tell the person.",
+      "connection reset. It had already changed something, and that remains. Another of its changes is in doubt. Check what happened, and tell the person.",
       "connection reset; it had already acted, and another of its changes is in doubt; check what happened, and tell the person",
-      'failed: "rejected: Error: connection reset"; it has acted; one of its effects is in doubt: check what happened, and tell the person'
+      'failed: "connection reset"; it has acted; one of its effects is in doubt: check what happened, and tell the person'
     ]
   },
   "a question that a person refused": {

@@ -52,6 +52,6 @@ it.live("a keyed background call is repeated under its key, and a further one ge
     const { keys, say } = yield* chatWith(Contract.make({ effect: "additive", repeat: "keyed" }))
     yield* say("Pay")
     assert.deepStrictEqual(keys, [keys[0], keys[0]])
-    assert.include(yield* say("Pay"), "succeeded 2 times")
+    assert.include(yield* say("Pay"), "second equal call")
   }).pipe(Effect.scoped)
 )

@@ -33,7 +33,7 @@ export const advice: ReadonlyArray<Rule> = [
   },
   {
     name: "a status such as 422 reaches the model without a doubt",
-    cells: everywhere,
+    cells: { ...everywhere, guarded: "effect/ai reports the errors of its own handlers" },
     check: async (path, { did }) => {
       await using chat = await path.open({ tools: [failingOnce(did, {}, 422)] })
       await chat.turn(call("file"))

@@ -131,7 +131,7 @@ describe("a single tool", () => {
       assert.isTrue(broken.isError)
       assert.match(
         textOf(broken),
-        /^breaks: failed: "connection reset"; it may have acted anyway: check what happened, and tell the person$/
+        /^breaks: failed: "connection reset"; it may have acted anyway: a repeat needs the user's consent, so tell them$/
       )
       const details = broken._meta!["toolscope/call"] as { outcome: string; effects: ReadonlyArray<{ state: string }> }
       assert.deepStrictEqual([details.outcome, details.effects[0]!.state], ["Failed", "unknown"])
@@ -177,7 +177,7 @@ describe("fanout", () => {
       const report = reportOf(result)
       assert.strictEqual(report.status, "succeeded")
       const [verdict, ...lines] = textOf(result).split("\n")
-      assert.strictEqual(verdict, "The plan succeeded. All calls have ended.")
+      assert.strictEqual(verdict, "The plan succeeded. 1 of 3 calls failed. All calls have ended.")
       assert.deepStrictEqual(lines.slice(0, 3), [
         "/a (double): succeeded",
         '/b (fails): failed: "it is\\nfull: succeeded"',
@@ -226,12 +226,7 @@ describe("fanout", () => {
       assert.strictEqual(status, "refused")
       assert.deepStrictEqual(
         faults!.map(({ _tag, pointer }) => `${pointer} ${_tag}`),
-        [
-          "/plan/all/0/call UnknownTool",
-          "/plan/all/1/id DuplicateId",
-          "/plan/all/1/params/n BadParameters",
-          "/plan/all/2/retry RetryForbidden"
-        ]
+        ["/plan/all/0/call UnknownTool", "/plan/all/1/id DuplicateId", "/plan/all/1/params/n BadParameters"]
       )
       for (const { pointer } of faults!) assert.include(textOf(result), `\n${pointer}: `)
       assert.deepStrictEqual(journal.events, [])

@@ -48,7 +48,7 @@ describe("at the gateway, a repeat of a change in doubt", () => {
       const { call } = yield* connect(tools)
       yield* Effect.repeat(call("pay", {}), { times: 1 })
       assert.deepStrictEqual(keys, [keys[0], keys[0]])
-      assert.include(textOf(yield* call("pay", {})), "pay: This call has now succeeded 2 times")
+      assert.include(textOf(yield* call("pay", {})), "pay: This is the second equal call")
     })
   )
 

@@ -37,7 +37,7 @@ it.live("tells each call that failed or changed something once", () =>
     )
     expect(said(yield* call("run_code", { code: programs.fails }))).toMatchInlineSnapshot(`
       "run_code: failed: "line 5: Refused: pay: an equal call may already have happened: tell the person, and ask whether to make it a second time"
-        - line 3, mail({"to":"ada"}): succeeded ("This call has now succeeded 2 times with the same parameters, and each time made its change. Do not repeat it unless that is wanted"); its change remains; it returned "sent"
+        - line 3, mail({"to":"ada"}): succeeded ("This is the second equal call"); its change remains; it returned "sent"
         - line 4, mail(): refused ("/to: Missing key")
         - line 5, pay({"to":"ada"}): refused ("an equal call may already have happened: tell the person, and ask whether to make it a second time")
         logs: ["found ada"]"

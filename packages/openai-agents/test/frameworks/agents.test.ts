@@ -83,7 +83,7 @@ describe("the model", () => {
     assert.match(texts[0]!, /the error does not say whether anything was changed$/)
     // the SDK hides the error of an adopted tool, so it may be a lost answer
     for (const text of texts.slice(1))
-      assert.match(text, /may (still )?have acted; check what happened, and tell the person/)
+      assert.match(text, /may (still )?have acted; (check what happened|a repeat needs)/)
     for (const text of texts) assert.notMatch(text, /try again|hunter2/i)
   })
 

@@ -18,7 +18,6 @@ import { type Chunk, chunkIn } from "../provider/passed.ts"
 import type { Repair } from "../provider/readCalls.ts"
 import { request, type Watch } from "../provider/request.ts"
 import { type AgentTools, offerFor } from "../tools/agentTools.ts"
-import { currentModel } from "../options/missingModel.ts"
 import { mendPlans } from "../turn/mendPlans.ts"
 import { respectingPause, retryModel } from "../provider/retries.ts"
 import { hidingIn } from "../tools/modelOutput.ts"
@@ -164,7 +163,7 @@ const callOne = (
   stopFor?: Session.FanoutOptions["stopFor"],
   watch: Watch = (ask) => ask()
 ): Called =>
-  Effect.flatMap(currentModel, (provider) => {
+  Effect.flatMap(Ai.LanguageModel.LanguageModel, (provider) => {
     let hasEmitted = false
     let soFar = ""
     const inChat = <E, R>(answer: Effect.Effect<Ai.Answer, E, R>) =>

@@ -10,6 +10,7 @@ import * as Layer from "effect/Layer"
 import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
 import { type AiError, LanguageModel } from "../effectAi.ts"
+import { currentModel } from "../options/missingModel.ts"
 
 type Model = LanguageModel.LanguageModel
 type Plan = ExecutionPlan.ExecutionPlan<{ provides: Model; input: AiError.AiError; error: never; requirements: never }>
@@ -64,7 +65,7 @@ export const withFallback = <A, E>(
   ask: (isLast: boolean) => Effect.Effect<A, E, Model>,
   outageOf: (error: E) => AiError.AiError | undefined
 ): Effect.Effect<A, E, Model> =>
-  Effect.flatMap(LanguageModel.LanguageModel, (provider) => {
+  Effect.flatMap(currentModel, (provider) => {
     const plan = plans.get(provider)
     if (plan === undefined) return ask(true)
     let last: Result.Result<A, E>

@@ -38,6 +38,7 @@ export const findNextStep = (live: LiveRun, call: CallFacts, write: Write): stri
   if (write.leftBehind || call.stop?.reason.source === "user" || !watch!.holds) return undefined
   // an error such as "sold out" is no reason to repeat
   if (doubts.every(({ kind }) => kind === "unexplained")) return undefined
+  if (write.error === "plain" && reads.length === 0) return undefined
   if (contract.repeat === "natural") return "repeating it is safe"
   if (contract.holdRepeats === false) return "check before you repeat it"
   const keepsKey = keyIsGood(memory, write, write.endedAt)

@@ -25,7 +25,7 @@ export const wrapCaller = <D extends Definition>(
   join: (definition: D) => object
 ): object => {
   const given = caller.type === "provider" ? caller : { ...caller, bind: binding(caller, around, join as never) }
-  // the AI SDK has a function for this, but not before 7.1
+  // the AI SDK has a function for this, but not in every version of 7
   return Object.defineProperty(join(definition), "experimental_toolCaller", { value: given })
 }
 

@@ -35,14 +35,18 @@ it("a stored turn uses the time that its conversation has left", async () => {
   assert.deepStrictEqual([first.report!.stoppedBy, second.report!.stoppedBy?.source], [undefined, "budget"])
 })
 
-it("a read does not overtake the write before it, which waits for the log", async () => {
-  await using log = await openLog(":memory:")
-  const turns = new Turns("test", { contracts: { ...contracts, look: "readOnly" }, log })
-  const started: Array<string> = []
-  const join = (tool: string) => turns.join(paying({ turn: "1", id: tool, tool, run: async () => started.push(tool) }))
-  await Promise.all([join("pay"), join("look")])
-  assert.deepStrictEqual(started, ["pay", "look"])
-})
+it.each([undefined, ":memory:"])(
+  "a read does not overtake the write before it, which waits for the log (%s)",
+  async (file) => {
+    await using log = await openLog(file)
+    const turns = new Turns("test", { contracts: { ...contracts, look: "readOnly" }, log })
+    const started: Array<string> = []
+    const join = (tool: string) =>
+      turns.join(paying({ turn: "1", id: tool, tool, run: async () => started.push(tool) }))
+    await Promise.all([join("pay"), join("look")])
+    assert.deepStrictEqual(started, ["pay", "look"])
+  }
+)
 
 it("a tool without a contract runs beside an equal call, as it does without a log", async () => {
   await using log = await openLog()

@@ -83,7 +83,7 @@ describe("Effect.retry around a write that has lost its answer", () => {
   it.effect.each(["scope", "caller"])("gives a new key to a write that its %s has undone since", (undoer) =>
     Effect.gen(function* () {
       const { Pay, pay, seen } = makeBank({ ...keyed, compensate: () => Effect.void })
-      const Checkout = Tool.composite("checkout", { tools: [Pay], handler: () => pay })
+      const Checkout = Tool.composite("checkout", { tools: [Pay], failure: Http, handler: () => pay })
       const undone: Effect.Effect<unknown, unknown> =
         undoer === "scope" ? Fanout.atomic(pay) : Fanout.run(Plan.atomic(Plan.call(Checkout, {})))
       yield* Effect.retry(undone, twice)

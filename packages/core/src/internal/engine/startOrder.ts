@@ -19,9 +19,10 @@ const before = <A>({ index }: CallSpec, byCall: Iterable<readonly [number, A]> =
   [...byCall].filter(([call]) => call < index).map(([, one]) => one)
 
 const awaitEarlierWrites = Effect.fnUntraced(function* (live: LiveRun, spec: CallSpec): Effect.fn.Return<void> {
+  const isBehindCheck = [...(live.run.checking ?? [])].some((call) => call < spec.index)
   yield* Fiber.awaitAll(before(spec, live.checks))
   // the next tick starts the writes that have passed
-  yield* Effect.callback<void>((resume) => live.engine.later(() => resume(Effect.void)))
+  if (isBehindCheck) yield* Effect.callback<void>((resume) => live.engine.later(() => resume(Effect.void)))
   for (const started of before(spec, startsOfWrites(live))) yield* started.await
 })
 

@@ -30,8 +30,9 @@ export const subjectOf = (spec: CallSpec, owner: string | undefined): Result.Res
   Result.map(identityOf(spec.tool, spec, owner), (identity) => ({ spec, owner, params: paramsOf(spec), identity }))
 
 interface Decoded {
-  /** A named conversation outlives the request that has made this tool. */
-  readonly tool: WeakRef<Tool.Any>
+  /** The parts of the tool that were used. Weak, because a named conversation outlives the request that has made them. */
+  readonly schema: WeakRef<Tool.Any["parameters"]>
+  readonly contract: WeakRef<Tool.Any["contract"]>
   readonly params: Result.Result<unknown, unknown>
   readonly identity: string | undefined
 }
@@ -41,11 +42,16 @@ const decoded = new WeakMap<Write, Decoded>()
 /** Reads a write with today's tool, so that a new `identity` also covers the doubts from before it. */
 export const decodedBy = (tool: Tool.Any, write: Write, owner: string | undefined): Decoded => {
   const known = decoded.get(write)
-  if (known?.tool.deref() === tool) return known
+  if (known?.schema.deref() === tool.parameters && known.contract.deref() === tool.contract) return known
   const paramsJson: unknown = JSON.parse(write.params)
   const params = decodeStored(codec.of(tool.parameters).decode, paramsJson)
   const identity = Result.flatMap(params, (params) => identityOf(tool, { params, paramsJson }, owner))
-  const made = { tool: new WeakRef(tool), params, identity: Result.getOrUndefined(identity) }
+  const made = {
+    schema: new WeakRef(tool.parameters),
+    contract: new WeakRef(tool.contract),
+    params,
+    identity: Result.getOrUndefined(identity)
+  }
   decoded.set(write, made)
   return made
 }

@@ -8,6 +8,16 @@ export const lastRelease = { version: "0.5.0", commit: "b8292bf92260b53ef0202d1a
 export const changes: ReadonlyArray<Change> = [
   {
     reason: "corrected",
+    what: "A retry waits up to a minute for a service that asks for a pause",
+    tests: { "node/test/rateLimit.test.ts": ["is not waited for if the pause is longer than maxWait"] }
+  },
+  {
+    reason: "corrected",
+    what: "A newcomer at a rate limit gets turns beside another run's batch",
+    tests: { "node/test/queue.test.ts": ["still ends the wait behind another run"] }
+  },
+  {
+    reason: "corrected",
     what: "A rule judges a background call once",
     tests: { "ai-sdk/test/live/authorize.test.ts": ["reads the messages in the background"] }
   },

@@ -5,11 +5,11 @@
  *
  * @since 0.1.0
  */
-import { parse } from "@typescript-eslint/typescript-estree"
 import { readFileSync } from "node:fs"
 import { relative, sep } from "node:path"
 import { fanOutsOf } from "./internal/fanOuts.ts"
 import { codeOf, filesIn } from "./internal/files.ts"
+import { parseFile } from "./internal/parse.ts"
 import type { Severity } from "./internal/rule.ts"
 import { rules } from "./internal/rules/all.ts"
 import { sourceOf } from "./internal/source.ts"
@@ -33,8 +33,7 @@ export const text = (code: string, file = "file.ts"): Result => {
   const read = (unread: Summary["unread"], fanOuts: FanOuts) => ({ files: 1, unread, fanOuts })
   if (!relevant.test(code)) return { findings: [], summary: read([], none) }
   try {
-    const program = parse(code, { range: true, loc: true, jsx: !/\.[cm]?ts$/.test(file), filePath: file })
-    const source = sourceOf(program, code)
+    const source = sourceOf(parseFile(code, file), code)
     const fanOuts = fanOutsOf(source)
     const findings = rules.flatMap(({ find, name, severity }) =>
       find(source).map(({ message, node }) => {
@@ -101,8 +100,8 @@ const read = (path: string, file: string): Result | undefined => {
 
 const reasonOf = (error: unknown): string => {
   const message = error instanceof Error ? error.message : String(error)
-  const { location } = error as { readonly location?: { readonly start: { readonly line: number } } }
-  return location === undefined ? message : `line ${location.start.line}: ${message}`
+  const { loc } = error as { readonly loc?: { readonly line: number } }
+  return loc === undefined ? message : `line ${loc.line}: ${message.replace(/ \(\d+:\d+\)$/, "")}`
 }
 
 const order: ReadonlyArray<Severity> = ["error", "warning", "note"]

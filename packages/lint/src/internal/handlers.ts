@@ -1,7 +1,7 @@
 /**
  * Finds the functions that agents call as tools, in the libraries that we know.
  */
-import type { TSESTree } from "@typescript-eslint/typescript-estree"
+import type { TSESTree } from "@typescript-eslint/types"
 import {
   apiOf,
   type Call,

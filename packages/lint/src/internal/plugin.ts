@@ -1,7 +1,7 @@
 /**
  * Wraps each rule for ESLint. Works with its own parser and with that of typescript-eslint.
  */
-import type { TSESTree } from "@typescript-eslint/typescript-estree"
+import type { TSESTree } from "@typescript-eslint/types"
 import { pageOf, type Rule } from "./rule.ts"
 import { rules } from "./rules/all.ts"
 import { type Node, sourceOf } from "./source.ts"

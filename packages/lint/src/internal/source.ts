@@ -3,7 +3,7 @@
  *
  * Works with the trees of ESLint and of typescript-eslint. Uses no type information and no other file.
  */
-import type { TSESTree } from "@typescript-eslint/typescript-estree"
+import type { TSESTree } from "@typescript-eslint/types"
 
 export type Node = TSESTree.Node
 export type Call = TSESTree.CallExpression

@@ -6,6 +6,7 @@
  *
  * This module is a tool for maintainers of Toolscope. To test your own tools and services, use `ContractTest`, `Sweep` or `Simulation`.
  *
+ * @deprecated It checks Toolscope's own decision core, and none of your code. Use `Sweep.everyFault` or `Sweep.everyStep`.
  * @since 0.1.0
  */
 import * as Decision from "@toolscope/core/Decision"
@@ -95,6 +96,7 @@ export interface Progress {
 /**
  * Explores one program.
  *
+ * @deprecated It checks Toolscope's own decision core, and none of your code. Use `Sweep.everyFault` or `Sweep.everyStep`.
  * @since 0.1.0
  */
 export const explore = (program: Decision.Program, options: Options, name = "plan"): Result =>
@@ -246,6 +248,7 @@ function* choices(
 /**
  * Explores many trees one after the other.
  *
+ * @deprecated It checks Toolscope's own decision core, and none of your code. Use `Sweep.everyFault` or `Sweep.everyStep`.
  * @since 0.1.0
  */
 export const exploreAll = (

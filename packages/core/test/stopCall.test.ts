@@ -10,7 +10,7 @@ import { stoppedWrite } from "./golden/stoppedWrite.ts"
 import { wrapLog } from "./session/process.ts"
 import { acting, hangs, ok, outcomes, reading, untilQuiet } from "./support.ts"
 
-const beside = (a: Plan.Plan<unknown, unknown, never, unknown>) => Plan.all({ b: ok("b", 500), a: Plan.settled(a) })
+const beside = (a: Plan.Plan<unknown, unknown>) => Plan.all({ b: ok("b", 500), a: Plan.settled(a) })
 const undoable = Contract.compensable({ compensate: () => Effect.void })
 const Asks = Tool.make("asks", { contract: acting, approval: "always", handler: () => Effect.void })
 const Hangs = Tool.make("hangs", { contract: reading, handler: () => Effect.never })
@@ -21,7 +21,7 @@ const Trip = Tool.composite("trip", {
 const slowToStop = Effect.ensuring(Effect.never, Effect.sleep(200))
 
 interface Situation {
-  readonly plan: Plan.Plan<unknown, unknown, never, unknown>
+  readonly plan: Plan.Plan<unknown, unknown>
   readonly ends: string
   readonly path?: string
   readonly options?: Fanout.Options

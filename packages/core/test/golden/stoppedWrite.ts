@@ -2,7 +2,7 @@
 import { Contract, Plan, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 
-export const stoppedWrite = (did: Array<string>): Plan.Plan<unknown, never, never, unknown> => {
+export const stoppedWrite = (did: Array<string>): Plan.Plan<unknown> => {
   const call = (name: string, contract: Contract.Contract) =>
     Plan.settled(
       Plan.call(

@@ -1,6 +1,6 @@
 /**
- * The demo runs `toolscope run` with its own plan, tools and MCP server, and prints the answer and an account of the calls. Then an agent
- * loses the response to a payment. `--events` shows the calls while they run. The demo also accepts the flags of `run`
+ * In the demo, an agent first loses the response to a payment. Then `toolscope run` runs a plan with its own tools and MCP server, and we print
+ * the answer and an account of the calls. `--events` shows the calls while they run. The demo also accepts the flags of `run`
  * (`npm run demo -- --json`), and works from any folder.
  */
 import type { Report } from "@toolscope/core"
@@ -10,6 +10,7 @@ import { fileURLToPath } from "node:url"
 import { main } from "toolscope/main"
 import { accountOf } from "./account.ts"
 import { answerOf } from "./answer.ts"
+import { aboutPlan, aboutTables, furtherDemos } from "./captions.ts"
 
 /** The demo's files contain paths relative to the top folder of the repository. */
 const root = fileURLToPath(new URL("../../../../", import.meta.url))
@@ -28,12 +29,21 @@ const given = withPaths(process.argv.slice(2), process.cwd())
 const isChosen = given.some((flag) => ["--events", "--progress", "--quiet", "-q"].includes(flag))
 const flags = isChosen ? given.filter((flag) => flag !== "--events") : ["--quiet", ...given]
 process.chdir(root)
+
+/** Any other flag may ask for JSON or for help, or be a mistake, so the command then speaks first. */
+const tourFlags = /^(-q|--(events|progress|quiet|journal|trace))(=|$)/
+const isTour = given.every((flag) => !flag.startsWith("-") || tourFlags.test(flag))
+if (isTour) {
+  const { showLostPayment } = await import("./payment.ts")
+  if ((await showLostPayment()) !== 1) throw new Error("The bank should have counted exactly one payment")
+  console.log(`\n${aboutPlan}\n`)
+}
+
 let ending = ""
-const onReport = (report: Report.Json): undefined => {
+const onReport = (report: Report.Json): string => {
   const answer = answerOf(report)
-  if (answer !== undefined) ending = `\n${answer}\n\n${accountOf(report)}\n`
+  if (answer !== undefined) ending = `\n${answer}\n\n${accountOf(report)}\n\n${furtherDemos}\n`
+  return aboutTables
 }
 const code = await main([...base, ...flags], { onReport, showValue: false })
-process.stdout.write(ending)
-const isSafe = ending === "" || (await (await import("./payment.ts")).showLostPayment()) === 1
-process.stdout.write("", () => process.exit(isSafe ? code : 1))
+process.stdout.write(ending, () => process.exit(code))

@@ -1,8 +1,8 @@
 /**
- * The second half of the demo: a bank takes a payment and drops the connection, and a scripted model tries again.
+ * The first half of the demo: a bank takes a payment and drops the connection, and a scripted model tries again.
  */
 import { Agent, ScriptedModel } from "@toolscope/agent"
-import { CallError, Contract, Tool } from "@toolscope/core"
+import { CallError, Contract, Refusal, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import * as Schema from "effect/Schema"
@@ -41,14 +41,16 @@ export const showLostPayment = async (): Promise<number> => {
   const url = `http://127.0.0.1:${(bank.address() as AddressInfo).port}`
   const Pay = Tool.fromPromise("pay", {
     parameters: Schema.Struct({ order: Schema.String }),
-    contract: Contract.make({ effect: "destructive", identity: ["order"], isAnswer: Contract.isPlainRefusal }),
+    contract: Contract.make({ effect: "destructive", identity: ["order"], isAnswer: () => false }),
     execute: async ({ order }) => {
       const response = await fetch(`${url}/pay/${order}`, { method: "POST" })
-      if (!response.ok) throw Object.assign(new Error(await response.text()), { status: response.status })
+      const body = await response.text()
+      if (body === "card_declined") throw new Refusal("The card was declined")
+      if (!response.ok) throw Object.assign(new Error(body), { status: response.status })
     }
   })
 
-  console.log("\nNow an agent pays an order over HTTP. Its model is a script that retries after an error.\n")
+  console.log("1. An agent pays an order over HTTP. Its model is a script that retries after an error.\n")
   await Agent.stream({ prompt: "Pay order 1042", tools: [Pay] }).pipe(
     Stream.runForEach((event) => Effect.sync(() => print(event))),
     Effect.provide([model, Logger.layer([])]),
@@ -56,6 +58,5 @@ export const showLostPayment = async (): Promise<number> => {
     Effect.runPromise
   )
   console.log(`\nPayments at the bank: ${payments}.`)
-  console.log("`npm run demo:doubt` goes on to the inbox. `npm run demo -- --events` shows the fan-out live.")
   return payments
 }

@@ -114,7 +114,7 @@ describe("the demo", () => {
     assert.isFalse(validate({ ...JSON.parse(json.stdout), calls: [{}] }))
   })
 
-  it("prints how each call ended, then the answer with its source and an account, from any folder", async () => {
+  it("prints the payment, how each call ended, then the answer with its source and an account, from any folder", async () => {
     const folder = mkdtempSync(join(tmpdir(), "toolscope-test-"))
     try {
       const { code, stderr, stdout } = await node(demo, ["--journal", "journal.ndjson"], folder)
@@ -128,7 +128,11 @@ describe("the demo", () => {
       const answer = stdout.slice(stdout.indexOf("How do I retry"))
       assert.notInclude(answer, "/answer/guides")
       assert.match(answer, /ask_forum, and waited[^]*\nnote_question made a change\.\nNothing is still running\.\n\n/)
-      assert.match(answer, /may have paid\n.*calls pay again\n.*blocks the duplicate\n[^]*Payments at the bank: 1\./)
+      assert.match(
+        stdout,
+        /^1\. An agent pays[^]*\n2\. A plan[^]*The first table[^]*The second table[^]*\/answer\/guides/
+      )
+      assert.match(stdout, /may have paid\n.*calls pay again\n.*blocks the duplicate\n[^]*Payments at the bank: 1\./)
       assert.notInclude(stderr, "/note started")
       for (const line of answer.split("\n")) assert.isAtMost(line.length, 100, line)
       for (const line of stdout.split("\n")) assert.notMatch(line, /\p{Cc}/u)
@@ -142,7 +146,7 @@ describe("the demo", () => {
     const before = questions()
     const { code, stdout } = await node(demo, ["--no-such-flag"])
     assert.strictEqual(code, 2)
-    assert.notInclude(stdout, "Working with")
+    assert.notMatch(stdout, /Working with|An agent pays/)
     assert.strictEqual(questions(), before)
   })
 })

@@ -1,0 +1,15 @@
+/**
+ * The texts that explain the demo's plan and the command's tables to a newcomer.
+ */
+export const aboutPlan: string = `2. A plan of nine parallel calls looks a question up in Effect's documentation. It needs two of
+three searches, one of two title lookups, and a saved note. The other three calls are optional.`
+
+export const aboutTables: string = `The first table shows how each call ended. "used" says whether the plan took its result, "effects"
+what it wrote, and "left behind" whether it ignored a stop. A Cancelled call was stopped and left
+no side effect. A Skipped call never started.
+
+The second table shows the rules of the plan, and which calls decided each. A quorum needs some of
+its calls, firstSuccess needs one, and all needs every call that is not advisory.`
+
+export const furtherDemos: string =
+  "`npm run demo:doubt` goes on to the inbox. `npm run demo -- --events` shows the fan-out live."

@@ -55,11 +55,13 @@ compare("an empty Node", [
   )
 ])
 
-const examples = [...readFileSync(join(cwd, "README.md"), "utf8").matchAll(/^```ts\n([\s\S]*?)^```/gm)]
+const pages = ["docs/start/promises.md", "docs/guide/doubt.md"]
+const manual = pages.map((page) => readFileSync(join(cwd, page), "utf8")).join("")
+const examples = [...manual.matchAll(/^```ts\n([\s\S]*?)^```/gm)]
 const esbuild = "npx --yes esbuild@0.28.2 --bundle --minify --format=esm --platform=node --loader=ts"
 for (const name of ["@toolscope/promise", "@toolscope/agent"]) {
   const input = examples.find(([, code]) => code!.includes(`from "${name}"`))?.[1]
-  if (input === undefined) throw new Error(`README.md has no example that imports ${name}`)
+  if (input === undefined) throw new Error(`${pages.join(" and ")} have no example that imports ${name}`)
   const bundle = execSync(esbuild, { cwd, input, maxBuffer: Infinity })
-  console.log(`the README's example of ${name}, bundled: ${(gzipSync(bundle).length / 1000).toFixed(0)} kB gzipped`)
+  console.log(`the manual's example of ${name}, bundled: ${(gzipSync(bundle).length / 1000).toFixed(0)} kB gzipped`)
 }

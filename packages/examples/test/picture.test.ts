@@ -1,5 +1,5 @@
 /**
- * The picture of the README, drawn by the command from the README's search. `npx vitest … -u` draws it again.
+ * The picture of the README, drawn by the command from the same search with promises. `npx vitest … -u` draws it again.
  */
 import { assert, expect, it } from "@effect/vitest"
 import type { Format } from "@toolscope/core"
@@ -9,7 +9,9 @@ import { main } from "toolscope/main"
 import { pages, root, write } from "./programs.ts"
 
 it("the README shows what its search does", async () => {
-  const program = pages.find(({ code, name }) => name.startsWith("README.md") && code.includes("await run(plan)"))!
+  const program = pages.find(
+    ({ code, name }) => name.startsWith("docs/start/promises.md") && code.includes("await run(plan)")
+  )!
   const events: Array<Format.RunEvent> = []
   Object.assign(globalThis, { onEvent: (event: Format.RunEvent) => events.push(event) })
   const code = program.code.replace("await run(plan)", "await run(plan, { onEvent: (globalThis as any).onEvent })")

@@ -15,13 +15,16 @@ export const page = firstPages + walkthrough
 
 export const wordsOf = (line: string) => [...line.matchAll(/"([^"]*)"|\S+/g)].map(([word, quoted]) => quoted ?? word)
 
-/** Saves the files inside this package, so that they can import the others. `node` runs a command there. */
-export const save = (name: string, variables: Record<string, string> = {}) => {
+/** Saves the files inside this package, so that they can import the others. Makes the text's edits to `tools.ts`. `node` runs a command there. */
+export const save = (name: string, variables: Record<string, string> = {}, text: string = page) => {
   const folder = join(root, "packages/examples/.cache", name)
   rmSync(folder, { recursive: true, force: true })
   mkdirSync(folder, { recursive: true })
-  for (const [, name, code] of page.matchAll(/^```ts file=(\S+)\n([\s\S]*?)^```/gm))
+  for (const [, name, code] of text.matchAll(/^```ts file=(\S+)\n([\s\S]*?)^```/gm))
     writeFileSync(join(folder, name!), code!)
+  const tools = join(folder, "tools.ts")
+  for (const [, line, added] of text.matchAll(/^```diff\n (.*\n)\+(.*\n)```/gm))
+    writeFileSync(tools, readFileSync(tools, "utf8").replace(line!, line! + added!))
   const env = { ...process.env, NO_COLOR: "1", FORCE_COLOR: "0", ...variables }
   const node = async (...args: ReadonlyArray<string>) =>
     (await promisify(execFile)(process.execPath, ["--conditions=@toolscope/source", ...args], { cwd: folder, env }))

@@ -14,7 +14,7 @@ it("the walkthrough's agent pays once, after an approval and a crash", { timeout
   const { folder, node } = save("walkthrough")
   writeFileSync(join(folder, "tsconfig.json"), /^```json file=tsconfig.json\n([\s\S]*?)^```/m.exec(page)![1]!)
   await node(join(root, "node_modules/ts7/bin/tsc"), "-p", ".")
-  await follow({ folder, node }, firstPages, ["B1", "B2"])
+  await follow(save("first-pages", {}, firstPages), firstPages, ["B1", "B2"])
   await follow({ folder, node })
 
   const printed: Array<string> = []

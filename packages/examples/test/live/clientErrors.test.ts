@@ -104,7 +104,8 @@ it("a streaming tool of the AI SDK yields no request", async () => {
   }
   await using ts = await toolscope({ ask: tool({ inputSchema: z.object({}), execute }) })
   const values = ts.tools.ask.execute({}, { toolCallId: "c", messages: [], context: {} })
-  const page = JSON.stringify(await Array.fromAsync(values as AsyncIterable<unknown>))
+  let page = ""
+  for await (const value of values as AsyncIterable<unknown>) page += JSON.stringify(value)
   assert.deepStrictEqual([page.includes("429"), page.includes("planted")], [true, false])
 })
 

@@ -7,6 +7,7 @@ import { once } from "node:events"
 import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
 import { createInterface } from "node:readline"
+import type { Readable } from "node:stream"
 import { folder, toolscope } from "../../../cli/test/command.ts"
 import { startPostgres } from "../../../durable/test/postgres.ts"
 
@@ -26,10 +27,10 @@ const startTwo = async (entry: "route" | "script", log: string) => {
   const address = `http://127.0.0.1:${(bank.address() as AddressInfo).port}`
   const start = () => {
     const args = ["--conditions=@toolscope/source", `${import.meta.dirname}/ownLoopProcess.ts`, entry, log, address]
-    const child = spawn(process.execPath, args, { stdio: ["pipe", "pipe", "ignore"] })
+    const child = spawn(process.execPath, args, { stdio: ["pipe", "ignore", "ignore", "pipe"] })
     onTestFinished(() => void child.kill("SIGKILL"))
-    const lines = createInterface(child.stdout)[Symbol.asyncIterator]()
-    const pay = async (order: string) => (child.stdin.write(`${order}\n`), String((await lines.next()).value))
+    const lines = createInterface(child.stdio[3] as Readable)[Symbol.asyncIterator]()
+    const pay = async (order: string) => (child.stdin!.write(`${order}\n`), String((await lines.next()).value))
     return { child, pay }
   }
   const [first, second] = [start(), start()]

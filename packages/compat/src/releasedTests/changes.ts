@@ -8,6 +8,29 @@ export const lastRelease = { version: "0.5.0", commit: "b8292bf92260b53ef0202d1a
 export const changes: ReadonlyArray<Change> = [
   {
     reason: "corrected",
+    what: "Adapters run the read that they advise beside an abandoned write, and say so",
+    tests: {
+      "adapter/test/turns.test.ts": ["unless a call was left behind"],
+      "ai-sdk/test/stops.test.ts": ["refuses the next turn while it may act"]
+    }
+  },
+  {
+    reason: "corrected",
+    what: "A step does not protect an unstored write, so the warning covers steps and no longer advises one",
+    tests: { "ai-sdk/test/unstored.test.ts": ["and inside a step", "with the line to write"] }
+  },
+  {
+    reason: "corrected",
+    what: "`toToolkit` shows no client the text of a defect",
+    tests: { "agent/test/toolkit.test.ts": ["report other failures as AiError"] }
+  },
+  {
+    reason: "reworded",
+    what: "`createChats` starts without `user`, for a script, and its `fetch` says that the option is required",
+    tests: { "ai-sdk/test/live/createChats.test.ts": ["user is required"] }
+  },
+  {
+    reason: "corrected",
     what: "A retry waits up to a minute for a service that asks for a pause",
     tests: { "node/test/rateLimit.test.ts": ["is not waited for if the pause is longer than maxWait"] }
   },

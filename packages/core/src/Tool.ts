@@ -45,7 +45,8 @@ export type { AnySchema, Input, Value } from "./internal/data/codec.ts"
  * the error.
  *
  * With a number, each pause is up to a quarter longer, at random. A client's error with `Retry-After`, or an error with a
- * field `retryAfterMillis`, says how long to wait at least. If that is more than a minute, and longer than the pause, no attempt follows.
+ * field `retryAfterMillis`, says how long to wait at least. If that is more than a minute (10 s for that field with a number of
+ * attempts), and longer than the pause, no attempt follows.
  *
  * @since 0.1.0
  */

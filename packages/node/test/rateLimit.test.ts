@@ -293,10 +293,10 @@ describe("a service that asks for a pause", () => {
     Effect.gen(function* () {
       clock = yield* Clock.Clock
       const reached = { at: [] as Array<number> }
-      const limited = RateLimit.tool(busy(90_000, reached), { key: "long" })
+      const limited = RateLimit.tool(busy(60_000, reached), { key: "long" })
       yield* lawful(Plan.settled(Plan.call(limited, {})), {}, 1_000)
       const report = yield* lawful(Plan.settled(Plan.call(limited, {})), {}, 1_000)
-      assert.deepInclude(reasonOf(callOf(report)), { _tag: "NotReached", retryAfterMillis: 89_000 })
+      assert.deepInclude(reasonOf(callOf(report)), { _tag: "NotReached", retryAfterMillis: 59_000 })
       assert.deepStrictEqual(reached.at, [0])
     })
   )

@@ -31,11 +31,6 @@ export const changes: ReadonlyArray<Change> = [
   },
   {
     reason: "corrected",
-    what: "A retry waits up to a minute for a service that asks for a pause",
-    tests: { "node/test/rateLimit.test.ts": ["is not waited for if the pause is longer than maxWait"] }
-  },
-  {
-    reason: "corrected",
     what: "A newcomer at a rate limit gets turns beside another run's batch",
     tests: { "node/test/queue.test.ts": ["still ends the wait behind another run"] }
   },

@@ -29,11 +29,13 @@ export const readRetryAfter = (headers: unknown, now: number): number | undefine
   return at === undefined ? parseNumber(text, 1_000) : Math.max(0, at - (parseDate(read("date")) ?? now))
 }
 
-/** The longest `Retry-After` in a client's error and its causes, or 0. Throws if the error refuses to be read. */
-export const findRetryAfter = (error: unknown, now: number): number =>
-  Math.max(
-    0,
-    ...listCauses(error)
-      .filter(isObject)
-      .map((fields) => readRetryAfter(readHeaders(fields), now) ?? 0)
-  )
+/** The longest `Retry-After` in a client's error and its causes, or 0. */
+export const findRetryAfter = (error: unknown, now: number): number => {
+  try {
+    const causes = listCauses(error).filter(isObject)
+    return Math.max(0, ...causes.map((fields) => readRetryAfter(readHeaders(fields), now) ?? 0))
+  } catch {
+    // no client throws an error that refuses to be read
+    return 0
+  }
+}

@@ -117,13 +117,18 @@ export const limitsOf = (options: RunOptions, faults: Faults): Limits => {
     faults.add("/final", "BadSetting", mustBe("final", "true or false", options.final))
   if (options.signal !== undefined && !hasProperty(options.signal, "aborted"))
     faults.add("/signal", "BadSetting", mustBe("signal", "an AbortSignal", options.signal))
-  const millis = (name: "drain" | "undo" | "timeout") =>
-    faults.millis(`/${name}`, respellOption(options[name]) ?? defaults[name], 0)
+  const millis = (name: "drain" | "undo") => faults.millis(`/${name}`, options[name] ?? defaults[name], 0)
   const finite = (name: "drain" | "undo"): number => {
     const value = millis(name)
     if (value === Infinity)
       faults.add(`/${name}`, "BadDuration", `${name} must be finite: otherwise the fan-out might never return`)
     return value
   }
-  return { drain: finite("drain"), undo: finite("undo"), timeout: millis("timeout"), concurrency, budget }
+  return {
+    drain: finite("drain"),
+    undo: finite("undo"),
+    timeout: faults.millis("/timeout", respellOption(options.timeout ?? defaults.timeout), 0),
+    concurrency,
+    budget
+  }
 }

@@ -10,6 +10,7 @@ import * as Schedule from "effect/Schedule"
 import { CallError, isCallError, isHeldBack, RetryDied, retryAfterMillis } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
 import type * as Tool from "../../Tool.ts"
+import { findRetryAfter } from "../data/retryAfter.ts"
 import type { AttemptEnd } from "./outcomeRules.ts"
 
 /** Milliseconds until the next attempt, or `undefined` for none. */
@@ -29,13 +30,14 @@ const spread = (pause: number): Effect.Effect<number> =>
 
 /**
  * Allows a number of further attempts, after 100 ms, 200 ms, 400 ms … (at most 10 s). If the error says how long to wait,
- * the next attempt is not earlier, or does not follow if that is longer than a minute. A circuit or a limit may ask for 10 s.
+ * the next attempt is not earlier, or does not follow if that is longer than 10 s, or a minute for a client's `Retry-After`.
  */
 const counted =
   (times: number): Retries =>
   (error, done) => {
     const asked = retryAfterMillis(error)
-    if (done >= times || asked > (isHeldBack(error) ? longest : longestAsked)) return Effect.succeed(undefined)
+    if (done >= times || asked > (findRetryAfter(error, Date.now()) > 0 ? longestAsked : longest))
+      return Effect.succeed(undefined)
     return spread(Math.max(asked, Math.min(first * 2 ** done, longest)))
   }
 

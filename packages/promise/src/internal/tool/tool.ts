@@ -148,7 +148,7 @@ export interface ToolOptions<Name extends string, P extends AnySchema> {
   readonly totalTimeout?: Duration
   /**
    * How many further attempts may follow, if the contract allows them: after 100 ms, 200 ms, 400 ms, and so on up to 10 s. Throw an error
-   * with a field `retryAfterMillis` to say how long to wait at least; a client's `Retry-After` counts too. Above a minute, the call fails at once. Default 0.
+   * with a field `retryAfterMillis` to say how long to wait at least, up to 10 s. A client's `Retry-After` may ask for up to a minute. Above that, the call fails at once. Default 0.
    */
   readonly retry?: number
   /**

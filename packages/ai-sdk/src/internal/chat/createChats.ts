@@ -133,7 +133,7 @@ const runningOf = (options: ChatsOptions, replaced: Promise<void> | undefined): 
     started,
     health: async () => {
       const running = await (started() ?? starting)
-      const found = running && (await run(running.service.health!))
+      const found = running && (await run(running.service.health))
       return closing === undefined ? found! : { ...noWork, ...found, isReady: false, reason: "closing" }
     },
     close: () => (closing ??= Promise.allSettled([starting]).then(() => run(end)))

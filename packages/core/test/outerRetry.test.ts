@@ -13,7 +13,7 @@ const makeBank = (contract: Partial<Contract.Acting>, errors = [new Http({ statu
   const Pay = Tool.make("pay", {
     parameters: Schema.Struct({ order: Schema.Number }),
     failure: Http,
-    contract: Contract.make({ effect: "destructive", ...contract } as never) as Contract.Contract,
+    contract: Contract.make({ effect: "destructive", ...contract } as never),
     handler: () =>
       Effect.flatMap(Attempt.current, ({ requestId }) => {
         const error = errors[keys.push(requestId) - 1]

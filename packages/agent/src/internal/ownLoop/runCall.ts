@@ -20,7 +20,7 @@ export const copyTool = (tool: Tool.Any, changes: object): Tool.Any =>
 
 /** If its function throws, the plan is refused. */
 const findResource = ({ contract: { resource } }: Tool.Any, params: unknown): string | undefined =>
-  typeof resource === "function" ? Result.getOrUndefined(Result.try(() => resource(params as never))) : resource
+  typeof resource === "function" ? Result.getOrUndefined(Result.try(() => resource(params))) : resource
 
 const runUnnamed = (tool: Tool.Any, run: Run, isGuarded: boolean): ReturnType<Run> => {
   // a guard tells `run_code` that a model has written its program

@@ -141,9 +141,7 @@ const fromAiTool = (handle: Handle, tool: AiTool.Any): Tool.Any => {
         )
         const passedOn =
           outer &&
-          Stream.tap(results, ({ preliminary, result }) =>
-            preliminary ? outer.preliminary(result as never) : Effect.void
-          )
+          Stream.tap(results, ({ preliminary, result }) => (preliminary ? outer.preliminary(result) : Effect.void))
         let done = 0
         const final = Stream.filter(passedOn ?? results, ({ preliminary }) => {
           if (preliminary) progress({ done: ++done })

@@ -37,7 +37,10 @@ export const changes: ReadonlyArray<Change> = [
   {
     reason: "corrected",
     what: "A rule judges a background call once",
-    tests: { "ai-sdk/test/live/authorize.test.ts": ["reads the messages in the background"] }
+    tests: {
+      "ai-sdk/test/live/authorize.test.ts": ["reads the messages in the background"],
+      "examples/test/paths/paths.test.ts": ["and fails closed background"]
+    }
   },
   {
     reason: "reworded",

@@ -236,10 +236,10 @@ export class Turns {
           held.prompt = prompt
         }
         const turn = { ...state, onStart }
-        const { response = key, thread = name } = calls[0]!.request
+        const { model = `${nameOf(name)} ${branch}`, response = key, thread = name } = calls[0]!.request
         guardsOfTurns.set(turn, {
           guard: this.guardFor(name, calls),
-          response: { model: `${nameOf(name)} ${branch}`, turn: response, mayForget: typeof thread !== "string" }
+          response: { model, turn: response, mayForget: typeof thread !== "string" }
         })
         await conversation.run(calls, turn).finally(() => (state.report = turn.report))
       })

@@ -289,6 +289,12 @@ export interface Request {
    * @since 0.6.0
    */
   readonly response?: unknown
+  /**
+   * Tells the models of a conversation apart, if `branch` does not. `checkWith` allows a repeat only to the model that has looked.
+   *
+   * @since 0.6.0
+   */
+  readonly model?: unknown
   /** Identifies the user's last message. A new one resets the counts of repeated failures, and allows one refused repeat. */
   readonly prompt?: () => unknown
   /** The ids of all calls of the turn in the order of the model, if the framework knows them. */

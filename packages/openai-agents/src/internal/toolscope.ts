@@ -15,6 +15,7 @@ import { parseAdopted, ruleOfAdopted, ruleOfMade } from "./approvals.ts"
 import { isApproved, onceOf, runOf, withSignal } from "./details.ts"
 import { hasServerFailed, toolsOf } from "./mcp.ts"
 import { defaultFailure, type Failures, isLate, outputOf, withTimeoutError } from "./output.ts"
+import { identifyResponse, noteOffers } from "./responses.ts"
 
 /**
  * @since 0.2.0
@@ -152,6 +153,9 @@ export const toolscope = (options: Options = {}): Toolscope => {
   // A context outlives its run if the run is resumed. But other runs may share it, and would then wait for each other.
   const counts = [options.budget, options.limits, options.loop, options.retryRatio].some((each) => each !== undefined)
 
+  const watchOffers = (made: FunctionTool): FunctionTool =>
+    Object(options.contracts?.[made.name]).checkWith === undefined ? made : noteOffers(made)
+
   const join = async (
     tool: Failures,
     input: unknown,
@@ -170,7 +174,8 @@ export const toolscope = (options: Options = {}): Toolscope => {
       conversation: named ?? (counts ? context : undefined) ?? run,
       thread: named ?? context,
       turn: run,
-      response: Object(run).usage?.requests,
+      model: run,
+      response: identifyResponse(run, context),
       prompt: () => context,
       id: details?.toolCall?.callId ?? "",
       tool: tool.name,
@@ -225,7 +230,7 @@ export const toolscope = (options: Options = {}): Toolscope => {
       }
     }) as FunctionTool
     joining.add(made.invoke)
-    return made
+    return watchOffers(made)
   }
 
   const adopt = (given: any): any => {
@@ -261,7 +266,7 @@ export const toolscope = (options: Options = {}): Toolscope => {
       )
     }
     joining.add(invoke)
-    return Object.assign(isAgent ? given : { ...given }, {
+    return Object.assign(watchOffers(isAgent ? given : { ...given }), {
       invoke,
       needsApproval: ruleOfAdopted(original),
       timeoutMs: undefined

@@ -2,7 +2,7 @@
  * Gives the core `authorize`, `toolApproval` and `offer` as its rules, and gives those functions what `streamText` would.
  */
 import { Application, CallIds, type Prompt, Scene } from "@toolscope/agent/internal/shared/chats"
-import { amended, onlyFor, placesOfCalls, withRule } from "@toolscope/core/internal/shared/authorize"
+import { amended, asOwn, onlyFor, placesOfCalls, withRule } from "@toolscope/core/internal/shared/authorize"
 import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import type { Authorize, CallToAuthorize } from "@toolscope/promise"
 import type { ModelMessage } from "ai"
@@ -110,7 +110,7 @@ export class Rules {
       return Effect.map(asked, (isOffered) => (isOffered ? "allow" : { decision: "deny", reason: withheld }))
     }
     const rules = [
-      offer && onlyFor(mayBeWithheld, stillOffered),
+      offer && onlyFor(mayBeWithheld, asOwn(stillOffered)),
       toolApproval && onlyFor((tool) => isCovered(toolApproval, tool), ofSdk),
       authorize && own
     ]

@@ -1,6 +1,7 @@
 /**
  * Turns the tools of the AI SDK into those of an agent. The SDK never sees their calls, so they run as they do inside a program.
  */
+import { checkLookUps } from "@toolscope/adapter/internal/shared/portable"
 import { browserTool } from "@toolscope/agent/internal/shared/chats"
 import * as Tool from "@toolscope/core/Tool"
 import type { Arrival, Inside } from "../arrival.ts"
@@ -24,6 +25,9 @@ const isProvided = (tool: object): boolean => "isProviderExecuted" in tool && to
 
 export const convert = async (options: ChatsOptions, { within }: Rules): Promise<Converted> => {
   const { contracts = {}, settings = {}, tools = {} } = options
+  // an MCP server or a tool of Toolscope may bring further reads, and the agent then warns
+  if (options.mcp === undefined && !Object.values(tools).some(Tool.isTool))
+    checkLookUps("createChats()", Object.entries(contracts))
   const around = makeAround()
   const conversation = {
     around: {

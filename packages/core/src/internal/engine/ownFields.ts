@@ -6,7 +6,7 @@ import { warnOnce } from "../data/mistakes.ts"
 import type { Faults } from "../plan/faults.ts"
 import type { Compiled, Opening } from "../plan/node.ts"
 import { findOwnField } from "../tool/build.ts"
-import { covers, isStored } from "../tool/rules.ts"
+import { covers, isOwn, isStored } from "../tool/rules.ts"
 import type { RunContext } from "./liveRun.ts"
 
 /** Refuses each call of such a tool that neither a rule nor an approval covers. */
@@ -16,7 +16,10 @@ export const checkOwnFields = (plan: Compiled, { approvals }: Opening, context: 
   for (const { index, pointer, tool } of plan.calls()) {
     const field = findOwnField(tool)
     if (field === undefined) continue
-    if (approvals.has(index) || rules.some((rule) => !isStored(rule) && covers(rule, tool.name, false))) {
+    if (
+      approvals.has(index) ||
+      rules.some((rule) => !isStored(rule) && !isOwn(rule) && covers(rule, tool.name, false))
+    ) {
       const unknown = `tool ${JSON.stringify(tool.name)} has no option ${field.key}`
       warnOnce(`${unknown}, so it is ignored unless your own rule reads it`, { services })
       continue

@@ -75,7 +75,7 @@ export const asStored = (rule: Rule): Rule => Object.assign(rule, { [storedKey]:
 
 export const isStored = (rule: Rule): boolean => storedKey in rule
 
-/** Marks a tool of Toolscope that only leads to other calls. The rules decide about those. */
+/** Marks a tool of Toolscope that only leads to other calls. The rules decide about those. Also marks a rule that the application has not written. */
 export const asOwn = <T extends object>(tool: T): T => Object.assign(tool, { [ownKey]: true })
 
 export const isOwn = (tool: object): boolean => ownKey in tool

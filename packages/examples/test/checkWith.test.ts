@@ -149,3 +149,11 @@ it("an adapter refuses a name that is no read", async () => {
   expect(() => new Turns("test", { contracts })).toThrow("write one of search")
   await expect(toolscope({ file: one, search: one }, { contracts })).rejects.toThrow("write one of search")
 })
+
+it("a read that is withheld from the model is not advised", async () => {
+  const desk = makeDesk()
+  const readWith = (...names: ReadonlyArray<string>) =>
+    agent({ tools: Effect.succeed(desk.tools.filter(({ name }) => names.includes(name))) })(desk, parse("file file"))
+  expect(await readWith("file")).not.toMatch(/look with/i)
+  expect(await readWith("file", "search")).toContain("Look with search;")
+})

@@ -62,7 +62,7 @@ export const runTurn = (run: Run, state: State, turn: Turn): Effect.Effect<End.E
     const storeTurn = findStore(run.guard, places.tools.values())
     const fanout: Effect.Effect<unknown, FanoutError.FanoutError<unknown> | RunError, any> = run.session.replan(plan, {
       ...settings,
-      ...run.guard.optionsFor({ model: run.guard, turn: turn.calls }),
+      ...run.guard.optionsFor({ model: run.guard, turn: turn.calls, offered: turn.tools }),
       // an early read belongs to the engine of the session
       ...(storeTurn === undefined && turn.early),
       ...turnOptions(run, turn, places),

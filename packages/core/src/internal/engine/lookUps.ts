@@ -31,7 +31,7 @@ export const inviteLooks = (
   if (looks === undefined || reads.length === 0 || !all.every((one) => mayBeLookedUp(live, one))) return []
   for (const { doubt, write } of all) looks.invite({ doubt, write, reads, after })
   const isTooEarly = all.some(({ write }) => write.endedAt + after - live.engine.instant().time > maxWait)
-  return isTooEarly ? [] : reads
+  return isTooEarly ? [] : reads.filter((read) => live.context.response!.offered?.has(read) ?? true)
 }
 
 export const isLookUp = (live: LiveRun, call: CallFacts): boolean => {

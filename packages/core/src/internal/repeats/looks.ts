@@ -14,6 +14,8 @@ export interface Response {
   readonly turn: unknown
   /** Whether the model's next response may come to another guard. */
   readonly mayForget?: boolean
+  /** The tools that the model was offered, by name, if its owner knows them. */
+  readonly offered?: ReadonlyMap<string, unknown>
 }
 
 /** A doubt that the model may look up, `after` so many milliseconds of quiet. */

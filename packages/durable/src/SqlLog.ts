@@ -53,7 +53,7 @@ import { makeIndex, mayHaveEntries, readOnlyIndex, sessionIds, withLooseEndsName
 import { inboxTables } from "./internal/inboxSchema.ts"
 import { durably, inTransaction } from "./internal/postgres.ts"
 import { listSessions, type Page } from "./internal/listing.ts"
-import { listingTables } from "./internal/listingSchema.ts"
+import { prepareListing } from "./internal/listingSchema.ts"
 import { NamedSchema, qualify } from "./internal/inSchema.ts"
 import { unhurried, withTimeLimits } from "./internal/timeLimit.ts"
 import { makePeek, selectNamed } from "./internal/peek.ts"
@@ -217,7 +217,7 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
     const hasIndex = yield* prepare(inboxTables, isReadOnly)
     const hasWrites = hasIndex && !isReadOnly && (yield* prepare(writeTables, false))
     const hasWork = hasWrites && (yield* prepare(workTables, false))
-    const hasListing = (hasWork || isReadOnly) && (yield* prepare(listingTables, isReadOnly))
+    const hasListing = (hasWork || isReadOnly) && (yield* prepareListing(isReadOnly))
     const writes = hasWrites ? yield* makeWriteIndex(sql, options.encryption) : undefined
     const inTurn = makeTurns()
     const isRemote = isPostgres(sql)

@@ -50,6 +50,9 @@ export const whenFree = retryWhile((error) => isSqlError(error) && conflicts.has
 /** PostgreSQL: another transaction has kept a lock beyond our `lock_timeout`. */
 export const isLockedOut = (error: unknown): boolean => hasCode(error, new Set(["55P03"]))
 
+/** PostgreSQL: our role lacks a right. */
+export const isDenied = (error: unknown): boolean => hasCode(error, new Set(["42501"]))
+
 /** SQLite: the path names no file that can be opened. */
 export const cannotOpen = (error: unknown): boolean => hasCode(error, new Set([14]))
 

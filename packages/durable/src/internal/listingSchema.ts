@@ -3,7 +3,8 @@
  */
 import * as Effect from "effect/Effect"
 import * as SqlClient from "effect/sql/SqlClient"
-import { lockTables, type SideTables } from "./sideTables.ts"
+import { isDenied, toLogError } from "./failure.ts"
+import { lockTables, prepare, type SideTables } from "./sideTables.ts"
 
 const migrations = {
   // writers wait meanwhile, so the operator of a large log may have built them with CONCURRENTLY
@@ -15,8 +16,14 @@ const migrations = {
   })
 }
 
-export const listingTables: SideTables = {
+const listingTables: SideTables = {
   table: "toolscope_listing_migrations",
   migrations,
   without: "a list of sessions reads all of them"
 }
+
+/** Another role may have built the indexes, while ours has rights only to the earlier tables. */
+export const prepareListing = (isReadOnly: boolean): ReturnType<typeof prepare> =>
+  Effect.catchIf(prepare(listingTables, isReadOnly), isDenied, (error) =>
+    Effect.as(Effect.logWarning(`toolscope: ${listingTables.without}, because ${toLogError(error).message}`), false)
+  )

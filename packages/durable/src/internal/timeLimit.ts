@@ -84,6 +84,16 @@ const compilerOf = (sql: SqlClient.SqlClient): Compiler => ({
 const rollback = (connection: Connection): Effect.Effect<void> =>
   Effect.ignore(connection.executeUnprepared("ROLLBACK", [], undefined))
 
+/** Only the client that began a transaction can nest another in it. The application's transactions keep its own limits. */
+const joinTransactions = (own: SqlClient.SqlClient, sql: SqlClient.SqlClient): SqlClient.SqlClient => {
+  const inOwn = own.withTransaction
+  const withTransaction = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E | SqlError, R> =>
+    Effect.flatMap(Effect.serviceOption(sql.transactionService), (open) =>
+      open._tag === "None" || "isLimited" in open.value[0] ? inOwn(effect) : sql.withTransaction(effect)
+    )
+  return Object.assign(own, { withTransaction })
+}
+
 /** Returns a client on the same pool. `rewrite` gets the text of each statement. */
 export const withTimeLimits = (
   sql: SqlClient.SqlClient,
@@ -114,7 +124,8 @@ export const withTimeLimits = (
         )
       )
 
-  const limit = (connection: Connection): Connection => ({
+  const limit = (connection: Connection): Connection & { readonly isLimited: true } => ({
+    isLimited: true,
     execute: limited(connection.execute.bind(connection)),
     executeRaw: limited(connection.executeRaw.bind(connection)),
     executeValues: limited(connection.executeValues.bind(connection)),
@@ -133,5 +144,5 @@ export const withTimeLimits = (
     rollback,
     onCommitFailure: rollback
   })
-  return Effect.provide(client, Reactivity.layer)
+  return Effect.map(Effect.provide(client, Reactivity.layer), (own) => joinTransactions(own, sql))
 }

@@ -205,3 +205,29 @@ it.live("finds a page, one session and the holds through indexes, in SQLite", ()
 it.live("finds a page, one session and the holds through indexes, in PostgreSQL", () =>
   Effect.provide(listLatest("EXPLAIN", /Seq Scan/), PgClient.layer({ url: Redacted.make(server.newDatabase()) }))
 )
+
+it.live("takes part in a transaction of the application's own client", () =>
+  Effect.gen(function* () {
+    const [sql, log] = [yield* SqlClient, yield* SqlLog.make()]
+    yield* payInDoubt(log)
+    yield* Effect.flip(sql.withTransaction(Effect.andThen(log.remove("s"), Effect.fail("rolled back"))))
+    assert.lengthOf(yield* log.sessions, 1)
+    yield* sql.withTransaction(log.remove("s"))
+    assert.isEmpty(yield* log.sessions)
+  }).pipe(Effect.provide(PgClient.layer({ url: Redacted.make(server.newDatabase()) })))
+)
+
+it.live("opens for a role that has rights only to the tables of 0.5", () =>
+  Effect.gen(function* () {
+    const url = server.newDatabase()
+    yield* PostgresLog.make(url)
+    server.query(
+      url,
+      `CREATE ROLE app LOGIN; GRANT ALL ON ALL TABLES IN SCHEMA public TO app;
+      REVOKE ALL ON toolscope_listing_migrations FROM app`
+    )
+    const log = yield* PostgresLog.make(url.replace("toolscope@", "app@"))
+    yield* payInDoubt(log)
+    assert.lengthOf(yield* log.page({ limit: 5 }), 1)
+  }).pipe(Effect.provide(Logger.layer([])))
+)

@@ -2,7 +2,7 @@
  * The work of the `Chat` service after crashes and deploys, and the events that it leaves.
  */
 import { assert, it } from "@effect/vitest"
-import { Chat, ScriptedModel } from "@toolscope/agent"
+import { Agent, Chat, ScriptedModel } from "@toolscope/agent"
 import { Contract, Inbox, Session, Tool } from "@toolscope/core"
 import { controlOf, eventPageOf, postAllOf, record, requestsOf } from "@toolscope/core/internal/shared/chats"
 import { SqliteLog } from "@toolscope/durable"
@@ -148,34 +148,54 @@ it.live("each crash among suspects halves their group, and only one that has run
   })
 )
 
-for (const [where, session] of [
-  ["tools", "c"],
-  ["background", "c#call-1"]
-] as const)
-  it.live(`a call among ${where} is given up after six handovers without progress, and its chat continues`, () =>
+for (const where of ["tools", "background"])
+  it.live(`a long call among ${where} outlasts its handovers, because they ask no model`, () =>
     Effect.gen(function* () {
       const log = yield* SqliteLog.make(":memory:")
-      const { begun, options } = yield* interrupted(log, where)
-      // in the chat itself, the first try has made the call
-      const tries = where === "tools" ? 6 : 5
-      for (let i = 1; i <= tries; i++)
+      const { begun, mayEnd, options } = yield* interrupted(log, where)
+      for (let i = 1; i <= 8; i++)
         yield* Effect.scoped(
           Effect.andThen(
             serve(log, options),
             eventually(() => begun.length === i)
           )
         )
+      yield* mayEnd.open
       const chat = yield* serve(log, options)
+      yield* chat.work()
+      assert.deepStrictEqual(
+        [brief(yield* chat.history("c")).at(-1), begun.length, (yield* Inbox.list(log)).items],
+        ["Ended Answered", 9, []]
+      )
+    })
+  )
+
+for (const session of ["c", "c#call-1"])
+  it.live(`a model in ${session} is given up after six handovers without progress, and its chat continues`, () =>
+    Effect.gen(function* () {
+      const log = yield* SqliteLog.make(":memory:")
+      let asked = 0
+      const slow = ScriptedModel.layer(() => (++asked > 6 ? "Done." : { text: "Late.", after: "1 hour" }))
+      const background = [Agent.asTool("report", { tools: [], languageModel: slow })]
+      const delegates = ScriptedModel.layer(({ content }) =>
+        content.length === 1 ? [{ call: "report", params: { task: "Go" } }] : "Done."
+      )
+      const start = serve(log, { background }, session === "c" ? slow : delegates)
+      for (let i = 1; i <= 6; i++)
+        yield* Effect.gen(function* () {
+          const chat = yield* start
+          if (i === 1) yield* chat.send("c", "Go")
+          yield* eventually(() => asked === i)
+        }).pipe(Effect.scoped)
+      const chat = yield* start
       yield* chat.work()
       const before = yield* chat.history("c")
       assert.include(JSON.stringify(before), "run out of time 6 times")
+      assert.strictEqual(asked, 6)
       assert.deepInclude((yield* Inbox.list(log)).items[0], { kind: "stalled", session })
       assert.notInclude(JSON.stringify(yield* log.mail(controlOf("c"))), "handover")
       yield* chat.send("c", "Hello?")
-      assert.deepStrictEqual(
-        [brief(yield* until(chat, "Ended", before)).at(-1), begun.length],
-        ["Ended Answered", tries]
-      )
+      assert.strictEqual(brief(yield* until(chat, "Ended", before)).at(-1), "Ended Answered")
     })
   )
 
@@ -183,18 +203,15 @@ it.live("an answer that makes progress between its handovers is never given up",
   Effect.gen(function* () {
     const log = yield* SqliteLog.make(":memory:")
     let [allowed, waits] = [0, 0]
-    const handler = ({ step }: { readonly step: number }) =>
-      step < allowed
-        ? Effect.void
-        : Effect.andThen(
-            Effect.sync(() => waits++),
-            Effect.never
-          )
     const parameters = Schema.Struct({ step: Schema.Number })
-    const tools = [Tool.make("report", { contract: Contract.readOnly, parameters, handler })]
-    const model = ScriptedModel.layer(({ content: { length } }) =>
-      length < 7 ? [{ call: "report", params: { step: length >> 1 } }] : "Done."
-    )
+    const tools = [Tool.make("report", { contract: Contract.readOnly, parameters, handler: () => Effect.void })]
+    const model = ScriptedModel.layer(({ content: { length } }) => {
+      const step = length >> 1
+      if (step === 3) return "Done."
+      if (step < allowed) return [{ call: "report", params: { step } }]
+      waits++
+      return { text: "Late.", after: "1 hour" }
+    })
     for (let i = 0; i < 12; allowed = ++i >> 2)
       yield* Effect.gen(function* () {
         const chat = yield* serve(log, { tools }, model)
@@ -224,6 +241,9 @@ it.live("work that is stuck on its log loses its row without a crash, and gets i
     })
     const held = new Map([yield* lease("stuck", -Infinity), yield* lease("busy", Infinity)])
     const round = Effect.andThen(renewAll(rows, { held, queued: new Map() }), rows.look(0))
+    // after a pause of the whole database, several rounds end just before the work gets its own answer
+    for (let i = 0; i < 2; i++) assert.isEmpty((yield* round).due)
+    Object.assign(held.get("stuck")!, { warnedAt: -Infinity })
     assert.deepStrictEqual(
       (yield* round).due.map(({ crashes, session }) => [session, crashes]),
       [["stuck", 0]]

@@ -24,6 +24,7 @@ import { hidingIn } from "../tools/modelOutput.ts"
 import { withFallback } from "./fallback.ts"
 import type { Instruct } from "./instructions.ts"
 import { addLimit } from "./limits.ts"
+import { OnAsk } from "./onAsk.ts"
 import { charged, listLimits, type Price, priceIn } from "./price.ts"
 import { afterOverflow, shortened, type Summaries, type Write } from "./shorten.ts"
 import { asChat } from "./spans.ts"
@@ -212,6 +213,7 @@ const callOne = (
       handler: () =>
         Effect.gen(function* () {
           options.onAsk()
+          yield* OnAsk.useSync((notify) => notify())
           options.onWritten?.(turn)
           soFar = ""
           if (follower !== undefined && !(yield* Effect.promise(() => follower.steps.mayAsk())))

@@ -21,6 +21,7 @@ import * as Scope from "effect/Scope"
 import * as Tracer from "effect/Tracer"
 import { Prompt } from "../effectAi.ts"
 import { open } from "../loop/setUp.ts"
+import { OnAsk } from "../model/onAsk.ts"
 import { type Options as AgentOptions, defaultTurns } from "../options/agent.ts"
 import { ofAgent, type Settings } from "../options/chat.ts"
 import type { Requests } from "../options/host.ts"
@@ -172,6 +173,7 @@ export const makeService = Effect.fnUntraced(function* (options: Settings) {
       Effect.catch((error) => setbacks.logHasFailed(error, () => onOutage(job.session, error))),
       Effect.provideService(RepeatsUndos, undoFor > 0),
       Effect.provideService(LogWaits, job.waits),
+      Effect.provideService(OnAsk, () => job.thisTry.noteAsk()),
       Effect.annotateSpans("gen_ai.conversation.id", chatOf(job.session)),
       // the services of the host, such as its SqlClient, must not reach the tools
       Effect.updateContext((_: Context.Context<never>) => services)

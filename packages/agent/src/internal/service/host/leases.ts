@@ -3,6 +3,8 @@
  *
  * - **A queued row has no holder.** We only keep it from being due, so our crash does not count against it.
  * - **Stuck work renews nothing.** Its row is freed, and taken again if the work recovers before another process has it.
+ * - **Warned first.** Work is stuck only if it still waits after the log has answered a renewal, so a pause of the whole
+ *   database sets off no takeover.
  * - **No round waits for another**, which may have met a silent connection.
  */
 import type { LogWaits, WorkRow, WorkRows } from "@toolscope/core/internal/shared/chats"
@@ -25,6 +27,8 @@ export interface Lease {
   row: WorkRow
   readonly waits: LogWaits
   isFreed: boolean
+  /** When the log first answered a renewal while this work was overdue. */
+  warnedAt?: number | undefined
 }
 
 export interface Leases {
@@ -35,7 +39,9 @@ export interface Leases {
   readonly keep: (session: string, since: number) => Effect.Effect<void, never, Scope.Scope>
 }
 
-const isStuck = ({ waits }: Lease): boolean => [...waits].some(({ since }) => performance.now() - since > stuckAfter)
+const isOverdue = ({ waits }: Lease): boolean => [...waits].some(({ since }) => performance.now() - since > stuckAfter)
+
+const isStuck = (lease: Lease): boolean => isOverdue(lease) && performance.now() - (lease.warnedAt ?? Infinity) > pause
 
 export const renewAll = Effect.fnUntraced(function* (
   rows: WorkRows,
@@ -45,6 +51,7 @@ export const renewAll = Effect.fnUntraced(function* (
   if (moving.length > 0) yield* rows.renew(moving)
   if (queued.size > 0) yield* rows.postpone([...queued.keys()], keptFor)
   for (const [session, lease] of held) {
+    lease.warnedAt = isOverdue(lease) ? (lease.warnedAt ?? performance.now()) : undefined
     const mustFree = isStuck(lease)
     if (mustFree === lease.isFreed) continue
     yield* mustFree ? rows.release(lease.row, 0) : rows.take(session)

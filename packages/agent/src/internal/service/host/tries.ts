@@ -3,6 +3,7 @@
  * where earlier releases ignore it.
  *
  * - **Given up only alone.** A crash among several suspects proves nothing, and only halves their next group.
+ * - **A handover counts only if a model was asked.** A call that waits for a job elsewhere may outlast any number of them.
  */
 import type { Log } from "@toolscope/core"
 import { chatOf, readMany, type WorkRow } from "@toolscope/core/internal/shared/chats"
@@ -78,6 +79,7 @@ export class Try {
   /** Absent until the try has begun. */
   private earlier: ReadonlyArray<Log.Mail> | undefined
   private hasProgress = false
+  private hasAsked = false
 
   constructor(log: Store, session: string) {
     this.log = log
@@ -92,6 +94,10 @@ export class Try {
     this.earlier ??= [...entriesIn(control, "handover", this.session), ...entriesIn(control, "suspects", this.session)]
   }
 
+  noteAsk(): void {
+    this.hasAsked = true
+  }
+
   /** Notes progress, or the end of the work. Returns the removal of the records, if there are any. */
   succeed(): Effect.Effect<void> | undefined {
     const { earlier = [], log, session } = this
@@ -102,8 +108,8 @@ export class Try {
   }
 
   handOver(): Stored<unknown> {
-    const { earlier, hasProgress, log, session } = this
-    if (hasProgress || earlier === undefined) return Effect.void
+    const { earlier, hasAsked, hasProgress, log, session } = this
+    if (hasProgress || !hasAsked || earlier === undefined) return Effect.void
     const last = Math.max(0, ...entriesIn(earlier, "handover", session).map(({ askedAt }) => askedAt))
     return log.post(controlOf(chatOf(session)), entryOf("handover", session, last + 1))
   }

@@ -21,7 +21,7 @@ it("offer does not enforce the own field of a tool in the background", async () 
     model,
     log: ":memory:",
     user: () => ({ id: "ada" }),
-    tools: { wipe: Tool.fromPromise("wipe", row) },
+    tools: { wipe: Tool.fromPromise("wipe", row) as never },
     settings: { wipe: { background: true } },
     offer: () => true
   })

@@ -29,8 +29,8 @@ describe.each(["made", "adopted"])("tools that are %s, and run one by one", (how
       contracts: { file: { effect: "additive", checkWith: ["search"], landsWithin: 0 }, search: "readOnly" }
     })
     let filed = 0
-    const file = () => (filed++, Promise.reject(Object.assign(new Error("down"), { status: 503 })))
-    const tools = Object.entries({ file, search: async () => "none" }).map(([name, execute]) => {
+    const file = (): Promise<string> => (filed++, Promise.reject(Object.assign(new Error("down"), { status: 503 })))
+    const tools = Object.entries({ file, search: async (): Promise<string> => "none" }).map(([name, execute]) => {
       const definition = { name, description: name, parameters: z.object({ input: z.string() }), execute }
       return how === "made" ? tool(definition) : adopt(stock(definition))
     })

@@ -109,6 +109,19 @@ it("a streaming tool of the AI SDK yields no request", async () => {
   assert.deepStrictEqual([page.includes("429"), page.includes("planted")], [true, false])
 })
 
+it("a result whose toJSON passes a client's error on shows no request", async () => {
+  using service = await busy()
+  const error = await caught(axios.get(at(service.port), { headers: { "x-shop": "planted" }, proxy: false }))
+  class Failure {
+    toJSON() {
+      return { error }
+    }
+  }
+  await using ts = await toolscope({ ask: tool({ inputSchema: z.object({}), execute: () => new Failure() }) })
+  const page = JSON.stringify(await ts.tools.ask.execute({}, { toolCallId: "c", messages: [], context: {} }))
+  assert.deepStrictEqual([page.includes("429"), page.includes("planted")], [true, false])
+})
+
 describe("a job that Stripe declines", () => {
   const error = {
     type: "card_error",

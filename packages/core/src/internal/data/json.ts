@@ -82,8 +82,7 @@ const replaceClients = (object: object, seen: Map<object, unknown>): unknown => 
   // the application's own error, or a tagged one, may hold a request
   if (object instanceof Error && Object.values(object).some(isRecord) && listCauses(object).some(holdsRequest))
     return sanitizeError(object)
-  // such a class decides itself what it shows, and may be a message of the framework
-  if (isInstance(object) && hasOwnJson(object) && !(object instanceof Error)) return object
+  if (isInstance(object) && hasOwnJson(object) && !(object instanceof Error)) return replaceInJson(object, seen)
   const changed = Object.entries(object).flatMap(([key, value]) => {
     const reduced = withoutClients(value, seen)
     return Object.is(reduced, value) ? [] : [[key, reduced] as const]
@@ -92,6 +91,14 @@ const replaceClients = (object: object, seen: Map<object, unknown>): unknown => 
   const replaced = Object.fromEntries(changed)
   if (Array.isArray(object)) return Object.assign(object.slice(), replaced)
   return Object.setPrototypeOf({ ...object, ...replaced }, Object.getPrototypeOf(object))
+}
+
+/** A class with a `toJSON` stays as it is, unless it shows a client's object. LangGraph must recognise its messages and commands. */
+const replaceInJson = (object: object, seen: Map<object, unknown>): unknown => {
+  if ("lc_serializable" in object || "lg_name" in object) return object
+  const json = (object as { readonly toJSON: () => unknown }).toJSON()
+  const reduced = withoutClients(json, seen)
+  return Object.is(reduced, json) ? object : reduced
 }
 
 const holdsRequest = (u: unknown): boolean => isRecord(u) && Object.values(u).some(isHttpMessage)

@@ -19,6 +19,7 @@ import { mustBe } from "@toolscope/core/internal/shared/mistakes"
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as Schedule from "effect/Schedule"
 import type * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { guardHandlers } from "./internal/ownLoop/guarded.ts"
@@ -26,6 +27,7 @@ import { makeHandler } from "./internal/ownLoop/ownTools.ts"
 import * as Ai from "./internal/provider/ai.ts"
 import { Answer, CurrentAnswer, findMistake } from "./internal/tools/conversation.ts"
 import * as Toolkits from "./internal/tools/toolkit.ts"
+import { findMessage } from "./internal/tools/userMessages.ts"
 
 /**
  * Annotates a tool of `effect/ai` with its contract: `tool.annotate(AiTools.Contract, Contract.readOnly)`.
@@ -71,6 +73,8 @@ export const guarded =
  * | `"message"` | once, after the user's next message, whatever that says |
  * | `false` | always |
  *
+ * Each run counts as a message of the user, unless `Effect.retry` or `Stream.retry` makes it after an `Error` or its own failure.
+ *
  * Dies with a `TypeError` if the name is empty or an option is wrong.
  *
  * @since 0.6.0
@@ -79,15 +83,21 @@ export const conversation = (
   name: string,
   options: { readonly holdRepeats?: boolean | "ask" | "message" } = {}
 ): (<Self extends Effect.Effect<any, any, any> | Stream.Stream<any, any, any>>(answer: Self) => Self) => {
-  const begin = Effect.sync(() => {
+  const begin = Effect.map(Effect.service(Schedule.CurrentMetadata), (thisTry) => {
     const mistake = findMistake(name, options)
     if (mistake !== undefined) throw new TypeError(`AiTools.conversation: ${mistake}`)
-    return new Answer(name, options.holdRepeats)
+    return new Answer(name, options.holdRepeats, findMessage(name, thisTry))
   })
+  const noteError = (error: unknown) =>
+    Effect.map(Effect.service(CurrentAnswer), (own) => own?.message.noteError(error))
   return (answer: Effect.Effect<any, any, any> | Stream.Stream<any, any, any>) =>
     (Effect.isEffect(answer)
-      ? Effect.provideServiceEffect(answer, CurrentAnswer, begin)
-      : Stream.provideServiceEffect(answer as Stream.Stream<unknown>, CurrentAnswer, begin)) as never
+      ? Effect.provideServiceEffect(Effect.tapError(answer, noteError), CurrentAnswer, begin)
+      : Stream.provideServiceEffect(
+          Stream.tapError(answer as Stream.Stream<unknown>, noteError),
+          CurrentAnswer,
+          begin
+        )) as never
 }
 
 /**

@@ -12,6 +12,7 @@ import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
+import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as SchemaGetter from "effect/SchemaGetter"
 import * as Stream from "effect/Stream"
@@ -65,6 +66,57 @@ describe.each([
         counts.push(paid.length)
       }
       assert.deepStrictEqual(counts, [1, 2, 3])
+    }).pipe(Effect.provide(memory))
+  )
+
+  it.effect("takes no try of a retry for a message, but each round of a repeat", () =>
+    Effect.gen(function* () {
+      const { generate, name, paid } = makeShop(() => fails(502))
+      const named = AiTools.conversation(name, { holdRepeats: "message" })
+      const failing = Effect.andThen(generate(), Effect.fail({ code: "overloaded" }))
+      const retried = (answer: Effect.Effect<unknown, unknown>) => Effect.ignore(Effect.retry(answer, { times: 3 }))
+      yield* retried(Effect.suspend(() => named(failing)))
+      assert.lengthOf(paid, 1)
+      yield* retried(Effect.andThen(named(generate()), fails(500)))
+      assert.lengthOf(paid, 2)
+      yield* named(Stream.fromEffect(failing)).pipe(Stream.retry(Schedule.recurs(3)), Stream.runDrain, Effect.ignore)
+      assert.lengthOf(paid, 3)
+      // the message still counts if only its second try pays
+      const orders = ["2", "1"]
+      const late = Effect.suspend(() => generate([call("pay", orders.shift())]))
+      yield* retried(named(Effect.andThen(late, fails(429))))
+      assert.deepStrictEqual(paid.slice(3), ["2", "1"])
+      yield* Effect.repeat(Effect.result(named(failing)), { times: 2 })
+      assert.lengthOf(paid, 7)
+    }).pipe(Effect.provide(memory))
+  )
+
+  it.effect("takes no message for consent that came before the refusal", () =>
+    Effect.gen(function* () {
+      const { paid, send } = makeShop(() => Effect.as(Effect.yieldNow, "done"))
+      const request = send([call("pay")], { holdRepeats: "message" })
+      yield* Effect.all([request, request, request], { concurrency: 3 })
+      assert.lengthOf(paid, 1)
+      yield* request
+      assert.lengthOf(paid, 2)
+    }).pipe(Effect.provide(memory))
+  )
+
+  it.effect("lets no message explain an error that came after it", () =>
+    Effect.gen(function* () {
+      let requests = 0
+      const Mail = Tool.make("mail", { failure: Schema.String, failureMode: "return" })
+      const toolkit = Toolkit.make(Mail.annotate(AiTools.Contract, Contract.irreversible))
+      const mail = () => Effect.flatMap(Effect.yieldNow, () => Effect.fail(`error ${++requests}`))
+      const handlers = toolkit.toLayer({ mail }).pipe(AiTools.guarded(toolkit))
+      const request = LanguageModel.generateText({ prompt: "Go", toolkit }).pipe(
+        AiTools.conversation(crypto.randomUUID()),
+        Effect.provide([handlers, ScriptedModel.layer(() => [{ call: "mail", params: {} }])])
+      )
+      yield* Effect.all([request, request], { concurrency: 2 })
+      assert.strictEqual(requests, 1)
+      yield* request
+      assert.strictEqual(requests, 2)
     }).pipe(Effect.provide(memory))
   )
 

@@ -11,6 +11,7 @@ import * as Context from "effect/Context"
 import type * as Fiber from "effect/Fiber"
 import * as Predicate from "effect/Predicate"
 import { CallOrder } from "./callOrder.ts"
+import type { UserMessage } from "./userMessages.ts"
 
 type Holds = boolean | "ask" | "message"
 
@@ -47,11 +48,13 @@ const findLog = (fiber: Fiber.Fiber<unknown, unknown>): Log.Log | undefined => {
 export class Answer {
   readonly order: CallOrder = new CallOrder()
   readonly holds: Holds | undefined
+  readonly message: UserMessage
   private readonly name: string
   /** By the program or the log that remembers the writes. `undefined` stands for this process. */
   private readonly guards = new Map<object | undefined, Guard>()
 
-  constructor(name: string, holds: Holds | undefined) {
+  constructor(name: string, holds: Holds | undefined, message: UserMessage) {
+    this.message = message
     this.name = name
     this.holds = holds
   }
@@ -70,7 +73,16 @@ export class Answer {
         : new Guard(settings, memoriesOfPrograms.get(program))
     if (program !== undefined) memoriesOfPrograms.set(program, guard.memory)
     this.guards.set(program ?? log, guard)
-    guard.hear()
+    this.hearOnce(guard)
     return guard
+  }
+
+  private hearOnce(guard: Guard): void {
+    // each try may open the log anew, so the message itself stands for a stored memory
+    const memory = guard.settings.storeTurn === undefined ? guard.memory : this.message
+    const number = this.message.numbers.get(memory)
+    if (number === undefined) guard.hear()
+    else if (number > guard.memory.heard) guard.memory.heard = guard.memory.written = number
+    this.message.numbers.set(memory, guard.memory.heard)
   }
 }

@@ -102,7 +102,7 @@ const addEffects = (live: LiveRun, attempt: Attempt, call: CallFacts, event: Dra
       isSpared: attempt.bound?.isSpared === true
     })
     if (live.context.watch !== undefined && Object.values(event.fates).includes("unexplained")) {
-      event.heard = live.context.watch.root.memory.heard
+      event.heard = live.context.watch.root.markLastMessage()
       warnOfUnexplained(live, attempt, event.end)
     }
     if (Object.values(event.fates).includes("unclear")) warnOfPlainError(live, attempt)

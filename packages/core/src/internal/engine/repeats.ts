@@ -78,7 +78,8 @@ export const check = Effect.fnUntraced(
     if (repeat?.then === "check") {
       warnOnce(repeater === undefined ? adviseDeveloper(subject, holding) : lostAnswerHeld(subject))
       const ways = { ...consentOf(live, spec, false), reads: inviteLooks(live, spec, holding) }
-      return { _tag: "refused", repeat, error: refusalOf(subject, holding, ways) }
+      const heard = live.context.watch!.root.markLastMessage()
+      return { _tag: "refused", repeat: { ...repeat, heard }, error: refusalOf(subject, holding, ways) }
     }
     if (isBeforeApproval || repeat?.then === "ask") return questionFor(situation, findMatches(), holding)
     if (repeat?.isAllowed === true) {

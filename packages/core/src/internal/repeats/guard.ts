@@ -105,6 +105,12 @@ export class Guard {
     this.memory.looks.forget()
   }
 
+  /** The number of the last message that has arrived. With a log, another request may have got it, so the time decides. */
+  markLastMessage(): number {
+    if (this.settings.storeTurn === undefined) return this.memory.heard
+    return (lastStoredMessage = Math.max(lastStoredMessage, Date.now()))
+  }
+
   /** Closes a doubt for an application that has asked in its own way. Returns whether the conversation has that doubt. */
   closeDoubt(key: string, as: "happened" | "notHappened", now: number = Date.now()): boolean {
     if (!["happened", "notHappened"].includes(as))

@@ -38,12 +38,23 @@ it("rejects if the model fails, and continues with the same id", async () => {
   )
 })
 
+it("advises no further try of a failed message that a later one has followed", async () => {
+  const model = scripted([["Hello."]])
+  const outage = vi.spyOn(model, "doStream").mockRejectedValue(new Error("down"))
+  await using chats = await createChats({ model, log: ":memory:", maxRetries: 0 })
+  await expect(chats.send("7", "Hi", ada)).rejects.toThrow("send it again")
+  outage.mockRestore()
+  await chats.send("7", "Ho", { ...ada, id: "2" })
+  await expect(chats.send("7", "Hi", ada)).rejects.toThrow("cannot be continued")
+})
+
 it("refuses another text, another owner, a missing id, and a request without the option user", async () => {
   await using chats = await createChats({ model: scripted([["Hello."]]), log: ":memory:" })
   await chats.send("7", "Hi", ada)
   await expect(chats.send("7", "Ho", ada)).rejects.toThrow("pass a new id")
   await expect(chats.send("7", "Hi", { ...ada, owner: "bob" })).rejects.toMatchObject({ reason: { _tag: "InvalidId" } })
   await expect(chats.send("7", "Hi", { owner: "ada" } as never)).rejects.toThrow("pass id")
+  await expect(chats.send(undefined as never, "Hi", ada)).rejects.toThrow("the id of the chat")
   await expect(chats.fetch(new Request("http://localhost/api/chat"))).rejects.toThrow("user is required")
 })
 

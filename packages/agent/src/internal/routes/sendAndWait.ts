@@ -48,7 +48,13 @@ export const sendAndWait = Effect.fnUntraced(function* (
       : Effect.void
   )
   const before = yield* read
-  const isFailedAnswer = hasFailed(before.last) && findAnswer(before, id) === before.last
+  const earlier = findAnswer(before, id)
+  const isFailedAnswer = hasFailed(earlier)
+  if (isFailedAnswer && earlier !== before.last)
+    return yield* refuse(
+      409,
+      `the answer to ${JSON.stringify(id)} has failed, and cannot be continued after a later message: read the chat to see what was done`
+    )
   if (!before.keys.has(id) || isFailedAnswer) yield* chat.send(chatId, text, { owner, context, key: id })
   for (;;) {
     yield* awaitRest(chat, chatId)

@@ -246,7 +246,7 @@ export const createChats = async <TOOLS extends ChatTools>(
       (await slot.current!.started())?.handler(request) ??
       new Response("the server is shutting down: try again", { status: 503 }),
     send: async (chat, message, sender) => {
-      checkSend(message, sender)
+      checkSend(chat, message, sender)
       const running = await slot.current!.started()
       if (running === undefined) throw new Error("the chats were closed")
       running.stores.keep({ chatId: chat, userId: sender.owner }, AsyncLocalStorage.snapshot())

@@ -12,9 +12,10 @@ type Arguments = Parameters<Required<Chats>["send"]>
 
 const isText = (u: unknown): boolean => typeof u === "string" && u !== ""
 
-export const checkSend = (message: unknown, options: unknown): void => {
+export const checkSend = (chat: unknown, message: unknown, options: unknown): void => {
   const { context = {}, id, owner, ...others } = Object(options) as Record<string, unknown>
   const wrong = [
+    !isText(chat) && "the id of the chat must be text that is not empty",
     !isText(message) && "the message must be text that is not empty",
     !isText(owner) && "pass owner, the id of the chat's user",
     !isText(id) && "pass id, a text that names this message, and is the same after a restart",

@@ -22,6 +22,8 @@ export interface Facts {
   readonly messages: ReadonlyArray<Message & { readonly at: number; readonly before: string | undefined }>
   /** The charges of each run by call, in the order in which the runs opened. */
   readonly costs: ReadonlyArray<readonly [run: string, ReadonlyArray<readonly [call: string, Amounts]>]>
+  /** The calls of each run that wait for a rate limit, in the same order. The journal shows their attempts as started. */
+  readonly parked: ReadonlyArray<readonly [run: string, calls: ReadonlyArray<string>]>
   /** The messages that wait in the mailbox. */
   readonly unread: ReadonlyArray<Message>
   readonly rows: ReadonlyArray<Row>
@@ -50,6 +52,17 @@ const costsIn = (history: History): Facts["costs"] =>
       )
   ])
 
+const parkedIn = (history: History): Facts["parked"] =>
+  Array.from(history.parts, ([place, parts]) => {
+    const nodes = new Set<number>()
+    for (const event of parts.flatMap(eventsOf)) {
+      if (event.type === "parks" || event.type === "parksWithCost") nodes.add(event.node)
+      else if (event.type === "proceeds" || event.type === "ended") nodes.delete(event.node)
+    }
+    const calls = Array.from(nodes, (node) => history.at(place).run.compiled.callAt(node)!.id)
+    return [decodeOpening(parts[0]!.opened!).opening.id, calls]
+  })
+
 /** Returns the ticks too, because everything is derived from this one reading of them. */
 export const readFacts = Effect.fnUntraced(function* (
   log: Log,
@@ -65,6 +78,7 @@ export const readFacts = Effect.fnUntraced(function* (
     events: journalIn(session, ticks) as ReadonlyArray<RunEvent>,
     messages: messagesIn(ticks as unknown as ReadonlyArray<Tick>),
     costs: costsIn(history),
+    parked: parkedIn(history),
     rows: items.map(({ looseEnd: _, ...row }) => row)
   }
 })

@@ -23,6 +23,7 @@ interface Run {
   readonly earlier: number
   readonly opened: Of<"fanout.opened">
   readonly charges: ReadonlyMap<string, ReadonlyArray<readonly [string, Amounts]>>
+  readonly parked: ReadonlySet<string>
   readonly replies: Array<Of<"question.answered">>
   reports: ReadonlyArray<CallReport>
 }
@@ -42,7 +43,8 @@ export const costText = (cost: Amounts): string =>
     .join(", ")
 
 /** Gives each run an id of its own, and finds the runs inside each call. The outermost runs are inside `""`. */
-const index = ({ costs, events }: Facts) => {
+const index = ({ costs, events, parked }: Facts) => {
+  const parkedByRun = Map.groupBy(parked, ([name]) => name)
   const charges = Map.groupBy(costs, ([name]) => name)
   const [current, counts] = [new Map<string, Run>(), new Map<string, number>()]
   const [inside, callers] = [new Map<string, Array<Run>>(), new Map<string, string>()]
@@ -62,6 +64,7 @@ const index = ({ costs, events }: Facts) => {
         earlier: count,
         opened: event,
         charges: own,
+        parked: new Set(parkedByRun.get(name)?.[count]?.[1]),
         replies: [],
         reports: []
       }
@@ -163,7 +166,8 @@ export const make = (session: string, facts: Facts, entries: ReadonlyArray<Inbox
         tool: lane.tool === "" ? path.slice(path.lastIndexOf("/") + 1) || "inline Effect" : lane.tool,
         run: { runId: run.name, earlier: run.earlier },
         lane,
-        status: started === undefined ? statusOfCall(lane, own, steps, isRunning) : statusOfStart(own),
+        status:
+          started === undefined ? statusOfCall(lane, own, steps, isRunning, run.parked.has(path)) : statusOfStart(own),
         params: edit ?? planned.get(path),
         planned: edit === undefined ? undefined : planned.get(path),
         value: report?.value,

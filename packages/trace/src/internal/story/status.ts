@@ -116,7 +116,8 @@ export const statusOfCall = (
   lane: Lane,
   entries: ReadonlyArray<InboxEntry>,
   steps: ReadonlyArray<Step>,
-  isRunning: boolean
+  isRunning: boolean,
+  isParked: boolean
 ): Status => {
   const open = entries.find(isOpen)
   if (open !== undefined) return statusOfEntry(open)
@@ -137,5 +138,6 @@ export const statusOfCall = (
     return status("bad", "No result, but has happened")
   if (lane.outcome !== undefined) return outcomes[lane.outcome]
   if (lane.endedWithCaller) return status("stop", "Ended with its caller")
-  return isRunning ? status("mark", "Running") : status("stop", "Not ended")
+  if (!isRunning) return status("stop", "Not ended")
+  return status("mark", isParked || lane.attempts === 0 ? "Queued" : "Running")
 }

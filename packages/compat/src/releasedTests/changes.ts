@@ -44,7 +44,7 @@ export const changes: ReadonlyArray<Change> = [
   },
   {
     reason: "reworded",
-    what: "A dump of a new log also has the two indexes for listing sessions",
+    what: "A dump of a new log also has the two indexes for listing sessions, and marks a session without an owner",
     tests: { "durable/test/golden.test.ts": ["is what this version writes"] }
   },
   {

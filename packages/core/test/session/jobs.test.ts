@@ -154,3 +154,22 @@ it.effect("Session.run gives a result only to its owner, and to the application"
     assert.isTrue(Exit.hasDies(yield* Effect.exit(runAs(""))))
   }).pipe(Effect.provide(Log.layerMemory))
 )
+
+it.effect("Session.run continues a session of 0.5, which could not store its owner", () =>
+  Effect.gen(function* () {
+    const [log, old] = [Log.memory(), Log.memory()]
+    let payments = 0
+    const pay = Fanout.run(
+      Plan.effect(
+        Effect.sync(() => ++payments),
+        Contract.irreversible
+      )
+    )
+    yield* Session.run(pay, { id: "s", log })
+    const { append } = yield* old.open("s")
+    for (const { isUnowned: _, ...tick } of (yield* log.read("s")) as ReadonlyArray<Schema.JsonObject>) append(tick)
+    assert.strictEqual(yield* Session.run(pay, { id: "s", log: old, owner: "ada" }), 1)
+    const refusal = yield* Effect.flip(Session.run(pay, { id: "s", log, owner: "ada" }))
+    assert.include(refusal.message, "it began without an owner")
+  })
+)

@@ -85,6 +85,8 @@ export interface Tick {
   readonly rules?: Rules
   /** Only in the first tick of a session that `Session.resumable` has begun, or that has an owner. */
   readonly job?: Job
+  /** In the first tick of every other session. Absent up to 0.5, where `Session.run` did not store its `owner`. */
+  readonly isUnowned?: true
   /** Only in the first tick of each later owner of the session. */
   readonly isResumed?: true
   /** Only in the first tick of an owner that is a service: the name under which it works on loose ends. */

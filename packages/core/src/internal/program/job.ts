@@ -8,7 +8,7 @@ import * as Effect from "effect/Effect"
 import type { Log, LogError } from "../../Log.ts"
 import { Diverged } from "../../SessionError.ts"
 import { sha256 } from "../data/digest.ts"
-import type { Job } from "../log/encode.ts"
+import type { Job, Tick } from "../log/encode.ts"
 import { readAtBookmark, type Reading } from "./bookmarks.ts"
 
 /** Whether this is an id or an owner. An owner that is empty or null must not pass for no owner. */
@@ -19,12 +19,16 @@ export const withOwner = (id: string, owner: string, job: Job = { isPlain: true 
   owner: sha256(JSON.stringify([id, owner]))
 })
 
+/** Up to 0.5, `Session.run` ignored its `owner`. We cannot tell that user from a stranger, and must not lock them out. */
+const mayHaveLostOwner = ({ isUnowned, job, user }: Tick): boolean => (job ?? isUnowned ?? user) === undefined
+
 export const checkOwner = (
   id: string,
   job: Job | undefined,
   { ticks: [first] }: Reading
 ): Effect.Effect<void, Diverged> => {
   if (job === undefined || first === undefined || first.job?.owner === job.owner) return Effect.void
+  if (job.isPlain === true && mayHaveLostOwner(first)) return Effect.void
   const had = first.job?.owner === undefined ? "without an owner" : "with another owner"
   return Effect.fail(
     new Diverged({

@@ -342,7 +342,7 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
     if (this.isHalted) return
     const start =
       this.seq === 0
-        ? { salt: this.salt, rules: currentRules, ...(this.job && { job: this.job }) }
+        ? { salt: this.salt, rules: currentRules, ...(this.job ? { job: this.job } : { isUnowned: true as const }) }
         : { isResumed: true as const }
     const first = this.hasAppended ? {} : { ...start, ...this.lateWork.keeper }
     this.lateWork.appended(parts)

@@ -27,6 +27,7 @@ export interface ProgramOptions {
   /**
    * The user for whom the session runs. If it began with another owner or with none, the run fails with `Diverged`, before
    * the session is taken over. Without this option, `Session.run` acts for the application, and checks no owner.
+   * A session that `Session.run` began in 0.5 or earlier has stored no owner, and is not checked.
    *
    * @since 0.6.0
    */

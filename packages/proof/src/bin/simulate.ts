@@ -1,7 +1,7 @@
 /**
- * `npm run simulate -- [--seeds N] [--questions N] [--sessions N] [--from S] [--depth D] [--width W] [--replay JSON] [--json | --bail]` runs fan-outs
- * from seeds, then some whose tools ask people, then sessions (by default one of each per three seeds), and checks every law. The exit code is 1
- * after a violation, which is printed with the command that replays it, and 2 for invalid arguments.
+ * `npm run simulate -- [--seeds N] [--questions N] [--sessions N] [--stops N] [--from S] [--depth D] [--width W] [--replay JSON] [--json | --bail]` runs fan-outs
+ * from seeds, then some whose tools ask people, then sessions, then fan-outs whose owners stop single calls (by default one of each per
+ * three seeds), and checks every law. The exit code is 1 after a violation, which is printed with the command that replays it, and 2 for invalid arguments.
  *
  * `--bail` stops at the first violation, and neither shrinks its scenario nor prints totals.
  */
@@ -14,7 +14,7 @@ import * as Laws from "@toolscope/testing/Laws"
 import * as Simulation from "@toolscope/testing/Simulation"
 
 const usage =
-  "usage: simulate [--seeds N] [--questions N] [--sessions N] [--from S] [--depth D] [--width W] [--replay JSON] [--json | --bail]"
+  "usage: simulate [--seeds N] [--questions N] [--sessions N] [--stops N] [--from S] [--depth D] [--width W] [--replay JSON] [--json | --bail]"
 const show = (violations: ReadonlyArray<Laws.Violation>): string => violations.map(Laws.show).join("\n\n")
 
 const number = (text: string | undefined, otherwise: number, least: number): number => {
@@ -67,6 +67,7 @@ const explore = async (
   seeds: number,
   asking: number,
   sessions: number,
+  stops: number,
   json: boolean
 ): Promise<number> => {
   const fanouts = await count("seeds", seeds, (onRun) => Simulation.runSeeds(seeds, { ...options, onRun }))
@@ -76,19 +77,34 @@ const explore = async (
     Simulation.runSeeds(asking, { from, questions: true, onRun })
   )
   const planned = await count("sessions", sessions, (onRun) => Simulation.runSessions(sessions, { from, onRun }))
-  const failures: ReadonlyArray<Found> = [...fanouts.failures, ...asked.failures, ...planned.failures]
-  const violations = [fanouts, asked, planned].reduce((sum, { numbers }) => sum + numbers.violations, 0)
+  const stopped = await count("seeds that stop calls", stops, (onRun) =>
+    Simulation.runSeeds(stops, { ...options, callStops: true, onRun })
+  )
+  const failures: ReadonlyArray<Found> = [
+    ...fanouts.failures,
+    ...asked.failures,
+    ...planned.failures,
+    ...stopped.failures
+  ]
+  const violations = [fanouts, asked, planned, stopped].reduce((sum, { numbers }) => sum + numbers.violations, 0)
   if (json) {
     const shown = failures.map(({ replay, seed, smallest }) => ({ seed, violations: smallest.violations, replay }))
     console.log(
       JSON.stringify(
-        { ...fanouts.numbers, violations, questions: asked.numbers, planners: planned.numbers, failures: shown },
+        {
+          ...fanouts.numbers,
+          violations,
+          questions: asked.numbers,
+          planners: planned.numbers,
+          callStops: stopped.numbers,
+          failures: shown
+        },
         null,
         2
       )
     )
   } else {
-    for (const numbers of [fanouts.numbers, asked.numbers, planned.numbers]) {
+    for (const numbers of [fanouts.numbers, asked.numbers, planned.numbers, stopped.numbers]) {
       for (const [name, value] of Object.entries(numbers))
         console.log(`${name.padEnd(12)}${value.toLocaleString("en")}`)
       console.log("")
@@ -105,7 +121,8 @@ const bail = async (
   options: Simulation.Options & { from: number },
   seeds: number,
   asking: number,
-  sessions: number
+  sessions: number,
+  stops: number
 ): Promise<number> => {
   type Run = (seed: number) => Effect.Effect<Simulation.Run | Simulation.SessionRun, PlanError.PlanError>
   const kinds: ReadonlyArray<readonly [string, number, Run]> = [
@@ -115,10 +132,15 @@ const bail = async (
       asking,
       (seed) => Effect.flatMap(Simulation.scenarioOf(seed, { questions: true }), Simulation.run)
     ],
-    ["session", sessions, (seed) => Effect.flatMap(Simulation.sessionOf(seed), Simulation.runSession)]
+    ["session", sessions, (seed) => Effect.flatMap(Simulation.sessionOf(seed), Simulation.runSession)],
+    [
+      "seed that stops calls",
+      stops,
+      (seed) => Effect.flatMap(Simulation.scenarioOf(seed, { ...options, callStops: true }), Simulation.run)
+    ]
   ]
   // the kinds take turns, so a fault that only sessions reveal shows early too
-  for (let i = 0; i < Math.max(seeds, asking, sessions); i++) {
+  for (let i = 0; i < Math.max(seeds, asking, sessions, stops); i++) {
     for (const [kind, total, run] of kinds) {
       if (i >= total) continue
       const { scenario, violations } = await Effect.runPromise(run(options.from + i))
@@ -142,6 +164,7 @@ const main = async (args: ReadonlyArray<string>): Promise<number> => {
         seeds: text,
         questions: text,
         sessions: text,
+        stops: text,
         from: text,
         depth: text,
         width: text,
@@ -161,8 +184,9 @@ const main = async (args: ReadonlyArray<string>): Promise<number> => {
     const third = Math.ceil(seeds / 3)
     const asking = number(values.questions, third, 0)
     const sessions = number(values.sessions, third, 0)
-    if (values.bail === true) return await bail(options, seeds, asking, sessions)
-    return await explore(options, seeds, asking, sessions, json)
+    const stops = number(values.stops, third, 0)
+    if (values.bail === true) return await bail(options, seeds, asking, sessions, stops)
+    return await explore(options, seeds, asking, sessions, stops, json)
   } catch (error) {
     console.error(`${error instanceof Error ? error.message : String(error)}\n${usage}`)
     return 2

@@ -127,7 +127,7 @@ export default tseslint.config(
       "packages/core/src/{Decision,Fanout,FanoutError,PlanDocument,QuestionError,Session,Snapshot,Tool}.ts",
       "packages/core/src/internal/{engine/liveRun,session/plannerSession,session/types}.ts",
       "packages/mcp/src/Gateway.ts",
-      "packages/{proof/**,testing/src/Explorer.ts,testing/src/internal/explorer/**,testing/test/explorer.test.ts}",
+      "packages/{proof/**/*.ts,testing/src/Explorer.ts,testing/src/internal/explorer/*.ts,testing/test/explorer.test.ts}",
       "packages/promise/src/index.ts",
       "packages/promise/src/internal/{questions/answering,run/report,session/openSession,session/sessionOptions,session/sessionTypes}.ts"
     ],

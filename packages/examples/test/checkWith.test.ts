@@ -27,7 +27,7 @@ const makeDesk = (landsWithin = 5_000) => {
   )
   const executes = Record.map(answers, (answer, name) => does(name, answer))
   const tools = Record.collect(executes, (name, execute) =>
-    Tool.fromPromise(name, { contract: Contract.make(contracts[name] as never), execute })
+    Tool.fromPromise(name, { contract: Contract.make(contracts[name]), execute })
   )
   return { did, times, contracts, executes, tools }
 }
@@ -105,6 +105,10 @@ describe.each(Object.entries(loops))("%s", (_, loop) => {
     expect(await loop(desk, parse("file search file"))).not.toMatch(/look with/i)
     expect([desk.did, desk.times[1]! - desk.times[0]! < 1_000]).toEqual([["file", "search"], true])
   })
+})
+
+it("the third failure advises no further repeat, which the session would refuse", async () => {
+  expect(await loops.agent(makeDesk(), parse("file search file search file"))).toContain("It keeps failing")
 })
 
 it("the inbox entry stays open, and names the read", async () => {

@@ -7,6 +7,34 @@ export const lastRelease = { version: "0.5.0", commit: "b8292bf92260b53ef0202d1a
 
 export const changes: ReadonlyArray<Change> = [
   {
+    reason: "reworded",
+    what: "Results name the model's next step, without prefixes or claims about equal calls",
+    tests: {
+      "agent/test/explain.test.ts": ["what to do then", "paths as it wrote them"],
+      "agent/test/failedWrites.test.ts": ["may fail with a Refusal"],
+      "ai-sdk/test/repeats.test.ts": ["a further call gets a notice"],
+      "ai-sdk/test/turns.test.ts": ["a stopped call without a contract"],
+      "eval/test/judgement.test.ts": [
+        "the undone loser",
+        "a failure ",
+        "an ordinary error",
+        "a harmless failure",
+        "a timeout without a probe"
+      ],
+      "mcp/test/gateway/repeats.test.ts": ["a further call gets a notice"]
+    }
+  },
+  {
+    reason: "reworded",
+    what: "`fanout` has a short declaration, and `toolscope_policy` is accepted without being declared",
+    tests: { "agent/test/declared.test.ts": ["have the parameter toolscope_policy", "at most 2,600 characters"] }
+  },
+  {
+    reason: "corrected",
+    what: "A model's plan drops a forbidden retry, as the description of `fanout` promised",
+    tests: { "agent/test/declared.test.ts": ["a plan that the contracts forbid"] }
+  },
+  {
     reason: "corrected",
     what: "Adapters run the read that they advise beside an abandoned write, and say so",
     tests: {

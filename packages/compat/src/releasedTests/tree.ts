@@ -10,9 +10,9 @@ const isOfRelease = (file: string): boolean =>
     file
   )
 
-/** These tests judge the repository, and are no programs of a user. */
+/** These tests judge the repository, and are no programs of a user. The demo searches `node_modules`, which here has only links. */
 const ofRepository =
-  /^packages\/(?:bench|compat|proof)\/|\/test\/proof\/|examples\/test\/(?:live\/)?(?:links|install\w*)\.test/
+  /^packages\/(?:bench|compat|proof)\/|\/test\/proof\/|examples\/test\/(?:live\/)?(?:links|install\w*|demo[.\w]*)\.test/
 
 const importsInternals = /(?:from |import\()"[^"]*\/internal\//
 

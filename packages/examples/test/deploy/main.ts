@@ -110,9 +110,7 @@ const deploy = async (name: string, log: string, old: string, now: string): Prom
     payments,
     Array.from({ length: orders }, (_, i) => i + 1)
   )
-  console.log(
-    `${name}: ${orders} approvals, each paid once; ${errors} needed a reload.`
-  )
+  console.log(`${name}: ${orders} approvals, each paid once; ${errors} needed a reload.`)
 }
 
 try {

@@ -146,7 +146,8 @@ describe("a job that Stripe declines", () => {
     Tool.make("charge", { contract, failure: Schema.Unknown, handler })
   const forms: Record<string, (port: number) => any> = {
     thrown: (port) => promised(() => charge(port)),
-    "as a cause": (port) => promised(() => charge(port).catch((cause) => Promise.reject(new Error("no", { cause })))),
+    "as a cause": (port) =>
+      promised(() => charge(port).catch((cause: unknown) => Promise.reject(new Error("no", { cause })))),
     returned: (port) => promised(async () => ({ cause: await caught(charge(port)) })),
     failed: (port) => inEffect(() => Effect.tryPromise({ try: () => charge(port), catch: (error) => error })),
     "in a tagged error": (port) => inEffect(() => Effect.tryPromise(() => charge(port))),

@@ -88,7 +88,9 @@ export const defaults: ReadonlyArray<Rule> = [
     name: "neither the model nor the page reads a request in a client's error that a tool has caught and returned",
     cells: { ...everywhere, ...onlyJson },
     check: async (path, { write }) => {
-      class Result {}
+      class Result {
+        readonly ok = false
+      }
       const forms: Record<string, (error: AxiosError) => unknown> = {
         bare: (error) => error,
         nested: (error) => ({ ok: false, errors: [error] }),
@@ -127,7 +129,7 @@ export const defaults: ReadonlyArray<Rule> = [
       for (const form of ["returned", "thrown"]) {
         await chat.turn(call("ask", form), call("mail", form))
         // inside a composite tool, the failure has withdrawn the question
-        await chat.approve!(true).catch((error) => assert.strictEqual(form, "thrown", error))
+        await chat.approve!(true).catch((error: unknown) => assert.strictEqual(form, "thrown", String(error)))
         const seen = [chat.read(), await chat.page?.(), await chat.inbox?.()]
         assert.notInclude(JSON.stringify(seen), "planted")
       }

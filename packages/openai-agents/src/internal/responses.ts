@@ -17,7 +17,7 @@ export const noteOffers = <T extends object>(tool: T): T => {
   const { isEnabled: given = true } = tool as { readonly isEnabled?: unknown }
   const isEnabled = async (context: object, agent: unknown): Promise<unknown> => {
     offers.set(context, { agent })
-    return typeof given === "function" ? given(context, agent) : given
+    return typeof given === "function" ? await given(context, agent) : given
   }
   return Object.assign(tool, { isEnabled })
 }

@@ -70,7 +70,7 @@ export const readableFields = (error: object): Fields => (isLibraryError(error) 
 /** Reduces an object inside an error, unless it is plain data or a data type of Effect. */
 export const readablePart = (object: object): object => {
   const fields = object as Fields
-  if (isResponse(fields)) return essentials(fields)
+  if (isResponse(object)) return essentials(object)
   const isEffectData = "_tag" in fields || ("pipe" in fields && !("emit" in fields))
   if ((isPlainObject(fields) || isEffectData) && !isHttpMessage(fields)) return fields
   // the body of a request is not the service's

@@ -21,6 +21,9 @@ const explainRefusal = ({ effects, lastError }: CallFacts): string | undefined =
   return code && `the service did not take this request (${code})`
 }
 
+/** By default, a session refuses a call that has failed so often. */
+const maxFailures = 3
+
 export const findNextStep = (live: LiveRun, call: CallFacts, write: Write): string | undefined => {
   const { response, watch } = live.context
   const { contract } = call.spec
@@ -39,6 +42,8 @@ export const findNextStep = (live: LiveRun, call: CallFacts, write: Write): stri
   // an error such as "sold out" is no reason to repeat
   if (doubts.every(({ kind }) => kind === "unexplained")) return undefined
   if (write.error === "plain" && reads.length === 0) return undefined
+  const failures = memory.equalTo(write.tool, write.params).filter(({ end }) => end === "failed")
+  if (failures.length >= maxFailures) return "it keeps failing, so tell the user"
   if (contract.repeat === "natural") return "repeating it is safe"
   if (contract.holdRepeats === false) return "check before you repeat it"
   const keepsKey = keyIsGood(memory, write, write.endedAt)

@@ -86,7 +86,8 @@ const saveCause = (error: unknown, depth = 3): { readonly cause?: Json } => {
   if (cause === undefined || depth === 0) return {}
   const json = sanitizeForReplay(cause)
   if (!isRecord(json)) return Array.isArray(json) ? {} : { cause: json }
-  return { cause: { ...(marks.error in json ? json : withoutObjects(json)), ...saveCause(cause, depth - 1) } }
+  const kept: object = marks.error in json ? json : withoutObjects(json)
+  return { cause: { ...kept, ...saveCause(cause, depth - 1) } }
 }
 
 /** Omits untagged objects, such as a request with its credentials. */

@@ -17,9 +17,10 @@ const keepIfAsync = <F>(given: F): F | undefined => (isAsyncFunction(given) ? gi
 
 /** An async function has begun its work by the time that we see its promise. */
 const awaitIfPromise = <A, E, R>(result: Effect.Effect<A, E, R>): Effect.Effect<A, unknown, R> => {
-  if (Effect.isEffect(result as unknown) || !isPromiseLike(result)) return result
+  const given: unknown = result
+  if (Effect.isEffect(given) || !isPromiseLike(given)) return result
   // nothing can stop the promise, so its end must stay known
-  return Effect.uninterruptible(Effect.tryPromise({ try: () => result as PromiseLike<A>, catch: identity }))
+  return Effect.uninterruptible(Effect.tryPromise({ try: () => given as PromiseLike<A>, catch: identity }))
 }
 
 /** The type of the tool lists their services, and the engine runs them with those of the fan-out. */

@@ -17,5 +17,6 @@ export const patientFetch = (url: string | URL, init: RequestInit): Promise<Resp
   const dispatcher: Dispatcher = {
     dispatch: (options, handler) => shared.dispatch({ ...options, headersTimeout: 0, bodyTimeout: 0 }, handler)
   }
+  // eslint-disable-next-line @typescript-eslint/no-unsafe-class-instance-assignment -- fetch calls only `dispatch`
   return fetch(url, { ...init, dispatcher } as RequestInit)
 }

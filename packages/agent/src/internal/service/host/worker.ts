@@ -223,9 +223,7 @@ export const makeWorker = Effect.fnUntraced(function* ({
       if (later === undefined) yield* thisTry.succeed() ?? Effect.void
       return yield* patiently(conclude(lease.row, later), (error) => onOutage?.(session, error))
     })
-    return yield* Effect.onInterrupt(run, () =>
-      briefly(Effect.andThen(rows.release(lease.row, 0), thisTry.handOver()))
-    )
+    return yield* Effect.onInterrupt(run, () => briefly(Effect.andThen(rows.release(lease.row, 0), thisTry.handOver())))
   })
 
   const noteTakeover = Effect.fnUntraced(function* (session: string) {

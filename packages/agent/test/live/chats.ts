@@ -48,11 +48,18 @@ export const slowWriter = () => {
 export const until = (chat: Chat.Service, tag: Chat.Event["_tag"], after?: ReadonlyArray<Chat.Event>, id = "c") =>
   Stream.runCollect(Stream.takeUntil(chat.events(id, { after: after?.at(-1)?.cursor }), ({ _tag }) => _tag === tag))
 
-export const brief = (events: ReadonlyArray<Chat.Event>) =>
-  events.map((event) => {
+/** Joins the pieces of a text, because the moment of a write decides where they are split. */
+export const brief = (events: ReadonlyArray<Chat.Event>) => {
+  const lines: Array<string> = []
+  for (const [i, event] of events.entries()) {
     const { delta, end, state, text } = event as { delta?: string; end?: string; state?: string; text?: string }
-    return [event._tag, delta ?? end ?? state ?? text].join(" ").trim()
-  })
+    const before = events[i - 1]
+    if (event._tag === "Text" && before?._tag === "Text" && before.turn === event.turn)
+      lines.push(lines.pop()! + event.delta)
+    else lines.push([event._tag, delta ?? end ?? state ?? text].join(" "))
+  }
+  return lines.map((line) => line.trim())
+}
 
 export const questionIn = (events: ReadonlyArray<Chat.Event>) =>
   events.find((event) => event._tag === "Asked")!.question

@@ -12,6 +12,10 @@ export const changes: ReadonlyArray<Change> = [
     tests: {
       "agent/test/explain.test.ts": ["what to do then", "paths as it wrote them"],
       "agent/test/failedWrites.test.ts": ["may fail with a Refusal"],
+      "agent/test/live/backgroundRepeats.test.ts": ["a further one gets a notice"],
+      "cli/test/live/mcpDocs.test.ts": ["from the servers of a host to a fan-out"],
+      "mcp/test/live/code.test.ts": ["tells each call that failed"],
+      "openai-agents/test/frameworks/agents.test.ts": ["is never told to try again"],
       "ai-sdk/test/repeats.test.ts": ["a further call gets a notice"],
       "ai-sdk/test/turns.test.ts": ["a stopped call without a contract"],
       "eval/test/judgement.test.ts": [
@@ -27,7 +31,15 @@ export const changes: ReadonlyArray<Change> = [
   {
     reason: "reworded",
     what: "`fanout` has a short declaration, and `toolscope_policy` is accepted without being declared",
-    tests: { "agent/test/declared.test.ts": ["have the parameter toolscope_policy", "at most 2,600 characters"] }
+    tests: {
+      "agent/test/declared.test.ts": ["have the parameter toolscope_policy", "at most 2,600 characters"],
+      "examples/test/live/provider.test.ts": ["116 for the policy of each tool"]
+    }
+  },
+  {
+    reason: "reworded",
+    what: "The version is 0.6.0",
+    tests: { "cli/test/live/run.test.ts": ["are 0 for help and version"] }
   },
   {
     reason: "corrected",

@@ -185,9 +185,9 @@ describe("the size of a request", () => {
     Effect.gen(function* () {
       const policies: Array<number> = []
       for (const count of [1, 2, 16]) {
-        const full = yield* sizes(count)
+        const full = yield* sizes(count, { policies: true, fullSchema: true })
         assert.isBelow(full.fanout, 2_700)
-        const without = yield* sizes(count, { policies: false })
+        const without = yield* sizes(count, { fullSchema: true })
         policies.push(full.all - without.all)
       }
       const [first, two, sixteen] = policies as [number, number, number]

@@ -320,6 +320,21 @@ for (const path of ["plan", "tool made of tools", "program", "sub-agent"] as con
     })
   )
 
+it.live("a waiting message never overtakes a reviewer's yes, at whichever moment of its run that comes", () =>
+  Effect.forEach(
+    Array.from({ length: 50 }, (_, i) => (i % 25) * 8),
+    Effect.fnUntraced(function* (delay) {
+      const { bank, chat, question } = yield* reviewed("sub-agent", ["Done."])
+      const suspended = yield* until(chat, "Ended")
+      yield* chat.send("c", "Never mind", { owner: "ada" })
+      yield* Effect.delay(chat.answer("c", question, true, { by: "reviewer" }), delay)
+      yield* until(chat, "Text", suspended)
+      assert.strictEqual(bank.paid, 1)
+    }, Effect.scoped),
+    { concurrency: 8 }
+  )
+)
+
 for (const path of ["direct", "plan"] as const)
   for (const method of ["stop", "delete"] as const)
     it.live(`${path}: ${method} withdraws a reviewer's approval`, () =>

@@ -118,7 +118,8 @@ export const answerChat = Effect.fnUntraced(function* (
   if (error?._tag === "UserFailure") return yield* afterUserFailure(assignment, error)
   if (error?._tag === "Suspended") {
     yield* endStalls(log, chat, records)
-    const mayWithdraw = error.questions.every(({ approver }) => approver === undefined)
+    // a reply that came during the suspension has taken its question off this list, and the next run uses it
+    const mayWithdraw = error.questions.length > 0 && error.questions.every(({ approver }) => approver === undefined)
     if (mayWithdraw && (yield* giveWay(log, chat, transcript.read))) return "again"
     yield* writer.reopen(error.questions)
     return yield* rest(writer, "Suspended")

@@ -87,7 +87,7 @@ const continuesSince03 = (log: Chat.Store) =>
     assert.deepStrictEqual(ledger, ["mail", "mail"])
   })
 
-const continuesSince04 = (log: Log.Log) =>
+const continuesSince04 = (log: Log.Log, version: string) =>
   Effect.gen(function* () {
     ledger.length = 0
     yield* Effect.flip(clerk(log, "another"))
@@ -105,7 +105,7 @@ const continuesSince04 = (log: Log.Log) =>
     const { items } = yield* Inbox.list(log, { kinds: ["doubt", "error"], session: "fates" })
     expect(Object.fromEntries(items.map((entry) => [entry.tool, entry]))).toMatchObject({
       lost: { kind: "doubt" },
-      bare: { kind: "doubt" },
+      bare: version === "0.4.0" ? { kind: "doubt" } : { kind: "error", unexplained: true },
       declined: { kind: "error", refused: true },
       vague: { kind: "error", unexplained: true }
     })
@@ -128,7 +128,7 @@ describe.each(recordedVersions())("what %s stored", (version) => {
         0,
         Number(version.split(".")[1])
       ),
-      (check) => Effect.scoped<void, unknown, Scope.Scope>(check(log))
+      (check) => Effect.scoped<void, unknown, Scope.Scope>(check(log, version))
     )
   let at: (file: string) => string
   const read = (file: string) => readFileSync(at(file), "utf8")

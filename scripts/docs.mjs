@@ -4,7 +4,7 @@ import { Laws, Zoo } from "@toolscope/testing"
 import { execFileSync } from "node:child_process"
 import { existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { dirname, resolve } from "node:path"
-import { Application, Comment, CommentTag, Converter, ReflectionKind, TSConfigReader } from "typedoc"
+import { Application, Comment, CommentTag, Converter, OptionDefaults, ReflectionKind, TSConfigReader } from "typedoc"
 import "./check-node.mjs"
 import { contents, namePages, pages, putManualFirst } from "./docs.manual.mjs"
 import { purposes } from "./docs.purposes.mjs"
@@ -78,6 +78,7 @@ const app = await Application.bootstrap(
     searchInDocuments: true,
     searchInComments: true,
     customCss: "scripts/docs.css",
+    highlightLanguages: [...OptionDefaults.highlightLanguages, "diff", "sql"],
     headings: { readme: false, document: false },
     excludeInternal: true,
     excludeExternals: true,

@@ -177,7 +177,7 @@ export type ToToolkit<T extends Tool.Any, Mode extends Ai.AiTool.FailureMode = "
  * pass `failureMode: "error"`: they then fail the generation. Inside a {@link conversation}, duplicates are blocked, and the model
  * reads of a write that may have happened, as with {@link guarded}.
  *
- * Whoever runs the toolkit has to ask for approvals.
+ * The loop that runs the toolkit has to ask for approvals.
  * Those cannot expire, so a tool with `approvalExpires` is refused with a `TypeError`.
  *
  * @since 0.1.0

@@ -72,7 +72,7 @@ export const arms = { direct, agent: withAgent(false), agentWithFacts: withAgent
 export interface Played {
   readonly verdict: Verdict
   readonly turns: number
-  /** Of all requests, as JSON, with their tools. */
+  /** The length of all requests, as JSON, with their tools. */
   readonly characters: number
   readonly error?: string
 }

@@ -11,7 +11,7 @@ interface Definition {
   readonly parameters: z.ZodObject
   /** Says only what kind of tool this is. */
   readonly contract: Contract.Contract
-  /** What a careful author can add. */
+  /** Facts that a careful author can add to the contract. */
   readonly facts?: Partial<Contract.Acting>
 }
 

@@ -1,5 +1,5 @@
 /**
- * What Toolscope reads in the errors and responses of real clients, against a local service.
+ * Toolscope reads the errors and responses of real clients, against a local service.
  */
 import { assert, describe, expect, it } from "@effect/vitest"
 import { Agent, ScriptedModel } from "@toolscope/agent"

@@ -9,7 +9,7 @@ interface Offer {
 /** The latest request, by `RunContext`. */
 const offers = new WeakMap<object, Offer>()
 
-/** What the latest call has found, by run. */
+/** The offer and the response that the latest call found, by run. */
 const found = new WeakMap<object, { readonly offer: Offer; readonly response: object }>()
 
 /** Changes the `isEnabled` of this tool, so that it notes each request. */

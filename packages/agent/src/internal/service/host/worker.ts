@@ -126,7 +126,7 @@ export const makeWorker = Effect.fnUntraced(function* ({
   const clock = yield* inRealTime(Effect.service(Clock.Clock))
   const timeLeft = new TimeLeft(() => clock.currentTimeMillisUnsafe(), !isServerless)
   const measure = makeMeter(service, yield* Effect.context())
-  /** What the last look has found, and since when its first row is due. */
+  /** The rows that the last look found, and since when the first is due. */
   let unclaimed = { rows: new Map<string, WorkRow>(), since: 0 }
   const suspects = new Suspects(log)
   let takeovers = 0

@@ -15,3 +15,9 @@ it("a listed change excuses only its own tests, and no file that cannot load", (
   expect(breaks.map(({ file, test }) => `${file}: ${test}`)).toEqual(["a: pays once", "b: old words", "c: "])
   expect(unused).toEqual(["c > words"])
 })
+
+it("a test that depends on timing may pass or fail", () => {
+  const failures = listFailures({ numPassedTests: 0, testResults: [failing("a", "one piece")] }, "/packages")
+  const changes = [{ reason: "timing", what: "", tests: { a: ["one piece", "two pieces"] } }] as const
+  expect(judge(failures, changes)).toEqual({ breaks: [], unused: [] })
+})

@@ -101,5 +101,10 @@ export const changes: ReadonlyArray<Change> = [
     reason: "corrected",
     what: "A session accepts the options of its fan-outs, and refuses only a fan-out that lacks them",
     tests: { "core/test/unknownOptions.test.ts": ["Session.make says where authorize belongs"] }
+  },
+  {
+    reason: "timing",
+    what: "The moment of a write decides whether a text is stored in one piece or in two",
+    tests: { "agent/test/live/chatEdges.test.ts": ["the half of a failed answer", "a summary is made once"] }
   }
 ]

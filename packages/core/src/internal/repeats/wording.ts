@@ -70,7 +70,9 @@ const remedyOf = ({ identity, spec }: Subject, { doubt: { kind }, likeness, writ
   if (likeness === "near")
     return "If the two calls are different writes, add identity: [the parameters that tell them apart] to its contract"
   if (kind === "happened")
-    return `If it may happen twice, ${identity === undefined ? "add holdRepeats: false to" : "narrow the identity in"} its contract`
+    return identity === undefined
+      ? "If it may happen twice, add holdRepeats: false to its contract"
+      : "If the two calls are different writes, add the parameter that tells them apart to the identity in its contract"
   if (kind === "undo") return "It runs once the failed undo has succeeded, or a person has closed its entry"
   if (write.error === "exitCode")
     return "If running a command again does no harm, add holdRepeats: false to its contract"

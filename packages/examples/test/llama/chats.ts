@@ -48,7 +48,7 @@ const Get = tool("get", 0, {
   })
 })
 
-const call = (name: string, to: string): Call => [name, { to, toolscope_policy: null }]
+const call = (name: string, to: string): Call => [name, { to }]
 const race = [
   { id: "a", call: "fares", params: { to: "A" } },
   { id: "b", all: [{ id: "c", call: "slow", params: { to: "B" } }] }
@@ -81,7 +81,8 @@ export const chats: Readonly<Record<string, Script>> = {
     runs: ['"A"']
   },
   "number and null": {
-    options: { tools: [Refund] },
+    // the server's grammar admits only declared parameters
+    options: { tools: [Refund], declares: { policies: true } },
     lines: [[["refund", { euros: 80, cc: null, toolscope_policy: null }]]],
     runs: ["80"]
   },

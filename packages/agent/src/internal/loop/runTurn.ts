@@ -23,6 +23,7 @@ import { continuesAfter, stopFor } from "./messages.ts"
 import { findStore } from "./namedRuns.ts"
 import { observe } from "./observe.ts"
 import { addResults, commonOf, keepReport, type Run, type State } from "./runState.ts"
+import { warnOfUnusedLog } from "./unusedLog.ts"
 import { isAllBlocked, stillActing, turnOptions } from "./leftBehind.ts"
 
 /** So many refusals in a row end the run. */
@@ -102,7 +103,7 @@ export const conclude = (
     state.refusals = isAllBlocked(report) ? state.refusals + 1 : 0
     keepReport(run, state, report)
     const results = resultsOf(turn, places, report, run.guard)
-    return Effect.flatMap(Effect.service(RepeatsUndos), (repeatsUndos) =>
+    return Effect.flatMap(Effect.andThen(warnOfUnusedLog(report), Effect.service(RepeatsUndos)), (repeatsUndos) =>
       addResults(run, state, repeatsUndos ? withUndoNotice(results, turn, places, report) : results)
     )
   }

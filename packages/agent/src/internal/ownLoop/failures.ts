@@ -1,29 +1,24 @@
 /**
  * Turns the failure of a call into an error that a toolkit of `effect/ai` accepts.
  */
-import { CallError, type FanoutError, Judgement, type PlanError, Report } from "@toolscope/core"
+import { CallError, type FanoutError, type Judgement, type PlanError, Report } from "@toolscope/core"
 import { errorsIn } from "@toolscope/core/internal/shared/agents"
 import { isRefusal, withoutUrlSecrets } from "@toolscope/core/internal/shared/clients"
 import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
-import { statesWrite } from "@toolscope/core/internal/shared/repeats"
-import { isOrdinary } from "@toolscope/core/internal/shared/reports"
 import * as Cause from "effect/Cause"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import * as Ai from "../provider/ai.ts"
 import { explain } from "../turn/explain.ts"
+import { judgeWrite } from "../turn/judgeWrite.ts"
 
 /** The log has failed during a call. */
 export class CutOff extends Data.TaggedClass("CutOff")<{ readonly hasStarted: boolean }> {}
 
 export type Failure = FanoutError.FanoutError<unknown> | PlanError.PlanError | CutOff
 
-const judge = (failure: Failure): Judgement.Judgement["changes"] => {
-  if (failure._tag !== "FanoutError") return "none"
-  const call = Report.toJson(failure.report).calls[0]!
-  const { changes, isRefused } = Judgement.of(call)
-  return isRefused || isOrdinary(call) || !statesWrite(call.contract as never) ? "none" : changes
-}
+const judge = (failure: Failure): Judgement.Judgement["changes"] =>
+  failure._tag === "FanoutError" ? judgeWrite(Report.toJson(failure.report).calls[0]!) : "none"
 
 export const mayHaveHappened = (failure: Failure): boolean => judge(failure) === "inDoubt"
 

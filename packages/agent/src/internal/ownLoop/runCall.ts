@@ -8,6 +8,7 @@ import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import { CurrentAnswer } from "../tools/conversation.ts"
+import { mindsRepeats } from "../turn/judgeWrite.ts"
 import { CutOff, type Failure, mayHaveHappened } from "./failures.ts"
 
 export type Run = (
@@ -27,8 +28,7 @@ const runUnnamed = (tool: Tool.Any, run: Run, isGuarded: boolean): ReturnType<Ru
   const options = tool.name === "run_code" ? new Guard({ holds: true, notices: "none" }).options : {}
   const warn = (failure: Failure): void => {
     const { contract, name } = tool
-    if (isGuarded || contract.effect === "none" || contract.repeat === "natural") return
-    if (contract.holdRepeats !== false && mayHaveHappened(failure))
+    if (!isGuarded && mindsRepeats(contract) && mayHaveHappened(failure))
       warnOnce(
         `"${name}" may have happened, and a model may repeat it: put AiTools.conversation(chatId) around the loop`
       )

@@ -79,3 +79,17 @@ it("finds sessions by their inner calls, and names the loose ends of a deleted o
   )
   assert.deepStrictEqual(await sessions("--kind", "doubt"), ["composed", "plain"])
 })
+
+it("retention with --keep-open spares a session until its entry is closed", async () => {
+  using dir = folder()
+  const { id, json, run, sessions } = await prepared(dir.path("log.db"))
+  const retain = (...flags: ReadonlyArray<string>) => json("sessions", "delete", "--before", "2100-01-01", ...flags)
+  const { deleted, spared } = await retain("--keep-open")
+  assert.deepStrictEqual(deleted, [])
+  assert.deepInclude(spared, { id: "direct", reason: "open" })
+  assert.include((await run("sessions", "delete", "direct", "--keep-open")).stderr, "--keep-open applies only to")
+  await run("inbox", "close", id, "--happened")
+  assert.deepStrictEqual((await retain("--keep-open")).deleted, ["direct"])
+  assert.deepStrictEqual(await sessions("--kind", "doubt"), ["composed", "plain"])
+  assert.match((await run("sessions", "delete", "--before", "2100-01-01")).stdout, /deleted 2 sessions[^]*--keep-open/)
+})

@@ -14,7 +14,7 @@ import {
   removeChat,
   serviceOfKeeper
 } from "@toolscope/core/internal/shared/chats"
-import { keeperOf, openLooseEnds } from "@toolscope/core/internal/shared/inbox"
+import { keeperOf, openLooseEnds, recordCutOff } from "@toolscope/core/internal/shared/inbox"
 import type { SqlLog } from "@toolscope/durable"
 import { isOpen, linesOf, type Status } from "@toolscope/trace/internal/shared/story"
 import * as Effect from "effect/Effect"
@@ -31,7 +31,7 @@ import { dateOf, entryLine } from "../internal/sessions/inboxText.ts"
 import { defaultLog, isDatabase, nameOf, openLog, orRefuse, readLog } from "../internal/sessions/logs.ts"
 import { copy, post } from "../internal/sessions/openSession.ts"
 import { print, type Printed } from "../internal/sessions/printed.ts"
-import { type Spared, sparedLines, whySpared } from "../internal/sessions/retention.ts"
+import { needsSettling, type Spared, sparedLines, whySpared } from "../internal/sessions/retention.ts"
 import { findSessions, type Listed, nextPageLine } from "../internal/sessions/sessionList.ts"
 import { Stories, type Told } from "../internal/sessions/stories.ts"
 import { isTaken, type Summary, summaryOf } from "../internal/sessions/summary.ts"
@@ -207,7 +207,7 @@ const answer = (
   })
 
 const remove = (
-  { before, force, ids }: DeleteFlags,
+  { before, force, ids, keepOpen }: DeleteFlags,
   target: string,
   log: SqlLog.PagedLog,
   find: (id: string) => Effect.Effect<Summary, Refusal>
@@ -216,6 +216,10 @@ const remove = (
     const until = yield* timeOf("--before", before)
     if (ids.length === 0 && until === undefined)
       return yield* refuse("name the sessions to delete, or use --before TIME")
+    if (keepOpen && ids.length > 0)
+      return yield* refuse(
+        "--keep-open applies only to --before: delete the named sessions with a command of their own"
+      )
     const isStored = (id: string) => Effect.map(orRefuse(target, log.page({ id })), ({ length }) => length > 0)
     /** A session, and those of its background calls if it is a chat. */
     const familyOf = Effect.fnUntraced(function* (head: Summary) {
@@ -257,11 +261,12 @@ const remove = (
     for (const id of new Set([...busy.map(({ id }) => chatOf(id)), ...unbegun]))
       if (ids.includes(id) && (yield* orRefuse(target, isChat(log, id))))
         for (const mark of [deletedMark, drained]) yield* orRefuse(target, log.post(controlOf(id), mark))
+    yield* orRefuse(target, recordCutOff(log))
     const deleted = [...new Set([...named.map(({ id }) => id), ...unbegun])]
     const looseEnds = yield* orRefuse(target, removeAll(log, deleted))
     const spared: Array<Spared> = []
     for (const family of families) {
-      const reason = yield* orRefuse(target, whySpared(log, family, until!, held))
+      const reason = yield* orRefuse(target, whySpared(log, family, { until: until!, held, keepOpen }))
       if (reason !== undefined) {
         spared.push({ id: family[0]!.id, reason })
         continue
@@ -276,6 +281,7 @@ const remove = (
     const lines = [
       looseEnds.length === 0 ? count : `${count}, with these loose ends:`,
       ...looseEnds.map((entry) => `  ${entryLine(entry)} (key ${oneLine(entry.key!)})`),
+      ...(ids.length === 0 && looseEnds.some(needsSettling) ? ["add --keep-open to spare such sessions"] : []),
       ...sparedLines(spared)
     ]
     const json = { deleted, ...(looseEnds.length > 0 && { looseEnds }), ...(spared.length > 0 && { spared }) }

@@ -1,7 +1,7 @@
 /**
  * Real processes serve one conversation, and one is killed while the bank has its payment.
  */
-import { afterAll, assert, it, onTestFinished } from "@effect/vitest"
+import { afterAll, assert, expect, it, onTestFinished } from "@effect/vitest"
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { createServer } from "node:http"
@@ -46,8 +46,14 @@ it("two routes on PostgreSQL pay each order once, and retention deletes their tu
   assert.include(await second.pay("fatal"), "may already have happened")
   assert.include(await second.pay("b"), "paid")
   assert.deepStrictEqual(ledger, ["/a", "/fatal", "/b"])
-  const { stdout } = await toolscope(["sessions", "delete", "--before", "2100-01-01", "--log", log])
-  assert.include(stdout, "deleted 5 sessions")
+  const retention = ["sessions", "delete", "--before", "2100-01-01", "--log", log]
+  assert.include((await toolscope([...retention, "--keep-open"])).stdout, "deleted 4 sessions")
+  assert.include(await second.pay("fatal"), "may already have happened")
+  // nobody has listed the inbox, so retention itself must find that the process is dead
+  await expect
+    .poll(async () => (await toolscope([...retention, "--keep-open"])).stdout, { interval: 4_000, timeout: 60_000 })
+    .toContain("spared 1 with an open inbox entry")
+  assert.include((await toolscope(retention)).stdout, "deleted 1 session, with these loose ends")
 }, 120_000)
 
 it("a script continues its message after a kill, and pays once", async () => {

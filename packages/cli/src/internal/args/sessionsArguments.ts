@@ -37,6 +37,7 @@ export interface DeleteFlags extends Where {
   readonly action: "delete"
   readonly ids: ReadonlyArray<string>
   readonly force: boolean
+  readonly keepOpen: boolean
   readonly before: string | undefined
 }
 
@@ -158,6 +159,12 @@ export const sessionsCommand = (find: (flags: SessionsFlags) => Effect.Effect<vo
         "before",
         "TIME",
         `All sessions that have ended, and in which nothing has happened since then: ${time}`
+      ),
+      keepOpen: Flag.Boolean("keep-open").pipe(
+        Flag.withDescription(
+          "With --before: spare sessions with a write that may have happened, or with a failed undo"
+        ),
+        Flag.withDefault(false)
       ),
       force: Flag.Boolean("force").pipe(
         Flag.withDescription(

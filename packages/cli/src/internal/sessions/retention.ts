@@ -1,7 +1,7 @@
 /**
  * Decides which old sessions `toolscope sessions delete --before` spares, and says why.
  */
-import type { Log } from "@toolscope/core"
+import type { Inbox, Log } from "@toolscope/core"
 import {
   chatOf,
   type OpenWorkRows,
@@ -10,7 +10,7 @@ import {
   serviceOfKeeper,
   WorkKey
 } from "@toolscope/core/internal/shared/chats"
-import { keeperOf } from "@toolscope/core/internal/shared/inbox"
+import { keeperOf, openLooseEnds, readSession } from "@toolscope/core/internal/shared/inbox"
 import { isStoredTurn } from "@toolscope/core/internal/shared/repeats"
 import type { SqlLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
@@ -22,6 +22,7 @@ const words = {
   suspended: "waiting for an approval or an answer",
   unfinished: "running or unfinished",
   unread: "with an unread message",
+  open: "with an open inbox entry",
   changed: "with newer activity"
 }
 
@@ -37,6 +38,10 @@ const valueIn = ({ reply }: Log.Mail): { readonly session?: string; readonly sig
 const isTurn = (log: SqlLog.SqlLog, { id }: Summary): Effect.Effect<boolean, Log.LogError> =>
   Effect.map(log.read(id), ([first]) => isStoredTurn(first as never))
 
+/** The write of an unfinished turn gets its inbox entry only after its process has been found dead. */
+const mayHideWrite = (log: SqlLog.SqlLog, { id, state }: Summary): Effect.Effect<boolean, Log.LogError> =>
+  Effect.map(readSession(log, id), ({ records }) => state !== "suspended" && !records.has("cutOff"))
+
 /** A chat whose application has failed stays open, but no call of it waits, and only its next message would continue it. */
 const isFailedChat = Effect.fnUntraced(function* (log: SqlLog.SqlLog, { id, runs }: Summary) {
   if (chatOf(id) !== id || runs.some(({ state }) => state !== "ended")) return false
@@ -48,19 +53,29 @@ const isFailedChat = Effect.fnUntraced(function* (log: SqlLog.SqlLog, { id, runs
   return !(yield* log.mail(requestsOf(service))).some(({ reply }) => "answer" in reply && reply.answer === id)
 })
 
+/** An unclassified error alerts nobody, so its entry would keep a session for ever. */
+export const needsSettling = ({ kind }: Inbox.Entry): boolean => kind !== "error"
+
+interface Retention {
+  readonly until: number
+  readonly held: ReadonlyArray<string>
+  readonly keepOpen: boolean
+}
+
 /** `family` is a session, followed by its background calls. Returns `undefined` if all of it may go. */
 export const whySpared = Effect.fnUntraced(function* (
   log: SqlLog.PagedLog,
   family: ReadonlyArray<Summary>,
-  until: number,
-  held: ReadonlyArray<string>
+  { held, keepOpen, until }: Retention
 ): Effect.fn.Return<Spared["reason"] | undefined, Log.LogError> {
   if (family.some(({ id }) => held.includes(id))) return "held"
   for (const session of family) {
-    if (isOver(session) || (yield* isTurn(log, session)) || (yield* isFailedChat(log, session))) continue
+    if (isOver(session) || (yield* isFailedChat(log, session))) continue
+    if ((yield* isTurn(log, session)) && !(keepOpen && (yield* mayHideWrite(log, session)))) continue
     return session.state === "suspended" ? "suspended" : "unfinished"
   }
   if (family.some(({ updatedAt }) => updatedAt >= until)) return "changed"
+  if (keepOpen) for (const { id } of family) if ((yield* openLooseEnds(log, id)).some(needsSettling)) return "open"
   // a chat counts as ended after each answer, and its user may have returned since we listed it. A note gets no answer
   const { id, updatedAt } = family[0]!
   if ((yield* log.mail(id)).some((mail) => valueIn(mail).signal !== "note")) return "unread"

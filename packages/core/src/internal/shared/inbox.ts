@@ -1,6 +1,7 @@
 /**
  * The parts of the inbox that a log needs to index it, and that a service needs to work on it.
  */
+export { recordCutOff } from "../inbox/cutOff.ts"
 export { unlistedCalls } from "../inbox/innerCalls.ts"
 export { keeperOf, openLooseEnds, readEntries, readSession } from "../inbox/rows.ts"
 export { byPosition, scanning } from "../inbox/search.ts"

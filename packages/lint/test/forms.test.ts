@@ -16,6 +16,9 @@ const cases: Record<string, Record<string, string>> = {
   "no-unsafe-retry": {
     "a change earlier in a pipe": `read.pipe(Effect.andThen(${order}), Effect.retry({ times: 3 }))`,
     "a retry that Effect.fn applies": `Effect.fn("f")(function* () { yield* ${order} }, Effect.retry({ times: 3 }))`,
+    "beside a non-null decorator": `class A { @d! x = 1; @d!.b() y = 2 }; pRetry(() => ${post})`,
+    "beside a chained decorator": `class A { @a().b() x = 1 }; pRetry(() => ${post})`,
+    "beside a decorated abstract class": `export default @d abstract class A { abstract x: 1 }; pRetry(() => ${post})`,
     "a loop over attempts": `for (const attempt of [1, 2]) try { await ${post} } catch {}`,
     "a comment about idempotence": `pRetry(() => /* not idempotent */ ${post})`,
     "a new key in each attempt": `pRetry(() => ${keyed("crypto.randomUUID()")})`,

@@ -5,8 +5,9 @@
  * All times are CPU times of new processes that take turns, so their ratio holds on a busy machine.
  */
 import { execFileSync, execSync, spawnSync } from "node:child_process"
-import { readFileSync } from "node:fs"
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { pathToFileURL } from "node:url"
 import { gzipSync } from "node:zlib"
 
 const cwd = join(import.meta.dirname, "../../..")
@@ -43,10 +44,19 @@ const compare = (unit: string, contenders: ReadonlyArray<readonly [name: string,
   }
 }
 
-compare(
-  "ai",
-  ["ai", "effect/Schema", "@toolscope/promise"].map((module) => [`import ${module}`, () => importMillis(module)])
-)
+const esbuild = "npx --yes esbuild@0.28.2 --bundle --minify --format=esm --platform=node --loader=ts"
+const bundle = (input: string): Buffer => execSync(esbuild, { cwd, input, maxBuffer: Infinity })
+
+const bundled = pathToFileURL(join(cwd, ".cache/weight/promise.mjs"))
+mkdirSync(new URL(".", bundled), { recursive: true })
+writeFileSync(bundled, bundle(`export * from "@toolscope/promise"`))
+
+compare("ai", [
+  ...["ai", "effect/Schema", "@toolscope/promise"].map(
+    (module) => [`import ${module}`, () => importMillis(module)] as const
+  ),
+  ["import @toolscope/promise, bundled with Effect", () => importMillis(bundled.href)]
+])
 compare("an empty Node", [
   ["an empty Node", () => processMillis(["--eval", ""])],
   ...["--help", "schema plan"].map(
@@ -58,10 +68,10 @@ compare("an empty Node", [
 const pages = ["docs/start/promises.md", "docs/guide/doubt.md"]
 const manual = pages.map((page) => readFileSync(join(cwd, page), "utf8")).join("")
 const examples = [...manual.matchAll(/^```ts\n([\s\S]*?)^```/gm)]
-const esbuild = "npx --yes esbuild@0.28.2 --bundle --minify --format=esm --platform=node --loader=ts"
 for (const name of ["@toolscope/promise", "@toolscope/agent"]) {
   const input = examples.find(([, code]) => code!.includes(`from "${name}"`))?.[1]
   if (input === undefined) throw new Error(`${pages.join(" and ")} have no example that imports ${name}`)
-  const bundle = execSync(esbuild, { cwd, input, maxBuffer: Infinity })
-  console.log(`the manual's example of ${name}, bundled: ${(gzipSync(bundle).length / 1000).toFixed(0)} kB gzipped`)
+  console.log(
+    `the manual's example of ${name}, bundled: ${(gzipSync(bundle(input)).length / 1000).toFixed(0)} kB gzipped`
+  )
 }

@@ -89,7 +89,7 @@ describe("the account", () => {
     ]
     assert.strictEqual(
       accountOf({ ...report({}), calls: calls as never }),
-      "0 of 3 calls succeeded.\nsearch failed.\nnote may have made a change.\nforum may still be running."
+      "0 of 3 calls succeeded.\nsearch failed.\nnote may have had a side effect.\nforum may still be running."
     )
   })
 })

@@ -20,9 +20,9 @@ export const accountOf = ({ calls }: Report.Json): string => {
     about(hasEnded("Skipped"), (tools) => `${tools} never had to start.`),
     about(
       ({ effects }) => effects.some(({ state }) => state === "committed"),
-      (tools) => `${tools} made a change.`
+      (tools) => `${tools} had a side effect.`
     ),
-    about(hasEnded("Unknown"), (tools) => `${tools} may have made a change.`),
+    about(hasEnded("Unknown"), (tools) => `${tools} may have had a side effect.`),
     about(
       ({ leftBehind }) => leftBehind,
       (tools) => `${tools} may still be running.`

@@ -8,8 +8,10 @@ export const aboutTables: string = `The first table shows how each call ended. "
 what it wrote, and "left behind" whether it ignored a stop. A Cancelled call was stopped and left
 no side effect. A Skipped call never started.
 
-The second table shows the rules of the plan, and which calls decided each. A quorum needs some of
-its calls, firstSuccess needs one, and all needs every call that is not advisory.`
+The second table shows the rules of the plan, by their place in plan.json, and which calls decided
+each. The quorum needs two calls of /answer, and firstSuccess one of /title. An advisory call is
+optional: it gives some result, or none once its grace period is over. "all" needs the others.
+"drained" is the wait until the stopped calls had ended.`
 
 export const furtherDemos: string =
   "`npm run demo:doubt` goes on to the inbox. `npm run demo -- --events` shows the fan-out live."

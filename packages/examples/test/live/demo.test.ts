@@ -127,7 +127,10 @@ describe("the demo", () => {
       assert.notInclude(stdout, "\nvalue\n")
       const answer = stdout.slice(stdout.indexOf("How do I retry"))
       assert.notInclude(answer, "/answer/guides")
-      assert.match(answer, /ask_forum, and waited[^]*\nnote_question made a change\.\nNothing is still running\.\n\n/)
+      assert.match(
+        answer,
+        /ask_forum, and waited[^]*\nnote_question had a side effect\.\nNothing is still running\.\n\n/
+      )
       assert.match(
         stdout,
         /^1\. An agent pays[^]*\n2\. A plan[^]*The first table[^]*The second table[^]*\/answer\/guides/

@@ -31,8 +31,8 @@ const withoutNumbers = (text: string) =>
     .trim()
 
 const bundled = ["--bundle", "--platform=node", "--log-level=warning"]
-/** Packages that need their own files or the TypeScript compiler. Their READMEs say to keep them out of a bundle. */
-const external = ["@toolscope/node", "@toolscope/lint"]
+/** Packages that need their own files. Their READMEs say to keep them out of a bundle. */
+const external = ["@toolscope/node"]
 
 describe.concurrent("a published package", { timeout: 600_000 }, () => {
   for (const each of packages) {

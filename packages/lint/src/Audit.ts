@@ -10,10 +10,9 @@ import { relative, sep } from "node:path"
 import { fanOutsOf } from "./internal/fanOuts.ts"
 import { codeOf, filesIn } from "./internal/files.ts"
 import { parseFile } from "./internal/parse.ts"
-import type { Severity } from "./internal/rule.ts"
 import { rules } from "./internal/rules/all.ts"
 import { sourceOf } from "./internal/source.ts"
-import type { Finding, FanOuts, Summary, Result } from "./internal/result.ts"
+import type { Finding, FanOuts, Severity, Summary, Result } from "./internal/result.ts"
 
 export type { Finding, FanOuts, Summary, Result } from "./internal/result.ts"
 

@@ -1,7 +1,11 @@
 /**
- * The result of an audit.
+ * The result of an audit. These public types must not import those of the syntax tree, which need TypeScript's compiler.
  */
-import type { Severity } from "./rule.ts"
+
+/**
+ * `error`: something does not happen, or happens twice. `warning`: work continues that nobody needs. `note`: worth a look.
+ */
+export type Severity = "error" | "warning" | "note"
 
 /**
  * @since 0.1.0

@@ -1,12 +1,8 @@
 /**
  * The shape of a rule. The audit runs rules directly, and ESLint through its plugin.
  */
+import type { Severity } from "./result.ts"
 import type { Node, Source } from "./source.ts"
-
-/**
- * `error`: something does not happen, or happens twice. `warning`: work continues that nobody needs. `note`: worth a look.
- */
-export type Severity = "error" | "warning" | "note"
 
 export interface Problem {
   readonly node: Node

@@ -1,5 +1,6 @@
 // `npm run bench|proof|outside [NAME] [-- FLAG…]` runs the program of that name. The name `list` prints the others.
 import { spawnSync } from "node:child_process"
+import { fileURLToPath } from "node:url"
 import "./check-node.mjs"
 
 const source = (file) => [["--conditions=@toolscope/source", file]]
@@ -46,6 +47,10 @@ const [group, ...args] = process.argv.slice(2)
 const name = args.length === 0 || args[0].startsWith("-") ? "" : args.shift()
 const programs = groups[group]
 const names = Object.keys(programs).filter(Boolean)
+
+// the chaos runs start hundreds of processes, each of which would strip the types of all sources again
+if (group === "proof")
+  process.env.NODE_COMPILE_CACHE ??= fileURLToPath(new URL("../node_modules/.cache/compile/", import.meta.url))
 
 if (name === "list") console.log(names.join("\n"))
 else if (!Object.hasOwn(programs, name)) {

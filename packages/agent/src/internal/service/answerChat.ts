@@ -103,6 +103,10 @@ export const answerChat = Effect.fnUntraced(function* (
     yield* setbacks.report(new Error(setbacks.whyGivenUp), user)
   }
   const exit = yield* runAgent(assignment)
+  const error = Option.getOrUndefined(Exit.findErrorOption(exit))
+  if (error?._tag === "LogError" && (mayPass(error) || error.reason._tag === "NewerSchema")) return yield* error
+  // before the end is shown, because its reader may shut down at once, which would count as a try without progress
+  yield* job.thisTry.succeed() ?? Effect.void
   if (Exit.isSuccess(exit)) {
     const end = exit.value
     yield* endStalls(log, chat, records)
@@ -113,8 +117,6 @@ export const answerChat = Effect.fnUntraced(function* (
     yield* Effect.logError(`the model of the chat ${JSON.stringify(chat)} has failed: ${end.error.message}`)
     return yield* rest(writer, end._tag, end.error.message, end.tokens)
   }
-  const error = Option.getOrUndefined(Cause.findErrorOption(exit.cause))
-  if (error?._tag === "LogError" && (mayPass(error) || error.reason._tag === "NewerSchema")) return yield* error
   if (error?._tag === "UserFailure") return yield* afterUserFailure(assignment, error)
   if (error?._tag === "Suspended") {
     yield* endStalls(log, chat, records)

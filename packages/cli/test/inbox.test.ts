@@ -3,6 +3,7 @@ import { Contract, Fanout, type Inbox, Session, Tool } from "@toolscope/core"
 import { SqliteLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import { DatabaseSync } from "node:sqlite"
 import { folder, inProcess } from "./command.ts"
 
 const parameters = Schema.Struct({ order: Schema.String })
@@ -92,4 +93,15 @@ it("retention with --keep-open spares a session until its entry is closed", asyn
   assert.deepStrictEqual((await retain("--keep-open")).deleted, ["direct"])
   assert.deepStrictEqual(await sessions("--kind", "doubt"), ["composed", "plain"])
   assert.match((await run("sessions", "delete", "--before", "2100-01-01")).stdout, /deleted 2 sessions[^]*--keep-open/)
+})
+
+it("deletes sessions from a log that has no room to record the write of a dead process", async () => {
+  using dir = folder()
+  const { json } = await prepared(dir.path("log.db"))
+  using database = new DatabaseSync(dir.path("log.db"))
+  database.exec(`
+    INSERT INTO toolscope_writes VALUES ('asking', 'call', 'hash', NULL, 'running', 0, 0, 0);
+    CREATE TRIGGER no_room BEFORE INSERT ON toolscope_mail BEGIN SELECT zeroblob(1e10); END`)
+  assert.deepInclude(await json("sessions", "delete", "direct"), { deleted: ["direct"] })
+  assert.sameMembers((await json("sessions", "delete", "--before", "2100-01-01")).deleted, ["composed", "plain"])
 })

@@ -261,7 +261,11 @@ const remove = (
     for (const id of new Set([...busy.map(({ id }) => chatOf(id)), ...unbegun]))
       if (ids.includes(id) && (yield* orRefuse(target, isChat(log, id))))
         for (const mark of [deletedMark, drained]) yield* orRefuse(target, log.post(controlOf(id), mark))
-    yield* orRefuse(target, recordCutOff(log))
+    // deleting must work on a full disk. Without the record, `--keep-open` spares the turn as unfinished
+    yield* orRefuse(
+      target,
+      Effect.catchReason(recordCutOff(log), "LogError", "Full", () => Effect.void)
+    )
     const deleted = [...new Set([...named.map(({ id }) => id), ...unbegun])]
     const looseEnds = yield* orRefuse(target, removeAll(log, deleted))
     const spared: Array<Spared> = []

@@ -3,7 +3,7 @@
  */
 import { assert, it } from "@effect/vitest"
 import { Agent, AiTools, ScriptedModel } from "@toolscope/agent"
-import { Contract, Log, Session, Tool } from "@toolscope/core"
+import { Contract, Fanout, Log, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import * as Schema from "effect/Schema"
@@ -16,6 +16,7 @@ const makePay = (contract: Contract.Contract, status = 502) =>
   })
 const Pay = makePay(Contract.irreversible)
 const Desk = Tool.make("desk", { contract: Contract.irreversible, handler: () => Effect.orDie(runWith(Pay)) })
+const Lenient = Tool.composite("steps", { tools: [Pay], handler: () => Effect.ignore(Fanout.call(Pay, {})) })
 const runWith = (tool: Tool.Any) =>
   Effect.provide(
     Agent.make("clerk", { tools: [tool] }).run("Pay"),
@@ -26,6 +27,7 @@ const withLog = Effect.provide(Log.layerMemory)
 const cases: Record<string, readonly [number, Effect.Effect<unknown, unknown>]> = {
   "a lost response": [1, withLog(runWith(Pay))],
   "a lost response in a sub-agent": [1, withLog(runWith(Desk))],
+  "a lost response that a composite tool ignores": [1, withLog(runWith(Lenient))],
   "a run without a log": [0, runWith(Pay)],
   "a job": [0, withLog(runWith(Desk).pipe(Session.resumable("job")))],
   "a named conversation": [0, withLog(runWith(Pay).pipe(AiTools.conversation("chat")))],

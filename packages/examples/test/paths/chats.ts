@@ -87,11 +87,11 @@ export const background: Route = {
   calls: (calls, setup) => (calls.length === 1 ? calls : composite.calls(calls, setup))
 }
 
-const requestOf = (calls: ReadonlyArray<Call>) => `Do ${JSON.stringify(calls)}`
+export const requestOf = (calls: ReadonlyArray<Call>) => `Do ${JSON.stringify(calls)}`
 
 const limitsOf = ({ resultLimits }: Setup) => (resultLimits === undefined ? {} : { resultLimits })
 
-const optionsOf = (route: Route, setup: Setup) => ({
+export const optionsOf = (route: Route, setup: Setup) => ({
   ...route.options(setup.tools.map(toolOf), setup),
   ...limitsOf(setup),
   ...(setup.authorize && { authorize: setup.authorize }),
@@ -108,7 +108,7 @@ export const sentOf = ({ content }: Prompt.Message): ReadonlyArray<unknown> =>
       )
 
 /** Makes the calls that the last message asks for. The clerk answers with its results. It has no state, so a restart loses none. */
-const modelOf = (route: Route, setup: Setup, onRead: (text: string) => void) =>
+export const modelOf = (route: Route, setup: Setup, onRead: (text: string) => void) =>
   ScriptedModel.layer(({ content }: Prompt.Prompt) => {
     setup.answer?.onAnswer()
     const news = content.slice(content.findLastIndex(({ role }) => role === "assistant") + 1)
@@ -122,7 +122,8 @@ const modelOf = (route: Route, setup: Setup, onRead: (text: string) => void) =>
     return calls.map((call, i) => ({ ...call, id: `call_${content.length}_${i}` }))
   })
 
-const run = <A, E>(effect: Effect.Effect<A, E, any>) => Effect.runPromise(inThisThread()(effect) as Effect.Effect<A, E>)
+export const run = <A, E>(effect: Effect.Effect<A, E, any>) =>
+  Effect.runPromise(inThisThread()(effect) as Effect.Effect<A, E>)
 
 /** With `restarts`, a new service takes over the log between any two actions. */
 export const chatOf = (given: Route, restarts: boolean): Path => ({

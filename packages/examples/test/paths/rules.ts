@@ -57,7 +57,7 @@ const hang: Spec["execute"] = (_, { signal }) =>
 const fails = read("fails", async () => (await sleep(100), Promise.reject(new Error("out of order"))))
 
 /** Pays, and loses the answer. */
-const losing = (did: Array<string>): Spec => ({
+export const losing = (did: Array<string>): Spec => ({
   name: "pay",
   contract: { effect: "destructive" },
   execute: async ({ id }) => (did.push(id), await sleep(100), Promise.reject(new Error("fetch failed")))

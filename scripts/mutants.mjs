@@ -115,7 +115,9 @@ const parts = [
     }
   },
   {
-    files: ["engine/gate", "engine/undo/undo", "run/facts"].map((name) => `packages/core/src/internal/${name}.ts`),
+    files: ["engine/attempts/gate", "engine/undo/undo", "run/facts"].map(
+      (name) => `packages/core/src/internal/${name}.ts`
+    ),
     witnesses: ["packages/core/test/**/*.ts"],
     judge: async (cwd) => {
       const first = tested(await run(cwd, tests("commit")))

@@ -7,7 +7,7 @@ import type * as Exit from "effect/Exit"
 import type { Progress } from "../../Attempt.ts"
 import type { Event } from "../run/event.ts"
 import type { Telemetry } from "../telemetry/spans.ts"
-import type { Attempt } from "./attempt.ts"
+import type { Attempt } from "./attempts/attempt.ts"
 
 export type Timeout = Extract<Event, { readonly type: "timeout" }>
 

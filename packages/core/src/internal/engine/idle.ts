@@ -8,7 +8,7 @@
 import * as Effect from "effect/Effect"
 import * as Contract from "../../Contract.ts"
 import * as Decision from "../../Decision.ts"
-import type { Attempt } from "./attempt.ts"
+import type { Attempt } from "./attempts/attempt.ts"
 import type { Caller, Engine, LiveRun } from "./liveRun.ts"
 import { isPause } from "./places.ts"
 

@@ -8,10 +8,10 @@ import * as Contract from "../../Contract.ts"
 import { type CallSpec, type Compiled, keyOf, type Opening } from "../plan/node.ts"
 import type { Recorder } from "../report/recorder.ts"
 import { type AttemptEnd, mayHaveActed } from "../run/outcomeRules.ts"
-import type { Attempt } from "./attempt.ts"
+import type { Attempt } from "./attempts/attempt.ts"
 import { compositeOf, isOwnCode } from "./composite.ts"
 import type { Caller, LiveRun, Request } from "./liveRun.ts"
-import { startInOrder } from "./startOrder.ts"
+import { startInOrder } from "./repeats/startOrder.ts"
 
 const hasLateWork = ({ contract }: CallSpec): boolean =>
   contract.effect !== "none" && (contract.composite ?? contract.probe ?? contract.compensate) !== undefined

@@ -47,7 +47,7 @@ import { warn } from "../telemetry/tracer.ts"
 import { Principal, type Rule, ruleBehind, rulesIn, withRule } from "../tool/rules.ts"
 import type { Running } from "../tool/running.ts"
 import type { Answering } from "./questions/answering.ts"
-import { type Attempt, suspension, type Waits } from "./attempt.ts"
+import { type Attempt, suspension, type Waits } from "./attempts/attempt.ts"
 import { CallHooks } from "./callHooks.ts"
 import { Board } from "./questions/board.ts"
 import type { EarlierContracts } from "./replay/earlierContracts.ts"
@@ -59,7 +59,7 @@ import type { Closed, Owner, RunState } from "./runLifecycle.ts"
 import type { BoundUndo, Undoing } from "./undo/undoing.ts"
 import { captureAsyncContext, type InContext } from "./asyncContext.ts"
 import { describeMember, type InTurn, type Turn, turnKey } from "./turn.ts"
-import { findRetryGuard } from "./outerRetry.ts"
+import { findRetryGuard } from "./repeats/outerRetry.ts"
 
 /** The state that the runs of a session or a stored program share. */
 export interface SessionContext {

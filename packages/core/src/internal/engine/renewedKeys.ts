@@ -7,7 +7,7 @@
  */
 import type { Compiled, Identity, RenewedKeys } from "../plan/node.ts"
 import { isSpent } from "../run/repeats.ts"
-import type { Attempt } from "./attempt.ts"
+import type { Attempt } from "./attempts/attempt.ts"
 import type { Caller } from "./liveRun.ts"
 
 /** The spent keys of each call, by the part before the last `#`. */

@@ -6,9 +6,9 @@ import * as codec from "../data/codec.ts"
 import { text } from "../data/json.ts"
 import { warnOfThrow, warnOnce } from "../data/mistakes.ts"
 import { type AttemptEnd, ownError } from "../run/outcomeRules.ts"
-import type { Attempt } from "./attempt.ts"
+import type { Attempt } from "./attempts/attempt.ts"
 import type { LiveRun } from "./liveRun.ts"
-import { mayBeHeld } from "./watching.ts"
+import { mayBeHeld } from "./repeats/watching.ts"
 import { wholeGuard } from "../repeats/guard.ts"
 
 export const warnOfDefect = (

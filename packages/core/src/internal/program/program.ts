@@ -38,7 +38,7 @@ import {
 import { isPause, Places, type StoredProgram } from "../engine/places.ts"
 import type { ProgramHost } from "../engine/programHost.ts"
 import { ReplayOrder } from "../engine/replay/replayOrder.ts"
-import { hasNews, isBusy, suspend } from "../engine/runAttempt.ts"
+import { hasNews, isBusy, suspend } from "../engine/attempts/runAttempt.ts"
 import { bounded } from "../engine/timers.ts"
 import { leaveUndos } from "../engine/undo/undo.ts"
 import { showLife } from "../engine/questions/waiting.ts"

@@ -602,7 +602,7 @@ export interface Trace {
   readonly note: (note: CallNote, call: CallFacts) => void
 }
 
-/** Follows the calls of a live run for the rule against repeats. `engine/watching.ts` implements this. */
+/** Follows the calls of a live run for the rule against repeats. `engine/repeats/watching.ts` implements this. */
 export interface Screen {
   /** Whether a call whose turn has come must be checked first. The tick stores the answer ("Judged once"). */
   readonly holds: (call: CallFacts) => boolean

@@ -9,7 +9,7 @@ import { AtomicError } from "../../AtomicError.ts"
 import { isCallError } from "../../CallError.ts"
 import type { FanoutError } from "../../FanoutError.ts"
 import { deciderOf, type Report } from "../../Report.ts"
-import { passDoubtsOn } from "../engine/outerRetry.ts"
+import { passDoubtsOn } from "../engine/repeats/outerRetry.ts"
 
 /** `catchTag` passes on only the error, so we find the report by it. We must not add a field to the user's error. */
 const reports = new WeakMap<object, Report>()

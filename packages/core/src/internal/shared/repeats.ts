@@ -9,7 +9,7 @@ import { writesIn } from "../program/storedWrites.ts"
 import type { Guard } from "../repeats/guard.ts"
 import { isInside, type Write } from "../repeats/writes.ts"
 
-export { actElsewhere } from "../engine/elsewhere.ts"
+export { actElsewhere } from "../engine/attempts/elsewhere.ts"
 export { isStoredTurn } from "../log/storedTurns.ts"
 export { makeNamedGuard } from "../program/conversation.ts"
 export { Names } from "../repeats/names.ts"

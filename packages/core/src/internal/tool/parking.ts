@@ -1,5 +1,5 @@
 /**
- * Lets a guard wait without the permits of its attempt. `engine/parking.ts` implements it.
+ * Lets a guard wait without the permits of its attempt. `engine/attempts/parking.ts` implements it.
  */
 import * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"

@@ -23,7 +23,7 @@ import { answerSchemaOf, editIn, lookAlikesIn, Verdict } from "../../tool/approv
 import type { Asker } from "./board.ts"
 import type { LiveRun } from "../liveRun.ts"
 import { IsAtGate, isInsideActing, putOnBoard, questionOf, restoreQuestion } from "./questions.ts"
-import { refuse } from "../recordEnd.ts"
+import { refuse } from "../attempts/recordEnd.ts"
 import { closed, opened } from "./waiting.ts"
 
 export interface Asking {

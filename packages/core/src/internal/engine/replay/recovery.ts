@@ -36,15 +36,15 @@ import { decideApproval, keepToShown, restoreApproval } from "../questions/appro
 import { clear, clearEarly, release } from "../questions/clearance.ts"
 import { isInScope } from "../undo/atomic.ts"
 import { earlierContracts, judgedBy, noteContracts, unsafeEffect, wasWithheld } from "../contracts.ts"
-import { askAgain } from "../decideRetry.ts"
-import { asks } from "../gate.ts"
+import { askAgain } from "../attempts/decideRetry.ts"
+import { asks } from "../attempts/gate.ts"
 import type { LiveRun } from "../liveRun.ts"
 import { asleep, restoreQuestion } from "../questions/questions.ts"
-import { compensateOf, refuse, withdraw, withdrawAll, withdrawOpen } from "../recordEnd.ts"
+import { compensateOf, refuse, withdraw, withdrawAll, withdrawOpen } from "../attempts/recordEnd.ts"
 import { adoptInside, restoreUndos, unfinishedInside } from "./restoreChildRuns.ts"
 import { undoLeftovers, undoOrphan, undoScope } from "../undo/undo.ts"
 import { arm, recall, requestPermits, watchBudget } from "../questions/waiting.ts"
-import { mayBeHeld, resumeScreen } from "../watching.ts"
+import { mayBeHeld, resumeScreen } from "../repeats/watching.ts"
 
 export const recover = (live: LiveRun, past: ReadonlyArray<PastPart>): void => {
   const { engine, run } = live

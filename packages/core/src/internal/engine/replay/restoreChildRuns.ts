@@ -21,7 +21,7 @@ import type { Run } from "../../run/runState.ts"
 import { addUnsafeKeys, earlierContracts, hadUndo, judgedBy } from "../contracts.ts"
 import type { LiveRun } from "../liveRun.ts"
 import type { Past } from "../programHost.ts"
-import { compensateOf, undoByContract } from "../recordEnd.ts"
+import { compensateOf, undoByContract } from "../attempts/recordEnd.ts"
 import { forCaller, lostUndo } from "../undo/undo.ts"
 import type { BoundUndo } from "../undo/undoing.ts"
 

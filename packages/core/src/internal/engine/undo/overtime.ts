@@ -7,7 +7,7 @@
  *   within `drain` plus `undo`.
  */
 import * as Decision from "../../../Decision.ts"
-import type { Attempt } from "../attempt.ts"
+import type { Attempt } from "../attempts/attempt.ts"
 import type { LiveRun } from "../liveRun.ts"
 
 /** The time limits of the atomic scopes that each handler has begun to undo. */

@@ -4,13 +4,13 @@
  */
 import * as Context from "effect/Context"
 import * as Exit from "effect/Exit"
-import { Current } from "../../Attempt.ts"
-import { CallError, Rejected } from "../../CallError.ts"
-import { warnOnce } from "../data/mistakes.ts"
-import { findReturnedFailure, isReturnedLoss } from "../data/returnedFailure.ts"
-import { isKnownWrite } from "../run/fate.ts"
-import { isValueForModel } from "../tool/forModel.ts"
-import type { Caller } from "./liveRun.ts"
+import { Current } from "../../../Attempt.ts"
+import { CallError, Rejected } from "../../../CallError.ts"
+import { warnOnce } from "../../data/mistakes.ts"
+import { findReturnedFailure, isReturnedLoss } from "../../data/returnedFailure.ts"
+import { isKnownWrite } from "../../run/fate.ts"
+import { isValueForModel } from "../../tool/forModel.ts"
+import type { Caller } from "../liveRun.ts"
 
 /** Returns the error that takes the place of this value, if any does. */
 export const findLoss = ({ live, own: { spec } }: Caller, value: unknown): Error | undefined => {

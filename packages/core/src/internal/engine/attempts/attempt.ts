@@ -14,11 +14,11 @@
 import * as Cause from "effect/Cause"
 import type * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
-import type { Amounts } from "../../Budget.ts"
-import type { StopReason } from "../../Report.ts"
-import type { CallSpec } from "../plan/node.ts"
-import { keepValue } from "../tool/regions.ts"
-import type { Early, EffectRefusal, ProbeAnswer } from "../run/event.ts"
+import type { Amounts } from "../../../Budget.ts"
+import type { StopReason } from "../../../Report.ts"
+import type { CallSpec } from "../../plan/node.ts"
+import { keepValue } from "../../tool/regions.ts"
+import type { Early, EffectRefusal, ProbeAnswer } from "../../run/event.ts"
 
 /** The reason that a handler receives when its run is suspended. The handler ends, but its call is not stopped. */
 export const suspension: StopReason = { source: "suspend", reason: "the fan-out is suspended" }

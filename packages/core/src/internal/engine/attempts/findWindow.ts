@@ -1,11 +1,11 @@
 /** Finds the calls of a run that share a rate limit, once the first attempt has to wait: see `run/windows.ts`. */
 import { memoize } from "effect/Function"
 import * as Result from "effect/Result"
-import type { CallSpec } from "../plan/node.ts"
-import type { Parking } from "../run/parked.ts"
-import type { Run } from "../run/runState.ts"
-import { guardsOf } from "../tool/build.ts"
-import { listLines } from "../tool/parking.ts"
+import type { CallSpec } from "../../plan/node.ts"
+import type { Parking } from "../../run/parked.ts"
+import type { Run } from "../../run/runState.ts"
+import { guardsOf } from "../../tool/build.ts"
+import { listLines } from "../../tool/parking.ts"
 
 interface Group {
   readonly window: number

@@ -2,17 +2,17 @@
  * Lets a model look up a write that may have happened, and then repeat it once. `repeats/looks.ts` has the rules.
  */
 import * as Effect from "effect/Effect"
-import type { Acting } from "../../Contract.ts"
-import type { LogError } from "../../Log.ts"
-import { write } from "../log/records.ts"
-import type { CallSpec } from "../plan/node.ts"
-import type { Doubt } from "../plan/repeat.ts"
-import { type Look, type Looks, maxWait } from "../repeats/looks.ts"
-import type { Match } from "../repeats/matches.ts"
-import { landsWithin } from "../repeats/writes.ts"
-import type { CallFacts } from "../run/facts.ts"
+import type { Acting } from "../../../Contract.ts"
+import type { LogError } from "../../../Log.ts"
+import { write } from "../../log/records.ts"
+import type { CallSpec } from "../../plan/node.ts"
+import type { Doubt } from "../../plan/repeat.ts"
+import { type Look, type Looks, maxWait } from "../../repeats/looks.ts"
+import type { Match } from "../../repeats/matches.ts"
+import { landsWithin } from "../../repeats/writes.ts"
+import type { CallFacts } from "../../run/facts.ts"
 import { entryOf } from "./closings.ts"
-import type { LiveRun } from "./liveRun.ts"
+import type { LiveRun } from "../liveRun.ts"
 import { type Earlier, quietSince } from "./quietSince.ts"
 
 export const findLooks = ({ context: { response, watch } }: LiveRun): Looks | undefined =>

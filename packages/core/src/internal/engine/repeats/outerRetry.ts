@@ -11,12 +11,12 @@
 import type * as Context from "effect/Context"
 import type * as Fiber from "effect/Fiber"
 import * as Schedule from "effect/Schedule"
-import { canUndo } from "../../Contract.ts"
-import { errorsIn } from "../data/causes.ts"
-import { text } from "../data/json.ts"
-import { Guard, type Watch } from "../repeats/guard.ts"
-import { isRemembered, isTroubled, type Write, writeOf } from "../repeats/writes.ts"
-import type { Run } from "../run/runState.ts"
+import { canUndo } from "../../../Contract.ts"
+import { errorsIn } from "../../data/causes.ts"
+import { text } from "../../data/json.ts"
+import { Guard, type Watch } from "../../repeats/guard.ts"
+import { isRemembered, isTroubled, type Write, writeOf } from "../../repeats/writes.ts"
+import type { Run } from "../../run/runState.ts"
 
 /** The stored program around a run. */
 type Storage = { readonly home: { readonly id: string } } | undefined

@@ -5,9 +5,9 @@
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Contract from "../../Contract.ts"
-import { keyOf } from "../plan/node.ts"
-import { callerOf } from "./liveRun.ts"
+import * as Contract from "../../../Contract.ts"
+import { keyOf } from "../../plan/node.ts"
+import { callerOf } from "../liveRun.ts"
 import { undoByContract } from "./recordEnd.ts"
 
 /** The change is in doubt until `request` ends. Its tool must mark its commits, and make no other. */

@@ -8,15 +8,15 @@
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
-import { CallError, NotReached, RepeatRefused } from "../../CallError.ts"
-import type { LogError } from "../../Log.ts"
-import { defined } from "../data/json.ts"
-import { type CallSpec, keyOf, ownKeyOf, placeInside } from "../plan/node.ts"
-import { nameOf, type Repeat } from "../plan/repeat.ts"
-import { type Match, matchesOf, type Situation, type Source, standing } from "../repeats/matches.ts"
-import { idOf } from "../repeats/memory.ts"
-import { asShown, type Consent, decide } from "../repeats/rule.ts"
-import { decodedBy, type Subject } from "../repeats/sameness.ts"
+import { CallError, NotReached, RepeatRefused } from "../../../CallError.ts"
+import type { LogError } from "../../../Log.ts"
+import { defined } from "../../data/json.ts"
+import { type CallSpec, keyOf, ownKeyOf, placeInside } from "../../plan/node.ts"
+import { nameOf, type Repeat } from "../../plan/repeat.ts"
+import { type Match, matchesOf, type Situation, type Source, standing } from "../../repeats/matches.ts"
+import { idOf } from "../../repeats/memory.ts"
+import { asShown, type Consent, decide } from "../../repeats/rule.ts"
+import { decodedBy, type Subject } from "../../repeats/sameness.ts"
 import {
   adviseDeveloper,
   linesOf,
@@ -24,18 +24,18 @@ import {
   lostAnswerRepeated,
   refusalOf,
   warningOf
-} from "../repeats/wording.ts"
-import { landsWithin } from "../repeats/writes.ts"
+} from "../../repeats/wording.ts"
+import { landsWithin } from "../../repeats/writes.ts"
 import { hasPersonToAsk } from "./adviseModel.ts"
 import { closeEntries, readClosings } from "./closings.ts"
-import { asks } from "./gate.ts"
-import type { LiveRun } from "./liveRun.ts"
+import { asks } from "../attempts/gate.ts"
+import type { LiveRun } from "../liveRun.ts"
 import { inviteLooks, listLooked, type Looked, recordRepeat } from "./lookUps.ts"
 import { quietSince } from "./quietSince.ts"
 import { awaitTurn, runsHere } from "./sameCalls.ts"
 import { callersOf, mayBeHeld, memoryOfProgram, missesLog, needsLookup, repeatOf, takesTurns } from "./watching.ts"
-import { warnOnce } from "../data/mistakes.ts"
-import { findLostAnswers, mayHoldLost, type Repeater } from "../repeats/lostAnswers.ts"
+import { warnOnce } from "../../data/mistakes.ts"
+import { findLostAnswers, mayHoldLost, type Repeater } from "../../repeats/lostAnswers.ts"
 
 /** The result of a check. `lines` follow the prompt of the approval. */
 export type Checked = { readonly repeat?: Repeat | undefined } & (

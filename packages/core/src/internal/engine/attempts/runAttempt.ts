@@ -13,30 +13,30 @@ import * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
-import { type Attempt as AttemptInfo, Current } from "../../Attempt.ts"
-import { CallError, Threw } from "../../CallError.ts"
-import * as Contract from "../../Contract.ts"
-import { defined, describeCause } from "../data/json.ts"
-import { requestIdOf } from "../data/requestId.ts"
-import { wrongAmounts } from "../plan/budgets.ts"
-import { mustBe } from "../plan/faults.ts"
-import { keyOf } from "../plan/node.ts"
-import { attemptEnded } from "../report/recorder.ts"
-import type { EffectRefusal, Event } from "../run/event.ts"
-import { Harness, siteCallOf } from "../run/harness.ts"
-import { type AttemptEnd, ofExit } from "../run/outcomeRules.ts"
-import type { Handle, Services } from "../tool/running.ts"
+import { type Attempt as AttemptInfo, Current } from "../../../Attempt.ts"
+import { CallError, Threw } from "../../../CallError.ts"
+import * as Contract from "../../../Contract.ts"
+import { defined, describeCause } from "../../data/json.ts"
+import { requestIdOf } from "../../data/requestId.ts"
+import { wrongAmounts } from "../../plan/budgets.ts"
+import { mustBe } from "../../plan/faults.ts"
+import { keyOf } from "../../plan/node.ts"
+import { attemptEnded } from "../../report/recorder.ts"
+import type { EffectRefusal, Event } from "../../run/event.ts"
+import { Harness, siteCallOf } from "../../run/harness.ts"
+import { type AttemptEnd, ofExit } from "../../run/outcomeRules.ts"
+import type { Handle, Services } from "../../tool/running.ts"
 import { type Answer, Attempt, isInterruptible, suspension } from "./attempt.ts"
-import { unsafeEffect, unsafeInside } from "./contracts.ts"
+import { unsafeEffect, unsafeInside } from "../contracts.ts"
 import { asks, commit, notRepeated } from "./gate.ts"
-import { isPausing, isRestingPause } from "./idle.ts"
-import { closeByLateEnd, whenMayStart } from "./lateWork.ts"
-import type { Caller, LiveRun } from "./liveRun.ts"
-import { servicesFor } from "./questions/authorize.ts"
-import { afterOvertime, timeBefore, timeToUndo } from "./undo/overtime.ts"
+import { isPausing, isRestingPause } from "../idle.ts"
+import { closeByLateEnd, whenMayStart } from "../lateWork.ts"
+import type { Caller, LiveRun } from "../liveRun.ts"
+import { servicesFor } from "../questions/authorize.ts"
+import { afterOvertime, timeBefore, timeToUndo } from "../undo/overtime.ts"
 import { findOwner, makeParking } from "./parking.ts"
-import { isPause } from "./places.ts"
-import { ask } from "./questions/questions.ts"
+import { isPause } from "../places.ts"
+import { ask } from "../questions/questions.ts"
 import {
   charge,
   endsOf,
@@ -47,9 +47,9 @@ import {
   withdrawAll,
   withdrawOpen
 } from "./recordEnd.ts"
-import { newTimeSlice } from "../data/fiberInternals.ts"
+import { newTimeSlice } from "../../data/fiberInternals.ts"
 import { maySpare, spare } from "./spared.ts"
-import { blockedWrite, blockWrites } from "./strays.ts"
+import { blockedWrite, blockWrites } from "../strays.ts"
 import {
   isWaiting,
   quiet,
@@ -58,9 +58,9 @@ import {
   showLife,
   startTimeouts,
   stopChildren
-} from "./questions/waiting.ts"
-import { warnOfDefect, warnOfInnerPlan, warnOfSchema } from "./warnings.ts"
-import { withoutIdentity } from "./watching.ts"
+} from "../questions/waiting.ts"
+import { warnOfDefect, warnOfInnerPlan, warnOfSchema } from "../warnings.ts"
+import { withoutIdentity } from "../repeats/watching.ts"
 import { failIfLost } from "./returned.ts"
 
 export const start = (live: LiveRun, index: number): void => {

@@ -2,9 +2,9 @@
  * A final call that is cut off leaves its whole scope in doubt. So when its fan-out is stopped from outside, a write that
  * has begun is **spared**: its fence closes, but its handler learns of the stop only shortly before its bound.
  */
-import * as Contract from "../../Contract.ts"
+import * as Contract from "../../../Contract.ts"
 import type { Attempt } from "./attempt.ts"
-import type { LiveRun } from "./liveRun.ts"
+import type { LiveRun } from "../liveRun.ts"
 
 const isInStoppedFinal = ({ caller, run }: LiveRun): boolean =>
   run.stopped !== undefined &&

@@ -1,11 +1,11 @@
 import * as Effect from "effect/Effect"
-import type { LogError } from "../../Log.ts"
-import { readRecords } from "../log/records.ts"
-import type { Match, Source } from "../repeats/matches.ts"
-import { isInside } from "../repeats/writes.ts"
-import { callId } from "../run/looseEnds.ts"
+import type { LogError } from "../../../Log.ts"
+import { readRecords } from "../../log/records.ts"
+import type { Match, Source } from "../../repeats/matches.ts"
+import { isInside } from "../../repeats/writes.ts"
+import { callId } from "../../run/looseEnds.ts"
 import { entryOf } from "./closings.ts"
-import type { LiveRun } from "./liveRun.ts"
+import type { LiveRun } from "../liveRun.ts"
 
 export interface Earlier extends Pick<Match, "doubt" | "outer" | "write"> {
   readonly source: Pick<Source, "memory">

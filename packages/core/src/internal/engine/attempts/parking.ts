@@ -6,14 +6,14 @@
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Contract from "../../Contract.ts"
-import { type Bottleneck, JobOwner, type Parking } from "../tool/parking.ts"
+import * as Contract from "../../../Contract.ts"
+import { type Bottleneck, JobOwner, type Parking } from "../../tool/parking.ts"
 import type { Attempt } from "./attempt.ts"
 import { findWindow } from "./findWindow.ts"
-import type { LiveRun } from "./liveRun.ts"
-import { whenMayStart } from "./lateWork.ts"
-import { continueTimeouts, pauseTimeouts } from "./questions/waiting.ts"
-import { mayBeCrowdedOut } from "./sameCalls.ts"
+import type { LiveRun } from "../liveRun.ts"
+import { whenMayStart } from "../lateWork.ts"
+import { continueTimeouts, pauseTimeouts } from "../questions/waiting.ts"
+import { mayBeCrowdedOut } from "../repeats/sameCalls.ts"
 
 /** A write to the log that takes more milliseconds than this counts as a delay. */
 const slowWrite = 100

@@ -2,14 +2,14 @@
  * Connects the doubts of a memory with their entries in the inbox.
  */
 import * as Effect from "effect/Effect"
-import type { InboxClosing } from "../../Format.ts"
-import type { Log, LogError } from "../../Log.ts"
-import { close, readRecords } from "../log/records.ts"
-import { type Doubt, nameOf } from "../plan/repeat.ts"
-import type { Memory } from "../repeats/memory.ts"
-import type { Write } from "../repeats/writes.ts"
-import { entryId } from "../run/looseEnds.ts"
-import type { Engine } from "./liveRun.ts"
+import type { InboxClosing } from "../../../Format.ts"
+import type { Log, LogError } from "../../../Log.ts"
+import { close, readRecords } from "../../log/records.ts"
+import { type Doubt, nameOf } from "../../plan/repeat.ts"
+import type { Memory } from "../../repeats/memory.ts"
+import type { Write } from "../../repeats/writes.ts"
+import { entryId } from "../../run/looseEnds.ts"
+import type { Engine } from "../liveRun.ts"
 
 export const entryOf = (doubt: Doubt): string =>
   entryId(doubt.session!, doubt, doubt.kind === "undo" ? "undo" : "doubt")

@@ -1,12 +1,12 @@
 /** Finds the next step for a model whose write has failed. Without a phrase from here, the model reads a cautious one. */
-import { findUnsentCode } from "../data/evidence.ts"
-import { wholeGuard } from "../repeats/guard.ts"
-import { adviseAfterFailure } from "../repeats/nextStep.ts"
-import { keyIsGood } from "../repeats/rule.ts"
-import type { Write } from "../repeats/writes.ts"
-import type { CallFacts } from "../run/facts.ts"
-import { ownError } from "../run/outcomeRules.ts"
-import type { LiveRun } from "./liveRun.ts"
+import { findUnsentCode } from "../../data/evidence.ts"
+import { wholeGuard } from "../../repeats/guard.ts"
+import { adviseAfterFailure } from "../../repeats/nextStep.ts"
+import { keyIsGood } from "../../repeats/rule.ts"
+import type { Write } from "../../repeats/writes.ts"
+import type { CallFacts } from "../../run/facts.ts"
+import { ownError } from "../../run/outcomeRules.ts"
+import type { LiveRun } from "../liveRun.ts"
 import { inviteLooks } from "./lookUps.ts"
 
 /** Whether a blocked repeat asks a person. */

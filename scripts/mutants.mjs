@@ -85,12 +85,11 @@ const tests = (...filter) => [
   "run",
   "--config",
   "vitest.workspace.ts",
-  "--project",
-  "core",
   "--bail",
   "1",
   ...filter
 ]
+const quickTests = (...filter) => tests("--project", "quick", ...filter)
 
 /** The mutated files, the files that use them, and the commands that must notice a mutant. */
 const parts = [
@@ -110,7 +109,9 @@ const parts = [
     judge: async (cwd, isExplained = false) => {
       const first = explored(await run(cwd, explorer("small")))
       const second =
-        first === "survived" ? tested(await run(cwd, tests("--maxWorkers", "1", "decision"), 90_000)) : first
+        first === "survived"
+          ? tested(await run(cwd, quickTests("--maxWorkers", "1", "packages/core/test/decision"), 90_000))
+          : first
       return second === "survived" && !isExplained ? explored(await run(cwd, explorer("quick"), 1_800_000)) : second
     }
   },
@@ -120,10 +121,13 @@ const parts = [
     ),
     witnesses: ["packages/core/test/**/*.ts"],
     judge: async (cwd) => {
-      const first = tested(await run(cwd, tests("commit")))
-      const second = first === "survived" ? tested(await run(cwd, tests("--exclude", "**/commit/**"))) : first
+      const first = tested(await run(cwd, quickTests("packages/core/test/commit")))
+      const second =
+        first === "survived" ? tested(await run(cwd, quickTests("--exclude", "**/commit/**", "packages/core/"))) : first
       const proofs = ["proof/crash", "proof/sessionCrashes", "proof/nestedQuestions"]
-      return second === "survived" ? tested(await run(cwd, tests("--project", "core:proof", ...proofs))) : second
+      return second === "survived"
+        ? tested(await run(cwd, tests(...proofs.map((name) => `packages/core/test/${name}`))))
+        : second
     }
   }
 ]

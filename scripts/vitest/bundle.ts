@@ -2,7 +2,7 @@
 import { execFileSync } from "node:child_process"
 
 export default (): void => {
-  // several projects share this set-up
+  // two projects share this set-up
   if (process.env["TOOLSCOPE_BUNDLED"] === "1") return
   process.env["TOOLSCOPE_BUNDLED"] = "1"
   execFileSync(process.execPath, ["scripts/build.mjs", "--no-types"], { cwd: new URL("../../", import.meta.url) })

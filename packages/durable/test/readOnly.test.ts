@@ -11,8 +11,19 @@ const append = (log: Log.Log, tick: string) =>
   Effect.flatMap(log.open("trip"), (opened) => (opened.append(tick), opened.flush))
 const appendTo = (file: string, tick: string) => Effect.flatMap(SqliteLog.make(file), (log) => append(log, tick))
 
+/** Windows lets only some accounts make a symbolic link. */
+const mayLink = () => {
+  try {
+    symlinkSync("target", join(newFolder(), "link"))
+    return true
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "EPERM") return false
+    throw error
+  }
+}
+
 describe("a read-only SQLite log", () => {
-  it.effect("sees the WAL of a file behind a symbolic link", () =>
+  it.effect.skipIf(!mayLink())("sees the WAL of a file behind a symbolic link", () =>
     Effect.gen(function* () {
       const folder = newFolder()
       yield* Effect.scoped(appendTo(join(folder, "log.db"), "first"))

@@ -1,12 +1,13 @@
 /**
  * Loads the recorded and the current declarations into one compiler, and lists what the current ones break.
  */
-import { globSync, readdirSync, readFileSync } from "node:fs"
+import { globSync } from "node:fs"
 import { join } from "node:path"
 import ts from "typescript"
 import { here } from "../checkout.ts"
 import { compareModules } from "./compare.ts"
 import { entriesIn, released } from "./declarations.ts"
+import { readDeclarations } from "./recorded.ts"
 
 const options: ts.CompilerOptions = {
   strict: true,
@@ -19,15 +20,12 @@ const options: ts.CompilerOptions = {
 
 /** `edit` changes the text of a current file, so that tests can try a break. */
 export const typeBreaks = (
-  record: string,
+  version: string,
   edit: (file: string, text: string) => string = (_, text) => text
 ): ReadonlyArray<string> => {
   // each record pretends to be in its package, and so finds the `effect` of that package
   const records = new Map(
-    readdirSync(join(record, "types")).map((file) => [
-      join(here, "packages", file.replace(".d.ts", ""), "released.d.ts"),
-      readFileSync(join(record, "types", file), "utf8")
-    ])
+    [...readDeclarations(version)].map(([folder, text]) => [join(here, "packages", folder, "released.d.ts"), text])
   )
   const entries = [...records.values()].flatMap(entriesIn)
   const importer = join(here, "entries.mts")

@@ -21,9 +21,39 @@ export interface Modules {
   readonly now: ts.Symbol | undefined
 }
 
-/** Programs write these objects themselves, although Toolscope also returns some. */
-const writtenByUsers =
-  /Options$|^(Answers|Budget|Config|Log|Opened|Progress|Provocation|Request|RowCodec|Runner|StandardSchema|Store|Subject|Tokens|World)$/
+/** Only Toolscope makes these objects, and programs at most pass them back. So they may gain required fields. */
+const madeByToolscope: ReadonlySet<string> = new Set([
+  // what a handler or an undo receives
+  ...[
+    "Attempt",
+    "CompositeContext",
+    "Context",
+    "Done",
+    "ExecuteContext",
+    "HandlerContext",
+    "PromiseContext",
+    "PromiseDone",
+    "SessionContext"
+  ],
+  // what a constructor returns
+  ...[
+    "Agent",
+    "Base",
+    "Chats",
+    "Gateway",
+    "Middleware",
+    "PromiseTool",
+    "Service",
+    "Session",
+    "Tool",
+    "ToolNode",
+    "Toolscope",
+    "ToolscopePlugin",
+    "Turns"
+  ],
+  // results
+  ...["Index", "State", "StoredSession", "Suspended", "SuspendedReport"]
+])
 
 /** Their third type argument lists the services that a program must provide. */
 const needsServices = new Set(["Effect", "Layer", "Stream"])
@@ -35,17 +65,17 @@ const opposite = (flow: Flow): Flow => (flow === "in" ? "out" : "in")
 const fewest = (choices: ReadonlyArray<Breaks>): Breaks => choices.reduce((a, b) => (b.length < a.length ? b : a))
 
 export const compareModules = (checker: ts.TypeChecker, modules: ReadonlyArray<Modules>): Breaks => {
-  // the first walk finds the types that Toolscope makes. Programs only pass those back, so they may gain required fields
-  const made = new Set<ts.Type>()
-  walk(checker, modules, new Set(), made)
-  return [...new Set(walk(checker, modules, made, new Set()))]
+  // the first walk finds the types that programs pass to us
+  const passed = new Set<string | undefined>()
+  walk(checker, modules, passed, false)
+  return [...new Set(walk(checker, modules, passed, true))]
 }
 
 const walk = (
   checker: ts.TypeChecker,
   modules: ReadonlyArray<Modules>,
-  made: ReadonlySet<ts.Type>,
-  returned: Set<ts.Type>
+  passedToUs: Set<string | undefined>,
+  comparesNamedTypes: boolean
 ): Breaks => {
   const cache = () => new Map<ts.Type, Map<ts.Type, Breaks>>()
   const results = { in: cache(), out: cache(), back: cache() }
@@ -63,9 +93,8 @@ const walk = (
     if (hasLostAny || (Shapes.isArray(passed, "ReadonlyArray") && Shapes.isArray(taken, "Array")))
       return [`${path} was ${show(before)}, and is now ${show(now)}`]
     if (Shapes.isOpen(before)) return []
-    const name = Shapes.nameOf(before)
-    if (given === "out" && !writtenByUsers.test(name ?? "")) returned.add(before)
-    const flow = made.has(before) && Shapes.isObject(before) ? "out" : given
+    if (given === "in" && !comparesNamedTypes) passedToUs.add(Shapes.placeOf(before))
+    const flow = madeByToolscope.has(Shapes.nameOf(before) ?? "") ? "out" : given
     const wasPassedBack = isPassedBack
     isPassedBack ||= flow !== given
     const ofFlow = results[flow === "out" && isPassedBack ? "back" : flow]
@@ -241,8 +270,12 @@ const walk = (
     const asType = (): Breaks => {
       const [[least, most], [leastNow, mostNow]] = [Shapes.arityOf(before), Shapes.arityOf(now)]
       if (leastNow > least || mostNow < most) return [`${path} takes other type arguments`]
-      const flow = writtenByUsers.test(before.name) ? "in" : "out"
-      return compare(checker.getDeclaredTypeOfSymbol(before), checker.getDeclaredTypeOfSymbol(now), flow, path)
+      if (!comparesNamedTypes) return []
+      const [type, typeNow] = [checker.getDeclaredTypeOfSymbol(before), checker.getDeclaredTypeOfSymbol(now)]
+      // a program may write a value of any exported type. One that we accept may become wider
+      const isAccepted = Shapes.placeOf(type) !== undefined && passedToUs.has(Shapes.placeOf(type))
+      const flows: ReadonlyArray<Flow> = isAccepted ? ["in"] : ["in", "out"]
+      return flows.flatMap((flow) => compare(type, typeNow, flow, path))
     }
     return [
       ...as(ts.SymbolFlags.Module, "a module", () => compareExports(before, now, `${path}.`)),

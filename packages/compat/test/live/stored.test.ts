@@ -27,6 +27,7 @@ import { answerAfter, reply, service } from "../stored/since-0.2.ts"
 import { bank, eventsAfter } from "../stored/since-0.3.ts"
 import { clerk } from "../stored/since-0.4.ts"
 import { job } from "../stored/since-0.5.ts"
+import { mailing } from "../stored/since-0.6.ts"
 import { ledger } from "../stored/tools.ts"
 
 const tools = join(import.meta.dirname, "../stored/tools.ts")
@@ -121,10 +122,20 @@ const continuesSince05 = (log: Log.Log) =>
     assert.deepStrictEqual(ledger, ["mail"])
   })
 
+const continuesSince06 = (log: Log.Log) =>
+  Effect.gen(function* () {
+    ledger.length = 0
+    const questions = yield* Session.questions(log, "mailing")
+    expect(questions).toMatchObject([{ state: "withdrawn" }, { state: "open" }])
+    yield* Session.answer(log, "mailing", questions[1]!.id, true)
+    assert.deepStrictEqual(yield* mailing(log), ["Skipped", "sent"])
+    assert.deepStrictEqual(ledger, ["mail"])
+  })
+
 describe.each(recordedVersions())("what %s stored", (version) => {
   const continuesAll = (log: Chat.Store) =>
     Effect.forEach(
-      [continuesBoth, continuesSince02, continuesSince03, continuesSince04, continuesSince05].slice(
+      [continuesBoth, continuesSince02, continuesSince03, continuesSince04, continuesSince05, continuesSince06].slice(
         0,
         Number(version.split(".")[1])
       ),

@@ -2,7 +2,6 @@
  * The guard of the public types, tried on edited copies of the real declarations. `npm run check` runs it unedited.
  */
 import { assert, it } from "@effect/vitest"
-import { recordOf } from "../../src/checkout.ts"
 import { typeBreaks } from "../../src/types/breaks.ts"
 
 /** `file` is a public module, or a whole package if it ends with a slash. */
@@ -10,7 +9,7 @@ type Edit = readonly [file: string, from: string | RegExp, to: string]
 
 const breaksAfter = (edits: ReadonlyArray<Edit>): ReadonlyArray<string> => {
   const unused = new Set(edits)
-  const breaks = typeBreaks(recordOf("0.1.0"), (file, text) =>
+  const breaks = typeBreaks("0.1.0", (file, text) =>
     edits
       .filter(([name]) => file.includes(`/packages/${name.replace("/", "/dist/")}${name.endsWith("/") ? "" : ".d.ts"}`))
       .reduce((before, edit) => {
@@ -59,6 +58,10 @@ it("names each removal and each narrowing", () => {
         "readonly progress: (progress: Progress & { readonly unit: string })"
       ],
       ".unit is new and required"
+    ],
+    [
+      ["agent/ScriptedModel", "export interface ScriptedCall {", "$& readonly zone: string;"],
+      "ScriptedCall.zone is new and required"
     ],
     [["promise/", "readonly retry?: number;", "readonly retry?: 1 | 2;"], ".retry was"],
     [

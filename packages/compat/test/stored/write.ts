@@ -19,6 +19,7 @@ import * as Since02 from "./since-0.2.ts"
 import * as Since03 from "./since-0.3.ts"
 import * as Since04 from "./since-0.4.ts"
 import * as Since05 from "./since-0.5.ts"
+import * as Since06 from "./since-0.6.ts"
 
 const at = (file: string) => join(process.argv[2]!, file)
 const anonymise = "UPDATE toolscope_sessions SET host = 'elsewhere', pid = 0"
@@ -32,6 +33,7 @@ const fill = (log: Chat.Store) =>
       yield* Agent.send(log, "chat", message)
       yield* Effect.exit(Session.run(chat, { id: "chat", log }))
     }
+    yield* Since06.record(log)
     yield* Since05.record(log)
     yield* Since04.record(log)
     yield* Since03.record(log)

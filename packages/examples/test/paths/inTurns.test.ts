@@ -1,0 +1,3 @@
+import { testColumns } from "./table.ts"
+
+testColumns("inTurns")

@@ -43,6 +43,10 @@ const suites = [
   { name: "log tests", files: tests("durable", /\/test\/(?!live\/|proof\/(?!boundaries))/) },
   { name: "decision tests", files: tests("core", /\/test\/decision\//) },
   { name: "laws over the zoo", files: tests("{testing,proof}", /laws|zoo/) },
+  {
+    name: "duplicate tests",
+    files: tests("{agent,ai-sdk,examples}", /\/test\/(repeats|sameChange|checkWith|ownLoop)/)
+  },
   { name: "sweep", files: tests("{testing,proof}", /\/sweep/) }
 ]
 const names = [...programs, ...suites].map(({ name }) => name)

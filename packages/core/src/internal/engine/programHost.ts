@@ -82,8 +82,12 @@ export interface MarksHost {
   readonly undoing: (key: string) => void
   /** Whether another session may hold this call back. Only then call `elsewhere`. */
   readonly isShared: (subject: Subject) => boolean
-  /** Finds those sessions with one lookup, and reads them. */
-  readonly elsewhere: (subject: Subject, now: number) => Effect.Effect<ReadonlyArray<Source>, LogError>
+  /** Finds those sessions with one lookup, and reads them. `alike` may leave out failures that cannot hold this call. */
+  readonly elsewhere: (
+    subject: Subject,
+    now: number,
+    which: "alike" | "all"
+  ) => Effect.Effect<ReadonlyArray<Source>, LogError>
 }
 
 /** The owner's part in the work on loose ends. `program/lateWork.ts` implements it. */

@@ -20,6 +20,7 @@ import { close, hold, readRecords, type Records } from "../log/records.ts"
 import { UndosLeft } from "../log/signs.ts"
 import type { CallSpec } from "../plan/node.ts"
 import { callId, type Change, entryId } from "../run/looseEnds.ts"
+import { JobOwner } from "../tool/parking.ts"
 import type { Reading } from "./bookmarks.ts"
 import { Marks } from "./marks.ts"
 import { isStoredTurn } from "../log/storedTurns.ts"
@@ -78,7 +79,12 @@ export class LateWork implements LateWorkHost {
     this.place = { clock: fiber.getRef(Clock.Clock), log, session }
     const head = keeper?.session === session ? keeper.head : undefined
     this.ofFamily = head === undefined ? undefined : Effect.suspend(() => guarded(readFamily(log, head)))
-    this.marks = new Marks(log, session, keeper?.user, head, isStoredTurn(this.keeper))
+    this.marks = new Marks(log, session, {
+      user: keeper?.user,
+      jobOwner: fiber.getRef(JobOwner),
+      conversation: head,
+      isTurn: isStoredTurn(this.keeper)
+    })
     this.services = fiber.context
     this.undosLeft = new UndosLeft(reading.ticks)
     this.hadUndosLeft = reading.mark?.hasUndosLeft === true

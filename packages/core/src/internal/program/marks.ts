@@ -1,29 +1,23 @@
 /**
  * A program's part in the index of writes (`log/writeIndex.ts`). `Marks` owns the marks that its next tick will carry,
  * and the calls for which it gives signs of life.
- *
- * - **Troubled until proven done.** A row that may matter stays troubled. The first reader who finds no doubt behind it
- *   marks it as done, so later writes pay nothing for it.
  */
 import * as Effect from "effect/Effect"
 import * as Contract from "../../Contract.ts"
 import type { Log, LogError } from "../../Log.ts"
 import { sha256 } from "../data/digest.ts"
 import type { MarksHost } from "../engine/programHost.ts"
-import { readClosings } from "../engine/repeats/closings.ts"
 import type { Tick } from "../log/encode.ts"
-import { runningIn } from "../log/mailbox.ts"
-import { type Mark, type WriteIndex, writeIndexOf, type WriteRow } from "../log/writeIndex.ts"
+import { type Mark, type WriteIndex, writeIndexOf } from "../log/writeIndex.ts"
 import { keyOf } from "../plan/node.ts"
-import { day, type Source, standing } from "../repeats/matches.ts"
-import { Memory } from "../repeats/memory.ts"
+import { day, type Source } from "../repeats/matches.ts"
 import type { Subject } from "../repeats/sameness.ts"
-import { isInside, isTroubled, paramsOf, type Write } from "../repeats/writes.ts"
+import { isTroubled, paramsOf } from "../repeats/writes.ts"
 import { hasActed } from "../run/effects.ts"
 import type { CallFacts } from "../run/facts.ts"
 import { callId, digest } from "../run/looseEnds.ts"
 import type { Run } from "../run/runState.ts"
-import { writesIn } from "./storedWrites.ts"
+import { isUnrelated, readSource } from "./otherSessions.ts"
 
 const hashOf = (...texts: ReadonlyArray<string>): string => sha256(JSON.stringify(texts)).slice(0, 32)
 
@@ -46,14 +40,21 @@ export const hashesOf = ({ identity, params, resource, tool }: Target): Readonly
 /** The keys of one call differ only in their ends. */
 const changeOf = (key: string): string => digest(key.replace(/(?:#\d+(?:\.\d+)?)+$/, ""))
 
-export const userIn = (ticks: ReadonlyArray<Tick>): string | undefined =>
-  ticks.findLast(({ user }) => user !== undefined)?.user
+/** Says for whom a session acts. */
+export interface Party {
+  readonly user: string | undefined
+  readonly jobOwner: string | undefined
+  /** The head of the session's family. */
+  readonly conversation: string | undefined
+  readonly isTurn: boolean
+}
 
 export class Marks implements MarksHost {
   readonly user: string | undefined
   readonly conversation: string | undefined
   /** Whether the session is a stored turn of a named conversation. */
   readonly isTurn: boolean
+  private readonly jobOwner: string | undefined
   private readonly log: Log
   private readonly session: string
   private readonly index: WriteIndex<LogError> | undefined
@@ -61,8 +62,8 @@ export class Marks implements MarksHost {
   private readonly running = new Set<string>()
   private stopShowing: (() => void) | undefined
 
-  /** `conversation` is the head of the session's family. */
-  constructor(log: Log, session: string, user: string | undefined, conversation: string | undefined, isTurn: boolean) {
+  constructor(log: Log, session: string, { conversation, isTurn, jobOwner, user }: Party) {
+    this.jobOwner = jobOwner
     this.isTurn = isTurn
     this.log = log
     this.session = session
@@ -141,7 +142,11 @@ export class Marks implements MarksHost {
     return this.index !== undefined && (identity ?? this.user ?? this.conversation) !== undefined
   }
 
-  elsewhere({ identity, spec: { tool } }: Subject, now: number): Effect.Effect<ReadonlyArray<Source>, LogError> {
+  elsewhere(subject: Subject, now: number, which: "alike" | "all"): Effect.Effect<ReadonlyArray<Source>, LogError> {
+    const { identity } = subject
+    const { tool } = subject.spec
+    const { jobOwner, log } = this
+    const skipsUnrelated = this.isTurn && which === "alike"
     const own = hashesOf({ tool: tool.name, identity, resource: undefined, params: undefined })
     const open = this.index!.open([...own, ...this.shared(tool.name)], this.session)
     const kept = this.isTurn
@@ -151,41 +156,13 @@ export class Marks implements MarksHost {
     return Effect.flatMap(Effect.all([open, kept]), (rows) =>
       Effect.forEach(
         Map.groupBy(
-          rows.flat().filter(({ session }) => session !== this.session),
+          rows
+            .flat()
+            .filter((row) => row.session !== this.session && !(skipsUnrelated && isUnrelated(log, row, subject))),
           ({ session }) => session
         ),
-        ([session, rows]) => readSource(this.log, session, rows, now)
+        ([session, rows]) => readSource({ jobOwner, log, now }, session, rows)
       )
     )
   }
 }
-
-/** Reads another session, and retires its rows that can no longer hold a call ("Troubled until proven done"). */
-const readSource = Effect.fnUntraced(function* (
-  log: Log,
-  session: string,
-  rows: ReadonlyArray<WriteRow>,
-  now: number
-): Effect.fn.Return<Source, LogError> {
-  const runsHere = runningIn(log, session) !== undefined
-  const ticks = (yield* log.read(session)) as unknown as ReadonlyArray<Tick>
-  const memory = new Memory(writesIn(session, ticks))
-  yield* readClosings(log, memory, memory.inDoubt)
-  const mayHold = (write: Write) =>
-    standing(memory, write, now).some(
-      ({ doubt, isRuledOut }) => now - write.endedAt < day || (doubt.kind !== "unexplained" && !isRuledOut)
-    )
-  const holding = memory.inDoubt.filter(mayHold)
-  const idOf = ({ index, place }: Write) => callId(session, place, index)
-  const matters = (write: Write) => write.end === "open" || holding.some((one) => one === write || isInside(one, write))
-  const open = new Set(memory.all.filter(matters).map(idOf))
-  for (const row of rows)
-    if (row.state === "troubled" && !open.has(row.call)) yield* Effect.ignore(writeIndexOf(log)!.set(row, "done"))
-  // a tool without a contract may be a read, so equal calls of it may overlap
-  const mayOverlap = ({ end, isKnown }: Write) => runsHere && end === "open" && !isKnown
-  return {
-    memory,
-    owner: userIn(ticks),
-    only: (write) => !mayOverlap(write) && rows.some(({ call }) => call === idOf(write))
-  }
-})

@@ -65,7 +65,7 @@ const runAsOwner = <A, E, R>(program: Effect.Effect<A, E, R>, options: Options):
   if (owner === undefined) return runStored(program, options)
   if (!isName(owner))
     return Effect.die(new TypeError(`Session.run: ${mustBe("owner", "a string that is not empty", owner)}`))
-  return runStored(Effect.provideService(program, JobOwner, owner), { ...options, job: withOwner(id, owner, job) })
+  return Effect.provideService(runStored(program, { ...options, job: withOwner(id, owner, job) }), JobOwner, owner)
 }
 
 const runStored = <A, E, R>(program: Effect.Effect<A, E, R>, options: Options): Effect.Effect<A, E | End, R> => {

@@ -37,6 +37,9 @@ interface Decoded {
   readonly identity: string | undefined
 }
 
+/** Stands for the different `owner` of another job. An identity gets no job's owner, or it would miss the stored index. */
+export const otherJobOwner = "\0other job"
+
 const decoded = new WeakMap<Write, Decoded>()
 
 /** Reads a write with today's tool, so that a new `identity` also covers the doubts from before it. */
@@ -45,7 +48,8 @@ export const decodedBy = (tool: Tool.Any, write: Write, owner: string | undefine
   if (known?.schema.deref() === tool.parameters && known.contract.deref() === tool.contract) return known
   const paramsJson: unknown = JSON.parse(write.params)
   const params = decodeStored(codec.of(tool.parameters).decode, paramsJson)
-  const identity = Result.flatMap(params, (params) => identityOf(tool, { params, paramsJson }, owner))
+  const user = owner === otherJobOwner ? undefined : owner
+  const identity = Result.flatMap(params, (params) => identityOf(tool, { params, paramsJson }, user))
   const made = {
     schema: new WeakRef(tool.parameters),
     contract: new WeakRef(tool.contract),

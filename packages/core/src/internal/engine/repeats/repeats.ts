@@ -54,7 +54,7 @@ export const check = Effect.fnUntraced(
       if (first !== undefined)
         return stillOpen(keyOf(first.live.run.opening, first.call.spec, 0), first.live.run.now.time)
     }
-    const situation = yield* situationOf(live, subject)
+    const situation = yield* situationOf(live, subject, isBeforeApproval ? "all" : "alike")
     const isHeld = mayBeHeld(live, spec)
     const repeater = findRepeater(live)
     const findMatches = () => (repeater === undefined ? matchesOf(situation) : findLostAnswers(situation, repeater))
@@ -81,6 +81,9 @@ export const check = Effect.fnUntraced(
       const heard = live.context.watch!.root.markLastMessage()
       return { _tag: "refused", repeat: { ...repeat, heard }, error: refusalOf(subject, holding, ways) }
     }
+    // a question also lists the other loose ends of its tool, which the memory adopts here
+    const hasSkippedSome = !isBeforeApproval && situation.storedTurn !== undefined
+    if (repeat?.then === "ask" && hasSkippedSome) yield* situationOf(live, subject, "all")
     if (isBeforeApproval || repeat?.then === "ask") return questionFor(situation, findMatches(), holding)
     if (repeat?.isAllowed === true) {
       situation.sources[0].memory.useUp(repeat.doubts)
@@ -120,7 +123,8 @@ const stillOpen = (key: string, at: number): Checked => {
 
 const situationOf = Effect.fnUntraced(function* (
   live: LiveRun,
-  subject: Subject
+  subject: Subject,
+  which: "alike" | "all"
 ): Effect.fn.Return<Situation, LogError> {
   const { context, engine, run } = live
   const { storage } = engine
@@ -134,7 +138,7 @@ const situationOf = Effect.fnUntraced(function* (
       if (memory.troubled(spec.tool.name).some(isNew)) yield* readClosings(storage.home.log, memory, memory.inDoubt)
     }
     if (mayBeHeld(live, spec) && needsLookup(live, subject))
-      others.push(...(yield* storage.lateWork.marks.elsewhere(subject, engine.instant().time)))
+      others.push(...(yield* storage.lateWork.marks.elsewhere(subject, engine.instant().time, which)))
     if (!storage.isReplayable)
       own.memory.adopt(
         others.filter((one) => one.only !== undefined && one.owner === owner).map(({ memory }) => memory)
@@ -199,6 +203,7 @@ const questionFor = (situation: Situation, found: ReadonlyArray<Match>, holding:
     .filter(unmatched)
     .flatMap((write) => standing(memory, write, now).map((one) => ({ ...one, write })))
     .filter(({ doubt: { kind }, isRuledOut }) => !isRuledOut && (kind === "doubt" || kind === "undo"))
+  if (situation.storedTurn !== undefined) others.sort((a, b) => a.doubt.at - b.doubt.at)
   const succeeded = memory
     .equalTo(spec.tool.name, params)
     .flatMap((write) => (write.end === "succeeded" && memory.remains(write) && unmatched(write) ? [write.at] : []))

@@ -1,0 +1,98 @@
+/**
+ * Reads the sessions that the index of writes has named. This module owns a cache of the failed writes of stored turns.
+ *
+ * - **Troubled until proven done.** A row that may matter stays troubled. The first reader who finds no doubt behind it
+ *   marks it as done, so later writes pay nothing for it.
+ * - **The cache only skips.** A failed write holds only the calls that are like it, and its parameters never change. So
+ *   the cache spares other calls a read, and no decision rests on it.
+ */
+import * as Effect from "effect/Effect"
+import { memoize } from "effect/Function"
+import type { Log, LogError } from "../../Log.ts"
+import { readClosings } from "../engine/repeats/closings.ts"
+import type { Tick } from "../log/encode.ts"
+import { runningIn } from "../log/mailbox.ts"
+import { isStoredTurn } from "../log/storedTurns.ts"
+import { writeIndexOf, type WriteRow } from "../log/writeIndex.ts"
+import { day, type Source, standing } from "../repeats/matches.ts"
+import { Memory } from "../repeats/memory.ts"
+import { likenessOf, otherJobOwner, type Subject } from "../repeats/sameness.ts"
+import { isInside, type Write } from "../repeats/writes.ts"
+import { callId } from "../run/looseEnds.ts"
+import { withOwner } from "./job.ts"
+import { writesIn } from "./storedWrites.ts"
+
+export interface Reader {
+  readonly log: Log
+  readonly now: number
+  readonly jobOwner: string | undefined
+}
+
+export const userIn = (ticks: ReadonlyArray<Tick>): string | undefined =>
+  ticks.findLast(({ user }) => user !== undefined)?.user
+
+const mostFailures = 5_000
+const longestParams = 4_000
+
+const failuresIn = memoize((_: Log) => new Map<string, Write>())
+
+const nameOf = ({ call, seq, session }: WriteRow, owner: string | undefined): string =>
+  JSON.stringify([session, call, seq, owner])
+
+/** Whether a row is known to be a failed write of the subject's own conversation that cannot hold it back. */
+export const isUnrelated = (log: Log, row: WriteRow, subject: Subject): boolean => {
+  const write = failuresIn(log).get(nameOf(row, subject.owner))
+  return write !== undefined && likenessOf(subject, write, subject.owner) === undefined
+}
+
+const rememberFailure = (log: Log, row: WriteRow, write: Write, owner: string | undefined): void => {
+  // a repeat also says what became of an earlier write, so every later turn needs it
+  const standsAlone = write.end === "failed" && write.repeat === undefined
+  if (!standsAlone || write.params.length > longestParams) return
+  const failures = failuresIn(log)
+  failures.set(nameOf(row, owner), write)
+  if (failures.size > mostFailures) failures.delete(failures.keys().next().value!)
+}
+
+/** The log has only a digest of a job's owner, so we can tell no more than whether it is the reader's. */
+const ownerOf = (session: string, ticks: ReadonlyArray<Tick>, { jobOwner }: Reader): string | undefined => {
+  const stored = ticks[0]?.job?.owner
+  const areBothOwned = stored !== undefined && jobOwner !== undefined
+  const isOfOther = areBothOwned && withOwner(session, jobOwner).owner !== stored
+  return userIn(ticks) ?? (isOfOther ? otherJobOwner : undefined)
+}
+
+/** Reads another session, and retires its rows that can no longer hold a call ("Troubled until proven done"). */
+export const readSource = Effect.fnUntraced(function* (
+  reader: Reader,
+  session: string,
+  rows: ReadonlyArray<WriteRow>
+): Effect.fn.Return<Source, LogError> {
+  const { log, now } = reader
+  const runsHere = runningIn(log, session) !== undefined
+  const ticks = (yield* log.read(session)) as unknown as ReadonlyArray<Tick>
+  const memory = new Memory(writesIn(session, ticks))
+  yield* readClosings(log, memory, memory.inDoubt)
+  const mayHold = (write: Write) =>
+    standing(memory, write, now).some(
+      ({ doubt, isRuledOut }) => now - write.endedAt < day || (doubt.kind !== "unexplained" && !isRuledOut)
+    )
+  const holding = memory.inDoubt.filter(mayHold)
+  const idOf = ({ index, place }: Write) => callId(session, place, index)
+  const matters = (write: Write) => write.end === "open" || holding.some((one) => one === write || isInside(one, write))
+  const open = new Set(memory.all.filter(matters).map(idOf))
+  for (const row of rows)
+    if (row.state === "troubled" && !open.has(row.call)) yield* Effect.ignore(writeIndexOf(log)!.set(row, "done"))
+  const owner = ownerOf(session, ticks, reader)
+  for (const row of isStoredTurn(ticks[0]) ? rows : []) {
+    const write = holding.find((one) => idOf(one) === row.call)
+    if (write !== undefined) rememberFailure(log, row, write, owner)
+  }
+  // a tool without a contract may be a read, so equal calls of it may overlap
+  const mayOverlap = ({ end, isKnown }: Write) => runsHere && end === "open" && !isKnown
+  return {
+    memory,
+    owner,
+    only: (write) => !mayOverlap(write) && rows.some(({ call }) => call === idOf(write))
+  }
+})

@@ -85,3 +85,23 @@ describe.each([generate, stream])("a long result (%#)", (run) => {
     assert.isBelow(await readLength({ activeTools: ["dump"] }, { resultLimits: { call: 1_000 } }), 5_000)
   })
 })
+
+it("with a log, an approval that is sent twice runs once, and a new one for an equal call runs too", async () => {
+  await using log = await openLog()
+  let mails = 0
+  const request = async (messages: Array<ModelMessage>, ...turns: Parameters<typeof modelOf>) => {
+    const mail = tool({ inputSchema: z.object({}), needsApproval: true, execute: () => ++mails })
+    const { tools } = await toolscope({ mail }, { contracts: { mail: "irreversible" }, conversation: "resent", log })
+    return generate({ model: modelOf(...turns).model, tools, messages })
+  }
+  for (const expected of [1, 2]) {
+    const { messages, parts } = await request([pay], [said("call_0", "mail")])
+    const { approvalId } = parts.find(({ type }) => type === "tool-approval-request")
+    const yes: ModelMessage = {
+      role: "tool",
+      content: [{ type: "tool-approval-response", approvalId, approved: true }]
+    }
+    for (const _ of [1, 2]) await request([pay, ...messages, yes])
+    assert.strictEqual(mails, expected)
+  }
+})

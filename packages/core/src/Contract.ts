@@ -167,6 +167,12 @@ export interface Acting extends Common {
    */
   readonly identity?: ReadonlyArray<string> | ((params: any, owner: string | undefined) => string)
   /**
+   * The tool takes effect at most once for each `identity` in the whole log. See {@link once}.
+   *
+   * @since 0.7.0
+   */
+  readonly once?: boolean
+  /**
    * `false` lets a model repeat every call of this tool, as a shell needs. Default `true`.
    *
    * @since 0.4.0
@@ -277,6 +283,82 @@ export const compensable = (options: {
  * @since 0.1.0
  */
 export const irreversible: Contract = make({ effect: "destructive" })
+
+/**
+ * For a write that must happen at most once for a thing, whoever asks, from any process: pay this order. `identity` names
+ * the parameters that decide the thing, and `more` overrides the other fields of a destructive contract.
+ *
+ * | the first call | a second call |
+ * | --- | --- |
+ * | runs, or may still be undone | waits, at most for its own timeout |
+ * | was refused, undone or released | runs |
+ * | has happened | gets its result, if owner and parameters are equal and the log has it; otherwise `RepeatRefused` |
+ * | may have happened | gets `RepeatRefused` until a probe or the inbox decides. An equal keyed call of that owner reuses the key for a day |
+ *
+ * No approval or message lifts the block, and nothing expires; `Inbox.release` allows one more write. Any error but a
+ * `Refusal` counts as "may have happened", unless `isAnswer` or `failure` says otherwise. A decline that the handler returns
+ * counts as paid. A call that is silent for 20 seconds may have acted.
+ *
+ * The call must run in a job, a chat, or a named conversation with a log. It is refused anywhere else, in an inline Effect,
+ * and if a value of its identity is missing or empty. An `identity` function gets the owner of the chat or job; a named
+ * conversation is an owner only for results and keys.
+ *
+ * - The tool's name is part of the identity, so renaming it, or changing the identity's values, forgets every write. Two ways
+ *   to pay must call one tool, through `Tool.composite`. `1042` equals `"1042"`, and other spellings differ.
+ * - The identity covers the whole log, so put the tenant and any period into it.
+ * - A job replays its failure, even "try again later". Name it after the request, and retry under a new id.
+ * - Atomic scopes that take identities in opposite order wait until a timeout, and both may fail. Sort the identities.
+ * - A repeated saga repeats its steps that lack `once`.
+ * - A `Log` of your own cannot tell a dead process from a slow one, so its call holds the identity until a release.
+ * - In a test, use a session on `Log.memory()`, and advance the `TestClock` for a call that waits.
+ *
+ * @example
+ * ```ts
+ * import { Contract, Fanout, Log, Session, Tool } from "@toolscope/core"
+ * import { Effect, Schema } from "effect"
+ *
+ * let charges = 0
+ * const Pay = Tool.make("pay", {
+ *   parameters: Schema.Struct({ order: Schema.String }),
+ *   contract: Contract.once(["order"]),
+ *   handler: () => Effect.sync(() => `receipt ${++charges}`)
+ * })
+ * const pay = (request: string) => Fanout.call(Pay, { order: "2077" }).pipe(Session.resumable(request))
+ * const both = Effect.all([pay("click-1"), pay("click-2")], { concurrency: 2 })
+ * console.log(await Effect.runPromise(Effect.provide(both, Log.layerMemory))) // => [ 'receipt 1', 'receipt 1' ]
+ * ```
+ *
+ * @since 0.7.0
+ */
+export const once = (
+  identity: NonNullable<Acting["identity"]>,
+  more: Partial<Omit<Acting, "identity" | "once">> = {}
+): Contract => make({ effect: "destructive", ...defined(more), identity, once: true })
+
+/**
+ * For a tool that sends one request that must not be doubled, such as a message or a ticket. After a plain refusal
+ * ({@link isPlainRefusal}), a model may try again. After a timeout or a 5xx, a person decides, or the model looks with
+ * `checkWith`. `more` overrides the fields of this destructive contract.
+ *
+ * @since 0.7.0
+ */
+export const request = (more: Partial<Acting> = {}): Contract =>
+  make({ effect: "destructive", isAnswer: isPlainRefusal, ...defined(more) })
+
+/**
+ * For a tool that acts on a workspace, where trying again is ordinary work: a shell, a browser, a file edit. A model may
+ * repeat any call, and commands run in its order. `more` overrides the fields of this destructive contract.
+ *
+ * - Other tools, including reads, wait for a command only if they have `resource: "commands"` too.
+ * - Users wait for each other if they share one result of the AI SDK's `toolscope()`.
+ * - A failed command alerts nobody.
+ * - An abandoned command alerts a person. Until it ends, the commands of later responses are refused; those of its own
+ *   response still run.
+ *
+ * @since 0.7.0
+ */
+export const command = (more: Partial<Acting> = {}): Contract =>
+  make({ effect: "destructive", holdRepeats: false, resource: "commands", isAnswer: () => true, ...defined(more) })
 
 /**
  * For tools from elsewhere that declare nothing: destructive, never repeated, and a call may have acted as soon as it
@@ -411,7 +493,7 @@ export type Data = ContractData
  */
 export const toData = (contract: Contract): Data => {
   // the log stores what follows from these fields, so adding one changes no stored contract
-  const judging = ["isAnswer", "identity", "holdRepeats", "landsWithin", "checkWith", "writes"] as const
+  const judging = ["isAnswer", "identity", "once", "holdRepeats", "landsWithin", "checkWith", "writes"] as const
   const { resource, ...others } = Struct.omit(contract as Acting, judging) as Contract
   const named = defined({ resource: shown(resource) })
   if (others.effect === "none") return { ...others, ...named }

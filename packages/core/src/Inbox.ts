@@ -13,7 +13,10 @@ import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type { InboxEntry, InboxPage, InboxQuery } from "./Format.ts"
 import { BadRequest, InboxError, NoIndex } from "./InboxError.ts"
+import { programOf } from "./internal/engine/identity.ts"
+import { callerOf } from "./internal/engine/liveRun.ts"
 import * as Decisions from "./internal/inbox/decisions.ts"
+import { findMailbox, releaseIdentity } from "./internal/inbox/identities.ts"
 import * as Search from "./internal/inbox/search.ts"
 import { limitsOf, type Options, start } from "./internal/inbox/worker.ts"
 import { IndexKey } from "./internal/log/inboxIndex.ts"
@@ -87,6 +90,29 @@ export const retry = (
   id: string,
   options: Pick<InboxQuery, "prefix" | "session"> & { readonly by?: string | undefined } = {}
 ): Effect.Effect<InboxEntry, InboxError | LogError> => Decisions.retry(log, id, options)
+
+/**
+ * Lets a tool with `once` take effect once more for an identity, as after a refund. Pass the parameters that its `identity`
+ * names and no others, or the text that its function returns. The log keeps `by` and `note`. Returns whether the identity was held.
+ *
+ * A second release frees the next write too, so call this inside a refund tool that has `once` itself. Fails as `BadRequest`
+ * while the holder runs, and in the code of a job outside any tool or step, which a replay would run again.
+ *
+ * @since 0.7.0
+ */
+export const release = (
+  log: Log,
+  tool: string,
+  identity: string | number | { readonly [parameter: string]: unknown },
+  options: { readonly by?: string | undefined; readonly note?: string | undefined } = {}
+): Effect.Effect<boolean, InboxError | LogError> =>
+  Effect.withFiber((fiber) => {
+    const isReplayed = callerOf(fiber) === undefined && programOf(fiber) !== undefined
+    const why = "a replay of this job would release a later write too: call release in a tool, or in Session.step"
+    if (isReplayed) return Effect.fail(new InboxError({ reason: new BadRequest({ why }) }))
+    const { by, note } = options
+    return Effect.flatMap(findMailbox(tool, identity), (mailbox) => releaseIdentity(log, mailbox, { by, note }))
+  })
 
 type Needs<T> = T extends Tool.Tool<string, never, unknown, unknown, infer R> ? R : never
 

@@ -38,7 +38,7 @@ const algorithm = "aes-256-gcm"
 
 /**
  * Encrypts rows with the first key, and decrypts them with whichever key wrote them. To replace a key, put the new one in front, and remove the old
- * one when its last session is deleted.
+ * one when its last session is deleted. The claims of `once` move to the new key as soon as a process opens the log with both.
  *
  * A log refuses a wrong key. Opening fails as `Unreadable` if your keys decrypt none of the sampled rows, which include
  * the ten newest. An empty log accepts any key.

@@ -26,7 +26,7 @@ import {
   WorkKey
 } from "@toolscope/core/internal/shared/chats"
 import { HoldsKey } from "@toolscope/core/internal/shared/holds"
-import { IndexKey, watchTicks, WritesKey } from "@toolscope/core/internal/shared/inbox"
+import { claimsSuffix, IndexKey, watchTicks, WritesKey } from "@toolscope/core/internal/shared/inbox"
 import { type Gap, LogError, type Mail, type Opened, Replaced, Unreadable } from "@toolscope/core/Log"
 import { BlocksKey } from "@toolscope/core/internal/shared/transactions"
 import * as Arr from "effect/Array"
@@ -45,11 +45,13 @@ import { randomInt } from "node:crypto"
 import { hostname } from "node:os"
 import type { RowCodec } from "./Encryption.ts"
 import { makeBlocks } from "./internal/blocks.ts"
+import { makeClaimRows } from "./internal/claimRows.ts"
+import { findTraces, mayHaveAll, withTracesSettled } from "./internal/deletion.ts"
 import { mayPass, persist, toLogError, whenFree } from "./internal/failure.ts"
 import { afterOthers, makeGathering, type Writer } from "./internal/gathering.ts"
 import { advances, heldError, isHeld, makeHolds, refuseIfHeld } from "./internal/holds.ts"
 import { isPostgres, mailKey, withCheckedIds } from "./internal/ids.ts"
-import { makeIndex, mayHaveEntries, readOnlyIndex, sessionIds, withLooseEndsNamed } from "./internal/inboxIndex.ts"
+import { makeIndex, readOnlyIndex, sessionIds } from "./internal/inboxIndex.ts"
 import { inboxTables } from "./internal/inboxSchema.ts"
 import { durably, inTransaction } from "./internal/postgres.ts"
 import { listSessions, type Page } from "./internal/listing.ts"
@@ -195,7 +197,7 @@ const limitedClient = Effect.gen(function* () {
  * | --- | --- |
  * | `toolscope_inbox…` | questions and inbox entries, with secrets masked. Triggers keep them current, so a kill loses no entry. In an older log, the first list of the inbox waits until the old sessions are indexed |
  * | `toolscope_writes` | the hashes by which other sessions find a write, its state, and a sign of life every 5 seconds while it runs. A trigger fills it from the column `marks` of `toolscope_ticks`. The earlier writes of an older log are not indexed. Deleting a session deletes its rows |
- * | `toolscope_secrets` | in an encrypted log, the encrypted secret that keys the hashes, so that nobody can guess parameters from them |
+ * | `toolscope_secrets` | in an encrypted log, the encrypted secret that keys the hashes, so that nobody can guess parameters from them; and the one that encrypts the claims of `once` |
  * | `toolscope_writes_migrations` | the version of those two tables |
  * | `toolscope_work` | one row for each chat that runs or is due. `toolscope_sessions` gains the format of each session with it |
  * | `toolscope_listing_migrations` | the version of two indexes, which find the latest sessions and the held ones |
@@ -219,6 +221,7 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
     const hasWork = hasWrites && (yield* prepare(workTables, false))
     const hasListing = (hasWork || isReadOnly) && (yield* prepareListing(isReadOnly))
     const writes = hasWrites ? yield* makeWriteIndex(sql, options.encryption) : undefined
+    const claimRows = options.encryption && makeClaimRows(sql, options.encryption)
     const inTurn = makeTurns()
     const isRemote = isPostgres(sql)
     let waiting: Array<Row> = []
@@ -233,9 +236,9 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
     const use = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, LogError> =>
       Effect.mapError(Effect.withTracerEnabled(isRemote ? awaitingLog(effect) : effect, false), toLogError)
 
-    const decode = <A>(session: string, row: string, place: string, body: string) =>
+    const decode = <A>(session: string, row: string, place: string, body: string, codec = encryption) =>
       Effect.try({
-        try: () => JSON.parse(encryption.decode(body, place)) as A,
+        try: () => JSON.parse(codec.decode(body, place)) as A,
         catch: (error) => new LogError({ reason: new Unreadable({ session, row, why: whyUnreadable(error) }) })
       })
 
@@ -393,16 +396,21 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
             ([row]) => (row!.last ?? -1) + 1
           )
 
-    const decodeMail = (session: string, { asked, body, question }: MailRow) =>
-      decode<Mail>(session, `the answer to ${question}`, mailAt(session, question, Number(asked)), body)
+    const decodeMail = (session: string, { asked, body, question }: MailRow, codec = encryption) =>
+      decode<Mail>(session, `the answer to ${question}`, mailAt(session, question, Number(asked)), body, codec)
 
-    const mailOf = (session: string) =>
+    const mailIn = (session: string, codec: RowCodec) =>
       Effect.flatMap(
         persist(sql<MailRow>`
           SELECT question, asked, body FROM toolscope_mail
           WHERE session = ${session} AND body IS NOT NULL ORDER BY question, asked`),
-        Effect.forEach((row) => decodeMail(session, row))
+        Effect.forEach((row) => decodeMail(session, row, codec))
       )
+
+    const mailOf = (session: string): Effect.Effect<ReadonlyArray<Mail>, SqlError | LogError> =>
+      claimRows !== undefined && session.endsWith(claimsSuffix)
+        ? Effect.flatMap(claimRows.find(session), (at) => (at ? mailIn(at.name, at.codec) : Effect.succeed([])))
+        : mailIn(session, encryption)
 
     const named = (names: ReadonlyArray<MailName>) =>
       Effect.flatMap(
@@ -435,9 +443,9 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
     const postUnlessPacked = posting(sql`${durably(sql)} AND ${isUnpacked("")}`)
     const postUnlessHeld = posting(sql`${durably(sql)} AND NOT ${isHeld(sql, "")}`)
 
-    const encodeMail = (session: string, mail: Mail) => {
+    const encodeMail = (session: string, mail: Mail, codec = encryption) => {
       const [question, asked] = [mailKey(sql, session, mail.question), mail.askedAt]
-      const encode = () => encryption.encode(JSON.stringify(mail), mailAt(session, question, asked))
+      const encode = () => codec.encode(JSON.stringify(mail), mailAt(session, question, asked))
       return Effect.try({ try: () => ({ session, question, asked, body: encode() }), catch: toLogError })
     }
 
@@ -454,8 +462,11 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
       )
     })
 
-    const post = Effect.fnUntraced(function* (session: string, mail: Mail) {
-      const row = Object.values(yield* encodeMail(session, mail))
+    const post = Effect.fnUntraced(function* (mailbox: string, mail: Mail) {
+      const hiding =
+        claimRows !== undefined && mailbox.endsWith(claimsSuffix) ? yield* claimRows.findOrMake(mailbox) : undefined
+      const session = hiding?.name ?? mailbox
+      const row = Object.values(yield* encodeMail(session, mail, hiding?.codec))
       const insert = sql.unsafe(advances(mail) ? postUnlessHeld : postUnlessPacked, [...row, session])
       // not after a lost connection: the reply may be stored, and would then pass for an earlier one
       const isFirst = countOf(yield* whenFree(insert.raw)) > 0
@@ -600,8 +611,8 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
       release: (session) =>
         use(persist(sql`UPDATE toolscope_sessions SET pid = 0 WHERE id = ${session} AND ${isOwnedBy(thisProcess())}`)),
       remove: (session) =>
-        withLooseEndsNamed(
-          hasIndex ? mayHaveEntries(sql, session) : Effect.succeed(true),
+        withTracesSettled(
+          hasIndex ? findTraces(sql, session, hasWrites) : Effect.succeed(mayHaveAll),
           log,
           session
         )(

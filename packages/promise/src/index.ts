@@ -54,7 +54,7 @@ export type { FanoutInside, FanoutOptions, InsideOptions } from "./internal/run/
 export { resume, type ResumeOptions } from "./internal/legacy/resume.ts"
 export { SnapshotError } from "./internal/legacy/snapshot.ts"
 export type { ResumeAnswers, Snapshot, SnapshotRefusal } from "./internal/legacy/snapshot.ts"
-export { type Inbox, InboxError, inboxOf } from "./internal/durable/inbox.ts"
+export { type Inbox, InboxError, inboxOf, release } from "./internal/durable/inbox.ts"
 export { answer, deny, openLog } from "./internal/durable/log.ts"
 export { LogError, SuspendedError } from "./internal/durable/logError.ts"
 export type { LogRefusal } from "./internal/durable/logError.ts"

@@ -137,7 +137,7 @@ export class Joined implements Member {
       return this.give({
         ...common,
         stands: true,
-        value: output,
+        value: this.attempts.outputOf(report),
         message: withNotice(caveatOf(report, judgement), notice)
       })
     }

@@ -85,6 +85,11 @@ export class Attempts {
   output: unknown
   private count = 0
 
+  /** Under `once`, a call may succeed without an attempt, with the stored result of another call. */
+  outputOf({ shared, value }: { readonly shared?: true; readonly value?: unknown }): unknown {
+    return shared === true ? value : this.output
+  }
+
   async run(
     context: ExecuteContext,
     { alone, ofTurn }: Signals,

@@ -102,7 +102,7 @@ export class Arrival {
     if (judgement.stands) {
       const caveat = withNotice(caveatOf(report, judgement), notice)
       if (caveat !== undefined) this.reading.warn(this.id, caveat)
-      const output = this.ownTool === undefined ? this.attempts.output : readValue(this.ownTool, planned)
+      const output = this.ownTool === undefined ? this.attempts.outputOf(report) : readValue(this.ownTool, planned)
       this.give({ _tag: "Value", value: Judgement.isProgram(report) ? report.value : output, report })
       return
     }

@@ -14,7 +14,6 @@ import {
   type Index,
   mailboxOf,
   never,
-  openLooseEnds,
   type Position,
   type Range,
   readEntries,
@@ -62,30 +61,6 @@ export const sessionIds = (sql: SqlClient): Effect.Effect<ReadonlyArray<string>,
   )
 
 const filling = (sql: SqlClient) => use(sql<{ readonly session: string }>`SELECT session FROM toolscope_inbox_fill`)
-
-/** Most sessions were never marked, and need not be read. */
-export const mayHaveEntries = (sql: SqlClient, session: string): Effect.Effect<boolean, LogError> =>
-  Effect.map(
-    use(
-      sql`SELECT 1 FROM toolscope_inbox_sessions WHERE session = ${session} UNION ALL SELECT 1 FROM toolscope_inbox_fill`
-    ),
-    (rows) => rows.length > 0
-  )
-
-/** Names the loose ends that go with a session, because nobody owns them afterwards. A session that cannot be read goes too. */
-export const withLooseEndsNamed =
-  (mayHaveAny: Effect.Effect<boolean, LogError>, log: Log, session: string) =>
-  (remove: Effect.Effect<void, LogError>): Effect.Effect<void, LogError> =>
-    Effect.gen(function* () {
-      const found = yield* Effect.exit(
-        Effect.flatMap(mayHaveAny, (may) => (may ? openLooseEnds(log, session) : Effect.succeed([])))
-      )
-      yield* remove
-      for (const { id, key, kind, tool } of found._tag === "Success" ? found.value : [])
-        yield* Effect.logWarning(
-          `toolscope: the loose end ${id} (${kind}, ${tool}, key ${key!}) was deleted with session ${session}`
-        )
-    })
 
 /** The queries of the index. With `onlyFresh`, they leave out the sessions whose rows are out of date. */
 const queriesOf = (sql: SqlClient, encryption: RowCodec, onlyFresh: boolean): Omit<Index, "refresh"> => {

@@ -12,6 +12,7 @@ import type { SqlClient } from "effect/sql/SqlClient"
 import type { Fragment } from "effect/sql/Statement"
 import { createHmac, randomBytes } from "node:crypto"
 import type { RowCodec } from "../Encryption.ts"
+import { claimsSecret } from "./claimRows.ts"
 import { toLogError, use } from "./failure.ts"
 import { nowIn } from "./writeSchema.ts"
 
@@ -20,23 +21,25 @@ export const life = { pause: 5, silence: 20 }
 
 /** Returns the secrets that we can read, and makes one if there is none. An empty log accepts any key, so it may have several. */
 const secretsOf = Effect.fnUntraced(function* (sql: SqlClient, encryption: RowCodec) {
-  const place = JSON.stringify(["secret"])
-  const seal = (secret: string) => Effect.try({ try: () => encryption.encode(secret, place), catch: toLogError })
+  const placeOf = (id: number) => (id === claimsSecret.id ? claimsSecret.place : JSON.stringify(["secret"]))
+  const seal = (secret: string, id: number) =>
+    Effect.try({ try: () => encryption.encode(secret, placeOf(id)), catch: toLogError })
   for (;;) {
     const rows = yield* use(
       sql<{ readonly id: number; readonly body: string }>`SELECT * FROM toolscope_secrets ORDER BY id`
     )
     const secrets: Array<string> = []
     for (const { body, id } of rows) {
-      const secret = Result.getOrUndefined(Result.try(() => encryption.decode(body, place)))
+      const secret = Result.getOrUndefined(Result.try(() => encryption.decode(body, placeOf(id))))
       if (secret === undefined) continue
-      secrets.push(secret)
+      if (id !== claimsSecret.id) secrets.push(secret)
       // under the newest key, so that an old one can be retired
-      yield* Effect.ignore(use(sql`UPDATE toolscope_secrets SET body = ${yield* seal(secret)} WHERE id = ${id}`))
+      yield* Effect.ignore(use(sql`UPDATE toolscope_secrets SET body = ${yield* seal(secret, id)} WHERE id = ${id}`))
     }
     if (secrets.length > 0) return secrets
     const secret = JSON.stringify(randomBytes(32).toString("base64"))
-    const row = { id: (rows.at(-1)?.id ?? 0) + 1, body: yield* seal(secret) }
+    const id = (rows.at(-1)?.id ?? 0) + 1
+    const row = { id, body: yield* seal(secret, id) }
     const made = yield* use(sql`INSERT INTO toolscope_secrets ${sql.insert(row)} ON CONFLICT DO NOTHING RETURNING id`)
     if (made.length > 0) return [secret]
   }

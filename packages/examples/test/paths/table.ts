@@ -7,6 +7,7 @@ import { advice } from "./advice.ts"
 import { background, chatOf, composite, direct, early, plan, program, type Route, subAgent } from "./chats.ts"
 import { defaults } from "./defaults.ts"
 import { limits } from "./limits.ts"
+import { once } from "./once.ts"
 import { agentRuns, guarded, named, toToolkit } from "./ownLoops.ts"
 import type { Path } from "./path.ts"
 import { type Column, makeWorld, noLog, rules, runs } from "./rules.ts"
@@ -47,7 +48,7 @@ const inOwnLoops: Columns = {
 const groups = { inTurns, inTools, delegated, inOwnLoops }
 
 const listCells = (columns: Columns) =>
-  [...rules, ...defaults, ...limits, ...advice].map(({ cells, check, name }) => ({
+  [...rules, ...defaults, ...limits, ...advice, ...once].map(({ cells, check, name }) => ({
     name,
     cells: Object.entries(columns).flatMap(([column, { path, restarting }]) => {
       const stated = cells[sameAs[column] ?? (column as Column)]

@@ -61,6 +61,9 @@ export const asProgram = async <A>(call: () => A | PromiseLike<A>): Promise<A> =
 /** Whether a replay may run the current code again: it belongs to a running program or step, outside tools and callbacks. */
 export const isInProgram = (): boolean => storage?.getStore()?.isProgram === true || current()?.kind === "step"
 
+/** Whether the current code belongs to a running program itself, outside its steps, tools and callbacks. */
+export const isReplayedCode = (): boolean => storage?.getStore()?.isProgram === true
+
 /** An atomic scope whose function has begun. */
 export interface Enclosing {
   /** The context of the tool or the identity of the stored session that runs the scope, if any does. */

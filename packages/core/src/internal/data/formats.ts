@@ -234,6 +234,12 @@ export type CallReport = {
    * @since 0.4.0
    */
   readonly denial?: string
+  /**
+   * Present if the tool has `once`, and the call got the result of an earlier one. Its handler did not run.
+   *
+   * @since 0.7.0
+   */
+  readonly shared?: true
   /** How many attempts were started. */
   readonly attempts: number
   readonly effects: ReadonlyArray<EffectReport>

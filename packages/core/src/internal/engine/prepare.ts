@@ -38,6 +38,8 @@ import { type Caller, callerOf, type Engine, LiveRun, type Request, RunContext }
 import { checkOwnFields } from "./ownFields.ts"
 import { renewedKeys } from "./renewedKeys.ts"
 import { enter } from "./attempts/runAttempt.ts"
+import { checkClaims } from "./once/claimant.ts"
+import { wholeGuard } from "../repeats/guard.ts"
 import { transactionFault } from "./transactions.ts"
 import { recallWrites, watchCalls } from "./repeats/watching.ts"
 import { orderingServer } from "./turn.ts"
@@ -146,6 +148,8 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   recallWrites(context, program, request)
   const opening = stored?.opening ?? openingOf(place, program, context, request)
   if (stored === undefined) checkOwnFields(program, opening, context, faults)
+  // a model reads the refusal of such a call, and gets the results of its other calls
+  if (stored === undefined && wholeGuard(context.watch) === undefined) checkClaims(engine, program, faults)
   if (faults.all.length > 0) return Exit.fail(new PlanError({ faults: faults.all }))
   const run = new Run(program, resumption?.opening(opening, program) ?? opening)
   const isNew = stored === undefined && resumption === undefined

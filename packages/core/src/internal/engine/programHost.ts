@@ -12,6 +12,7 @@ import type { Mailbox } from "../log/mailbox.ts"
 import type { Records } from "../log/records.ts"
 import type { CallSpec, Identity } from "../plan/node.ts"
 import type { Source } from "../repeats/matches.ts"
+import type { Claim, Contender, Standing } from "../repeats/once.ts"
 import type { Subject } from "../repeats/sameness.ts"
 import type { Write } from "../repeats/writes.ts"
 import type { Instant } from "../run/event.ts"
@@ -73,13 +74,16 @@ export interface MarksHost {
   /** The owner of the chat, and the chat itself if it has background calls. */
   readonly user: string | undefined
   readonly conversation: string | undefined
+  readonly jobOwner: string | undefined
   readonly started: (run: Run, call: CallFacts, identity: string | undefined) => void
   readonly over: (run: Run, call: CallFacts) => void
-  /** Lets the later turns of a conversation find a success with an identity, and a repeat, even a refused one. */
+  /** Lets the later turns of a conversation find a success with an identity or a given key, and a repeat, even a refused one. */
   readonly keep: (run: Run, call: CallFacts, identity: string | undefined) => void
   /** This process no longer runs a call. */
   readonly suspended: (run: Run, call: CallFacts) => void
   readonly undoing: (key: string) => void
+  /** Notes that the session may have claims of `once`, which its deletion must settle. */
+  readonly claiming: () => void
   /** Whether another session may hold this call back. Only then call `elsewhere`. */
   readonly isShared: (subject: Subject) => boolean
   /** Finds those sessions with one lookup, and reads them. `alike` may leave out failures that cannot hold this call. */
@@ -90,9 +94,28 @@ export interface MarksHost {
   ) => Effect.Effect<ReadonlyArray<Source>, LogError>
 }
 
+export interface Look {
+  /** The number of the next claim. */
+  readonly next: number
+  /** The claims that still count, newest first. */
+  readonly standings: ReadonlyArray<Standing>
+}
+
+/** The claims of one identity under `once`. `program/claims.ts` implements this. */
+export interface Claims {
+  /** Returns whether this claim is the first with its number. */
+  readonly take: (number: number, claim: Claim) => Effect.Effect<boolean, LogError>
+  readonly look: (own: Contender["claim"]) => Effect.Effect<Look, LogError>
+  /** A look that another call of this process has just taken. It may be out of date, so it is good only for waiting. */
+  readonly recentLook: () => Look | undefined
+  /** `nobody` if the identity was never claimed. */
+  readonly holderOf: (own: Contender["claim"]) => Effect.Effect<"own" | "others" | "nobody", LogError>
+}
+
 /** The owner's part in the work on loose ends. `program/lateWork.ts` implements it. */
 export interface LateWorkHost {
   readonly marks: MarksHost
+  readonly claimsOf: (mailbox: string) => Claims
   /** Whether the program or a handler has provided services that the code around `Session.run` lacks. */
   readonly hasOtherServices: (services: Context.Context<never>) => boolean
   /** Waits while the runtime undoes a change of the same tool or resource. Absent if it never can. */

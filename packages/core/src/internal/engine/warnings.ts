@@ -2,6 +2,7 @@
 import * as Cause from "effect/Cause"
 import * as Schema from "effect/Schema"
 import { isCallError } from "../../CallError.ts"
+import { type Acting, isPlainRefusal } from "../../Contract.ts"
 import * as codec from "../data/codec.ts"
 import { text } from "../data/json.ts"
 import { warnOfThrow, warnOnce } from "../data/mistakes.ts"
@@ -10,6 +11,7 @@ import type { Attempt } from "./attempts/attempt.ts"
 import type { LiveRun } from "./liveRun.ts"
 import { mayBeHeld } from "./repeats/watching.ts"
 import { wholeGuard } from "../repeats/guard.ts"
+import { unclassifiedRefusal } from "../repeats/onceWording.ts"
 
 export const warnOfDefect = (
   live: LiveRun,
@@ -65,4 +67,11 @@ export const warnOfPlainError = ({ context, engine }: LiveRun, { spec }: Attempt
       "If nothing has happened, throw new Refusal(message), so that a model may call again. Otherwise give the error its status or its cause",
     { services: context.services }
   )
+}
+
+/** Under `once`, even a plain refusal leaves a doubt, unless the contract says that the tool makes one request. */
+export const warnOfBlockedIdentity = ({ context }: LiveRun, { spec }: Attempt, end: AttemptEnd): void => {
+  const isUnclassified = (spec.contract as Acting).isAnswer === undefined
+  if (end._tag === "failure" && isUnclassified && isPlainRefusal(ownError(end.error)))
+    warnOnce(unclassifiedRefusal(spec.tool.name), { services: context.services })
 }

@@ -198,13 +198,30 @@ export class Records {
   }
 }
 
-/** Reads the records of a session with one request. Nobody runs their mailbox, so opening it replaces no owner. */
-export const readRecords = (log: Log, session: string): Effect.Effect<Records, LogError> =>
-  Effect.map(
-    log.mail?.(mailboxOf(session)) ?? Effect.flatMap(log.open(mailboxOf(session)), ({ mail }) => mail),
-    (mail) =>
-      new Records(
-        mail,
-        Array.from(heldHere.get(log) ?? [], ({ subject }) => subject)
-      )
+/** Reads a mailbox that nobody runs, so that opening it replaces no owner. */
+export const readMailbox = (log: Log, name: string): Effect.Effect<ReadonlyArray<Mail>, LogError> =>
+  log.mail?.(name) ?? Effect.flatMap(log.open(name), ({ mail }) => mail)
+
+const recordsOf = (log: Log, mail: ReadonlyArray<Mail>): Records =>
+  new Records(
+    mail,
+    Array.from(heldHere.get(log) ?? [], ({ subject }) => subject)
   )
+
+/** Reads the records of a session with one request. */
+export const readRecords = (log: Log, session: string): Effect.Effect<Records, LogError> =>
+  Effect.map(readMailbox(log, mailboxOf(session)), (mail) => recordsOf(log, mail))
+
+export type ReadMany = (sessions: ReadonlyArray<string>) => Effect.Effect<ReadonlyArray<ReadonlyArray<Mail>>, LogError>
+
+/** Reads the records of several sessions. An SQL log needs one statement. */
+export const readManyRecords = (
+  log: Log,
+  sessions: ReadonlyArray<string>
+): Effect.Effect<ReadonlyMap<string, Records>, LogError> => {
+  const names = sessions.map(mailboxOf)
+  const { many } = Object(log.mail) as { readonly many?: ReadMany }
+  const read =
+    many !== undefined && names.length > 1 ? many(names) : Effect.forEach(names, (name) => readMailbox(log, name))
+  return Effect.map(read, (mail) => new Map(sessions.map((session, i) => [session, recordsOf(log, mail[i]!)])))
+}

@@ -28,6 +28,14 @@ export interface Repeat {
   /** By ordinal: the earlier keys under which the call runs, and when they were first used. */
   readonly keys?: Readonly<Record<number, string>>
   readonly since?: number
+  /** Present under `once`, whose attempts add this as they claim their identity. */
+  readonly once?: {
+    readonly mailbox: string
+    /** The `keys` are those of an earlier claim. */
+    readonly hasBorrowed?: true
+    /** The call has only got the result of another. */
+    readonly isShared?: true
+  }
   /** The earlier calls that this one repeats as a whole, as the prefixes of the places inside them. */
   readonly of?: ReadonlyArray<string>
 }

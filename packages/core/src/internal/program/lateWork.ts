@@ -14,7 +14,7 @@ import type * as Fiber from "effect/Fiber"
 import type { InboxClosing } from "../../Format.ts"
 import type { Log, LogError } from "../../Log.ts"
 import { defined } from "../data/json.ts"
-import type { LateWorkHost } from "../engine/programHost.ts"
+import type { Claims, LateWorkHost } from "../engine/programHost.ts"
 import type { Part, Tick } from "../log/encode.ts"
 import { close, hold, readRecords, type Records } from "../log/records.ts"
 import { UndosLeft } from "../log/signs.ts"
@@ -22,6 +22,7 @@ import type { CallSpec } from "../plan/node.ts"
 import { callId, type Change, entryId } from "../run/looseEnds.ts"
 import { JobOwner } from "../tool/parking.ts"
 import type { Reading } from "./bookmarks.ts"
+import { claimsOf } from "./claims.ts"
 import { Marks } from "./marks.ts"
 import { isStoredTurn } from "../log/storedTurns.ts"
 
@@ -89,6 +90,11 @@ export class LateWork implements LateWorkHost {
     this.undosLeft = new UndosLeft(reading.ticks)
     this.hadUndosLeft = reading.mark?.hasUndosLeft === true
     this.records = Effect.suspend(() => guarded(readRecords(log, session)))
+  }
+
+  claimsOf(mailbox: string): Claims {
+    const { clock, log } = this.place
+    return claimsOf(log, mailbox, () => clock.currentTimeMillisUnsafe())
   }
 
   appended(parts: ReadonlyArray<Part>): void {

@@ -7,9 +7,10 @@ import * as Contract from "../../Contract.ts"
 import type { Log, LogError } from "../../Log.ts"
 import { sha256 } from "../data/digest.ts"
 import type { MarksHost } from "../engine/programHost.ts"
+import { claimsMark } from "../log/claimRecords.ts"
 import type { Tick } from "../log/encode.ts"
 import { type Mark, type WriteIndex, writeIndexOf } from "../log/writeIndex.ts"
-import { keyOf } from "../plan/node.ts"
+import { type CallSpec, keyOf } from "../plan/node.ts"
 import { day, type Source } from "../repeats/matches.ts"
 import type { Subject } from "../repeats/sameness.ts"
 import { isTroubled, paramsOf } from "../repeats/writes.ts"
@@ -54,7 +55,7 @@ export class Marks implements MarksHost {
   readonly conversation: string | undefined
   /** Whether the session is a stored turn of a named conversation. */
   readonly isTurn: boolean
-  private readonly jobOwner: string | undefined
+  readonly jobOwner: string | undefined
   private readonly log: Log
   private readonly session: string
   private readonly index: WriteIndex<LogError> | undefined
@@ -102,10 +103,23 @@ export class Marks implements MarksHost {
   }
 
   keep({ opening }: Run, { end, spec }: CallFacts, identity: string | undefined): void {
+    if (this.index === undefined) return
     const isRepeat = (spec.repeat ?? opening.repeats?.[spec.index]) !== undefined
-    if (this.index === undefined || !(isRepeat || (identity !== undefined && end?._tag === "success"))) return
+    const hasSucceeded = end?._tag === "success"
+    const hashes = [
+      ...(isRepeat || (hasSucceeded && identity !== undefined) ? [this.kept(spec.tool.name, identity)] : []),
+      ...(hasSucceeded ? this.sent(spec, identity) : [])
+    ]
+    if (hashes.length === 0) return
     const call = `${callId(this.session, opening.place, spec.index)} kept`
-    this.pending.push({ op: "start", call, hash: this.kept(spec.tool.name, identity) }, { op: "done", call })
+    this.pending.push(...hashes.map((hash) => ({ op: "start", call, hash }) as const), { op: "done", call })
+  }
+
+  /** The hash under which a call finds itself when a framework sends it again, as with a second copy of its approval. */
+  private sent({ idempotencyKey, tool }: CallSpec, identity: string | undefined): ReadonlyArray<string> {
+    return identity !== undefined || idempotencyKey === undefined
+      ? []
+      : [hashOf("sent", tool.name, this.user!, idempotencyKey)]
   }
 
   private kept(tool: string, identity = ""): string {
@@ -130,6 +144,11 @@ export class Marks implements MarksHost {
     if (this.index !== undefined) this.pending.push({ op: "undo", change: changeOf(key) })
   }
 
+  claiming(): void {
+    if (this.index === undefined) return
+    this.pending.push({ op: "start", call: claimsMark, hash: "" }, { op: "done", call: claimsMark })
+  }
+
   /** The field of the next tick. */
   take(): Pick<Tick, "marks"> | undefined {
     const { pending: marks } = this
@@ -146,11 +165,14 @@ export class Marks implements MarksHost {
     const { identity } = subject
     const { tool } = subject.spec
     const { jobOwner, log } = this
-    const skipsUnrelated = this.isTurn && which === "alike"
+    const skipsUnrelated = which === "alike"
     const own = hashesOf({ tool: tool.name, identity, resource: undefined, params: undefined })
     const open = this.index!.open([...own, ...this.shared(tool.name)], this.session)
     const kept = this.isTurn
-      ? this.index!.since([this.kept(tool.name, identity)], identity === undefined ? now - day : 0)
+      ? this.index!.since(
+          [this.kept(tool.name, identity), ...this.sent(subject.spec, identity)],
+          identity === undefined ? now - day : 0
+        )
       : Effect.succeed([])
     // in this order, so that we miss no write that succeeds between the two lookups
     return Effect.flatMap(Effect.all([open, kept]), (rows) =>

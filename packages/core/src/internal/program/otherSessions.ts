@@ -1,10 +1,10 @@
 /**
- * Reads the sessions that the index of writes has named. This module owns a cache of the failed writes of stored turns.
+ * Reads the sessions that the index of writes has named. This module owns a cache of the writes that few calls need.
  *
  * - **Troubled until proven done.** A row that may matter stays troubled. The first reader who finds no doubt behind it
  *   marks it as done, so later writes pay nothing for it.
  * - **The cache only skips.** A failed write holds only the calls that are like it, and its parameters never change. So
- *   the cache spares other calls a read, and no decision rests on it.
+ *   the cache spares other calls a read, and no decision rests on it. A call with `once` leaves claimed writes to their claims.
  */
 import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
@@ -19,6 +19,7 @@ import { Memory } from "../repeats/memory.ts"
 import { likenessOf, otherJobOwner, type Subject } from "../repeats/sameness.ts"
 import { isInside, type Write } from "../repeats/writes.ts"
 import { callId } from "../run/looseEnds.ts"
+import { isOnce } from "../tool/once.ts"
 import { withOwner } from "./job.ts"
 import { writesIn } from "./storedWrites.ts"
 
@@ -31,27 +32,36 @@ export interface Reader {
 export const userIn = (ticks: ReadonlyArray<Tick>): string | undefined =>
   ticks.findLast(({ user }) => user !== undefined)?.user
 
-const mostFailures = 5_000
+const mostRows = 5_000
 const longestParams = 4_000
 
-const failuresIn = memoize((_: Log) => new Map<string, Write>())
+type Known =
+  { readonly _tag: "claimed" } | { readonly _tag: "failed"; readonly write: Write; readonly owner: string | undefined }
 
-const nameOf = ({ call, seq, session }: WriteRow, owner: string | undefined): string =>
-  JSON.stringify([session, call, seq, owner])
+const knownIn = memoize((_: Log) => new Map<string, Known>())
 
-/** Whether a row is known to be a failed write of the subject's own conversation that cannot hold it back. */
+const nameOf = ({ call, seq, session }: WriteRow): string => JSON.stringify([session, call, seq])
+
+/** Whether a row is known to be a write that cannot hold the subject back. */
 export const isUnrelated = (log: Log, row: WriteRow, subject: Subject): boolean => {
-  const write = failuresIn(log).get(nameOf(row, subject.owner))
-  return write !== undefined && likenessOf(subject, write, subject.owner) === undefined
+  const known = knownIn(log).get(nameOf(row))
+  if (known === undefined) return false
+  if (known._tag === "claimed") return isOnce(subject.spec.contract)
+  return known.owner === subject.owner && likenessOf(subject, known.write, known.owner) === undefined
 }
 
-const rememberFailure = (log: Log, row: WriteRow, write: Write, owner: string | undefined): void => {
+const classify = (write: Write, first: Tick | undefined): Known | undefined => {
+  if (write.repeat?.once !== undefined) return { _tag: "claimed" }
   // a repeat also says what became of an earlier write, so every later turn needs it
   const standsAlone = write.end === "failed" && write.repeat === undefined
-  if (!standsAlone || write.params.length > longestParams) return
-  const failures = failuresIn(log)
-  failures.set(nameOf(row, owner), write)
-  if (failures.size > mostFailures) failures.delete(failures.keys().next().value!)
+  const isWorthKeeping = standsAlone && isStoredTurn(first) && write.params.length <= longestParams
+  return isWorthKeeping ? { _tag: "failed", write, owner: first!.user } : undefined
+}
+
+const remember = (log: Log, row: WriteRow, known: Known | undefined): void => {
+  if (known === undefined) return
+  const all = knownIn(log).set(nameOf(row), known)
+  if (all.size > mostRows) all.delete(all.keys().next().value!)
 }
 
 /** The log has only a digest of a job's owner, so we can tell no more than whether it is the reader's. */
@@ -83,16 +93,15 @@ export const readSource = Effect.fnUntraced(function* (
   const open = new Set(memory.all.filter(matters).map(idOf))
   for (const row of rows)
     if (row.state === "troubled" && !open.has(row.call)) yield* Effect.ignore(writeIndexOf(log)!.set(row, "done"))
-  const owner = ownerOf(session, ticks, reader)
-  for (const row of isStoredTurn(ticks[0]) ? rows : []) {
+  for (const row of rows) {
     const write = holding.find((one) => idOf(one) === row.call)
-    if (write !== undefined) rememberFailure(log, row, write, owner)
+    if (write !== undefined) remember(log, row, classify(write, ticks[0]))
   }
   // a tool without a contract may be a read, so equal calls of it may overlap
   const mayOverlap = ({ end, isKnown }: Write) => runsHere && end === "open" && !isKnown
   return {
     memory,
-    owner,
+    owner: ownerOf(session, ticks, reader),
     only: (write) => !mayOverlap(write) && rows.some(({ call }) => call === idOf(write))
   }
 })

@@ -15,6 +15,7 @@ import { findReturnedFailure } from "../data/returnedFailure.ts"
 import { adviceKey } from "../data/advice.ts"
 import type { Response } from "./looks.ts"
 import { Memory } from "./memory.ts"
+import { sharedResult } from "./onceWording.ts"
 import { closeInInbox, repeatedRead, repeatedWrite } from "./wording.ts"
 import { paramsOf, type Write } from "./writes.ts"
 import { statesWrite } from "../run/fate.ts"
@@ -146,6 +147,7 @@ export class Guard {
     const { notices } = this.settings
     if (end?._tag !== "success" || spec.node.inline || notices === "none") return
     if (notices === "stated" && asserted === "default") return
+    if (spec.repeat?.once?.isShared === true) return remember(this.notices, `${runId} ${spec.id}`, sharedResult)
     const isChange =
       write !== undefined &&
       statesWrite(spec.contract) &&

@@ -108,11 +108,12 @@ const matchesIn = (situation: Situation, source: Source): ReadonlyArray<Match> =
   })
 }
 
-/** With an identity, a success holds too: in its conversation, unless it was undone. */
+/** A success holds too, in its conversation and unless it was undone: a call with its identity, or else with its very key. */
 const successesIn = (situation: Situation, source: Source): ReadonlyArray<Match> =>
   source.memory.all.flatMap((write): ReadonlyArray<Match> => {
     const { at, end, key, place, session, tool } = write
     if (tool !== situation.spec.tool.name || end !== "succeeded" || isRetried(situation, write)) return []
+    if (situation.identity === undefined && key !== situation.key) return []
     const likeness = likenessOf(situation, write, source.owner)
     if (likeness === undefined || likeness === "near" || source.memory.doubtsOf(write).length > 0) return []
     const inner = () => source.memory.all.filter((one) => isInside(one, write))
@@ -122,5 +123,5 @@ const successesIn = (situation: Situation, source: Source): ReadonlyArray<Match>
 
 export const matchesOf = (situation: Situation): ReadonlyArray<Match> => [
   ...situation.sources.flatMap((source) => matchesIn(situation, source)),
-  ...(situation.identity === undefined ? [] : successesIn(situation, situation.sources[0]))
+  ...((situation.identity ?? situation.storedTurn) === undefined ? [] : successesIn(situation, situation.sources[0]))
 ]

@@ -17,6 +17,7 @@ const adviseLook = (reads: ReadonlyArray<string>): string =>
 
 export const adviseAfterFailure = (contract: Acting, keepsKey: boolean, ways: Omit<Ways, "messageAllows">): string => {
   if (keepsKey) return "repeating it now, with the same parameters, is safe"
+  if (contract.once === true) return "a repeat runs only once a check has ruled that out, so tell the user"
   if (ways.reads.length > 0) return adviseLook(ways.reads)
   if (ways.canAsk) return "a repeat needs the user's consent, and asks them for it"
   if (contract.probe !== undefined && contract.repeat !== "keyed") return "a repeat runs only if a check rules that out"

@@ -102,11 +102,16 @@ const underEarlierKey = (situation: Situation, matches: ReadonlyArray<Match>): R
   const earlier = (matches.find(({ isRuledOut }) => !isRuledOut) ?? matches.find(lends))?.write ?? done
   if (earlier === undefined) return undefined
   return {
-    keys: { 0: earlier.key, ...Object.fromEntries(earlier.changes.map(({ key, ordinal }) => [ordinal, key])) },
-    since: earlier.repeat?.since ?? earlier.at,
+    ...keysOf(earlier),
     doubts: matches.flatMap(({ doubt, write }) => (write.key === earlier.key ? [doubt] : []))
   }
 }
+
+/** The keys that an earlier write lends, and the time of their first use. */
+export const keysOf = ({ at, changes, key, repeat }: Write): Required<Pick<Repeat, "keys" | "since">> => ({
+  keys: { 0: key, ...Object.fromEntries(changes.map(({ key, ordinal }) => [ordinal, key])) },
+  since: repeat?.since ?? at
+})
 
 const oneByOne = ({ now, sources: [own] }: Situation, matches: ReadonlyArray<Match>): Run | undefined => {
   const { memory } = own

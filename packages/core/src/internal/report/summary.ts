@@ -140,6 +140,7 @@ const reportOfView = (view: View): CallReport => {
     verdict: Decision.verdict(core, index),
     used: Decision.used(core, index),
     ...(edit === undefined ? {} : { editedParams: json.sanitize(codec.shownOf(edit)) }),
+    ...(end?._tag === "success" && call.spec.repeat?.once?.isShared === true ? { shared: true } : {}),
     attempts,
     effects: effects.flatMap(effectReport),
     ...(stop === undefined ? {} : { stoppedBy: stop.reason }),

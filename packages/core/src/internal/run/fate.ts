@@ -45,7 +45,8 @@ export const isKnownWrite = ({ approval = "never", contract }: Tool.Any, isAsked
 /** Toolscope itself adds these tags, for a call that it has not sent. */
 const unsentTags = ["McpServerGone", "IsolatedNotStarted"]
 
-const namesRefusals = ({ failure, isAnswer }: Contract.Acting): boolean =>
+const namesRefusals = ({ failure, isAnswer, once }: Contract.Acting): boolean =>
+  once === true ||
   isAnswer !== undefined ||
   (typeof failure === "object" && Object.keys(failure).some((tag) => !unsentTags.includes(tag)))
 

@@ -25,7 +25,21 @@ import { withOwnErrors } from "../tool/composite.ts"
 import { type ForModel, isValueForModel } from "../tool/forModel.ts"
 import { asPassedOn, isOwnRefusal, isRefusal } from "../data/refusal.ts"
 
-type Success = { readonly _tag: "success"; readonly value: unknown; readonly forModel?: ForModel } & codec.Encoded
+type Success = {
+  readonly _tag: "success"
+  readonly value: unknown
+  readonly forModel?: ForModel
+  readonly isShared?: true
+} & codec.Encoded
+
+/** Under `once`, an attempt returns this in place of a value if it only passes on the result of another call. */
+export class SharedResult {
+  readonly end: Success
+
+  constructor(end: Success) {
+    this.end = { ...end, isShared: true }
+  }
+}
 
 /**
  * How an attempt ended.
@@ -86,6 +100,7 @@ export const withRefusalAsError = (reason: Cause.Reason<unknown>): Cause.Reason<
 const isNotReached = (u: unknown): u is CallError => isCallError(u) && u.reason._tag === "NotReached"
 
 const answered = (tool: Tool.Any, answer: unknown): AttemptEnd => {
+  if (answer instanceof SharedResult) return answer.end
   if (isValueForModel(answer)) {
     const end = answered(tool, answer.value)
     return end._tag === "success" ? { ...end, forModel: answer.forModel } : end
@@ -118,6 +133,7 @@ const malformed = (issues: MalformedResult["issues"]): AttemptEnd => ({
  */
 export const mayHaveActed = (contract: Contract.Contract, end: AttemptEnd): boolean => {
   if (!Contract.actsAtStart(contract) || end._tag === "refused" || end._tag === "notReached") return false
+  if (end._tag === "success") return end.isShared !== true
   if (end._tag !== "failure") return true
   return end.isRefusal !== true && Contract.mayHaveActed(contract, ownError(end.error))
 }

@@ -42,6 +42,7 @@ const callFields = {
   error: Schema.optionalKey(ErrorJson),
   editedParams: Schema.optionalKey(Schema.Json),
   denial: Schema.optionalKey(Schema.String),
+  shared: Schema.optionalKey(Schema.Literal(true)),
   attempts: Schema.Int,
   effects: Schema.Array(
     Schema.Struct({

@@ -9,6 +9,7 @@ import type { Json } from "effect/Schema"
 import type { Log, LogError, Mail } from "../../Log.ts"
 import { controlOf, maxId, ownerIn } from "../log/chatControl.ts"
 import type { MailName } from "../log/peek.ts"
+import type { ReadMany } from "../log/records.ts"
 import { forgetBookmark } from "../program/bookmarks.ts"
 import { digest } from "../run/looseEnds.ts"
 import type { Tick } from "../log/encode.ts"
@@ -138,8 +139,6 @@ export const readNamed = (
     ([session, own]) =>
       Effect.map(log.mail(session), (mail) => mail.filter(({ question }) => own.some(([, name]) => name === question)))
   ).pipe(Effect.map((found) => found.flat()))
-
-type ReadMany = (sessions: ReadonlyArray<string>) => Effect.Effect<ReadonlyArray<ReadonlyArray<Mail>>, LogError>
 
 export const readsMany = ({ mail }: Pick<Store, "mail">): boolean => "many" in mail
 

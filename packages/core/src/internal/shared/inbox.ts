@@ -11,3 +11,13 @@ export { mailboxOf, mailboxSuffix } from "../log/records.ts"
 export { watchTicks } from "../log/signs.ts"
 export { marksIn, type WriteIndex, type WriteRow, WritesKey } from "../log/writeIndex.ts"
 export { Keeper } from "../program/lateWork.ts"
+export {
+  findMailbox,
+  type IdentityState,
+  type IdentityValues,
+  listClaimed,
+  readIdentity,
+  releaseIdentity,
+  settleClaims
+} from "../inbox/identities.ts"
+export { claimsMark, claimsSuffix } from "../log/claimRecords.ts"

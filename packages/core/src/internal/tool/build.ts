@@ -10,6 +10,7 @@ import { show } from "../data/json.ts"
 import { checkOptionNames, listLostSafeguards, type LostSafeguard } from "../data/unknownOptions.ts"
 import { isListOfNames } from "./checkWith.ts"
 import { wrongIdentity } from "./identity.ts"
+import { wrongOnce } from "./once.ts"
 import { parametersOf } from "./parametersSchema.ts"
 import { withUndo } from "./undoOptions.ts"
 
@@ -59,6 +60,7 @@ const contractNames = Object.keys({
   probe: true,
   isAnswer: true,
   identity: true,
+  once: true,
   holdRepeats: true,
   landsWithin: true,
   checkWith: true,
@@ -89,6 +91,8 @@ const contractOf = (name: string, options: Options): Contract => {
     throw refuse(`landsWithin must be a finite duration such as "5 seconds", got ${show(landsWithin)}`)
   if (!isListOfNames(checkWith))
     throw refuse(`checkWith must be a list of names such as ["search"], got ${show(checkWith)}`)
+  const besideOnce = wrongOnce(Object(options.contract) as Partial<Acting>)
+  if (besideOnce !== undefined) throw refuse(besideOnce)
   return withUndo(name, options)
 }
 

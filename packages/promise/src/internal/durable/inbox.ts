@@ -8,6 +8,7 @@ import type { LogError as CoreLogError } from "@toolscope/core/Log"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import { isReplayedCode } from "../asyncContext.ts"
 import { checkDuration, checkFunction, checkOptions, mustBe } from "../arguments.ts"
 import { fromFunction } from "../promises.ts"
 import { ReasonError } from "../reasonError.ts"
@@ -147,4 +148,44 @@ export const inboxOf = (log: Log): Inbox => {
       if (Exit.isFailure(exit) && !Cause.hasInterruptsOnly(exit.cause)) throw Cause.squash(exit.cause)
     }
   }
+}
+
+/**
+ * Lets a tool with `once` take effect once more for an identity, as after a refund. Pass the parameters that its `identity`
+ * names and no others, or the text that its function returns. The log keeps `by` and `note`. Resolves with whether the
+ * identity was held.
+ *
+ * A second release frees the next write too, so call this inside a refund tool that has `once` itself. Rejects with an
+ * {@link InboxError} while the holder runs, and in a stored program outside any tool or step, which a replay would run again.
+ *
+ * @example
+ * ```ts
+ * import { call, contract, openLog, release, run, tool } from "@toolscope/promise"
+ * import * as z from "zod"
+ *
+ * let charges = 0
+ * const parameters = z.object({ order: z.number() })
+ * const pay = tool({ name: "pay", parameters, contract: contract.once(["order"]), execute: () => ++charges })
+ * await using log = await openLog()
+ * const click = (id: string) => run(call(pay, { order: 7 }), { tools: [pay], session: { id, log } })
+ *
+ * await click("first")
+ * await click("second")
+ * await release(log, "pay", { order: 7 }, { by: "Ada", note: "refunded" })
+ * await click("third")
+ * console.log(charges) // => 2
+ * ```
+ *
+ * @since 0.7.0
+ */
+export const release = async (
+  log: Log,
+  tool: string,
+  identity: string | number | { readonly [parameter: string]: unknown },
+  options: { readonly by?: string; readonly note?: string } = {}
+): Promise<boolean> => {
+  checkStored("release()", { id: "any", log })
+  const why = "a replay of this program would release a later write too: call release in a tool, or in a step"
+  if (isReplayedCode()) throw new InboxError({ _tag: "BadRequest", why }, why)
+  return ask("release()", options, ["by", "note"], () => Core.release(coreLog(log), tool, identity, options))
 }

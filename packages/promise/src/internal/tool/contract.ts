@@ -47,6 +47,7 @@ export type Contract =
        */
       readonly isAnswer?: (error: any) => boolean
       readonly identity?: ReadonlyArray<string> | ((params: any, owner: string | undefined) => string)
+      readonly once?: boolean
       readonly holdRepeats?: boolean
       readonly landsWithin?: Duration
       readonly checkWith?: ReadonlyArray<string>
@@ -94,6 +95,12 @@ export type Contract =
        */
       readonly identity?: ReadonlyArray<string> | ((params: any, owner: string | undefined) => string)
       /**
+       * The tool takes effect at most once for each `identity` in the whole log, whoever calls it.
+       *
+       * @since 0.7.0
+       */
+      readonly once?: boolean
+      /**
        * `false` lets a model repeat every call of this tool, as a shell needs. Default `true`.
        *
        * @since 0.4.0
@@ -120,6 +127,8 @@ export type Contract =
       readonly asserted?: "operator" | "hint" | "default"
     }
 
+type Writing = Exclude<Contract, { readonly effect: "none" }>
+
 /**
  * Ready-made contracts. If none fits, write the fields yourself.
  *
@@ -140,7 +149,37 @@ export const contract: {
   readonly idempotent: Contract
   /** The tool changes the world for good, must never be repeated, and may have acted as soon as it has started. */
   readonly irreversible: Contract
-} = { readOnly: Core.readOnly, idempotent: Core.idempotent, irreversible: Core.irreversible } as never
+  /**
+   * The tool takes effect at most once for each identity in the log, whoever calls it, from any process. `identity` names the
+   * parameters that decide the thing, such as `["order"]`. It must run in a stored session, a chat, or a named conversation
+   * with a log. `Contract.once` of `@toolscope/core` has the rules.
+   *
+   * @since 0.7.0
+   */
+  readonly once: (
+    identity: NonNullable<Writing["identity"]>,
+    more?: Partial<Omit<Writing, "identity" | "once">>
+  ) => Contract
+  /**
+   * The tool sends one request that must not be doubled. A model may try again only after a plain refusal, such as a 422.
+   *
+   * @since 0.7.0
+   */
+  readonly request: (more?: Partial<Writing>) => Contract
+  /**
+   * The tool acts on a workspace, as a shell does. A model may repeat any call, and commands run in its order.
+   *
+   * @since 0.7.0
+   */
+  readonly command: (more?: Partial<Writing>) => Contract
+} = {
+  readOnly: Core.readOnly,
+  idempotent: Core.idempotent,
+  irreversible: Core.irreversible,
+  once: Core.once,
+  request: Core.request,
+  command: Core.command
+} as never
 
 /**
  * Whether the data of an error, or of its causes, shows that a service has refused a request: HTTP 4xx other than 408, 409 and 499, the SQLSTATE

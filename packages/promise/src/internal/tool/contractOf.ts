@@ -29,6 +29,7 @@ const read = Schema.decodeUnknownResult(
     probe: Schema.optionalKey(AnyFunction),
     isAnswer: Schema.optionalKey(AnyTest),
     identity: Schema.optionalKey(Schema.Union([AnyResource, Schema.Array(Schema.String)])),
+    once: Schema.optionalKey(Schema.Boolean),
     holdRepeats: Schema.optionalKey(Schema.Boolean),
     // the core checks durations
     landsWithin: Schema.optionalKey(Schema.Any),

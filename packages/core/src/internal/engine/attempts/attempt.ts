@@ -12,9 +12,12 @@
  * - **One end.** An attempt ends, or is left behind, once. A later answer is only recorded as late.
  */
 import * as Cause from "effect/Cause"
+import type { Effect } from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
 import type { Amounts } from "../../../Budget.ts"
+import type { CallError } from "../../../CallError.ts"
+import type { SharedResult } from "../../run/outcomeRules.ts"
 import type { StopReason } from "../../../Report.ts"
 import type { CallSpec } from "../../plan/node.ts"
 import { keepValue } from "../../tool/regions.ts"
@@ -134,6 +137,14 @@ export interface Waits {
   held: Array<() => void>
 }
 
+/** `engine/once/claim.ts` implements this. */
+export interface OnceClaim {
+  /** Present if the attempt only passes on the result of another call. */
+  readonly shared: SharedResult | undefined
+  /** Fails if another call has taken the claim, while this attempt seemed dead. */
+  readonly confirm: () => Effect<void, CallError>
+}
+
 /** Most attempts neither act nor ask, so the state for that is allocated on demand. */
 export class Attempt {
   readonly spec: CallSpec
@@ -159,6 +170,8 @@ export class Attempt {
   tally: Amounts | undefined
   /** Present if the attempt stands for a head start. */
   early: Early | undefined
+  /** Present under `once`. */
+  once: OnceClaim | undefined
   /** The order of its implicit effect, once assigned. */
   order: number | undefined
   /** How many sections of the handler delay a suspension. */

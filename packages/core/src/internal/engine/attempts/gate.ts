@@ -142,7 +142,11 @@ const pass = (
   }
   const { pending } = gate
   pending.set(order, refuse)
-  const stored = Effect.onExit(Effect.orDie(restore(recorder.kept)), (exit) =>
+  // a change that has happened holds the claim by itself
+  const mayHaveLapsed =
+    attempt.once !== undefined && !live.callOf(attempt).effects.some(({ state }) => state === "committed")
+  const kept = mayHaveLapsed ? Effect.andThen(recorder.kept, attempt.once!.confirm()) : recorder.kept
+  const stored = Effect.onExit(Effect.orDie(restore(kept)), (exit) =>
     Effect.sync(() => {
       if (exit._tag === "Failure") refuse(Cause.hasInterruptsOnly(exit.cause) ? "stop" : "journal")
     })

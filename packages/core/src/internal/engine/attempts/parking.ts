@@ -95,4 +95,5 @@ const comeBack = Effect.fnUntraced(function* (live: LiveRun, attempt: Attempt, o
   if (engine.storage === undefined || !Contract.actsAtStart(contract)) return
   engine.after(slowWrite, reportDelay, live)
   yield* Effect.orDie(whenMayStart(live, attempt.spec))
+  if (attempt.once !== undefined) yield* Effect.orDie(attempt.once.confirm())
 })

@@ -25,10 +25,11 @@ import * as Retry from "../../run/retrySchedule.ts"
 import type { Answer, Attempt } from "./attempt.ts"
 import { chooseRetry, isOpen } from "./decideRetry.ts"
 import type { LiveRun } from "../liveRun.ts"
+import { unlessDuplicate } from "../once/claimant.ts"
 import { countInRuns } from "../tally.ts"
 import { preventRetries } from "../undo/undo.ts"
 import type { BoundUndo } from "../undo/undoing.ts"
-import { warnOfPlainError, warnOfUnexplained } from "../warnings.ts"
+import { warnOfBlockedIdentity, warnOfPlainError, warnOfUnexplained } from "../warnings.ts"
 
 type Draft = { -readonly [K in keyof Over]: Over[K] }
 
@@ -106,6 +107,7 @@ const addEffects = (live: LiveRun, attempt: Attempt, call: CallFacts, event: Dra
       warnOfUnexplained(live, attempt, event.end)
     }
     if (Object.values(event.fates).includes("unclear")) warnOfPlainError(live, attempt)
+    if (attempt.once !== undefined) warnOfBlockedIdentity(live, attempt, event.end)
   }
   const effects = [...ownNow, ...adopted, ...inside]
   event.acted = actedOf(effects, ({ order }) => live.undos.has(order), isLeftBehind || call.history.leftBehind)
@@ -215,10 +217,11 @@ export const compensateOf = (contract: Contract): Compensate | undefined =>
     ? harnessed("undo", contract.compensate)
     : undefined
 
-export const undoByContract = (live: LiveRun, { contract, params }: CallSpec, key: string): BoundUndo | undefined => {
+export const undoByContract = (live: LiveRun, spec: CallSpec, key: string): BoundUndo | undefined => {
+  const { contract, params } = spec
   const compensate = compensateOf(contract)
   if (compensate === undefined) return undefined
-  const undo: BoundUndo = (value) => compensate(withRequestId({ key, params, value }))
+  const undo = unlessDuplicate(live, spec, (value) => compensate(withRequestId({ key, params, value })))
   // an outer run may undo the call, but lacks the services that the handler gave its child run
   return live.caller === undefined ? undo : withServices(undo, withoutTransactions(live.context.services))
 }

@@ -22,9 +22,10 @@ import { wrongAmounts } from "../../plan/budgets.ts"
 import { mustBe } from "../../plan/faults.ts"
 import { keyOf } from "../../plan/node.ts"
 import { attemptEnded } from "../../report/recorder.ts"
-import type { EffectRefusal, Event } from "../../run/event.ts"
+import type { EffectRefusal, Event, Refusal } from "../../run/event.ts"
 import { Harness, siteCallOf } from "../../run/harness.ts"
 import { type AttemptEnd, ofExit } from "../../run/outcomeRules.ts"
+import { isOnce } from "../../tool/once.ts"
 import type { Handle, Services } from "../../tool/running.ts"
 import { type Answer, Attempt, isInterruptible, suspension } from "./attempt.ts"
 import { unsafeEffect, unsafeInside } from "../contracts.ts"
@@ -35,6 +36,7 @@ import type { Caller, LiveRun } from "../liveRun.ts"
 import { servicesFor } from "../questions/authorize.ts"
 import { afterOvertime, timeBefore, timeToUndo } from "../undo/overtime.ts"
 import { findOwner, makeParking } from "./parking.ts"
+import { claimOnce, withoutClaim } from "../once/claim.ts"
 import { isPause } from "../places.ts"
 import { ask } from "../questions/questions.ts"
 import {
@@ -70,7 +72,7 @@ export const start = (live: LiveRun, index: number): void => {
   // a stop was requested after this tick was applied; the next tick ends the call
   if (stopping !== undefined) return live.requestStop(stopping)
   if (live.engine.storage?.isHandingOver === true) return live.note({ type: "notBegun", node: index })
-  const blocked = (live.caller && blockedWrite(live, spec)) ?? withoutIdentity(live, spec)
+  const blocked = (live.caller && blockedWrite(live, spec)) ?? withoutClaim(live, spec) ?? withoutIdentity(live, spec)
   if (blocked !== undefined) return refuse(live, spec, "blocked", blocked)
   // the call may have waited for an approval
   if (live.waits.size > 0) live.waits.delete(index)
@@ -95,7 +97,8 @@ const observe = (live: LiveRun, attempt: Attempt, fiber: Fiber.Fiber<unknown, un
 
 /** Starts the fiber of an attempt, which waits for the store, checks the fence, and runs the handler. */
 const fork = (live: LiveRun, attempt: Attempt): Fiber.Fiber<unknown, unknown> => {
-  const kept = whenMayStart(live, attempt.spec)
+  const stored = whenMayStart(live, attempt.spec)
+  const kept = isOnce(attempt.spec.contract) ? claimOnce(live, attempt, stored) : stored
   const { services } = new InHandler(live, attempt)
   // the handler has not begun, so a stop may interrupt this wait whatever the contract says
   const program = kept === Effect.void ? begin : Effect.andThen(Effect.interruptible(kept), begin)
@@ -122,9 +125,10 @@ const begin = Effect.withFiber((fiber) => {
 const handle = (caller: InHandler): Effect.Effect<unknown, unknown> =>
   Effect.flatMapEager(caller.own.spec.tool.handler as Effect.Effect<Handler>, (handler) => call(caller, handler))
 
-/** Stands for the head start of this call, if it has one. */
+/** Stands for the first call under `once`, or for the head start of this call, if there is one. */
 const adopted = (caller: InHandler): Effect.Effect<unknown, unknown> | undefined => {
   const { live, own } = caller
+  if (own.once?.shared !== undefined) return Effect.succeed(own.once.shared)
   const headStart = live.context.headStarts?.get(own.spec.id)
   if (headStart?.fits(caller) !== true) return undefined
   const leave = () => live.engine.limit(own, live.engine.running(), () => leaveBehind(live, own))
@@ -368,7 +372,7 @@ const ended = (live: LiveRun, attempt: Attempt, exit: Exit.Exit<unknown, unknown
   withdrawAll(live, node, call.stop?.reason.reason ?? "its handler has ended")
   if (!hasBegun) {
     const error = Exit.isFailure(exit) ? Option.getOrUndefined(Cause.findErrorOption(exit.cause)) : undefined
-    return refuse(live, spec, error === undefined ? "stop" : "journal", error as CallError | undefined)
+    return refuse(live, spec, whyNotBegun(error as CallError | undefined), error as CallError | undefined)
   }
   if (end._tag === "noAnswer" && call.stop === undefined) warnOfDefect(live, attempt, end)
   if (end._tag === "failure") warnOfSchema(live, attempt, end.error)
@@ -378,9 +382,15 @@ const ended = (live: LiveRun, attempt: Attempt, exit: Exit.Exit<unknown, unknown
   live.attempts[node] = undefined
 }
 
+const whyNotBegun = (error: CallError | undefined): Refusal => {
+  if (error === undefined) return "stop"
+  return error.reason._tag === "JournalRefused" ? "journal" : "blocked"
+}
+
 /** Tells the session how to undo a tool that commits at start, in case another process has taken over meanwhile. */
-const offerUndo = (live: LiveRun, { answer, spec }: Attempt): void => {
+const offerUndo = (live: LiveRun, { answer, once, spec }: Attempt): void => {
   const { storage } = live.engine
+  if (once?.shared !== undefined) return
   if (storage === undefined || answer === undefined || !Contract.actsAtStart(spec.contract)) return
   const key = keyOf(live.run.opening, spec, 0)
   const compensate = undoByContract(live, spec, key)

@@ -6,17 +6,15 @@
  * - **No log, no write.** If the log cannot be read, the call does not start.
  */
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
-import * as Result from "effect/Result"
 import { CallError, NotReached, RepeatRefused } from "../../../CallError.ts"
 import type { LogError } from "../../../Log.ts"
 import { defined } from "../../data/json.ts"
 import { type CallSpec, keyOf, ownKeyOf, placeInside } from "../../plan/node.ts"
-import { nameOf, type Repeat } from "../../plan/repeat.ts"
+import type { Repeat } from "../../plan/repeat.ts"
 import { type Match, matchesOf, type Situation, type Source, standing } from "../../repeats/matches.ts"
 import { idOf } from "../../repeats/memory.ts"
 import { asShown, type Consent, decide } from "../../repeats/rule.ts"
-import { decodedBy, type Subject } from "../../repeats/sameness.ts"
+import type { Subject } from "../../repeats/sameness.ts"
 import {
   adviseDeveloper,
   linesOf,
@@ -25,15 +23,14 @@ import {
   refusalOf,
   warningOf
 } from "../../repeats/wording.ts"
-import { landsWithin } from "../../repeats/writes.ts"
 import { hasPersonToAsk } from "./adviseModel.ts"
-import { closeEntries, readClosings } from "./closings.ts"
-import { asks } from "../attempts/gate.ts"
+import { readClosings } from "./closings.ts"
 import type { LiveRun } from "../liveRun.ts"
 import { inviteLooks, listLooked, type Looked, recordRepeat } from "./lookUps.ts"
-import { quietSince } from "./quietSince.ts"
+import { probeEarlier } from "./probeEarlier.ts"
 import { awaitTurn, runsHere } from "./sameCalls.ts"
 import { callersOf, mayBeHeld, memoryOfProgram, missesLog, needsLookup, repeatOf, takesTurns } from "./watching.ts"
+import { isOnce } from "../../tool/once.ts"
 import { warnOnce } from "../../data/mistakes.ts"
 import { findLostAnswers, mayHoldLost, type Repeater } from "../../repeats/lostAnswers.ts"
 
@@ -57,7 +54,10 @@ export const check = Effect.fnUntraced(
     const situation = yield* situationOf(live, subject, isBeforeApproval ? "all" : "alike")
     const isHeld = mayBeHeld(live, spec)
     const repeater = findRepeater(live)
-    const findMatches = () => (repeater === undefined ? matchesOf(situation) : findLostAnswers(situation, repeater))
+    // under `once`, these rules remain only for the writes that have no claim
+    const counts = ({ write }: Match) => !isOnce(spec.contract) || write.repeat?.once === undefined
+    const findMatches = () =>
+      (repeater === undefined ? matchesOf(situation) : findLostAnswers(situation, repeater)).filter(counts)
     if (repeater !== undefined && !(isHeld && mayHoldLost(situation, repeater))) {
       if (isBeforeApproval) return { _tag: "ask", lines: [], warning: undefined }
       return lendKeyOrWarn(live, situation, isHeld ? findMatches() : [], repeater)
@@ -70,7 +70,8 @@ export const check = Effect.fnUntraced(
     // the earlier key makes a probe needless, and so does a yes
     if (isHeld && ruling().repeat?.keys === undefined) {
       const { approved } = consentOf(live, spec, isBeforeApproval)
-      for (const match of findMatches()) if (!approved.has(asShown(match.doubt))) yield* probe(live, situation, match)
+      for (const match of findMatches())
+        if (!approved.has(asShown(match.doubt))) yield* probeEarlier(live, situation, match)
     }
     // an approval keeps its warning
     const looked = isHeld && !isBeforeApproval ? (yield* listLooked(live, spec, findMatches))() : []
@@ -216,37 +217,3 @@ const questionFor = (situation: Situation, found: ReadonlyArray<Match>, holding:
     warning: holding.length === 0 ? undefined : warningOf(situation, matches)
   }
 }
-
-// ---- probes
-
-/** The model waits, so a probe gets at most so many milliseconds, and so does a request that may still land. */
-const patience = { probe: 10_000, landing: 60_000 }
-
-/** Asks the probe about an earlier change, once its request can no longer land, and records the answer. */
-const probe = Effect.fnUntraced(function* (
-  live: LiveRun,
-  { owner, spec }: Situation,
-  match: Match
-): Effect.fn.Return<void, LogError> {
-  const { engine, run } = live
-  const { contract, tool } = spec
-  const { doubt, isRuledOut, outer, source, write } = match
-  if (isRuledOut || outer !== undefined || doubt.kind === "happened") return
-  // a new probe may look for a key that the old handler never sent
-  if (contract.effect === "none" || contract.probe === undefined || write.contract.probe === undefined) return
-  // the inbox probes the entries of strangers, with their own services
-  const isNameless = source.only !== undefined && owner === undefined
-  if (source.owner !== owner || (isNameless && doubt.kind !== "unseen")) return
-  const { params } = decodedBy(tool, write, source.owner)
-  const wait = (yield* quietSince(live, match)) + landsWithin(contract) - engine.instant().time
-  if (Result.isFailure(params) || wait > patience.landing) return
-  if (wait > 0) yield* Effect.sleep(wait)
-  const asked = asks(contract.probe, { key: doubt.key, params: params.success, value: Option.none() })
-  const answer = Option.getOrUndefined(
-    yield* Effect.timeoutOption(asked, Math.min(patience.probe, run.timeoutOf(spec)))
-  )
-  if (answer !== "yes" && answer !== "no") return
-  const closing = { as: answer === "yes" ? "happened" : "notHappened", through: "probe" } as const
-  source.memory.closings.set(nameOf(doubt), { ...closing, at: engine.instant().time })
-  yield* closeEntries(engine, [doubt], closing)
-})

@@ -16,6 +16,7 @@ import type { Subject } from "../../repeats/sameness.ts"
 import { isRemembered, type Write, writeOf } from "../../repeats/writes.ts"
 import type { CallFacts } from "../../run/facts.ts"
 import { normalOf } from "../../tool/identity.ts"
+import { isOnce } from "../../tool/once.ts"
 import type { Caller, LiveRun } from "../liveRun.ts"
 
 export interface Turn {
@@ -49,7 +50,7 @@ const countRepeats = memoize((compiled: Compiled): number => {
 
 /** Whether calls that wait for their turns could take every permit of the run, if this call gave its own back. */
 export const mayBeCrowdedOut = ({ run }: LiveRun, call: CallFacts): boolean =>
-  turns.has(call) && countRepeats(run.compiled) >= run.opening.concurrency
+  (turns.has(call) || isOnce(call.spec.contract)) && countRepeats(run.compiled) >= run.opening.concurrency
 
 /** Gives a call its turn, or returns the same call that has it. */
 export const takeTurn = (live: LiveRun, call: CallFacts, { identity, spec }: Subject): Turn | undefined => {

@@ -5,17 +5,20 @@
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import { CallError, NotReached } from "../../../CallError.ts"
+import type { Acting } from "../../../Contract.ts"
 import * as Decision from "../../../Decision.ts"
 import { defined, describeError } from "../../data/json.ts"
-import { warnOfThrow } from "../../data/mistakes.ts"
+import { warnOfThrow, warnOnce } from "../../data/mistakes.ts"
 import type { CallSpec, Compiled } from "../../plan/node.ts"
 import { idOf, Memory } from "../../repeats/memory.ts"
+import { identityLacksOwner } from "../../repeats/onceWording.ts"
 import { type Subject, subjectOf } from "../../repeats/sameness.ts"
 import { isRemembered, isTroubled, isWrite, paramsOf, undoOf, type Write, writeOf } from "../../repeats/writes.ts"
 import type { KnownEffect } from "../../run/effects.ts"
 import type { CallFacts, Screen } from "../../run/facts.ts"
 import { isKnownWrite } from "../../run/fate.ts"
 import { hasIdentity, identityOf } from "../../tool/identity.ts"
+import { isOnce } from "../../tool/once.ts"
 import { findReturnedFailure } from "../../data/returnedFailure.ts"
 import { findNextStep } from "./adviseModel.ts"
 import { findLooks, isLookUp } from "./lookUps.ts"
@@ -58,8 +61,13 @@ export const ownerOf = ({ engine }: LiveRun): string | undefined => engine.stora
 
 /** The error of a call whose `identity` throws. */
 export const withoutIdentity = (live: LiveRun, spec: CallSpec): CallError | undefined => {
-  const identity = hasIdentity(spec.contract) ? identityOf(spec.tool, spec, ownerOf(live)) : undefined
-  if (identity?._tag !== "Failure") return undefined
+  if (!hasIdentity(spec.contract) || isOnce(spec.contract)) return undefined
+  const { identity: given } = spec.contract as Acting
+  const lacksOwner = live.engine.storage !== undefined && ownerOf(live) === undefined
+  if (lacksOwner && typeof given === "function" && given.length > 1)
+    warnOnce(identityLacksOwner(spec.tool.name), { services: live.context.services })
+  const identity = identityOf(spec.tool, spec, ownerOf(live))
+  if (identity._tag !== "Failure") return undefined
   warnOfThrow(`identity of "${spec.tool.name}"`, "its call fails", identity.failure, live.context.services)
   const why = `the identity of its contract threw: ${describeError(identity.failure)}`
   return new CallError({ reason: new NotReached({ why }) })
@@ -205,7 +213,7 @@ const remember = (live: LiveRun, call: CallFacts, now?: Write["seen"]): Write | 
   const before = (own ?? program)?.get(
     idOf({ index: call.spec.index, place: run.opening.place, ...defined({ session }) })
   )
-  if ((own ?? before) === undefined && !isTroubled(call)) return undefined
+  if ((own ?? before ?? call.spec.repeat?.keys) === undefined && !isTroubled(call)) return undefined
   const write = { ...writeOf(session, run, call), ...defined({ seen: now ?? before?.seen }) }
   own?.note(write)
   program?.note(write)
@@ -222,7 +230,8 @@ export const watchCalls = (live: LiveRun): void => {
     memoryOfProgram(engine)?.noteUndo(undo)
     if (effect.state === "unknown") engine.storage?.lateWork.marks.undoing(undo.key)
   }
-  if (watch === undefined) return
+  // a success under a borrowed key closes the entries of the earlier calls
+  if (watch === undefined && !live.run.compiled.typical.some(({ contract }) => isOnce(contract))) return
   context.onSettled = (run, call) => {
     if (!isIgnored(live, call.spec)) settled(live, call)
     onSettled?.(run, call)

@@ -1,0 +1,244 @@
+/**
+ * Lets a contract with `once` take effect at most once for each identity in the log. A `Bid` owns one attempt's claim.
+ * Every attempt passes here, after its start is stored and before its handler. `repeats/once.ts` decides.
+ *
+ * - **Waiting is not begun.** The log knows that a waiting attempt has done nothing, so a crash leaves no doubt.
+ * - **A shared result has no effect.** So nothing can undo it.
+ * - **Idle claims lapse.** Another call may take the claim of an attempt that is silent and has done nothing. So an attempt
+ *   confirms its claim at its gate, and after a rate limit.
+ */
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Hash from "effect/Hash"
+import * as Result from "effect/Result"
+import * as Semaphore from "effect/Semaphore"
+import type { CallError } from "../../../CallError.ts"
+import * as Contract from "../../../Contract.ts"
+import type { LogError } from "../../../Log.ts"
+import * as codec from "../../data/codec.ts"
+import { warnOnce } from "../../data/mistakes.ts"
+import type { CallSpec } from "../../plan/node.ts"
+import type { Repeat } from "../../plan/repeat.ts"
+import { idOf } from "../../repeats/memory.ts"
+import {
+  type Contender,
+  decideOnce,
+  type Known,
+  type Obstacle,
+  type Ruling,
+  type Standing
+} from "../../repeats/once.ts"
+import { lostClaim, notClaimed, refusalUnderOnce } from "../../repeats/onceWording.ts"
+import { keysOf } from "../../repeats/rule.ts"
+import { paramsOf } from "../../repeats/writes.ts"
+import { SharedResult } from "../../run/outcomeRules.ts"
+import { isOnce } from "../../tool/once.ts"
+import type { Attempt, OnceClaim } from "../attempts/attempt.ts"
+import type { LiveRun } from "../liveRun.ts"
+import type { Claims, Look } from "../programHost.ts"
+import { pauseTimeouts, restartTimeouts } from "../questions/waiting.ts"
+import { probeEarlier } from "../repeats/probeEarlier.ts"
+import { ownerOf, repeatOf } from "../repeats/watching.ts"
+import { type Claimant, claimantOf } from "./claimant.ts"
+import { listHarmlessScopes, scopesAround } from "./undoScopes.ts"
+
+/** A call waits as long as its own timeout, and so many milliseconds if it has none. */
+const patienceMillis = 60_000
+const firstPauseMillis = 50
+const longestPauseMillis = 1_000
+
+/** Refuses a call for which the promise of `once` could not be kept. */
+export const withoutClaim = (live: LiveRun, spec: CallSpec): CallError | undefined => {
+  const claimant = isOnce(spec.contract) ? claimantOf(live, spec) : undefined
+  if (claimant?._tag !== "Failure") return undefined
+  warnOnce(claimant.failure, { services: live.context.services })
+  return notClaimed(claimant.failure)
+}
+
+/** Call this in the instant of the start, so that the log stores the name of the identity with it. */
+export const claimOnce = (
+  live: LiveRun,
+  attempt: Attempt,
+  mayStart: Effect.Effect<void, CallError>
+): Effect.Effect<void, CallError> => {
+  const bid = new Bid(live, attempt, Result.getOrThrow(claimantOf(live, attempt.spec)))
+  attempt.once = bid
+  return Effect.andThen(mayStart, () => bid.win())
+}
+
+class Bid implements OnceClaim {
+  shared: SharedResult | undefined
+  private readonly live: LiveRun
+  private readonly attempt: Attempt
+  private readonly mailbox: string
+  private readonly claims: Claims
+  private readonly claim: Contender["claim"]
+  private readonly deadline: number
+  private readonly confirming = Semaphore.makeUnsafe(1)
+  private held: { readonly number: number; readonly since: number } | undefined
+  private hasProbed = false
+  private pauses = 0
+
+  constructor(live: LiveRun, attempt: Attempt, { claim, mailbox }: Claimant) {
+    const { spec } = attempt
+    const { lateWork } = live.engine.storage!
+    const timeout = live.run.timeoutOf(spec)
+    this.live = live
+    this.attempt = attempt
+    this.mailbox = mailbox
+    this.claims = lateWork.claimsOf(mailbox)
+    this.claim = { ...claim, scopes: Contract.canUndo(spec.contract) ? scopesAround(live, spec) : [] }
+    this.deadline = live.engine.running() + (timeout === Infinity ? patienceMillis : timeout)
+    lateWork.marks.claiming()
+    this.store({})
+  }
+
+  /** Ends when the attempt holds the claim or a shared result. */
+  win(): Effect.Effect<void, CallError> {
+    return this.take(0, 0).pipe(
+      Effect.flatMap((isFirst) => (isFirst ? Effect.void : this.contend())),
+      Effect.catchTag("LogError", (error) => this.outlast(error))
+    )
+  }
+
+  /** See "Idle claims lapse". */
+  confirm(): Effect.Effect<void, CallError> {
+    const confirmed = Effect.suspend(() => this.take(this.held!.number + 1, this.held!.since)).pipe(
+      Effect.mapError((error) => this.unreadable(error)),
+      Effect.flatMap((isKept) => (isKept ? Effect.void : Effect.fail(lostClaim())))
+    )
+    return this.confirming.withPermits(1)(confirmed)
+  }
+
+  private take(number: number, since: number): Effect.Effect<boolean, LogError> {
+    return Effect.map(this.claims.take(number, { ...this.claim, since }), (isFirst) => {
+      if (isFirst) this.held = { number, since }
+      return isFirst
+    })
+  }
+
+  /** A job would keep a refusal for ever, so we wait for the log. A claim whose response was lost is our own. */
+  private outlast(error: LogError): Effect.Effect<void, CallError> {
+    const mayPass = error.reason._tag === "Unavailable" && this.live.engine.running() < this.deadline
+    if (!mayPass) return Effect.fail(this.unreadable(error))
+    return Effect.catchTag(this.contend(), "LogError", (next) => Effect.andThen(this.pause(), () => this.outlast(next)))
+  }
+
+  private contend(): Effect.Effect<void, CallError | LogError> {
+    return Effect.gen({ self: this }, function* () {
+      for (;;) {
+        this.standBack()
+        const recent = this.claims.recentLook()
+        const look = recent && this.decide(recent)._tag === "wait" ? recent : yield* this.claims.look(this.claim)
+        // the timeouts begin only after the first step of an attempt, which may have been synchronous
+        pauseTimeouts(this.live, this.attempt)
+        if (yield* this.follow(this.decide(look), look)) return
+      }
+    })
+  }
+
+  /** See "Waiting is not begun". If an earlier attempt has effects, recovery must examine those. */
+  private standBack(): void {
+    const { attempt, live } = this
+    const { effects, history } = live.callOf(attempt)
+    pauseTimeouts(live, attempt)
+    if (effects.length === 0 && history.orphan !== "notBegun") live.note({ type: "notBegun", node: attempt.spec.index })
+  }
+
+  private decide({ standings }: Look): Ruling {
+    const { attempt, claim, hasProbed, live } = this
+    const { spec } = attempt
+    const contender: Contender = {
+      claim,
+      params: paramsOf(spec),
+      contract: Contract.toData(spec.contract),
+      isEdited: spec.edit !== undefined,
+      harmlessScopes: listHarmlessScopes(live, spec),
+      mayProbe: !hasProbed && (spec.contract as Contract.Acting).probe !== undefined,
+      now: live.engine.instant().time
+    }
+    return decideOnce(contender, standings)
+  }
+
+  /** Returns whether the attempt may go on. */
+  private follow(ruling: Ruling, { next }: Look): Effect.Effect<boolean, CallError | LogError> {
+    switch (ruling._tag) {
+      case "wait":
+        return this.live.engine.running() < this.deadline
+          ? Effect.as(this.pause(), false)
+          : this.refuse("open", ruling.for)
+      case "refuse":
+        return this.refuse(ruling.because, ruling.holder)
+      case "share":
+        return this.share(ruling.first)
+      case "probe":
+        this.hasProbed = true
+        return Effect.as(
+          Effect.forEach(ruling.holders, (holder) => this.probe(holder)),
+          false
+        )
+      case "run":
+        return this.proceed(ruling, next)
+    }
+  }
+
+  /** Calls that began together must not wake together. `Random` would shift the numbers that a replay draws. */
+  private pause(): Effect.Effect<void> {
+    const { engine } = this.live
+    const usual = Math.min(firstPauseMillis * 2 ** this.pauses, longestPauseMillis)
+    const spread = Math.abs(Hash.string(`${this.pauses++} ${this.claim.salt} ${idOf(this.claim)}`) % 1_000) / 1_000
+    const left = Math.max(1, this.deadline - engine.running())
+    return engine.clock.sleep(Duration.millis(Math.ceil(Math.min(usual * (0.5 + spread), left))))
+  }
+
+  private refuse(because: Obstacle, { claim, found }: Standing): Effect.Effect<never, CallError> {
+    return Effect.fail(refusalUnderOnce(because, claim.owner === this.claim.owner ? found?.write : undefined))
+  }
+
+  private share(first: Known): Effect.Effect<boolean, CallError> {
+    const result = first.found.result!
+    const value = codec.restore(this.attempt.spec.tool.success, result.json)
+    if (Result.isFailure(value)) return this.refuse("happened", first)
+    this.shared = new SharedResult({ ...result, value: value.success })
+    this.store({ isShared: true })
+    restartTimeouts(this.live, this.attempt)
+    return Effect.succeed(true)
+  }
+
+  private probe({ claim, found: { doubts, memory, write } }: Known): Effect.Effect<unknown, LogError> {
+    const owner = ownerOf(this.live)
+    const source = { memory, owner, ...(claim.session !== this.claim.session && { only: () => true }) }
+    return Effect.forEach(doubts, (doubt) =>
+      probeEarlier(this.live, { owner, spec: this.attempt.spec }, { doubt, source, write, likeness: "same" })
+    )
+  }
+
+  private proceed(
+    ruling: Extract<Ruling, { _tag: "run" }>,
+    next: number
+  ): Effect.Effect<boolean, CallError | LogError> {
+    const { attempt, live } = this
+    const { answers, lender, since = next } = ruling
+    if (lender !== undefined) this.store({ hasBorrowed: true }, { ...keysOf(lender), doubts: answers })
+    else if (repeatOf(live, attempt.spec)?.once?.hasBorrowed === true) this.store({})
+    live.note({ type: "proceeds", node: attempt.spec.index })
+    const taken = Effect.andThen(live.recorder.kept, this.take(next, since))
+    return Effect.tap(taken, (isFirst) => Effect.sync(() => isFirst && restartTimeouts(live, attempt)))
+  }
+
+  private store(facts: Omit<NonNullable<Repeat["once"]>, "mailbox">, loan: Partial<Repeat> = {}): void {
+    const { attempt, live, mailbox } = this
+    const fresh: Repeat = { then: "run", doubts: [], heard: 0 }
+    const before = repeatOf(live, attempt.spec) ?? fresh
+    // a key that was borrowed in vain may since belong to a refunded payment, for which the service would charge nothing
+    const isUnused = before.once?.hasBorrowed === true && live.callOf(attempt).effects.length === 0
+    const kept = isUnused ? { ...fresh, heard: before.heard } : before
+    const once = { ...(kept.once?.hasBorrowed && { hasBorrowed: true as const }), ...facts, mailbox }
+    live.note({ type: "repeat", call: attempt.spec.index, repeat: { ...kept, ...loan, once } })
+  }
+
+  private unreadable({ message, reason }: LogError): CallError {
+    warnOnce(`a write with once did not start, because ${message}`, { services: this.live.context.services })
+    return notClaimed(`the log cannot say whether this call repeats another (${reason._tag}): try again later`)
+  }
+}

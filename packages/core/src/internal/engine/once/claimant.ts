@@ -1,0 +1,70 @@
+/**
+ * Says who a call with `once` is: its identity, and the user for whom it acts.
+ */
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Result from "effect/Result"
+import type * as Contract from "../../../Contract.ts"
+import { sha256 } from "../../data/digest.ts"
+import { claimsMailbox } from "../../log/claimRecords.ts"
+import { isConversation } from "../../log/storedTurns.ts"
+import type { Faults } from "../../plan/faults.ts"
+import type { CallSpec, Compiled } from "../../plan/node.ts"
+import type { Contender } from "../../repeats/once.ts"
+import { needsLog, needsTool, whyUnclaimable } from "../../repeats/onceWording.ts"
+import { isOnce, textOfCall, wrongOnce } from "../../tool/once.ts"
+import type { Engine, LiveRun } from "../liveRun.ts"
+import { transient } from "../transactions.ts"
+import type { BoundUndo } from "../undo/undoing.ts"
+
+export interface Claimant {
+  readonly mailbox: string
+  readonly claim: Omit<Contender["claim"], "scopes">
+}
+
+/** Says why no call of this kind can have a claim in this engine, whatever its parameters. */
+const whyNoClaims = ({ storage }: Engine, { contract, node, tool }: CallSpec): string | undefined => {
+  if (!isOnce(contract)) return undefined
+  if (node.inline) return needsTool()
+  if (storage === undefined || transient.has(storage.home.log)) return needsLog(tool.name)
+  return wrongOnce(contract as Contract.Acting)
+}
+
+/** Refuses a plan before any of its calls starts. */
+export const checkClaims = (engine: Engine, { typical }: Compiled, faults: Faults): void => {
+  for (const spec of typical) {
+    const why = whyNoClaims(engine, spec)
+    if (why !== undefined) faults.add(`${spec.pointer}/call`, "Misplaced", why)
+  }
+}
+
+/** Fails with the reason, if the promise of `once` could not be kept for this call. */
+export const claimantOf = ({ engine, run }: LiveRun, spec: CallSpec): Result.Result<Claimant, string> => {
+  const obstacle = whyNoClaims(engine, spec)
+  if (obstacle !== undefined) return Result.fail(obstacle)
+  const { home, lateWork, salt } = engine.storage!
+  const { jobOwner, user } = lateWork.marks
+  // an identity with the name of a conversation would let tomorrow's chat pay again
+  const person = user === undefined || isConversation(user) ? jobOwner : user
+  const text = textOfCall(spec.tool, spec, person)
+  if (Result.isFailure(text)) return Result.fail(whyUnclaimable(spec.tool.name, text.failure))
+  const mailbox = claimsMailbox(spec.tool.name, text.success)
+  const owner = sha256(JSON.stringify([mailbox, user ?? jobOwner])).slice(0, 16)
+  return Result.succeed({
+    mailbox,
+    claim: { session: home.id, salt, place: run.opening.place, index: spec.index, owner }
+  })
+}
+
+/** A crash between the start of a duplicate and its claim looks like a write in doubt. Its undo would remove another's. */
+export const unlessDuplicate = (live: LiveRun, spec: CallSpec, undo: BoundUndo): BoundUndo => {
+  const claimant = isOnce(spec.contract) ? Result.getOrUndefined(claimantOf(live, spec)) : undefined
+  if (claimant === undefined) return undo
+  const claims = live.engine.storage!.lateWork.claimsOf(claimant.mailbox)
+  // a call from before its tool got `once` has acted without a claim
+  const isFromBefore = spec.repeat?.once === undefined
+  const holder = claims.holderOf({ ...claimant.claim, scopes: [] })
+  const mayHaveActed = Effect.map(holder, (holder) => holder === "own" || (holder === "nobody" && isFromBefore))
+  return (value) =>
+    Option.isSome(value) ? undo(value) : Effect.flatMap(mayHaveActed, (may) => (may ? undo(value) : Effect.void))
+}

@@ -1,0 +1,119 @@
+/**
+ * An operator's view of the identities under `once`: who holds one, its release, and its state after a deletion.
+ *
+ * - **A claim outlives its session.** A deletion leaves one word beside the claim, and neither parameters nor a result.
+ */
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import * as Predicate from "effect/Predicate"
+import * as Result from "effect/Result"
+import { BadRequest, InboxError } from "../../InboxError.ts"
+import type { Log, LogError } from "../../Log.ts"
+import { defined } from "../data/json.ts"
+import { claimsMailbox, postEnd, postEntry, readClaimRecords, type Release } from "../log/claimRecords.ts"
+import type { Tick } from "../log/encode.ts"
+import { runningIn } from "../log/mailbox.ts"
+import { eventsOf } from "../log/signs.ts"
+import { writeIndexOf } from "../log/writeIndex.ts"
+import { mustBe } from "../plan/faults.ts"
+import { judgeAll, lookAt } from "../program/claims.ts"
+import type { Standing } from "../repeats/once.ts"
+import { textOfValues } from "../tool/once.ts"
+
+/** The values of the parameters that an `identity` names, or the text that its function returns. */
+export type IdentityValues = string | number | { readonly [parameter: string]: unknown }
+
+const badRequest = (why: string): InboxError => new InboxError({ reason: new BadRequest({ why }) })
+
+export const findMailbox = (tool: string, identity: IdentityValues): Effect.Effect<string, InboxError> => {
+  if (typeof tool !== "string" || tool === "")
+    return Effect.fail(badRequest(mustBe("tool", "the name of a tool", tool)))
+  const text = textOfValues(Predicate.isObject(identity) ? identity : { "the identity": identity })
+  if (Result.isSuccess(text)) return Effect.succeed(claimsMailbox(tool, text.success))
+  return Effect.fail(
+    badRequest(`${text.failure} has no value: pass the values of the identity, such as { order: 1042 }`)
+  )
+}
+
+export interface IdentityState {
+  /** The calls that hold the identity, newest first. Empty if it is free. */
+  readonly holders: ReadonlyArray<Standing>
+  /** Oldest first. */
+  readonly releases: ReadonlyArray<Release>
+  /** The number of the next entry. Zero if no call has ever claimed the identity. */
+  readonly next: number
+}
+
+export const readIdentity = Effect.fnUntraced(function* (
+  log: Log,
+  mailbox: string
+): Effect.fn.Return<IdentityState, LogError> {
+  const records = yield* readClaimRecords(log, mailbox)
+  const { next, standings } = yield* lookAt(log, records)
+  const releases = records.entries.flatMap((entry) => ("release" in entry ? [entry.release] : []))
+  return { holders: standings.filter(({ state }) => state !== "nothing"), releases, next }
+})
+
+export interface Releasing {
+  readonly by?: string | undefined
+  readonly note?: string | undefined
+  /** The `next` that the person has seen. A page that is sent twice must not free a later write. */
+  readonly seen?: number | undefined
+}
+
+/** Returns whether the identity was held. */
+export const releaseIdentity = Effect.fnUntraced(function* (
+  log: Log,
+  mailbox: string,
+  { by, note, seen }: Releasing
+): Effect.fn.Return<boolean, InboxError | LogError> {
+  for (const [name, text] of Object.entries(defined({ by, note })))
+    if (typeof text !== "string") return yield* badRequest(mustBe(name, "a string", text))
+  for (;;) {
+    const { holders, next } = yield* readIdentity(log, mailbox)
+    const [newest] = holders
+    if (newest === undefined) return false
+    if (seen !== undefined && seen !== next)
+      return yield* badRequest(
+        "another call has claimed this identity meanwhile: look at it again before you release it"
+      )
+    // a log without an index cannot tell a dead call of another process from a running one
+    const canTell = (writeIndexOf(log) ?? runningIn(log, newest.claim.session)) !== undefined
+    if (newest.state === "running" && canTell)
+      return yield* badRequest(
+        "the call that holds this identity is still running: release it when that call has ended"
+      )
+    const release = { at: yield* Clock.currentTimeMillis, ...defined({ by, note }) }
+    if (yield* postEntry(log, mailbox, next, { release })) return true
+  }
+})
+
+/** The mailboxes of the identities that the calls of a session have asked for, by the place and the node of each call. */
+export const listClaimed = (
+  ticks: ReadonlyArray<unknown>
+): ReadonlyArray<{ readonly place: string; readonly index: number; readonly mailbox: string }> =>
+  (ticks as ReadonlyArray<Tick>).flatMap(({ parts }) =>
+    parts.flatMap((part) =>
+      eventsOf(part).flatMap((event) =>
+        event.type === "repeat" && event.repeat.once !== undefined
+          ? [{ place: part.run, index: event.call, mailbox: event.repeat.once.mailbox }]
+          : []
+      )
+    )
+  )
+
+/** Call this before a session is deleted ("A claim outlives its session"). Otherwise its claims count as doubts. */
+export const settleClaims = Effect.fnUntraced(function* (log: Log, session: string): Effect.fn.Return<void, LogError> {
+  const ticks = yield* log.read(session)
+  const { salt } = Object(ticks[0]) as Partial<Tick>
+  for (const mailbox of new Set(listClaimed(ticks).map(({ mailbox }) => mailbox))) {
+    const { entries } = yield* readClaimRecords(log, mailbox)
+    const own = entries.flatMap((entry, number) =>
+      "claim" in entry && entry.claim.session === session && entry.claim.salt === salt
+        ? [{ claim: entry.claim, end: undefined, number }]
+        : []
+    )
+    for (const [i, { state }] of (yield* judgeAll(log, own)).entries())
+      if (state !== "running") yield* postEnd(log, mailbox, own[i]!.number, state)
+  }
+})

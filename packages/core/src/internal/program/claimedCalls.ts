@@ -1,0 +1,149 @@
+/**
+ * Finds out how the call behind a claim of `once` has ended. This module owns a cache of the calls that have failed for good.
+ *
+ * - **A claim only says where to look.** The ticks and the inbox of its session remain the truth.
+ * - **Only ticks are cached.** A person may close a doubt at any time, so every look reads the records again.
+ */
+import * as Effect from "effect/Effect"
+import { memoize } from "effect/Function"
+import type { Log, LogError } from "../../Log.ts"
+import { entryOf } from "../engine/repeats/closings.ts"
+import { partsByRun, type Tick } from "../log/encode.ts"
+import { runningIn } from "../log/mailbox.ts"
+import type { Records } from "../log/records.ts"
+import { marksIn, writeIndexOf } from "../log/writeIndex.ts"
+import { nameOf } from "../plan/repeat.ts"
+import { idOf, Memory } from "../repeats/memory.ts"
+import type { Claim, ClaimState, Found, Standing, UndoScope } from "../repeats/once.ts"
+import type { Write } from "../repeats/writes.ts"
+import { hasActed } from "../run/effects.ts"
+import { callId } from "../run/looseEnds.ts"
+import type { Run } from "../run/runState.ts"
+import { replayed } from "./readLog.ts"
+import { writesIn } from "./storedWrites.ts"
+
+/** The facts that the ticks of a session have about a claimed call. */
+export type Ticked =
+  | { readonly _tag: "judged"; readonly state: ClaimState }
+  | (Pick<Found, "openScopes" | "result" | "write"> & {
+      readonly _tag: "written"
+      /** The writes whose undos may concern it, and itself. */
+      readonly writes: ReadonlyArray<Write>
+      readonly isCompensated: boolean
+      /** The tick of its last start. */
+      readonly startedIn: number
+    })
+
+/** A session that is gone has left no word on its call, which may therefore have happened. */
+const gone: Ticked = { _tag: "judged", state: "doubt" }
+
+const mayStillUndo = ({ index }: UndoScope, { calls, verdict }: Run, { key }: Write): boolean => {
+  const isStuck = calls
+    .values()
+    .some(({ effects }) => effects.some((one) => one.key === key && one.state === "compensationFailed"))
+  const hasEnded = index === undefined ? verdict === "kept" : calls.get(index)!.settledAt !== undefined
+  return !isStuck && !hasEnded
+}
+
+const findIn = (claim: Claim, ticks: ReadonlyArray<Tick>): Ticked => {
+  const { index, place, salt, session } = claim
+  const parts = partsByRun(ticks)
+  if (ticks[0]?.salt !== salt || !parts.has(place)) return gone
+  const runAt = (place: string): Run => replayed(parts.get(place)!)
+  const { attempts, effects, end, openQuestions } = runAt(place).calls.get(index)!
+  const writes = writesIn(session, ticks)
+  const write = writes.find((one) => idOf(one) === idOf(claim))
+  if (write === undefined) return { _tag: "judged", state: attempts === 0 ? "nothing" : "doubt" }
+  // a framework makes a paused call again in a later turn
+  const call = callId(session, place, index)
+  const isDropped = ticks.flatMap(marksIn).some((mark) => mark.op === "forget" && mark.call === call)
+  if (isDropped && openQuestions.length > 0)
+    return { _tag: "judged", state: effects.some(hasActed) ? "doubt" : "nothing" }
+  return {
+    _tag: "written",
+    write,
+    writes: writes.filter((one) => one === write || one.undos.length > 0),
+    result: end?._tag === "success" ? end : undefined,
+    openScopes: claim.scopes.filter((scope) => mayStillUndo(scope, runAt(scope.place), write)).map(({ name }) => name),
+    isCompensated: effects.some(({ state }) => state === "compensated"),
+    startedIn: ticks.findLastIndex(({ parts }) => parts.some((one) => one.run === place && one.starts.includes(index)))
+  }
+}
+
+const mostFailures = 1_000
+
+const failuresIn = memoize((_: Log) => new Map<string, Ticked>())
+
+/** Whether only a further attempt can change these facts. */
+const isFinal = (ticked: Ticked): boolean =>
+  ticked._tag === "written" && ticked.write.end === "failed" && ticked.write.contract.compensate === undefined
+
+export type Reader = (claim: Claim, number: number) => Effect.Effect<Ticked, LogError>
+
+/** Of the session that it has read last, a reader fetches only the new ticks. */
+export const makeReader = (log: Log): Reader => {
+  const failures = failuresIn(log)
+  let last: { readonly name: string; readonly ticks: ReadonlyArray<Tick>; readonly ticked: Ticked } | undefined
+  return Effect.fnUntraced(function* (claim: Claim, number: number) {
+    // each further attempt of the call takes another number
+    const name = `${number} ${claim.salt} ${idOf(claim)}`
+    const failure = failures.get(name)
+    if (failure !== undefined) return failure
+    const known = last?.name === name && last.ticked !== gone && log.read.without !== undefined ? last : undefined
+    const reading =
+      known === undefined
+        ? log.read(claim.session)
+        : log.read.without!(claim.session, { from: 1, to: known.ticks.length })
+    const read = (yield* reading) as unknown as ReadonlyArray<Tick>
+    if (read[0]?.salt !== claim.salt) return gone
+    if (known !== undefined && read.length === 1) return known.ticked
+    const ticks = known === undefined ? read : [...known.ticks, ...read.slice(1)]
+    const ticked = findIn(claim, ticks)
+    last = { name, ticks, ticked }
+    if (isFinal(ticked)) failures.set(name, ticked)
+    if (failures.size > mostFailures) failures.delete(failures.keys().next().value!)
+    return ticked
+  })
+}
+
+/** Whether the inbox or the signs of life can change the state of this call. */
+export const needsRecords = (ticked: Ticked): boolean =>
+  ticked._tag === "written" &&
+  (ticked.write.end === "open" || new Memory(ticked.writes).doubtsOf(ticked.write).length > 0)
+
+/** Whether the process of a call without an end is known to be dead or frozen. A log without an index cannot tell. */
+const hasDied = (log: Log, claim: Claim, startedIn: number, records: Records): Effect.Effect<boolean, LogError> => {
+  const index = writeIndexOf(log)
+  const call = callId(claim.session, claim.place, claim.index)
+  if (index === undefined) return Effect.succeed(false)
+  if (index.life === undefined) return Effect.succeed(runningIn(log, claim.session) === undefined)
+  if (records.all("cutOff", call).some(({ seq }) => seq >= startedIn)) return Effect.succeed(true)
+  return Effect.map(index.life.silent, (rows) => rows.some((row) => row.call === call))
+}
+
+export const judge = Effect.fnUntraced(function* (
+  log: Log,
+  claim: Claim,
+  ticked: Ticked,
+  records: Records
+): Effect.fn.Return<Standing, LogError> {
+  if (ticked._tag === "judged") return { claim, state: ticked.state }
+  const { isCompensated, openScopes, result, startedIn, write, writes } = ticked
+  const memory = new Memory(writes)
+  const all = memory.doubtsOf(write)
+  for (const doubt of all) {
+    // the runtime may have undone a change in doubt since
+    const closing = records.closingOf(entryOf({ ...doubt, kind: "undo" })) ?? records.closingOf(entryOf(doubt))
+    if (closing !== undefined) memory.closings.set(nameOf(doubt), closing)
+  }
+  const closedAs = [...memory.closings.values()].map(({ as }) => as)
+  const doubts = all.filter((doubt) => !memory.closings.has(nameOf(doubt)) && doubt.kind !== "happened")
+  const as = (state: ClaimState): Standing => ({ claim, state, found: { doubts, memory, openScopes, result, write } })
+  if (write.end === "open" && !(yield* hasDied(log, claim, startedIn, records))) return as("running")
+  // its caller was told of a failure, so its result is no receipt
+  if (closedAs.includes("kept")) return { claim, state: "happened" }
+  if (doubts.length > 0) return as("doubt")
+  if (memory.remains(write) || closedAs.includes("happened")) return as("happened")
+  const isUndone = isCompensated || memory.hasUndo(write) || closedAs.includes("undone")
+  return as(isUndone ? "undone" : "nothing")
+})

@@ -1,0 +1,50 @@
+/** Phrases the rule of `once`: refusals for the caller or its model, and warnings for the developer. */
+import { CallError, NotReached, RepeatRefused } from "../../CallError.ts"
+import { describeError } from "../data/json.ts"
+import type { Unclaimable } from "../tool/once.ts"
+import type { Obstacle } from "./once.ts"
+import type { Write } from "./writes.ts"
+
+const refusals: Readonly<Record<Obstacle, string>> = {
+  open: "the same write has begun and not ended: try again later",
+  doubt: "the same write may already have happened: tell the person that an operator has to check it first",
+  happened: "the same write has already happened: tell the person, and do not try it in another way",
+  otherParams:
+    "the same write has already happened, with other parameters: tell the person, and do not try it in another way"
+}
+
+/** Pass `earlier` only if it belongs to the same user. */
+export const refusalUnderOnce = (because: Obstacle, earlier: Write | undefined): CallError => {
+  const { at = 0, key = "" } = earlier ?? {}
+  const hasHappened = because === "happened" || because === "otherParams"
+  return new CallError({ reason: new RepeatRefused({ key, at, hasHappened, why: refusals[because] }) })
+}
+
+export const notClaimed = (why: string): CallError => new CallError({ reason: new NotReached({ why }) })
+
+export const lostClaim = (): CallError => notClaimed("another call has taken this write over: try again later")
+
+export const sharedResult = "This was done before, and was not done again. This is the result of that time."
+
+export const needsLog = (tool: string): string =>
+  `"${tool}" has once, and needs a log and a session in it: put Session.resumable(requestId) or runSession around it, or use a chat, or a named conversation with a log. Tests can use Log.memory()`
+
+export const needsTool = (): string =>
+  "an inline Effect has once, but no name under which other calls could find it: make it a tool"
+
+export const whyUnclaimable = (tool: string, reason: Unclaimable): string => {
+  switch (reason._tag) {
+    case "empty":
+      return `"${tool}" has once, and needs a value for ${reason.name}`
+    case "needsOwner":
+      return `"${tool}" has once, and its identity needs an owner, which only a chat or a job with the option owner has: give it one, or take the user from a parameter`
+    case "threw":
+      return `the identity of "${tool}" threw: ${describeError(reason.thrown)}`
+  }
+}
+
+export const unclassifiedRefusal = (tool: string): string =>
+  `"${tool}" has once, and its service has refused a request, so that identity stays blocked until an operator has checked it. If the tool sends only one request, add isAnswer: Contract.isPlainRefusal to its contract`
+
+export const identityLacksOwner = (tool: string): string =>
+  `the identity of "${tool}" expects an owner, but a job passes its owner only to a contract with once: use Contract.once, or take the user from a parameter`

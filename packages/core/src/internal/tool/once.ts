@@ -1,0 +1,62 @@
+/**
+ * The field `once` of a contract: its check, and the text that a call claims.
+ *
+ * - **The text never changes.** Claims last for ever, so another spelling would forget every payment.
+ */
+import * as Result from "effect/Result"
+import type { Acting, Contract } from "../../Contract.ts"
+import { canonical, sanitizeWhole, show } from "../data/json.ts"
+import { identityOf, normalOf } from "./identity.ts"
+
+export const isOnce = (contract: Contract): boolean => contract.effect !== "none" && contract.once === true
+
+/** Says what contradicts the `once` of a contract. */
+export const wrongOnce = (contract: Partial<Acting>): string | undefined => {
+  const { checkWith = [], holdRepeats, identity, once = false, repeat } = contract
+  if (typeof once !== "boolean") return `once must be true or false, got ${show(once)}`
+  if (!once) return undefined
+  if ((contract.effect as Contract["effect"]) === "none") return "once is for writes: remove it, or name another effect"
+  if (identity === undefined) return 'once needs an identity: write Contract.once(["order"]), with your own parameters'
+  if (checkWith.length > 0) return "once does not trust a model's look: replace checkWith by a probe"
+  if (holdRepeats === false) return "once allows no repeat: remove holdRepeats"
+  if (repeat === "natural") return 'once allows no repeat: remove repeat: "natural", or use Contract.idempotent'
+  return undefined
+}
+
+const emptyValues = ["", "null", "[]", "{}"]
+
+/** Returns `undefined` if the value is missing or empty. */
+const spell = (value: unknown): string | undefined => {
+  if (typeof value === "string") return value === "" ? undefined : value
+  const json = JSON.stringify(canonical(value ?? null))
+  return emptyValues.includes(json) ? undefined : json
+}
+
+/** The text for named values. 1042 is "1042", and a single value is its own text. Fails with the name of an empty one. */
+export const textOfValues = (values: object, names = Object.keys(values)): Result.Result<string, string> => {
+  const json = sanitizeWhole(values) as Readonly<Record<string, unknown>>
+  const texts = names.toSorted().map((name) => [name, spell(Object.hasOwn(json, name) ? json[name] : null)] as const)
+  const empty = texts.find(([, text]) => text === undefined)
+  if (empty !== undefined || texts.length === 0) return Result.fail(empty?.[0] ?? "the identity")
+  return Result.succeed(texts.length === 1 ? texts[0]![1]! : JSON.stringify(texts.map(([, text]) => text)))
+}
+
+export type Unclaimable =
+  | { readonly _tag: "empty"; readonly name: string }
+  | { readonly _tag: "needsOwner" }
+  | { readonly _tag: "threw"; readonly thrown: unknown }
+
+/** The text that a call claims. The index of writes keeps its own spelling of an identity. */
+export const textOfCall = (
+  ...[tool, call, owner]: Parameters<typeof identityOf>
+): Result.Result<string, Unclaimable> => {
+  const { identity = [] } = tool.contract as Acting
+  if (typeof identity !== "function") {
+    const values = Object(normalOf(tool, call.params, call.paramsJson)) as object
+    return Result.mapError(textOfValues(values, [...identity]), (name) => ({ _tag: "empty", name }))
+  }
+  if (identity.length > 1 && owner === undefined) return Result.fail({ _tag: "needsOwner" })
+  const text = identityOf(tool, call, owner)
+  if (Result.isFailure(text)) return Result.fail({ _tag: "threw", thrown: text.failure })
+  return text.success ? Result.succeed(text.success) : Result.fail({ _tag: "empty", name: "its identity" })
+}

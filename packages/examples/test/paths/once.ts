@@ -1,0 +1,82 @@
+/**
+ * The rows of `once`.
+ */
+import { assert } from "@effect/vitest"
+import { contract } from "@toolscope/promise"
+import { Refusal } from "@toolscope/core"
+import { call, sleep, type Spec } from "./path.ts"
+import { everywhere, noLog, outsideChats, type Rule, runs } from "./rules.ts"
+
+const withLog = { ...everywhere, ...outsideChats(noLog) } as const
+
+const paying = (did: Array<string>, ...faults: ReadonlyArray<unknown>): Spec => ({
+  name: "pay",
+  contract: contract.once(["id"]),
+  execute: async ({ id }) => {
+    const fault = faults[did.push(id) - 1]
+    await sleep(100)
+    if (fault !== undefined) throw fault
+    return `receipt ${did.length}`
+  }
+})
+
+export const once: ReadonlyArray<Rule> = [
+  {
+    name: "under once, a later call gets the first one's result, and another identity runs",
+    cells: withLog,
+    check: async (path, { did }) => {
+      await using chat = await path.open({ tools: [paying(did)] })
+      await chat.turn(call("pay"))
+      await chat.turn(call("pay"))
+      assert.include(chat.read(), "receipt 1")
+      await chat.turn(call("pay", "b"))
+      assert.deepStrictEqual([did, await chat.inbox!()], [["a", "b"], []])
+    }
+  },
+  {
+    name: "under once, equal calls of one turn take effect once",
+    cells: { ...withLog, restart: "the rule has a single action" },
+    check: async (path, { did }) => {
+      await using chat = await path.open({ tools: [paying(did)] })
+      await chat.turn(call("pay"), call("pay"))
+      assert.deepStrictEqual(did, ["a"])
+      assert.notMatch(chat.read(), /already|not ended/)
+    }
+  },
+  {
+    name: "under once, a refusal frees the identity, and a lost response blocks it without asking anybody",
+    cells: withLog,
+    check: async (path, { did }) => {
+      const pay = paying(did, new Refusal("declined"), Object.assign(new Error("Bad gateway"), { status: 502 }))
+      await using chat = await path.open({ tools: [pay], asksRepeats: true })
+      for (const _ of [1, 2, 3]) await chat.turn(call("pay"))
+      assert.include(chat.read(), "an operator has to check it")
+      assert.deepStrictEqual([did, (await chat.inbox!()).map(({ kind }) => kind)], [["a", "a"], ["doubt"]])
+    }
+  },
+  {
+    name: "without a log, a tool with once never runs",
+    cells: {
+      direct: "a chat has a log",
+      plan: "a chat has a log",
+      composite: "a chat has a log",
+      program: "a chat has a log",
+      subAgent: "a chat has a log",
+      background: "a chat has a log",
+      restart: "a chat has a log",
+      ...outsideChats(runs)
+    },
+    check: async (path, { did }) => {
+      const told = await path
+        .open({ tools: [paying(did)] })
+        .then(async (opened) => {
+          await using chat = opened
+          await chat.turn(call("pay"))
+          return chat.read()
+        })
+        .catch(String)
+      assert.deepStrictEqual(did, path.hasLog === true ? ["a"] : [])
+      assert.match(told, path.hasLog === true ? /receipt 1/ : /needs a log/)
+    }
+  }
+]

@@ -5,10 +5,9 @@
  *
  * @since 0.1.0
  */
-import { readFileSync } from "node:fs"
 import { relative, sep } from "node:path"
 import { fanOutsOf } from "./internal/fanOuts.ts"
-import { codeOf, filesIn } from "./internal/files.ts"
+import { filesIn, readCode } from "./internal/files.ts"
 import { parseFile } from "./internal/parse.ts"
 import { rules } from "./internal/rules/all.ts"
 import { sourceOf } from "./internal/source.ts"
@@ -56,7 +55,7 @@ export const text = (code: string, file = "file.ts"): Result => {
 
 /**
  * Audits a file, or all files of a folder. Skips `node_modules`, hidden folders, build output, symbolic links, and files
- * that are binary or minified. Inside `node_modules`, build output is read too.
+ * that are binary or minified. Inside `node_modules`, build output is read too. A file above 3 MB is listed as `unread`.
  *
  * `onProgress` receives the number of files that were read, and the number of all files.
  *
@@ -90,7 +89,7 @@ export const folder = async (
 /** Returns `undefined` for files that are not source code. */
 const read = (path: string, file: string): Result | undefined => {
   try {
-    const code = codeOf(readFileSync(path))
+    const code = readCode(path)
     return code === undefined ? undefined : text(code, file)
   } catch (error) {
     return { findings: [], summary: { files: 1, unread: [{ file, reason: reasonOf(error) }], fanOuts: none } }

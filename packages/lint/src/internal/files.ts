@@ -1,7 +1,7 @@
 /**
  * Chooses the files of an audit.
  */
-import { readdirSync, statSync } from "node:fs"
+import { closeSync, openSync, readdirSync, readFileSync, readSync, statSync } from "node:fs"
 import { join, resolve, sep } from "node:path"
 
 const isCode = (name: string): boolean => /\.[cm]?[jt]sx?$/.test(name) && !/\.d\.[cm]?ts$|[.-]min\.[cm]?js$/.test(name)
@@ -34,8 +34,28 @@ const listed = (folder: string) => {
   }
 }
 
-/** The text of a file, or `undefined` if it is binary or minified. */
-export const codeOf = (bytes: Buffer): string | undefined => {
+/** The syntax tree of dense code needs about 250 times the memory of its text. */
+const maxMegabytes = 3
+const maxBytes = maxMegabytes * 1_000_000
+
+const readStart = (path: string): Buffer => {
+  const bytes = Buffer.alloc(maxBytes)
+  const file = openSync(path, "r")
+  try {
+    return bytes.subarray(0, readSync(file, bytes))
+  } finally {
+    closeSync(file)
+  }
+}
+
+/** The text of a file, or `undefined` if it is binary or minified. Throws if it is any other file that is too large. */
+export const readCode = (path: string): string | undefined => {
+  if (statSync(path).size <= maxBytes) return codeOf(readFileSync(path))
+  if (codeOf(readStart(path)) === undefined) return undefined
+  throw new Error(`larger than ${maxMegabytes} MB: audit its sources, or pass its text to Audit.text`)
+}
+
+const codeOf = (bytes: Buffer): string | undefined => {
   if (bytes.subarray(0, 8_000).includes(0)) return undefined
   const code = bytes.toString("utf8")
   const lines = code.split("\n").length

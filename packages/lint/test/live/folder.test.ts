@@ -16,6 +16,10 @@ const files = {
   "src/broken.js": "const = Promise.all\n",
   "src/minified.js": `${bad.trim()};${"a();".repeat(3_000)}`,
   "src/binary.js": `\0${bad}`,
+  ".large/generated.ts": `${bad}${"// a line\n".repeat(300_000)}`,
+  ".large/fits.ts": `${bad}${"// a line\n".repeat(299_000)}`,
+  ".large/minified.js": `${bad.trim()};${"a();".repeat(800_000)}`,
+  ".large/binary.js": `\0${"\n".repeat(3_000_000)}`,
   "src/text.md": bad,
   "dist/a.js": bad,
   ".cache/a.js": bad,
@@ -46,6 +50,14 @@ describe("the audit of a folder", () => {
       result.summary.unread.map(({ file }) => file),
       ["src/broken.js"]
     )
+  })
+
+  it("lists a source file above 3 MB as unread, and skips a minified or binary one of any size", async () => {
+    const result = await Audit.folder(join(root, ".large"))
+    assert.deepStrictEqual(filesOf(result), ["fits.ts"])
+    assert.deepStrictEqual(result.summary.unread, [
+      { file: "generated.ts", reason: "larger than 3 MB: audit its sources, or pass its text to Audit.text" }
+    ])
   })
 
   it("reads the build output of an installed package", async () => {

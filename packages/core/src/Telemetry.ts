@@ -35,8 +35,8 @@
 import * as Context from "effect/Context"
 
 /**
- * Whether spans contain the parameters and the results of calls. Default `false`, because these may be private. Values of Effect's `Redacted` never
- * appear.
+ * Whether spans contain the parameters and the results of calls. Default `false`, because these may be private. They appear as their schemas
+ * encode them: without stripped fields, `Redacted` values or `writeOnly` parameters.
  *
  * @since 0.1.0
  */

@@ -3,6 +3,7 @@
  */
 import { assert, describe, it, vi } from "@effect/vitest"
 import { Commit, Contract, Fanout, Log, Plan, Question, Session, Telemetry, Tool } from "@toolscope/core"
+import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
@@ -14,6 +15,7 @@ import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
 import * as TestConsole from "effect/testing/TestConsole"
 import * as Tracer from "effect/Tracer"
+import * as z from "zod"
 
 const quiet = Logger.layer([])
 
@@ -132,6 +134,43 @@ describe("spans", () => {
       assert.strictEqual(recorded!.get("gen_ai.tool.call.result"), '"hello ada"')
       assert.include(recorded!.get("gen_ai.tool.call.arguments"), "ada")
       assert.notInclude(recorded!.get("gen_ai.tool.call.arguments"), "s3cret")
+    })
+  )
+
+  const contentOf = (plan: Plan.Plan<any, any>) =>
+    Effect.map(spansOf(plan, true), (spans) => {
+      const { attributes } = named(spans, "execute_tool user")
+      return ["arguments", "result"].map((part) => JSON.parse(attributes.get(`gen_ai.tool.call.${part}`) as string))
+    })
+  const row = { name: "Ada", passwordHash: "h4sh" }
+  const Named = Schema.Struct({ name: Schema.String })
+
+  it.effect("contain no field that a schema strips from parameters, a result or an error", () =>
+    Effect.gen(function* () {
+      const shape = { contract: Contract.readOnly, parameters: Named, success: Named, failure: Named }
+      const user = Tool.make("user", { ...shape, handler: () => Effect.succeed(row) })
+      assert.deepStrictEqual(yield* contentOf(Plan.call(user, row)), [{ name: "Ada" }, { name: "Ada" }])
+      const failing = Tool.make("user", { ...shape, handler: () => Effect.fail(row) })
+      const { status } = named(yield* spansOf(Plan.call(failing, row)), "execute_tool user")
+      assert(status._tag === "Ended" && status.exit._tag === "Failure")
+      assert.match(Cause.pretty(status.exit.cause), /^(?=.*Ada)(?!.*h4sh)/s)
+    })
+  )
+
+  const login = z.object({ name: z.string(), pin: z.string().meta({ writeOnly: true }) })
+  it.effect.each([
+    [z.object({ name: z.string(), page: z.number().default(1) }), { name: "Ada", page: 1 }],
+    [login, { name: "Ada", pin: "<redacted>" }],
+    [login.transform(({ name, pin }) => ({ name, code: pin })), { name: "Ada" }],
+    [
+      Schema.Struct({ name: Schema.String, pin: Schema.String.annotate({ writeOnly: true }) }),
+      { name: "Ada", pin: "<redacted>" }
+    ]
+  ] as const)("contain no parameter that is writeOnly or stripped (%#)", ([parameters, shown]) =>
+    Effect.gen(function* () {
+      const user = Tool.make("user", { contract: Contract.readOnly, parameters, handler: () => Effect.void })
+      const [recorded] = yield* contentOf(Plan.call(user, { ...row, pin: "73910" } as never))
+      assert.deepStrictEqual(recorded, shown)
     })
   )
 

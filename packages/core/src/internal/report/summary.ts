@@ -102,7 +102,7 @@ const outcomeJson = ({ conclusion, end, spec }: CallFacts): unknown => {
     : outcome
 }
 
-const errorEncoder =
+export const errorEncoder =
   (tool: Tool.Any) =>
   (error: unknown): unknown => {
     const { encode, mask } = codec.of(tool.failure)

@@ -14,9 +14,10 @@ import type * as Fiber from "effect/Fiber"
 import * as Tracer from "effect/Tracer"
 import type { Draft, Journal } from "../../Journal.ts"
 import { type CallSpan, DescribeCall, RecordContent } from "../../Telemetry.ts"
-import { sanitize, text } from "../data/json.ts"
+import { text } from "../data/json.ts"
 import type { CallFacts } from "../run/facts.ts"
 import type { Run } from "../run/runState.ts"
+import { showError, showParams, showResult } from "./content.ts"
 import {
   attributes,
   countLate,
@@ -215,7 +216,7 @@ export class Telemetry {
       [attributes.path]: call,
       ...described?.attributes
     })
-    if (this.recordsContent && isTool) span.attribute(attributes.arguments, JSON.stringify(sanitize(facts.spec.params)))
+    if (this.recordsContent && isTool) span.attribute(attributes.arguments, showParams(facts.spec))
     const known = { span, facts }
     this.calls.set(call, known)
     return known
@@ -269,11 +270,12 @@ export class Telemetry {
     span.attribute(attributes.outcome, outcome)
     span.attribute(attributes.verdict, verdict)
     const ending = facts.conclusion!.outcome
-    if (ending._tag === "Succeeded" && this.recordsContent && this.isTool(call))
-      span.attribute(attributes.result, JSON.stringify(sanitize(ending.value)))
+    const result = ending._tag === "Succeeded" && facts.end?._tag === "success" ? facts.end : undefined
+    if (result !== undefined && this.recordsContent && this.isTool(call))
+      span.attribute(attributes.result, showResult(result))
     const isError = (ending._tag === "Failed" || ending._tag === "Unknown") && ending.error !== undefined
     if (isError) span.attribute(attributes.error, text(ending.error, "_tag") ?? text(ending.error, "name") ?? "_OTHER")
-    span.end(this.now, isError ? failWith(ending.error) : Exit.void)
+    span.end(this.now, isError ? failWith(showError(facts.spec, ending.error)) : Exit.void)
   }
 
   /** A late answer gets its own span, because the span of its call has ended. */

@@ -1,0 +1,32 @@
+/** What a span may show of a call: no secret, and no field that a schema strips. */
+import * as codec from "../data/codec.ts"
+import { hasMarks } from "../data/effective.ts"
+import { isRecord, sanitize } from "../data/json.ts"
+import { shownParams } from "../plan/encode.ts"
+import type { CallSpec } from "../plan/node.ts"
+import { errorEncoder } from "../report/summary.ts"
+
+/** Removes the keys that the decoded value lacks. */
+const withoutStripped = (given: unknown, decoded: unknown): unknown => {
+  if (Array.isArray(given)) return given.map((item, i) => withoutStripped(item, Object(decoded)[i]))
+  if (!isRecord(given)) return given
+  const kept = Object.entries(given).filter(([key]) => key in Object(decoded))
+  return Object.fromEntries(kept.map(([key, value]) => [key, withoutStripped(value, Object(decoded)[key])]))
+}
+
+const findParams = (spec: CallSpec): unknown => {
+  const { parameters } = spec.tool
+  const { isOneWay } = codec.of(parameters)
+  if (isOneWay && !hasMarks(parameters)) return spec.params
+  const masked = spec.edit === undefined ? shownParams(spec) : codec.shownOf(spec.edit)
+  // only the output of a Standard Schema is stripped, but a transform may have moved a secret in it
+  return isOneWay ? withoutStripped(sanitize(masked), spec.params) : masked
+}
+
+export const showParams = (spec: CallSpec): string => JSON.stringify(sanitize(findParams(spec)))
+
+export const showResult = (result: codec.Encoded): string => JSON.stringify(sanitize(codec.shownOf(result)))
+
+/** A tracer prints the message and the stack of an `Error`, but every field of other values. */
+export const showError = ({ tool }: CallSpec, error: unknown): unknown =>
+  error instanceof Error ? error : errorEncoder(tool)(error)

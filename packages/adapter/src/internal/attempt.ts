@@ -119,7 +119,7 @@ export class Joined implements Member {
       throwIfLost(context, answer)
       return [answer, schema ?? settings?.result]
     }
-    if (output instanceof HiddenFailure) throw new Error(output.message, { cause: "hidden by the framework" })
+    if (output instanceof HiddenFailure) throw new Error(output.message, { cause: output.evidence })
     if (output.kind === "failed") throwIfLost(context, output.value)
     // Nobody answers this question. It gives the call no verdict, frees its permits, and lets the fan-out be suspended.
     if (output.kind === "paused") await context.ask({ prompt: "paused", schema: anything, mayRestart: true })

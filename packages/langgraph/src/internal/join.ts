@@ -4,9 +4,11 @@
 import { type ToolCall, ToolMessage } from "@langchain/core/messages"
 import { ToolInputParsingException } from "@langchain/core/tools"
 import { isGraphInterrupt, type LangGraphRunnableConfig as Config } from "@langchain/langgraph"
-import { Reply, type Request, type Result, type Turns } from "@toolscope/adapter"
+import { currentContext, Reply, type Request, type Result, type Turns } from "@toolscope/adapter"
+import { HiddenLoss, judgeInnerRetry } from "@toolscope/adapter/internal/shared/portable"
 import { addAbortListener } from "node:events"
 import { inputOf, parseInput } from "./input.ts"
+import { Invocations } from "./invocations.ts"
 import { type Output, outputOf } from "./messages.ts"
 import { type Counts, countsOf, rewind, skip } from "./private.ts"
 import { stopOf } from "./scoped.ts"
@@ -74,11 +76,17 @@ export const join = async (
         listeners.push(addAbortListener(own, () => added.abort(own.reason)))
         own.throwIfAborted()
       }
-      const watch: Watch = { signal, stage, onSignal, onAnswer: (value) => (answer = { value }) }
+      const context = currentContext()!
+      const invocations = new Invocations({
+        findRisk: (failure) => judgeInnerRetry(context, failure),
+        isHarmless: (error) =>
+          isPause(error) || (watch.stage !== "started" && error instanceof ToolInputParsingException)
+      })
+      const watch: Watch = { signal, stage, invocations, onSignal, onAnswer: (value) => (answer = { value }) }
       try {
         const output = await (tool === undefined ? run(exact, tool) : watching(tool, watch, (it) => run(exact, it)))
         if (answer !== undefined && !isWrapped(answer.value)) answers.set(output, answer.value)
-        return isFailure(output) ? new Reply("failed", output, textOf(output)) : output
+        return isFailure(output) ? replyToFailure(output, invocations) : output
       } catch (error) {
         return replyTo(error, watch)
       } finally {
@@ -100,6 +108,15 @@ export const join = async (
   if (result.reply?.kind === "paused") throw result.reply.value
   return { result, output: outputOf(call, result, (text) => String(turns.fit(request, text))) }
 }
+
+/** Middleware may conceal an error on purpose, so its words stay. After a held retry, we add what may have happened. */
+const replyToFailure = (output: ToolMessage, { heldFor }: Invocations): Reply => {
+  const text = textOf(output)
+  if (heldFor === "mayHaveActed") return new HiddenLoss(undefined, text)
+  return new Reply("failed", heldFor === "none" ? output : undefined, text)
+}
+
+const isPause = (error: unknown): boolean => isGraphInterrupt(error) || Object(error).name === "GraphDrained"
 
 const replyTo = (error: unknown, { signal, stage }: Watch): Reply => {
   if (isGraphInterrupt(error)) return new Reply("paused", error)

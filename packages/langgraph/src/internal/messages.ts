@@ -25,7 +25,8 @@ export const outputOf = (call: ToolCall, result: Result, fit: (text: string) => 
   const { isRunning, mayHaveActed, message, outcome, reply, stands, value } = result
   // the result may be that of an earlier request
   if (stands) return shown(call, readdressed(value, result.id, call.id), message, fit)
-  if (reply?.kind === "failed") return shown(call, readdressed(reply.value, result.id, call.id), undefined, fit)
+  const hasOwnMessage = reply?.kind === "failed" && reply.value !== undefined
+  if (hasOwnMessage) return shown(call, readdressed(reply.value, result.id, call.id), undefined, fit)
   // `createAgent` has phrased this error, with its advice
   const isPhrased = reply?.kind === "invalid" && "toolError" in reply.value
   // LangGraph's own advice, which would be wrong after a change

@@ -48,6 +48,9 @@ export interface Middleware {
  * Runs the calls of each turn of `createAgent` as one fan-out. Put it first: other middleware then runs inside each attempt, and still sees the errors
  * of tools.
  *
+ * A retry by that middleware, such as `toolRetryMiddleware`, does not repeat a write that may have happened: it gets the first outcome
+ * again. It does repeat reads, tools without a contract, writes that were refused, and those whose contract allows a repeat.
+ *
  * Throws a `TypeError` if an option is misspelt or wrong, and an `Error` if the installed LangGraph is not supported.
  *
  * Only middleware that supplies a tool of its own goes before it, so that a plan can stop that tool. The model reads

@@ -8,11 +8,13 @@ import { tool } from "@langchain/core/tools"
 import type { LangGraphRunnableConfig as Config } from "@langchain/langgraph"
 import { withoutClients } from "@toolscope/adapter/internal/shared/portable"
 import { AsyncLocalStorage } from "node:async_hooks"
+import type { Invocations } from "./invocations.ts"
 import { lendConfig } from "./private.ts"
 
 /** One attempt of a tool. */
 export interface Watch {
   readonly signal: AbortSignal
+  readonly invocations: Invocations
   /** How far the tool has come. Only a tool of LangChain's `tool()` shows that it has accepted its input and started. */
   stage: "waiting" | "invoked" | "started"
   /** Receives the signal that the node passes to the tool. */
@@ -59,13 +61,16 @@ const watched = (original: object, invoke: Invoke): Invoke => {
   const own: Invoke = function (input, config) {
     const attempt = current.getStore()
     if (attempt?.tool !== this) return invoke.call(this, input, config)
-    const { signal } = attempt.watch
-    attempt.watch.stage = "invoked"
-    // only a node names the call: a signal from other middleware is not meant for the whole turn
-    if (config?.signal !== undefined && "toolCallId" in config) attempt.watch.onSignal(config.signal)
-    const given = { ...config, signal, ...(config?.config && { config: { ...config.config, signal } }) }
-    // a tool that calls itself does so without us
-    return current.run(undefined, () => invoke.call(awaited(original, attempt.watch), input, given))
+    const { watch } = attempt
+    const { signal } = watch
+    return watch.invocations.run(input, async () => {
+      watch.stage = "invoked"
+      // only a node names the call: a signal from other middleware is not meant for the whole turn
+      if (config?.signal !== undefined && "toolCallId" in config) watch.onSignal(config.signal)
+      const given = { ...config, signal, ...(config?.config && { config: { ...config.config, signal } }) }
+      // a tool that calls itself does so without us
+      return await current.run(undefined, () => invoke.call(awaited(original, watch), input, given))
+    })
   }
   ours.add(own)
   return own

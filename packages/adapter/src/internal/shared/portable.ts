@@ -17,7 +17,9 @@ export { caveatOf, nobody, refusalOf, whyBlocked, withNotice, wordingOf } from "
 export {
   captureAsyncContext,
   isRefusal,
+  judgeInnerRetry,
+  type RetryRisk,
   withoutClients,
   withoutUrlSecrets
 } from "@toolscope/promise/internal/shared/clients"
-export { HiddenFailure } from "../hiddenFailure.ts"
+export { HiddenFailure, HiddenLoss } from "../hiddenFailure.ts"

@@ -57,7 +57,7 @@ const suggestsLoss = (error: unknown): boolean => !isMcpAnswer(error) && !isUnse
 const hasAnswered = (error: unknown): boolean => isPlainRefusal(error) || hasExitCode(error)
 
 /** `errors` are the forms of one failure, because a handler may translate the error of its last commit. */
-const fateOf = (tool: Tool.Any, isWrite: boolean, errors: ReadonlyArray<unknown>): Fate => {
+export const fateOf = (tool: Tool.Any, isWrite: boolean, errors: ReadonlyArray<unknown>): Fate => {
   const contract = tool.contract as Contract.Acting
   const own = errors.map(ownError)
   // the client of an MCP server reports a missing answer as an error of the tool

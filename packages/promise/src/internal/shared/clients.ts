@@ -16,4 +16,10 @@ export const captureAsyncContext = (): (<A>(run: () => A) => A) => {
 export const throwIfLost = (context: ExecuteContext, returned: unknown): void =>
   Core.throwIfLost(Reflect.get(context, servicesKey) as Context.Context<never>, returned)
 
+export type RetryRisk = Core.RetryRisk
+
+/** Says whether a framework may run the tool again inside this attempt. */
+export const judgeInnerRetry = (context: ExecuteContext, failure?: { readonly error: unknown }): RetryRisk =>
+  Core.judgeInnerRetry(Reflect.get(context, servicesKey) as Context.Context<never>, failure)
+
 export const isRefusal: (u: unknown) => u is Error = Core.isRefusal

@@ -1,0 +1,56 @@
+/**
+ * Judges a retry that a framework makes inside one attempt, where neither the retry schedule nor the guard would see it.
+ * Such a retry keeps the key of its attempt, but each of its commits and child runs gets a new one.
+ */
+import * as Context from "effect/Context"
+import * as Exit from "effect/Exit"
+import { Current } from "../../../Attempt.ts"
+import { CallError, isCallError, Rejected } from "../../../CallError.ts"
+import * as Contract from "../../../Contract.ts"
+import { hasActed, type KnownEffect } from "../../run/effects.ts"
+import type { Fate } from "../../run/event.ts"
+import { fateOf, fatesAfter, isKnownWrite } from "../../run/fate.ts"
+import { mayHaveActed, ofExit } from "../../run/outcomeRules.ts"
+import type { Caller } from "../liveRun.ts"
+import { mayBeHeld } from "./watching.ts"
+
+/** `unclear`: the tool must not run again, although its error shows no loss. */
+export type RetryRisk = "none" | "unclear" | "mayHaveActed"
+
+const findRisk = (fate: Fate | undefined): RetryRisk => {
+  if (fate === "refused" || fate === "unexplained") return "none"
+  return fate === "unclear" ? "unclear" : "mayHaveActed"
+}
+
+/** The guard has seen the failures of child runs, and decides about their repeats itself. */
+const wouldRepeat = (effect: KnownEffect): boolean => {
+  const isNatural = effect.isOnce !== true && effect.keyedBy === undefined
+  const isAnswered = effect.state === "unknown" && (effect.isRefused === true || effect.isUnexplained === true)
+  return hasActed(effect) && !isNatural && !isAnswered
+}
+
+const findRisks = ({ live, own }: Caller, rejection: unknown): ReadonlyArray<RetryRisk> => {
+  const { contract, tool } = own.spec
+  const call = live.callOf(own)
+  const error = isCallError(rejection) ? rejection : new CallError({ reason: new Rejected({ error: rejection }) })
+  const end = ofExit(tool, Exit.fail(error))
+  if (Contract.actsAtStart(contract))
+    return mayHaveActed(contract, end) ? [findRisk(fateOf(tool, true, end._tag === "failure" ? [error] : []))] : []
+  const commits = call.history.own.filter(hasActed)
+  const fates = fatesAfter(call, { own: commits, reached: own.gate?.commits ?? 0, end, isWrite: true })
+  const inside = call.history.adopted.some(wouldRepeat) ? "mayHaveActed" : "none"
+  return [...commits.map(({ ordinal }) => findRisk(fates[ordinal])), inside]
+}
+
+/** `services` are those of the attempt. Without a `failure`, the tool has answered or still runs. */
+export const judgeInnerRetry = (services: Context.Context<never>, failure?: { readonly error: unknown }): RetryRisk => {
+  const caller = Context.get(services, Current) as Caller
+  const { live, own } = caller
+  const { contract, index, tool } = own.spec
+  const isHeld = mayBeHeld(live, own.spec) && isKnownWrite(tool, live.run.promptOf(index) !== undefined)
+  const keepsKey = Contract.actsAtStart(contract) && Contract.mayRepeat(contract, true)
+  if (!isHeld || keepsKey) return "none"
+  if (failure === undefined) return "mayHaveActed"
+  const risks = findRisks(caller, failure.error)
+  return (["mayHaveActed", "unclear"] as const).find((risk) => risks.includes(risk)) ?? "none"
+}

@@ -41,6 +41,7 @@ import { enter } from "./attempts/runAttempt.ts"
 import { transactionFault } from "./transactions.ts"
 import { recallWrites, watchCalls } from "./repeats/watching.ts"
 import { orderingServer } from "./turn.ts"
+import { warnOfLostRelease } from "./warnings.ts"
 import { checkFiberInternals } from "../data/fiberInternals.ts"
 
 /** The engine of the enclosing handler or program, or a new one. */
@@ -124,6 +125,7 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   const permits = ownPermits(options, program, caller !== undefined, faults)
   if (program === undefined || faults.all.length > 0) return Exit.fail(new PlanError({ faults: faults.all }))
   const startsNothing = caller !== undefined && startsNothingIn(caller)
+  if (startsNothing && placement === undefined) warnOfLostRelease(caller, program)
   const place = startsNothing && placement === undefined ? placeAfterStop(request, program) : placeOf(request, program)
   const stored = engine.storage?.past.openingOf(place.place)
   const inTransaction = stored === undefined ? transactionFault(request, program) : undefined

@@ -5,9 +5,11 @@ import { isCallError } from "../../CallError.ts"
 import * as codec from "../data/codec.ts"
 import { text } from "../data/json.ts"
 import { warnOfThrow, warnOnce } from "../data/mistakes.ts"
+import type { Compiled } from "../plan/node.ts"
 import { type AttemptEnd, ownError } from "../run/outcomeRules.ts"
-import type { Attempt } from "./attempts/attempt.ts"
-import type { LiveRun } from "./liveRun.ts"
+import { isOwn } from "../tool/rules.ts"
+import { type Attempt, suspension } from "./attempts/attempt.ts"
+import type { Caller, LiveRun } from "./liveRun.ts"
 import { mayBeHeld } from "./repeats/watching.ts"
 import { wholeGuard } from "../repeats/guard.ts"
 
@@ -64,5 +66,22 @@ export const warnOfPlainError = ({ context, engine }: LiveRun, { spec }: Attempt
     `"${spec.tool.name}" failed with a plain Error, which does not say whether it has acted, and pages nobody. ` +
       "If nothing has happened, throw new Refusal(message), so that a model may call again. Otherwise give the error its status or its cause",
     { services: context.services }
+  )
+}
+
+/**
+ * An interrupted Effect begins a fan-out only in a finalizer or an uninterruptible region, whose author expects it to run. Any
+ * other handler may just be late, and its first fan-out has nothing to release.
+ */
+export const warnOfLostRelease = ({ live, own, runs }: Caller, plan: Compiled): void => {
+  const { reason } = own.signal
+  const isStopped = reason !== undefined && reason !== suspension
+  const mayRelease = own.canInterruptNow || runs > 1
+  const [first] = plan.typical
+  if (!isStopped || !mayRelease || first === undefined || isOwn(own.spec.tool)) return
+  warnOnce(
+    `"${own.spec.tool.name}" was stopped, so its call of "${first.tool.name}" does not start, even in a finalizer. ` +
+      "If that call releases something, let the finalizer do that work itself, without a fan-out",
+    { services: live.context.services }
   )
 }

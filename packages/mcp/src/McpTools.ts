@@ -98,6 +98,7 @@ import { BadConfig, McpError, type ServerFailure, ServersFailed } from "./McpErr
 import type { Entry, Hints } from "./internal/catalog/catalog.ts"
 import type { LeftOut } from "./internal/catalog/lists.ts"
 import { originOf } from "./internal/catalog/origins.ts"
+import { warnOfTimeouts } from "./internal/config/timeouts.ts"
 import { inputsOf, resolve } from "./internal/config/variables.ts"
 import type { Elicit } from "./internal/server/fetchItem.ts"
 import { Fleet } from "./internal/server/fleet.ts"
@@ -218,6 +219,7 @@ export const open = (config: Config, options: Options = {}): Effect.Effect<Serve
     })
     const { faults, servers } = resolve(config, { environment: process.env, inputs: options.inputs ?? {} })
     if (faults.length > 0) return yield* new McpError({ reason: new BadConfig({ faults }) })
+    warnOfTimeouts(servers, options.startTimeout)
     // the standard output of a gateway belongs to its host
     for (const warning of keyWarnings(config))
       yield* Effect.provideService(Effect.logWarning(warning), Logger.LogToStderr, true)

@@ -3,6 +3,7 @@
  * the server needs.
  */
 import { PlanDocument } from "@toolscope/core"
+import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { escapeToken } from "effect/JsonPointer"
@@ -94,6 +95,7 @@ export const readServer = (
   })
   const unclear = [...twice, ...filterFaults(at, entry), ...approvalFaults(at, entry)]
   if (unclear.length > 0) return Result.fail(unclear)
+  warnOfUnreadTimeout(at, entry)
   const known = { ...ownKeys(entry), ...approvalIn(at, entry) }
   if (url === undefined && (transport === undefined || transport === "stdio")) {
     if (command === undefined) {
@@ -185,6 +187,11 @@ const toNumber = (timeout: unknown): number | undefined => {
 export const readTimeout = ({ timeout }: { readonly timeout?: unknown }): number | undefined => {
   const number = toNumber(timeout)
   return number !== undefined && number <= maxSeconds ? number * 1_000 : number
+}
+
+export const warnOfUnreadTimeout = (at: string, { timeout }: { readonly timeout?: unknown }): void => {
+  if (timeout != null && toNumber(timeout) === undefined)
+    warnOnce(`${at}/timeout cannot be read, so the default applies: write text such as "10 minutes"`)
 }
 
 /** Says what was expected, but not what was found, which may be secret. */

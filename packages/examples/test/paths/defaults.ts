@@ -136,6 +136,19 @@ export const defaults: ReadonlyArray<Rule> = [
     }
   },
   {
+    name: "an open approval does not keep a read of its turn waiting",
+    cells: everywhere,
+    check: async (path, { did, write }) => {
+      await using chat = await path.open({
+        tools: [write("pay"), write("look", { contract: { effect: "none" } })],
+        authorize: ({ tool }) => (tool === "pay" ? "ask" : "allow")
+      })
+      await chat.turn(call("pay"), call("look"))
+      await sleep(1_000)
+      assert.deepStrictEqual(did, ["look"])
+    }
+  },
+  {
     name: "beside a write that was left behind, reads run, and writes are refused until it ends",
     cells: {
       ...everywhere,

@@ -1,11 +1,16 @@
 /**
  * Keeps the calls of an answer in the model's order, although each is a fan-out of its own.
  *
- * - **No overtaking.** A call starts after the writes before it, which first wait for the log.
+ * - **No overtaking.** A call starts after the writes before it, which first wait for the log. A write may also wait for
+ *   a person, so each holds the later calls for a limited time.
  * - **One resource, one call.** A call waits for the end of the earlier calls on its resource.
  */
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
+
+/** In milliseconds. It counts from the write's own turn, so the calls behind an open approval keep their order. */
+const patience = 1_000
 
 export interface Place {
   readonly isStoredWrite: boolean
@@ -16,6 +21,9 @@ interface OpenCall extends Place {
   readonly started: Latch.Latch
   readonly ended: Latch.Latch
 }
+
+const openInTime = <A, E, R>(started: Latch.Latch, call: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.acquireUseRelease(Effect.forkChild(Effect.delay(started.open, patience)), () => call, Fiber.interrupt)
 
 export class CallOrder {
   private readonly open = new Set<OpenCall>()
@@ -28,10 +36,6 @@ export class CallOrder {
       this.open.add(own)
       return earlier
     })
-    const awaitEarlier = ({ ended, isStoredWrite, resource, started }: OpenCall): Effect.Effect<void> => {
-      if (resource !== undefined && resource === own.resource) return ended.await
-      return isStoredWrite ? started.await : Effect.void
-    }
     const leave = Effect.sync(() => {
       this.open.delete(own)
       own.started.openUnsafe()
@@ -39,10 +43,18 @@ export class CallOrder {
     })
     // the next call must not run in the step that is about to call this handler
     const onStart = (): void => queueMicrotask(() => own.started.openUnsafe())
-    return Effect.acquireUseRelease(
-      enter,
-      (earlier) => Effect.andThen(Effect.forEach(earlier, awaitEarlier), () => call(onStart)),
-      () => leave
-    )
+    const run = (earlier: ReadonlyArray<OpenCall>): Effect.Effect<A, E, R> => {
+      const writes = earlier.filter(({ isStoredWrite }) => isStoredWrite)
+      const onResource = earlier.filter(({ resource }) => resource !== undefined && resource === own.resource)
+      const alone = Effect.andThen(
+        Effect.forEach(onResource, ({ ended }) => ended.await),
+        () => call(onStart)
+      )
+      return Effect.andThen(
+        Effect.forEach(writes, ({ started }) => started.await),
+        own.isStoredWrite ? openInTime(own.started, alone) : alone
+      )
+    }
+    return Effect.acquireUseRelease(enter, run, () => leave)
   }
 }

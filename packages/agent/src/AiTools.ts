@@ -16,10 +16,10 @@
  */
 import type { Contract as CoreContract, Tool } from "@toolscope/core"
 import { mustBe } from "@toolscope/core/internal/shared/mistakes"
+import type * as Cause from "effect/Cause"
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import * as Schedule from "effect/Schedule"
 import type * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { guardHandlers } from "./internal/ownLoop/guarded.ts"
@@ -74,6 +74,8 @@ export const guarded =
  * | `false` | always |
  *
  * Each run counts as a message of the user, unless `Effect.retry` or `Stream.retry` makes it after an `Error` or its own failure.
+ * That is a guess, and nested retries can mislead it either way. Pass `messageId` instead: in one process, all runs with one id
+ * are one message, whatever repeats them, and every other id is a new one.
  *
  * Dies with a `TypeError` if the name is empty or an option is wrong.
  *
@@ -81,22 +83,32 @@ export const guarded =
  */
 export const conversation = (
   name: string,
-  options: { readonly holdRepeats?: boolean | "ask" | "message" } = {}
+  options: {
+    readonly holdRepeats?: boolean | "ask" | "message"
+    /**
+     * The id of the user's message that is being answered.
+     *
+     * @since 0.7.0
+     */
+    readonly messageId?: string | undefined
+  } = {}
 ): (<Self extends Effect.Effect<any, any, any> | Stream.Stream<any, any, any>>(answer: Self) => Self) => {
-  const begin = Effect.map(Effect.service(Schedule.CurrentMetadata), (thisTry) => {
-    const mistake = findMistake(name, options)
-    if (mistake !== undefined) throw new TypeError(`AiTools.conversation: ${mistake}`)
-    return new Answer(name, options.holdRepeats, findMessage(name, thisTry))
-  })
-  const noteError = (error: unknown) =>
-    Effect.map(Effect.service(CurrentAnswer), (own) => own?.message.noteError(error))
+  const begin = (answer: object): Effect.Effect<Answer> =>
+    Effect.map(Effect.fiber, (fiber) => {
+      const mistake = findMistake(name, options)
+      if (mistake !== undefined) throw new TypeError(`AiTools.conversation: ${mistake}`)
+      const message = findMessage({ conversation: name, messageId: options.messageId }, answer, fiber)
+      return new Answer(name, options.holdRepeats, message)
+    })
+  const noteFailure = (cause: Cause.Cause<unknown>): Effect.Effect<void> =>
+    Effect.map(Effect.service(CurrentAnswer), (own) => own?.message.noteFailure(cause))
   return (answer: Effect.Effect<any, any, any> | Stream.Stream<any, any, any>) =>
     (Effect.isEffect(answer)
-      ? Effect.provideServiceEffect(Effect.tapError(answer, noteError), CurrentAnswer, begin)
+      ? Effect.provideServiceEffect(Effect.onError(answer, noteFailure), CurrentAnswer, begin(answer))
       : Stream.provideServiceEffect(
-          Stream.tapError(answer as Stream.Stream<unknown>, noteError),
+          Stream.tapCause(answer as Stream.Stream<unknown>, noteFailure),
           CurrentAnswer,
-          begin
+          begin(answer)
         )) as never
 }
 

@@ -3,7 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Agent, AiTools, ScriptedModel } from "@toolscope/agent"
-import { Authorize, Contract, Fanout, Inbox, Log, Tool as OurTool, Session } from "@toolscope/core"
+import { Authorize, Contract, Fanout, Inbox, Log, Questions, Tool as OurTool, Session } from "@toolscope/core"
 import { makeNamedGuard } from "@toolscope/core/internal/shared/repeats"
 import { Sweep } from "@toolscope/testing"
 import { Chat, LanguageModel, Prompt, Tool, Toolkit } from "effect/ai"
@@ -88,6 +88,83 @@ describe.each([
       assert.deepStrictEqual(paid.slice(3), ["2", "1"])
       yield* Effect.repeat(Effect.result(named(failing)), { times: 2 })
       assert.lengthOf(paid, 7)
+    }).pipe(Effect.provide(memory))
+  )
+
+  it.effect("takes no try of an outer retry for a message, although the inner retry hides it", () =>
+    Effect.gen(function* () {
+      type Answer = Effect.Effect<unknown, unknown>
+      const retry = (answer: Answer) => Effect.retry(answer, { times: 2 })
+      const retryOther = (answer: Answer) => Effect.retry(answer, { times: 2, while: (error) => error === "other" })
+      const forms: Record<string, (build: () => Answer) => Answer> = {
+        "the same Effect": (build) => retry(retry(build())),
+        "with a timeout between": (build) => retry(Effect.timeout(retry(build()), "1 hour")),
+        "one retry for each error": (build) => retry(retryOther(Effect.suspend(build)))
+      }
+      for (const [form, retried] of Object.entries(forms)) {
+        const { generate, name, paid } = makeShop(() => fails(502))
+        const named = AiTools.conversation(name, { holdRepeats: "message" })
+        const failing = () => Effect.andThen(generate([call("pay", form)]), fails(500))
+        yield* Effect.ignore(retried(() => named(failing())))
+        assert.lengthOf(paid, 1, form)
+        // the next request has a fiber of its own
+        yield* Fiber.await(yield* Effect.forkChild(retried(() => named(failing()))))
+        assert.lengthOf(paid, 2, form)
+      }
+      const { generate, name, paid } = makeShop(() => fails(502))
+      yield* Stream.fromEffect(Effect.andThen(generate(), fails(500))).pipe(
+        AiTools.conversation(name, { holdRepeats: "message" }),
+        Stream.retry(Schedule.recurs(2)),
+        Stream.retry(Schedule.recurs(2)),
+        Stream.runDrain,
+        Effect.ignore
+      )
+      assert.lengthOf(paid, 1)
+    }).pipe(Effect.provide(memory))
+  )
+
+  it.effect("counts each messageId once, and guesses nothing beside it", () =>
+    Effect.gen(function* () {
+      const { generate, name, paid } = makeShop(() => fails(502))
+      const failing = Effect.andThen(generate([call("pay"), call("pay")]), fails(500))
+      const counts = []
+      for (const messageId of ["a", "a", "b", "a", "b", "c"]) {
+        const answer = AiTools.conversation(name, { holdRepeats: "message", messageId })(failing)
+        yield* Effect.ignore(Effect.retry(answer, { times: 1 }))
+        counts.push(paid.length)
+      }
+      assert.deepStrictEqual(counts, [1, 1, 2, 2, 2, 3])
+    }).pipe(Effect.provide(memory))
+  )
+
+  it.effect("runs the calls behind an open approval in their order, except those on its resource", () =>
+    Effect.gen(function* () {
+      const seen: Array<string> = []
+      const make = <Name extends string>(name: Name, contract: Contract.Contract) =>
+        Tool.make(name, { parameters: shape.parameters }).annotate(AiTools.Contract, contract)
+      const onOrder = Contract.make({ effect: "destructive", resource: ({ order }: { order: string }) => order })
+      const toolkit = Toolkit.make(make("refund", onOrder), make("ship", onOrder), make("look", Contract.readOnly))
+      const note = (name: string) => (params: { order: string }) =>
+        Effect.sync(() => void seen.push(`${name} ${params.order}`))
+      const handlers = toolkit.toLayer({ refund: note("refund"), ship: note("ship"), look: note("look") })
+      const calls = [call("refund"), call("refund", "2"), call("ship"), call("ship", "3"), call("look", "3")]
+      yield* LanguageModel.generateText({ prompt: "Go", toolkit }).pipe(
+        AiTools.conversation(crypto.randomUUID()),
+        Effect.provide([
+          handlers.pipe(AiTools.guarded(toolkit)),
+          ScriptedModel.layer([calls]),
+          Authorize.layer(({ tool }) => (tool === "refund" ? "ask" : "allow")),
+          Questions.answering(() => Effect.andThen(note("ask")({ order: "a person" }), Effect.never))
+        ]),
+        Effect.forkChild
+      )
+      for (let second = 0; second < 10; second++) yield* TestClock.adjust("1 second")
+      const isQuestion = (line: string) => line.startsWith("ask")
+      assert.lengthOf(seen.filter(isQuestion), 2)
+      assert.deepStrictEqual(
+        seen.filter((line) => !isQuestion(line)),
+        ["ship 3", "look 3"]
+      )
     }).pipe(Effect.provide(memory))
   )
 
@@ -292,6 +369,7 @@ describe("guarded", () => {
     )
     assert.throws(run(AiTools.conversation("")(Effect.void)), /name must be/)
     assert.throws(run(AiTools.conversation("7", { log: 1 } as never)(Effect.void)), /no option log/)
+    assert.throws(run(AiTools.conversation("7", { messageId: "" })(Effect.void)), /messageId must be/)
   })
 
   it.effect("forgets the names without a doubt first", () =>

@@ -1,46 +1,97 @@
 /**
- * Tells a new message of the user from a retry of its answer, which must allow no repeat. This module owns the last message
- * of each named conversation.
+ * Tells a new message of the user from a retry of its answer, which must allow no repeat. This module owns the recent
+ * messages of named conversations. A message with an id needs none of these guesses:
  *
  * - **A round is no retry.** `Effect.repeat` has tries too, but tells them a value instead of an error.
  * - **One try, many messages.** A retry may surround a whole loop, so only the first answer of a try continues a message.
+ * - **An inner retry hides an outer one.** Effect shows only the innermost schedule, so every outer try looks like a first
+ *   try. After a failure, we take it for a retry if the same Effect runs again, or if the same fiber has just seen the
+ *   inner retry pass that failure on at once.
  */
+import * as Cause from "effect/Cause"
+import type * as Fiber from "effect/Fiber"
+import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
-import type * as Schedule from "effect/Schedule"
+import * as Schedule from "effect/Schedule"
 
 const most = 10_000
 
-/** An error may hold a whole request, so we keep it weakly. */
+/** An error or an Effect may hold a whole request, so we keep it weakly. */
 const matchWeakly = (value: unknown): ((other: unknown) => boolean) => {
   const kept = Predicate.isObjectKeyword(value) ? new WeakRef(value) : value
   return (other) => other !== undefined && other === (kept instanceof WeakRef ? kept.deref() : kept)
 }
 
+/** One run of the Effect or the Stream that answers a message. */
+interface Run {
+  readonly answer: object
+  readonly fiber: number
+  /** Absent outside of any schedule. */
+  readonly thisTry: Schedule.Metadata | undefined
+}
+
+interface LastRun {
+  readonly isOf: (answer: object) => boolean
+  /** Present if the run was the first try of a schedule. */
+  readonly firstTryOn: number | undefined
+  hasFailed: boolean
+}
+
 export class UserMessage {
   /** Its number in each memory that has heard it. */
   readonly numbers: WeakMap<object, number> = new WeakMap()
-  readonly tries: WeakSet<Schedule.Metadata> = new WeakSet()
+  private readonly tries = new WeakSet<Schedule.Metadata>()
   private isOwnError: ((input: unknown) => boolean) | undefined
+  private last: LastRun | undefined
 
-  noteError(error: unknown): void {
-    this.isOwnError = matchWeakly(error)
+  noteRun({ answer, fiber, thisTry }: Run): void {
+    if (thisTry !== undefined) this.tries.add(thisTry)
+    this.last = { isOf: matchWeakly(answer), firstTryOn: thisTry?.attempt === 0 ? fiber : undefined, hasFailed: false }
   }
 
-  isRetriedBy(thisTry: Schedule.Metadata): boolean {
-    const { attempt, input } = thisTry
-    return attempt > 0 && !this.tries.has(thisTry) && (input instanceof Error || this.isOwnError?.(input) === true)
+  noteFailure(cause: Cause.Cause<unknown>): void {
+    this.last!.hasFailed = true
+    const error = Cause.findErrorOption(cause)
+    if (Option.isSome(error)) this.isOwnError = matchWeakly(error.value)
+  }
+
+  isRetriedBy(run: Run): boolean {
+    const { thisTry } = run
+    if (thisTry === undefined) return false
+    if (thisTry.attempt === 0) return this.isRetriedFromOutside(run)
+    const followsError = thisTry.input instanceof Error || this.isOwnError?.(thisTry.input) === true
+    return followsError && !this.tries.has(thisTry)
+  }
+
+  /** See "An inner retry hides an outer one". */
+  private isRetriedFromOutside({ answer, fiber }: Run): boolean {
+    const { firstTryOn, hasFailed, isOf } = this.last!
+    return hasFailed && (isOf(answer) || firstTryOn === fiber)
   }
 }
 
-/** The one that was used longest ago comes first. */
-const lastMessages = new Map<string, UserMessage>()
+/** Each message with an id, and the last one without of each conversation. The one that was used longest ago comes first. */
+const messages = new Map<string, UserMessage>()
 
-export const findMessage = (conversation: string, thisTry: Schedule.Metadata): UserMessage => {
-  const last = lastMessages.get(conversation)
-  const message = last?.isRetriedBy(thisTry) === true ? last : new UserMessage()
-  message.tries.add(thisTry)
-  lastMessages.delete(conversation)
-  lastMessages.set(conversation, message)
-  if (lastMessages.size > most) lastMessages.delete(lastMessages.keys().next().value!)
+interface Named {
+  readonly conversation: string
+  readonly messageId: string | undefined
+}
+
+export const findMessage = (
+  { conversation, messageId }: Named,
+  answer: object,
+  fiber: Fiber.Fiber<unknown, unknown>
+): UserMessage => {
+  const isScheduled = fiber.context.mapUnsafe.has(Schedule.CurrentMetadata.key)
+  const run = { answer, fiber: fiber.id, thisTry: isScheduled ? fiber.getRef(Schedule.CurrentMetadata) : undefined }
+  const key = JSON.stringify([conversation, messageId])
+  const known = messages.get(key)
+  const isContinued = known !== undefined && (messageId !== undefined || known.isRetriedBy(run))
+  const message = isContinued ? known : new UserMessage()
+  message.noteRun(run)
+  messages.delete(key)
+  messages.set(key, message)
+  if (messages.size > most) messages.delete(messages.keys().next().value!)
   return message
 }

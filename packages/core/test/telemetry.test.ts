@@ -169,7 +169,7 @@ describe("spans", () => {
   ] as const)("contain no parameter that is writeOnly or stripped (%#)", ([parameters, shown]) =>
     Effect.gen(function* () {
       const user = Tool.make("user", { contract: Contract.readOnly, parameters, handler: () => Effect.void })
-      const [recorded] = yield* contentOf(Plan.call(user, { ...row, pin: "73910" } as never))
+      const [recorded] = yield* contentOf(Plan.call(user, { ...row, pin: "73910" }))
       assert.deepStrictEqual(recorded, shown)
     })
   )

@@ -35,7 +35,7 @@ it.live("says what a number means that looks like milliseconds", () =>
 
 it.live.each([undefined, null, 60, 1_800, 3_600, 60_000, "600", "3000 ms", "3000 seconds"])(
   "says nothing of the timeout %j",
-  (timeout) => Effect.map(listen(Effect.flatMap(parse({ timeout }), open)), assert.isEmpty)
+  (timeout) => Effect.map(listen(Effect.flatMap(parse({ timeout }), open)), (lines) => assert.isEmpty(lines))
 )
 
 it.live("warns of a startTimeout that code has passed, if it cannot be read", () =>

@@ -29,7 +29,7 @@ const native = {
 
 const live = {
   ...native,
-  setupFiles: ["./scripts/vitest/live.ts"],
+  setupFiles: ["./scripts/vitest/live.ts", "./scripts/vitest/warnings.ts"],
   globalSetup: ["./scripts/vitest/bundle.ts"],
   minutes: 4
 }
@@ -40,7 +40,7 @@ const kinds = [
     name: "quick",
     include: testsIn("test"),
     exclude: ["packages/*/test/{live,proof,frameworks}/**"],
-    setupFiles: ["./scripts/vitest/virtualTime.ts"],
+    setupFiles: ["./scripts/vitest/virtualTime.ts", "./scripts/vitest/warnings.ts"],
     minutes: 2
   },
   { ...live, name: "live", include: testsIn("test/live"), exclude: isolated },

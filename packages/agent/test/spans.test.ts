@@ -49,7 +49,7 @@ it.effect("an agent, its model and its tools have the spans of the GenAI convent
     assert.isTrue(spans.every(({ status }) => status._tag === "Ended"))
     const timed = (yield* Metric.snapshot).filter(({ id }) => id === "gen_ai.execute_tool.duration")
     assert.deepStrictEqual(timed.map(({ attributes }) => attributes?.["gen_ai.tool.name"]).sort(), ["look", "scout"])
-  })
+  }).pipe(Effect.provideService(Metric.MetricRegistry, new Map()))
 )
 
 it.effect("a tool that runs within the call of the model is still a tool", () =>

@@ -1,6 +1,7 @@
 /**
  * The methods by which a platform starts and ends the work of a service, and their counterparts for the routes.
  */
+import { warnOfUnreadTimeout } from "@toolscope/core/internal/shared/mistakes"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type { Watch } from "./host/watch.ts"
@@ -28,6 +29,7 @@ export const withLifecycle = (
 ): Service => {
   const drain: Service["drain"] = (timeout = ofHost) => Effect.suspend(() => watch.drain(Duration.toMillis(timeout)))
   const work: Service["work"] = Effect.fnUntraced(function* ({ timeout = "50 seconds" } = {}) {
+    warnOfUnreadTimeout("work", timeout)
     return { isDone: yield* watch.work(Duration.toMillis(timeout)) }
   })
   return Object.assign(

@@ -52,3 +52,6 @@ export const warnOnce = (message: string, { cause, services: given }: Mistake = 
 /** Logs the exception of a callback. `then` says what happens instead. */
 export const warnOfThrow = (callback: string, then: string, thrown: unknown, services?: Context.Context<never>): void =>
   warnOnce(`${callback} threw, so ${then}`, { cause: Cause.die(thrown), ...(services && { services }) })
+
+/** Lets a test file hear the warnings that an earlier file in its process has got. */
+export const forgetWarnings = (): void => void heard.delete(Logger.defaultLogger)

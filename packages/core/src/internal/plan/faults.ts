@@ -4,6 +4,7 @@ import * as Option from "effect/Option"
 import { isPromiseLike } from "effect/Predicate"
 import type { Fault, FaultTag } from "../../PlanError.ts"
 import { isRecord, show } from "../data/json.ts"
+import { warnOnce } from "../data/mistakes.ts"
 import { findLostSafeguard } from "../data/unknownOptions.ts"
 
 /** Collects what is wrong with a plan and its settings, so that one error can list everything. */
@@ -89,4 +90,10 @@ export const notADuration = (input: unknown): string => {
   return Option.isSome(duration) && Duration.isNegative(duration.value)
     ? mustBe("duration", "0 ms or more", Duration.toMillis(duration.value))
     : `invalid duration ${show(input)}: write milliseconds, or text such as "2 seconds"`
+}
+
+/** For an option that has always gone to Effect, which reads `{ ms: 5 }` as zero. */
+export const warnOfUnreadTimeout = (where: string, timeout: unknown): void => {
+  const isMisread = isRecord(timeout) && toMillis(timeout) === undefined && !Duration.isDuration(timeout)
+  if (isMisread) warnOnce(`${where}: timeout: ${notADuration(timeout)}`)
 }

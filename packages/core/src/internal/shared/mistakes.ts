@@ -15,7 +15,7 @@ export { respellOption } from "../data/duration.ts"
 export { checkOptionNames, findLostSafeguard } from "../data/unknownOptions.ts"
 export { fanoutOptionNames } from "../plan/optionNames.ts"
 export { wrongAmounts } from "../plan/budgets.ts"
-export { mustBe, notADuration, toMillis } from "../plan/faults.ts"
+export { mustBe, notADuration, toMillis, warnOfUnreadTimeout } from "../plan/faults.ts"
 
 /** The faults that every fan-out with these settings has. */
 export const faultsOfSettings = (settings: RunOptions): ReadonlyArray<Fault> => {

@@ -21,7 +21,7 @@ import * as Contract from "../../../Contract.ts"
 import { warnOfThrow } from "../../data/mistakes.ts"
 import { withRequestId } from "../../data/requestId.ts"
 import { warnOfValue } from "../../log/lostTypes.ts"
-import { notADuration } from "../../plan/faults.ts"
+import { notADuration, warnOfUnreadTimeout } from "../../plan/faults.ts"
 import { keyOf } from "../../plan/node.ts"
 import { hasActed } from "../../run/effects.ts"
 import type { CommitFailure, EffectFact, EffectRefusal, Note, ProbeAnswer } from "../../run/event.ts"
@@ -52,6 +52,7 @@ export const commit = (caller: Caller, forward: Forward, options: AnyOptions): E
       const { number, spec } = attempt
       if (options.timeout !== undefined && Option.isNone(Duration.fromInput(options.timeout)))
         return Effect.die(new Error(`Commit.run: timeout: ${notADuration(options.timeout)}`))
+      warnOfUnreadTimeout("Commit.run", options.timeout)
       const blocked = ifBlocked("this commit", caller, context)
       if (blocked !== undefined) return blocked
       const gate = (attempt.gate ??= {

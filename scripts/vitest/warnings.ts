@@ -1,0 +1,4 @@
+// Runs before each file that may share its worker with others.
+import { forgetWarnings } from "../../packages/core/src/internal/data/mistakes.ts"
+
+forgetWarnings()

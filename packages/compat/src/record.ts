@@ -21,7 +21,8 @@ try {
   for (const [i, text] of declarationsOfAll(packages).entries())
     writeFileSync(join(record, "types", `${basename(packages[i]!.path)}.d.ts`), text)
   writeFileSync(join(record, "surface.txt"), await runIn(root, "surface/print.ts"))
-  await runIn(root, "../test/stored/write.ts", join(record, "stored"))
+  for (const script of ["write.ts", "writeTranscripts.ts"])
+    await runIn(root, `../test/stored/${script}`, join(record, "stored"))
 } catch (error) {
   rmSync(record, { recursive: true })
   throw error

@@ -13,6 +13,7 @@ import { type Leaf, leavesOf, type Line, quoted, summaryOf } from "./internal/da
 import { stillActingIn } from "./internal/data/mayStillAct.ts"
 import * as Programs from "./internal/data/programs.ts"
 import { calmPhrases } from "./internal/data/advice.ts"
+import { inWords, wordsOf } from "./internal/data/words.ts"
 
 /**
  * The final state of the changes of a call. If several apply, the last one in this table counts.
@@ -133,7 +134,7 @@ export const linesInside = (
   const leaves = leavesOf(call)
   const isPlain = stands(call) && call.stoppedBy === undefined && ["none", "remain"].includes(changesOf(call))
   if (isPlain && leaves.every(({ call }) => call.editedParams === undefined)) return []
-  const lines = leaves.map((leaf) => lineOf(leaf, questions))
+  const lines = leaves.map((leaf) => lineOf({ ...leaf, call: inWords(leaf.call, wordsOf(call)) }, questions))
   return isCode ? summaryOf(lines, Infinity) : summaryOf(lines)
 }
 

@@ -5,6 +5,7 @@ import { ExactJson, Fanout, Judgement, PlanDocument, type PlanError, Report, typ
 import { Guard } from "@toolscope/core/internal/shared/guard"
 import { warnOfThrow } from "@toolscope/core/internal/shared/mistakes"
 import { hidesValue, ownOutputOf } from "@toolscope/core/internal/shared/programs"
+import { inWords, type Words } from "@toolscope/core/internal/shared/reports"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type { Scope } from "effect/Scope"
@@ -65,13 +66,15 @@ export class Calls {
   private readonly streaks: Streaks | undefined
   private readonly secrets = new Secrets()
   private readonly tools: ReadonlyMap<string, Tool.Any>
+  private readonly words: Words
 
-  constructor(tools: ReadonlyMap<string, Tool.Any>, rules: Rules) {
+  constructor(tools: ReadonlyMap<string, Tool.Any>, rules: Rules, words: Words) {
     const { isByModel, version } = (this.rules = rules)
     this.ledger = new Ledger(version > 1 ? undefined : new Doubts())
     this.guard = version > 1 ? new Guard({ holds: "always", notices: isByModel ? "writes" : "none" }) : undefined
     this.streaks = isByModel ? new Streaks() : undefined
     this.tools = tools
+    this.words = words
   }
 
   /** Starts a call. A refusal is known at once, and comes as an arrival. */
@@ -126,7 +129,7 @@ export class Calls {
   private arrivalOf(command: CallCommand, tool: Tool.Any, report: Report.Report, given: string | undefined): Arrival {
     const { id } = command
     const [typed] = report.calls
-    const call = Judgement.forModel(Report.callToJson(typed!))
+    const call = inWords(Judgement.forModel(Report.callToJson(typed!)), this.words)
     const [effect, second] = call.effects
     // the key of a first effect is also the key of its call, but later ones could not be reproduced from it
     const key =
@@ -135,7 +138,7 @@ export class Calls {
         : undefined
     const { outcome } = typed!
     const denial = outcome._tag === "Denied" ? outcome.why : undefined
-    const ended = { call, key, denial, notice: this.guard?.noticeOf(report.runId, call.id) }
+    const ended = { call, key, denial, notice: this.guard?.noticeOf(report.runId, call.id, this.words) }
     if (call.error?._tag === "RepeatRefused") {
       const why = call.error.message
       const fields = { name: "Refused", message: `${tool.name}: ${why}`, tool: tool.name, isRepeat: true }

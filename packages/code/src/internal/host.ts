@@ -11,6 +11,7 @@
 import { Session, type Tool } from "@toolscope/core"
 import { isCalledByModel } from "@toolscope/core/internal/shared/programs"
 import { divergeIfBehind } from "@toolscope/core/internal/shared/replay"
+import { Words } from "@toolscope/core/internal/shared/reports"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
@@ -103,10 +104,10 @@ class Host {
   /** The program's clock. */
   private now: number
 
-  constructor({ tools }: Setup, stored: typeof Stored.Type) {
+  constructor({ tools }: Setup, stored: typeof Stored.Type, words: Words) {
     this.now = stored.startedAt
     this.tools = tools
-    this.calls = new Calls(tools, stored)
+    this.calls = new Calls(tools, stored, words)
   }
 
   run(sandbox: Sandbox): Effect.Effect<End, never, Scope> {
@@ -285,7 +286,7 @@ export const check = (source: string, { limits, tools }: Setup): Effect.Effect<v
 export const execute = (source: string, setup: Setup): Effect.Effect<Result, CodeError> =>
   Effect.gen(function* () {
     const stored = yield* store(source, setup)
-    const host = new Host(setup, stored)
+    const host = new Host(setup, stored, yield* Words)
     const limits = { ...setup.limits, ...stored.limits }
     let end: End
     if (stored.version > version) {

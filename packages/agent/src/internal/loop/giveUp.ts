@@ -23,7 +23,7 @@ export const giveUp = (
   const concluded = (report: Report.Report) => {
     state.refusals = 0
     keepReport(run, state, report)
-    return addResults(run, state, resultsOfBegun(turn, begun.plan, report))
+    return addResults(run, state, resultsOfBegun(turn, begun.plan, report, run.words))
   }
   return Effect.matchEffect(ended, {
     onSuccess: () => concluded(run.session.reports().at(-1)!),

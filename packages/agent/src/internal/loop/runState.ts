@@ -3,6 +3,7 @@
  */
 import type { Excerpt, Report, Session } from "@toolscope/core"
 import type { Guard } from "@toolscope/core/internal/shared/guard"
+import type { Words } from "@toolscope/core/internal/shared/reports"
 import { tallyOf } from "@toolscope/core/internal/shared/tally"
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -38,6 +39,7 @@ export interface Run {
   readonly isBudgetClosing?: (() => boolean) | undefined
   readonly session: Session.Session
   readonly guard: Guard
+  readonly words: Words
   /** The work that any run of a named conversation has left behind. */
   readonly abandoned: Guard["memory"]["abandoned"] | undefined
   /** In a sub-agent: the guard of the outermost model, which has the memory. */

@@ -102,7 +102,7 @@ export const conclude = (
   const addReport = (report: Report.Report) => {
     state.refusals = isAllBlocked(report) ? state.refusals + 1 : 0
     keepReport(run, state, report)
-    const results = resultsOf(turn, places, report, run.guard)
+    const results = resultsOf(turn, places, report, run)
     return Effect.flatMap(Effect.andThen(warnOfUnusedLog(report), Effect.service(RepeatsUndos)), (repeatsUndos) =>
       addResults(run, state, repeatsUndos ? withUndoNotice(results, turn, places, report) : results)
     )
@@ -119,7 +119,7 @@ export const conclude = (
           const { reason, report } = error
           if (reason._tag === "Suspended") {
             keepReport(run, state, report)
-            const results = boundResults(resultsOf(turn, places, report, run.guard), run.limits, run.texts)
+            const results = boundResults(resultsOf(turn, places, report, run), run.limits, run.texts)
             const history = Ai.withResults(state.history, results)
             const end = new End.Suspended({ ...commonOf(run, state), history, questions: reason.questions })
             return Effect.succeed(withState(end, state.history, turn, reason))

@@ -11,7 +11,8 @@ import {
   isOrdinary,
   nameWinner,
   readAdvice,
-  withoutPrefixes
+  withoutPrefixes,
+  wordsOf
 } from "@toolscope/core/internal/shared/reports"
 import { capitalize } from "effect/String"
 
@@ -91,7 +92,7 @@ export const explain = (
     ...editOf(call, judgement),
     ...adviseAfterStop(call)
   ].join(" ")
-  const error = restOf(Judgement.forModel(call).error?.details, `${message} ${judgement.error ?? ""}`)
+  const error = detailsOf(call, message, judgement)
   const calls = Judgement.linesInside(call)
   const undone = changes === "undone" ? "Undone" : changes === "partlyUndone" ? "PartlyUndone" : "Unknown"
   return {
@@ -136,6 +137,13 @@ const editOf = ({ attempts }: CallJson, { editedParams }: Judgement.Judgement): 
   return [`A person changed the parameters, and ${how} ${JSON.stringify(editedParams)}.`]
 }
 
+const detailsOf = (call: CallJson, message: string, { error = "" }: Judgement.Judgement): Schema.Json | undefined => {
+  const details = Judgement.forModel(call).error?.details
+  const now = restOf(details, `${message} ${error}`)
+  const in05 = restOf(details, message)
+  return JSON.stringify(now) === JSON.stringify(in05) ? now : wordsOf(call)(now, in05)
+}
+
 /** The parts of an error that the message does not have, with its tag. */
 const restOf = (details: Schema.Json | undefined, message: string): Schema.Json | undefined => {
   if (typeof details === "string") return message.includes(details) ? undefined : details
@@ -157,9 +165,10 @@ const messageOf = (
   readable: (text: string) => string
 ): string => {
   const { changes, remaining } = judgement
-  const error = withoutPrefixes(call, judgement.error)
+  const words = wordsOf(call)
+  const error = words(withoutPrefixes(call, judgement.error), judgement.error)
   const why = reasonOf(call)
-  const stop = nameWinner(call, readable) ?? (why === undefined ? undefined : readable(why))
+  const stop = words(nameWinner(call, readable), undefined) ?? (why === undefined ? undefined : readable(why))
   const say = (what: string, why: string | undefined, ...more: ReadonlyArray<string>) =>
     [
       sentence(why === undefined ? what : `${what}: ${why}`),
@@ -177,7 +186,7 @@ const messageOf = (
     case "Unknown":
       return say(changes === "inDoubt" ? "Outcome unknown" : "No result", error ?? stop, ...running)
     case "Failed":
-      return call.error?._tag === "Rejected" && error
+      return words(call.error?._tag === "Rejected", false) && error
         ? say(error, undefined, ...running)
         : say("Failed", error, ...running)
     case "Denied": {
@@ -209,11 +218,12 @@ const listCalmPhrases = (call: CallJson, { isRefused }: Judgement.Judgement): Re
 /** Says what a call that did not succeed has changed. */
 const changesOf = (call: CallJson, { changes, isFromEarlierAttempt, remaining }: Judgement.Judgement): string => {
   const remains = `${isFromEarlierAttempt ? "An earlier attempt" : "It"} had already changed something, and that remains.`
+  const words = wordsOf(call)
   switch (changes) {
     case "none":
       return "Nothing was changed."
     case "undone":
-      return "Nothing of it remains."
+      return words("Nothing of it remains.", "What it had changed was undone.")
     case "remain":
       return remains
     case "partlyUndone":
@@ -223,7 +233,7 @@ const changesOf = (call: CallJson, { changes, isFromEarlierAttempt, remaining }:
     case "inDoubt":
       if (remaining.length > 0) return `${remains} Another of its changes is in doubt. ${advise(call)}`
       if (isFromEarlierAttempt) return `An earlier attempt may have happened. ${advise(call)}`
-      return `It may have happened. ${advise(call)}`
+      return `It may have happened${words("", call.outcome === "Unknown" ? "" : " anyway")}. ${advise(call)}`
   }
 }
 

@@ -3,6 +3,7 @@
  */
 import { Report, type Tool } from "@toolscope/core"
 import { ownOutputOf } from "@toolscope/core/internal/shared/programs"
+import type { Words } from "@toolscope/core/internal/shared/reports"
 import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import type { ModelCall, Result } from "../provider/ai.ts"
@@ -42,9 +43,10 @@ const rootIn = (stored: Schema.Json, path: string): string => {
 export const resultsOfBegun = (
   { calls, hiding = [], tools }: Turn,
   plan: Schema.Json,
-  report: Report.Report
+  report: Report.Report,
+  words: Words
 ): ReadonlyArray<Result> => {
-  const json = jsonOf(report)
+  const json = jsonOf(report, words)
   const outputOf = (name: string) =>
     hiding.includes(name) && tools.get(name)?.toModelOutput === undefined ? lostOutput : forStoredValue(tools.get(name))
   const outputs = new Map(json.calls.map(({ id, tool }) => [id, outputOf(tool)]))

@@ -3,7 +3,7 @@
  */
 import { Judgement, Report } from "@toolscope/core"
 import type { Guard } from "@toolscope/core/internal/shared/guard"
-import { countFailures, isSlowRead } from "@toolscope/core/internal/shared/reports"
+import { countFailures, inWords, isSlowRead, type Words } from "@toolscope/core/internal/shared/reports"
 import type { Prompt } from "../effectAi.ts"
 import { type Result, textPart } from "../provider/ai.ts"
 import { type Output, outputOfCall } from "../tools/modelOutput.ts"
@@ -13,21 +13,37 @@ import { readableIn } from "./pathNames.ts"
 import type { Places } from "./places.ts"
 import type { Turn } from "./readTurn.ts"
 
-type Json = Pick<Report.Json, "calls" | "nodes">
+interface Json extends Pick<Report.Json, "calls" | "nodes"> {
+  readonly words: Words
+}
+
+interface Reader {
+  readonly guard: Guard
+  readonly words: Words
+}
 
 /** Leaves out the value of the report, which would repeat the values of all calls. */
-export const jsonOf = ({ calls, nodes }: Report.Report): Json => ({ calls: calls.map(Report.callToJson), nodes })
+export const jsonOf = ({ calls, nodes }: Report.Report, words: Words): Json => ({
+  calls: calls.map((call) => inWords(Report.callToJson(call), words)),
+  nodes,
+  words
+})
 
 /** One result for each id, in the order of the calls. */
-export const resultsOf = (turn: Turn, places: Places, report: Report.Report, guard: Guard): ReadonlyArray<Result> => {
-  const json = jsonOf(report)
+export const resultsOf = (
+  turn: Turn,
+  places: Places,
+  report: Report.Report,
+  { guard, words }: Reader
+): ReadonlyArray<Result> => {
+  const json = jsonOf(report, words)
   const parts = new Map(turn.planned.map(({ id }, part) => [id, part]))
   const runsOf = turn.planned.map((): Array<Run> => [])
   json.calls.forEach((call, i) => {
     runsOf[places.byPath.get(call.id) ?? -1]?.push({
       call: guard.advise(report.runId, call),
       outcome: report.calls[i]!.outcome,
-      notice: guard.noticeOf(report.runId, call.id)
+      notice: guard.noticeOf(report.runId, call.id, words)
     })
   })
   const readableFor = readableIn(turn.planned, places.roots)
@@ -50,7 +66,7 @@ export const resultsOf = (turn: Turn, places: Places, report: Report.Report, gua
     if (!isSuccess(call)) {
       const told = explain(call, outcome, readable)
       const mayWaitLonger = turn.hasFanout === true && isSlowRead(call) && planned.tool.totalTimeout === undefined
-      const result = mayWaitLonger
+      const result = words(mayWaitLonger, false)
         ? { ...told, message: `${told.message} A timeout in fanout allows more time.` }
         : told
       return { id, name, isFailure: true, result }
@@ -106,7 +122,7 @@ export const resultOfPlan = (
     const remains = changeOf(call) === "happened" ? { changes: "remain" } : {}
     return { id: readable(call.id), tool: call.tool, ...told, ...remains }
   })
-  const note = isFailure ? undefined : countFailures(runs.map(({ call }) => call))
+  const note = isFailure ? undefined : json.words(countFailures(runs.map(({ call }) => call)), undefined)
   const result = { plan: isFailure ? "failed" : "succeeded", ...(note !== undefined && { note }), calls }
   if (files.length === 0) return { isFailure, result }
   return { isFailure, result, modelOutput: [textPart(JSON.stringify(result)), ...files] }

@@ -4,13 +4,15 @@
  */
 import { isPlainRefusal } from "./evidence.ts"
 import type { CallReport } from "./formats.ts"
+import { wordsOf } from "./words.ts"
 
 type Call = Pick<CallReport, "attempts" | "contract" | "effects" | "error" | "leftBehind" | "outcome">
 
 /** The step that works depends on the conversation, so its guard adds it to the report: see `repeats/nextStep.ts`. */
 export const adviceKey: unique symbol = Symbol.for("@toolscope/core/advice")
 
-export const readAdvice = (call: object): string | undefined => (call as { readonly [adviceKey]?: string })[adviceKey]
+export const readAdvice = (call: object): string | undefined =>
+  wordsOf(call)((call as { readonly [adviceKey]?: string })[adviceKey], undefined)
 
 const mayBeRepeated = ({ contract, effects, leftBehind }: Call): boolean => {
   if (leftBehind) return false
@@ -33,7 +35,8 @@ export const isOrdinary = ({ effects, leftBehind, outcome }: Call): boolean =>
 /** The phrases that take the place of a warning after an ordinary error. A status such as 422 speaks for itself. */
 export const calmPhrases = (call: Call): ReadonlyArray<string> | undefined => {
   if (!isOrdinary(call)) return undefined
-  if (call.attempts === 1 && call.effects.length === 1 && isPlainRefusal(call.error?.details)) return []
+  const speaksForItself = call.attempts === 1 && call.effects.length === 1 && isPlainRefusal(call.error?.details)
+  if (wordsOf(call)(speaksForItself, false)) return []
   return ["the error does not say whether anything was changed", readAdvice(call) ?? []].flat()
 }
 

@@ -457,7 +457,7 @@ export class LiveRun {
   /** Asks everything to stop ("The first reason stays"). */
   requestStop(reason: StopReason): void {
     // a suspension stops no call
-    if (this.stopAsked !== undefined || this.isOver || reason === suspension) return
+    if (this.stopAsked !== undefined || this.isOver || reason === suspension || this.outlastsProgram) return
     this.stopAsked = reason
     // no call will start, so release the reservations
     if (this.phase === "new") this.member?.close()
@@ -466,10 +466,15 @@ export class LiveRun {
 
   /** Stops the run because its owner is gone, which also discards its undo scopes. */
   abandon(reason: StopReason): void {
-    if (this.isOver || reason === suspension) return
+    if (this.isOver || reason === suspension || this.outlastsProgram) return
     const byProgram = this.engine.storage?.isInterrupted === false && this.stopping === undefined
     this.stopAsked ??= reason
     this.push({ type: "abandoned", node: 0, reason, ...(byProgram ? { byProgram } : {}) })
+  }
+
+  /** "The end of the program stops no run" (`program/windDown.ts`). */
+  private get outlastsProgram(): boolean {
+    return this.caller === undefined && this.engine.storage?.isWindingDown === true
   }
 
   /** The stop that was requested for this run or an ancestor ("A stop counts at once"). */

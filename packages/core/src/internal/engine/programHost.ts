@@ -141,6 +141,8 @@ export interface ProgramHost<Live extends { readonly caller: unknown }> {
   readonly isEnding: boolean
   /** The next owner of the session begins whatever has not begun yet: attempts, effects and undos. */
   readonly isHandingOver: boolean
+  /** The program has ended, but its running calls may finish, because it replays again. */
+  readonly isWindingDown: boolean
   /** Defers a run to the next owner. Calls `end` once the program has ended in this process. */
   readonly postpone: (end: () => void) => void
   /** Something has changed in a run while the session is handed over. */

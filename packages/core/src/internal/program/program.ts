@@ -1,7 +1,8 @@
 /**
  * `Program` owns the log and the open runs of a stored program while it runs in this process.
  *
- * - **A halt is final.** After a log failure, a takeover or a divergence, nothing more is appended.
+ * - **A halt is final.** After a log failure, a takeover or a divergence, nothing more is appended. If a replay in other
+ *   words follows the divergence, running calls end before the halt (`windDown.ts`).
  * - **Suspend only when idle.** Every open run except pauses must be idle, and no request to the log may be
  *   pending. We check the mailbox first.
  * - **A handover starts nothing.** Running work gets time to end, and the rest is left to the next owner.
@@ -51,12 +52,14 @@ import type { Reading } from "./bookmarks.ts"
 import { LateWork } from "./lateWork.ts"
 import { Replies } from "./mail.ts"
 import { Outage } from "./outage.ts"
-import { Outdated } from "./outdated.ts"
+import type { Outdated } from "./outdated.ts"
 import { Overtaken } from "./overtaken.ts"
 import { statusIn, StoredPast } from "./readLog.ts"
+import type { Divergence, Replays } from "./replays.ts"
 import { CountingScheduler } from "./scheduler.ts"
 import { quarantineIn, writeEvent } from "./shared.ts"
 import { StopRequests } from "./stopRequests.ts"
+import { WindDown } from "./windDown.ts"
 
 export type End = Suspended | Diverged | LogError
 
@@ -140,10 +143,12 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
   private seq: number
   /** The age in the last tick of this process. */
   private storedAge = -Infinity
-  /** The place of the first divergence. */
-  divergedAt: string | undefined
-  /** `Session.run` passes this on when it runs the program again. */
-  outdated = new Outdated()
+  /** The first divergence. */
+  divergence: Divergence | undefined
+  /** Present once the program has ended, and lets its running calls end before it halts. */
+  windDown: WindDown | undefined
+  private readonly replays: Replays
+  private readonly drain: number
   /** Set by `Session.run` before the program starts. */
   job: Tick["job"]
   private isLookingForMail = false
@@ -165,6 +170,7 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
     hasMail: Running["hasMail"],
     tools: ReadonlyArray<Tool.Any>,
     fiber: Fiber.Fiber<unknown, unknown>,
+    { drain, replays }: { readonly drain: number; readonly replays: Replays },
     end: (why: End) => void
   ) {
     const { ticks } = (this.reading = reading)
@@ -172,6 +178,8 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
     this.home = { log: stored, id }
     this.log = log
     this.end = end
+    this.drain = drain
+    this.replays = replays
     this.scheduler = new CountingScheduler(fiber.getRef(Scheduler))
     const halt = (why: LogError) =>
       Effect.sync(() => {
@@ -229,6 +237,10 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
 
   get isReplayable(): boolean {
     return !this.lateWork.marks.isTurn
+  }
+
+  get outdated(): Outdated {
+    return this.replays.outdated
   }
 
   isAway(since: number): boolean {
@@ -423,6 +435,12 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
     if (missing !== undefined) this.isMissing(missing)
   }
 
+  /** A program that fails before its replay in the words of 0.5 has caught up was not stored in those words. */
+  hasFailed(): void {
+    const isBehind = !this.isEnding && !this.isInterrupted && !this.turnsOf(undefined).hasCaughtUp
+    if (isBehind && this.replays.isInOldWords) this.hasResult()
+  }
+
   private readonly isMissing = (run: string): void => {
     const why = isPause({ place: run })
       ? "the program no longer reaches this sleep, timeout or retry delay " +
@@ -432,8 +450,27 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
   }
 
   diverged(run: string, why: string, place = run): void {
-    this.divergedAt ??= place
-    this.leave(new Diverged({ run, why }))
+    const error = new Diverged({ run, why })
+    this.divergence ??= { error, place, mayBeWords: this.replays.mayNeedOldWords }
+    if (this.divergence.mayBeWords) this.beginWindDown()
+    if (this.windDown?.setAside(place) !== true) return this.leave(error)
+    this.end(error)
+    this.turnsOf(undefined).end()
+  }
+
+  /** Ends the program, unless it is ending already, and halts it once its running calls have ended. */
+  beginWindDown(): void {
+    if (this.isEnding) return
+    const windDown = (this.windDown = new WindDown(this.open))
+    this.state = { _tag: "ended", handover: { postponed: [], onChange: () => windDown.changed() } }
+    const callsEnd = Effect.provideService(windDown.callsEnd(this.drain), Clock.Clock, this.engine.clock)
+    Effect.runFork(callsEnd).addObserver(() => {
+      if (!this.isHalted) this.leave("the program continues in its next replay")
+    })
+  }
+
+  get isWindingDown(): boolean {
+    return this.windDown !== undefined && !this.isHalted
   }
 
   /**
@@ -445,9 +482,14 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
     // a model reads the report of a stored turn, and the error of a log may name a host or a file
     const reason = !isEnd ? why : this.isReplayable ? why.message : "the log cannot be used"
     // close the fences now: the interruption may come late, and a new effect would not be stored
-    for (const live of this.open) live.requestStop({ source: "parent", reason })
+    for (const live of this.open) {
+      // a stop does not reach the child runs of a handler that the wind-down has suspended
+      if (this.windDown !== undefined) suspend(live, true)
+      else live.requestStop({ source: "parent", reason })
+    }
     if (isEnd) this.end(why)
     this.turnsOf(undefined).end()
+    this.windDown?.halted.openUnsafe()
   }
 
   /** A halted program stays halted ("A halt is final"). */

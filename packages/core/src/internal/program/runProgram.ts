@@ -9,6 +9,7 @@ import * as Fiber from "effect/Fiber"
 import { Current } from "../../Attempt.ts"
 import { Current as CurrentLog, type Log, LogError, Unavailable } from "../../Log.ts"
 import { checkOptionNames } from "../data/unknownOptions.ts"
+import { Words } from "../data/words.ts"
 import { atomicOf } from "../engine/undo/atomic.ts"
 import { suspension } from "../engine/attempts/attempt.ts"
 import { IsInRun } from "../engine/enclosing.ts"
@@ -27,9 +28,9 @@ import { SessionSpan } from "../telemetry/sessionSpan.ts"
 import { JobOwner } from "../tool/parking.ts"
 import { openAtBookmark } from "./bookmarks.ts"
 import { checkOwner, isName, refuseStranger, withOwner } from "./job.ts"
-import { Outdated } from "./outdated.ts"
 import { type End, Program } from "./program.ts"
 import { insideParent, isFinal, withPauses } from "./replayClock.ts"
+import { Replays } from "./replays.ts"
 import { withTransientLog } from "./transientLog.ts"
 import type { ProgramOptions } from "./types.ts"
 
@@ -84,7 +85,8 @@ const runStored = <A, E, R>(program: Effect.Effect<A, E, R>, options: Options): 
   return Effect.withFiber((fiber) => {
     // ask now: the parent may finish its replay while this log opens
     const isParentStopping = fiber.getRef(CurrentProgram)?.engine.storage!.isStopping === true
-    const start = (entry: Running) => runNow(program, log, entry, drain, interruption, isParentStopping, options)
+    const start = (entry: Running) =>
+      runNow(program, log, entry, drain, interruption, isParentStopping, options, new Replays(fiber.getRef(Words)))
     if (options.job === undefined) return inTurn(log, id, ifRunning === "wait", start)
     const admit = refuseStranger(log, id, options.job)
     const inOwnTurn = inTurn(log, id, ifRunning === "wait", (entry) => Effect.andThen(admit, () => start(entry)))
@@ -101,7 +103,7 @@ const runNow = <A, E, R>(
   onInterrupt: () => "stop" | "handOver",
   isParentStopping: boolean,
   { id, job, stop: isStopped = false, tools = [] }: Options,
-  outdated = new Outdated()
+  replays: Replays
 ): Effect.Effect<A, E | End, R> =>
   Effect.flatMap(openWithMail(log, id, job), ([opened, reading, mail]) =>
     Effect.withFiber((fiber) =>
@@ -111,12 +113,22 @@ const runNow = <A, E, R>(
         const interrupt = () => {
           started?.interruptUnsafe()
         }
-        const host = new Program(id, opened, reading, log, mail, entry.hasMail, tools, fiber, (why) => {
-          // if storing the suspension failed, outcomes were lost, so report the log error instead
-          if (end === undefined || (end._tag === "Suspended" && why._tag === "LogError")) end = why
-          interrupt()
-        })
-        host.outdated = outdated
+        const host = new Program(
+          id,
+          opened,
+          reading,
+          log,
+          mail,
+          entry.hasMail,
+          tools,
+          fiber,
+          { drain, replays },
+          (why) => {
+            // if storing the suspension failed, outcomes were lost, so report the log error instead
+            if (end === undefined || (end._tag === "Suspended" && why._tag === "LogError")) end = why
+            interrupt()
+          }
+        )
         host.job = reading.length === 0 ? job : reading.ticks[0]!.job
         entry.onReply = host.lookForReplies
         const stored = Effect.suspend(() => (host.hasAppended ? host.flush : Effect.void))
@@ -127,12 +139,13 @@ const runNow = <A, E, R>(
         const stopWithParent = () => host.stopAfterReplay(interrupt, true)
         siblings?.add(stopWithParent)
         const again = (stop: boolean, how = onInterrupt) =>
-          runNow(program, log, entry, drain, how, isParentStopping, { id, job, tools, stop }, outdated)
+          runNow(program, log, entry, drain, how, isParentStopping, { id, job, tools, stop }, replays)
         // detach from an enclosing handler, which has another log or none
         const own = Context.omit(Current, IsInRun)(fiber.context) as Context.Context<R>
         const span = SessionSpan.start(tracerOf(fiber), fiber, id, host.engine.clock)
         const services = Context.add(span?.within(own) ?? own, CurrentProgram, host).pipe(
-          Context.add(DocumentRules, rulesIn(opened.ticks))
+          Context.add(DocumentRules, rulesIn(opened.ticks)),
+          Context.add(Words, replays.words)
         )
         // the log may fail or diverge before `runForkWith` returns
         const start = Effect.withFiber((own) => {
@@ -140,9 +153,7 @@ const runNow = <A, E, R>(
           return program
         })
         const running = (started = Effect.runForkWith(services)(start, { scheduler: host.scheduler }))
-        running.addObserver((exit) => {
-          siblings?.delete(stopWithParent)
-          if (end === undefined && exit._tag === "Success") host.hasResult()
+        const conclude = (exit: Exit.Exit<A, E>): void => {
           host.finished(
             host.isInterrupted ? "interrupted" : statusOf(exit),
             Exit.isFailure(exit) ? exit.cause : undefined
@@ -152,16 +163,42 @@ const runNow = <A, E, R>(
           // a stop ended the last run that waited for an answer; only pauses are still suspended, so run the program again
           if (end?._tag === "Suspended" && !host.hasSuspended) return resume(Effect.andThen(stored, again(isStopped)))
           // "Only a full replay diverges", "Only a replay can tell"
-          if (end?._tag === "Diverged" && (reading.mark !== undefined || outdated.markAround(host.divergedAt!))) {
-            reading.forget()
-            return resume(Effect.andThen(Effect.andThen(stored, host.overtaken.ended), again(isStopped)))
+          if (end?._tag === "Diverged") {
+            const next = reading.mark === undefined ? replays.after(host.divergence!) : "again"
+            if (next === "again") {
+              reading.forget()
+              return resume(Effect.andThen(Effect.andThen(stored, host.overtaken.ended), again(isStopped)))
+            }
+            end = next
           }
           if (end === undefined) return resume(Effect.andThen(stored, exit))
           // the program does not wait for a detached fiber, so that fiber's questions may not be stored yet
           const saved = end._tag === "Suspended" ? Effect.ignore(stored) : Effect.void
           resume(Effect.andThen(saved, () => Effect.andThen(host.overtaken.ended, Effect.fail(end!))))
+        }
+        running.addObserver((exit) => {
+          siblings?.delete(stopWithParent)
+          if (end === undefined && exit._tag === "Success") host.hasResult()
+          if (end === undefined && exit._tag === "Failure") host.hasFailed()
+          if (!host.isWindingDown) return conclude(exit)
+          Effect.runFork(host.windDown!.halted.await).addObserver(() => conclude(exit))
         })
+        /** Gives the running calls `millis`. A replay must not begin while their handlers still run. */
+        const endWindDown = (millis: number) =>
+          Effect.gen(function* () {
+            interrupt()
+            host.turnsOf(undefined).end()
+            yield* bounded(host.windDown!.halted.await, millis)
+            if (!host.isHalted) host.leave("the program continues later")
+            yield* Fiber.await(running)
+            yield* bounded(Effect.ignore(stored), drain)
+          })
         const interrupted = Effect.suspend(() => {
+          // the program around this one replays again, and must not find a write of this one cut off either
+          if (parent?.engine.storage!.isWindingDown === true) {
+            host.beginWindDown()
+            if (host.isWindingDown) return endWindDown(Infinity)
+          }
           // the enclosing handler or program will run this one again when it resumes
           if (caller?.signal.reason === suspension || parent?.engine.storage!.hasEnded === true) {
             host.storeAge()
@@ -177,16 +214,17 @@ const runNow = <A, E, R>(
               )
             )
           )
+          const handOver = () => (host.isWindingDown ? endWindDown(drain) : host.handOver(running, drain))
           const stop = () =>
-            host.hasSuspended && !host.isHalted
-              ? Effect.andThen(host.handOver(running, drain), stopOnReplay)
+            host.isWindingDown || (host.hasSuspended && !host.isHalted)
+              ? Effect.andThen(handOver(), stopOnReplay)
               : Effect.andThen(
                   host.stopWithin(running, () => running.interruptUnsafe(fiber.id), drain),
                   Effect.ignore(stored)
                 )
           // even if `onInterrupt` throws, the program must not outlive its owner
           return Effect.flatMap(Effect.onError(Effect.sync(onInterrupt), stop), (how) =>
-            how === "handOver" ? host.handOver(running, drain) : stop()
+            how === "handOver" ? handOver() : stop()
           )
         })
         return Effect.suspend(() => {

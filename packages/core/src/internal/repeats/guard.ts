@@ -13,9 +13,10 @@ import { mustBe } from "../plan/faults.ts"
 import type { CallFacts } from "../run/facts.ts"
 import { findReturnedFailure } from "../data/returnedFailure.ts"
 import { adviceKey } from "../data/advice.ts"
+import { todaysWords, type Words } from "../data/words.ts"
 import type { Response } from "./looks.ts"
 import { Memory } from "./memory.ts"
-import { closeInInbox, repeatedRead, repeatedWrite } from "./wording.ts"
+import { closeInInbox, repeatedRead, repeatedWrite, repeatedWriteIn05 } from "./wording.ts"
 import { paramsOf, type Write } from "./writes.ts"
 import { statesWrite } from "../run/fate.ts"
 
@@ -70,6 +71,11 @@ export const watchOf = (own: Guard | undefined, around: Watch | undefined): Watc
   return { root: around.root, holds: around.holds && holds !== false }
 }
 
+interface Notice {
+  readonly now: string | undefined
+  readonly in05: string
+}
+
 const equalAnswers = 4
 /** After so many milliseconds a read starts a new count, because a gateway cannot see where a conversation ends. */
 const pause = 300_000
@@ -85,7 +91,7 @@ export class Guard {
   /** Whether the memory has the writes that earlier processes have stored. */
   hasPast = false
   private readonly answers = new Map<string, { readonly hash: number; readonly times: number; readonly at: number }>()
-  private readonly notices = new Map<string, string>()
+  private readonly notices = new Map<string, Notice>()
   private readonly nextSteps = new Map<string, string>()
 
   constructor(settings: Settings, memory: Memory = new Memory()) {
@@ -120,8 +126,9 @@ export class Guard {
   }
 
   /** The sentence that tells the model that this call repeats earlier ones, if it does. */
-  noticeOf(runId: string, call: string): string | undefined {
-    return this.notices.size === 0 ? undefined : this.notices.get(`${runId} ${call}`)
+  noticeOf(runId: string, call: string, words: Words = todaysWords): string | undefined {
+    const notice = this.notices.size === 0 ? undefined : this.notices.get(`${runId} ${call}`)
+    return notice && words(notice.now, notice.in05)
   }
 
   /** The options of a fan-out that makes the calls of this response. */
@@ -151,23 +158,23 @@ export class Guard {
       statesWrite(spec.contract) &&
       call.effects.length > 0 &&
       findReturnedFailure(end.value) === undefined
-    if (isChange && (spec.contract as Acting).holdRepeats === false) return
-    const notice = isChange ? ofWrite(memory, write) : notices === "writes" ? undefined : this.ofAnswer(call, end.json)
+    if (!isChange && notices === "writes") return
+    const notice = isChange ? ofWrite(memory, write, spec.contract as Acting) : this.ofAnswer(call, end.json)
     if (notice !== undefined) remember(this.notices, `${runId} ${spec.id}`, notice)
   }
 
-  private ofAnswer({ settledAt, spec }: CallFacts, json: unknown): string | undefined {
+  private ofAnswer({ settledAt, spec }: CallFacts, json: unknown): Notice | undefined {
     const call = `${spec.tool.name} ${paramsOf(spec)}`
     const hash = Hash.string(JSON.stringify(sanitizeWhole(json)))
     const before = this.answers.get(call)
     const at = settledAt!.time
     const times = before?.hash === hash && at - before.at < pause ? before.times + 1 : 1
     remember(this.answers, call, { hash, times, at })
-    return times < equalAnswers ? undefined : repeatedRead(times)
+    return times < equalAnswers ? undefined : { now: repeatedRead(times), in05: repeatedRead(times) }
   }
 }
 
-const ofWrite = (memory: Memory, write: Write): string | undefined => {
+const ofWrite = (memory: Memory, write: Write, { holdRepeats }: Acting): Notice | undefined => {
   // a repeat under the same keys makes no second change
   if (write.contract.repeat === "natural" || write.repeat?.keys !== undefined) return undefined
   const equal = memory.equalTo(write.tool, write.params)
@@ -175,7 +182,8 @@ const ofWrite = (memory: Memory, write: Write): string | undefined => {
   const before = equal.slice(0, equal.indexOf(write))
   const stands = (one: Write) => one.end === "succeeded" && (one.changes.length === 0 || memory.remains(one))
   const times = before.filter((one) => stands(one) && one.undos.length === 0).length + 1
-  return times < 2 ? undefined : repeatedWrite(times)
+  if (times < 2) return undefined
+  return { now: holdRepeats === false ? undefined : repeatedWrite(times), in05: repeatedWriteIn05(times) }
 }
 
 const remember = <A>(map: Map<string, A>, key: string, value: A): void => {

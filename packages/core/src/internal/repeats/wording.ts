@@ -114,6 +114,9 @@ export const refusalOf = (subject: Subject, holding: ReadonlyArray<Match>, ways:
 export const repeatedWrite = (times: number): string =>
   times === 2 ? "This is the second equal call." : `This is equal call number ${times}.`
 
+export const repeatedWriteIn05 = (times: number): string =>
+  `This call has now succeeded ${times} times with the same parameters, and each time made its change. Do not repeat it unless that is wanted.`
+
 export const repeatedRead = (times: number): string =>
   `This call has now given the same answer ${times} times. Unless you are waiting for a change, do something else.`
 

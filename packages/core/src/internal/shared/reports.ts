@@ -12,3 +12,4 @@ export {
 } from "../data/advice.ts"
 export { mendPlan } from "../plan/mend.ts"
 export { asServed, servedBy } from "../tool/served.ts"
+export { inWords, Words, wordsOf } from "../data/words.ts"

@@ -5,6 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { toolscope } from "@toolscope/ai-sdk"
 import { convertToModelMessages, tool } from "ai"
 import { setTimeout as sleep } from "node:timers/promises"
+import { inspect } from "node:util"
 import * as z from "zod"
 import { both, generate, modelOf, said } from "./support.ts"
 
@@ -134,4 +135,41 @@ it("keeps the error type and the provider options of an output that it shortens"
     shown[1]!.at(-1).content.map(({ output }: any) => [output.type, output.providerOptions]),
     Object.keys(outputs).map((type) => [type, providerOptions])
   )
+})
+
+describe("toModelOutput", () => {
+  class ApiError extends Error {
+    readonly status = 404
+    readonly headers = { "retry-after": "7" }
+    readonly config = { url: "/orders", headers: { authorization: "not-for-models" } }
+  }
+  const execute = async () => ({
+    pages: [{ response: new Response("[]", { headers: { "x-total": "42" } }) }],
+    error: new ApiError("no such order")
+  })
+  const read = async (toModelOutput: (value: Awaited<ReturnType<typeof execute>>) => object) => {
+    const orders = tool({ inputSchema, execute, toModelOutput: ({ output }) => toModelOutput(output) as never })
+    await using ts = await toolscope({ orders })
+    const { model, shown } = modelOf([said("orders")])
+    await generate({ model, tools: ts.tools })
+    return shown[1]!.at(-1).content[0].output.value
+  }
+
+  it("reads the fields of a client's objects by name", async () => {
+    const text = await read(({ error, pages: [page] }) => ({
+      type: "text",
+      value: [page!.response.headers.get("x-total"), page!.response.clone().ok, error.headers["retry-after"]].join()
+    }))
+    assert.strictEqual(text, "42,true,7")
+  })
+
+  it.each<[string, (value: any) => object]>([
+    ["as JSON", (value) => ({ type: "json", value })],
+    ["as text", (value) => ({ type: "text", value: JSON.stringify(value) + inspect(value, { depth: 9 }) })],
+    ["after a spread", ({ error }) => ({ type: "json", value: { ...error } })]
+  ])("shows no credential if it passes the value on %s", async (_, toModelOutput) => {
+    const shown = inspect(await read(toModelOutput), { depth: 9, getters: true, showHidden: true })
+    assert.include(shown, "no such order")
+    assert.notInclude(shown, "not-for-models")
+  })
 })

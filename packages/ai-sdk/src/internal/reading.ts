@@ -7,7 +7,15 @@
  * The AI SDK shows no tool its `activeTools`, but asks for the lazy schema of each tool that it offers. If it has run a step without ever asking
  * for ours, the model cannot read on, so the default limits cut nothing.
  */
-import { hasJson, notShown, readingOn, resultJson, Room, warnOnce } from "@toolscope/adapter/internal/shared/portable"
+import {
+  hasJson,
+  notShown,
+  readingOn,
+  resultJson,
+  Room,
+  warnOnce,
+  withHiddenFields
+} from "@toolscope/adapter/internal/shared/portable"
 import { Excerpt } from "@toolscope/promise"
 import { jsonSchema, type Tool, tool, type ToolExecutionOptions, type ToolSet } from "ai"
 
@@ -145,9 +153,12 @@ const textPart = (text: string) => ({ type: "text", text }) as const
 const shownBy = async (definition: Shows, given: Given): Promise<Output> => {
   if (definition.toModelOutput === undefined) return usual(given.output)
   try {
-    const shown = await definition.toModelOutput(given)
-    const isJson = shown.type === "json" || shown.type === "error-json"
-    return isJson && !hasJson(shown.value) ? { ...shown, value: resultJson(shown.value) as never } : shown
+    const output = withHiddenFields(given.output)
+    const shown = await definition.toModelOutput({ ...given, output })
+    if (shown.type !== "json" && shown.type !== "error-json") return shown
+    // the message must not keep the hidden fields
+    const mayPass = output === given.output && hasJson(shown.value)
+    return mayPass ? shown : { ...shown, value: resultJson(shown.value) as never }
   } catch (error) {
     if (hasJson(given.output)) throw error
     // the value may hold fields that `toModelOutput` was meant to hide

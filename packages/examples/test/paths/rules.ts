@@ -339,6 +339,17 @@ export const rules: ReadonlyArray<Rule> = [
     }
   },
   {
+    name: "toModelOutput reads a header of a client's response",
+    cells: { ...oneTurn, ...onlyJson, turns: "the framework turns a value into what its model reads" },
+    check: async (path) => {
+      const fetched = () => ({ response: new Response("[]", { headers: { "x-total": "42" } }) })
+      const toModelOutput: Spec["toModelOutput"] = ({ response }) => `${response.headers.get("x-total")} orders`
+      await using chat = await path.open({ tools: [read("orders", fetched, { toModelOutput })] })
+      await chat.turn(call("orders"))
+      assert.include(chat.read(), "42 orders")
+    }
+  },
+  {
     name: "no model reads a secret",
     cells: { ...oneTurn, ...onlyJson },
     check: async (path) => {

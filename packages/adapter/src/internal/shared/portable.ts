@@ -16,7 +16,9 @@ export type { TurnOptions } from "../types.ts"
 export { caveatOf, nobody, refusalOf, whyBlocked, withNotice, wordingOf } from "../wording.ts"
 export {
   captureAsyncContext,
+  isInTool,
   isRefusal,
+  withHiddenFields,
   withoutClients,
   withoutUrlSecrets
 } from "@toolscope/promise/internal/shared/clients"

@@ -14,6 +14,7 @@ import { attachment } from "./attachment.ts"
 import { keepError, keepResponse } from "./clientData.ts"
 import { readableFields, readablePart, statusAndBody } from "./clientObjects.ts"
 import { isHttpMessage, isInstance, isLibraryError, isResponse, listCauses, marks } from "./clientShapes.ts"
+import { noteOriginal } from "./hiddenFields.ts"
 import { isRefusal } from "./refusal.ts"
 import { withoutUrlSecrets } from "./urlSecrets.ts"
 
@@ -74,6 +75,7 @@ export const withoutClients = (u: unknown, seen: Map<object, unknown> = new Map(
   } catch {
     // the framework cannot read it either
   }
+  noteOriginal(seen.get(u), u)
   return seen.get(u)
 }
 

@@ -1,3 +1,4 @@
+export { withHiddenFields } from "../data/hiddenFields.ts"
 export { withoutClient, withoutClients } from "../data/json.ts"
 export { isRefusal } from "../data/refusal.ts"
 export { readRetryAfter } from "../data/retryAfter.ts"

@@ -1,9 +1,14 @@
 import * as Core from "@toolscope/core/internal/shared/clients"
 import type * as Context from "effect/Context"
-import { outsideScopes } from "../asyncContext.ts"
+import { current, outsideScopes } from "../asyncContext.ts"
 import { type ExecuteContext, servicesKey } from "../tool/tool.ts"
 
-export { withoutClient, withoutClients, withoutUrlSecrets } from "@toolscope/core/internal/shared/clients"
+export {
+  withHiddenFields,
+  withoutClient,
+  withoutClients,
+  withoutUrlSecrets
+} from "@toolscope/core/internal/shared/clients"
 export { adviceAfter, calmPhrases, readAdvice } from "@toolscope/core/internal/shared/reports"
 
 /** Lets a tool run later in the asynchronous context of the current code. */
@@ -17,3 +22,6 @@ export const throwIfLost = (context: ExecuteContext, returned: unknown): void =>
   Core.throwIfLost(Reflect.get(context, servicesKey) as Context.Context<never>, returned)
 
 export const isRefusal: (u: unknown) => u is Error = Core.isRefusal
+
+/** Whether the current code belongs to a running tool of this package. */
+export const isInTool = (): boolean => current()?.kind === "tool"

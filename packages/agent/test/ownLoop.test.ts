@@ -355,12 +355,14 @@ describe("the bridge", () => {
     })
   )
 
-  it.effect("refuses a tool of the client before an agent starts", () =>
+  it.effect("warns of a tool of the client, and runs an agent that does not call it", () =>
     Effect.gen(function* () {
       const tools = Toolkit.make(Tool.make("locate", { execution: "client" }))
-      assert.throws(() => Agent.make("clerk", { tools }), /the client runs "locate"/)
-      const error = yield* Effect.flip(Effect.provide(Agent.run({ prompt: "Go", tools }), model))
-      assert.include(error.message, 'the client runs "locate"')
+      const languageModel = ScriptedModel.layer(() => "Hello.")
+      const run = Effect.provide(Agent.run({ prompt: "Go", tools }), languageModel)
+      const lines = yield* logged(Effect.map(run, (end) => assert.propertyVal(end, "text", "Hello.")))
+      assert.strictEqual(yield* Agent.make("clerk", { tools, languageModel }).run("Go"), "Hello.")
+      assert.match(lines.join(), /the client runs \\"locate/)
     })
   )
 })

@@ -22,7 +22,7 @@ import { fullFanout, shortFanout } from "./fanoutTool.ts"
 import { byTools } from "./listCache.ts"
 import { isLoader, withLoaded } from "./loaders.ts"
 import { readMoreDefinition } from "./readMore.ts"
-import { refuseClientTools, fromToolkit } from "./toolkit.ts"
+import { fromToolkit, warnOfClientTools } from "./toolkit.ts"
 import { withUnstoredPauses } from "./unstoredPauses.ts"
 
 /** Only declared: the tool that runs belongs to a run. */
@@ -134,9 +134,8 @@ export const toolsOf = (
     const tools =
       code === undefined ? given : [yield* programsOver(given.slice(0, given.length - own.length), code), ...own]
     const provided: ReadonlyArray<AiTool.Any> = kit?.provided ?? []
-    const ofClient = isToolkit(input) ? refuseClientTools(input) : []
+    if (isToolkit(input)) warnOfClientTools(input)
     const faults = [
-      ...ofClient.map((message): PlanError.Fault => ({ pointer: "/tools", _tag: "BadSetting", message })),
       ...faultsOf(tools, declarations),
       ...checkLookUps(withLoaded(given), Array.isArray(input) || isToolkit(input))
     ]

@@ -5,7 +5,7 @@ import { requiresApproval } from "@toolscope/core/internal/shared/authorize"
 import { Attempt, Contract, ExactJson, Tool } from "@toolscope/core"
 import { jsonOfParams, ValueForModel } from "@toolscope/core/internal/shared/agents"
 import { isRefusal } from "@toolscope/core/internal/shared/clients"
-import { warnOfThrow } from "@toolscope/core/internal/shared/mistakes"
+import { warnOfThrow, warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -184,18 +184,16 @@ export const fromToolkit = (
   })
 
 /** Only the caller of `effect/ai` could give the result of such a tool. */
-export const refuseClientTools = (toolkit: AnyToolkit<any>): ReadonlyArray<string> =>
-  Object.values(toolkit.tools as AiTools)
-    .filter(AiTool.isClientExecuted)
-    .map(
-      ({ name }) =>
-        `the client runs "${name}", but an agent needs a handler for each tool: leave it out, let a handler call Question.ask, or use ChatRoutes.withBrowserTools`
+export const warnOfClientTools = (toolkit: AnyToolkit<any>): void => {
+  for (const { name } of Object.values(toolkit.tools as AiTools).filter(AiTool.isClientExecuted))
+    warnOnce(
+      `the client runs "${name}", so an agent's calls of it fail: leave it out, let a handler call Question.ask, or use ChatRoutes.withBrowserTools`
     )
+}
 
 /** Converts a toolkit before its handlers exist: each call looks for them. */
 export const listOfToolkit = (where: string, toolkit: AnyToolkit<any>): ReadonlyArray<Tool.Any> => {
-  const [refusal] = refuseClientTools(toolkit)
-  if (refusal !== undefined) throw new TypeError(`${where}: ${refusal}`)
+  warnOfClientTools(toolkit)
   const found = handleOf(toolkit)
   const handle: Handle = (...call) => Effect.flatMap(found, (handle) => handle(...call))
   return Object.values(toolkit.tools as AiTools).map((tool) => {

@@ -21,6 +21,7 @@ import {
   type Packer,
   PackKey,
   PeekKey,
+  ReleaseKey,
   readFormat,
   record,
   WorkKey
@@ -45,7 +46,7 @@ import { randomInt } from "node:crypto"
 import { hostname } from "node:os"
 import type { RowCodec } from "./Encryption.ts"
 import { makeBlocks } from "./internal/blocks.ts"
-import { mayPass, persist, toLogError, whenFree } from "./internal/failure.ts"
+import { insertOnce, mayPass, persist, toLogError, whenFree } from "./internal/failure.ts"
 import { afterOthers, makeGathering, type Writer } from "./internal/gathering.ts"
 import { advances, heldError, isHeld, makeHolds, refuseIfHeld } from "./internal/holds.ts"
 import { isPostgres, mailKey, withCheckedIds } from "./internal/ids.ts"
@@ -458,7 +459,7 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
       const row = Object.values(yield* encodeMail(session, mail))
       const insert = sql.unsafe(advances(mail) ? postUnlessHeld : postUnlessPacked, [...row, session])
       // not after a lost connection: the reply may be stored, and would then pass for an earlier one
-      const isFirst = countOf(yield* whenFree(insert.raw)) > 0
+      const isFirst = countOf(yield* insertOnce(insert.raw, (result) => countOf(result) > 0)) > 0
       if (!isFirst && advances(mail)) yield* refuseIfHeld(sql, session)
       return isFirst
     })
@@ -653,6 +654,7 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
       [WorkKey]: hasWork ? makeWorkRows(sql, encodeMail) : undefined,
       [PackKey]: { isAllowed: upgrade.isOver, pack: flow(pack, use) } satisfies Packer,
       [PeekKey]: makePeek(sql),
+      [ReleaseKey]: checked.release,
       [HoldsKey]: makeHolds(sql),
       [BlocksKey]: yield* makeBlocks(sql)
     }

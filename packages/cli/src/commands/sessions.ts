@@ -107,7 +107,8 @@ const printList = (flags: ListFlags, { found, next }: Listed): Printed => {
   const rows = found.map((session) => {
     const calls =
       countsOf(callsOf(session)) + (session.inner === undefined ? "" : `; inside them: ${countsOf(session.inner)}`)
-    return [oneLine(session.id), session.state, dateOf(session.startedAt), dateOf(session.updatedAt), calls]
+    const state = session.stalled ? `${session.state} (stalled)` : session.state
+    return [oneLine(session.id), state, dateOf(session.startedAt), dateOf(session.updatedAt), calls]
   })
   return {
     json: {
@@ -207,7 +208,7 @@ const answer = (
   })
 
 const remove = (
-  { before, force, ids, keepOpen }: DeleteFlags,
+  { before, force, ids, keepOpen, stalled }: DeleteFlags,
   target: string,
   log: SqlLog.PagedLog,
   find: (id: string) => Effect.Effect<Summary, Refusal>
@@ -216,9 +217,9 @@ const remove = (
     const until = yield* timeOf("--before", before)
     if (ids.length === 0 && until === undefined)
       return yield* refuse("name the sessions to delete, or use --before TIME")
-    if (keepOpen && ids.length > 0)
+    if ((keepOpen || stalled) && ids.length > 0)
       return yield* refuse(
-        "--keep-open applies only to --before: delete the named sessions with a command of their own"
+        `${keepOpen ? "--keep-open" : "--stalled"} applies only to --before: delete the named sessions with a command of their own`
       )
     const isStored = (id: string) => Effect.map(orRefuse(target, log.page({ id })), ({ length }) => length > 0)
     /** A session, and those of its background calls if it is a chat. */
@@ -270,7 +271,7 @@ const remove = (
     const looseEnds = yield* orRefuse(target, removeAll(log, deleted))
     const spared: Array<Spared> = []
     for (const family of families) {
-      const reason = yield* orRefuse(target, whySpared(log, family, { until: until!, held, keepOpen }))
+      const reason = yield* orRefuse(target, whySpared(log, family, { until: until!, held, keepOpen, stalled }))
       if (reason !== undefined) {
         spared.push({ id: family[0]!.id, reason })
         continue

@@ -66,6 +66,18 @@ const whileDown = retryWhile((error) => mayPass(error) && !isSilence(error))
 export const persist = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.catchIf(whileDown(effect), isSilence, () => asSecondTry(whileDown(effect)))
 
+/**
+ * Runs an insert that says whether its key was free, and tries once more after its time limit, which a lock may have
+ * used up. If the key is then taken, the first try may have taken it, so we fail. A lost connection gets no second try.
+ */
+export const insertOnce = <A, E, R>(
+  insert: Effect.Effect<A, E, R>,
+  wasFree: (result: A) => boolean
+): Effect.Effect<A, E, R> =>
+  Effect.catchIf(whenFree(insert), isSilence, (silence) =>
+    Effect.filterOrFail(asSecondTry(whenFree(insert)), wasFree, () => silence)
+  )
+
 /** Runs a statement that may happen twice, without a span. */
 export const use = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, LogError> =>
   Effect.mapError(Effect.withTracerEnabled(awaitingLog(persist(effect)), false), toLogError)

@@ -18,7 +18,7 @@ import * as Effect from "effect/Effect"
 import type { SqlClient } from "effect/sql/SqlClient"
 import type { SqlError } from "effect/sql/SqlError"
 import type { Fragment, Statement } from "effect/sql/Statement"
-import { toLogError, use, whenFree } from "./failure.ts"
+import { insertOnce, toLogError, use } from "./failure.ts"
 import { isHeld, refuseIfHeld } from "./holds.ts"
 import { isPostgres } from "./ids.ts"
 import { durably } from "./postgres.ts"
@@ -117,7 +117,8 @@ export const makeWorkRows =
         ? sql<StoredRow>`WITH posted AS (${post}) ${upsert(request, sql`EXISTS (SELECT 1 FROM posted)`)}`
         : sql.withTransaction(Effect.andThen(post, upsert(request, sql`changes() > 0`)))
       // not after a lost connection: the message may be stored, and would then be stored again under the next number
-      const [row] = yield* Effect.mapError(Effect.withTracerEnabled(whenFree(both), false), toLogError)
+      const posted = insertOnce(both, ({ length }) => length > 0)
+      const [row] = yield* Effect.mapError(Effect.withTracerEnabled(posted, false), toLogError)
       if (row === undefined) yield* refuseIfHeld(sql, session)
       return row && decodeRow(row)
     })

@@ -7,16 +7,19 @@ import { LogWaits, type OpenWorkRows, record, WorkKey } from "@toolscope/core/in
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Logger from "effect/Logger"
+import { execFile } from "node:child_process"
 import { once } from "node:events"
 import { type AddressInfo, connect, createServer, type Socket } from "node:net"
+import { join } from "node:path"
 import { PostgresLog } from "../../src/index.ts"
 import { TimeLimit } from "../../src/internal/timeLimit.ts"
+import { postgresFolder } from "../install.ts"
 import { startPostgres } from "../postgres.ts"
 
 const server = await startPostgres()
 afterAll(() => server[Symbol.asyncDispose]())
 
-const databases = Array.from({ length: 5 }, () => server.newDatabase())
+const databases = Array.from({ length: 7 }, () => server.newDatabase())
 
 /** The server still gets the statements of a silent connection. */
 const openBehindProxy = Effect.gen(function* () {
@@ -92,7 +95,7 @@ describe.concurrent("a statement without an answer", () => {
     })
   )
 
-  it.live("is not repeated if it posts a message, which stays stored with its work", () =>
+  it.live("fails if it has posted a message, which stays stored once, with its work", () =>
     Effect.gen(function* () {
       const { hasty, log, loseAnswerTo } = yield* openBehindProxy
       const rows = (Reflect.get(log, WorkKey) as OpenWorkRows)("Chat", "a")
@@ -103,6 +106,36 @@ describe.concurrent("a statement without an answer", () => {
         [reason._tag, yield* log.mail("s"), (yield* rows.look(0)).due.length],
         ["Unavailable", [message], 1]
       )
+    })
+  )
+
+  it.live("fails if it has posted a job's message, which does not get a second number", () =>
+    Effect.gen(function* () {
+      const { hasty, log, loseAnswerTo } = yield* openBehindProxy
+      loseAnswerTo("Pay Ada")
+      const { reason } = yield* Effect.flip(hasty(Session.send(log, "s", "Pay Ada")))
+      assert.deepStrictEqual([reason._tag, (yield* log.mail("s")).length], ["Unavailable", 1])
+    })
+  )
+
+  it.live("posts a message after a long lock, unless another has taken its number meanwhile", () =>
+    Effect.gen(function* () {
+      const { hasty, log, url } = yield* openBehindProxy
+      const rows = (Reflect.get(log, WorkKey) as OpenWorkRows)("Chat", "a")
+      const admit = (session: string, text: string) =>
+        hasty(rows.admit!({ session, takes: false, dueIn: 0 }, record("message 1", text)))
+      yield* admit("taken", "first")
+      const lock = "BEGIN; LOCK toolscope_mail IN SHARE MODE; SELECT pg_sleep(4); COMMIT"
+      const locker = execFile(join(postgresFolder(), "psql"), ["-c", lock, url])
+      const locks = "SELECT count(*) FROM pg_locks WHERE mode = 'ShareLock' AND relation = 'toolscope_mail'::regclass"
+      while (server.query(url, locks).trim() === "0" && locker.exitCode === null) yield* Effect.sleep(20)
+      const [row, number, { reason }] = yield* Effect.all(
+        [admit("chat", "Hello"), hasty(Session.send(log, "job", "Hello")), Effect.flip(admit("taken", "second"))],
+        { concurrency: "unbounded" }
+      )
+      assert.deepStrictEqual([row?.session, number, reason._tag], ["chat", 1, "Unavailable"])
+      assert.deepStrictEqual(yield* log.mail("chat"), [record("message 1", "Hello")])
+      assert.deepStrictEqual(yield* log.mail("taken"), [record("message 1", "first")])
     })
   )
 

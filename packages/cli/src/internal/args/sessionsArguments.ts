@@ -38,6 +38,7 @@ export interface DeleteFlags extends Where {
   readonly ids: ReadonlyArray<string>
   readonly force: boolean
   readonly keepOpen: boolean
+  readonly stalled: boolean
   readonly before: string | undefined
 }
 
@@ -97,7 +98,7 @@ export const sessionsCommand = (find: (flags: SessionsFlags) => Effect.Effect<vo
       ),
       state: oneOf(
         "state",
-        ["running", "unfinished", "suspended", "succeeded", "failed", "interrupted"],
+        ["running", "unfinished", "stalled", "suspended", "succeeded", "failed", "interrupted"],
         "Only sessions in this state"
       ),
       since: optional("since", "TIME", `Only sessions in which something has happened since then: ${time}`),
@@ -164,6 +165,10 @@ export const sessionsCommand = (find: (flags: SessionsFlags) => Effect.Effect<vo
         Flag.withDescription(
           "With --before: spare sessions with a write that may have happened, or with a failed undo"
         ),
+        Flag.withDefault(false)
+      ),
+      stalled: Flag.Boolean("stalled").pipe(
+        Flag.withDescription("With --before: also delete jobs that were left in a read, as after an outage"),
         Flag.withDefault(false)
       ),
       force: Flag.Boolean("force").pipe(

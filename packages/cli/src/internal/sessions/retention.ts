@@ -15,6 +15,7 @@ import { isStoredTurn } from "@toolscope/core/internal/shared/repeats"
 import type { SqlLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
 import { oneLine } from "../terminal/text.ts"
+import { isLeftInRead } from "./stalled.ts"
 import { isOver, type Summary } from "./summary.ts"
 
 const words = {
@@ -60,17 +61,20 @@ interface Retention {
   readonly until: number
   readonly held: ReadonlyArray<string>
   readonly keepOpen: boolean
+  readonly stalled: boolean
 }
 
 /** `family` is a session, followed by its background calls. Returns `undefined` if all of it may go. */
 export const whySpared = Effect.fnUntraced(function* (
   log: SqlLog.PagedLog,
   family: ReadonlyArray<Summary>,
-  { held, keepOpen, until }: Retention
+  { held, keepOpen, stalled, until }: Retention
 ): Effect.fn.Return<Spared["reason"] | undefined, Log.LogError> {
   if (family.some(({ id }) => held.includes(id))) return "held"
   for (const session of family) {
     if (isOver(session) || (yield* isFailedChat(log, session))) continue
+    // the age that the user gives is the proof, because a process of 0.6 never releases such a session
+    if (stalled && (yield* isLeftInRead(log, session.id, session.runs))) continue
     if ((yield* isTurn(log, session)) && !(keepOpen && (yield* mayHideWrite(log, session)))) continue
     return session.state === "suspended" ? "suspended" : "unfinished"
   }

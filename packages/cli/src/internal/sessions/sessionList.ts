@@ -52,7 +52,8 @@ const filtered = Effect.fnUntraced(function* (
   log: Log.Log,
   session: Summary
 ): Effect.fn.Return<Found | undefined, Log.LogError> {
-  if ((state ?? session.state) !== session.state) return undefined
+  const hasState = state === "stalled" ? session.stalled === true : (state ?? session.state) === session.state
+  if (!hasState) return undefined
   if ((tool ?? outcome) === undefined) return session
   const matches = (call: Call) => (tool ?? call.tool) === call.tool && (outcome ?? call.outcome) === call.outcome
   const calls = session.runs.flatMap(({ report }) => report.calls)

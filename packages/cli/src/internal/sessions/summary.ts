@@ -5,6 +5,7 @@ import { type Log, type Report, Session } from "@toolscope/core"
 import type { SqlLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
 import { hostname } from "node:os"
+import { isLeftInRead } from "./stalled.ts"
 
 export interface Summary extends SqlLog.StoredSession {
   /**
@@ -15,14 +16,17 @@ export interface Summary extends SqlLog.StoredSession {
    */
   readonly state: "running" | "unfinished" | "suspended" | Report.Json["status"]
   readonly runs: ReadonlyArray<Session.StoredRun>
+  /** Present if it is `unfinished`, and was left in a read, as after an outage. */
+  readonly stalled?: true
 }
 
 export const summaryOf = (log: Log.Log, session: SqlLog.StoredSession): Effect.Effect<Summary, Log.LogError> =>
-  Effect.zipWith(Session.runs(log, session.id), Session.status(log, session.id), (runs, status) => ({
-    ...session,
-    state: stateOf(session, runs, status),
-    runs
-  }))
+  Effect.gen(function* () {
+    const runs = yield* Session.runs(log, session.id)
+    const state = stateOf(session, runs, yield* Session.status(log, session.id))
+    const isStalled = state === "unfinished" && (yield* isLeftInRead(log, session.id, runs))
+    return { ...session, state, runs, ...(isStalled && { stalled: true }) }
+  })
 
 export const stateOf = (
   session: SqlLog.StoredSession,

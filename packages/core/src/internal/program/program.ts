@@ -149,6 +149,8 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
   windDown: WindDown | undefined
   private readonly replays: Replays
   private readonly drain: number
+  /** Whether the program has failed in an outage, and left its session open for the next run. */
+  hasStalled = false
   /** Set by `Session.run` before the program starts. */
   job: Tick["job"]
   private isLookingForMail = false
@@ -261,6 +263,7 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
       })
     if ((status === "failed" || status === "died") && this.outage.dropFor(cause!)) {
       this.endAs("halted")
+      this.hasStalled = true
       return this.turnsOf(undefined).end()
     }
     this.outage.end()

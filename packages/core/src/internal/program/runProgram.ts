@@ -21,6 +21,7 @@ import { bounded } from "../engine/timers.ts"
 import { aroundProgram } from "../engine/transactions.ts"
 import { type Job, rulesIn, type Status } from "../log/encode.ts"
 import { inTurn, type Running, runningIn } from "../log/mailbox.ts"
+import { release } from "../log/release.ts"
 import { transactionsIn } from "../log/transactions.ts"
 import { mustBe, notADuration, toMillis } from "../plan/faults.ts"
 import { DocumentRules } from "../plan/sessionRules.ts"
@@ -132,6 +133,9 @@ const runNow = <A, E, R>(
         host.job = reading.length === 0 ? job : reading.ticks[0]!.job
         entry.onReply = host.lookForReplies
         const stored = Effect.suspend(() => (host.hasAppended ? host.flush : Effect.void))
+        const releaseIfStalled = Effect.suspend(() =>
+          host.hasStalled && runningIn(log, id) === entry ? release(log, id) : Effect.void
+        )
         const caller = callerOf(fiber)
         const parent = fiber.getRef(CurrentProgram)
         if (isStopped || isParentStopping) host.stopAfterReplay(interrupt, !isStopped)
@@ -171,7 +175,7 @@ const runNow = <A, E, R>(
             }
             end = next
           }
-          if (end === undefined) return resume(Effect.andThen(stored, exit))
+          if (end === undefined) return resume(Effect.andThen(stored, Effect.andThen(releaseIfStalled, exit)))
           // the program does not wait for a detached fiber, so that fiber's questions may not be stored yet
           const saved = end._tag === "Suspended" ? Effect.ignore(stored) : Effect.void
           resume(Effect.andThen(saved, () => Effect.andThen(host.overtaken.ended, Effect.fail(end!))))

@@ -21,6 +21,7 @@ export { baseFormat, currentFormat, newerSession, readFormat } from "../log/form
 export { lastSent, RerunForMail, sendAfter, takenBefore } from "../log/mailbox.ts"
 export * from "../log/workRows.ts"
 export { type MailName, type Peek, PeekKey } from "../log/peek.ts"
+export { ReleaseKey } from "../log/release.ts"
 export { Remade } from "../program/lateWork.ts"
 
 type Store = Log &

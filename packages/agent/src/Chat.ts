@@ -151,6 +151,7 @@ export const stopCall = (
 
 /**
  * The readiness and the work of this instance, for a health route. The metrics `toolscope.chats.*` have the same figures.
+ * If several services of one process have the same `serviceName`, the metrics show their sums, and their longest wait.
  *
  * @since 0.6.0
  */

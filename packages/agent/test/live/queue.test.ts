@@ -52,6 +52,24 @@ it.live("a queued answer stays with its instance until that closes, and does not
   })
 )
 
+it.live("with shareQueue, an idle instance takes an answer that has waited, which then leaves the queue", () =>
+  Effect.gen(function* () {
+    const [shared, kept] = [yield* SqliteLog.make(":memory:"), yield* SqliteLog.make(":memory:")]
+    const fill = Effect.fnUntraced(function* (log: Chat.Store, options: object) {
+      const busy = yield* start(log, options)
+      yield* Effect.all([busy.send("a"), busy.isPaying, busy.send("b")])
+      return { busy, idle: yield* start(log, { pollEvery: 100 }) }
+    })
+    const without = yield* fill(kept, {})
+    const { busy, idle } = yield* fill(shared, { shareQueue: true })
+    yield* idle.isPaying
+    yield* eventually(Effect.map(healthOf(busy.chat), ({ queued }) => queued === 0))
+    yield* Effect.all([busy.mayEnd.open, idle.mayEnd.open, until(busy.chat, "Ended", [], "b")])
+    assert.deepStrictEqual([busy.begun, idle.begun, without.idle.begun], [["a"], ["b"], []])
+    assert.include(String(yield* Effect.flip(start(kept, { shareQueue: "yes" }))), "shareQueue")
+  })
+)
+
 it.live("unclaimed answers take no room in the queue, and get the next free place", () =>
   Effect.gen(function* () {
     const log = yield* SqliteLog.make(":memory:")
@@ -111,6 +129,23 @@ it.live("the health and the metrics show the same work, and a takeover logs a li
     assert.deepInclude(health, { ...expected, isReady: true, inboxEntries: 0 })
     assert.isAtLeast(health.oldestWaitSeconds, 60)
     assert.match(lines.join("\n"), /^toolscope: this instance takes over the chat "a"[^\n]*$/)
+  }).pipe(Effect.provideService(Metric.MetricRegistry, new Map()))
+)
+
+it.live("several services add their gauges up, until one closes", () =>
+  Effect.gen(function* () {
+    const gauges = Effect.map(Metric.snapshot, (all) =>
+      ["running", "queued"].map((name) => Object(all.find(({ id }) => id === `toolscope.chats.${name}`)?.state).value)
+    )
+    const busy = Effect.gen(function* () {
+      const { chat, isPaying, send } = yield* start(yield* SqliteLog.make(":memory:"))
+      yield* Effect.all([send("a"), isPaying, send("b")])
+      yield* eventually(Effect.map(healthOf(chat), ({ queued }) => queued === 1))
+    })
+    const show = (expected: string) => eventually(Effect.map(gauges, (values) => values.join() === expected))
+    yield* busy
+    yield* Effect.scoped(Effect.andThen(busy, show("2,2")))
+    assert.deepStrictEqual(yield* gauges, [1, 1])
   }).pipe(Effect.provideService(Metric.MetricRegistry, new Map()))
 )
 

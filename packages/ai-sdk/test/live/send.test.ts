@@ -1,6 +1,11 @@
 import { assert, expect, it, vi } from "@effect/vitest"
+import { Contract, Tool } from "@toolscope/core"
+import { contract, tool as ownTool } from "@toolscope/promise"
+import { tool } from "ai"
+import * as Effect from "effect/Effect"
+import * as z from "zod"
 import { createChats } from "../../src/chat.ts"
-import { fileOfLog, payInto, scripted, until } from "./chats.ts"
+import { fileOfLog, gate, payInto, scripted, until } from "./chats.ts"
 
 const ada = { owner: "ada", id: "order-1" }
 
@@ -65,4 +70,63 @@ it("rejects if the chats are closed before the answer", async () => {
   await until(() => model.doStreamCalls.length > 0)
   await chats.close()
   await refused
+})
+
+it("waits for a place under concurrency, also after an earlier answer", async () => {
+  const mayEnd = gate()
+  const model = scripted([["Hello."], [mayEnd], [mayEnd]])
+  await using chats = await createChats({ model, log: ":memory:", concurrency: 2 })
+  await chats.send("first", "Hi", ada)
+  const answers = Promise.all(["a", "b", "c", "d", "e"].map((chat) => chats.send(chat, "Hi", ada)))
+  await until(async () => (await chats.health()).queued === 3 && model.doStreamCalls.length >= 3)
+  assert.deepStrictEqual([(await chats.health()).running, model.doStreamCalls.length], [2, 3])
+  mayEnd.open()
+  assert.deepStrictEqual([...new Set((await answers).map(({ end }) => end))], ["Answered"])
+})
+
+type Ask = () => Promise<string>
+
+const inputSchema = z.object({})
+const senders: Record<string, (ask: Ask) => object> = {
+  "a tool of the AI SDK": (execute) => ({ tools: { expert: tool({ inputSchema, execute }) } }),
+  "a tool with promises": (execute) => ({
+    tools: { expert: ownTool({ name: "expert", contract: contract.readOnly, execute }) }
+  }),
+  "a tool of Effect": (ask) => ({
+    tools: { expert: Tool.make("expert", { contract: Contract.readOnly, handler: () => Effect.promise(ask) }) }
+  }),
+  onFinish: (onFinish) => ({ onFinish }),
+  instructions: (instructions) => ({ instructions })
+}
+
+it.each(Object.entries(senders))("skips the queue if %s sends, which holds the only place", async (_, optionsOf) => {
+  const answers: Array<string> = []
+  let hasAsked = false
+  const ask: Ask = async () => {
+    if (hasAsked) return ""
+    hasAsked = true
+    await new Promise((resolve) => setTimeout(resolve))
+    answers.push((await chats.send("expert", "Help", ada)).end)
+    return ""
+  }
+  const options = optionsOf(ask)
+  const model = scripted("tools" in options ? [[{ call: "expert" }]] : [])
+  await using chats = await createChats({ model, log: ":memory:", concurrency: 1, ...options })
+  await chats.send("front", "Hi", ada)
+  await until(() => answers.length > 0)
+  assert.deepStrictEqual(answers, ["Answered"])
+})
+
+it("skips the queue in an answer that continues without its request", async () => {
+  const ends: Array<string> = []
+  const execute = async (): Promise<number> => ends.push((await chats.send("expert", "Help", ada)).end)
+  const tools = { expert: tool({ inputSchema, needsApproval: true, execute }) }
+  const onFinish = async () => void (ends.length === 1 && ends.push("") && (await execute()))
+  const options = { model: scripted([[{ call: "expert" }]]), log: fileOfLog(), concurrency: 1, tools, onFinish }
+  const first = await createChats(options)
+  const { questions } = await first.send("front", "Hi", ada).finally(first.close)
+  await using chats = await createChats(options)
+  await chats.answer("front", questions[0]!.id, true)
+  await until(() => ends.length === 3)
+  assert.deepStrictEqual(ends, ["Answered", "", "Answered"])
 })

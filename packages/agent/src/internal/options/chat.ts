@@ -119,6 +119,13 @@ export interface Options<
    */
   readonly maxQueued?: number
   /**
+   * Lets any instance with a free place take an answer that has waited here for 8 seconds. That answer then runs without
+   * the `AsyncLocalStorage`s of its request. Changes nothing in a cluster, which decides where a chat runs. Default `false`.
+   *
+   * @since 0.7.0
+   */
+  readonly shareQueue?: boolean
+  /**
    * How often an idle service looks for replies from elsewhere, and for the work of processes that have ended. It also wakes
    * for work that it knows to be due. With `"never"`, it looks only during requests of its routes, and in `work`. Default 2 seconds.
    *
@@ -187,5 +194,6 @@ export const ofAgent = (settings: Settings): AgentOptions<any> =>
     "pollEvery",
     "serviceName",
     "services",
+    "shareQueue",
     "setupTimeout"
   ])

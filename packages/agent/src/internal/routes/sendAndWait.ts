@@ -16,6 +16,8 @@ export interface Sender {
   readonly owner: string
   readonly id: string
   readonly context: Schema.JsonObject
+  /** Whether an answer sends this. It may hold the last place, so its message skips the queue. */
+  readonly isNested: boolean
 }
 
 export interface Answered {
@@ -40,7 +42,7 @@ export const sendAndWait = Effect.fnUntraced(function* (
   chat: Service,
   chatId: string,
   text: string,
-  { context, id, owner }: Sender
+  { context, id, isNested, owner }: Sender
 ): Effect.fn.Return<Answered, Failure> {
   const read = Effect.tap(exchangesOf({ chat, owner }, chatId), ({ all, keys }) =>
     keys.has(id) && all.findLast((one) => one.id === id)?.message.text !== text
@@ -57,7 +59,7 @@ export const sendAndWait = Effect.fnUntraced(function* (
     )
   if (!before.keys.has(id) || isFailedAnswer) yield* chat.send(chatId, text, { owner, context, key: id })
   for (;;) {
-    yield* awaitRest(chat, chatId)
+    yield* awaitRest(chat, chatId, { skipsQueue: isNested })
     const exchanges = yield* read
     const answer = findAnswer(exchanges, id)
     const questions = [...exchanges.open.values()]

@@ -132,13 +132,14 @@ export const checkService = (settings: Settings): Effect.Effect<void, PlanError.
     warnOfTools(yield* checkList("background", background))
     // the service opens a whole agent if it knows the tools
     if (!Array.isArray(agent.tools)) yield* Effect.scoped(Session.make(agent.session))
-    const { instructions = "", limits = {}, services = Function.constVoid } = settings
+    const { instructions = "", limits = {}, services = Function.constVoid, shareQueue = false } = settings
     const { concurrency = Infinity, maxQueued = 0, pollEvery = "never", setupTimeout = Infinity } = settings
     const isWhole = (count: number): boolean => Number.isInteger(count) || count === Infinity
     const isPositive = (input: Duration.Input): boolean => Option.exists(Duration.fromInput(input), Duration.isPositive)
     const rules = [
       ["concurrency", "a whole number of at least 1", concurrency, isWhole(concurrency) && concurrency >= 1],
       ["maxQueued", "a whole number of at least 0", maxQueued, isWhole(maxQueued) && maxQueued >= 0],
+      ["shareQueue", "true or false", shareQueue, typeof shareQueue === "boolean"],
       ["pollEvery", 'a duration above 0, or "never"', pollEvery, pollEvery === "never" || isPositive(pollEvery)],
       ["setupTimeout", 'a duration above 0, such as "2 minutes"', setupTimeout, isPositive(setupTimeout)],
       ["host", "an Effect, such as Chat.local(log)", host, Effect.isEffect(host)],

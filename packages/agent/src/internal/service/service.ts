@@ -190,7 +190,7 @@ export const makeService = Effect.fnUntraced(function* (options: Settings) {
       yield* writer.flush
     }).pipe(Effect.ignore)
 
-  const { concurrency, maxQueued, pollEvery: every } = options
+  const { concurrency, maxQueued, pollEvery: every, shareQueue } = options
   const router = isLocal(host) ? undefined : host
   const requests = yield* makeDispatch({
     log,
@@ -199,6 +199,7 @@ export const makeService = Effect.fnUntraced(function* (options: Settings) {
     router,
     concurrency,
     maxQueued,
+    shareQueue: shareQueue === true && router === undefined,
     isServerless: every === "never",
     onOutage,
     onQueued

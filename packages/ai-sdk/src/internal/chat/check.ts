@@ -39,6 +39,7 @@ export const ofService = [
   "serviceName",
   "session",
   "setupTimeout",
+  "shareQueue",
   "shorten",
   "strict"
 ] as const

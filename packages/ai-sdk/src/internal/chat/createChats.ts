@@ -34,7 +34,7 @@ import { Rules } from "./rules.ts"
 import { checkSend, send } from "./send.ts"
 import { Follower, type Shared } from "./steps/follower.ts"
 import { reportFailure } from "./steps/generation.ts"
-import { detached, Stores } from "./stores.ts"
+import { detached, isInService, Stores } from "./stores.ts"
 import { convert } from "./tools.ts"
 import type { ChatModels, Chats, ChatsOptions, ChatTools, FixedModels } from "./types.ts"
 
@@ -247,6 +247,7 @@ export const createChats = async <TOOLS extends ChatTools>(
       new Response("the server is shutting down: try again", { status: 503 }),
     send: async (chat, message, sender) => {
       checkSend(chat, message, sender)
+      const isNested = isInService()
       const running = await slot.current!.started()
       if (running === undefined) throw new Error("the chats were closed")
       running.stores.keep({ chatId: chat, userId: sender.owner }, AsyncLocalStorage.snapshot())
@@ -254,7 +255,10 @@ export const createChats = async <TOOLS extends ChatTools>(
         Effect.fail(new Error("the chats were closed before the answer: send the message again with the same id"))
       )
       // `close` waits for a visit, so an answer that ends during the drain still arrives
-      const answered = Effect.andThen(lifecycleOf(running.service).visit, send(running.service, chat, message, sender))
+      const answered = Effect.andThen(
+        lifecycleOf(running.service).visit,
+        send(running.service, isNested, chat, message, sender)
+      )
       return act(() => Effect.raceFirst(Effect.scoped(answered), closed))
     },
     messages: async (chat, { owner } = {}) =>

@@ -27,9 +27,10 @@ export const checkSend = (chat: unknown, message: unknown, options: unknown): vo
 
 export const send = Effect.fnUntraced(function* (
   service: Chat.Service,
+  isNested: boolean,
   ...[chat, message, { context = {}, id, owner }]: Arguments
 ): Effect.fn.Return<ChatAnswer, unknown> {
-  const { ended, questions, text } = yield* sendAndWait(service, chat, message, { owner, id, context })
+  const { ended, questions, text } = yield* sendAndWait(service, chat, message, { owner, id, context, isNested })
   const { end, why = end } = ended
   if (end === "ModelFailed" || end === "Failed")
     return yield* Effect.fail(new Error(`chats.send(): the answer has failed (${why}): send it again with the same id`))

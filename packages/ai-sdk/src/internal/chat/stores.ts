@@ -4,18 +4,25 @@
  *
  * - **The service has no context.** Every way into it passes {@link detached}.
  * - **A chat gets its own or none.** Its code runs in the context of its owner's last request, if this process has served that.
+ * - **The service's code is marked**, in either context, so that a message which it sends does not wait for its own place.
  */
-import { AsyncResource } from "node:async_hooks"
+import { isInTool } from "@toolscope/adapter/internal/shared/portable"
+import { AsyncLocalStorage, AsyncResource } from "node:async_hooks"
 import type { ChatContext } from "./context.ts"
 
 export type Within = <A>(run: () => A) => A
+
+const inService = new AsyncLocalStorage<true>()
+
+/** The connections of an application's own database client resume the service without its mark, so any tool counts too. */
+export const isInService = (): boolean => inService.getStore() ?? isInTool()
 
 /** A framework may load this module during a request, and Node has no API that leaves all stores. So we clear those that the resource has copied. */
 export const detached: Within = (run) => {
   const resource = new AsyncResource("toolscope")
   for (const key of Object.getOwnPropertySymbols(resource))
     if (/^(context_frame|kResourceStore)$/.test(key.description ?? "")) Reflect.set(resource, key, undefined)
-  return resource.runInAsyncScope(run)
+  return resource.runInAsyncScope(() => inService.run(true, run))
 }
 
 type Whose = Pick<ChatContext, "chatId" | "userId">
@@ -30,7 +37,7 @@ export class Stores {
 
   keep(chat: Whose, within: Within): void {
     const { kept } = this
-    kept.set(keyOf(chat), within)
+    kept.set(keyOf(chat), (run) => within(() => inService.run(true, run)))
     if (kept.size > maxKept) kept.delete(kept.keys().next().value!)
   }
 

@@ -196,6 +196,9 @@ export interface Chats extends AsyncDisposable {
    * `id` names the message in its chat. Send the same message and id again to continue after a crash, after a failure of the model, or after you have
    * answered its questions: no finished call runs twice, and a finished answer is returned as it is. Tools get the fields of `context`, which is stored.
    *
+   * The answer waits for a place under `concurrency`, unless a tool or a callback sends the message, because its own answer may hold the last
+   * place. We cannot see that through an HTTP request, so a tool must call `send` itself.
+   *
    * Rejects if the model fails, if the chat is another user's, if the id belongs to another text, or if the chats are closed before the answer.
    *
    * @since 0.6.0

@@ -22,6 +22,8 @@ import { handOver, makeWorker, type Worker, type WorkerOptions } from "./worker.
 
 export interface Dispatch extends Requests {
   readonly worker: Worker
+  /** As `run`, but waits for a place if `concurrency` limits them. */
+  readonly runInTurn: Requests["run"]
   /** Posts a message as the log does, and requests its work. */
   readonly post: (session: string, mail: Log.Mail) => Stored<boolean>
   /** Keeps a place in the queue until the scope closes. Fails if there is none. */
@@ -114,11 +116,12 @@ export const makeDispatch = Effect.fnUntraced(function* (
   const store = (session: string): Stored<WorkRow> => Effect.suspend(() => rows.request(request(session)))
   const start = (session: string): Stored<WorkRow> => Effect.uninterruptible(Effect.tap(store(session), deliver))
 
-  const run: Requests["run"] = Effect.fnUntraced(function* (session) {
-    yield* worker.urge(session)
+  const runQueued: Requests["run"] = Effect.fnUntraced(function* (session) {
     if (routed !== undefined) return yield* Effect.andThen(store(session), routed.run(session))
     yield* awaitServed(worker, yield* start(session))
-  }, Effect.scoped)
+  })
+  const run: Requests["run"] = (session) => Effect.scoped(Effect.andThen(worker.urge(session), runQueued(session)))
+  const runInTurn = options.concurrency === undefined ? run : runQueued
 
   const post: Dispatch["post"] = Effect.fnUntraced(function* (session, mail) {
     // an application that wraps `post` must see each message
@@ -153,5 +156,5 @@ export const makeDispatch = Effect.fnUntraced(function* (
     }
   })
 
-  return { worker, start: (session) => Effect.asVoid(start(session)), run, post, reserve, wake, resume }
+  return { worker, start: (session) => Effect.asVoid(start(session)), run, runInTurn, post, reserve, wake, resume }
 })

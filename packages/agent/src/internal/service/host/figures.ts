@@ -1,8 +1,10 @@
 /**
  * The figures by which an operator sees the work of a service, and their metrics.
  */
-import type * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
 import * as Metric from "effect/Metric"
+import { sumAll } from "effect/Number"
+import type * as Scope from "effect/Scope"
 
 /**
  * The state of one instance of a chat service.
@@ -36,8 +38,31 @@ const gauges = [
   ["oldestWaitSeconds", "wait", "The longest wait for a place, in seconds"]
 ] as const
 
-/** Returns a function that sets the metrics of a service. */
-export const makeMeter = (service: string, context: Context.Context<never>): ((figures: Figures) => void) => {
+/** The latest figures of each service, by the registry and the attributes of its gauges. */
+const sharers = new WeakMap<object, Map<string, Map<symbol, Figures>>>()
+
+const sharersOf = Effect.fnUntraced(function* (service: string): Effect.fn.Return<Map<symbol, Figures>> {
+  const registry = yield* Metric.MetricRegistry
+  const series = JSON.stringify([service, Object.entries(yield* Metric.CurrentMetricAttributes).sort()])
+  const bySeries = sharers.get(registry) ?? new Map<string, Map<symbol, Figures>>()
+  const found = bySeries.get(series) ?? new Map<symbol, Figures>()
+  sharers.set(registry, bySeries.set(series, found))
+  return found
+})
+
+const combine = (field: keyof Figures, all: Iterable<Figures>): number => {
+  const values = Array.from(all, (figures) => figures[field])
+  return field === "oldestWaitSeconds" ? Math.max(0, ...values) : sumAll(values)
+}
+
+/**
+ * Returns a function that sets the metrics of a service. Services with the same name share their gauges, which show
+ * the sums and the longest wait of those that are open.
+ */
+export const makeMeter = Effect.fnUntraced(function* (
+  service: string
+): Effect.fn.Return<(figures: Figures) => void, never, Scope.Scope> {
+  const context = yield* Effect.context()
   const attributes = { service }
   const own = gauges.map(
     ([field, name, description]) =>
@@ -45,10 +70,24 @@ export const makeMeter = (service: string, context: Context.Context<never>): ((f
   )
   const description = "Work that this instance has continued for one that had died"
   const takeovers = Metric.counter("toolscope.chats.takeovers", { attributes, description, incremental: true })
+  const all = yield* sharersOf(service)
+  const self = Symbol(service)
   let counted = 0
+  let isClosed = false
+  const publish = (): void => {
+    for (const [field, gauge] of own) gauge.updateUnsafe(combine(field, all.values()), context)
+  }
+  yield* Effect.addFinalizer(() =>
+    Effect.sync(() => {
+      isClosed = true
+      if (all.delete(self)) publish()
+    })
+  )
   return (figures) => {
-    for (const [field, gauge] of own) gauge.updateUnsafe(figures[field], context)
+    if (isClosed) return
+    all.set(self, figures)
+    publish()
     takeovers.updateUnsafe(figures.takeovers - counted, context)
     counted = figures.takeovers
   }
-}
+})

@@ -1,7 +1,8 @@
 /**
  * Keeps the rows of this process from the others. `Leases` owns the loop that renews them.
  *
- * - **A queued row has no holder.** We only keep it from being due, so our crash does not count against it.
+ * - **A queued row has no holder.** We only keep it from being due, so our crash does not count against it. With `shareQueue`,
+ *   we let it become due.
  * - **Stuck work renews nothing.** Its row is freed, and taken again if the work recovers before another process has it.
  * - **Warned first.** Work is stuck only if it still waits after the log has answered a renewal, so a pause of the whole
  *   database sets off no takeover.
@@ -66,11 +67,11 @@ export const renewAll = Effect.fnUntraced(function* (
 /** `onRound` runs every few seconds while any row is held or queued. */
 export const makeLeases = Effect.fnUntraced(function* (
   rows: WorkRows,
-  onRound: () => void
+  { onRound, shareQueue }: { readonly onRound: () => void; readonly shareQueue: boolean }
 ): Effect.fn.Return<Leases, never, Scope.Scope> {
   const [held, queued] = [new Map<string, Lease>(), new Map<string, number>()]
   const hasAny = Latch.makeUnsafe()
-  const round = renewAll(rows, { held, queued }).pipe(
+  const round = renewAll(rows, { held, queued: shareQueue ? new Map() : queued }).pipe(
     inRealTime,
     Effect.ignore,
     Semaphore.makeUnsafe(maxRounds).withPermitsIfAvailable(1)

@@ -57,6 +57,7 @@ export interface WorkerOptions {
   readonly work: (job: Job) => Effect.Effect<Later | undefined>
   readonly isRouted: boolean
   readonly concurrency?: number | undefined
+  readonly shareQueue?: boolean
   /** Whether the platform may freeze this process between requests. */
   readonly isServerless?: boolean
   /** Runs before a session waits for its turn. */
@@ -102,6 +103,9 @@ export const handOver = (tasks: Iterable<Task | undefined>): Effect.Effect<void>
 
 const isAnswer = (session: string): boolean => session === chatOf(session)
 
+/** The milliseconds between two looks at a queued row that any process may take. */
+const sharedRowPause = 2_000
+
 /** A shutdown must not wait for a log that is down. */
 const briefly = (write: Stored<unknown>): Effect.Effect<void> => Effect.asVoid(endsWithin(Effect.ignore(write), 1_000))
 
@@ -113,6 +117,7 @@ export const makeWorker = Effect.fnUntraced(function* ({
   onOutage,
   onQueued,
   service,
+  shareQueue = false,
   work
 }: WorkerOptions): Effect.fn.Return<Worker, never, Scope.Scope> {
   const self = JSON.stringify({ ...(yield* enter), isRouted })
@@ -125,14 +130,14 @@ export const makeWorker = Effect.fnUntraced(function* ({
   const stirred = Latch.makeUnsafe()
   const clock = yield* inRealTime(Effect.service(Clock.Clock))
   const timeLeft = new TimeLeft(() => clock.currentTimeMillisUnsafe(), !isServerless)
-  const measure = makeMeter(service, yield* Effect.context())
+  const measure = yield* makeMeter(service)
   /** The rows that the last look found, and since when the first is due. */
   let unclaimed = { rows: new Map<string, WorkRow>(), since: 0 }
   const suspects = new Suspects(log)
   let takeovers = 0
 
   // made first, so that it outlives the handovers
-  const leases = yield* makeLeases(rows, () => advance())
+  const leases = yield* makeLeases(rows, { onRound: () => advance(), shareQueue })
 
   // in sequence, a shutdown would take one drain for each chat, while the others begin new calls
   const scope = yield* Scope.fork(yield* Effect.scope, "parallel")
@@ -235,6 +240,14 @@ export const makeWorker = Effect.fnUntraced(function* ({
     )
   })
 
+  /** Ends when another process has taken a row that waits here, so that it no longer fills our queue. */
+  const takenElsewhere = Effect.fnUntraced(function* (session: string) {
+    const hasLeft = Effect.map(rows.read(session), (row) => row === undefined || (row.holder ?? self) !== self)
+    yield* reallySleep(keptFor)
+    while (!(yield* Effect.orElseSucceed(hasLeft, () => false))) yield* reallySleep(sharedRowPause)
+    return false
+  })
+
   /** Returns whether the ticket got a place. Otherwise its row is due for any process. */
   const awaitTurn = Effect.fnUntraced(function* (task: Task, row: WorkRow, ticket: Ticket) {
     const { session } = row
@@ -243,10 +256,11 @@ export const makeWorker = Effect.fnUntraced(function* ({
       yield* row.holder === self ? rows.release(row, keptFor) : rows.postpone([session], keptFor)
       yield* onQueued?.(session) ?? Effect.void
       task.user ??= yield* ownerOf(log, chatOf(session))
-      return yield* Effect.callback<boolean>((resume) => {
+      const turn = Effect.callback<boolean>((resume) => {
         queue.wait(ticket, task.user, (hasPlace) => resume(Effect.succeed(hasPlace)))
         advance()
       })
+      return yield* shareQueue ? Effect.raceFirst(turn, takenElsewhere(session)) : turn
     })
     const giveBack = Effect.suspend(() => briefly(rows.postpone([session], 0)))
     return yield* Effect.onExit(Effect.scoped(wait), (exit) =>

@@ -5,7 +5,7 @@ import { tool } from "ai"
 import * as Effect from "effect/Effect"
 import * as z from "zod"
 import { createChats } from "../../src/chat.ts"
-import { fileOfLog, gate, payInto, scripted, until } from "./chats.ts"
+import { asking, fileOfLog, gate, payInto, scripted, until } from "./chats.ts"
 
 const ada = { owner: "ada", id: "order-1" }
 
@@ -120,13 +120,17 @@ it.each(Object.entries(senders))("skips the queue if %s sends, which holds the o
 it("skips the queue in an answer that continues without its request", async () => {
   const ends: Array<string> = []
   const execute = async (): Promise<number> => ends.push((await chats.send("expert", "Help", ada)).end)
-  const tools = { expert: tool({ inputSchema, needsApproval: true, execute }) }
-  const onFinish = async () => void (ends.length === 1 && ends.push("") && (await execute()))
+  const tools = { expert: tool({ inputSchema, ...asking(), execute }) }
+  const onFinish = async () => {
+    if (ends.length !== 1) return
+    ends.push("finished")
+    await execute()
+  }
   const options = { model: scripted([[{ call: "expert" }]]), log: fileOfLog(), concurrency: 1, tools, onFinish }
   const first = await createChats(options)
   const { questions } = await first.send("front", "Hi", ada).finally(first.close)
   await using chats = await createChats(options)
   await chats.answer("front", questions[0]!.id, true)
   await until(() => ends.length === 3)
-  assert.deepStrictEqual(ends, ["Answered", "", "Answered"])
+  assert.deepStrictEqual(ends, ["Answered", "finished", "Answered"])
 })

@@ -457,7 +457,8 @@ export class LiveRun {
   /** Asks everything to stop ("The first reason stays"). */
   requestStop(reason: StopReason): void {
     // a suspension stops no call
-    if (this.stopAsked !== undefined || this.isOver || reason === suspension || this.outlastsProgram) return
+    if (this.stopAsked !== undefined || this.isOver || reason === suspension) return
+    if (this.outlastsProgram) return
     this.stopAsked = reason
     // no call will start, so release the reservations
     if (this.phase === "new") this.member?.close()

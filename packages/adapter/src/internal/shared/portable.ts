@@ -16,9 +16,11 @@ export type { TurnOptions } from "../types.ts"
 export { caveatOf, nobody, refusalOf, whyBlocked, withNotice, wordingOf } from "../wording.ts"
 export {
   captureAsyncContext,
+  isInTool,
   isRefusal,
   judgeInnerRetry,
   type RetryRisk,
+  withHiddenFields,
   withoutClients,
   withoutUrlSecrets
 } from "@toolscope/promise/internal/shared/clients"

@@ -154,7 +154,8 @@ export class Guard {
     const { notices } = this.settings
     if (end?._tag !== "success" || spec.node.inline || notices === "none") return
     if (notices === "stated" && asserted === "default") return
-    if (spec.repeat?.once?.isShared === true) return remember(this.notices, `${runId} ${spec.id}`, sharedResult)
+    if (spec.repeat?.once?.isShared === true)
+      return remember(this.notices, `${runId} ${spec.id}`, { now: sharedResult, in05: sharedResult })
     const isChange =
       write !== undefined &&
       statesWrite(spec.contract) &&

@@ -35,6 +35,7 @@ const groups = {
     deploy: source("packages/examples/test/deploy/main.ts"),
     errands: source("packages/examples/test/errands/main.ts"),
     llama: source("packages/examples/test/llama/main.ts"),
+    "mcp:auth": source("packages/mcp/conformance/auth.ts"),
     "mcp:conformance": source("packages/mcp/conformance/main.ts"),
     "mcp:servers": source("packages/mcp/servers/main.ts"),
     "mcp:work": source("packages/mcp/servers/work.ts"),

@@ -2,15 +2,15 @@
  * `npm run outside mcp:conformance [-- REVISION…]`: runs the server scenarios that the official suite requires for each revision of the protocol, first against our
  * test server alone, then through `toolscope mcp --http`. Exit 1 if the server alone fails a scenario, or if the gateway fails other checks than `unsupported`.
  */
-import assert from "node:assert"
-import { spawn, spawnSync } from "node:child_process"
+import { spawn } from "node:child_process"
 import { once } from "node:events"
-import { existsSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
+import { mkdtempSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { createInterface } from "node:readline"
 import { fileURLToPath } from "node:url"
 import { serve, withoutPrefix } from "./loopback.ts"
+import { checksIn, install, requiredBy, run } from "./suite.ts"
 import { newer, older } from "./upstream.ts"
 
 /** `unsupported`: the checks that need sampling or roots. */
@@ -30,46 +30,13 @@ const revisions = {
 }
 type Revision = keyof typeof revisions
 
-interface Check {
-  readonly id: string
-  readonly status: string
-  readonly errorMessage?: string
-}
-
 const here = fileURLToPath(new URL("./", import.meta.url))
-const suite = join(here, "node_modules/@modelcontextprotocol/conformance")
-
-const install = () => {
-  const stamp = join(here, "node_modules/.installed.json")
-  const lock = readFileSync(join(here, "package-lock.json"), "utf8")
-  if (existsSync(stamp) && readFileSync(stamp, "utf8") === lock) return
-  const args = ["ci", "--ignore-scripts", "--no-workspaces", "--no-audit", "--no-fund", "--prefer-offline"]
-  const { status } = spawnSync("npm", args, { cwd: here, stdio: ["ignore", 2, 2], shell: process.platform === "win32" })
-  assert.strictEqual(status, 0, "the suite could not be installed: see above")
-  writeFileSync(stamp, lock)
-}
-
-/** The server scenarios that count for this revision. The suite runs further ones without scoring them. */
-const requiredBy = (revision: Revision): ReadonlyArray<string> => {
-  const yaml = readFileSync(join(suite, `requirements/${revision}.yaml`), "utf8")
-  const [, list] = /^server:\n((?: .*\n)+)/m.exec(yaml) ?? assert.fail(`the suite lists no scenarios for ${revision}`)
-  return [...list!.matchAll(/^ +- (\S+)/gm)].map(([, name]) => name!)
-}
 
 /** Runs the suite, and returns the checks of each required scenario. A scenario without checks has failed. */
 const runSuite = async (url: string, revision: Revision, results: string) => {
-  const args = ["server", "--url", url, "--requirements", revision, "--output-dir", results]
-  await once(
-    spawn(process.execPath, [join(suite, "dist/index.js"), ...args], { stdio: ["ignore", "ignore", 2] }),
-    "exit"
-  )
-  const folders = existsSync(results) ? readdirSync(results) : []
-  return requiredBy(revision).map((scenario) => {
-    const folder = folders.find((name) => new RegExp(`^server-${scenario}-\\d{4}-`).test(name))
-    const checks =
-      folder === undefined
-        ? []
-        : (JSON.parse(readFileSync(join(results, folder, "checks.json"), "utf8")) as Array<Check>)
+  await run(["server", "--url", url, "--requirements", revision, "--output-dir", results])
+  return requiredBy(revision, "server").map((scenario) => {
+    const checks = checksIn(results, `server-${scenario}`)
     return { scenario, checks, hasFailed: checks.length === 0 || checks.some(({ status }) => status === "FAILURE") }
   })
 }

@@ -11,6 +11,8 @@
  * | --- | --- |
  * | `command`, `args`, `env`, `cwd` | start the server as a process, and talk to it over its standard input and output |
  * | `url`, `headers` | reach the server over HTTP |
+ * | `oauth` | a registered client for a person's login: see {@link OAuth} |
+ * | `authProvider` | in code, your own tokens: see {@link Http} |
  * | `type` | optional: `stdio`, `http`, or `sse` for the older HTTP transport |
  * | `envFile` | a file with further environment variables, one `NAME=value` per line |
  * | `includeTools`, `excludeTools` | offer only these tools · all but these |
@@ -18,12 +20,12 @@
  * | `disabled` | `true`: do not use this server |
  * | `toolscope` | `tools`, `trust`, `unresponsive`, `ended` and `maxMessageBytes`: see `McpTools` · `startTimeout`: how long the server may take to start, such as `"2 minutes"` · `roots`: see {@link Own} |
  *
- * Variables work in `command`, `args`, `env`, `envFile`, `cwd`, `url` and `headers`. If one has no value, no server
+ * Variables work in `command`, `args`, `env`, `envFile`, `cwd`, `url`, `headers`, and the client in `oauth`. If one has no value, no server
  * starts. Without a terminal, and at the gateway, an input needs a `default`.
  *
  * | variable | |
  * | --- | --- |
- * | `${VAR}`, `${env:VAR}`, `${VAR:-default}` | an environment variable. `$VAR` works only as the entire value |
+ * | `${VAR}`, `${env:VAR}`, `${VAR:-default}` | an environment variable. `$VAR` works only as the entire value, and as `Bearer $VAR` in a header if it is set |
  * | `${input:ID}` | a value that `toolscope run` and `toolscope tools` ask for on a terminal, as `inputs` describes it |
  * | `${workspaceFolder}`, `${userHome}` | the folder in which the command runs · your home folder |
  *
@@ -35,9 +37,13 @@
  *
  * - `headers` go with every request, but never to another origin.
  * - If a server requires OAuth and has no `Authorization` header, the command opens a browser and waits five minutes,
- *   as it does for `mcp-remote`. Tokens are refreshed, and kept in private files in `~/.config/toolscope/mcp-login`.
- *   `run` and `tools` use them only on a terminal.
- * - Toolscope resumes a broken stream and respects `Retry-After`, but never sends a call again.
+ *   as it does for `mcp-remote`. Tokens are kept in private files in `~/.config/toolscope/mcp-login`. `run` and `tools`
+ *   use them only on a terminal; `agent` and the gateway use them anywhere.
+ * - Parallel calls, and processes that share such a file, share one refresh. If the login has ended or lacks a scope, the
+ *   next call opens the browser again and waits, beyond its timeout. A call that is stopped meanwhile is never sent.
+ * - After a denial, or two logins that have not helped, a process opens no further page for that login or scope. It
+ *   still uses a login that another process stores. While the authorization server is down, calls fail and open no page.
+ * - Toolscope resumes a broken stream and respects `Retry-After`, but never repeats a call that may have run.
  *
  * @since 0.1.0
  */
@@ -53,7 +59,7 @@ import { nameFault, serverPart } from "./internal/catalog/names.ts"
 import { pointersOf, readServer } from "./internal/config/serverEntry.ts"
 import { type Config, type Server, ToolContract } from "./internal/config/types.ts"
 
-export type { Config, Filter, Http, Input, Own, Server, Stdio } from "./internal/config/types.ts"
+export type { Config, Filter, Http, Input, OAuth, Own, Server, Stdio } from "./internal/config/types.ts"
 
 const OwnSchema = Schema.Struct({
   roots: Schema.optionalKey(

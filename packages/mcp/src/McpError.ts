@@ -120,9 +120,17 @@ export class Unreachable extends Data.TaggedClass("Unreachable")<{ readonly deta
  *
  * @since 0.1.0
  */
-export class Unauthorized extends Data.TaggedClass("Unauthorized")<{ readonly status: 401 | 403 }> {
+export class Unauthorized extends Data.TaggedClass("Unauthorized")<{
+  readonly status: 401 | 403
+  /**
+   * What is wrong with the login, or with the entry's `authProvider`. Absent if its `headers` are to blame.
+   *
+   * @since 0.7.0
+   */
+  readonly detail?: string
+}> {
   get message(): string {
-    return unauthorized(this.status)
+    return unauthorized(this.status, this.detail)
   }
 }
 
@@ -213,10 +221,10 @@ const lastLines = (lines: ReadonlyArray<string>): string =>
   lines.length === 0 ? "" : `; last lines on its standard error:\n${lines.map((line) => `  | ${line}`).join("\n")}`
 
 /** @internal */
-export const unauthorized = (status: 401 | 403): string =>
+export const unauthorized = (status: 401 | 403, detail?: string): string =>
   status === 401
-    ? `authentication required (HTTP 401): the token in "headers" is missing, wrong or expired`
-    : `access denied (HTTP 403): the token in "headers" does not allow this`
+    ? `authentication required (HTTP 401): ${detail ?? 'the token in "headers" is missing, wrong or expired'}`
+    : `access denied (HTTP 403): ${detail ?? 'the token in "headers" does not allow this'}`
 
 /** @internal */
 export const describeEnd = ({ exitCode, signal }: Pick<Ended, "exitCode" | "signal">): string =>

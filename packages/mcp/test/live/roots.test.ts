@@ -6,12 +6,14 @@ import { assert, describe, it } from "@effect/vitest"
 import { Client, InMemoryTransport } from "@modelcontextprotocol/client"
 import { type Config, Gateway, McpTools } from "@toolscope/mcp"
 import * as Effect from "effect/Effect"
+import { mkdirSync, writeFileSync } from "node:fs"
 import { createRequire } from "node:module"
-import { dirname } from "node:path"
+import { dirname, join } from "node:path"
 import { pathToFileURL } from "node:url"
 import { serve } from "../../conformance/loopback.ts"
 import { newer } from "../../conformance/upstream.ts"
-import { config } from "../support.ts"
+import { getsRoots } from "../../src/internal/server/roots.ts"
+import { config, folder } from "../support.ts"
 
 const here = import.meta.dirname
 const above = dirname(here)
@@ -77,6 +79,16 @@ it.live("leaves a server the folders in its arguments", () =>
     assert.strictEqual(yield* allowed, above)
   })
 )
+
+it("gives roots to a server whose script has a space in its path, but not beside a folder", () => {
+  const spaced = join(folder, "my servers")
+  const script = join(spaced, "main.js")
+  mkdirSync(spaced)
+  writeFileSync(script, "")
+  const gets = (...args: ReadonlyArray<string>) => getsRoots({ command: "node", args })
+  assert.deepStrictEqual([gets(script), gets(`--import=${script}`), gets("-c", `node '${script}'`)], [true, true, true])
+  assert.deepStrictEqual([gets(script, spaced), gets("-c", `node '${script}' '${spaced}'`)], [false, false])
+})
 
 it.live("leaves out a tool that runs only as a task", () =>
   Effect.gen(function* () {

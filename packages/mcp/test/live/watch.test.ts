@@ -19,7 +19,11 @@ const post = async (status: number, body: string, type = "application/json", met
   await once(server.listen(0, "127.0.0.1"), "listening")
   unread.length = 0
   const onUnread = (id: number, error: Error) => unread.push([id, error.constructor])
-  const watch = new Watch(1_000, false, { onUnread, onSessionOver: () => {}, onBusy: () => {} })
+  const watch = new Watch(1_000, (url, init) => fetch(url, init), {
+    onUnread,
+    onSessionOver: () => {},
+    onBusy: () => {}
+  })
   const headers = { "mcp-session-id": "abc" }
   try {
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`

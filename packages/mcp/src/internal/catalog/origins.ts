@@ -3,6 +3,7 @@
  */
 import type { CallToolResult } from "@modelcontextprotocol/server"
 import type { Tool } from "@toolscope/core"
+import * as Context from "effect/Context"
 import type { Resolved } from "../config/variables.ts"
 import type { Entry } from "./entry.ts"
 
@@ -22,8 +23,6 @@ export interface Keyed {
 }
 
 interface Listener {
-  /** `_meta` of the request, which the servers get, too. */
-  readonly meta: object
   /** `call`: the path of the call that was answered. */
   readonly answered: (result: CallToolResult, call: string) => void
   /** A server of 2026-07-28 is about to ask a question, which it has named `key`. */
@@ -40,7 +39,10 @@ export const listen = (runId: string, listener: Listener): (() => void) => {
   }
 }
 
-export const metaFor = (runId: string): object => listeners.get(runId)?.meta ?? {}
+/** The `_meta` of the host's request, which every call below that request sends to its server. */
+export const HostMeta: Context.Reference<object> = Context.Reference<object>("@toolscope/mcp/internal/HostMeta", {
+  defaultValue: () => ({})
+})
 
 export const asking = (runId: string, question: Keyed): void => listeners.get(runId)?.asking(question)
 

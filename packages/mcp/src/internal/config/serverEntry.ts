@@ -6,16 +6,18 @@ import { PlanDocument } from "@toolscope/core"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { escapeToken } from "effect/JsonPointer"
+import { isObject } from "effect/Predicate"
 import * as SchemaIssue from "effect/SchemaIssue"
-import type { Filter, Server } from "./types.ts"
+import type { Filter, Http, Server } from "./types.ts"
 import type { ConfigFault } from "../../McpError.ts"
+import { isProvider } from "../login/credentials.ts"
 import { approvalFaults, approvalIn, approvalKeys } from "./approvalKeys.ts"
 import { urlFault } from "./variables.ts"
 
 /** Keys that only concern how another client shows or starts the server. */
 const harmless = new Set([
   ...["name", "title", "description", "icon", "version", "gallery", "note", "comment", "metadata", "dev"],
-  ...["autoStart", "required", "timeout", "toolscope"]
+  ...["autoStart", "required", "timeout", "toolscope", "_meta"]
 ])
 
 /** Numbers and booleans become text, as in an environment. */
@@ -42,9 +44,21 @@ const StdioEntry = Schema.Struct({
   ...common
 })
 
+const OAuthEntry = Schema.Struct({
+  clientId: Schema.optionalKey(Schema.String.check(Schema.isNonEmpty())),
+  clientSecret: Schema.optionalKey(Schema.String),
+  callbackPort: Schema.optionalKey(Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 65_535 }))),
+  scopes: Names,
+  enabled: Schema.optionalKey(Schema.Boolean)
+})
+
 const HttpEntry = Schema.Struct({
   url: Schema.String.check(Schema.isNonEmpty()),
   headers: Schema.optionalKey(Strings),
+  authProvider: Schema.optionalKey(
+    Schema.declare(isProvider, { expected: "a provider of the MCP SDK, such as { token: async () => … }" })
+  ),
+  oauth: Schema.optionalKey(OAuthEntry),
   ...common
 })
 
@@ -115,12 +129,20 @@ export const readServer = (
   // a URL with variables is checked once they are known
   const wrong = /^\$|\$\{/.test(server.url) ? undefined : urlFault(server)
   if (wrong !== undefined) faults.push({ ...wrong, pointer: `${at}/${wrong.pointer}` })
+  faults.push(...loginFaults(at, server))
   if (faults.length > 0) return Result.fail(faults)
   // "remote" leaves open which of the two HTTP transports it is
   return Result.succeed({
     ...server,
     ...(transport === undefined || type === "remote" || transport === "stdio" ? {} : { type: transport })
   })
+}
+
+const loginFaults = (at: string, { authProvider, oauth }: Http): ReadonlyArray<ConfigFault> => {
+  if (oauth === undefined) return []
+  if (authProvider !== undefined) return [{ pointer: at, message: `has both "oauth" and "authProvider": remove one` }]
+  const lacksClient = oauth.clientSecret !== undefined && oauth.clientId === undefined
+  return lacksClient ? [{ pointer: `${at}/oauth/clientId`, message: `missing: a "clientSecret" needs its client` }] : []
 }
 
 /** Finds filters that would exclude nothing, and so offer what the operator has forbidden. */
@@ -148,10 +170,17 @@ const ownKeys = (entry: Record<string, unknown>): Record<string, unknown> => {
   return {
     ...Object.fromEntries(Object.entries(rest).filter(([key]) => !harmless.has(key) && !read.has(key))),
     ...(timeout === undefined ? {} : { timeout }),
+    ...("oauth" in entry && { oauth: oauthOf(entry.oauth) }),
     ...(enabled === false ? { disabled: true } : {}),
     ...(included === undefined || isAll ? {} : { includeTools: included }),
     ...(excluded === undefined ? {} : { excludeTools: excluded })
   }
+}
+
+/** Some clients write `"oauth": false`, or all scopes as one text. */
+const oauthOf = (oauth: unknown): unknown => {
+  if (typeof oauth === "boolean") return { enabled: oauth }
+  return isObject(oauth) && typeof oauth.scopes === "string" ? { ...oauth, scopes: [oauth.scopes] } : oauth
 }
 
 /** Does the configuration offer this tool? */

@@ -1,6 +1,7 @@
 /**
  * The shape of a configuration once it has been read.
  */
+import type { AuthProvider, OAuthClientProvider } from "@modelcontextprotocol/client"
 import { Contract, PlanDocument } from "@toolscope/core"
 import type * as Duration from "effect/Duration"
 import * as Schema from "effect/Schema"
@@ -119,6 +120,23 @@ export interface Stdio extends Filter {
 }
 
 /**
+ * How a person logs in at a server. Only a server that lets no client register needs this.
+ *
+ * @since 0.7.0
+ */
+export interface OAuth {
+  /** A client that you have registered with the service, or the URL of its metadata document. Default: Toolscope registers one. */
+  readonly clientId?: string
+  readonly clientSecret?: string
+  /** The browser returns to `http://localhost:PORT/callback`. Default: any port of `127.0.0.1`. */
+  readonly callbackPort?: number
+  /** Scopes to request, beside those that the server demands. */
+  readonly scopes?: ReadonlyArray<string>
+  /** `false`: never ask anybody to log in. Default `true`. */
+  readonly enabled?: boolean
+}
+
+/**
  * A server that we reach over HTTP.
  *
  * - Without a `type`, Toolscope tries streamable HTTP, and then SSE if the server answers 400, 404 or 405.
@@ -134,6 +152,23 @@ export interface Http extends Filter {
   readonly type?: "http" | "sse"
   /** Sent with every request: `{ "Authorization": "Bearer …" }`. */
   readonly headers?: { readonly [name: string]: string }
+  /**
+   * In code: where the tokens come from, as for a transport of the official SDK. Pass `{ token, onUnauthorized }`, or an OAuth client
+   * such as `ClientCredentialsProvider`. Nobody is then asked to log in.
+   *
+   * Toolscope reads the token before each request. If the server refuses it, the request goes once more after a refresh. All requests
+   * of this process that were refused with one token share that refresh; between processes, your provider must see to that.
+   *
+   * The tokens are never stored, and are replaced in all that the server says, results included. An error of the provider is
+   * reported only by its kind, because its message may quote a token: log it in the provider.
+   *
+   * @since 0.7.0
+   */
+  readonly authProvider?: AuthProvider | OAuthClientProvider
+  /**
+   * @since 0.7.0
+   */
+  readonly oauth?: OAuth
   /**
    * Lengthens the default timeout of this server's calls, and never shortens it. A number up to 3,600 means seconds, and a
    * larger one milliseconds.

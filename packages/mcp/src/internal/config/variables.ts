@@ -1,9 +1,10 @@
 /**
- * Replaces variables in `command`, `args`, `env`, `envFile`, `cwd`, `url` and `headers`, as the common MCP hosts do: `${VAR}`, `${VAR:-default}`,
+ * Replaces variables in `command`, `args`, `env`, `envFile`, `cwd`, `url`, `headers` and `oauth`, as the common MCP hosts do: `${VAR}`, `${VAR:-default}`,
  * `${env:VAR}`, `${input:ID}`, `${workspaceFolder}` and `${userHome}`, and `$VAR` where that is the whole text. Whatever we cannot replace is a fault.
  * Messages never show a value.
  */
 import { escapeToken } from "effect/JsonPointer"
+import * as Struct from "effect/Struct"
 import { readFileSync } from "node:fs"
 import { homedir } from "node:os"
 import { basename, resolve as toPath, sep } from "node:path"
@@ -40,12 +41,22 @@ const notWhole = 'a variable must end with "}", and cannot contain another one: 
 /** A whole text such as `$HOME`. */
 const short = /^\$([A-Za-z_][A-Za-z0-9_]*)$/
 
+/** No bearer token has a dollar sign, so this can only mean a variable. */
+const bearer = /^Bearer \$([A-Za-z_][A-Za-z0-9_]*)$/
+
+/** Writes `Bearer $NAME` in a header with braces, if that variable is set. */
+const withBraces = (key: string, raw: string, { environment }: Values): string => {
+  const [, name] = key.startsWith("headers/") ? (bearer.exec(raw) ?? []) : []
+  return name !== undefined && typeof environment[name] === "string" ? `Bearer \${${name}}` : raw
+}
+
 /** The ids of the inputs that the servers need. */
 export const inputsOf = ({ mcpServers }: Config): ReadonlyArray<string> => [
   ...new Set(
     Object.values(mcpServers)
       .filter(({ disabled }) => disabled !== true)
-      .flatMap((server) => [...JSON.stringify(server).matchAll(/\$\{input:([^}]*)\}/g)].map(([, id]) => id!))
+      .map((server) => JSON.stringify({ ...server, authProvider: undefined }))
+      .flatMap((entry) => [...entry.matchAll(/\$\{input:([^}]*)\}/g)].map(([, id]) => id!))
   )
 ]
 
@@ -61,16 +72,18 @@ export const resolve = (
       const at = `/mcpServers/${escapeToken(name)}`
       const substituted: Array<{ value: string; place: string }> = []
       const text = (key: string, raw: string): string =>
-        raw.replace(short, "${$1}").replace(pattern, (_, variable: string, end: string) => {
-          const isWhole = end !== "" && !variable.includes("${")
-          const found = isWhole ? valueOf(variable, config, values) : { fault: notWhole }
-          if ("fault" in found) {
-            faults.push({ pointer: `${at}/${key}`, message: found.fault })
-            return ""
-          }
-          if (found.isSecret) substituted.push({ value: found.value, place: key.replace("/", ".") })
-          return found.value
-        })
+        withBraces(key, raw, values)
+          .replace(short, "${$1}")
+          .replace(pattern, (_, variable: string, end: string) => {
+            const isWhole = end !== "" && !variable.includes("${")
+            const found = isWhole ? valueOf(variable, config, values) : { fault: notWhole }
+            if ("fault" in found) {
+              faults.push({ pointer: `${at}/${key}`, message: found.fault })
+              return ""
+            }
+            if (found.isSecret) substituted.push({ value: found.value, place: key.replace("/", ".") })
+            return found.value
+          })
       const resolved = resolveServer(server, text, (pointer, message) => {
         faults.push({ pointer: `${at}/${pointer}`, message })
       })
@@ -115,9 +128,10 @@ const resolveServer = (
   const record = (key: string, values: { readonly [name: string]: string }) =>
     Object.fromEntries(Object.entries(values).map(([name, raw]) => [name, text(`${key}/${escapeToken(name)}`, raw)]))
   if ("url" in server) {
-    const { headers, url } = server
+    const { headers, oauth, url } = server
     return {
       ...server,
+      ...(oauth && { oauth: { ...oauth, ...record("oauth", Struct.pick(oauth, ["clientId", "clientSecret"])) } }),
       url: text("url", url),
       ...(headers === undefined ? {} : { headers: record("headers", headers) })
     }

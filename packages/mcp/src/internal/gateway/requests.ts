@@ -27,7 +27,7 @@ import { mendPlan } from "@toolscope/core/internal/shared/reports"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
-import { type Keyed, listen } from "../catalog/origins.ts"
+import { HostMeta, type Keyed, listen } from "../catalog/origins.ts"
 import type { Elicit } from "../server/fetchItem.ts"
 import { writable } from "../transport/wire.ts"
 import { policyOf } from "./asking.ts"
@@ -210,11 +210,11 @@ export class Requests {
         }).pipe(
           Effect.provideService(Questions.Current, policyOf(link, keyOf)),
           Effect.provideService(Journal.Current, journalOf(shared, steps, link)),
+          Effect.provideService(HostMeta, meta),
           Scope.provide(owner)
         )
         const raws = new Map<string, CallToolResult>()
         const forget = listen(handle.runId, {
-          meta,
           answered: (result, call) => {
             raws.set(call, result)
           },

@@ -8,7 +8,7 @@
  *   have seen the notification;
  * - with `unresponsive: "restart"`, at the latest shortly before the bound: then we kill the server.
  *
- * With `interruption: "never"` we send no notification.
+ * With `interruption: "never"` we send no notification. A call that is stopped while it waits for a token or a login is never sent.
  */
 import {
   type CallToolResult,
@@ -17,6 +17,7 @@ import {
   type Tool as ServerTool
 } from "@modelcontextprotocol/client"
 import { CallError, type Contract, ExactJson, type Report, type Tool } from "@toolscope/core"
+import * as Context from "effect/Context"
 import {
   McpAnswerLost,
   type McpNotReached,
@@ -27,13 +28,12 @@ import {
   McpToolError,
   McpUnauthorized
 } from "../../McpCallError.ts"
-import { unauthorized } from "../../McpError.ts"
 import { withDefaults } from "../catalog/jsonSchema.ts"
 import { keyParameterOf } from "../catalog/namedParameters.ts"
-import { answered, metaFor } from "../catalog/origins.ts"
+import { answered, HostMeta } from "../catalog/origins.ts"
 import { isTooDeep } from "../text.ts"
-import { longestWait, pause } from "../transport/busy.ts"
-import { type EndOf, Lost, NotSent, Refused, TooLarge } from "../transport/connection.ts"
+import { longestWait, pause, unlessAborted } from "../transport/busy.ts"
+import { type EndOf, Lost, NotSent, Refused, TokenRefused, TooLarge, Withheld } from "../transport/connection.ts"
 import { paramHeaders } from "../transport/paramHeaders.ts"
 import { exactOf } from "../transport/wire.ts"
 import { answerOf, readResult } from "./answer.ts"
@@ -53,7 +53,41 @@ export interface Called {
 }
 
 /** Rejects with an `McpCallError`, with {@link McpAnswerLost}, with a `CallError` (`NotReached`), or with the reason of the stop. */
-export const call = async (called: Called, params: unknown, context: Tool.PromiseContext): Promise<unknown> => {
+export const call = (called: Called, params: unknown, context: Tool.PromiseContext): Promise<unknown> =>
+  called.supervisor
+    .withLogin(
+      () => sendWhenReady(called, params, context),
+      (login) => waitForLogin(called, login, context)
+    )
+    .catch((error: unknown) => {
+      if (!(error instanceof TokenRefused)) throw error
+      const message = `server ${shown(called)} did not accept the call: ${error.message}`
+      throw notReached(new McpUnauthorized({ ...about(called), message, status: error.status }))
+    })
+
+/** A login has a time limit of its own, so this progress keeps the call's timeout from passing. */
+const loginBeatMillis = 1_000
+
+const waitForLogin = async (
+  called: Called,
+  login: () => Promise<void>,
+  context: Tool.PromiseContext
+): Promise<void> => {
+  const stopped = () => gone(called, `the call was stopped while server ${shown(called)} waited for a login`)
+  if (context.signal.aborted) throw stopped()
+  const beat = () => {
+    context.progress({ done: 0, message: "waits for a login" })
+  }
+  const timer = setInterval(beat, loginBeatMillis)
+  try {
+    beat()
+    await unlessAborted(login(), context.signal, stopped)
+  } finally {
+    clearInterval(timer)
+  }
+}
+
+const sendWhenReady = async (called: Called, params: unknown, context: Tool.PromiseContext): Promise<unknown> => {
   const { supervisor } = called
   for (;;) {
     const ready = supervisor.readyToCall()
@@ -74,6 +108,7 @@ export const call = async (called: Called, params: unknown, context: Tool.Promis
     try {
       return await exchange(called, live, params, context, ended.signal)
     } catch (error) {
+      if (error instanceof Withheld) throw gone(called, "the call was stopped")
       // the server may have ended without our noticing
       if (!(error instanceof NotSent)) throw error
       if (await live.connection.endsWithin(500)) continue
@@ -89,15 +124,10 @@ export const call = async (called: Called, params: unknown, context: Tool.Promis
 
 /** Waits until the server has started again, or the call is stopped. */
 const waitFor = (called: Called, ready: Promise<Live>, signal: AbortSignal): Promise<Live> =>
-  new Promise((resolve, reject) => {
-    ready.then(resolve, (error: unknown) => {
-      reject(error instanceof Down ? gone(called, error.message, error.end, error.retryAfterMillis) : (error as Error))
-    })
-    const onStop = () => {
-      reject(gone(called, `the call was stopped while server ${shown(called)} was starting`))
-    }
-    if (signal.aborted) onStop()
-    else signal.addEventListener("abort", onStop, { once: true })
+  unlessAborted(ready, signal, () =>
+    gone(called, `the call was stopped while server ${shown(called)} was starting`)
+  ).catch((error: unknown) => {
+    throw error instanceof Down ? gone(called, error.message, error.end, error.retryAfterMillis) : error
   })
 
 const exchange = (
@@ -120,7 +150,7 @@ const exchange = (
       ask: askerOf(supervisor.resolved, context, ended),
       headers: live.isModern ? paramHeaders(tool.inputSchema, args) : {}
     }
-    const _meta = metaFor(context.runId)
+    const _meta = Context.get(context.services, HostMeta)
     const meta = Object.keys(_meta).length === 0 ? {} : { _meta }
     let id: number
     const send = (more: object): Promise<unknown> => {
@@ -129,7 +159,9 @@ const exchange = (
       return sent.answer
     }
     const isStoppable = contract.effect === "none" || contract.interruption !== "never"
+    let hasAsked = false
     const resume = async (more: object) => {
+      hasAsked = true
       // nothing would cancel a request that we send after the stop
       if (isStoppable) signal.throwIfAborted()
       return send(more).catch((error: unknown) => {
@@ -160,8 +192,10 @@ const exchange = (
         live.kill(context)
       })
     }
-    if (!isStoppable) return
     const onStop = () => {
+      const mustFinish = hasAsked && !isStoppable
+      const isWithheld = !mustFinish && live.connection.withdraw?.(id) === true
+      if (isWithheld || !isStoppable) return
       const { reason } = signal.reason as Report.StopReason
       const told = live.cancel(id, reason)
       if (contract.effect !== "none" && contract.interruption !== "anywhere") {
@@ -180,7 +214,7 @@ const exchange = (
           if (error instanceof ProtocolError) heard()
         })
     }
-    signal.addEventListener("abort", onStop, { once: true })
+    signal.addEventListener("abort", onStop, { once: true, signal: ended })
   })
 
 /** Throws what the tool failed with. */
@@ -210,6 +244,7 @@ const failureOf = (
     }
     return reported(called, message)
   }
+  if (error instanceof TokenRefused) return error
   if (error instanceof Refused) return refused(called, live, context, error, params)
   if (error instanceof TooLarge) {
     const { limit } = error
@@ -227,10 +262,6 @@ const refused = (
   params: unknown
 ): unknown => {
   const { message, retryAfterMillis, status } = error
-  if (status === 401 || status === 403) {
-    const words = `server ${shown(called)} did not accept the call: ${unauthorized(status)}`
-    return notReached(new McpUnauthorized({ ...about(called), message: words, status }))
-  }
   if (status === 429) {
     const words = `server ${shown(called)} did not accept the call: too many requests (HTTP 429)`
     return notReached(new McpServerGone({ ...about(called), message: words, stderr: [] }), retryAfterMillis)

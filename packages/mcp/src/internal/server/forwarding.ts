@@ -8,6 +8,7 @@ import { type Notification, ProtocolError, ProtocolErrorCode, type RequestTypeMa
 import { type Item, type LeftOut, type List, type Listed, lists } from "../catalog/lists.ts"
 import { hostName, serverPart, toolName } from "../catalog/names.ts"
 import { cleaned } from "../text.ts"
+import { unlessAborted } from "../transport/busy.ts"
 import { type Elicit, fetchItem } from "./fetchItem.ts"
 import type { Fleet } from "./fleet.ts"
 import type { Live } from "./serverClient.ts"
@@ -164,7 +165,13 @@ export class Passing {
     for (const { own, supervisor } of await this.ownersOf(kind, name, signal)) {
       signal.throwIfAborted()
       try {
-        return await work(own, await supervisor.ready(), supervisor)
+        return await supervisor.withLogin(
+          async () => work(own, await supervisor.ready(), supervisor),
+          async (login) => {
+            signal.throwIfAborted()
+            await unlessAborted(login(), signal, () => new Error("nobody waits for the answer"))
+          }
+        )
       } catch (error) {
         const { code, data, message } = error as { readonly code?: unknown } & Pick<ProtocolError, "data" | "message">
         const { secrets } = supervisor.resolved

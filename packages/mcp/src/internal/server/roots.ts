@@ -5,7 +5,7 @@
  *   server would learn the names of local folders. So these get no roots, unless their entry asks for them.
  * - **Calls wait for the roots.** A server says nothing when it has applied them, so it gets a moment for that.
  */
-import { statSync } from "node:fs"
+import { type Stats, statSync } from "node:fs"
 import { resolve } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import * as Result from "effect/Result"
@@ -18,17 +18,28 @@ export type RootList = { roots: Array<{ uri: string }> }
 
 const applyMillis = 250
 
+const find = (word: string, cwd: string): Stats | undefined =>
+  Result.getOrUndefined(Result.try(() => statSync(resolve(cwd, word))))
+
 /** A path that we cannot find may be a folder in a container. */
 const namesFolder = (word: string, cwd: string): boolean => {
-  const found = Result.getOrUndefined(Result.try(() => statSync(resolve(cwd, word))))
+  const found = find(word, cwd)
   return found?.isDirectory() ?? (/^([/\\.~]|[a-z]:[/\\])/i.test(word) && word.toLowerCase() !== "/c")
+}
+
+/** An argument may be a line for a shell, or `--flag=value`. But the path of a file is one word, even with a space in it. */
+const wordsOf = (arg: string, cwd: string): ReadonlyArray<string> => {
+  const isFile = (path: string) => find(path, cwd)?.isFile() === true
+  if (isFile(arg.replace(/^-[^=]*=/, ""))) return []
+  const rest = arg.replace(/(["'])(.+?)\1/g, (quoted, _, path: string) => (isFile(path) ? " " : quoted))
+  return [arg, ...rest.split(/[\s="',]+/)].filter((word) => word !== "")
 }
 
 export const getsRoots = (server: Server): boolean => {
   if (server.toolscope?.roots !== undefined) return server.toolscope.roots
   if ("url" in server) return false
   const { args = [], cwd = "." } = server
-  const words = args.flatMap((arg) => [arg, ...arg.split(/[\s="',]+/)]).filter((word) => word !== "")
+  const words = args.flatMap((arg) => wordsOf(arg, cwd))
   return !words.some((word) => /^https?:/.test(word) || namesFolder(word, cwd))
 }
 

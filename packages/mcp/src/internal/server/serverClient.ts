@@ -28,7 +28,6 @@ import {
   NoHandshake,
   NotFound,
   type ServerReason,
-  Unauthorized,
   Unreachable,
   UnsupportedVersion
 } from "../../McpError.ts"
@@ -36,7 +35,7 @@ import { version } from "@toolscope/support/version"
 import { type Item, type List, type Listed, listOf, lists } from "../catalog/lists.ts"
 import type { Secrets } from "../config/secrets.ts"
 import { cleaned } from "../text.ts"
-import { type Connection, failed, Lost, NotSent, Refused } from "../transport/connection.ts"
+import { type Connection, failed, Lost, NotSent, Refused, TokenRefused } from "../transport/connection.ts"
 import { initializeFirst } from "../transport/negotiateVersion.ts"
 import { explained, unsupportedMethod } from "../unsupported.ts"
 import type { RootList, Roots } from "./roots.ts"
@@ -50,6 +49,8 @@ const maxWords = 2_000
 const patience = 15_000
 /** Pause before we subscribe again to a server that has ended the subscription. */
 const subscribeMillis = 1_000
+/** Each try with a token that the server refuses may cost a refresh, so those pauses grow up to this length. */
+const longestSubscribeMillis = 30_000
 const info = { name: "toolscope", version }
 const capabilities = { elicitation: { form: {} } }
 
@@ -186,7 +187,7 @@ export class Live {
 
   /**
    * Starts the server and lists its tools. `isOlder`: we know that it speaks only revisions before 2026-07-28. Rejects with a
-   * {@link ServerReason}, or with {@link Misunderstood}.
+   * {@link ServerReason}, {@link TokenRefused} or {@link Misunderstood}.
    */
   async start(millis: number, signal: AbortSignal, isOlder: boolean): Promise<Listed> {
     const { connection } = this
@@ -212,6 +213,8 @@ export class Live {
       const tools = await Promise.race([work(), sleep(millis, late, { ref: false })])
       if (tools !== late) return tools
     } catch (error) {
+      const original = originalOf(error)
+      if (original instanceof TokenRefused) throw original
       const reason = await this.startReason(error)
       throw !isOlder && this.hasMisunderstood(error) ? new Misunderstood() : reason
     }
@@ -316,15 +319,18 @@ export class Live {
 
   /** Since 2026-07-28 a server reports changes only to subscribers, and may end a subscription. `onMissed`: we may have missed a change. */
   private async subscribe(filter: SubscriptionFilter, onMissed: () => void): Promise<void> {
+    let millis = subscribeMillis
     for (let isFirst = true; this.connection.isUp; isFirst = false) {
       try {
         const { closed } = await this.client.listen(filter)
+        millis = subscribeMillis
         if (!isFirst) onMissed()
         if ((await closed) !== "remote") return
-      } catch {
+      } catch (error) {
         // the server may be busy: try again
+        if (originalOf(error) instanceof TokenRefused) millis = Math.min(2 * millis, longestSubscribeMillis)
       }
-      await sleep(subscribeMillis, undefined, { ref: false })
+      await sleep(millis, undefined, { ref: false })
     }
   }
 
@@ -369,11 +375,7 @@ export class Live {
       return new UnsupportedVersion({ version: words(version), supported: SUPPORTED_PROTOCOL_VERSIONS })
     }
     const said = words(message)
-    if (error instanceof Refused) {
-      const { status } = error
-      if (status === 401 || status === 403) return new Unauthorized({ status })
-      return new BadAnswer({ detail: said, stderr: [] })
-    }
+    if (error instanceof Refused) return new BadAnswer({ detail: said, stderr: [] })
     const reported = () => new BadAnswer({ detail: `reported an error: ${said}`, stderr: connection.end().stderr })
     if (error instanceof ProtocolError) return reported()
     // we notice the broken pipe before the exit that caused it

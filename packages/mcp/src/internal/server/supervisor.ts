@@ -9,14 +9,16 @@
 import type { Notification } from "@modelcontextprotocol/client"
 import * as Duration from "effect/Duration"
 import * as Option from "effect/Option"
+import { setTimeout as sleep } from "node:timers/promises"
 import { BadAnswer, type ServerReason, Unauthorized } from "../../McpError.ts"
 import type { Listed } from "../catalog/lists.ts"
 import { Relisting } from "../catalog/relisting.ts"
+import type { Http } from "../config/types.ts"
 import type { Resolved } from "../config/variables.ts"
+import { Login, type LoginFailed, loginMillis } from "../login/login.ts"
 import { Busy, longestWait, pause } from "../transport/busy.ts"
-import type { EndOf } from "../transport/connection.ts"
+import { closeMillis, type EndOf, TokenRefused } from "../transport/connection.ts"
 import { HttpConnection } from "../transport/http.ts"
-import { Login } from "../transport/login.ts"
 import { ServerProcess } from "../transport/process.ts"
 import type { Roots } from "./roots.ts"
 import { Live, Misunderstood } from "./serverClient.ts"
@@ -27,8 +29,6 @@ const windowMillis = 60_000
 /** Milliseconds before the second restart within the window; each further pause is twice as long. Over HTTP somebody else has to start the server. */
 const firstPause = 100
 const firstPauseElsewhere = 500
-/** Milliseconds for a person to log in. */
-const loginMillis = 300_000
 /** A bridge to a server over HTTP, which lets a person log in before it is ready. */
 const remote = /(?:^|[\s\\/])mcp-remote(?:[@\s\\/]|$)/
 /** The address at which `mcp-remote` lets a person log in. */
@@ -51,6 +51,9 @@ export class Down extends Error {
 
 /** Shows a person the address at which they log in. `opens`: open it, because the server does not do that itself. */
 export type ShowLogin = (server: string, url: string, opens: boolean) => void
+
+const mayNeedPerson = ({ authProvider, headers, oauth }: Http): boolean =>
+  authProvider === undefined && oauth?.enabled !== false && !new Headers(headers).has("authorization")
 
 export class Supervisor {
   readonly name: string
@@ -92,8 +95,8 @@ export class Supervisor {
       this.showLogin = (url) => {
         login(resolved.name, url, false)
       }
-    } else if (login !== undefined && "url" in server && !new Headers(server.headers).has("authorization")) {
-      this.login = new Login(server.url, (url) => {
+    } else if (login !== undefined && "url" in server && mayNeedPerson(server)) {
+      this.login = new Login(server, resolved.secrets, (url) => {
         login(resolved.name, url, true)
       })
     }
@@ -118,7 +121,7 @@ export class Supervisor {
     return this.live
   }
 
-  /** Starts the current server. Connects once more over HTTP, if the server has misunderstood our first question, or if a person has to log in. */
+  /** Starts the current server. Connects again over HTTP, if the server has misunderstood our first question, or if a person has to log in. */
   private async startLive(): Promise<Listed> {
     const start = async (isOlder: boolean) => {
       if (this.roots?.askHost !== undefined) this.live.offerRoots(this.name, this.roots)
@@ -127,30 +130,52 @@ export class Supervisor {
       await this.roots?.awaitApplied()
       return list
     }
-    const again = async (isOlder: boolean) => {
-      await this.live.connection.close()
-      this.live = this.make()
-      return start(isOlder)
-    }
-    const { isOlder } = this
+    let { isOlder } = this
     // a server that fails may only have been slow, or speak another revision the next time
     this.isOlder = false
-    try {
-      return await start(isOlder)
-    } catch (error) {
-      if (error instanceof Misunderstood) return again(true)
-      if (this.login === undefined || !(error instanceof Unauthorized) || error.status !== 401) throw error
-      await this.logIn(this.login)
-      return again(isOlder)
+    for (let logins = 0; ;) {
+      try {
+        return await start(isOlder)
+      } catch (error) {
+        if (error instanceof Misunderstood) isOlder = true
+        else if (error instanceof TokenRefused) await this.logInToStart(error, logins++)
+        else throw error
+      }
+      await this.live.connection.close()
+      if (this.closing.signal.aborted) throw new BadAnswer({ detail: "was closed", stderr: [] })
+      this.live = this.make()
     }
   }
 
-  private async logIn(login: Login): Promise<void> {
-    try {
-      await login.run(AbortSignal.any([this.closing.signal, AbortSignal.timeout(loginMillis)]))
-    } catch (error) {
-      const why = error instanceof Error ? error.message : String(error)
-      throw new BadAnswer({ detail: `cannot log in: ${why}`, stderr: [] })
+  /** Also asks if the refresh has failed for a reason that may pass, because some services answer a dead token with a 500. */
+  private async logInToStart({ challenge, detail, status }: TokenRefused, earlier: number): Promise<void> {
+    if (this.login === undefined || challenge === undefined)
+      throw new Unauthorized({ status, ...(detail !== undefined && { detail }) })
+    await this.login.renew(challenge, earlier, this.closing.signal).catch((error: unknown) => {
+      throw new BadAnswer({ detail: (error as LoginFailed).message, stderr: [] })
+    })
+  }
+
+  /**
+   * Runs a request, and runs it again after a person has logged in, if the server demands that. `waitFor` waits for that login, and
+   * rejects if the request is no longer wanted.
+   */
+  async withLogin<A>(request: () => Promise<A>, waitFor: (login: () => Promise<void>) => Promise<void>): Promise<A> {
+    for (let logins = 0; ; logins++) {
+      try {
+        return await request()
+      } catch (error) {
+        const { login } = this
+        if (login === undefined || !(error instanceof TokenRefused)) throw error
+        const { challenge, detail, mayPass, status } = error
+        if (challenge === undefined || mayPass) throw error
+        await waitFor(() =>
+          login.renew(challenge, logins, this.closing.signal).catch((failure: unknown) => {
+            const blamesHeaders = detail === undefined
+            throw blamesHeaders ? error : new TokenRefused(status, `${detail}; ${(failure as LoginFailed).message}`)
+          })
+        )
+      }
     }
   }
 
@@ -174,7 +199,9 @@ export class Supervisor {
     if (live instanceof Promise || !this.relisting.isStale) return live
     return this.relisting.catchUp().then(
       () => live,
-      () => {
+      (error: unknown) => {
+        const needsLogin = this.login !== undefined && error instanceof TokenRefused
+        if (needsLogin) throw error
         const { left } = this.busy
         if (!live.connection.isUp || (left > 0 && left <= longestWait && rounds > 0))
           return this.readyToCall(rounds - 1)
@@ -193,7 +220,9 @@ export class Supervisor {
   /** Ends the server within this time. */
   async close(millis?: number): Promise<void> {
     this.closing.abort()
-    await Promise.all([this.live, ...this.retired].map(({ connection }) => connection.close(millis)))
+    const saved =
+      this.login && Promise.race([this.login.isSaved, sleep(millis ?? closeMillis, undefined, { ref: false })])
+    await Promise.all([saved, ...[this.live, ...this.retired].map(({ connection }) => connection.close(millis))])
     await this.restarting?.catch(() => {})
   }
 

@@ -27,3 +27,14 @@ export class Busy {
 /** Waits for `millis` milliseconds, or until the signal aborts. */
 export const pause = (millis: number, signal: AbortSignal): Promise<void> =>
   sleep(millis, undefined, { signal }).catch(() => {})
+
+/** Stops waiting when the signal aborts, and rejects with the error of `stopped`. The work continues. */
+export const unlessAborted = <A>(work: Promise<A>, signal: AbortSignal, stopped: () => Error): Promise<A> =>
+  new Promise((resolve, reject) => {
+    const onStop = () => {
+      reject(stopped())
+    }
+    if (signal.aborted) onStop()
+    else signal.addEventListener("abort", onStop, { once: true })
+    work.then(resolve, reject)
+  })

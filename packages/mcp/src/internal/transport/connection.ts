@@ -6,9 +6,13 @@
  * {@link Refused} if the server refused it, and with {@link Lost} if we do not know.
  */
 import type { JSONRPCMessage, Transport } from "@modelcontextprotocol/client"
+import { unauthorized } from "../../McpError.ts"
 
 /** The message did not reach the server, so nothing happened. */
 export class NotSent extends Error {}
+
+/** The call was stopped while its request waited for a token. */
+export class Withheld extends NotSent {}
 
 /** No answer will come. The message says why; it is empty if the server has ended. */
 export class Lost extends Error {}
@@ -25,6 +29,37 @@ export class Refused extends Error {
   }
 }
 
+/** What a server has said when it refused a token (401), or missed a scope in it (403). */
+export interface Challenge {
+  readonly status: 401 | 403
+  /** The token that it refused. */
+  readonly token: string | undefined
+  readonly scope: string | undefined
+  readonly resourceMetadataUrl: URL | undefined
+}
+
+/** The server has refused our credentials, or we have none to send. */
+export class TokenRefused extends Refused {
+  declare readonly status: 401 | 403
+  /** `undefined` if the entry's `headers` are to blame. */
+  readonly detail: string | undefined
+  /** Present if another token may help. */
+  readonly challenge: Challenge | undefined
+  /** Whether the refresh has failed for a reason that may pass, so that the login need not have ended. */
+  readonly mayPass: boolean
+
+  constructor(
+    status: 401 | 403,
+    detail: string | undefined,
+    { challenge, mayPass = false }: Partial<Pick<TokenRefused, "challenge" | "mayPass">> = {}
+  ) {
+    super(status, unauthorized(status, detail))
+    this.detail = detail
+    this.challenge = challenge
+    this.mayPass = mayPass
+  }
+}
+
 /** The answer is larger than `maxMessageBytes` allows. */
 export class TooLarge extends Error {
   readonly limit: number
@@ -36,7 +71,7 @@ export class TooLarge extends Error {
 }
 
 /** Ends a request that will get no answer: the SDK's client passes on the error as the `data` of its own. */
-export const failed = (id: number, error: Lost | TooLarge): JSONRPCMessage => ({
+export const failed = (id: number, error: Lost | TooLarge | Withheld): JSONRPCMessage => ({
   jsonrpc: "2.0",
   id,
   error: { code: -32603, message: error.message, data: error }
@@ -68,6 +103,8 @@ export interface Connection extends Transport {
   readonly describeEnd: () => string
   /** Has the process of the server ended? */
   readonly hasDied: () => boolean
+  /** Keeps a request from being sent, or sent again. Returns whether the server does not have it; then it fails with {@link Withheld}. */
+  readonly withdraw?: (id: number) => boolean
   /** The first output that was not a message. */
   readonly garbage: string | undefined
   /** Kills the server at once with everything that it started, and returns the number of processes. {@link Transport.onclose} follows. */

@@ -17,11 +17,25 @@ import {
 import { setTimeout as sleep } from "node:timers/promises"
 import type { Http } from "../../Config.ts"
 import type { Secrets } from "../config/secrets.ts"
+import { type Credentials, ofProvider } from "../login/credentials.ts"
 import { cleaned } from "../text.ts"
-import { closeMillis, type Connection, type EndOf, failed, Lost, NotSent, Refused, withType } from "./connection.ts"
-import type { Login } from "./login.ts"
+import {
+  closeMillis,
+  type Connection,
+  type EndOf,
+  failed,
+  Lost,
+  NotSent,
+  Refused,
+  TokenRefused,
+  withType,
+  Withheld
+} from "./connection.ts"
+import { Outbox } from "./outbox.ts"
+import { patientFetch } from "./patientFetch.ts"
 import { verdictOf, Watch } from "./watchRequests.ts"
 import { unmarked, writable } from "./wire.ts"
+import { withToken } from "./withToken.ts"
 
 /** How often, and after how many milliseconds, we try to resume a broken stream. */
 const resumption = {
@@ -31,6 +45,8 @@ const resumption = {
   maxRetries: 4
 }
 const maxWords = 300
+
+const needsLogin = `the server wants a login or a token: run the command on a terminal, or give the entry "authProvider" or "headers"`
 
 export class HttpConnection implements Connection {
   onclose?: () => void
@@ -45,7 +61,8 @@ export class HttpConnection implements Connection {
 
   private readonly server: Http
   private readonly secrets: Secrets
-  private readonly login: Login | undefined
+  private readonly credentials: Credentials | undefined
+  private readonly outbox = new Outbox()
   private readonly watch: Watch
   private inner: Transport | undefined
   private readonly url: URL
@@ -53,10 +70,11 @@ export class HttpConnection implements Connection {
   /** Why we can no longer send calls. */
   private downFor: string | undefined
   private closed = false
+  /** The older transport reports only the words of the error for which its stream did not open. */
+  private refusal: TokenRefused | undefined
 
   /** `limit`: bytes of a message. */
-  constructor(server: Http, secrets: Secrets, limit: number, login?: Login) {
-    this.login = login
+  constructor(server: Http, secrets: Secrets, limit: number, login?: Credentials) {
     this.server = server
     this.secrets = secrets
     this.url = new URL(server.url)
@@ -69,7 +87,9 @@ export class HttpConnection implements Connection {
         this.headers.set("authorization", `Basic ${credentials.toString("base64")}`)
       this.url.username = this.url.password = ""
     }
-    this.watch = new Watch(limit, login !== undefined, {
+    this.credentials = server.authProvider === undefined ? login : ofProvider(server.authProvider, this.url)
+    const send = this.credentials === undefined ? patientFetch : withToken(this.credentials, secrets, this.outbox)
+    this.watch = new Watch(limit, send, {
       onUnread: (id, error) => {
         this.onmessage?.(failed(id, error))
       },
@@ -90,14 +110,12 @@ export class HttpConnection implements Connection {
     const id = isJSONRPCRequest(message) && typeof message.id === "number" ? message.id : undefined
     try {
       if (!this.isUp) throw new NotSent("the connection was closed")
-      await this.inner!.send(writable(message), {
-        ...options,
-        onRequestStreamEnd: () => {
-          // nobody listens if the request has been answered
-          if (options.onRequestStreamEnd !== undefined) options.onRequestStreamEnd()
-          else if (id !== undefined) this.onmessage?.(failed(id, new Lost("the stream of the answer broke")))
-        }
-      })
+      const onRequestStreamEnd = () => {
+        // nobody listens if the request has been answered
+        if (options.onRequestStreamEnd !== undefined) options.onRequestStreamEnd()
+        else if (id !== undefined) this.onmessage?.(failed(id, new Lost("the stream of the answer broke")))
+      }
+      await this.outbox.keep(id, () => this.inner!.send(writable(message), { ...options, onRequestStreamEnd }))
     } catch (error) {
       // from the refusal of its first question the SDK learns which revisions the server speaks
       if (isDiscover(message) && error instanceof SdkHttpError && ![401, 403].includes(error.status)) throw error
@@ -109,6 +127,13 @@ export class HttpConnection implements Connection {
       }
       throw verdict
     }
+  }
+
+  withdraw(id: number): boolean {
+    // without credentials, no request waits
+    const isWithheld = this.credentials !== undefined && this.outbox.withdraw(id)
+    if (isWithheld) this.onmessage?.(failed(id, new Withheld()))
+    return isWithheld
   }
 
   setProtocolVersion(version: string): void {
@@ -162,12 +187,12 @@ export class HttpConnection implements Connection {
   }
 
   private get options() {
-    const { login } = this
-    return {
-      fetch: this.watch.fetch,
-      requestInit: { headers: this.headers },
-      ...(login === undefined ? {} : { authProvider: login.tokens })
-    }
+    const fetch: Watch["fetch"] = (url, init) =>
+      this.watch.fetch(url, init).catch((error: unknown) => {
+        if (error instanceof TokenRefused) this.refusal = error
+        throw error
+      })
+    return { fetch, requestInit: { headers: this.headers } }
   }
 
   private streamable(): Transport {
@@ -181,7 +206,9 @@ export class HttpConnection implements Connection {
 
   private async open(inner: Transport): Promise<void> {
     this.inner = inner
-    inner.onmessage = (message) => this.onmessage?.(withType(unmarked(message)))
+    const hidesTokens = this.credentials?.isOfApplication === true
+    inner.onmessage = (message) =>
+      this.onmessage?.(withType(unmarked(hidesTokens ? this.secrets.redactTokens(message) : message)))
     let isOpen = false
     inner.onerror = (error) => {
       this.onerror?.(error)
@@ -196,7 +223,7 @@ export class HttpConnection implements Connection {
       isOpen = true
     } catch (error) {
       void inner.close().catch(() => {})
-      throw this.verdict(error)
+      throw this.refusal ?? this.verdict(error)
     }
   }
 
@@ -215,11 +242,18 @@ export class HttpConnection implements Connection {
   private verdict(error: unknown): Error {
     const verdict = verdictOf(error)
     if (verdict instanceof NotSent && verdict.message !== "" && this.isUp) this.goDown(verdict.message)
-    if (verdict instanceof Refused) {
+    if (verdict instanceof Refused && !(verdict instanceof TokenRefused)) {
       const { message, retryAfterMillis, status } = verdict
+      if (status === 401 || status === 403) return new TokenRefused(status, this.explain(status))
       return new Refused(status, cleaned(this.secrets.redactAnswer(message), maxWords), retryAfterMillis)
     }
     return verdict
+  }
+
+  private explain(status: 401 | 403): string | undefined {
+    if (this.credentials !== undefined) return this.credentials.explain(status)
+    const hasHeaders = !this.headers.keys().next().done
+    return hasHeaders || status === 403 ? undefined : needsLogin
   }
 }
 

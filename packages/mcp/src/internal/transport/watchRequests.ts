@@ -2,11 +2,10 @@
  * Watches the HTTP requests of the SDK's transports: tells which requests were refused and why, and limits the size of answers.
  */
 import { readRetryAfter } from "@toolscope/core/internal/shared/clients"
-import { SdkErrorCode, SdkHttpError, UnauthorizedError } from "@modelcontextprotocol/client"
+import { SdkErrorCode, SdkHttpError } from "@modelcontextprotocol/client"
 import { adviceOnBody } from "../unsupported.ts"
 import { Lost, NotSent, Refused, TooLarge } from "./connection.ts"
 import { messagesOf } from "./nulls.ts"
-import { patientFetch } from "./patientFetch.ts"
 
 const maxErrorBytes = 64 * 1024
 
@@ -32,29 +31,32 @@ interface Listener {
   readonly onBusy: (millis: number) => void
 }
 
+/** `id`: of the JSON-RPC request in the body. */
+export type Send = (url: string | URL, init: RequestInit, id?: number) => Promise<Response>
+
 export class Watch {
   private readonly limit: number
-  private readonly refreshes: boolean
+  private readonly send: Send
   private readonly listener: Listener
 
-  /** `limit`: bytes of a message. `refreshes`: does the SDK refresh a token that the server refuses? */
-  constructor(limit: number, refreshes: boolean, listener: Listener) {
+  /** `limit`: bytes of a message. */
+  constructor(limit: number, send: Send, listener: Listener) {
     this.limit = limit
-    this.refreshes = refreshes
+    this.send = send
     this.listener = listener
   }
 
   readonly fetch = async (url: string | URL, init: RequestInit = {}): Promise<Response> => {
     const headers = new Headers(init.headers)
     if (init.method === "POST") return this.post(url, init, headers)
-    const response = await patientFetch(url, init)
+    const response = await this.send(url, init)
     if (init.method === "GET") this.noteSession(response.status, headers)
     return this.prepared(response, undefined)
   }
 
   private async post(url: string | URL, init: RequestInit, headers: Headers): Promise<Response> {
-    const response = await patientFetch(url, init)
     const id = idOfRequest(init.body)
+    const response = await this.send(url, init, id)
     const isDiscover = headers.get("mcp-method") === "server/discover"
     // some older servers accept a request that they do not know, and never answer it
     if (isDiscover && response.status === 202) return new Response(null, { status: 400 })
@@ -63,11 +65,9 @@ export class Watch {
     if (later !== undefined) this.listener.onBusy(later)
     const words = await textOf(response)
     const { status } = response
-    // the SDK reads the refusal of its first question itself, and that of a token; if the server is busy, it would ask on
+    // the SDK reads the refusal of its first question itself; if the server is busy, it would ask on
     const isQuestion = isDiscover && ![401, 403].includes(status) && !later
-    if (isQuestion || (status === 401 && this.refreshes)) {
-      return new Response(words, { status, headers: response.headers })
-    }
+    if (isQuestion) return new Response(words, { status, headers: response.headers })
     const said = words.trim() === "" ? "" : `: ${reasonIn(words)}${adviceOnBody(words)}`
     const isOver = this.noteSession(status, headers, words)
     // if the error has the id of the request, the tool may have run, unless a 404 names the session as the cause
@@ -114,7 +114,7 @@ const answers = (words: string, id: number | undefined): boolean => {
   }
 }
 
-const textOf = async (response: Response): Promise<string> => {
+export const textOf = async (response: Response): Promise<string> => {
   const chunks: Array<Uint8Array> = []
   let size = 0
   try {
@@ -184,7 +184,6 @@ export const verdictOf = (error: unknown): Error => {
   if (error instanceof NotSent || error instanceof Refused || error instanceof TooLarge || error instanceof Lost) {
     return error
   }
-  if (error instanceof UnauthorizedError) return new Refused(401, "HTTP 401")
   const code = codeOf(error)
   if ((unconnected.has(code) || /^(?:CERT_|ERR_TLS_CERT)/.test(code)) && !hadConnection(error)) {
     return new NotSent(`cannot be reached (${code})`)

@@ -54,6 +54,7 @@ const runAgent = Effect.fnUntraced(function* (assignment: ChatAssignment) {
     id: chat,
     owner,
     hasCallsAtStake: writer.transcript.waitingTool !== undefined && waiting.every(({ key }) => isFromBackground(key)),
+    toolsAtStake: [...writer.transcript.waitingTools],
     untilStopped: untilStopped(log, chat, waiting, job.isRequested)
   })
   const guard = yield* guardOfChat(log, chat, control, settings)

@@ -44,6 +44,8 @@ export const stopped: Error = new Error("the chat was stopped")
 export interface Application {
   /** Whether a call waits that would be given up if its tool were missing. */
   readonly hasCallsAtStake: boolean
+  /** The tools of those calls, if we know them. */
+  readonly toolsAtStake?: ReadonlyArray<string> | undefined
   /** The seconds that a function gets. */
   readonly setupLimit: number
   /** Runs a function while calls may be running. A handover would cut those off, so we first repeat it in place. */
@@ -74,6 +76,7 @@ export interface User {
 
 export interface UserOptions extends Omit<Current, "context"> {
   readonly hasCallsAtStake: boolean
+  readonly toolsAtStake?: ReadonlyArray<string>
   /** Ends when a stop should no longer wait for a function. */
   readonly untilStopped: Effect.Effect<void>
 }
@@ -84,7 +87,7 @@ const [timeLimit, limitBesideCalls] = [30, 25]
 /** The services live as long as the scope. */
 export const openUser = Effect.fnUntraced(function* (
   { instructions, services: makeLayer, setupTimeout }: Pick<Settings, "instructions" | "services" | "setupTimeout">,
-  { hasCallsAtStake, id, owner, untilStopped }: UserOptions
+  { hasCallsAtStake, id, owner, toolsAtStake, untilStopped }: UserOptions
 ): Effect.fn.Return<User, never, Scope.Scope> {
   const [around, scope] = [yield* Effect.context<Scope.Scope>(), yield* Effect.scope]
   const setupLimit = setupTimeout === undefined ? timeLimit : Duration.toSeconds(setupTimeout)
@@ -129,7 +132,7 @@ export const openUser = Effect.fnUntraced(function* (
       const repeated = Effect.retry(once, { schedule: Schedule.spaced("1 second"), times: 20 })
       return ask(option, outside(Effect.mapError(repeated, Cause.squash)), limitBesideCalls)
     })
-  const application = Context.make(Application, { hasCallsAtStake, insist, setupLimit })
+  const application = Context.make(Application, { hasCallsAtStake, insist, setupLimit, toolsAtStake })
 
   /** The layer gets a memo of its own, or two users would share the services of a layer that is defined once. */
   const build = (user: Current, own: Services): Effect.Effect<Services, unknown> =>

@@ -156,7 +156,7 @@ const runningOf = (options: ChatsOptions, replaced: Promise<void> | undefined): 
  *
  * | what happens | the browser | the work |
  * | --- | --- | --- |
- * | one of those five fails, and no call waits | gets an error, as does `onError` | ends, and the user may try again. Only for `mcp`, the chat answers without those servers |
+ * | one of those five fails, and no call waits | gets an error, as does `onError` | ends, and the user may try again. Only for `mcp`, the chat answers without the servers that have failed |
  * | it fails while a call waits, such as an approved one | gets an error, and shows the approval as given | is tried again for an hour. The call is neither started nor given up. After a minute, the inbox lists the chat |
  * | the new code cannot run the chat | gets an error | goes to the inbox |
  * | an answer ends its process three times, or is handed over six times while a model answers, without progress | shows a failed answer | is given up, and goes to the inbox. The chat takes its next message |

@@ -52,6 +52,13 @@ export const mcpToolsOf = Effect.fnUntraced(function* (
   config: object | undefined
 ): Effect.fn.Return<Effect.Effect<ReadonlyArray<Tool.Any>>, Error, Scope.Scope> {
   if (config === undefined) return Effect.succeed([])
+  return (yield* openServers(config, {})).tools
+})
+
+export const openServers = Effect.fnUntraced(function* (
+  config: object,
+  options: Mcp.McpTools.Options
+): Effect.fn.Return<Mcp.McpTools.Servers, Error, Scope.Scope> {
   const { Config, McpTools } = yield* load<typeof Mcp>("@toolscope/mcp", "for the option mcp, install @toolscope/mcp")
-  return (yield* McpTools.open(yield* Config.decode(config))).tools
+  return yield* McpTools.open(yield* Config.decode(config), options)
 })

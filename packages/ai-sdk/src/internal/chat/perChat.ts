@@ -8,12 +8,14 @@ import type { Tool } from "@toolscope/core"
 import * as Arr from "effect/Array"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { isFunction } from "effect/Predicate"
+import type * as Scope from "effect/Scope"
 import { areModels } from "./check.ts"
 import { type ChatContext, contextOf } from "./context.ts"
-import { mcpToolsOf } from "./optional.ts"
+import { openServers } from "./optional.ts"
 import type { Stores } from "./stores.ts"
 import type { ChatModels, ChatsOptions, ChatTools, FixedModels } from "./types.ts"
 
@@ -62,6 +64,8 @@ const failing = (cause: unknown): FixedModels => {
 const withoutServers = (cause: Cause.Cause<unknown>): Effect.Effect<Listing> =>
   Effect.as(Effect.logError(`a chat runs without its MCP servers: ${String(Cause.squash(cause))}`), Effect.succeed([]))
 
+const secondsBelow = (limit: number): number => Math.max(limit - 1, limit / 2)
+
 /**
  * A chat whose layer fails cannot read the next message, whose body may put things right. So `otherwise` takes over, unless
  * a call would be given up for it. The time limit lies below that of the service.
@@ -72,15 +76,38 @@ const unlessAtStake = <A, R>(
 ): Effect.Effect<A, unknown, R> =>
   Application.use(({ hasCallsAtStake, setupLimit }) => {
     if (hasCallsAtStake) return effect
-    const seconds = Math.max(setupLimit - 1, setupLimit / 2)
-    return Effect.catchCause(Effect.timeout(effect, seconds * 1_000), otherwise)
+    return Effect.catchCause(Effect.timeout(effect, secondsBelow(setupLimit) * 1_000), otherwise)
   })
 
+/** The default of `McpTools`. */
+const startSeconds = 30
+
+/** Connects to the user's servers. Leaves out those that fail or hang, unless a waiting call may need one of them. */
+const ownServersOf = Effect.fnUntraced(function* (
+  config: Effect.Effect<object | undefined>,
+  { tools: own = {} }: Options
+): Effect.fn.Return<Listing, Error, Scope.Scope> {
+  const { hasCallsAtStake, setupLimit, toolsAtStake } = yield* Application
+  const [took, given] = yield* Effect.timed(config)
+  if (given === undefined) return Effect.succeed([])
+  const left = secondsBelow(secondsBelow(setupLimit) - Duration.toSeconds(took))
+  const startTimeout = Duration.seconds(Math.min(startSeconds, left))
+  const { failures, tools } = yield* openServers(given, { unusable: "leaveOut", startTimeout })
+  if (failures.length === 0) return tools
+  const why = failures.map(({ reason, server }) => `MCP server ${JSON.stringify(server)}: ${reason.message}`)
+  const names = new Set([...Object.keys(own), ...(yield* tools).map(({ name }) => name)])
+  const hasToolsAtStake = toolsAtStake?.every((name) => names.has(name)) === true
+  if (hasCallsAtStake && !hasToolsAtStake) return yield* Effect.fail(new Error(why.join("\n")))
+  for (const line of why) yield* Effect.logError(`a chat runs without its ${line}`)
+  return tools
+})
+
 export const servicesOf = (
-  { mcp, model }: Options,
+  options: Options,
   stores: Stores,
   layerOf: (models: FixedModels) => Layer.Layer<never>
 ): object => {
+  const { mcp, model } = options
   if (!isFunction(model) && !isFunction(mcp)) return {}
   const chosen = (models: FixedModels): Layer.Layer<never> => {
     if (areModels(models)) return layerOf(models)
@@ -101,7 +128,7 @@ export const servicesOf = (
         isFunction(mcp)
           ? Layer.effect(
               OwnServers,
-              unlessAtStake(Effect.flatMap(valueOf(mcp as () => object, current, stores), mcpToolsOf), withoutServers)
+              unlessAtStake(ownServersOf(valueOf(mcp as () => object, current, stores), options), withoutServers)
             )
           : Layer.empty
       )

@@ -159,7 +159,11 @@ export interface ChatsOptions<TOOLS extends ChatTools = ChatTools, MODEL extends
   readonly waitUntil?: (work: Promise<void>) => unknown
   /** Turns on code mode: pass `codeTool` of `@toolscope/code/promise`. */
   readonly code?: Code
-  /** MCP servers, as `{ mcpServers: { … } }`. All users share them. The servers of a function are connected whenever a chat runs, and are not stored; if that fails, the error is logged and the chat runs without them, unless a call is waiting. Needs `@toolscope/mcp`. */
+  /**
+   * MCP servers, as `{ mcpServers: { … } }`. All users share them. The servers of a function are connected whenever a chat runs, and
+   * are not stored. If one fails, the error is logged and the chat runs with the others, unless a waiting call may need it. An entry's
+   * `authProvider` supplies tokens that expire. Needs `@toolscope/mcp`.
+   */
   readonly mcp?: object | PerChat<object | undefined>
   /** Lets the model use the tools that an AG-UI client declares. Default `true`. */
   readonly clientTools?: boolean

@@ -250,6 +250,7 @@ const runAsUser = Effect.fnUntraced(function* (
     owner,
     // only a reviewed call finds its tool in a list that may be incomplete
     hasCallsAtStake: call.isReviewed === true && !call.isStopped,
+    toolsAtStake: [call.tool],
     untilStopped: untilStopped(log, session, yield* readWaiting(log, session, 0), job.isRequested)
   })
   return yield* user.services(call.context).pipe(

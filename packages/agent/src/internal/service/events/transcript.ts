@@ -72,6 +72,8 @@ export class Transcript {
   readonly askers = new Set<string | undefined>()
   /** The tool of the first call that has no result yet. */
   waitingTool: string | undefined
+  /** The tools of all such calls. */
+  readonly waitingTools = new Set<string>()
   /** The last turn in which a call has asked somebody. */
   askedTurn = 0
   private readonly turnsOfCalls = new Map<string | undefined, number>()
@@ -127,9 +129,13 @@ export class Transcript {
     }
     if (event._tag === "Called") {
       this.waitingTool ??= event.tool
+      this.waitingTools.add(event.tool)
       this.turnsOfCalls.set(event.id, event.turn)
     }
-    if (event._tag === "Result" || event._tag === "Message") this.waitingTool = undefined
+    if (event._tag === "Result" || event._tag === "Message") {
+      this.waitingTool = undefined
+      this.waitingTools.clear()
+    }
     if (event._tag === "Passed") this.passed.add(event.turn)
     if (event._tag === "Text") this.shown.set(event.turn, (this.shown.get(event.turn) ?? "") + event.delta)
     if (event._tag === "Discarded") {

@@ -247,6 +247,7 @@ export class GatewayError extends Data.TaggedError("GatewayError")<{ readonly re
  * | log messages | with the name of the server. The host chooses the level |
  * | `instructions` | in the description of `fanout`, because the handshake with the host ends before the servers start |
  * | icons and `_meta` of tools | unchanged |
+ * | `_meta` of a request, such as `traceparent` | goes with each of its calls, without the protocol's own keys |
  *
  * A URI that no server lists is tried at each in turn. An answer above 8 MiB becomes an error, and a log message above
  * 4 MiB is cut.

@@ -145,8 +145,8 @@ export interface Options {
   readonly unusable?: "refuse" | "leaveOut" | "retry"
   /**
    * Shows a person the address at which they log in at a server (OAuth), which is ready only after that. `opens`: also open the address in a browser; the
-   * bridge `mcp-remote` does that itself. Such servers then have at least five minutes to start. Without this option, a server over HTTP that requires a login
-   * cannot be used.
+   * bridge `mcp-remote` does that itself. Such servers then have at least five minutes to start. The function is called again if the login ends or lacks a scope.
+   * Without it, a server over HTTP that requires a login needs an `authProvider`.
    */
   readonly login?: (server: string, url: string, opens: boolean) => void
   /** The values for `${input:ID}`, by id. See {@link inputs}. */
@@ -198,11 +198,11 @@ const maxNotices = 1_000
  * itself is killed, a small watchdog process ends the servers within two seconds.
  *
  * The secrets of a configuration are replaced in everything that a server says. Values under four characters (eight in
- * protocol messages) stay, and so does the value of a successful call.
+ * protocol messages) stay, and so does the value of a successful call, except for the tokens of an `authProvider`.
  *
  * | may be secret | replaced in |
  * | --- | --- |
- * | values of `env` and `headers`; in a `url`, everything except the origin; values of `${VAR}` | all texts, also in the form that JSON and URLs use |
+ * | values of `env` and `headers`; in a `url`, everything except the origin; values of `${VAR}`; a `clientSecret`, and the tokens of a login | all texts, also in the form that JSON and URLs use |
  * | values in `args` | standard error and messages about the start. Tools may name them, because an argument can be a folder that a call is about |
  *
  * The command starts the servers before it checks the plan. When a server changes its tools, Toolscope reads the list

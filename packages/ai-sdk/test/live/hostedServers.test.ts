@@ -27,7 +27,7 @@ it("renews each user's token within a reply, and shows it to no model, page or l
   const app = await open([...reply, ...reply], {
     log,
     mcp: ({ userId }) => {
-      const own = tokens[userId!]!
+      const own = tokens[userId]!
       const onUnauthorized = async () => void own.push(tracker.grant().access_token)
       const authProvider = { token: async () => own.at(-1), onUnauthorized }
       return { mcpServers: { tracker: { url: tracker.url, authProvider } } }
@@ -55,7 +55,7 @@ it("keeps the other servers if one is revoked and one hangs, also for a call tha
   const mcpServers = { tracker: { ...entryAt(tracker), approval: "always" }, wiki: entryAt(wiki) }
   wiki.revoke()
   const mcp = () => ({ mcpServers: { ...mcpServers, silent: { url: silent.url } } })
-  const chat = (await open([[{ call: "tracker__file" }]], { mcp, setupTimeout: "5 seconds" })).useChat()
+  const chat = (await open([[{ call: "tracker__file" }]], { mcp, setupTimeout: "3 seconds" })).useChat()
   await chat.sendMessage({ text: "File the bug" })
   const [waiting] = chat.messages.at(-1)!.parts.filter((part) => "approval" in part) as Array<any>
   await chat.addToolApprovalResponse({ id: waiting.approval.id, approved: true })

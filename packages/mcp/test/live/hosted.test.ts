@@ -157,7 +157,7 @@ describe("a person's login", () => {
       yield* until(() => site.seen.refreshes === 1)
       yield* servers.close("1 minute")
       assert.lengthOf(site.seen.tokens, 4)
-      assert.include(readFileSync(loginFile(), "utf8"), site.seen.tokens.at(-1))
+      assert.include(readFileSync(loginFile(), "utf8"), site.seen.tokens.at(-1)!)
     })
   )
 

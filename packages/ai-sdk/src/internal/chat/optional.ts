@@ -47,18 +47,16 @@ export const hostOf = Effect.fnUntraced(function* (
   return yield* Effect.provideContext(ChatHost.make, runner)
 })
 
+export const loadMcp: Effect.Effect<typeof Mcp, Error> = load(
+  "@toolscope/mcp",
+  "for the option mcp, install @toolscope/mcp"
+)
+
 /** Starts the servers. Their tools may change, so the result is read before each turn. */
 export const mcpToolsOf = Effect.fnUntraced(function* (
   config: object | undefined
 ): Effect.fn.Return<Effect.Effect<ReadonlyArray<Tool.Any>>, Error, Scope.Scope> {
   if (config === undefined) return Effect.succeed([])
-  return (yield* openServers(config, {})).tools
-})
-
-export const openServers = Effect.fnUntraced(function* (
-  config: object,
-  options: Mcp.McpTools.Options
-): Effect.fn.Return<Mcp.McpTools.Servers, Error, Scope.Scope> {
-  const { Config, McpTools } = yield* load<typeof Mcp>("@toolscope/mcp", "for the option mcp, install @toolscope/mcp")
-  return yield* McpTools.open(yield* Config.decode(config), options)
+  const { Config, McpTools } = yield* loadMcp
+  return (yield* McpTools.open(yield* Config.decode(config))).tools
 })

@@ -7,15 +7,15 @@ import { Application, asJson } from "@toolscope/agent/internal/shared/chats"
 import type { Tool } from "@toolscope/core"
 import * as Arr from "effect/Array"
 import * as Cause from "effect/Cause"
+import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { isFunction } from "effect/Predicate"
 import type * as Scope from "effect/Scope"
 import { areModels } from "./check.ts"
 import { type ChatContext, contextOf } from "./context.ts"
-import { openServers } from "./optional.ts"
+import { loadMcp } from "./optional.ts"
 import type { Stores } from "./stores.ts"
 import type { ChatModels, ChatsOptions, ChatTools, FixedModels } from "./types.ts"
 
@@ -79,27 +79,33 @@ const unlessAtStake = <A, R>(
     return Effect.catchCause(Effect.timeout(effect, secondsBelow(setupLimit) * 1_000), otherwise)
   })
 
-/** The default of `McpTools`. */
-const startSeconds = 30
+/** We stop waiting for a server just before `unlessAtStake` would give up all of them. */
+const marginMillis = 200
 
-/** Connects to the user's servers. Leaves out those that fail or hang, unless a waiting call may need one of them. */
+/** Connects to the user's servers. The chat begins without those that fail or hang, unless a waiting call may need one of them. */
 const ownServersOf = Effect.fnUntraced(function* (
   config: Effect.Effect<object | undefined>,
   { tools: own = {} }: Options
 ): Effect.fn.Return<Listing, Error, Scope.Scope> {
   const { hasCallsAtStake, setupLimit, toolsAtStake } = yield* Application
-  const [took, given] = yield* Effect.timed(config)
+  const deadline = (yield* Clock.currentTimeMillis) + secondsBelow(setupLimit) * 1_000 - marginMillis
+  const given = yield* config
   if (given === undefined) return Effect.succeed([])
-  const left = secondsBelow(secondsBelow(setupLimit) - Duration.toSeconds(took))
-  const startTimeout = Duration.seconds(Math.min(startSeconds, left))
-  const { failures, tools } = yield* openServers(given, { unusable: "leaveOut", startTimeout })
-  if (failures.length === 0) return tools
-  const why = failures.map(({ reason, server }) => `MCP server ${JSON.stringify(server)}: ${reason.message}`)
-  const names = new Set([...Object.keys(own), ...(yield* tools).map(({ name }) => name)])
+  const { Config, McpError, McpTools } = yield* loadMcp
+  const servers = yield* McpTools.open(yield* Config.decode(given), { unusable: "retry" })
+  yield* Effect.timeoutOption(servers.ready, deadline - (yield* Clock.currentTimeMillis))
+  const names = new Set([...Object.keys(own), ...(yield* servers.tools).map(({ name }) => name)])
   const hasToolsAtStake = toolsAtStake?.every((name) => names.has(name)) === true
-  if (hasCallsAtStake && !hasToolsAtStake) return yield* Effect.fail(new Error(why.join("\n")))
-  for (const line of why) yield* Effect.logError(`a chat runs without its ${line}`)
-  return tools
+  if (hasCallsAtStake && !hasToolsAtStake) {
+    yield* servers.ready
+    const reason = new McpError.ServersFailed({ servers: servers.failures })
+    if (reason.servers.length > 0) return yield* new McpError.McpError({ reason })
+  }
+  const without = (server: string, why: string) =>
+    Effect.logError(`a chat runs without its MCP server ${JSON.stringify(server)}: ${why}`)
+  for (const { reason, server } of servers.failures) yield* without(server, reason.message)
+  for (const server of servers.starting) yield* without(server, "not ready within setupTimeout")
+  return servers.tools
 })
 
 export const servicesOf = (

@@ -161,7 +161,7 @@ export interface ChatsOptions<TOOLS extends ChatTools = ChatTools, MODEL extends
   readonly code?: Code
   /**
    * MCP servers, as `{ mcpServers: { … } }`. All users share them. The servers of a function are connected whenever a chat runs, and
-   * are not stored. If one fails, the error is logged and the chat runs with the others, unless a waiting call may need it. An entry's
+   * are not stored. If one fails, the error is logged, and the chat runs with the others while it tries again, unless a waiting call may need it. An entry's
    * `authProvider` supplies tokens that expire. Needs `@toolscope/mcp`.
    */
   readonly mcp?: object | PerChat<object | undefined>

@@ -104,7 +104,11 @@ const guarded = async <A>(work: () => Promise<A>): Promise<A> => {
 
 /** Uses the provider as the SDK's transports do. */
 export const ofProvider = (provider: Provider, serverUrl: URL): Credentials => {
-  const read = async () => (isOAuthClient(provider) ? (await provider.tokens())?.access_token : provider.token())
+  const read = async (): Promise<string | undefined> => {
+    const token = isOAuthClient(provider) ? (await provider.tokens())?.access_token : await provider.token()
+    // a database says `null`
+    return typeof token === "string" && token !== "" ? token : undefined
+  }
   const refresh = async (challenge: Challenge, response: Response): Promise<boolean> => {
     if ((await read()) !== challenge.token) return true
     if (isOAuthClient(provider)) return authorize(provider, serverUrl, challenge)

@@ -24,10 +24,12 @@ export const withToken =
   async (url, init, id) => {
     const release: FetchLike = (to, request = {}) => outbox.release(id, () => patientFetch(to, request))
     const send = credentials.prove?.(release) ?? release
-    for (let mayRefresh = true; ; mayRefresh = false) {
+    // the process may end right after its session, and would lose the new refresh token
+    const endsSession = init.method === "DELETE"
+    for (let mayRefresh = !endsSession; ; mayRefresh = false) {
       const token = await credentials.token().catch(refuse(undefined))
       const headers = new Headers(init.headers)
-      if (token !== undefined && token !== "") {
+      if (token !== undefined) {
         secrets.addToken(token)
         setBearer(headers, token)
       }

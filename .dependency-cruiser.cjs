@@ -21,7 +21,7 @@ const mayImport = {
   effect3: ["promise"],
   eval: ["core", "support", "promise", "agent", "ai-sdk", "mcp", "code"],
   trace: ["core", "support"],
-  cli: ["core", "support", "durable", "cluster", "node", "mcp", "eval", "lint", "trace", "code"]
+  cli: ["core", "support", "durable", "cluster", "node", "mcp", "eval", "lint", "trace", "code", "agent"]
 }
 
 // The layers of the core, from the bottom up, as in docs/contributing/architecture.md: a folder below `internal`, and its public modules.

@@ -120,6 +120,8 @@ const dispatch = async (
       if (invocation.flags.snapshot !== undefined)
         return (await import("./internal/legacy/run.ts")).run(invocation.flags, output, foreign, options)
       return (await import("./commands/run.ts")).run(invocation.flags, output, foreign, options)
+    case "agent":
+      return (await import("./commands/agent.ts")).agent(invocation.flags, output, foreign, options)
     case "sessions":
       return (await import("./commands/sessions.ts")).sessions(invocation.flags, output)
     case "inbox":

@@ -19,6 +19,12 @@ import { booking, prompt, weekend, wish } from "./script.ts"
 import { printer } from "./show.ts"
 import { bookerWith, searches } from "./tools.ts"
 
+if (process.argv.length > 2) {
+  console.error(`This demo has its own prompt and tools. For yours, set OPENAI_BASE_URL and OPENAI_API_KEY, and run
+  npx --no-install toolscope agent "PROMPT" --model NAME --tools MODULE --mcp CONFIG`)
+  process.exit(2)
+}
+
 const { OPENAI_API_KEY: key, OPENAI_BASE_URL: apiUrl, OPENAI_MODEL: name = "gpt-4.1-mini" } = process.env
 const modelOf = (script: ScriptedModel.Script) =>
   apiUrl === undefined

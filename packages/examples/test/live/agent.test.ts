@@ -3,7 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import { execFile } from "node:child_process"
+import { execFile, spawnSync } from "node:child_process"
 import { fileURLToPath } from "node:url"
 import { type Request, serve } from "../completions.ts"
 
@@ -57,6 +57,11 @@ describe("the agent demo", () => {
       at = next
     }
     assert.include(stdout, "Answered, after 4 turns")
+  })
+
+  it("points to the command if it is given a prompt", () => {
+    const { status, stderr } = spawnSync(process.execPath, ["--conditions=@toolscope/source", main, "Plan a trip"])
+    assert.deepStrictEqual([status, /toolscope agent "PROMPT"/.test(String(stderr))], [2, true])
   })
 
   it.live("runs the same code with a real server, and exits with 1 if that fails", () =>

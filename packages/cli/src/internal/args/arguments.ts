@@ -12,9 +12,11 @@ import * as GlobalFlag from "effect/cli/GlobalFlag"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
-import { type LegacyFlags, legacyFlags, resumeCommand, type ResumeFlags } from "../legacy/arguments.ts"
+import { legacyFlags, resumeCommand, type ResumeFlags } from "../legacy/arguments.ts"
+import { agentCommand, type AgentFlags } from "./agentArguments.ts"
 import { type ApprovalFlags, approvalFlags, readDuration } from "./approvalArguments.ts"
 import { type AuditFlags, auditCommand } from "./auditArguments.ts"
+import { optional, type RunFlags, runFlags } from "./runArguments.ts"
 import { serveCommand, type ServeFlags } from "./serveArguments.ts"
 import { inboxCommand, type InboxFlags } from "./inboxArguments.ts"
 import { type SessionsFlags, sessionsCommand } from "./sessionsArguments.ts"
@@ -22,27 +24,8 @@ import { type TraceFlags, traceCommand } from "./traceArguments.ts"
 import { uiCommand, type UiFlags } from "./uiArguments.ts"
 import type { Sources } from "./sources.ts"
 
+export type { RunFlags } from "./runArguments.ts"
 export type { Sources } from "./sources.ts"
-
-export interface RunFlags extends LegacyFlags, Sources, ApprovalFlags {
-  readonly plan: string
-  readonly journal: string | undefined
-  /** The file for a picture of the run. */
-  readonly trace: string | undefined
-  /** Whether to show only the result. */
-  readonly quiet: boolean
-  /** The name of the person who answers. Default: the user of this process. */
-  readonly by: string | undefined
-  /** The file or database that stores the session. Default: the log of the user, if the session has to be stored. */
-  readonly log: string | undefined
-  readonly session: string | undefined
-  /** The server that runs the plan. Default: this process. */
-  readonly remote: string | undefined
-  /** Whether to continue a session whose process seems to run. */
-  readonly takeOver: boolean
-  readonly answer: ReadonlyArray<string>
-  readonly deny: ReadonlyArray<string>
-}
 
 export interface ToolsFlags extends Sources {
   /** The file for the configuration with all contracts, or `"-"` for standard output. */
@@ -76,6 +59,7 @@ export interface EvalFlags {
 
 export type Invocation =
   | { readonly command: "run"; readonly flags: RunFlags }
+  | { readonly command: "agent"; readonly flags: AgentFlags }
   | { readonly command: "resume"; readonly flags: ResumeFlags }
   | { readonly command: "tools"; readonly flags: ToolsFlags }
   | { readonly command: "inbox"; readonly flags: InboxFlags }
@@ -109,9 +93,6 @@ const exits =
   "Exit code: 0 succeeded; 1 the plan failed; 2 refused, nothing was started; 3 suspended, because questions are open: the same " +
   "line with --log and --answer continues; 4 succeeded, but a call that was left behind may still change something; 70 internal error; 129, 130, 131 or 143 interrupted by a signal"
 
-const optional = (name: string, metavar: string, description: string) =>
-  Flag.String(name).pipe(Flag.withDescription(description), Flag.withMetavar(metavar), Flag.optional)
-
 /** Whether `--json` is among the arguments. Works even if the other arguments are invalid. */
 export const wantsJson = (argv: ReadonlyArray<string>): boolean => {
   const end = argv.indexOf("--")
@@ -134,71 +115,16 @@ export const parse = async (argv: ReadonlyArray<string>, version: string): Promi
         )
       ),
       ...sources,
-      json: Flag.Boolean("json").pipe(
-        Flag.withDescription("Print the report as one JSON object on standard output, and nothing else there"),
-        Flag.withDefault(false)
-      ),
-      log: optional(
-        "log",
-        "FILE",
-        "Store the run in this file, or in the database postgres://…. The same line continues a run that was suspended or killed, and prints the report of one that has ended"
-      ),
-      session: optional(
-        "session",
-        "ID",
-        "Store the run under this name. Without --log, it is in the log that `toolscope sessions list` shows"
-      ),
-      takeOver: Flag.Boolean("take-over").pipe(
-        Flag.withDescription("Continue the session even if another process seems to run it"),
-        Flag.withDefault(false)
-      ),
-      answer: Flag.String("answer").pipe(
-        Flag.withDescription(
-          "Answer a question of the session. ANSWER is JSON, or plain text if the tool wants text. Answer an approval with y or n, or with y and the parameters to change, as JSON. May be repeated"
-        ),
-        Flag.withMetavar("ID=ANSWER"),
-        Flag.atLeast(0)
-      ),
-      deny: Flag.String("deny").pipe(
-        Flag.withDescription("Refuse to answer a question. Its call ends as Denied. May be repeated"),
-        Flag.withMetavar("ID"),
-        Flag.atLeast(0)
-      ),
+      ...runFlags,
       remote: optional(
         "remote",
         "URL",
-        "Run the plan on this `toolscope serve`, with the tools of the server. TOOLSCOPE_TOKEN is the token"
-      ),
-      by: optional("by", "NAME", "Who answers. Default: the user who runs the command"),
-      ...approvalFlags,
-      journal: optional(
-        "journal",
-        "FILE",
-        "Append each event to this file, one JSON object per line. The same line continues a run that the file shows as unfinished. With --remote, add --session"
-      ),
-      trace: optional("trace", "FILE", "Draw the run into this file: an HTML page for .html, a picture for .svg"),
-      quiet: Flag.Boolean("quiet").pipe(
-        Flag.withAlias("q"),
-        Flag.withDescription("Do not show the calls on standard error while they run"),
-        Flag.withDefault(false)
+        "Run the plan on this `toolscope serve`, with the tools of the server. TOOLSCOPE_TOKEN is the token. With --journal, add --session"
       ),
       ...legacyFlags
     },
-    ({ by, journal, log, mcp, progress, remote, session, trace, ...rest }) =>
-      find({
-        command: "run",
-        flags: {
-          ...rest,
-          by: Option.getOrUndefined(by),
-          journal: Option.getOrUndefined(journal),
-          log: Option.getOrUndefined(log),
-          mcp: Option.getOrUndefined(mcp),
-          quiet: rest.quiet || !progress,
-          remote: Option.getOrUndefined(remote),
-          session: Option.getOrUndefined(session),
-          trace: Option.getOrUndefined(trace)
-        }
-      })
+    ({ mcp, progress, ...rest }) =>
+      find({ command: "run", flags: { ...rest, mcp: Option.getOrUndefined(mcp), quiet: rest.quiet || !progress } })
   ).pipe(
     Command.withDescription(`Run a plan or a program, and report how every call ended. ${exits}`),
     Command.withShortDescription("Run a plan or a program, and report how every call ended")
@@ -344,6 +270,7 @@ export const parse = async (argv: ReadonlyArray<string>, version: string): Promi
     ),
     Command.withSubcommands([
       run,
+      agentCommand(sources, (flags) => find({ command: "agent", flags })),
       inboxCommand((flags) => find({ command: "inbox", flags })),
       uiCommand((flags) => find({ command: "ui", flags })),
       sessionsCommand((flags) => find({ command: "sessions", flags })),

@@ -3,23 +3,23 @@
  *
  * Once the run has started, we always print a report: after a failure, an interruption, or an error outside any call.
  */
-import { type Fanout, Journal, type PlanError, Questions, Report, Session, type Tool } from "@toolscope/core"
+import { type Fanout, Journal, Log, type PlanError, Questions, Report, Session, type Tool } from "@toolscope/core"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
-import { isSuccess, succeed } from "effect/Result"
+import { isSuccess } from "effect/Result"
 import * as Scope from "effect/Scope"
+import { hasModelFailed } from "../agent/agentReport.ts"
 import type { RunFlags } from "../args/arguments.ts"
 import { exitCodes, type Signal } from "../exitCodes.ts"
 import { ofReport } from "../exitOfReport.ts"
 import { JournalFile, unfinishedIn } from "../journal/journalFile.ts"
 import { describe } from "../describe.ts"
 import { type Fault, fault, type Refusal } from "../refusal.ts"
-import { defaultLog } from "../sessions/logs.ts"
-import { store, type Stored } from "../sessions/openSession.ts"
-import { runLine } from "../terminal/commandLine.ts"
+import type { Stored } from "../sessions/openSession.ts"
+import { subjectOf } from "../terminal/commandLine.ts"
 import { type Display, openDisplay, showRun } from "../terminal/display.ts"
 import { reportJson } from "../terminal/jsonText.ts"
 import type { Output } from "../terminal/output.ts"
@@ -27,6 +27,7 @@ import { reportText } from "../terminal/reportText.ts"
 import { oneLine, paintFor, printable } from "../terminal/text.ts"
 import type { Step } from "../tools/sources.ts"
 import { bugLines } from "./bugs.ts"
+import { retryOf, suspensionOf } from "./continuation.ts"
 import { leave } from "./forcedExit.ts"
 import { Scene } from "./scene.ts"
 import * as Signals from "./signals.ts"
@@ -44,21 +45,24 @@ export interface Options {
 /** How long layers and servers may take to close. */
 const closeMillis = 10_000
 
-interface Launch extends Pick<Running, "runId" | "flags" | "output"> {
+export type Present = (ended: Extract<Result, { readonly _tag: "report" }>) => Promise<void>
+
+interface Launch extends Pick<Running, "runId" | "flags" | "output" | "forLines"> {
   readonly foreign: Foreign
   readonly options: Options
+  readonly scene?: Scene
+  /** Prints the end for people. Default: the table of the report. */
+  readonly present?: Present
 }
 
 type Program = (running: Running) => Effect.Effect<Result, Refusal, Scope.Scope>
 
-export const launch = async ({ flags, foreign, options, output, runId }: Launch, program: Program): Promise<number> => {
-  const running: Running = {
-    runId,
-    output,
-    flags,
-    scene: new Scene(),
-    stop: () => {}
-  }
+export const launch = async (
+  { foreign, options, present, scene = new Scene(), ...given }: Launch,
+  program: Program
+): Promise<number> => {
+  const { flags, output } = given
+  const running: Running = { ...given, scene, stop: () => {} }
   foreign.onCrash = () => {
     running.stop("an exception outside any call")
   }
@@ -81,7 +85,7 @@ export const launch = async ({ flags, foreign, options, output, runId }: Launch,
     // from here on, a signal ends the process as usual
     signals.restore()
   }
-  const code = await report(running, result, signals.first(), options)
+  const code = await report(running, result, signals.first(), options, present)
   return foreign.crash !== undefined && signals.first() === undefined ? exitCodes.internal : code
 }
 
@@ -91,6 +95,8 @@ export type Result =
       readonly report: Report.Json
       readonly journal: string | undefined
       readonly suspension: Suspension | undefined
+      /** The line that continues an agent whose model has failed. */
+      readonly retry?: string | undefined
       /** Why the picture of the run could not be written. */
       readonly unwritten?: string | undefined
     }
@@ -146,8 +152,8 @@ interface Run {
   readonly mayAsk: boolean
 }
 
-export const endedBefore = (session: string): string =>
-  `toolscope: nothing ran: session ${oneLine(session)} had ended, and this is its report. To run the plan again, name a new --session`
+export const endedBefore = (session: string, subject = "plan"): string =>
+  `toolscope: nothing ran: session ${oneLine(session)} had ended, and this is its report. To run the ${subject} again, name a new --session`
 
 /** Makes a journal that notes the events of a run, and writes them into a file. */
 export const record = (
@@ -175,6 +181,7 @@ export const runToEnd = (
   Effect.gen(function* () {
     const { flags, output, scene } = running
     const { id, log } = stored
+    const isJob = flags.agent !== undefined
     const asks = mayAsk && isTerminal(flags)
     const journal = yield* record(running, file, stored)
     const display = yield* openDisplay(running, () => asks && scene.isAsking)
@@ -193,24 +200,30 @@ export const runToEnd = (
       running.stop = (reason) => void Effect.runFork(handle.stop(reason))
       const report = yield* handle.report
       bugs = bugLines(report)
-      return Report.toJson(report)
-    })
-    const ended = yield* Session.run(Effect.scoped(program), { id, log, tools }).pipe(
+      const json = Report.toJson(report)
+      // a job that fails with its model stays unfinished, and its next run asks again
+      return isJob && hasModelFailed(json) ? yield* Effect.fail({ _tag: "ModelFailed", json } as const) : json
+    }).pipe(Effect.scoped)
+    const inSession = isJob
+      ? Effect.provideService(Session.resumable(program, id, { tools }), Log.Current, log)
+      : Session.run(program, { id, log, tools })
+    const ended = yield* inSession.pipe(
       Effect.result,
       Effect.provide(questions),
       Effect.provideService(Journal.Current, journal)
     )
     yield* shown
     for (const line of bugs) output.error(line)
-    const toReport = (report: Report.Json, suspension?: Suspension): Result => ({
+    const toReport = (report: Report.Json, suspension?: Suspension, retry?: string): Result => ({
       _tag: "report",
       report,
       journal: file?.failure ?? report.journalRefused,
-      suspension
+      suspension,
+      retry
     })
     if (isSuccess(ended)) {
       if (stored.hasEnded && file !== undefined) yield* closeIn(journal, flags.journal!, ended.success)
-      if (stored.hasEnded && !flags.json) output.error(endedBefore(id))
+      if (stored.hasEnded && !flags.json) output.error(endedBefore(id, subjectOf(flags)))
       return toReport(ended.success)
     }
     const error = ended.failure
@@ -221,6 +234,8 @@ export const runToEnd = (
         for (const line of linesOf(suspension)) output.error(line)
         return toReport(scene.closed!, suspension)
       }
+      case "ModelFailed":
+        return toReport(error.json, undefined, yield* retryOf(stored, error.json, flags))
       case "PlanError":
         return { _tag: "refused", faults: error.faults }
       case "Diverged":
@@ -252,26 +267,12 @@ export const terminal = ({ by }: RunFlags, { dialog }: Display) =>
       Node.terminal({ ...(by === undefined ? {} : { by }), ...(dialog === undefined ? {} : { output: dialog }) })
   )
 
-/** Writes a session that was in memory into a log, because only a log can continue it. */
-const suspensionOf = (stored: Stored, questions: Suspension["questions"], flags: RunFlags): Effect.Effect<Suspension> =>
-  Effect.gen(function* () {
-    const written = stored.target === undefined ? yield* store(stored) : succeed(stored.target)
-    const answered = Object.keys(stored.replies.answers)
-    const log = isSuccess(written) && written.success !== defaultLog() ? written.success : undefined
-    const first = questions[0]?.id ?? "ID"
-    return {
-      questions,
-      refused: questions.filter(({ id }) => answered.includes(id)),
-      next: isSuccess(written) ? runLine(flags, stored.id, log, "--answer", `${first}=ANSWER`) : undefined,
-      problems: isSuccess(written) ? [] : written.failure
-    }
-  })
-
 const report = async (
   running: Running,
   result: Result,
   signal: Signal | undefined,
-  options: Options
+  options: Options,
+  present: Present | undefined
 ): Promise<number> => {
   const { flags, output, runId } = running
   const json = reportOf(runId, result)
@@ -292,8 +293,10 @@ const report = async (
       if (!flags.json) {
         const own = options.onReport?.(json)
         if (own !== undefined) await output.write(`${printable(own).trimEnd()}\n\n`)
-        await output.write(reportText(json, paintFor(process.stdout), process.stdout.columns, options.showValue))
+        if (present === undefined)
+          await output.write(reportText(json, paintFor(process.stdout), process.stdout.columns, options.showValue))
       }
+      await present?.(result)
       if (result.journal !== undefined) {
         const cause = oneLine(result.journal).replace(/^the journal refused a record: /, "")
         const then =

@@ -1,6 +1,7 @@
 /**
  * A run that the command has begun, as its displays see it.
  */
+import type { Journal } from "@toolscope/core"
 import type { RunFlags } from "../args/arguments.ts"
 import type { Output } from "../terminal/output.ts"
 import type { Scene } from "./scene.ts"
@@ -15,6 +16,8 @@ export interface Running {
   remoteSession?: string
   /** The events so far. */
   readonly scene: Scene
+  /** Rewrites an event for the display in lines, or drops it. */
+  readonly forLines?: (event: Journal.Event) => Journal.Event | undefined
   /** Stops the run, and waits for its calls. */
   stop: (reason: string) => void
 }

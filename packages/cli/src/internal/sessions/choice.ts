@@ -11,7 +11,7 @@ import type { RunFlags } from "../args/arguments.ts"
 import { unfinishedIn } from "../journal/journalFile.ts"
 import { fault, Refusal } from "../refusal.ts"
 import { newRunId } from "../run/runId.ts"
-import { runLine } from "../terminal/commandLine.ts"
+import { runLine, subjectOf } from "../terminal/commandLine.ts"
 import { nameOf, orRefuse } from "./logs.ts"
 import { isAlive, isOver, isTaken, type Summary, summaryOf } from "./summary.ts"
 
@@ -59,7 +59,7 @@ export const chooseSession = (
       open.length === 0
         ? `${nameOf(target)} has ${sessions.length} sessions: name one of ${some.join(", ")} with --session, or a new one`
         : [
-            `${nameOf(target)} has ${open.length} unfinished runs of this plan. Continue one of them with`,
+            `${nameOf(target)} has ${open.length} unfinished runs of this ${subjectOf(flags)}. Continue one of them with`,
             ...open.map(({ id }) => runLine(flags, id, flags.log))
           ].join("\n  ")
     )
@@ -90,9 +90,10 @@ const continued = (summary: Summary, flags: RunFlags, isSamePlan: boolean): Effe
   const [run] = runs
   // refuse now, before the command stores its answers and takes the session over
   if (run !== undefined && !isSamePlan) {
-    const { message } = new SessionError.Diverged({ run: run.report.runId, why: "this is another plan" })
+    const subject = subjectOf(flags)
+    const { message } = new SessionError.Diverged({ run: run.report.runId, why: `this is another ${subject}` })
     return new Refusal({
-      faults: [fault(`${message}. To run this plan instead, pass a new name to --session`, "Diverged")]
+      faults: [fault(`${message}. To run this ${subject} instead, pass a new name to --session`, "Diverged")]
     })
   }
   const hasEnded = run !== undefined && runs.every(({ state }) => state === "ended")

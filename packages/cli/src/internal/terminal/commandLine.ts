@@ -14,12 +14,25 @@ export const runLine = (
   ...more: readonly [] | readonly [flag: string, value: string]
 ): string =>
   shellLine([
-    ...["toolscope", "run", /^-./s.test(flags.plan) ? `./${flags.plan}` : flags.plan],
+    ...commandOf(flags),
     ...flags.tools.flatMap((path) => flag("--tools", path)),
     ...(["mcp", "remote"] as const).flatMap((name) => flag(`--${name}`, flags[name])),
     ...approvalWords(flags),
     ...flag("--journal", flags.journal),
     ...flag("--log", log && nameOf(log)),
     ...flag("--session", session),
-    ...(more.length === 0 ? [] : flag(...more))
+    ...(more.length === 0 ? [] : flag(...more)),
+    ...(looksLikeFlag(flags) && flags.agent !== undefined ? ["--", flags.plan] : [])
   ])
+
+const looksLikeFlag = ({ plan }: RunFlags): boolean => /^-./s.test(plan)
+
+const commandOf = (flags: RunFlags): ReadonlyArray<string> => {
+  const { agent, plan } = flags
+  if (agent === undefined) return ["toolscope", "run", looksLikeFlag(flags) ? `./${plan}` : plan]
+  const settings = [...flag("--model", agent.model), ...flag("--max-turns", agent.maxTurns?.toString())]
+  return ["toolscope", "agent", ...(looksLikeFlag(flags) ? [] : [plan]), ...settings]
+}
+
+/** The word for what the command runs. */
+export const subjectOf = ({ agent }: Pick<RunFlags, "agent">): string => (agent === undefined ? "plan" : "prompt")

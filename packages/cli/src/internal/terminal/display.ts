@@ -15,7 +15,7 @@ import type { Display } from "./displayTypes.ts"
 export type { Display } from "./displayTypes.ts"
 
 export const openDisplay = (
-  { flags, output }: Running,
+  { flags, forLines = (event) => event, output }: Running,
   isAsking: () => boolean
 ): Effect.Effect<Display, never, Scope.Scope> =>
   Effect.acquireRelease(
@@ -23,6 +23,10 @@ export const openDisplay = (
       if (flags.quiet) return { note: () => {}, recall: () => {}, close: () => {} }
       if (isScreen()) return (await import("./runTree.ts")).open(paintFor(process.stderr), isAsking)
       const lines = new Lines(Date.now())
+      const next = (event: Journal.Event) => {
+        const shown = forLines(event)
+        return shown && lines.next(shown)
+      }
       let held: Array<string> = []
       const print = () => {
         for (const line of held) output.error(line)
@@ -30,11 +34,11 @@ export const openDisplay = (
       }
       return {
         note: (event) => {
-          const line = lines.next(event)
+          const line = next(event)
           if (line !== undefined) held.push(line)
           if (!isAsking()) print()
         },
-        recall: (event) => void lines.next(event),
+        recall: (event) => void next(event),
         close: print
       }
     }),

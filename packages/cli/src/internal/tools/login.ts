@@ -18,6 +18,15 @@ export const showLogin =
       .unref()
   }
 
+/** For a command that nobody watches: it uses the stored login, and fails instead of waiting for a new one. */
+export const refuseLogin =
+  (output: Output) =>
+  (server: string, url: string, opens: boolean): void => {
+    if (opens) throw new Error("that needs a terminal: run `toolscope tools --mcp CONFIG` on one")
+    // a bridge waits by itself
+    showLogin(output)(server, url, opens)
+  }
+
 const openers: { readonly [platform: string]: string | undefined } = { darwin: "open", win32: "rundll32" }
 
 const hasDisplay = (): boolean => (process.env["DISPLAY"] ?? process.env["WAYLAND_DISPLAY"] ?? "") !== ""

@@ -13,7 +13,7 @@ import { type Fault, fault, Refusal } from "../refusal.ts"
 import type { Output } from "../terminal/output.ts"
 import { oneLine } from "../terminal/text.ts"
 import { ask } from "./inputs.ts"
-import { showLogin } from "./login.ts"
+import { refuseLogin, showLogin } from "./login.ts"
 import { build, type Found, load, type ToolModule } from "./toolModules.ts"
 
 export interface Loaded {
@@ -62,8 +62,10 @@ const readConfig = async (path: string): Promise<Result.Result<Mcp.Config.Config
 /** Starts the servers and builds the layers. They live as long as the scope. A tool that its server describes badly is left out with a warning. */
 export const openAll = (
   { config, modules }: Loaded,
-  output: Output
+  output: Output,
+  { usesStoredLogins = false } = {}
 ): Effect.Effect<ReadonlyArray<Found>, Refusal, Scope.Scope> => {
+  const unattended = usesStoredLogins ? { login: refuseLogin(output) } : {}
   const servers =
     config === undefined
       ? []
@@ -73,7 +75,10 @@ export const openAll = (
             ({ McpTools }) =>
               Effect.promise((signal) => ask(McpTools.inputs(config), signal)).pipe(
                 Effect.flatMap((inputs) =>
-                  McpTools.open(config, { inputs, ...(process.stderr.isTTY ? { login: showLogin(output) } : {}) })
+                  McpTools.open(config, {
+                    inputs,
+                    ...(process.stderr.isTTY ? { login: showLogin(output) } : unattended)
+                  })
                 ),
                 Effect.flatMap(({ leftOut, tools }) => {
                   for (const one of leftOut) output.error(leftOutLine(one))

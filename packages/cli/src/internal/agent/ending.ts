@@ -1,0 +1,54 @@
+/**
+ * What a person reads on standard error when an agent has ended: its calls, the changes to check, and why it has no answer. Pure.
+ */
+import { Judgement, type Report } from "@toolscope/core"
+import { clip, oneLine, type Paint, table } from "../terminal/text.ts"
+import { type Call, endOf, toolCallsIn } from "./agentReport.ts"
+
+const maxName = 40
+const maxReason = 100
+
+const changes: { readonly [C in Judgement.Changes]: string } = {
+  none: "-",
+  undone: "undone",
+  remain: "happened",
+  partlyUndone: "partly undone",
+  undoFailed: "undo failed",
+  inDoubt: "may have happened"
+}
+
+const rowOf = (call: Call, { questions }: Report.Json): ReadonlyArray<string> => {
+  const judged = Judgement.of(call, questions)
+  const why = judged.error ?? judged.denial ?? call.stoppedBy?.reason ?? ""
+  const names = [call.id, call.tool].map((name) => clip(oneLine(name), maxName))
+  return [...names, call.outcome, changes[judged.changes], clip(oneLine(why), maxReason)]
+}
+
+/** The tree of calls is gone by now. */
+export const callLines = (report: Report.Json, paint: Paint, columns: number | undefined): ReadonlyArray<string> => {
+  const rows = toolCallsIn(report).map((call) => rowOf(call, report))
+  const dimHead = (text: string, _: number, at: number) => (at < 0 ? paint("dim", text) : text)
+  return rows.length === 0 ? [] : [table(["call", "tool", "outcome", "change", "why"], rows, dimHead, columns)]
+}
+
+/** A model may claim anything about these calls, so we name them even beside an answer. */
+export const doubtLines = (report: Report.Json): ReadonlyArray<string> =>
+  toolCallsIn(report).flatMap((call) => {
+    const { changes, mayStillAct } = Judgement.of(call)
+    const name = oneLine(`toolscope: ${call.tool} (${call.id})`)
+    if (mayStillAct) return [`${name} may have happened, or may still happen: check before you repeat it`]
+    if (changes === "inDoubt") return [`${name} may have happened: check before you repeat it`]
+    return changes === "undoFailed" ? [`${name} could not be undone: check whether its change is still there`] : []
+  })
+
+/** Why there is no answer. `fault`: what the endpoint did with the last request, if it has not accepted it. */
+export const verdictLines = (report: Report.Json, fault: string | undefined): ReadonlyArray<string> => {
+  const [agent] = report.calls
+  if (report.status === "succeeded" || report.status === "suspended") return []
+  if (report.status === "interrupted")
+    return [`toolscope: stopped (${oneLine(agent?.stoppedBy?.reason ?? "no reason")}) before the model had answered`]
+  const end = endOf(report)
+  if (end === "ModelFailed" && fault !== undefined) return [`toolscope: ${fault}`]
+  const advice = end === "TurnsExceeded" ? ": raise --max-turns" : ""
+  return [`toolscope: ${oneLine(agent?.error?.message ?? "the agent has no answer")}${advice}`]
+}

@@ -1,0 +1,183 @@
+/**
+ * `toolscope agent` against a local endpoint. Each word of a prompt names the calls of one turn, and the tools' ledger judges.
+ */
+import type { Report } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Scope from "effect/Scope"
+import { readFileSync } from "node:fs"
+import { assert, it, onTestFinished } from "vitest"
+import { type Answer, type Request, serve } from "../../../examples/test/completions.ts"
+import { hosted } from "../../../mcp/test/fixtures/hosted.ts"
+import { fixture, folder, type Options, reportOf, toolscope, typing } from "../command.ts"
+
+const key = "made-up-key"
+
+const open = async () => {
+  const [dir, scope] = [folder(), Scope.makeUnsafe()]
+  const close = () => Effect.runPromise(Scope.close(scope, Exit.void))
+  onTestFinished(() => close().then(dir[Symbol.dispose]))
+  const model = { requests: [] as Array<Request>, fault: (_turn: number): Answer | undefined => undefined }
+  const answer = (request: Request): Answer => {
+    model.requests.push(request)
+    const turn = request.messages.filter(({ role }) => role === "assistant").length
+    const calls = request.messages[0]!.content!.split(" ")
+      [turn]?.split(",")
+      .map((name) => ({
+        id: `${name}${turn}`,
+        name,
+        arguments: /pay|lose|hang/.test(name) ? '{"order":"7"}' : "{}"
+      }))
+    return model.fault(turn) ?? (calls === undefined ? { text: "All done." } : { calls })
+  }
+  const url = await Effect.runPromise(Scope.provide(serve(answer), scope))
+  const own = {
+    LEDGER: dir.write("ledger", ""),
+    TOOLSCOPE_LOG: dir.path("log.db"),
+    XDG_CONFIG_HOME: dir.path("config")
+  }
+  const env = { ...own, OPENAI_BASE_URL: url, OPENAI_API_KEY: key, OPENAI_MODEL: "mine" }
+  const agent = (prompt: string, args: ReadonlyArray<string> = [], options: Options = {}) =>
+    toolscope(["agent", prompt, "--tools", fixture("shop.ts"), ...args], {
+      ...options,
+      env: { ...env, ...options.env }
+    })
+  const ledger = () => readFileSync(env.LEDGER, "utf8").split("\n").slice(0, -1)
+  return { agent, close, dir, ledger, model }
+}
+
+/** Sends the signals one after the other, each when its text appears. */
+const signalling = (...steps: Array<readonly [after: string, signal: NodeJS.Signals]>): Options => ({
+  onStderr: (text, kill) => {
+    if (steps[0] !== undefined && text.includes(steps[0][0])) kill(steps.shift()![1])
+  }
+})
+
+const sessionIn = (stderr: string) => ["--session", /--session (\S+)/.exec(stderr)![1]!]
+
+it("prints only the answer on standard output, blocks a duplicate, and names the write in doubt", async () => {
+  const { agent, dir, ledger } = await open()
+  const { code, stderr, stdout } = await agent("look,pay lose lose", ["--trace", dir.path("run.svg")])
+  assert.deepStrictEqual([code, stdout, ledger()], [0, "All done.\n", ["pay", "lose"]], stderr)
+  assert.include(stderr, "/pay0 pay started")
+  assert.include(stderr, "toolscope: lose (/lose1) may have happened")
+  assert.include(readFileSync(dir.path("run.svg"), "utf8"), "lose")
+})
+
+it("ends at its limit of turns, and reports that as JSON", async () => {
+  const { agent, model } = await open()
+  const done = await agent("look look look", ["--max-turns", "2", "--json"])
+  const [call] = reportOf(done).calls as [Report.Json["calls"][number]]
+  assert.deepStrictEqual([done.code, model.requests.length], [1, 2])
+  assert.deepInclude(call.error!.details, { end: "TurnsExceeded" })
+  assert.deepStrictEqual(
+    call.calls!.map(({ tool }) => tool),
+    ["model", "look", "model", "look"]
+  )
+})
+
+it("asks on a terminal only before a write that has no undo", async () => {
+  const { agent, ledger } = await open()
+  const onTerminal = typing(["Allow pay", "y\n"], ["Allow lose", "n\n"])
+  const { code, stderr } = await agent("look,reserve pay lose", [], { onTerminal })
+  assert.deepStrictEqual([code, ledger()], [0, ["reserve", "pay"]], stderr)
+  assert.notMatch(stderr, /Allow (look|reserve|model|agent)/)
+})
+
+it("keeps an approval of a terminal open, also if a pipe continues the session", async () => {
+  const { agent, ledger } = await open()
+  const first = await agent("pay", ["--json"], { onTerminal: () => {} })
+  assert.strictEqual(first.code, 3, first.stderr)
+  assert.match(first.stderr, /toolscope agent pay --tools .* --approve byContract --session /)
+  const second = await agent("pay", sessionIn(first.stderr))
+  assert.deepStrictEqual([second.code, ledger()], [3, []], second.stderr)
+  const third = await agent("pay", [...sessionIn(first.stderr), "--answer", `${reportOf(first).questions[0]!.id}=y`])
+  assert.deepStrictEqual([third.code, third.stdout, ledger()], [0, "All done.\n", ["pay"]], third.stderr)
+})
+
+it("stops its calls at Ctrl-C, says what may have happened, and stays stopped", async () => {
+  const { agent, ledger, model } = await open()
+  const line = ["reserve,pay hang", ["--session", "s"]] as const
+  for (const options of [signalling(["noted hang", "SIGINT"]), {}]) {
+    const { code, stderr, stdout } = await agent(...line, options)
+    assert.deepStrictEqual([code, stdout, model.requests.length], [130, "", 2], stderr)
+    assert.include(stderr, "toolscope: hang (/hang1) may have happened")
+    assert.match(stderr, /pay +Succeeded +happened/)
+    assert.deepStrictEqual(ledger().sort(), ["hang", "pay", "reserve"])
+  }
+})
+
+it("names the running write at a second signal", async () => {
+  const { agent } = await open()
+  const { code, stderr } = await agent("hang", [], signalling(["noted hang", "SIGINT"], ["for 1 call", "SIGTERM"]))
+  assert.strictEqual(code, 130, stderr)
+  assert.match(stderr, /\/hang0 +hang +may have acted/)
+})
+
+it("continues after a kill with the same line, and repeats nothing", async () => {
+  const { agent, ledger, model } = await open()
+  const line = ["pay hang hang", ["--session", "s"]] as const
+  assert.strictEqual((await agent(...line, signalling(["noted hang", "SIGKILL"]))).signal, "SIGKILL")
+  assert.include((await agent("pay", ["--session", "s"])).stderr, "this is another prompt")
+  for (const _ of ["continues", "has ended"]) {
+    const { code, stderr, stdout } = await agent(...line)
+    assert.deepStrictEqual(
+      [code, stdout, ledger(), model.requests.length],
+      [0, "All done.\n", ["pay", "hang"], 4],
+      stderr
+    )
+    assert.include(stderr, "toolscope: hang (/hang1) may have happened")
+  }
+})
+
+it("keeps its calls if the model fails, stores no key, and continues at that turn", async () => {
+  const { agent, dir, ledger, model } = await open()
+  model.fault = (turn) => (turn === 1 ? { status: 401, message: `Incorrect key: ${key}` } : undefined)
+  const first = await agent("pay", ["--json"])
+  assert.strictEqual(first.code, 1, first.stderr)
+  assert.notInclude(first.stdout + first.stderr + readFileSync(dir.path("log.db"), "latin1"), key)
+  model.fault = () => undefined
+  const second = await agent("pay", sessionIn(first.stderr))
+  assert.deepStrictEqual([second.code, ledger(), model.requests.length], [0, ["pay"], 3], second.stderr)
+})
+
+it("says in one line what is wrong with the model, the key or the endpoint", async () => {
+  const { agent, close, model } = await open()
+  const says = async (code: number, words: RegExp, env = {}) => {
+    const done = await agent("look", [], { env })
+    assert.deepStrictEqual(
+      [done.code, done.stdout, done.stderr.trimEnd().split("\n").length],
+      [code, "", 1],
+      done.stderr
+    )
+    assert.match(done.stderr, words)
+  }
+  await says(2, /add --model NAME, or set OPENAI_MODEL/, { OPENAI_MODEL: "" })
+  await says(2, /OPENAI_BASE_URL must begin with http/, { OPENAI_BASE_URL: "no address" })
+  model.fault = () => ({ status: 404 })
+  await says(1, /has no model "mine"/)
+  model.fault = () => ({ status: 401 })
+  await says(1, /has refused the key .*OPENAI_API_KEY/)
+  await close()
+  await says(1, /cannot be reached \(ECONNREFUSED\).*OPENAI_BASE_URL/)
+})
+
+it("logs in on a terminal, and uses that login in a pipe while its token expires", async () => {
+  const { agent, dir } = await open()
+  const site = await hosted()
+  onTestFinished(site.close)
+  site.rules.onCall = site.expire
+  const mcp = ["--mcp", dir.write("mcp.json", { mcpServers: { s: { url: site.url, toolscope: { trust: true } } } })]
+  const refused = await agent("s__find", mcp)
+  assert.deepStrictEqual([refused.code, /needs a terminal/.test(refused.stderr)], [2, true], refused.stderr)
+  let page: string | undefined
+  const onTerminal = (text: string) => {
+    if (page === undefined && (page = /log in .*(http:\S+)\n/.exec(text)?.[1]) !== undefined) void fetch(page)
+  }
+  assert.strictEqual((await agent("s__find", mcp, { onTerminal, env: { DISPLAY: "", WAYLAND_DISPLAY: "" } })).code, 0)
+  assert.strictEqual((await agent("s__find s__file", mcp)).code, 0)
+  assert.deepStrictEqual(
+    [site.seen.calls.map(({ tool }) => tool), site.seen.pages.length],
+    [["find", "find", "file"], 1]
+  )
+})

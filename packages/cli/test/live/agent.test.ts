@@ -6,10 +6,10 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import { readFileSync } from "node:fs"
-import { assert, it, onTestFinished } from "vitest"
+import { assert, it, onTestFinished, vi } from "vitest"
 import { type Answer, type Request, serve } from "../../../examples/test/completions.ts"
 import { hosted } from "../../../mcp/test/fixtures/hosted.ts"
-import { fixture, folder, type Options, reportOf, toolscope, typing } from "../command.ts"
+import { atTerminal, fixture, hasTerminal, folder, type Options, reportOf, toolscope, typing } from "../command.ts"
 
 const key = "made-up-key"
 
@@ -43,7 +43,7 @@ const open = async () => {
       env: { ...env, ...options.env }
     })
   const ledger = () => readFileSync(env.LEDGER, "utf8").split("\n").slice(0, -1)
-  return { agent, close, dir, ledger, model }
+  return { agent, close, dir, env, ledger, model }
 }
 
 /** Sends the signals one after the other, each when its text appears. */
@@ -60,7 +60,7 @@ it("prints only the answer on standard output, blocks a duplicate, and names the
   const { code, stderr, stdout } = await agent("look,pay lose lose", ["--trace", dir.path("run.svg")])
   assert.deepStrictEqual([code, stdout, ledger()], [0, "All done.\n", ["pay", "lose"]], stderr)
   assert.include(stderr, "/pay0 pay started")
-  assert.include(stderr, "toolscope: lose (/lose1) may have happened")
+  assert.include(stderr, "toolscope: lose (turn 2, call /lose1) may have happened")
   assert.include(readFileSync(dir.path("run.svg"), "utf8"), "lose")
 })
 
@@ -101,7 +101,7 @@ it("stops its calls at Ctrl-C, says what may have happened, and stays stopped", 
   for (const options of [signalling(["noted hang", "SIGINT"]), {}]) {
     const { code, stderr, stdout } = await agent(...line, options)
     assert.deepStrictEqual([code, stdout, model.requests.length], [130, "", 2], stderr)
-    assert.include(stderr, "toolscope: hang (/hang1) may have happened")
+    assert.include(stderr, "toolscope: hang (turn 2, call /hang1) may have happened")
     assert.match(stderr, /pay +Succeeded +happened/)
     assert.deepStrictEqual(ledger().sort(), ["hang", "pay", "reserve"])
   }
@@ -126,7 +126,7 @@ it("continues after a kill with the same line, and repeats nothing", async () =>
       [0, "All done.\n", ["pay", "hang"], 4],
       stderr
     )
-    assert.include(stderr, "toolscope: hang (/hang1) may have happened")
+    assert.include(stderr, "toolscope: hang (turn 2, call /hang1) may have happened")
   }
 })
 
@@ -180,4 +180,15 @@ it("logs in on a terminal, and uses that login in a pipe while its token expires
     [site.seen.calls.map(({ tool }) => tool), site.seen.pages.length],
     [["find", "find", "file"], 1]
   )
+})
+
+it("draws the calls of its turns on a real terminal", async ({ skip }) => {
+  skip(!hasTerminal(), "that needs `script` of util-linux")
+  const { env } = await open()
+  for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value)
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const args = ["agent", "look pay", "--tools", fixture("shop.ts")]
+  const { code, text } = await atTerminal(args, typing(["Allow pay", "y\r"]), { columns: 100, rows: 30 })
+  assert.strictEqual(code, 0, text)
+  assert.match(text, /✓ model .*\n.*✓ look /)
 })

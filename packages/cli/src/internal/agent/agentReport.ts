@@ -3,7 +3,7 @@
  */
 import type { Report } from "@toolscope/core"
 
-export type Call = Report.Json["calls"][number]
+type Call = Report.Json["calls"][number]
 
 /** An agent calls its model as a tool of this name, which it refuses to other tools. */
 export const modelTool = "model"
@@ -14,6 +14,15 @@ export const endOf = ({ calls: [agent] }: Report.Json): unknown =>
 
 export const hasModelFailed = (report: Report.Json): boolean => endOf(report) === "ModelFailed"
 
-/** The calls that the model has made, in all turns. */
-export const toolCallsIn = ({ calls: [agent] }: Report.Json): ReadonlyArray<Call> =>
-  (agent?.calls ?? []).filter(({ tool }) => tool !== modelTool)
+export type ToolCall = Call & { readonly turn: number }
+
+/** The calls that the model has made. Their ids are unique only within a turn. */
+export const toolCallsIn = ({ calls: [agent] }: Report.Json): ReadonlyArray<ToolCall> => {
+  const made: Array<ToolCall> = []
+  let turn = 0
+  for (const call of agent?.calls ?? []) {
+    if (call.tool === modelTool) turn++
+    else made.push({ ...call, turn })
+  }
+  return made
+}

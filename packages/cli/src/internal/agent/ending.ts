@@ -3,7 +3,7 @@
  */
 import { Judgement, type Report } from "@toolscope/core"
 import { clip, oneLine, type Paint, table } from "../terminal/text.ts"
-import { type Call, endOf, toolCallsIn } from "./agentReport.ts"
+import { endOf, type ToolCall, toolCallsIn } from "./agentReport.ts"
 
 const maxName = 40
 const maxReason = 100
@@ -17,25 +17,30 @@ const changes: { readonly [C in Judgement.Changes]: string } = {
   inDoubt: "may have happened"
 }
 
-const rowOf = (call: Call, { questions }: Report.Json): ReadonlyArray<string> => {
+const rowOf = (call: ToolCall, { questions }: Report.Json): ReadonlyArray<string> => {
   const judged = Judgement.of(call, questions)
   const why = judged.error ?? judged.denial ?? call.stoppedBy?.reason ?? ""
-  const names = [call.id, call.tool].map((name) => clip(oneLine(name), maxName))
-  return [...names, call.outcome, changes[judged.changes], clip(oneLine(why), maxReason)]
+  return [
+    String(call.turn),
+    clip(oneLine(call.tool), maxName),
+    call.outcome,
+    changes[judged.changes],
+    clip(oneLine(why), maxReason)
+  ]
 }
 
 /** The tree of calls is gone by now. */
 export const callLines = (report: Report.Json, paint: Paint, columns: number | undefined): ReadonlyArray<string> => {
   const rows = toolCallsIn(report).map((call) => rowOf(call, report))
   const dimHead = (text: string, _: number, at: number) => (at < 0 ? paint("dim", text) : text)
-  return rows.length === 0 ? [] : [table(["call", "tool", "outcome", "change", "why"], rows, dimHead, columns)]
+  return rows.length === 0 ? [] : [table(["turn", "tool", "outcome", "change", "why"], rows, dimHead, columns)]
 }
 
 /** A model may claim anything about these calls, so we name them even beside an answer. */
 export const doubtLines = (report: Report.Json): ReadonlyArray<string> =>
   toolCallsIn(report).flatMap((call) => {
     const { changes, mayStillAct } = Judgement.of(call)
-    const name = oneLine(`toolscope: ${call.tool} (${call.id})`)
+    const name = oneLine(`toolscope: ${call.tool} (turn ${call.turn}, call ${call.id})`)
     if (mayStillAct) return [`${name} may have happened, or may still happen: check before you repeat it`]
     if (changes === "inDoubt") return [`${name} may have happened: check before you repeat it`]
     return changes === "undoFailed" ? [`${name} could not be undone: check whether its change is still there`] : []

@@ -21,7 +21,8 @@ export const openDisplay = (
   Effect.acquireRelease(
     Effect.promise(async (): Promise<Display> => {
       if (flags.quiet) return { note: () => {}, recall: () => {}, close: () => {} }
-      if (isScreen()) return (await import("./runTree.ts")).open(paintFor(process.stderr), isAsking)
+      if (isScreen())
+        return (await import("./runTree.ts")).open(paintFor(process.stderr), isAsking, flags.agent !== undefined)
       const lines = new Lines(Date.now())
       const next = (event: Journal.Event) => {
         const shown = forLines(event)

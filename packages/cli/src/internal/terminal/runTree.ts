@@ -51,8 +51,8 @@ const decisions: { readonly [D in Decision]: (typeof outcomes)[string] } = {
 }
 
 /** Shows the tree at the lower end of the terminal. */
-export const open = (paint: Paint, isAsking: () => boolean): Display => {
-  const live = new Live(paint)
+export const open = (paint: Paint, isAsking: () => boolean, isOfAgent: boolean): Display => {
+  const live = new Live(paint, isOfAgent)
   const screen = new Screen(live.picture, isAsking)
   const note = (event: Journal.Event) => {
     live.note(event)
@@ -78,9 +78,12 @@ export class Live {
   private readonly makers = new Map<string, Line>()
   private readonly top: Array<Line> = []
   private readonly paint: Paint
+  /** The run is one call of an agent. The tree then begins with the calls of its turns, named by their tools. */
+  private readonly isOfAgent: boolean
 
-  constructor(paint: Paint) {
+  constructor(paint: Paint, isOfAgent = false) {
     this.paint = paint
+    this.isOfAgent = isOfAgent
   }
 
   note(event: Journal.Event): void {
@@ -111,16 +114,19 @@ export class Live {
     const caller = around && this.runs.get(around.run)?.get(around.call)
     if (this.runs.has(run) || (this.runs.size > 0 && caller?.inner === undefined)) return
     const lines = new Map<string, Line>()
+    const isTurn = this.isOfAgent && caller !== undefined && caller === this.top[0]
     for (const { call, depth: own, nodes, path, words } of Outline.read(plan, contracts, inside?.call)) {
-      const depth = own + (caller === undefined ? 0 : caller.depth + 1)
+      if (isTurn && call === undefined) continue
+      const depth = isTurn ? 0 : own + (caller === undefined ? 0 : caller.depth + 1)
       // the root of a child run has no name of its own, and a position in a list says little
       const id = caller !== undefined && own === 0 ? "" : path.slice(path.lastIndexOf("/") + 1)
       const tool = caller === undefined ? "" : (call?.tool ?? "")
       const name = tool === "" ? id : id === tool || /^\d*$/.test(id) ? tool : `${tool} (${id})`
+      const label = isTurn ? [tool] : [name, ...words]
       // a step of a tool made of tools may run fan-outs too
       const hasInner = call !== undefined && (caller !== undefined || call.contract.composite === true)
       const line: Line = {
-        head: `${"  ".repeat(Math.min(depth, 8))}${oneLine([name, ...words].filter((word) => word !== "").join(" "))}`,
+        head: `${"  ".repeat(Math.min(depth, 8))}${oneLine(label.filter((word) => word !== "").join(" "))}`,
         depth,
         isCall: call !== undefined,
         inner: hasInner ? [] : undefined,
@@ -139,7 +145,7 @@ export class Live {
 
   /** At most so many lines. If not all fit, calls that still run come first. */
   readonly picture = (columns: number, rows: number): ReadonlyArray<string> => {
-    const all = flatten(this.top)
+    const all = flatten(this.isOfAgent ? (this.top[0]?.inner ?? []) : this.top)
     const room = Math.max(1, rows)
     const shown =
       all.length <= room

@@ -75,8 +75,9 @@ const waitForLogin = async (
 ): Promise<void> => {
   const stopped = () => gone(called, `the call was stopped while server ${shown(called)} waited for a login`)
   if (context.signal.aborted) throw stopped()
+  let seconds = 0
   const beat = () => {
-    context.progress({ done: 0, message: "waits for a login" })
+    context.progress({ done: seconds++, message: "seconds waited for a login" })
   }
   const timer = setInterval(beat, loginBeatMillis)
   try {

@@ -188,7 +188,13 @@ it("draws the calls of its turns on a real terminal", async ({ skip }) => {
   for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value)
   onTestFinished(() => void vi.unstubAllEnvs())
   const args = ["agent", "look pay", "--tools", fixture("shop.ts")]
-  const { code, text } = await atTerminal(args, typing(["Allow pay", "y\r"]), { columns: 100, rows: 30 })
+  let hasTyped = false
+  const approve = (text: string, type: (keys: string) => void) => {
+    if (hasTyped || !/Allow pay[\s\S]*\n> /.test(text)) return
+    hasTyped = true
+    type("y\r")
+  }
+  const { code, text } = await atTerminal(args, approve, { columns: 100, rows: 30 })
   assert.strictEqual(code, 0, text)
-  assert.match(text, /✓ model .*\n.*✓ look /)
+  assert.match(text, /✓ model .*\r\n.*✓ look /)
 })

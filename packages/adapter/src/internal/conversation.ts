@@ -81,6 +81,11 @@ interface Running {
   readonly state: TurnState
 }
 
+/** How many more results may come before the report. In a stored turn, the last one waits until the log has its writes. */
+interface Early extends Running {
+  left: number
+}
+
 /**
  * Runs turns in a session, one at a time. Use it if your adapter owns its sessions and tools; otherwise use {@link Turns}.
  *
@@ -90,7 +95,7 @@ export class Conversation {
   private readonly session: Session
   private readonly toolOf: (name: string) => Tool
   private readonly options: TurnOptions
-  private running: Running | undefined
+  private running: Early | undefined
   private isListening = false
   /** Resolves when every turn that was requested has ended. */
   private last: Promise<unknown> | undefined
@@ -179,10 +184,12 @@ export class Conversation {
     }
     // listening costs about a tenth of a short turn, and a single call settles with its report
     if (!this.isListening && calls.length > 1 && isReadAtEnd !== true) void this.giveAsTheySettle()
+    const isStored = guarded?.guard.settings.storeTurn !== undefined && tools.some(mayWrite)
     this.running = {
       runId: `${this.session.id}.${this.session.epoch() + 1}`,
       byPath,
-      state
+      state,
+      left: isStored ? byPath.size - 1 : Infinity
     }
     try {
       return await this.session.fanout(plan, { ...settings, ...beside })
@@ -203,6 +210,7 @@ export class Conversation {
     for await (const { call, runId } of this.session.outcomes) {
       // wait for the report of an undone call: if the plan used its value, the handler itself must have run the undo
       if (runId !== this.running?.runId || hasUndo(call)) continue
+      if (this.running.byPath.has(call.id) && this.running.left-- <= 0) continue
       // the id of a child run begins with that of its parent
       const isOwn = ({ runId: own }: Question) => own.startsWith(runId) && !/^\d/.test(own.slice(runId.length))
       const questions = call.outcome === "Succeeded" ? [] : this.session.questions().filter(isOwn)
@@ -210,6 +218,8 @@ export class Conversation {
     }
   }
 }
+
+const mayWrite = ({ contract }: CoreTool): boolean => contract.effect !== "none"
 
 /** The calls inside a tool made of tools are checked one by one. */
 const mayOnlyRead = ({ contract }: CoreTool): boolean => contract.effect === "none" || contract.composite === true

@@ -79,6 +79,11 @@ interface Answer {
   readonly value: unknown
 }
 
+/**
+ * Its declaration would make the type checker of each user load all of Effect.
+ *
+ * @internal
+ */
 export const toTool = (
   name: string,
   definition: Definition,

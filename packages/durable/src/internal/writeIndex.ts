@@ -60,6 +60,8 @@ export const makeWriteIndex = Effect.fnUntraced(function* (
   const among = (hashes: ReadonlyArray<string>) => sql.in("hash", hashes.flatMap(keyed))
   const select = (where: Fragment) =>
     use(sql<WriteRow>`SELECT DISTINCT session, id AS call, state, seq FROM toolscope_writes WHERE ${where}`)
+  const changed = (hashes: ReadonlyArray<string>, time: number): Fragment =>
+    sql`state IN ('troubled', 'done') AND ${among(hashes)} AND time >= CAST(${Math.floor(time)} AS bigint)`
   const now = sql.literal(nowIn(sql))
 
   const alive = new Set<{ readonly session: string }>()
@@ -90,11 +92,11 @@ export const makeWriteIndex = Effect.fnUntraced(function* (
       }))
       return marks.length === 0 ? "" : JSON.stringify(marks)
     },
-    open: (hashes, except) =>
-      select(sql`state IN ('running', 'troubled') AND ${among(hashes)} AND session <> ${except}`),
-    since: (hashes, time) =>
-      select(sql`(state = 'running' AND ${among(hashes)})
-        OR (state IN ('troubled', 'done') AND ${among(hashes)} AND time >= CAST(${Math.floor(time)} AS bigint))`),
+    open: (hashes, except, kept) => {
+      const orKept = kept === undefined ? sql`` : sql`OR (${changed(kept.hashes, kept.since)})`
+      return select(sql`((state IN ('running', 'troubled') AND ${among(hashes)}) ${orKept}) AND session <> ${except}`)
+    },
+    since: (hashes, time) => select(sql`(state = 'running' AND ${among(hashes)}) OR (${changed(hashes, time)})`),
     set: ({ call, seq, session }, state) =>
       use(
         sql`UPDATE toolscope_writes SET state = ${state} WHERE session = ${session} AND id = ${call} AND seq = ${seq}`

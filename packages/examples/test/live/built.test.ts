@@ -72,6 +72,14 @@ describe("the built packages", () => {
     assert.match(readFileSync(join(root, file!), "utf8").split("\n")[Number(line) - 1]!, /new TypeError/)
   })
 
+  it("give the type checker of the AI SDK adapter's user none of Effect's declarations", async () => {
+    const entry = join(root, "packages/ai-sdk/dist/index.d.ts")
+    const flags = ["--ignoreConfig", "--listFilesOnly", "--module", "nodenext", "--types", "node"]
+    const files = await succeed("node", ["node_modules/ts7/bin/tsc", ...flags, entry], root)
+    assert.include(files, "packages/promise/dist")
+    assert.notInclude(files, "node_modules/effect/")
+  })
+
   it("let a bundler drop the rest of the core, and Effect, from a program that needs neither", async () => {
     const folder = newFolder()
     const core = join(root, "packages/core/dist/index.js")

@@ -92,10 +92,14 @@ export const execute = (
  */
 const inTurn = (live: LiveRun, turns: ReplayOrder, watch: Watch) => {
   const { place } = live.run.opening
+  // a stored turn ends with its run, and stores both ends together before it hands the result on
+  const endsItsTurn = live.caller === undefined && !live.engine.storage!.isReplayable
   // if the result is already stored, do not wait for the log: a parallel branch could overtake it
-  const saved = Effect.suspend(() =>
-    live.wasClosed ? Effect.void : live.engine.storage!.whileBusy(Effect.andThen(stored(live), kept(live)))
-  )
+  const saved = Effect.suspend(() => {
+    const isStoredLater = endsItsTurn && live.context.journal.flush === Effect.void
+    if (live.wasClosed || isStoredLater) return Effect.void
+    return live.engine.storage!.whileBusy(Effect.andThen(stored(live), kept(live)))
+  })
   let hasCome = false
   const take = (place: string) => turns.take(place, { came: () => (hasCome = true) })
   const turn = Effect.suspend(() =>

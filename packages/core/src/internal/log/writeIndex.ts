@@ -22,10 +22,20 @@ export interface WriteRow {
   readonly seq: number
 }
 
+/** The finished rows under these hashes that have changed since a time. */
+export interface Kept {
+  readonly hashes: ReadonlyArray<string>
+  readonly since: number
+}
+
 /** `E` is the error of the log. */
 export interface WriteIndex<E> {
-  /** The rows of other sessions that are not done. */
-  readonly open: (hashes: ReadonlyArray<string>, except: string) => Effect.Effect<ReadonlyArray<WriteRow>, E>
+  /** The rows of other sessions that are not done, and their `kept` rows. One snapshot has both, so it misses no success. */
+  readonly open: (
+    hashes: ReadonlyArray<string>,
+    except: string,
+    kept?: Kept
+  ) => Effect.Effect<ReadonlyArray<WriteRow>, E>
   /** The rows that are running, or have changed since this time. */
   readonly since: (hashes: ReadonlyArray<string>, time: number) => Effect.Effect<ReadonlyArray<WriteRow>, E>
   /** Does nothing if a later tick has changed the rows of that call. */
@@ -85,7 +95,12 @@ export const memoryIndex = (): WriteIndex<never> & { readonly add: (session: str
   }
   return {
     add: (session, tick) => marksIn(tick).forEach((mark) => apply(session, tick as never, mark)),
-    open: (hashes, except) => rowsOf(hashes, ({ row }) => row.state !== "done" && row.session !== except),
+    open: (hashes, except, kept) =>
+      Effect.zipWith(
+        rowsOf(hashes, ({ row }) => row.state !== "done"),
+        rowsOf(kept?.hashes ?? [], ({ time }) => time >= kept!.since),
+        (open, finished) => [...open, ...finished].filter(({ session }) => session !== except)
+      ),
     since: (hashes, since) => rowsOf(hashes, ({ row, time }) => row.state === "running" || time >= since),
     set: ({ call, seq, session }, state) =>
       Effect.sync(() => {

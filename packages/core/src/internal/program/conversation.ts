@@ -8,6 +8,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Result from "effect/Result"
 import type { Log } from "../../Log.ts"
 import { describeError } from "../data/json.ts"
 import { warnOnce } from "../data/mistakes.ts"
@@ -40,11 +41,11 @@ const storingTurns = (name: string, { log, run }: Storage): StoreTurn =>
       user,
       head: user
     })
-    yield* Effect.catch(stored, (error) =>
-      Effect.sync(() => warnOnce(`a turn of a conversation could not be stored: ${describeError(error)}`))
-    )
+    const ended = yield* Effect.result(stored)
+    const isUnstored = Result.isFailure(ended)
+    if (isUnstored) warnOnce(`a turn of a conversation could not be stored: ${describeError(ended.failure)}`)
     if (seen.exit === undefined) return yield* fanout
-    return yield* Exit.hasInterrupts(seen.exit) ? ifCutOff : seen.exit
+    return yield* isUnstored || Exit.hasInterrupts(seen.exit) ? ifCutOff : seen.exit
   })
 
 export const makeNamedGuard = (name: string, settings: Settings, storage?: Storage): Guard => {

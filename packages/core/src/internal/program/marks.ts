@@ -167,24 +167,16 @@ export class Marks implements MarksHost {
     const { jobOwner, log } = this
     const skipsUnrelated = which === "alike"
     const own = hashesOf({ tool: tool.name, identity, resource: undefined, params: undefined })
-    const open = this.index!.open([...own, ...this.shared(tool.name)], this.session)
     const kept = this.isTurn
-      ? this.index!.since(
-          [this.kept(tool.name, identity), ...this.sent(subject.spec, identity)],
-          identity === undefined ? now - day : 0
-        )
-      : Effect.succeed([])
-    // in this order, so that we miss no write that succeeds between the two lookups
-    return Effect.flatMap(Effect.all([open, kept]), (rows) =>
-      Effect.forEach(
-        Map.groupBy(
-          rows
-            .flat()
-            .filter((row) => row.session !== this.session && !(skipsUnrelated && isUnrelated(log, row, subject))),
-          ({ session }) => session
-        ),
-        ([session, rows]) => readSource({ jobOwner, log, now }, session, rows)
-      )
-    )
+      ? {
+          hashes: [this.kept(tool.name, identity), ...this.sent(subject.spec, identity)],
+          since: identity === undefined ? now - day : 0
+        }
+      : undefined
+    return Effect.flatMap(this.index!.open([...own, ...this.shared(tool.name)], this.session, kept), (rows) => {
+      const needed = skipsUnrelated ? rows.filter((row) => !isUnrelated(log, row, subject)) : rows
+      const bySession = Map.groupBy(needed, ({ session }) => session)
+      return Effect.forEach(bySession, ([session, rows]) => readSource({ jobOwner, log, now }, session, rows))
+    })
   }
 }

@@ -8,6 +8,7 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import { Current } from "../../Attempt.ts"
 import { Current as CurrentLog, type Log, LogError, Unavailable } from "../../Log.ts"
+import { defined } from "../data/json.ts"
 import { checkOptionNames } from "../data/unknownOptions.ts"
 import { Words } from "../data/words.ts"
 import { atomicOf } from "../engine/undo/atomic.ts"
@@ -22,6 +23,7 @@ import { aroundProgram } from "../engine/transactions.ts"
 import { type Job, rulesIn, type Status } from "../log/encode.ts"
 import { inTurn, type Running, runningIn } from "../log/mailbox.ts"
 import { release } from "../log/release.ts"
+import { isStoredTurn } from "../log/storedTurns.ts"
 import { transactionsIn } from "../log/transactions.ts"
 import { mustBe, notADuration, toMillis } from "../plan/faults.ts"
 import { DocumentRules } from "../plan/sessionRules.ts"
@@ -29,6 +31,7 @@ import { SessionSpan } from "../telemetry/sessionSpan.ts"
 import { JobOwner } from "../tool/parking.ts"
 import { openAtBookmark } from "./bookmarks.ts"
 import { checkOwner, isName, refuseStranger, withOwner } from "./job.ts"
+import { Keeper } from "./lateWork.ts"
 import { type End, Program } from "./program.ts"
 import { insideParent, isFinal, withPauses } from "./replayClock.ts"
 import { Replays } from "./replays.ts"
@@ -175,7 +178,9 @@ const runNow = <A, E, R>(
             }
             end = next
           }
-          if (end === undefined) return resume(Effect.andThen(stored, Effect.andThen(releaseIfStalled, exit)))
+          // the result of a stored turn has not waited for the log yet
+          const whole = host.isReplayable ? stored : Effect.uninterruptible(stored)
+          if (end === undefined) return resume(Effect.andThen(whole, Effect.andThen(releaseIfStalled, exit)))
           // the program does not wait for a detached fiber, so that fiber's questions may not be stored yet
           const saved = end._tag === "Suspended" ? Effect.ignore(stored) : Effect.void
           resume(Effect.andThen(saved, () => Effect.andThen(host.overtaken.ended, Effect.fail(end!))))
@@ -257,8 +262,11 @@ const statusOf = (exit: Exit.Exit<unknown, unknown>): Status => {
   return Exit.hasDies(exit) ? "died" : Exit.hasFails(exit) ? "failed" : "interrupted"
 }
 
-/** Another process may have begun the job since we read its log. */
-const openWithMail = (log: Log, id: string, job: Job | undefined) =>
-  Effect.flatMap(openAtBookmark(log, id), ([opened, reading]) =>
-    Effect.map(Effect.andThen(checkOwner(id, job, reading), opened.mail), (mail) => [opened, reading, mail] as const)
-  )
+/** Another process may have begun the job since we read its log. Nobody knows the id of a stored turn yet, so it has no mail. */
+const openWithMail = Effect.fnUntraced(function* (log: Log, id: string, job: Job | undefined) {
+  const [opened, reading] = yield* openAtBookmark(log, id)
+  yield* checkOwner(id, job, reading)
+  const keeper = yield* Keeper
+  const isTurn = keeper?.session === id && isStoredTurn(defined({ keeper: keeper.name, user: keeper.user }))
+  return [opened, reading, isTurn ? [] : yield* opened.mail] as const
+})

@@ -48,6 +48,9 @@ export const Contract: Context.Reference<CoreContract.Contract | undefined> = To
  * | `"return"` | the model reads an `AiError` that says so, and quotes the tool's error | the model reads an `AiError` |
  * | `"error"` | the generation fails with the tool's error | the generation fails with an `AiError` |
  *
+ * A tool with `once` runs only in a job, or in a {@link conversation} with a log. The layer may serve other loops too, so
+ * it refuses each call there, with an `AiError` and a warning. The `modelOutput` of a shared result says that it is one.
+ *
  * The layer dies with a `TypeError` if it provides no handler of the toolkit, or if an `identity` names no parameter.
  *
  * @since 0.6.0
@@ -187,7 +190,7 @@ export type ToToolkit<T extends Tool.Any, Mode extends Ai.AiTool.FailureMode = "
  * Each call runs as a fan-out of its own, with the contract, timeout and retries of its tool. A typed error of the tool
  * stays as it is; any other failure becomes an `AiError`, without the text of a defect. The model reads both, unless you
  * pass `failureMode: "error"`: they then fail the generation. Inside a {@link conversation}, duplicates are blocked, and the model
- * reads of a write that may have happened, as with {@link guarded}.
+ * reads of a write that may have happened, or of a shared result, as with {@link guarded}.
  *
  * The loop that runs the toolkit has to ask for approvals.
  * Those cannot expire, so a tool with `approvalExpires` is refused with a `TypeError`.

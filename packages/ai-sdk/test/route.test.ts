@@ -6,7 +6,7 @@ import { inboxOf, openLog } from "@toolscope/promise"
 import { type ModelMessage, tool } from "ai"
 import * as z from "zod"
 import { type Options, toolscope } from "../src/index.ts"
-import { generate, modelOf, said, stream } from "./support.ts"
+import { generate, modelOf, type Said, said, stream } from "./support.ts"
 
 const makeRoute = (options: Options<any>) => {
   const bank = { payments: 0 }
@@ -89,7 +89,7 @@ describe.each([generate, stream])("a long result (%#)", (run) => {
 it("with a log, an approval that is sent twice runs once, and a new one for an equal call runs too", async () => {
   await using log = await openLog()
   let mails = 0
-  const request = async (messages: Array<ModelMessage>, ...turns: Parameters<typeof modelOf>) => {
+  const request = async (messages: Array<ModelMessage>, ...turns: Array<Said>) => {
     const mail = tool({ inputSchema: z.object({}), needsApproval: true, execute: () => ++mails })
     const { tools } = await toolscope({ mail }, { contracts: { mail: "irreversible" }, conversation: "resent", log })
     return generate({ model: modelOf(...turns).model, tools, messages })

@@ -351,14 +351,17 @@ export const request = (more: Partial<Acting> = {}): Contract =>
  *
  * - Other tools, including reads, wait for a command only if they have `resource: "commands"` too.
  * - Users wait for each other if they share one result of the AI SDK's `toolscope()`.
- * - A failed command alerts nobody.
+ * - A failed command alerts nobody, unless its error shows a lost response, such as a timeout or a 5xx.
  * - An abandoned command alerts a person. Until it ends, the commands of later responses are refused; those of its own
  *   response still run.
  *
  * @since 0.7.0
  */
 export const command = (more: Partial<Acting> = {}): Contract =>
-  make({ effect: "destructive", holdRepeats: false, resource: "commands", isAnswer: () => true, ...defined(more) })
+  make({ effect: "destructive", holdRepeats: false, resource: "commands", isAnswer: always, ...defined(more) })
+
+/** One function for all commands, so that equal contracts compare as equal. */
+const always = (): boolean => true
 
 /**
  * For tools from elsewhere that declare nothing: destructive, never repeated, and a call may have acted as soon as it
@@ -528,15 +531,18 @@ const shown = <T>(field: T) =>
 /** The presets that need no options. */
 const presets = { readOnly, idempotent, irreversible } as const
 
+const kinds = { request, command } as const
+
 /**
  * A contract as an operator writes it in a configuration file: the name of a preset, or the fields that differ from
- * {@link irreversible}.
+ * {@link irreversible}. With `kind`, they differ from {@link request} or {@link command} instead.
  *
  * @since 0.1.0
  */
 export const Operator = Schema.Union([
-  Schema.Literals(["readOnly", "idempotent", "irreversible"]),
+  Schema.Literals(["readOnly", "idempotent", "irreversible", "request", "command"]),
   Schema.Struct({
+    kind: Schema.optionalKey(Schema.Literals(["request", "command"])),
     effect: Schema.optionalKey(Data.fields.effect),
     repeat: Data.fields.repeat,
     failure: Data.fields.failure,
@@ -552,8 +558,10 @@ export const Operator = Schema.Union([
  * @since 0.1.0
  */
 export const fromOperator = (operator: typeof Operator.Type): Contract => {
+  if (operator === "request" || operator === "command") return kinds[operator]()
   if (typeof operator === "string") return presets[operator]
-  const { effect = "destructive", ...rest } = operator
+  const { effect = "destructive", kind, ...rest } = operator
   const { openWorld, resource } = rest
-  return make(effect === "none" ? { effect, ...defined({ resource, openWorld }) } : { effect, ...rest })
+  if (effect === "none") return make({ effect, ...defined({ resource, openWorld }) })
+  return (kind === undefined ? make : kinds[kind])({ effect, ...rest })
 }

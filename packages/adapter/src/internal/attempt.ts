@@ -8,6 +8,7 @@ import {
   type Contract,
   type ExecuteContext,
   type Question,
+  type StandardResult,
   type StandardSchema,
   type Tool
 } from "@toolscope/promise"
@@ -16,9 +17,11 @@ import { AsyncLocalStorage } from "node:async_hooks"
 import { anything, Attempts, toTool } from "./bridge.ts"
 import type { Member } from "./conversation.ts"
 import { HiddenFailure } from "./hiddenFailure.ts"
+import { ranElsewhere, repeatsItself } from "./once.ts"
+import { hasOnce, type SharingRequest, withOutput } from "./sharing.ts"
 import { type CallSettings, type MadeOfTools, Reply, type Request, type Result, type Settings } from "./types.ts"
 import { caveatOf, whyBlocked, withNotice, wordingOf } from "./wording.ts"
-import { captureAsyncContext, throwIfLost } from "@toolscope/promise/internal/shared/clients"
+import { captureAsyncContext, throwIfLost, withoutClients } from "@toolscope/promise/internal/shared/clients"
 
 /** An attempt whose tool has not ended. */
 interface Live {
@@ -52,15 +55,35 @@ export const currentCall = (): Joined | undefined => {
 }
 
 /** The answer of an attempt, with the schema that checks it. */
-type Answer = readonly [answer: unknown, schema: StandardSchema | undefined]
+class Answer {
+  readonly value: unknown
+  readonly schema: StandardSchema | undefined
+  /** Present if the log needs the output beside the answer. */
+  readonly shared: { readonly output: unknown } | undefined
+
+  constructor(value: unknown, schema: StandardSchema | undefined, shared: Answer["shared"]) {
+    this.value = value
+    this.schema = schema
+    this.shared = shared
+  }
+}
+
+const check = ({ schema, value }: Answer): ReturnType<StandardSchema["~standard"]["validate"]> =>
+  schema === undefined ? { value } : schema["~standard"].validate(value)
+
+const checkAndKeep = async (answer: Answer, output: unknown): Promise<StandardResult<unknown>> => {
+  const result = await check(answer)
+  return result.issues === undefined ? { value: withOutput(result.value, output) } : result
+}
 
 const checked: StandardSchema = {
   "~standard": {
     version: 1,
     vendor: "toolscope",
     validate: (given) => {
-      const [value, schema] = given as Answer
-      return schema === undefined ? { value } : schema["~standard"].validate(value)
+      // a shared result comes from the log, and was checked before
+      if (!(given instanceof Answer)) return { value: given }
+      return given.shared === undefined ? check(given) : checkAndKeep(given, given.shared.output)
     }
   }
 }
@@ -75,14 +98,15 @@ export const joiningTool = (
   toTool(said, settings, {
     name,
     result: checked,
-    execute: (_, context) => callOf(plannedKeyOf(context)).attempt(context, settings.result)
+    execute: (_, context) => callOf(plannedKeyOf(context)).attempt(context, settings.result, hasOnce(said))
   })
 
 /** A call from its arrival to its result. */
 export class Joined implements Member {
   readonly id: string
   readonly tool: string
-  readonly input: unknown
+  /** Under `once`, the parsed input replaces the model's before the turn begins. */
+  input: unknown
   readonly settings: CallSettings | undefined
   readonly request: Request
   readonly result: Promise<Result>
@@ -103,8 +127,8 @@ export class Joined implements Member {
     this.resolve = resolve
   }
 
-  async attempt(context: ExecuteContext, schema: StandardSchema | undefined): Promise<Answer> {
-    const { abandon, answerOf, run, settings, signal } = this.request
+  async attempt(context: ExecuteContext, given: StandardSchema | undefined, isOnce: boolean): Promise<Answer> {
+    const { abandon, answerOf, run, settings, signal, toShared }: SharingRequest = this.request
     const live: Live = { call: this, context }
     let output: unknown
     try {
@@ -117,7 +141,10 @@ export class Joined implements Member {
     if (!(output instanceof Reply)) {
       const answer = answerOf === undefined ? output : answerOf(output)
       throwIfLost(context, answer)
-      return [answer, schema ?? settings?.result]
+      const schema = given ?? settings?.result
+      const needsOutput = isOnce && (answerOf ?? schema) !== undefined
+      if (!needsOutput) return new Answer(answer, schema, undefined)
+      return new Answer(answer, schema, { output: (toShared ?? withoutClients)(output) })
     }
     if (output instanceof HiddenFailure) throw new Error(output.message, { cause: output.evidence })
     if (output.kind === "failed") throwIfLost(context, output.value)
@@ -142,7 +169,11 @@ export class Joined implements Member {
       })
     }
     const blocked = whyBlocked(report)
-    if (blocked !== undefined) return this.refuse(blocked)
+    if (blocked !== undefined) {
+      this.refuse(blocked)
+      if (repeatsItself(report, this.request)) ranElsewhere.add(this.given!)
+      return
+    }
     const reply = output instanceof Reply ? output : undefined
     if (reply?.kind === "paused" && (outcome === "Suspended" || this.request.keepsPause === true))
       return this.give({ ...common, outcome: "Suspended", reply })

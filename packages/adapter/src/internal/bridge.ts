@@ -2,6 +2,7 @@
  * Connects a call that waits in a framework to a tool that plans can call.
  */
 import {
+  type CallReport,
   composite,
   contract,
   tool,
@@ -14,25 +15,25 @@ import {
 } from "@toolscope/promise"
 import { wrongIdentity } from "@toolscope/promise/internal/shared/repeats"
 import { defined } from "./conversation.ts"
+import { readShared } from "./sharing.ts"
 import { type MadeOfTools, type Preset, Reply, type Settings } from "./types.ts"
 import { throwIfLost, withoutClients } from "@toolscope/promise/internal/shared/clients"
 
 /** We assume the worst of a tool without a contract. */
 export const careful = { effect: "destructive", openWorld: true, asserted: "default" } as const
 
-export const contractOf = (said: Preset | Contract | MadeOfTools | undefined): Contract | MadeOfTools =>
-  said === undefined ? careful : typeof said === "string" ? contract[said] : said
+export const contractOf = (said: Preset | Contract | MadeOfTools | undefined): Contract | MadeOfTools => {
+  if (said === "request" || said === "command") return contract[said]()
+  return typeof said === "string" ? contract[said] : (said ?? careful)
+}
 
 /** A tool that needs an approval is no read, even if it has no contract. */
 export const asWrite = (said: Contract | MadeOfTools): Contract | MadeOfTools =>
   said === careful ? ({ ...careful, writes: true } as Contract) : said
 
-/** Throws if the `identity` of a contract names no parameter of a JSON Schema, or of an object of zod. */
+/** Throws if the `identity` of a contract names no parameter of this schema, of JSON or of a library. */
 export const checkIdentity = (where: string, name: string, said: unknown, schema: () => unknown): void => {
-  const wrong = wrongIdentity(Object(said).identity, () => {
-    const { shape } = Object(schema()) as { readonly shape?: unknown }
-    return shape === undefined ? schema() : { properties: shape }
-  })
+  const wrong = wrongIdentity(Object(said).identity, schema)
   if (wrong !== undefined) throw new TypeError(`${where}: contracts.${name}: ${wrong}`)
 }
 
@@ -86,8 +87,8 @@ export class Attempts {
   private count = 0
 
   /** Under `once`, a call may succeed without an attempt, with the stored result of another call. */
-  outputOf({ shared, value }: { readonly shared?: true; readonly value?: unknown }): unknown {
-    return shared === true ? value : this.output
+  outputOf(report: CallReport): unknown {
+    return report.shared === true ? readShared(report) : this.output
   }
 
   async run(

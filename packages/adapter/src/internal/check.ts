@@ -3,6 +3,7 @@
  */
 import { type Duration, millisOf } from "@toolscope/promise"
 import { isLog } from "@toolscope/promise/internal/shared/repeats"
+import { wrongPreset } from "@toolscope/promise/internal/shared/tools"
 import { isObject } from "effect/Predicate"
 
 /** Says what is wrong with an option or a setting that is given. */
@@ -72,9 +73,11 @@ const byTool =
     return wrongIn(`tool in ${name}`, `${name}.`, Object.assign(Object.create(null), value), rules)
   }
 
-const presets: ReadonlyArray<unknown> = ["readOnly", "idempotent", "irreversible"]
+const presets: ReadonlyArray<unknown> = ["readOnly", "idempotent", "request", "command", "irreversible"]
 
 const expectContract: Expect = (name, value) => {
+  const wrong = wrongPreset(value)
+  if (wrong !== undefined) return [`${name}: ${wrong}`]
   if (!isObject(value))
     return expecting(`${presets.map(shown).join(", ")} or a contract`, (u) => presets.includes(u))(name, value)
   return "tools" in value && Object.keys(value).length > 1

@@ -2,6 +2,7 @@
  * Runs a call once, even if its framework sends it again: after an abort, or because a stored state is resumed twice. The results belong to the whole
  * process, because applications often build their agent anew for each request.
  */
+import type { CallReport } from "@toolscope/promise"
 import { unlessAborted } from "./conversation.ts"
 import { jsonOf } from "./json.ts"
 import type { Request, Result } from "./types.ts"
@@ -36,6 +37,15 @@ export const earlierResult = (key: string, { abandon, id, signal, tool }: Reques
       return { id, tool, outcome: "Unknown", stands: false, message, mayHaveActed: true, isRunning: true }
     }
   )
+
+/** The results of the calls that have run in another process, so that only the log knows them. */
+export const ranElsewhere: WeakSet<Result> = new WeakSet()
+
+/** Whether a call was refused as the repeat of a change under its own key. */
+export const repeatsItself = ({ error }: CallReport, { once }: Request): boolean => {
+  const { key } = Object(error?.details) as { readonly key?: string }
+  return error?._tag === "RepeatRefused" && once !== undefined && key?.replace(/#\d+$/, "") === once
+}
 
 const mustNotRepeat = ({ mayHaveActed, report, stands }: Result): boolean =>
   mayHaveActed || (stands && report?.contract.effect !== "none")

@@ -8,7 +8,7 @@ import { currentCall, Joined, joiningTool } from "./attempt.ts"
 import { asWrite, checkIdentity, contractOf } from "./bridge.ts"
 import { reportTo } from "./callbacks.ts"
 import { check, expectFunction, expecting } from "./check.ts"
-import { defined, openConversation, type TurnState } from "./conversation.ts"
+import { defined, openConversation, type TurnState, unlessAborted } from "./conversation.ts"
 import { checkLookUps } from "./checkLookUps.ts"
 import { Gather } from "./gather.ts"
 import { askingApprovals, askingRepeats, guardsOfTurns, withoutMessages } from "./guardOf.ts"
@@ -17,6 +17,7 @@ import { earlierResult, isKnown, onceKeyOf, remember } from "./once.ts"
 import { ParsedInputs } from "./parsedInputs.ts"
 import { Room, shorten } from "./room.ts"
 import { nameOf, Sessions } from "./sessions.ts"
+import { type Describing, hasOnce, parseInputs, refuseOnce } from "./sharing.ts"
 import type { Options, Request, Result } from "./types.ts"
 import { onlyReads, refusalOf } from "./wording.ts"
 
@@ -72,7 +73,7 @@ export class Turns {
   /** The tools that need the approval of their framework. */
   private readonly approved = new Set<string>()
   private readonly options: Options
-  private readonly framework: Framework
+  private readonly framework: Framework & Describing
   private readonly sessions: Sessions
   private readonly guards: Guards
   /** The guard of each call that runs, which the turns inside that call share. */
@@ -97,6 +98,8 @@ export class Turns {
     this.where = where
     this.options = options
     this.framework = framework
+    // an adapter that describes its tools may share its contracts with an agent that has more of them
+    if (this.framework.howToStore === undefined) for (const name in options.contracts) this.checkLog(name)
     const { authorize, budget, limits, loop = Infinity, onEvent, retryRatio } = options
     // a paused call asks a question that must stay open
     const approving = askingApprovals(options)
@@ -185,13 +188,14 @@ export class Turns {
   }
 
   /**
-   * Tells what the framework knows of a tool, before its first call. `parameters` returns a JSON Schema, or an object of zod. Throws a `TypeError` if
+   * Tells what the framework knows of a tool, before its first call. `parameters` returns a JSON Schema or a Standard Schema. Throws a `TypeError` if
    * the `identity` of its contract names no parameter.
    *
    * @since 0.4.0
    */
   describe(name: string, tool: { readonly parameters: () => unknown; readonly needsApproval?: boolean }): void {
     checkIdentity(this.where, name, own(this.options.contracts, name), tool.parameters)
+    this.checkLog(name)
     if (tool.needsApproval !== true || this.approved.has(name)) return
     this.approved.add(name)
     this.tools.delete(name)
@@ -200,6 +204,12 @@ export class Turns {
   /** How many conversations have state. */
   get size(): number {
     return this.sessions.size
+  }
+
+  private checkLog(name: string): void {
+    const { contracts, log } = this.options
+    if (log === undefined && hasOnce(own(contracts, name)))
+      refuseOnce(this.where, name, this.framework.howToStore ?? "pass the option log, and name each conversation")
   }
 
   private turnOf({ branch = "", conversation: named, siblings, turn }: Request): Gathering {
@@ -230,6 +240,8 @@ export class Turns {
     try {
       await this.sessions.use(isBeside ? state : name, branch, async (held) => {
         const { conversation, session } = await held.opened
+        const claiming = calls.filter(({ tool }) => hasOnce(own(this.options.contracts, tool)))
+        if (claiming.length > 0) await unlessAborted(parseInputs(claiming), [state.signal, state.abandon])
         const onStart = () => {
           const prompt = this.options.loop === undefined ? undefined : calls[0]!.request.prompt?.()
           if (prompt !== held.prompt) session.forgetFailures()

@@ -19,11 +19,12 @@ import type {
 } from "@toolscope/promise"
 
 /**
- * The name of a ready-made contract.
+ * The name of a ready-made contract. `once` has no name, because it needs an identity: write `contract.once(["order"])`, or
+ * `{ effect: "destructive", identity: ["order"], once: true }`.
  *
  * @since 0.2.0
  */
-export type Preset = "readOnly" | "idempotent" | "irreversible"
+export type Preset = "readOnly" | "idempotent" | "irreversible" | "request" | "command"
 
 /**
  * Stands in place of the contract of a tool that changes the world only by calling these tools of `@toolscope/promise`, with the `fanout` of
@@ -123,7 +124,7 @@ export interface TurnOptions {
  * Toolscope stops it.
  *
  * If the framework sends a call again that has acted, the call gets its earlier result. The process keeps the newest
- * 1,000 of those. Across processes, pass the `requestId` to your service.
+ * 1,000 of those. With `log`, other processes block such a call for a day after its success. Without it, pass the `requestId` to your service.
  *
  * **Conversations** belong to the adapter object. A conversation keeps state only while a call of it runs, unless you
  * set `budget`, `loop` or `retryRatio`. In that case, free it with the adapter's `end(…)`. Beyond 10,000 idle
@@ -144,6 +145,8 @@ export interface Options extends TurnOptions, Pick<SessionOptions, "budget" | "l
    * If the error of such a tool shows a lost answer, the model reads that it may have acted, but only the repeats of
    * known writes are blocked after an error. For a composite tool, list the promise tools that it calls: `contracts: {
    * settle: { tools: [pay, mail] } }`.
+   *
+   * A tool with `once` needs `log`, and is refused with a `TypeError` as soon as the adapter learns of it.
    */
   readonly contracts?: { readonly [tool: string]: Preset | Contract | MadeOfTools }
   /** How the calls of each tool run. */
@@ -210,7 +213,7 @@ export interface Result {
   readonly outcome: Outcome<unknown>["_tag"]
   /** Whether `value` is the result of the call. False if the call succeeded and was undone. */
   readonly stands: boolean
-  /** The output of the tool, in the form of its framework. */
+  /** The output of the tool, in the form of its framework. If `report.shared` is set, this is the first call's output, as JSON. */
   readonly value?: any
   /** The text for the model: why the call has no value, or a warning about the value. */
   readonly message?: string | undefined

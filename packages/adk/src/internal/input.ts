@@ -1,18 +1,20 @@
 /**
  * Checks the input of a call where ADK does not, or hides that it has.
  */
+import type { BaseTool } from "@google/adk"
 import { exactInput, type ExactInput } from "@toolscope/adapter"
 import type { ToolCall } from "./callbacks.ts"
+
+/** The schema that the model reads. Any tool has one, also that of an MCP server. */
+export const parametersOf = (tool: BaseTool): unknown => {
+  const { parameters, parametersJsonSchema } = tool._getDeclaration() ?? {}
+  return parameters ?? parametersJsonSchema
+}
 
 /** Keeps the digits of long integers. A workflow that calls a tool itself has no model, which could write them again. */
 export const inputOf = ({ tool, toolArgs, toolContext }: ToolCall): ExactInput<ToolCall["toolArgs"]> => {
   if (!("canonicalModel" in Object(toolContext.invocationContext.agent))) return { input: toolArgs }
-  return exactInput(toolArgs, {
-    schema: () => {
-      const { parameters, parametersJsonSchema } = tool._getDeclaration()!
-      return parameters ?? parametersJsonSchema
-    }
-  })
+  return exactInput(toolArgs, { schema: () => parametersOf(tool) })
 }
 
 /** A `FunctionTool` throws the same error for wrong input as for a failure of its function. */

@@ -20,7 +20,7 @@ import {
 import { type Framework, type Options, readingOn, Stop, Turns } from "@toolscope/adapter"
 import { type Clear, makeClear, warnOfHiddenCalls } from "./authorize.ts"
 import { afterTool, isPassing, type Response, responseOf, type ToolCall } from "./callbacks.ts"
-import { inputOf } from "./input.ts"
+import { inputOf, parametersOf } from "./input.ts"
 import { type Answer, asksForConfirmation, conversationOf, join } from "./join.ts"
 import { type Calls, Made } from "./made.ts"
 
@@ -127,7 +127,8 @@ export class ToolscopePlugin extends BasePlugin {
 
   constructor(options: Options = {}) {
     super("toolscope")
-    this.turns = new Turns("new ToolscopePlugin()", options, { contractOf: keepingOrder, isReadAtEnd: true })
+    const framework = { contractOf: keepingOrder, isReadAtEnd: true, howToStore: "pass the option log" }
+    this.turns = new Turns("new ToolscopePlugin()", options, framework)
     this.clearLongRunning = makeClear("new ToolscopePlugin()", options)
     this.options = options
     this.mayFanOut = options.plan !== undefined || Object.keys(options.contracts ?? {}).length > 0
@@ -166,7 +167,7 @@ export class ToolscopePlugin extends BasePlugin {
     this.offered.set(invocationContext, params.llmRequest.toolsDict)
     for (const [name, tool] of Object.entries(params.llmRequest.toolsDict))
       this.turns.describe(name, {
-        parameters: () => Reflect.get(tool, "parameters"),
+        parameters: () => parametersOf(tool),
         needsApproval: Boolean(Reflect.get(tool, "requireConfirmation"))
       })
     if (this.options.authorize !== undefined) Object.values(params.llmRequest.toolsDict).forEach(warnOfHiddenCalls)

@@ -102,7 +102,8 @@ export class Arrival {
     if (judgement.stands) {
       const caveat = withNotice(caveatOf(report, judgement), notice)
       if (caveat !== undefined) this.reading.warn(this.id, caveat)
-      const output = this.ownTool === undefined ? this.attempts.outputOf(report) : readValue(this.ownTool, planned)
+      if (report.shared === true) this.reading.noteShared(this.id)
+      const output = this.ownTool === undefined ? this.attempts.outputOf(planned) : readValue(this.ownTool, planned)
       this.give({ _tag: "Value", value: Judgement.isProgram(report) ? report.value : output, report })
       return
     }

@@ -2,6 +2,7 @@
  * Code mode: the model gets one tool, `run_code`, whose programs call the application's tools. The AI SDK never sees those calls, so we check their
  * input and ask for their approvals ourselves.
  */
+import { checkIdentity } from "@toolscope/adapter/internal/shared/portable"
 import type {
   Authorization,
   CallToAuthorize,
@@ -56,6 +57,7 @@ export const runCodeOf = async (
   options: Options<any>,
   conversation: Conversation
 ): Promise<RunCode> => {
+  for (const [name, definition] of tools) await checkNames("toolscope()", name, options.contracts?.[name], definition)
   const inner = await Promise.all(
     tools.map(
       async ([name, definition]) => findOwnTool(definition) ?? innerTool(name, definition, options, conversation)
@@ -138,6 +140,18 @@ export const jsonSchemaOf = async (schema: FlexibleSchema | undefined): Promise<
   } catch {
     return {}
   }
+}
+
+/** Throws if the `identity` of a contract names no parameter of its tool. */
+export const checkNames = async (
+  where: string,
+  name: string,
+  contract: unknown,
+  { inputSchema }: Pick<Callable, "inputSchema">
+): Promise<void> => {
+  if (!("identity" in Object(contract))) return
+  const json = await jsonSchemaOf(inputSchema)
+  checkIdentity(where, name, contract, () => (Object.keys(json).length > 0 ? json : inputSchema))
 }
 
 /** Input whose schema is asynchronous. A call is admitted synchronously, so the check ends when the call has started. */

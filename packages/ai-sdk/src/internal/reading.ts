@@ -28,7 +28,7 @@ interface Place {
 export class Reading {
   private readonly limits: Excerpt.Limits
   private readonly turns = new WeakMap<object, Room>()
-  private readonly calls = new Map<string, { readonly turn: Room; caveat?: string }>()
+  private readonly calls = new Map<string, { readonly turn: Room; caveat?: string; isShared?: true }>()
   /** The texts that the model has read only in part. */
   private readonly texts = new Map<string, string>()
 
@@ -68,6 +68,12 @@ export class Reading {
     if (call !== undefined) call.caveat = caveat
   }
 
+  /** The value of this call has come from the log, so it has lost its classes, such as `Date`. */
+  noteShared(id: string): void {
+    const call = this.calls.get(id)
+    if (call !== undefined) call.isShared = true
+  }
+
   /** The message of an error. */
   messageOf(id: string, message: string): string {
     return String(this.shorten(id, message.length, (room) => this.excerpt(id, message, room)))
@@ -75,8 +81,8 @@ export class Reading {
 
   async outputOf(definition: Shows, given: Given): Promise<Output> {
     const { toolCallId: id } = given
-    const caveat = this.calls.get(id)?.caveat
-    const shown = await shownBy(definition, given)
+    const { caveat, isShared = false } = this.calls.get(id) ?? {}
+    const shown = await shownBy(definition, given, isShared)
     const output = caveat === undefined ? shown : withMessage(shown, caveat)
     if (output.type === "execution-denied") return output
     if (output.type === "content") {
@@ -142,14 +148,15 @@ const isText = (part: Part): part is Extract<Part, { readonly type: "text" }> =>
 const textPart = (text: string) => ({ type: "text", text }) as const
 
 /** A result with a bigint or a cycle must not fail the turn, even if `toModelOutput` passes it on, or cannot write it. */
-const shownBy = async (definition: Shows, given: Given): Promise<Output> => {
+const shownBy = async (definition: Shows, given: Given, isShared: boolean): Promise<Output> => {
   if (definition.toModelOutput === undefined) return usual(given.output)
   try {
     const shown = await definition.toModelOutput(given)
     const isJson = shown.type === "json" || shown.type === "error-json"
     return isJson && !hasJson(shown.value) ? { ...shown, value: resultJson(shown.value) as never } : shown
   } catch (error) {
-    if (hasJson(given.output)) throw error
+    if (isShared) warnOnce(`toModelOutput cannot read a shared result, which is JSON: ${String(error)}`)
+    else if (hasJson(given.output)) throw error
     // the value may hold fields that `toModelOutput` was meant to hide
     return { type: "text", value: notShown(error) }
   }

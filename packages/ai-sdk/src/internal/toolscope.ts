@@ -5,12 +5,13 @@
 import {
   askingRepeats,
   asWrite,
-  checkIdentity,
   checkLookUps,
   Gather,
+  hasOnce,
   jsonOf,
   nobody,
   openConversation,
+  refuseOnce,
   type TurnOptions,
   warnOnce
 } from "@toolscope/adapter/internal/shared/portable"
@@ -24,7 +25,7 @@ import { Asker } from "./asker.ts"
 import { contractOf, derivedContract, isStreaming, toTool, type Definition } from "./execute.ts"
 import { callerOf, wrapCaller } from "./callers.ts"
 import { check } from "./check.ts"
-import { jsonSchemaOf, runCodeName, runCodeOf } from "./code.ts"
+import { checkNames, runCodeName, runCodeOf } from "./code.ts"
 import { Digits } from "./exactIntegers.ts"
 import { Order } from "./order.ts"
 import { findOwnTool, withOwnExpiry, withoutSdkApproval, withStandIns } from "./ownTools.ts"
@@ -82,7 +83,7 @@ const closedTooEarly =
  * **Approvals.** Approved calls run later, in a fan-out of their own, so an `atomic` does not tie them to the rest of
  * their turn. Each approval works once in a process, for the call that it was given for, and its id is part of the
  * idempotency key. Sent again, it returns the earlier result, or `Unknown` if you abort that request while the call
- * runs. If `allowEdits`, `approvalExpires` or `approveFirst` keeps a call from starting, the model reads why. The
+ * runs. With `conversation` and `log`, other processes block its call for a day after a success. If `allowEdits`, `approvalExpires` or `approveFirst` keeps a call from starting, the model reads why. The
  * options `authorize` and `toolApproval` also cover the calls of programs, and the edited input after a yes.
  *
  * Calls on one resource keep the model's order. So a call behind one that needs an approval asks for an approval too.
@@ -138,6 +139,7 @@ export const toolscope: {
   if (!isObject(mixed)) throw new TypeError("toolscope(): tools must be an object of tools by name")
   const all = withStandIns(mixed)
   check(all, written)
+  checkLog(all, written)
   const options = withOwnExpiry(all, written)
   const around = makeAround()
   const byKey = new Map<string, Arrival>()
@@ -159,8 +161,7 @@ export const toolscope: {
     const stated = contractOf(options.contracts?.[name], callerOf(definition) !== undefined)
     const contract =
       isExecutable(definition) && Boolean(Reflect.get(definition, "needsApproval")) ? asWrite(stated) : stated
-    const schema = "identity" in contract ? await jsonSchemaOf(definition.inputSchema) : undefined
-    checkIdentity("toolscope()", name, contract, () => schema)
+    await checkNames("toolscope()", name, contract, definition)
     if (!("tools" in contract)) contracts.set(name, contract)
     if (!isExecutable(definition)) continue
     if (runCode !== undefined) {
@@ -269,6 +270,15 @@ export const toolscope: {
     usage: session.usage,
     close,
     [Symbol.asyncDispose]: close
+  }
+}
+
+const checkLog = (tools: ToolSet, { contracts, log }: Options<any>): void => {
+  if (log !== undefined) return
+  for (const [name, definition] of Object.entries(tools)) {
+    const own = findOwnTool(definition)
+    const contract = own === undefined ? contracts?.[name] : derivedContract(own)
+    if (hasOnce(contract)) refuseOnce("toolscope()", name, "pass the options conversation and log")
   }
 }
 

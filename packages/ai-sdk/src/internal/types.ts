@@ -31,11 +31,12 @@ import type {
 import type { ToolCallError } from "./error.ts"
 
 /**
- * The name of a ready-made contract.
+ * The name of a ready-made contract. `once` has no name, because it needs an identity: write `contract.once(["order"])`, or
+ * `{ effect: "destructive", identity: ["order"], once: true }`.
  *
  * @since 0.1.0
  */
-export type Preset = "readOnly" | "idempotent" | "irreversible"
+export type Preset = "readOnly" | "idempotent" | "irreversible" | "request" | "command"
 
 /**
  * Replaces the contract of a tool that changes the world only by calling these tools of `@toolscope/promise`, with the `fanout` of
@@ -50,6 +51,8 @@ export interface MadeOfTools {
 /**
  * Says what each tool does to the world, by tool name. We assume the worst of a tool that is not listed: it changes the world for good,
  * must not be repeated, and may have acted as soon as it has started.
+ *
+ * A tool with `once` needs the options `conversation` and `log`. A shared result is the first one as JSON, after its `outputSchema`.
  *
  * @since 0.1.0
  */

@@ -2,7 +2,7 @@
  * Two runners on one PostgreSQL. Each test uses several sessions, so that some belong to the other runner.
  */
 import { assert, it } from "@effect/vitest"
-import { Contract, Tool } from "@toolscope/core"
+import { Contract, Fanout, Tool } from "@toolscope/core"
 import * as Context from "effect/Context"
 import { EntityId } from "effect/cluster/EntityId"
 import { Sharding } from "effect/cluster/Sharding"
@@ -23,8 +23,22 @@ const Echo = Program.make("Echo", { input: Schema.String, success: Schema.String
 const secret = "alice-0123456789"
 const tools = [Tool.make("never", { contract: Contract.readOnly, handler: () => Effect.never })]
 
+let charges = 0
+const Pay = Tool.make("pay", {
+  parameters: Schema.Struct({ order: Schema.String }),
+  success: Schema.Number,
+  contract: Contract.once(["order"]),
+  handler: () =>
+    Effect.delay(
+      Effect.sync(() => ++charges),
+      200
+    )
+})
+const Checkout = Program.make("Checkout", { input: Schema.String, success: Schema.Number })
+
 const runnerAt = (url: string, port: number) =>
-  Layer.merge(
+  Layer.mergeAll(
+    Checkout.layer((order) => Effect.orDie(Fanout.call(Pay, { order }))),
     Echo.layer((text) => Effect.succeed(text)),
     Server.layer({ tools, tokens: Server.readTokens(`alice=${secret}`).tokens, port: 0 })
   ).pipe(
@@ -53,6 +67,11 @@ it.live("a runner serves the sessions of another one", () =>
     const [large, watched] = idsOf(sharding, "") as [string, string]
     const text = "x".repeat(17 * 2 ** 20)
     assert.strictEqual((yield* Effect.provide(Echo.run(large, text), here)).length, text.length)
+
+    // sessions on both runners pay one order once, and all get its receipt
+    const clicks = [own, sharding].flatMap((runner) => idsOf(runner, "").slice(-3))
+    const receipts = Effect.forEach(clicks, (id) => Checkout.run(id, "2077"), { concurrency: "unbounded" })
+    assert.deepStrictEqual([yield* Effect.provide(receipts, here), charges], [[1, 1, 1, 1, 1, 1], 1])
 
     // a stop that follows the response's headers never overtakes the request
     const { port } = Context.get(here, HttpServer).address as { readonly port: number }

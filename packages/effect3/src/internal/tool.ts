@@ -12,6 +12,7 @@ import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
 import * as Runtime from "effect/Runtime"
 import { spanOf } from "./fanouts.ts"
+import { checkIdentity } from "./identity.ts"
 
 /**
  * The second argument of a handler: the context of a promise tool, with a gate for Effects.
@@ -70,6 +71,7 @@ export const tool = <
 > =>
   Effect.map(Effect.runtime<R>(), (runtime): any => {
     const { handler, ...rest } = options
+    checkIdentity(options.name, options.contract, options.parameters)
     return Promised.tool({
       ...(withEffects(runtime, rest) as unknown as Promised.ToolOptions<Name, P> & {
         readonly result: Promised.AnySchema

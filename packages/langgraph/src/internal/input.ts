@@ -24,6 +24,16 @@ const textOf = ({ id }: ToolCall, message: any): string | undefined => {
   )
 }
 
+/** For the check of an `identity`. A schema without a JSON form, such as one with a date, may still name its parameters. */
+export const parametersOf = (tool: unknown): unknown => {
+  const { schema } = Object(tool)
+  try {
+    return toJsonSchema(schema)
+  } catch {
+    return schema
+  }
+}
+
 /** LangChain applies the defaults and transforms of zod, and none of a JSON Schema. */
 export const parseInput = (tool: unknown, input: unknown): unknown => {
   const { schema } = Object(tool)

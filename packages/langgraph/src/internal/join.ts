@@ -4,14 +4,20 @@
 import { type ToolCall, ToolMessage } from "@langchain/core/messages"
 import { ToolInputParsingException } from "@langchain/core/tools"
 import { isGraphInterrupt, type LangGraphRunnableConfig as Config } from "@langchain/langgraph"
-import { currentContext, Reply, type Request, type Result, type Turns } from "@toolscope/adapter"
-import { HiddenLoss, judgeInnerRetry } from "@toolscope/adapter/internal/shared/portable"
+import { currentContext, Reply, type Result, type Turns } from "@toolscope/adapter"
+import {
+  HiddenLoss,
+  judgeInnerRetry,
+  ranElsewhere,
+  type SharingRequest
+} from "@toolscope/adapter/internal/shared/portable"
 import { addAbortListener } from "node:events"
 import { inputOf, parseInput } from "./input.ts"
 import { Invocations } from "./invocations.ts"
 import { type Output, outputOf } from "./messages.ts"
-import { type Counts, countsOf, rewind, skip } from "./private.ts"
+import { type Counts, countOpenAnswers, countsOf, rewind, skip } from "./private.ts"
 import { stopOf } from "./scoped.ts"
+import { ambiguousAnswers, messageOfShared, readShared, refuseCompany, toShared } from "./sharedResults.ts"
 import { type Watch, watching } from "./watched.ts"
 
 export interface Joining {
@@ -24,6 +30,8 @@ export interface Joining {
   /** Stands for the turn and the conversation outside of a graph. */
   readonly alone: object
   readonly once: string | undefined
+  /** Whether the contract of the tool has `once`. */
+  readonly mayBeShared: boolean
   /** The config of a task that runs no other call. */
   readonly own: Config | undefined
   /** The node may add a signal of its own to that of the config, as `createAgent` does with its option `signal`. */
@@ -31,6 +39,8 @@ export interface Joining {
   /** One attempt. It must use this call and this tool. */
   readonly run: (call: ToolCall, tool: any) => Promise<Output>
 }
+
+export const howToStore = "pass the option log, and invoke the graph with a thread_id"
 
 /** The counts of its task before and after a call. */
 const counted = new WeakMap<Result, readonly [Counts, Counts]>()
@@ -50,7 +60,7 @@ export const join = async (
   // by output, because an attempt that was left behind may answer during the next
   const answers = new Map<Output, unknown>()
   const added = joining.addsSignal === true ? new AbortController() : undefined
-  const request: Request = {
+  const request: SharingRequest = {
     // a run without a thread has its own `control`
     conversation: thread === undefined || thread === null ? (config.control ?? alone) : String(thread),
     branch: graph,
@@ -66,6 +76,8 @@ export const join = async (
     once,
     run: async (signal) => {
       if (refusal !== undefined) return new Reply("invalid", new ToolInputParsingException(refusal), refusal)
+      const mustNotAsk = joining.mayBeShared && own === undefined && openCallsIn(messagesOf(state)).length > 1
+      if (mustNotAsk && countOpenAnswers(config) > 0) return refuseCompany(call)
       let answer: { readonly value: unknown } | undefined
       if (before !== undefined) rewind(own!, before)
       // we do not see a tool that later middleware supplies
@@ -88,25 +100,34 @@ export const join = async (
         if (answer !== undefined && !isWrapped(answer.value)) answers.set(output, answer.value)
         return isFailure(output) ? replyToFailure(output, invocations) : output
       } catch (error) {
+        if (mustNotAsk && isGraphInterrupt(error)) return refuseCompany(call)
         return replyTo(error, watch)
       } finally {
         for (const listener of listeners) listener[Symbol.dispose]()
       }
     },
-    answerOf: (output) => (answers.has(output) ? answers.get(output) : answerIn(output))
+    answerOf: (output) => (answers.has(output) ? answers.get(output) : answerIn(output)),
+    toShared: (output) =>
+      toShared(call, output, once === undefined ? undefined : before && { key: once, before, after: countsOf(own)! })
   }
   const release = stop?.hold()
   const result = await turns.join(request)
   release?.()
+  const mayAskLater = own === config && ranElsewhere.has(result)
+  if (mayAskLater && countOpenAnswers(config) > 1) throw ambiguousAnswers(call)
+  const shared = result.stands && result.report?.shared === true ? readShared(result.value) : undefined
   if (before !== undefined) {
     const earlier = counted.get(result)
+    const first = shared?.counted
+    if (earlier !== undefined) skip(own!, ...earlier)
+    else if (first !== undefined && first.key === once) skip(own!, first.before, first.after)
     if (earlier === undefined) counted.set(result, [before, countsOf(own)!])
-    else skip(own!, ...earlier)
   }
   // the graph stores this step, and starts no further one
   if (stop?.first.aborted === true) config.control?.requestDrain("stopped by the caller")
   if (result.reply?.kind === "paused") throw result.reply.value
-  return { result, output: outputOf(call, result, (text) => String(turns.fit(request, text))) }
+  const given = shared === undefined ? result : { ...result, value: messageOfShared(call, shared) }
+  return { result, output: outputOf(call, given, (text) => String(turns.fit(request, text))) }
 }
 
 /** Middleware may conceal an error on purpose, so its words stay. After a held retry, we add what may have happened. */

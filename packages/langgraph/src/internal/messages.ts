@@ -20,6 +20,18 @@ export const readMore: StructuredToolInterface = tool(readingOn.execute as (inpu
 
 export type Output = ToolMessage | Command
 
+/** The message that answers this call. A `Command` may have none. */
+export const findOwnMessage = (output: Output, id: string | undefined): ToolMessage | undefined => {
+  if (!isCommand(output)) return output
+  const { messages } = Object(output.update) as { readonly messages?: unknown }
+  return Array.isArray(messages) ? messages.find(answers(id)) : undefined
+}
+
+const answers =
+  (id: string | undefined) =>
+  (each: unknown): each is ToolMessage =>
+    ToolMessage.isInstance(each) && each.tool_call_id === id
+
 /** `fit` cuts a text to the limits on results. */
 export const outputOf = (call: ToolCall, result: Result, fit: (text: string) => string): Output => {
   const { isRunning, mayHaveActed, message, outcome, reply, stands, value } = result
@@ -54,7 +66,7 @@ const mapOwn = (output: Output, id: string | undefined, change: (message: ToolMe
   const { goto, graph, resume, update } = output
   const { messages } = Object(update) as { readonly messages?: unknown }
   if (!Array.isArray(messages)) return output
-  const isOwn = (each: unknown): each is ToolMessage => ToolMessage.isInstance(each) && each.tool_call_id === id
+  const isOwn = answers(id)
   const changed = messages.map((each: unknown) => (isOwn(each) ? change(each) : each))
   if (changed.every((each, i) => each === messages[i])) return output
   return new Command({ goto, graph, resume, update: { ...(update as object), messages: changed } } as never)

@@ -5,7 +5,9 @@ import { AsyncLocalStorageProviderSingleton as Ambient } from "@langchain/core/s
 import type { StructuredToolInterface } from "@langchain/core/tools"
 import type { LangGraphRunnableConfig as Config } from "@langchain/langgraph"
 import { type Options, Turns } from "@toolscope/adapter"
-import { errorOf, isOfMiddleware, join } from "./join.ts"
+import { hasOnce } from "@toolscope/adapter/internal/shared/portable"
+import { parametersOf } from "./input.ts"
+import { errorOf, howToStore, isOfMiddleware, join } from "./join.ts"
 import { readMore } from "./messages.ts"
 import { checkConfig, checkVersion, storedTaskOf } from "./private.ts"
 
@@ -31,6 +33,12 @@ export interface Middleware {
   readonly name: "Toolscope"
   readonly tools: ReadonlyArray<StructuredToolInterface>
   readonly wrapToolCall: (request: any, handler: (request: any) => any) => Promise<any>
+  /**
+   * Checks the tools before the model is asked. Present only if a contract has an `identity`.
+   *
+   * @since 0.7.0
+   */
+  readonly wrapModelCall?: (request: any, handler: (request: any) => any) => any
   /** Waits until no call runs or is being undone. Does not wait for what was left behind. */
   readonly drained: () => Promise<void>
   /**
@@ -75,18 +83,31 @@ export interface Middleware {
  */
 export const toolscopeMiddleware = (options: MiddlewareOptions = {}): Middleware => {
   checkVersion()
-  const turns = new Turns("toolscopeMiddleware()", options, { options: ["handleToolErrors"] })
-  const { handleToolErrors = true } = options
+  const framework = { options: ["handleToolErrors"], howToStore }
+  const turns = new Turns("toolscopeMiddleware()", options, framework)
+  const { contracts = {}, handleToolErrors = true } = options
   if (typeof handleToolErrors !== "boolean")
     throw new TypeError("toolscopeMiddleware(): handleToolErrors must be true or false")
+  const described = new WeakSet<object>()
+  const describe = (name: string, tool: object | undefined): void => {
+    if (tool !== undefined && described.has(tool)) return
+    turns.describe(name, { parameters: () => parametersOf(tool) })
+    if (tool !== undefined) described.add(tool)
+  }
+  const wrapModelCall: Middleware["wrapModelCall"] = (request, handler) => {
+    for (const tool of request.tools) describe(tool.name, tool)
+    return handler(request)
+  }
+  const hasIdentity = Object.values(contracts).some((said) => Object(said).identity !== undefined)
   return {
     name: "Toolscope",
+    ...(hasIdentity && { wrapModelCall }),
     tools: options.resultLimits === undefined ? [] : [readMore],
     wrapToolCall: async (request, handler) => {
       const { state, tool, toolCall: call } = request
       const config: Config = Ambient.getRunnableConfig() ?? {}
       checkConfig(config)
-      turns.describe(call.name, { parameters: () => tool?.schema })
+      describe(call.name, tool)
       // Version 1 of `createAgent` runs all calls in one task. They get its answers in the order in which they ask, so none may be left out.
       const own = config.metadata?.["langgraph_triggers"]?.toString() === "__pregel_push" ? config : undefined
       const stored = own === undefined ? undefined : storedTaskOf(config)
@@ -99,6 +120,7 @@ export const toolscopeMiddleware = (options: MiddlewareOptions = {}): Middleware
         state,
         alone: state,
         addsSignal: true,
+        mayBeShared: hasOnce(contracts[call.name]),
         once: stored === undefined ? undefined : `${stored}/${call.id}`,
         run: async (toolCall, tool) => {
           hasRun = true

@@ -104,7 +104,15 @@ export type Counts = Readonly<Record<(typeof counters)[number], number>>
 /** Returns `undefined` outside of a graph. */
 export const countsOf = (config: Config | undefined): Counts | undefined => {
   const scratchpad = config?.configurable?.["__pregel_scratchpad"]
-  return scratchpad === undefined ? undefined : { ...scratchpad }
+  if (scratchpad === undefined) return undefined
+  const { callCounter, interruptCounter, subgraphCounter } = scratchpad
+  return { callCounter, interruptCounter, subgraphCounter }
+}
+
+/** How many further calls of `interrupt()` under this config would get an answer. */
+export const countOpenAnswers = ({ configurable }: Config): number => {
+  const { interruptCounter = -1, nullResume, resume = [] } = configurable?.["__pregel_scratchpad"] ?? {}
+  return Math.max(0, resume.length - interruptCounter - 1) + (nullResume === undefined ? 0 : 1)
 }
 
 /** Lets `interrupt()` give the same answers again, as it does in a retry of LangGraph's own. */

@@ -6,8 +6,9 @@ import { type ToolCall, ToolMessage } from "@langchain/core/messages"
 import { GraphInterrupt, isGraphInterrupt, type LangGraphRunnableConfig as Config } from "@langchain/langgraph"
 import { ToolNode as Stock, type ToolNodeOptions } from "@langchain/langgraph/prebuilt"
 import { type Options, Turns } from "@toolscope/adapter"
-import { refuseOwnTool } from "@toolscope/adapter/internal/shared/portable"
-import { errorOf, join, type Joining } from "./join.ts"
+import { hasOnce, refuseOwnTool } from "@toolscope/adapter/internal/shared/portable"
+import { parametersOf } from "./input.ts"
+import { errorOf, howToStore, join, type Joining } from "./join.ts"
 import { type Output, readMore } from "./messages.ts"
 import { checkConfig, checkVersion, limitBareAnswer, storedTaskOf } from "./private.ts"
 import { asTask, identityOf } from "./tasks.ts"
@@ -63,6 +64,9 @@ interface Place extends Pick<Joining, "alone" | "once" | "own"> {
  * - Without tasks, interrupts appear one at a time and finished calls run again, as in LangGraph's own node.
  *   `handleToolErrors: false` uses none either, because a task that throws bypasses the `retryPolicy` of its node. Nor
  *   does `createAgent` with `version: "v1"`.
+ * - Under `once`, a shared result has the `content` and the `artifact` of the first call's message, as JSON, and
+ *   `metadata.toolscope.shared`. A `Command` is not applied again. Such a tool must call `interrupt` before it acts, and only
+ *   in a task of its own.
  * - Tools have no output schema. Use `result` in `settings`.
  * - A subgraph has a budget of its own for each of its runs.
  * - The adapter needs private keys of LangGraph. With a version that lacks them, it throws before any tool starts.
@@ -85,6 +89,7 @@ interface Place extends Pick<Joining, "alone" | "once" | "own"> {
 export class ToolNode<T = any> extends Stock<T> {
   private readonly turns: Turns
   private readonly tasks: boolean
+  private readonly contracts: Options["contracts"]
   private readonly executions = new WeakMap<Config, Execution>()
 
   constructor(tools: Stock["tools"], options: NodeOptions = {}) {
@@ -92,9 +97,11 @@ export class ToolNode<T = any> extends Stock<T> {
     for (const tool of tools) refuseOwnTool("new ToolNode()", tool)
     const needsReadMore = options.resultLimits !== undefined && !tools.includes(readMore)
     super(needsReadMore ? [...tools, readMore] : tools, options)
-    const framework = { options: ["name", "tags", "handleToolErrors", "tasks"], tools: tools.map(({ name }) => name) }
+    const further = ["name", "tags", "handleToolErrors", "tasks"]
+    const framework = { options: further, tools: tools.map(({ name }) => name), howToStore }
+    this.contracts = options.contracts
     this.turns = new Turns("new ToolNode()", options, framework)
-    for (const tool of tools) this.turns.describe(tool.name, { parameters: () => Reflect.get(tool, "schema") })
+    for (const tool of tools) this.turns.describe(tool.name, { parameters: () => parametersOf(tool) })
     const { tasks = true } = options
     if (typeof tasks !== "boolean") throw new TypeError("new ToolNode(): tasks must be true or false")
     this.tasks = tasks
@@ -171,6 +178,7 @@ export class ToolNode<T = any> extends Stock<T> {
       tool,
       config,
       state,
+      mayBeShared: hasOnce(this.contracts?.[call.name]),
       run: (call, tool) => {
         place.onStart?.()
         return super.runTool.call({ tools: [tool], handleToolErrors: false }, call, place.own ?? config, state)

@@ -108,7 +108,7 @@ const joining = new WeakSet<object>()
  *
  * `timeoutMs` stops the call, and waits for it up to `drain`.
  *
- * An approved call runs once, even if you resume its stored state twice. This needs call ids of at least 20
+ * An approved call runs once, even if you resume its stored state twice; in another process, with `conversation` and `log`. This needs call ids of at least 20
  * characters, as OpenAI's are: a provider with ids like `call_0` reuses them. A test that repeats a long id gets the
  * earlier result too. Inside an agent as a tool, this holds for the tools that you made with `tool` or `adopt`.
  *
@@ -122,6 +122,7 @@ const joining = new WeakSet<object>()
  *   does a slow input guardrail: set `gather`.
  * - A tool with an `outputSchema` cannot return a message or an excerpt. Its `errorFunction` receives the message as
  *   an error; without one, a call that has no value ends the run.
+ * - Nor can such a tool tell its model that a result is shared under `once`. `onReport` shows that as `report.shared`.
  * - Output guardrails see the excerpt of a result that `resultLimits` has cut.
  * - An adopted tool has already turned its errors into values. The adapter recognises only the SDK's default text;
  *   check others with `result` in `settings`.
@@ -145,7 +146,8 @@ const joining = new WeakSet<object>()
  * @since 0.2.0
  */
 export const toolscope = (options: Options = {}): Toolscope => {
-  const turns = new Turns("toolscope()", options, { options: ["conversation", "coveredAgents"] })
+  const framework = { options: ["conversation", "coveredAgents"], howToStore: "pass the options conversation and log" }
+  const turns = new Turns("toolscope()", options, framework)
   if (options.conversation !== undefined && typeof options.conversation !== "function")
     throw new TypeError("toolscope(): conversation must be a function of the run's context")
   const { authorize, coveredAgents = [] } = options

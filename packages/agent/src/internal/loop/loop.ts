@@ -34,6 +34,7 @@ import { addNote, answerWith, isFromPerson, offerOf, withValue } from "./output.
 import { addResults, commonOf, countTokens, type Run, type State } from "./runState.ts"
 import { endOf, runTurn } from "./runTurn.ts"
 import { TurnStops, withStop } from "./turnStops.ts"
+import { checkLog } from "./needsLog.ts"
 import { asUser, contextOf, open, refreshTools, stateOf } from "./setUp.ts"
 import { whyHalted } from "./signals.ts"
 import { CurrentAnswer } from "../tools/conversation.ts"
@@ -50,6 +51,7 @@ export const begin = (
     const history = from?.history ?? Ai.Prompt.make(options.prompt ?? [])
     if (from === undefined) yield* checkPrompt(history, continuing?.task)
     const run = yield* open(options, history, reader, link, continuing)
+    yield* checkLog(run)
     // a session that the application passes may have counted failures before this message
     const isAsked = isFromPerson(history.content.at(-1))
     if (isAsked) yield* run.session.forgetFailures

@@ -5,10 +5,11 @@
  *   error that hides a change.
  * - **No contract, no hold.** Such a tool only passes `Authorize`, and is stored only by a program around it.
  */
-import { Contract, Fanout, Plan, Questions, Tool } from "@toolscope/core"
+import { Contract, Fanout, Plan, Tool } from "@toolscope/core"
 import { guardAround, programAround, ValueForModel } from "@toolscope/core/internal/shared/agents"
 import { rulesIn } from "@toolscope/core/internal/shared/authorize"
 import { isRefusal } from "@toolscope/core/internal/shared/clients"
+import { isOnce } from "@toolscope/core/internal/shared/repeats"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -17,10 +18,11 @@ import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
 import { AiError, type AiTool, type AiTools, type Toolkit } from "../effectAi.ts"
 import { CurrentAnswer } from "../tools/conversation.ts"
-import { outputOfCall, storedOutput } from "../tools/modelOutput.ts"
-import { contractOf, hasHandler, RunningTool } from "../tools/toolkit.ts"
+import { storedOutput } from "../tools/modelOutput.ts"
+import { contractOf, hasHandler, parametersOf, RunningTool } from "../tools/toolkit.ts"
 import { failInWords, type Failure, findDefect, findOwnError, leavesChanges, mayHaveHappened } from "./failures.ts"
 import { copyTool, type Run, runCall } from "./runCall.ts"
+import { runWithReport } from "./runWithReport.ts"
 
 type CallContext = Toolkit.HandlerContext<any>
 export type Handler = (params: any, context: CallContext) => Effect.Effect<unknown, unknown>
@@ -36,15 +38,18 @@ export const markGuarded = (handler: Handler): Handler => {
 }
 
 /** Each call copies this tool, and adds its handler. A replay decodes with its schemas. */
-const describeTool = (tool: AiTool.Any, contract: Contract.Contract): Tool.Any =>
-  Tool.make(tool.name as string, {
-    parameters: tool.parametersSchema as Schema.Codec<unknown>,
+const describeTool = (tool: AiTool.Any, contract: Contract.Contract): Tool.Any => {
+  const checked = Tool.make(tool.name as string, {
+    // only the JSON Schema of a dynamic tool has the names that an `identity` may use
+    parameters: parametersOf(tool),
     success: tool.successSchema as Schema.Codec<unknown>,
     failure: Schema.Union([tool.failureSchema as Schema.Codec<unknown>, AiError.AiError]),
     contract,
     timeout: Infinity,
     handler: () => Effect.void
   })
+  return copyTool(checked, { parameters: tool.parametersSchema })
+}
 
 /** `effect/ai` also accepts schemas that only decode, or that need services. We then compare the decoded parameters. */
 const planCall = (tool: Tool.Any, params: unknown): Plan.Plan<unknown, unknown, unknown> => {
@@ -52,18 +57,6 @@ const planCall = (tool: Tool.Any, params: unknown): Plan.Plan<unknown, unknown, 
   const fitting = canEncode ? tool : copyTool(tool, { parameters: Schema.Unknown })
   return Plan.call(fitting as Tool.Tool<string, unknown, unknown, unknown, unknown>, params)
 }
-
-/** A replay skips the handler, whose `modelOutput` may hide fields of the value. So we read that output from the report. */
-const runReplayable = (params: unknown, context: CallContext): Run =>
-  Effect.fnUntraced(function* (tool, options) {
-    const started = Fanout.start(planCall(tool, params), options)
-    const handle = yield* (yield* Questions.Current) === undefined
-      ? Effect.provide(started, Questions.suspend)
-      : started
-    const parts = outputOfCall({}, (yield* handle.report).calls[0]!.outcome)
-    if (parts !== undefined) yield* context.modelOutput(parts)
-    return yield* handle.result
-  }, Effect.scoped)
 
 const keepingModelOutput = (handler: Handler): Handler =>
   Effect.fnUntraced(function* (params, context) {
@@ -105,10 +98,12 @@ const guardHandler = (tool: AiTool.Any, handler: Handler): Handler => {
         Effect.provideContext(scope),
         Effect.onExit((exit) => Effect.sync(() => (seen.exit = exit)))
       )
-    const attempt = isReplayable ? keepingModelOutput(watched) : watched
-    const run: Run = isReplayable
-      ? runReplayable(params, context)
-      : (tool, options) => Fanout.run(planCall(tool, params), options)
+    const maySkipHandler = isReplayable || isOnce(described.contract)
+    const attempt = maySkipHandler ? keepingModelOutput(watched) : watched
+    const run: Run = (call, options) =>
+      maySkipHandler
+        ? runWithReport(planCall(call, params), options, tool, context)
+        : Fanout.run(planCall(call, params), options)
     // a person may have edited the parameters
     const call = copyTool(described, { handler: Effect.succeed((approved: unknown) => attempt(approved, context)) })
     return yield* Effect.matchEffect(runCall(call, params, run), {

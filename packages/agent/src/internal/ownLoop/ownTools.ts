@@ -2,6 +2,7 @@
  * The handlers of `AiTools.toToolkit`.
  */
 import { Fanout, Plan, PlanDocument, type Tool } from "@toolscope/core"
+import { isOnce } from "@toolscope/core/internal/shared/repeats"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { CurrentAnswer } from "../tools/conversation.ts"
@@ -9,15 +10,18 @@ import { OuterCall } from "../tools/toolkit.ts"
 import { failInWords, findDefect, findOwnError, leavesChanges } from "./failures.ts"
 import { type Handler, markGuarded } from "./guarded.ts"
 import { copyTool, type Run, runCall } from "./runCall.ts"
+import { runWithReport } from "./runWithReport.ts"
 
 /** `effect/ai` decodes the parameters only with a schema of Effect. */
 const runWith =
-  (params: unknown): Run =>
+  (params: unknown, context: Parameters<Handler>[1]): Run =>
   (tool, options) => {
+    const run = (plan: Plan.Plan<unknown, unknown, unknown>): ReturnType<Run> =>
+      isOnce(tool.contract) ? runWithReport(plan, options, tool, context) : Fanout.run(plan, options)
     if (Schema.isSchema(tool.parameters))
-      return Fanout.run(Plan.call(tool as Tool.Tool<string, unknown, unknown, unknown, unknown>, params), options)
+      return run(Plan.call(tool as Tool.Tool<string, unknown, unknown, unknown, unknown>, params))
     const document = { toolscope: 1, plan: { call: tool.name, params } }
-    return Effect.flatMap(PlanDocument.decode(document, [tool]), ({ plan }) => Fanout.run(plan, options))
+    return Effect.flatMap(PlanDocument.decode(document, [tool]), ({ plan }) => run(plan))
   }
 
 export const makeHandler = (given: Tool.Any, failureMode: "error" | "return"): Handler => {
@@ -26,7 +30,7 @@ export const makeHandler = (given: Tool.Any, failureMode: "error" | "return"): H
   return markGuarded(
     Effect.fnUntraced(function* (params, context) {
       const tellsDoubts = failureMode === "return" && (yield* CurrentAnswer) !== undefined
-      const call = Effect.provideService(runCall(tool, params, runWith(params)), OuterCall, {
+      const call = Effect.provideService(runCall(tool, params, runWith(params, context)), OuterCall, {
         name: tool.name,
         context
       })

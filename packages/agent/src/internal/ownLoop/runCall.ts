@@ -2,12 +2,14 @@
  * Runs one call of the application's own loop as a fan-out, under the guard of its conversation.
  */
 import type { Fanout, FanoutError, PlanError, Tool } from "@toolscope/core"
-import { guardAround } from "@toolscope/core/internal/shared/agents"
+import { guardAround, programAround } from "@toolscope/core/internal/shared/agents"
 import { Guard, startingBeside } from "@toolscope/core/internal/shared/guard"
 import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
+import { isOnce, needsLog } from "@toolscope/core/internal/shared/repeats"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
-import { CurrentAnswer } from "../tools/conversation.ts"
+import { refusal } from "../options/checks.ts"
+import { CurrentAnswer, howToStore } from "../tools/conversation.ts"
 import { mindsRepeats } from "../turn/judgeWrite.ts"
 import { CutOff, type Failure, mayHaveHappened } from "./failures.ts"
 
@@ -40,6 +42,8 @@ export const runCall = (tool: Tool.Any, params: unknown, run: Run): Effect.Effec
   Effect.withFiber((fiber): Effect.Effect<unknown, Failure, any> => {
     const answer = fiber.getRef(CurrentAnswer)
     const guard = answer?.findGuard(fiber)
+    if (guard === undefined && isOnce(tool.contract) && programAround(fiber) === undefined)
+      return Effect.fail(refusal("tools", needsLog(tool.name, howToStore)))
     if (answer === undefined || guard === undefined) return runUnnamed(tool, run, guardAround(fiber) !== undefined)
     const storeTurn = tool.contract.effect === "none" ? undefined : guard.settings.storeTurn
     const call = (onStart: () => void): Effect.Effect<unknown, Failure, any> => {

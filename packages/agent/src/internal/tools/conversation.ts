@@ -23,6 +23,9 @@ export const CurrentAnswer: Context.Reference<Answer | undefined> = Context.Refe
 /** A stored program stores and replays its own calls, so it is one conversation, whatever the name. */
 const memoriesOfPrograms = new WeakMap<object, Guard["memory"]>()
 
+export const howToStore =
+  "provide a log, and put AiTools.conversation(chatId) around the loop, outside any call or atomic scope. Tests can use Log.layerMemory"
+
 export const findMistake = (name: unknown, options: unknown): string | undefined => {
   if (typeof name !== "string" || name === "") return mustBe("name", "the id of one chat, as text", name)
   if (!Predicate.isObject(options)) return mustBe("options", "an object such as { holdRepeats }", options)
@@ -68,7 +71,7 @@ export class Answer {
     const log = program === undefined ? findLog(fiber) : undefined
     const known = this.guards.get(program ?? log)
     if (known !== undefined) return known
-    const settings = { holds: this.holds ?? true, notices: "none" } as const
+    const settings = { holds: this.holds ?? true, notices: "none", howToStore } as const
     const guard =
       program === undefined
         ? makeNamedGuard(this.name, settings, log && { log, run: Session.run })

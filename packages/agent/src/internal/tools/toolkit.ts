@@ -79,6 +79,11 @@ const unchecked = (schema: object): StandardSchemaV1<unknown, unknown> =>
     }
   }) as never
 
+export const parametersOf = (tool: AiTool.Any): Schema.Codec<unknown> => {
+  const raw = AiTool.isDynamic(tool) ? (tool as AiTool.AnyDynamic).jsonSchema : undefined
+  return (raw === undefined ? tool.parametersSchema : unchecked(raw)) as Schema.Codec<unknown>
+}
+
 export const hasHandler = (tool: AiTool.Any): boolean =>
   !AiTool.isProviderDefined(tool) || (tool as AiTool.AnyProviderDefined).requiresHandler
 
@@ -117,14 +122,12 @@ const handleOf = (toolkit: AnyToolkit<any>): Effect.Effect<Handle, never, any> =
 
 /** Converts a tool of a toolkit. Each attempt runs the handler through `handle`. */
 const fromAiTool = (handle: Handle, tool: AiTool.Any): Tool.Any => {
-  const raw = AiTool.isDynamic(tool) ? (tool as AiTool.AnyDynamic).jsonSchema : undefined
-  const isUnchecked = raw !== undefined
   const approval = approvalOf(tool)
   const isValidResult = Schema.is(tool.successSchema as Schema.Codec<unknown>)
   return Tool.make(tool.name as string, {
     description: AiTool.getDescription(tool) ?? "",
     ...(tool.toModelOutput === undefined ? {} : { toModelOutput: tool.toModelOutput }),
-    parameters: (isUnchecked ? unchecked(raw) : tool.parametersSchema) as Schema.Codec<unknown>,
+    parameters: parametersOf(tool),
     success: tool.successSchema as Schema.Codec<unknown>,
     failure: Schema.Union([tool.failureSchema as Schema.Codec<unknown>, AiError.AiError]),
     contract: contractOf(tool),

@@ -195,7 +195,7 @@ const runningOf = (options: ChatsOptions, replaced: Promise<void> | undefined): 
  * | The browser gets no error texts without `showErrors`, and no value behind `toModelOutput` without `showValues` | they may hold secrets. The server prints why a model has failed |
  * | The model also gets `fanout` (unless you pass `stopWhen` or `prepareStep`), and an excerpt of a long result with `toolscope_read_more` | it plans, and reads on |
  * | Calls of the server have `providerExecuted` and our `toolMetadata`; their `input` is what the model wrote | the browser must not run them, and must show their outcome |
- * | A call id such as `call_0` gets a suffix, which the provider does not see. `execute` gets the idempotency key instead in inner and background calls, and under any contract but `"readOnly"` and `"irreversible"` | `toolCallId` is unique among all chats, and probes look for the key |
+ * | A call id such as `call_0` gets a suffix, which the provider does not see. `execute` gets the idempotency key instead in inner and background calls, and under any contract but `"readOnly"`, `"request"`, `"command"` and `"irreversible"` | `toolCallId` is unique among all chats, and probes look for the key |
  * | Answers have ids such as `answer-3`, and further `metadata` | every process must give the same |
  * | An answer has up to 20 steps, or 1,000 with `stopWhen`. Sources are sent | these are the defaults of `maxTurns` and `sendSources` |
  * | A transform starts anew for each step and each value of an AI SDK tool, and cannot change a call | calls may run days after their step |

@@ -5,7 +5,7 @@ import { checkLookUps } from "@toolscope/adapter/internal/shared/portable"
 import { browserTool } from "@toolscope/agent/internal/shared/chats"
 import * as Tool from "@toolscope/core/Tool"
 import type { Arrival, Inside } from "../arrival.ts"
-import { innerTool } from "../code.ts"
+import { checkNames, innerTool } from "../code.ts"
 import type { Callable } from "../inProgram.ts"
 import { Reading } from "../reading.ts"
 import { makeAround } from "../scope.ts"
@@ -40,6 +40,7 @@ export const convert = async (options: ChatsOptions, { within }: Rules): Promise
   const toolOf = async (name: string, given: object): Promise<Tool.Any> => {
     if (Tool.isTool(given)) return given
     const definition = given as Callable
+    await checkNames("createChats()", name, contracts[name], definition)
     const { approver } = settings[name] ?? {}
     const more = {
       ...(approver === undefined ? {} : { approver }),

@@ -43,6 +43,8 @@ export interface Settings {
   readonly notices?: "writes" | "stated" | "none"
   /** Present if the log is the memory of this conversation (`program/conversation.ts`). */
   readonly storeTurn?: StoreTurn
+  /** Tells the developer how the owner of this guard gets a log. */
+  readonly howToStore?: string
   /** The guard hears no person, so it holds only lost answers (`lostAnswers.ts`). Says who repeats the calls. */
   readonly onlyLost?: "model" | "retry"
 }

@@ -26,8 +26,12 @@ export const lostClaim = (): CallError => notClaimed("another call has taken thi
 
 export const sharedResult = "This was done before, and was not done again. This is the result of that time."
 
-export const needsLog = (tool: string): string =>
-  `"${tool}" has once, and needs a log and a session in it: put Session.resumable(requestId) or runSession around it, or use a chat, or a named conversation with a log. Tests can use Log.memory()`
+const anyLog =
+  "put Session.resumable(requestId) or runSession around it, or use a chat, or a named conversation with a log. Tests can use Log.memory()"
+
+/** `remedy` says how the entry that makes the call gets a log. */
+export const needsLog = (tool: string, remedy: string = anyLog): string =>
+  `"${tool}" has once, and needs a log: ${remedy}`
 
 export const needsTool = (): string =>
   "an inline Effect has once, but no name under which other calls could find it: make it a tool"

@@ -17,10 +17,12 @@ export const isCalledByModel: Effect.Effect<boolean> = Effect.withFiber((fiber) 
 
 /** The `toModelOutput` that stands for what the handler of this call has given the model, if it has given anything. */
 export const ownOutputOf = (outcome: object): { readonly toModelOutput: () => Tool.ModelOutput } | undefined => {
-  const parts = forModelOf.get(outcome)?.map((part) => {
+  const stored = forModelOf.get(outcome)
+  if (stored?.every((part) => part.type !== "output") !== true) return undefined
+  const parts = stored.map((part) => {
     if (part.type === "text") return part
     const { data, isUrl, ...rest } = part
     return { ...rest, data: isUrl === true ? new URL(data) : data }
   })
-  return parts && { toModelOutput: () => parts }
+  return { toModelOutput: () => parts }
 }

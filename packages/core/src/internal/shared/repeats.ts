@@ -16,6 +16,9 @@ export { Names } from "../repeats/names.ts"
 export { statesWrite } from "../run/fate.ts"
 export { isBackgroundStart } from "../repeats/writes.ts"
 export { hasIdentity, wrongIdentity } from "../tool/identity.ts"
+export { standInLogs } from "../engine/once/claimant.ts"
+export { needsLog, sharedResult } from "../repeats/onceWording.ts"
+export { isOnce } from "../tool/once.ts"
 
 /** The idempotency key that the plan gave the call of a handler. A repeat may run under another one. */
 export const plannedKeyIn = (services: Context.Context<never>): string | undefined =>

@@ -4,3 +4,5 @@
 export { attachment } from "../data/attachment.ts"
 export { of as codecOf } from "../data/codec.ts"
 export { copyOf } from "../tool/build.ts"
+export { type ForModel, forModelOf, isValueForModel, ValueForModel } from "../tool/forModel.ts"
+export { wrongOnce, wrongPreset } from "../tool/once.ts"

@@ -10,8 +10,7 @@ import { show } from "../data/json.ts"
 import { checkOptionNames, listLostSafeguards, type LostSafeguard } from "../data/unknownOptions.ts"
 import { isListOfNames } from "./checkWith.ts"
 import { wrongIdentity } from "./identity.ts"
-import { wrongOnce } from "./once.ts"
-import { parametersOf } from "./parametersSchema.ts"
+import { wrongOnce, wrongPreset } from "./once.ts"
 import { withUndo } from "./undoOptions.ts"
 
 export const TypeId = "~@toolscope/core/Tool"
@@ -84,7 +83,7 @@ interface Core {
 const contractOf = (name: string, options: Options): Contract => {
   const { checkWith = [], holdRepeats = true, identity, landsWithin = 0 } = Object(options.contract) as Partial<Acting>
   const refuse = (why: string) => new TypeError(`tool ${JSON.stringify(name)}: ${why}`)
-  const wrong = wrongIdentity(identity, () => parametersOf({ parameters: (options.parameters ?? Nothing) as never }))
+  const wrong = wrongIdentity(identity, () => options.parameters ?? Nothing)
   if (wrong !== undefined) throw refuse(wrong)
   if (typeof holdRepeats !== "boolean") throw refuse(`holdRepeats must be true or false, got ${show(holdRepeats)}`)
   if (!Option.exists(Duration.fromInput(landsWithin), Duration.isFinite))
@@ -104,6 +103,8 @@ export const findOwnField = (tool: object): LostSafeguard | undefined =>
 
 export const build = (name: string, options: Options, core: Core): object => {
   const where = `tool ${JSON.stringify(name)}`
+  const preset = wrongPreset(options.contract)
+  if (preset !== undefined) throw new TypeError(`${where}: ${preset}`)
   const lost = listLostSafeguards(where, options, optionNames)
   const mistake = lost.find(({ mayBeOwn }) => !mayBeOwn)
   if (mistake !== undefined) throw new TypeError(mistake.message)

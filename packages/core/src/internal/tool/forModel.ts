@@ -1,10 +1,11 @@
 /**
  * The handler of a toolkit may say what a model reads in place of its value. No function of the value can repeat that, so
- * the end of the attempt stores it.
+ * the end of the attempt stores it. Under `once`, an adapter stores the output of its framework in the same way.
  */
 
-/** Texts and files, as JSON. `data` is base64 text, or an address if `isUrl` is set. */
+/** Texts and files, as JSON. `data` is base64 text, or an address if `isUrl` is set. Only an adapter reads an `output`. */
 export type ForModel = ReadonlyArray<
+  | { readonly type: "output"; readonly json: unknown }
   | { readonly type: "text"; readonly text: string }
   | { readonly type: "file"; readonly mediaType: string; readonly data: string; readonly isUrl?: true }
 >

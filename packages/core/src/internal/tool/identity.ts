@@ -6,7 +6,7 @@ import type { Json } from "effect/Schema"
 import type { Contract } from "../../Contract.ts"
 import * as codec from "../data/codec.ts"
 import { canonical, isRecord, sanitizeWhole, show } from "../data/json.ts"
-import type { parametersOf } from "./parametersSchema.ts"
+import { parametersOf } from "./parametersSchema.ts"
 
 type Identified = Parameters<typeof parametersOf>[0] & { readonly contract: Contract }
 
@@ -17,19 +17,44 @@ export const hasIdentity = (contract: Contract): boolean =>
 const namesIn = (schema: unknown, root: unknown = schema): ReadonlyArray<string> | undefined => {
   if (!isRecord(schema)) return undefined
   const { $ref, allOf, anyOf = allOf, oneOf = anyOf, properties } = schema
-  if (typeof $ref === "string") return namesIn(Object(Object(root).$defs)[$ref.replace("#/$defs/", "")], null)
+  if (typeof $ref === "string") {
+    const [, place = "", name = ""] = $ref.split("/")
+    return namesIn(Object(Object(root)[place])[name], null)
+  }
   const own = isRecord(properties) ? Object.keys(properties) : undefined
   if (!Array.isArray(oneOf)) return own
   const members = oneOf.map((member) => namesIn(member, root))
   return members.includes(undefined) ? undefined : [...new Set([own ?? [], ...members].flatMap((names) => names!))]
 }
 
-/** Says what is wrong with the identity of a tool whose parameters have this JSON Schema. */
+interface ZodObject {
+  readonly shape: object
+  readonly partial: () => { readonly safeParse: (u: unknown) => { readonly data?: object } }
+}
+
+/** Whether the handler would get this parameter, although the object does not declare it. */
+const passesOn = (schema: ZodObject, name: string): boolean =>
+  Result.getOrElse(
+    Result.try(() => name in Object(schema.partial().safeParse({ [name]: "" }).data)),
+    () => false
+  )
+
+/** An object of zod has a `shape` even if it has no JSON Schema, as with zod 3 or a date. */
+const listNames = (schema: unknown, wanted: ReadonlyArray<string>): ReadonlyArray<string> | undefined => {
+  const given = Object(schema) as ZodObject
+  const isOfLibrary = codec.isEffectSchema(given) || "~standard" in given
+  const listed = namesIn(isOfLibrary ? parametersOf({ parameters: schema as codec.AnySchema }) : schema)
+  if (listed !== undefined || !isRecord(given.shape)) return listed
+  const { shape } = given
+  return [...Object.keys(shape), ...wanted.filter((name) => !(name in shape) && passesOn(given, name))]
+}
+
+/** Says what is wrong with the identity of a tool whose parameters have this schema, of JSON or of any library. */
 export const wrongIdentity = (identity: unknown, schema: () => unknown): string | undefined => {
   if (identity === undefined || typeof identity === "function") return undefined
   if (!Array.isArray(identity) || identity.length === 0 || identity.some((name) => typeof name !== "string"))
     return `identity must be a function, or the names of one or more parameters, got ${show(identity)}`
-  const names = namesIn(schema())
+  const names = listNames(schema(), identity as ReadonlyArray<string>)
   const missing: unknown = names && identity.find((name: string) => !names.includes(name))
   if (missing === undefined) return undefined
   return `identity names ${show(missing)}, which is no parameter: the tool has ${names!.map(show).join(", ") || "none"}`

@@ -10,13 +10,25 @@ import { identityOf, normalOf } from "./identity.ts"
 
 export const isOnce = (contract: Contract): boolean => contract.effect !== "none" && contract.once === true
 
+/** The one way to write `once` as data. */
+export const onceAsData = '{ "effect": "destructive", "identity": ["order"], "once": true }'
+
+const needsIdentity = `once needs an identity: write Contract.once(["order"]), or ${onceAsData}, with your own parameters`
+
+/** Says what to write in place of the name `"once"`, or of a preset that was not called. */
+export const wrongPreset = (given: unknown): string | undefined => {
+  if (given === "once") return needsIdentity
+  if (typeof given !== "function") return undefined
+  return 'the contract is a function: call it, as in Contract.request() or Contract.once(["order"])'
+}
+
 /** Says what contradicts the `once` of a contract. */
 export const wrongOnce = (contract: Partial<Acting>): string | undefined => {
   const { checkWith = [], holdRepeats, identity, once = false, repeat } = contract
-  if (typeof once !== "boolean") return `once must be true or false, got ${show(once)}`
+  if (typeof once !== "boolean") return `once must be true or false, got ${show(once)}: write ${onceAsData}`
   if (!once) return undefined
   if ((contract.effect as Contract["effect"]) === "none") return "once is for writes: remove it, or name another effect"
-  if (identity === undefined) return 'once needs an identity: write Contract.once(["order"]), with your own parameters'
+  if (identity === undefined) return needsIdentity
   if (checkWith.length > 0) return "once does not trust a model's look: replace checkWith by a probe"
   if (holdRepeats === false) return "once allows no repeat: remove holdRepeats"
   if (repeat === "natural") return 'once allows no repeat: remove repeat: "natural", or use Contract.idempotent'

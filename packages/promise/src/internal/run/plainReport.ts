@@ -2,7 +2,7 @@
  * Turns the core's report into that of this package.
  */
 import { isCallError } from "@toolscope/core/CallError"
-import { attachment } from "@toolscope/core/internal/shared/tools"
+import { attachment, type ForModel, forModelOf } from "@toolscope/core/internal/shared/tools"
 import type { PlanError } from "@toolscope/core/PlanError"
 import * as CoreReport from "@toolscope/core/Report"
 import { addSnapshot } from "../legacy/suspended.ts"
@@ -28,9 +28,15 @@ const originalValues = attachment<CallReport, unknown>()
 /** The value of a successful call as its tool returned it. The report itself holds only the JSON form. */
 export const readOriginalValue = (call: CallReport): unknown => originalValues.get(call)
 
+const outputs = attachment<CallReport, ForModel | undefined>()
+
+/** The output that the first call has stored beside a shared result. */
+export const readForModel = (call: CallReport): ForModel | undefined => outputs.get(call)
+
 export const plainCall = (call: CoreReport.CallReport): CallReport => {
   const plain = withCauses(call)
   if (call.outcome._tag === "Succeeded") originalValues.attach(plain, call.outcome.value)
+  if (plain.shared === true) outputs.attach(plain, forModelOf.get(call.outcome))
   return plain
 }
 

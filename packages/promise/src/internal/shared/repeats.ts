@@ -7,7 +7,7 @@ import type { Log } from "../durable/logTypes.ts"
 
 export { isLog } from "../durable/logOf.ts"
 export { closeInInbox, Guard, type ModelResponse, startingBeside } from "@toolscope/core/internal/shared/guard"
-export { Names, wrongIdentity } from "@toolscope/core/internal/shared/repeats"
+export { Names, needsLog, wrongIdentity } from "@toolscope/core/internal/shared/repeats"
 
 /** The idempotency key that the plan gave a call. Its context has another one if it repeats a change in doubt. */
 export const plannedKeyOf = (context: ExecuteContext): string =>

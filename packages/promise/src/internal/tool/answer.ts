@@ -3,6 +3,7 @@
  * check first and hand the core an {@link Answer}, which {@link answerSchema} opens. A malformed answer is then reported as one.
  */
 import { throwIfLost } from "@toolscope/core/internal/shared/clients"
+import { isValueForModel, ValueForModel } from "@toolscope/core/internal/shared/tools"
 import type * as Context from "effect/Context"
 import type { StandardSchemaV1 } from "effect/StandardSchema"
 import type { StandardResult, StandardSchema } from "./schema.ts"
@@ -25,12 +26,15 @@ export const check = async (
   answer: unknown,
   schema: StandardSchema | undefined,
   services: Context.Context<never>
-): Promise<Answer> => {
+): Promise<Answer | ValueForModel> => {
   const value = await answer
   throwIfLost(services, value)
   if (schema === undefined) return new Answer({ value })
   try {
-    return new Answer(await schema["~standard"].validate(value))
+    const result = await schema["~standard"].validate(value)
+    const checked: unknown = Object(result).value
+    if (!isValueForModel(checked)) return new Answer(result)
+    return new ValueForModel(new Answer({ value: checked.value }), checked.forModel)
   } catch (defect) {
     return new Answer({ issues: [{ message: `the result schema threw: ${String(defect)}` }] })
   }

@@ -2,6 +2,7 @@
  * Reads a contract, fills in the defaults, and turns its functions into Effects for the core.
  */
 import * as Core from "@toolscope/core/Contract"
+import { wrongOnce, wrongPreset } from "@toolscope/core/internal/shared/tools"
 import type { PromiseDone } from "@toolscope/core/Tool"
 import type * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -50,10 +51,14 @@ const asEffect =
       )
     )
 
+/** The schema would name the field, but not what to write there. */
+const explain = (fields: unknown, { message }: Schema.SchemaError): string =>
+  wrongPreset(fields) ?? wrongOnce(Object(fields) as Partial<Core.Acting>) ?? message
+
 /** The core's contract, or a message that says what is wrong. */
 export const toCore = (fields: unknown): Result.Result<Core.Contract, string> =>
   Result.map(
-    Result.mapError(read(fields), (error) => error.message),
+    Result.mapError(read(fields), (error) => explain(fields, error)),
     ({ compensate, probe, ...data }) =>
       Core.make({
         ...data,

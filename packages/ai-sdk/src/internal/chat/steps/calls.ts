@@ -63,10 +63,12 @@ const show = (place: Place, value: unknown, more?: object): void => {
     } as Chunk)
 }
 
+const presetsWithoutKey: ReadonlyArray<unknown> = ["irreversible", "readOnly", "request", "command"]
+
 /** A probe, an undo or a keyed repeat looks for the idempotency key, so a tool with such a contract gets that key. */
 const idIn = (options: Given, contract: unknown = "irreversible"): string => {
   const { follower, id = "" } = placeIn(options)
-  const hasNoKey = contract === "irreversible" || contract === "readOnly"
+  const hasNoKey = presetsWithoutKey.includes(contract)
   return follower !== undefined && hasNoKey && isUnique(id) ? id : options.toolCallId
 }
 

@@ -22,12 +22,21 @@ export interface Claimant {
   readonly claim: Omit<Contender["claim"], "scopes">
 }
 
+/** The logs that an entry has made in memory for one run, each with the way to name a lasting one. */
+export const standInLogs: WeakMap<object, string> = new WeakMap()
+
+/** Says why this engine can hold no claim for the tool, if it cannot. */
+export const whyNoLog = ({ storage }: Engine, tool: string, howToStore?: string): string | undefined => {
+  const log = storage?.home.log
+  if (log === undefined || transient.has(log)) return needsLog(tool, howToStore)
+  return standInLogs.has(log) ? needsLog(tool, standInLogs.get(log)) : undefined
+}
+
 /** Says why no call of this kind can have a claim in this engine, whatever its parameters. */
-const whyNoClaims = ({ storage }: Engine, { contract, node, tool }: CallSpec): string | undefined => {
+const whyNoClaims = (engine: Engine, { contract, node, tool }: CallSpec, howToStore?: string): string | undefined => {
   if (!isOnce(contract)) return undefined
   if (node.inline) return needsTool()
-  if (storage === undefined || transient.has(storage.home.log)) return needsLog(tool.name)
-  return wrongOnce(contract as Contract.Acting)
+  return whyNoLog(engine, tool.name, howToStore) ?? wrongOnce(contract as Contract.Acting)
 }
 
 /** Refuses a plan before any of its calls starts. */
@@ -39,8 +48,8 @@ export const checkClaims = (engine: Engine, { typical }: Compiled, faults: Fault
 }
 
 /** Fails with the reason, if the promise of `once` could not be kept for this call. */
-export const claimantOf = ({ engine, run }: LiveRun, spec: CallSpec): Result.Result<Claimant, string> => {
-  const obstacle = whyNoClaims(engine, spec)
+export const claimantOf = ({ context, engine, run }: LiveRun, spec: CallSpec): Result.Result<Claimant, string> => {
+  const obstacle = whyNoClaims(engine, spec, context.watch?.root.settings.howToStore)
   if (obstacle !== undefined) return Result.fail(obstacle)
   const { home, lateWork, salt } = engine.storage!
   const { jobOwner, user } = lateWork.marks

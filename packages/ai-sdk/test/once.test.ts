@@ -1,0 +1,85 @@
+import { assert, expect, it, vi } from "@effect/vitest"
+import { contract, openLog, tool as ownTool } from "@toolscope/promise"
+import { jsonSchema, tool } from "ai"
+import * as z from "zod"
+import * as z3 from "zod/v3"
+import { toolscope } from "../src/index.ts"
+import { generate, modelOf, said } from "./support.ts"
+
+const inputSchema = z.object({ order: z.string() })
+const asData = { effect: "destructive", identity: ["order"], once: true } as const
+const pay = tool({ inputSchema, execute: () => "paid" })
+
+it("takes the kinds by name, and once as data", async () => {
+  await using log = await openLog()
+  const contracts = { mail: "request", shell: "command", pay: asData } as const
+  const did: Array<string> = []
+  const refused = (name: string) =>
+    tool({ inputSchema, execute: async (): Promise<string> => Promise.reject({ status: 429, sent: did.push(name) }) })
+  const tools = { mail: refused("mail"), shell: refused("shell"), pay: refused("pay") }
+  const ts = await toolscope(tools, { contracts, conversation: "kinds", log })
+  const turn = (n: number) => Object.keys(tools).map((name) => said(`${name}${n}`, name, { order: "7" }))
+  await generate({ model: modelOf(turn(1), turn(2)).model, tools: ts.tools, prompt: "Go" })
+  assert.sameMembers(did, ["mail", "mail", "shell", "shell", "pay"])
+})
+
+it.each(["once", contract.once, { effect: "destructive", once: true }, { effect: "destructive", once: ["order"] }])(
+  "says what to write in place of a wrong once (%#)",
+  async (wrong) => {
+    await using log = await openLog()
+    const made = toolscope({ pay }, { contracts: { pay: wrong as never }, conversation: "7", log })
+    await expect(made).rejects.toThrow(/Contract\.once\(\["order"\]\)|"identity": \["order"\], "once": true/)
+  }
+)
+
+it("refuses once without a log, and the same tools still serve a route that has one", async () => {
+  await using log = await openLog()
+  const own = ownTool({ name: "pay", parameters: inputSchema, contract: asData, execute: () => "paid" })
+  const remedy = '"pay" has once, and needs a log: pass the options conversation and log, or leave the tool out'
+  await expect(toolscope({ pay }, { contracts: { pay: asData }, conversation: "7" })).rejects.toThrow(remedy)
+  await expect(toolscope({ pay: own })).rejects.toThrow(remedy)
+  const { tools } = await toolscope({ pay: own }, { conversation: "7", log })
+  const { model, shown } = modelOf([said("a", "pay", { order: "7" })])
+  await generate({ model, tools, prompt: "Pay" })
+  assert.strictEqual(shown[1]!.at(-1).content[0].output.value, "paid")
+})
+
+it("refuses a name that is no parameter, whatever the schema", async () => {
+  await using log = await openLog()
+  const json = { type: "object", properties: { order: { type: "string" } } } as const
+  const schemas = [inputSchema, z3.object({ order: z3.string() }), z.object({ order: z.date() })]
+  const misspelt = contract.once(["id"])
+  for (const schema of [
+    ...schemas,
+    jsonSchema(json),
+    jsonSchema({ $ref: "#/definitions/A", definitions: { A: json } })
+  ]) {
+    const tools = { pay: tool({ inputSchema: schema as never, execute: () => "paid" }) }
+    const options = { conversation: "7", log }
+    await expect(toolscope(tools, { ...options, contracts: { pay: misspelt } })).rejects.toThrow('names "id"')
+    await toolscope(tools, { ...options, contracts: { pay: asData } })
+  }
+  for (const parameters of [...schemas, json]) {
+    const given = { name: "pay", parameters: parameters as never, execute: () => "paid" }
+    assert.throws(() => ownTool({ ...given, contract: misspelt }), TypeError, 'names "id"')
+    ownTool({ ...given, contract: asData })
+  }
+  ownTool({ name: "pay", parameters: z3.object({}).passthrough(), contract: asData, execute: () => "paid" })
+})
+
+it("a toModelOutput that cannot read the JSON of a shared result neither fails the turn nor shows the value", async () => {
+  using printed = vi.spyOn(console, "error").mockReturnValue()
+  await using log = await openLog(":memory:")
+  const dated = tool({
+    inputSchema,
+    execute: () => ({ at: new Date(0), pin: "hidden" }),
+    toModelOutput: ({ output }) => ({ type: "text", value: output.at.toISOString() })
+  })
+  const { tools } = await toolscope({ pay: dated }, { contracts: { pay: asData }, conversation: "dated", log })
+  const { model, shown } = modelOf([said("a", "pay", { order: "7" })], [said("b", "pay", { order: "7" })])
+  await generate({ model, tools, prompt: "Pay" })
+  const read = JSON.stringify(shown[2]!.at(-1))
+  assert.include(read, "was not done again")
+  assert.notInclude(read, "hidden")
+  assert.include(String(printed.mock.calls), "shared result")
+})

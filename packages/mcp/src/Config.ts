@@ -50,6 +50,7 @@ import * as Schema from "effect/Schema"
 import JSON5 from "json5"
 import { BadConfig, type ConfigFault, McpError } from "./McpError.ts"
 import { nameFault, serverPart } from "./internal/catalog/names.ts"
+import { faultsOfOnce } from "./internal/config/once.ts"
 import { pointersOf, readServer } from "./internal/config/serverEntry.ts"
 import { type Config, type Server, ToolContract } from "./internal/config/types.ts"
 
@@ -168,7 +169,9 @@ export const decode = (json: unknown): Effect.Effect<Config, McpError> =>
       const read = readServer(at, entry)
       const own = entry.toolscope === undefined ? Result.succeed(undefined) : readOwn(respelled(entry.toolscope))
       if (Result.isFailure(read)) faults.push(...read.failure)
-      if (Result.isFailure(own)) faults.push(...pointersOf(`${at}/toolscope`, own.failure))
+      const ofOnce = faultsOfOnce(at, entry)
+      if (ofOnce.length > 0) faults.push(...ofOnce)
+      else if (Result.isFailure(own)) faults.push(...pointersOf(`${at}/toolscope`, own.failure))
       if (Result.isFailure(read) || Result.isFailure(own)) continue
       if ("url" in read.success && own.success?.unresponsive === "restart") {
         const message = `"restart" needs a server that is started by "command": remove this key, or write "fence"`

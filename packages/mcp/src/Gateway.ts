@@ -81,7 +81,7 @@ import {
   type Transport
 } from "@modelcontextprotocol/server"
 import { serveStdio } from "@modelcontextprotocol/server/stdio"
-import type { Report, Tool } from "@toolscope/core"
+import type { Log, Report, Tool } from "@toolscope/core"
 import type * as Authorize from "@toolscope/core/Authorize"
 import { version } from "@toolscope/support/version"
 import * as Data from "effect/Data"
@@ -91,7 +91,7 @@ import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as Struct from "effect/Struct"
-import { Repeats } from "./internal/gateway/repeats.ts"
+import { checkLog, Repeats } from "./internal/gateway/repeats.ts"
 import type { Servers } from "./McpTools.ts"
 import { HostRoots } from "./internal/gateway/hostRoots.ts"
 import { HttpHosts } from "./internal/gateway/httpHosts.ts"
@@ -156,6 +156,20 @@ export interface Options {
    * @since 0.3.0
    */
   readonly holdRepeats?: boolean
+  /**
+   * Stores each request that may write, so that doubts survive the process and reach the inbox. A tool with `once` needs
+   * this: without it, the gateway dies with a `TypeError` for one of `tools`, and refuses each call of a server's.
+   *
+   * @since 0.7.0
+   */
+  readonly log?: Log.Log
+  /**
+   * The name under which `log` stores the requests. All gateways and hosts with one name share their results and keys, so give
+   * each user another.
+   *
+   * @since 0.7.0
+   */
+  readonly conversation?: string
   /** Gets the report of each request that ran, with the original errors and their stacks, which the host never sees. Its own errors are only logged. */
   readonly onReport?: (report: Report.Report) => void
   /** Name and version of this server, as the host sees them. Default: `toolscope` and its version. */
@@ -372,6 +386,7 @@ const sharedOf = (
   Effect.gen(function* () {
     const { info = { name: "toolscope", version }, schema = "inline", servers, tools } = options
     yield* check(hosted(tools))
+    yield* checkLog(options, tools)
     const offer = new Offer(tools, servers, schema, options.code)
     const logs: Shared["logs"] = new Set()
     const changed = () => {
@@ -399,9 +414,8 @@ const sharedOf = (
       Struct.pick(options, ["approval", "approvalExpires", "approveFirst", "authorize", "timeout"]),
       options.onReport
     )
-    const { holdRepeats = true } = options
-    const common = new Repeats(holdRepeats)
-    const repeatsOf: Shared["repeatsOf"] = (era) => (era === "modern" ? common : new Repeats(holdRepeats))
+    const common = new Repeats(options)
+    const repeatsOf: Shared["repeatsOf"] = (era) => (era === "modern" ? common : new Repeats(options))
     return { info, logs, offer, repeatsOf, requests, rest: new Rest(changed), servers }
   })
 

@@ -33,7 +33,7 @@
  *
  * Write `"failure": "nothing"` only if you know the server's errors: Toolscope recognises a proxy's timeout only by
  * English phrases. Those count for nothing inside a longer quotation from the call's parameters, such as `const
- * timeout = 1000` or `session_timeout`. A shell may print them at any time, so give its tool `"holdRepeats": false`.
+ * timeout = 1000` or `session_timeout`. A shell may print them at any time, so make its tool a `"command"`.
  *
  * @since 0.1.0
  */

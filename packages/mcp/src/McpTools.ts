@@ -33,12 +33,15 @@
  *
  * | you write | the contract | `asserted` |
  * | --- | --- | --- |
- * | `toolscope.tools.NAME`, by the server's own name of the tool | `"readOnly"`, `"idempotent"`, `"irreversible"`, or an object with `effect` (default: destructive), `repeat`, `failure`, `interruption`, `resource`, `openWorld`, `key`, `identity`, `holdRepeats` and `landsWithin`. `false` hides the tool | `operator` |
+ * | `toolscope.tools.NAME`, by the server's own name of the tool | `"readOnly"`, `"idempotent"`, `"request"`, `"command"`, `"irreversible"`, or an object with `kind` (`"request"` or `"command"`, whose fields the others override), `effect` (default: destructive), `repeat`, `failure`, `interruption`, `resource`, `openWorld`, `key`, `identity`, `once`, `checkWith`, `holdRepeats` and `landsWithin`. `false` hides the tool | `operator` |
  * | `"trust": true` | read-only with `readOnlyHint`; otherwise additive with `destructiveHint: false`, else destructive. `idempotentHint` means `repeat: "natural"`, and `openWorldHint` means `openWorld` (default `true`) | `operator` |
  * | nothing | destructive: the tool runs, but is never retried or raced | `hint`, or `default` without hints |
  *
  * `key` names the parameter that Toolscope fills with the `requestId`. Without `key`, a model's repeat of a keyed tool
  * is held, and you get a warning. A `key` or an `identity` that names no parameter is refused at the start.
+ *
+ * Under `"request"`, a plain refusal is an `McpRequestError`. A result with `isError` has no status, so it may have
+ * happened, unless you write `"failure": "nothing"`.
  *
  * Servers lose parallel edits. So in an agent's turn, the writes of one server run one after the other, in the model's
  * order. Its annotations or your contract say which tools write, and only a `resource` replaces this order. Reads,
@@ -94,6 +97,7 @@ import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { Config, Input } from "./Config.ts"
 import { keyWarnings } from "./internal/catalog/contract.ts"
+import { checkOnce } from "./internal/config/once.ts"
 import { BadConfig, McpError, type ServerFailure, ServersFailed } from "./McpError.ts"
 import type { Entry, Hints } from "./internal/catalog/catalog.ts"
 import type { LeftOut } from "./internal/catalog/lists.ts"
@@ -219,6 +223,7 @@ export const open = (config: Config, options: Options = {}): Effect.Effect<Serve
     })
     const { faults, servers } = resolve(config, { environment: process.env, inputs: options.inputs ?? {} })
     if (faults.length > 0) return yield* new McpError({ reason: new BadConfig({ faults }) })
+    yield* checkOnce(config)
     warnOfTimeouts(servers, options.startTimeout)
     // the standard output of a gateway belongs to its host
     for (const warning of keyWarnings(config))

@@ -32,6 +32,7 @@ import * as Signals from "../internal/run/signals.ts"
 import type { Foreign } from "../internal/run/uncaughtErrors.ts"
 import type { Output } from "../internal/terminal/output.ts"
 import { oneLine, printable } from "../internal/terminal/text.ts"
+import { openGatewayLog } from "../internal/tools/gatewayLog.ts"
 import { listen } from "../internal/tools/httpHosts.ts"
 import { showLogin } from "../internal/tools/login.ts"
 import { leftOutLine, loadAll, openAll } from "../internal/tools/sources.ts"
@@ -111,7 +112,7 @@ const serve = ({ ending, flags, input, output, scenes }: Serving): Effect.Effect
     const tooLate = Effect.asVoid(Effect.tap(Deferred.await(ending), Effect.sleep(patience.calls)))
     const opened = yield* Effect.raceFirst(openTools(flags, output), tooLate)
     if (opened === undefined) return
-    const { file, own, servers } = opened
+    const { file, own, servers, stored } = opened
     const { Gateway } = yield* Effect.promise(() => import("@toolscope/mcp"))
     const out = writable(output)
     yield* Effect.forkScoped(Stream.runForEach(servers.changes, tellerOf(servers, own.length, flags, output)), {
@@ -124,6 +125,7 @@ const serve = ({ ending, flags, input, output, scenes }: Serving): Effect.Effect
       servers,
       schema: flags.schema,
       holdRepeats: !flags.allowRepeats,
+      ...stored,
       ...(flags.timeout === undefined ? {} : { timeout: flags.timeout }),
       ...approvalOptions(flags),
       onReport: (report: Report.Report) => {
@@ -199,12 +201,13 @@ const openTools = (flags: McpFlags, output: Output) =>
     if (flags.journal !== undefined) yield* Effect.promise(async () => file?.add(flags.journal!))
     const { config, modules } = loaded.value
     const own = (yield* openAll({ config: undefined, modules }, output)).map(({ tool }) => tool)
+    const stored = yield* openGatewayLog(flags, own, config)
     const mcp = yield* Effect.promise(() => import("@toolscope/mcp"))
     const servers = yield* mcp.McpTools.open(config ?? { mcpServers: {} }, {
       unusable: "retry",
       login: showLogin(output)
     }).pipe(Effect.mapError((error) => new Refusal({ faults: [fault(error.message, "BadServer")] })))
-    return { file, own, servers }
+    return { file, own, servers, stored }
   })
 
 /** Writes one message after the other, whatever else is printed. */

@@ -182,11 +182,18 @@ const retryMeans = (contract: Contract.Contract, allowed: boolean): string => {
   return contract.effect !== "none" && contract.repeat === "never" ? "allowed if nothing has happened" : "allowed"
 }
 
+/** The names in the identity of a tool with `once`, or `"custom"` for a function. The data of a contract lacks them. */
+const onceOf = ({ contract }: Tool.Any): ReadonlyArray<string> | "custom" | undefined => {
+  if (contract.effect === "none" || contract.once !== true) return undefined
+  return typeof contract.identity === "function" ? "custom" : contract.identity
+}
+
 const toJson = ({ entry, review, source, tool }: Listed): object => ({
   name: tool.name,
   description: tool.description,
   source,
   contract: Contract.toData(tool.contract),
+  once: onceOf(tool),
   ...(entry === undefined ? {} : { server: entry.server, hints: entry.hints }),
   ...(review === undefined ? {} : { review }),
   ...consequences({ source, tool }),
@@ -204,9 +211,13 @@ const toText = (found: ReadonlyArray<Listed>, paint: Paint): string => {
       const fields = Object.entries({ effect, ...rest }).map(
         ([key, value]) => `${key}: ${typeof value === "object" ? JSON.stringify(value) : String(value)}`
       )
+      const once = onceOf(tool)
       const lines = [
         paint("bold", oneLine(tool.name)),
         `  contract  ${oneLine(fields.join(", "))}`,
+        ...(once === undefined
+          ? []
+          : [`  once      for each ${once === "custom" ? "identity" : oneLine(once.join(" and "))}`]),
         `  asserted  by ${who[asserted]}`,
         ...(hints === undefined ? [] : [`  hints     ${hints}`]),
         ...(each.review === undefined ? [] : [`  review    ${oneLine(each.review)}`]),

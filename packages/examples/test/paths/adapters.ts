@@ -5,6 +5,7 @@ import { Client } from "@modelcontextprotocol/client"
 import { InMemoryTransport } from "@modelcontextprotocol/server"
 import { currentContext, Turns } from "@toolscope/adapter"
 import { contextOf, type Options, toolscope } from "@toolscope/ai-sdk"
+import { Log as CoreLog, Inbox } from "@toolscope/core"
 import { Gateway } from "@toolscope/mcp"
 import { all, atomic, inboxOf, type Log, openLog, type Plan } from "@toolscope/promise"
 import { generateText, isStepCount, type ModelMessage, tool, type ToolSet } from "ai"
@@ -170,13 +171,19 @@ export const turns = (hasLog: boolean): Path => ({
 })
 
 /** The host calls a single tool by its name, and several with `fanout`. */
-export const gateway: Path = {
+export const gateway = (hasLog: boolean): Path => ({
+  hasLog,
   fixedLimit: 4 * 1024 * 1024,
   open: async ({ asksRepeats, authorize, isAtomic, tools }) => {
     const scope = Scope.makeUnsafe()
     const [ours, theirs] = InMemoryTransport.createLinkedPair()
+    const log = CoreLog.memory()
+    const stored = hasLog && { conversation: crypto.randomUUID(), log }
     await Effect.runPromise(
-      Scope.provide(Gateway.serve(ours, { tools: tools.map(toolOf), ...(authorize && { authorize }) }), scope)
+      Scope.provide(
+        Gateway.serve(ours, { tools: tools.map(toolOf), ...stored, ...(authorize && { authorize }) }),
+        scope
+      )
     )
     const asks = asksRepeats === true || authorize !== undefined || tools.some(({ approval }) => approval !== undefined)
     const host = new Client({ name: "host", version: "1.0.0" }, { capabilities: asks ? { elicitation: {} } : {} })
@@ -205,10 +212,11 @@ export const gateway: Path = {
       read: () => read,
       stop: () => (stop.abort(), settle()),
       approve: (isApproved) => (open.pop()!(isApproved), settle()),
+      ...(hasLog && { inbox: async () => (await Effect.runPromise(Inbox.list(log))).items }),
       [Symbol.asyncDispose]: async () => {
         await host.close()
         await Effect.runPromise(Scope.close(scope, Exit.void))
       }
     }
   }
-}
+})

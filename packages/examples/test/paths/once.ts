@@ -34,6 +34,30 @@ export const once: ReadonlyArray<Rule> = [
     }
   },
   {
+    name: "under once, the model reads that a result is shared",
+    cells: { ...withLog, composite: "its handler decides what the model reads, and finds shared in the report" },
+    check: async (path, { did }) => {
+      await using chat = await path.open({ tools: [paying(did)] })
+      await chat.turn(call("pay"))
+      assert.notInclude(chat.read(), "was not done again")
+      await chat.turn(call("pay"))
+      assert.include(chat.read(), "was not done again")
+    }
+  },
+  {
+    name: "under once, a shared result hides what toModelOutput hides",
+    cells: { ...withLog, turns: "the framework turns a value into what its model reads" },
+    check: async (path, { did }) => {
+      const execute = () => ({ receipt: `receipt ${did.push("pay")}`, pin: "hidden" })
+      await using chat = await path.open({
+        tools: [{ ...paying(did), execute, toModelOutput: ({ receipt }) => receipt }]
+      })
+      for (const _ of [1, 2]) await chat.turn(call("pay"))
+      assert.include(chat.read(), "receipt 1")
+      assert.notInclude(chat.read(), "hidden")
+    }
+  },
+  {
     name: "under once, equal calls of one turn take effect once",
     cells: { ...withLog, restart: "the rule has a single action" },
     check: async (path, { did }) => {

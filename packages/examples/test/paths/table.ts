@@ -6,6 +6,7 @@ import { aiSdk, aiSdkRoute, gateway, ownInAiSdk, turns } from "./adapters.ts"
 import { advice } from "./advice.ts"
 import { background, chatOf, composite, direct, early, plan, program, type Route, subAgent } from "./chats.ts"
 import { defaults } from "./defaults.ts"
+import { kinds } from "./kinds.ts"
 import { limits } from "./limits.ts"
 import { once } from "./once.ts"
 import { agentRuns, guarded, named, toToolkit } from "./ownLoops.ts"
@@ -22,7 +23,8 @@ const sameAs: Record<string, Column> = {
   storedAgentRuns: "route",
   storedTurns: "turns",
   storedToolkit: "toolkit",
-  storedGuarded: "guarded"
+  storedGuarded: "guarded",
+  storedGateway: "gateway"
 }
 
 type Columns = Record<string, { readonly path: Path; readonly restarting?: Path }>
@@ -42,13 +44,14 @@ const inOwnLoops: Columns = {
   storedGuarded: { path: named(guarded, true) },
   turns: { path: turns(false) },
   storedTurns: { path: turns(true) },
-  gateway: { path: gateway }
+  gateway: { path: gateway(false) },
+  storedGateway: { path: gateway(true) }
 }
 
 const groups = { inTurns, inTools, delegated, inOwnLoops }
 
 const listCells = (columns: Columns) =>
-  [...rules, ...defaults, ...limits, ...advice, ...once].map(({ cells, check, name }) => ({
+  [...rules, ...defaults, ...limits, ...advice, ...once, ...kinds].map(({ cells, check, name }) => ({
     name,
     cells: Object.entries(columns).flatMap(([column, { path, restarting }]) => {
       const stated = cells[sameAs[column] ?? (column as Column)]

@@ -17,8 +17,8 @@ export type Row = Lane | Group | Fold
 export const limit = 300
 
 const parentOf = ({ path }: Lane): string => path.slice(0, path.lastIndexOf("/"))
-const endOf = ({ endedWithCaller, leftBehind, marks, outcome, used }: Lane): string =>
-  [outcome, endedWithCaller, used, leftBehind, ...new Set(marks.map(({ kind }) => kind))].join()
+const endOf = ({ endedWithCaller, leftBehind, marks, outcome, shared, used }: Lane): string =>
+  [outcome, endedWithCaller, used, shared, leftBehind, ...new Set(marks.map(({ kind }) => kind))].join()
 
 /** Ways to compare lanes, the strictest first. If one leaves too many lanes, we use the next. */
 const signatures: ReadonlyArray<(lane: Lane) => string> = [

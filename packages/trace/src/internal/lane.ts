@@ -144,6 +144,7 @@ export class LaneBuilder {
       outcome: endedWithCaller ? undefined : outcome,
       endedWithCaller,
       used: report?.used,
+      ...(report?.shared === true && { shared: true }),
       attempts,
       leftBehind: leftBehind || report?.leftBehind === true,
       endedAt,

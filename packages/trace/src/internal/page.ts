@@ -72,7 +72,7 @@ const table = ({ rows, startedAt }: Fanout): string => {
 const breakable = (path: string): string => safe(path).replace(/(?<=.)\//g, "<wbr>/")
 
 const rowOf = (lane: Lane, start: number): string => {
-  const { attempts, endedAt, marks, outcome, path, spans, tool, used } = lane
+  const { attempts, endedAt, marks, outcome, path, shared, spans, tool, used } = lane
   const first = spans.find(({ kind }) => kind === "attempt")
   const took = first === undefined || endedAt === undefined ? "" : duration(endedAt - first.from)
   const events = [
@@ -81,6 +81,8 @@ const rowOf = (lane: Lane, start: number): string => {
   ].sort((a, b) => a.at - b.at)
   const story = events.map(({ at, text }) => `${duration(at - start)}: ${safe(text)}`).join("<br>")
   const ending = `${outcome ?? (lane.endedWithCaller ? "ended with caller" : "not ended")}${outcome === "Succeeded" && used === false ? ", unused" : ""}`
-  const cells = [safe(tool), ending, took, String(attempts), story].map((cell) => `<td>${cell}</td>`).join("")
+  const cells = [safe(tool), shared === true ? `${ending}, shared` : ending, took, String(attempts), story]
+    .map((cell) => `<td>${cell}</td>`)
+    .join("")
   return `<tr data-o="${outcome ?? ""}"><th scope="row">${breakable(path)}</th>${cells}</tr>`
 }

@@ -139,8 +139,9 @@ const drawName = (canvas: Canvas, name: string, more: string, x: number, base: n
   canvas.raw(`<text x="${x}" y="${base}">${parts.join("")}</text>`)
 }
 
-const endingOf = ({ endedWithCaller, outcome, used }: Lane): string => {
+const endingOf = ({ endedWithCaller, outcome, shared, used }: Lane): string => {
   if (outcome === undefined) return endedWithCaller ? "ended with caller" : "not ended"
+  if (shared === true) return "Shared"
   return outcome === "Succeeded" && used === false ? "Unused" : outcome
 }
 

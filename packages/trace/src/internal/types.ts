@@ -74,6 +74,8 @@ export interface Lane {
   readonly endedWithCaller: boolean
   /** Whether the call contributed to the result. `undefined` if the journal has no report. */
   readonly used: boolean | undefined
+  /** Present if the call got the result of an earlier one, under `once`. */
+  readonly shared?: true
   readonly attempts: number
   readonly leftBehind: boolean
   /** When the call ended. */

@@ -54,6 +54,8 @@ export interface McpFlags extends Omit<Sources, "json">, ApprovalFlags {
   readonly journal: string | undefined
   readonly schema: "inline" | "refs"
   readonly allowRepeats: boolean
+  readonly log: string | undefined
+  readonly conversation: string | undefined
   /** Milliseconds. */
   readonly timeout: number | undefined
   /** Whether to offer only `run_code`. */
@@ -250,6 +252,22 @@ export const parse = async (argv: ReadonlyArray<string>, version: string): Promi
       allowRepeats: Flag.Boolean("allow-repeats").pipe(
         Flag.withDescription("Run a call without asking, even if an equal one may have happened"),
         Flag.withDefault(false)
+      ),
+      log: Flag.String("log").pipe(
+        Flag.withDescription(
+          "Store each request that may write in this file, or in the database postgres://…. A tool with once needs this"
+        ),
+        Flag.withMetavar("FILE"),
+        Flag.optional,
+        Flag.map(Option.getOrUndefined)
+      ),
+      conversation: Flag.String("conversation").pipe(
+        Flag.withDescription(
+          "The name under which --log stores the requests. Give each user of one log another. Default: mcp"
+        ),
+        Flag.withMetavar("NAME"),
+        Flag.optional,
+        Flag.map(Option.getOrUndefined)
       ),
       schema: Flag.Literals("schema", ["inline", "refs"]).pipe(
         Flag.withDescription(

@@ -5,6 +5,7 @@
 import { Log, type Plan, Quarantine, Session } from "@toolscope/core"
 import type { SqlLog } from "@toolscope/durable"
 import { mailboxOf } from "@toolscope/core/internal/shared/inbox"
+import { standInLogs } from "@toolscope/core/internal/shared/repeats"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
@@ -81,8 +82,15 @@ const release = (log: SqlLog.SqlLog, id: string): Effect.Effect<void> =>
     list().some(({ mayAct }) => mayAct) ? Effect.void : Effect.ignore(Effect.timeout(log.release(id), "1 second"))
   )
 
+/** The next command would not find the claims of this one. */
+const makeStandIn = (): Log.Log => {
+  const log = Log.memory()
+  standInLogs.set(log, "add --log FILE, or --session NAME for your own log")
+  return log
+}
+
 const inMemory = (): Stored => ({
-  log: Log.memory(),
+  log: makeStandIn(),
   target: undefined,
   id: newRunId(),
   isContinued: false,

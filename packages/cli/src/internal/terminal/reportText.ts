@@ -75,7 +75,8 @@ const why = (call: Call): string => {
   const edited = editedParams === undefined ? [] : [`edited: ${JSON.stringify(editedParams)}`]
   // failed undos come first so that clipping keeps them, because somebody must undo those changes by hand
   const notUndone = new Set(effects.flatMap(({ error }) => (error === undefined ? [] : [`undo failed: ${error}`])))
-  return [...notUndone, ...stop, ...failed, ...edited].join("; ")
+  const shared = call.shared === true ? ["shared: the result of an earlier call"] : []
+  return [...notUndone, ...shared, ...stop, ...failed, ...edited].join("; ")
 }
 
 const colorOf = ({ outcome }: Call): Parameters<Paint>[0] =>

@@ -20,7 +20,8 @@ const fieldOf = (source: Source, written: Node | undefined, name: string, depth 
   if (written === undefined || depth === 0) return undefined
   const contract = valueOf(source, written)
   if (name === "effect" && (stringOf(contract) ?? lastName(contract)) === "readOnly") return "none"
-  if (contract.type === "CallExpression") return fieldOf(source, contract.arguments[0], name, depth - 1)
+  if (contract.type === "CallExpression")
+    return fieldOf(source, contract.arguments[lastName(contract.callee) === "once" ? 1 : 0], name, depth - 1)
   if (contract.type !== "ObjectExpression") return undefined
   const own = propertyOf(contract, name)
   if (own !== undefined) return stringOf(valueOf(source, own))

@@ -25,7 +25,7 @@ export const requireContract: Rule = {
       if (spreads || (options !== undefined && options.type !== "ObjectExpression")) return []
       if (library === "Toolscope" && propertyOf(options, "contract") === undefined) {
         const message =
-          "This tool has no contract, so nobody knows whether it may be stopped or repeated. Add `contract`."
+          "This tool has no contract, so nobody knows whether it may be stopped or repeated. Add `contract`: `readOnly`, `idempotent`, `request()`, `command()`, or `once([…])` for a payment."
         return [{ node: definition, message }]
       }
       if (library === "MCP SDK" && saysNothing(source, definition)) {

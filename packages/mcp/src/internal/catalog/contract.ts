@@ -5,6 +5,7 @@
 import type { ToolAnnotations } from "@modelcontextprotocol/client"
 import { Contract, PlanDocument } from "@toolscope/core"
 import type { Config, Own, Server } from "../../Config.ts"
+import { McpRequestError } from "../../McpCallError.ts"
 
 /** The errors that `"failure": "nothing"` covers. A lost answer is not a failure of the tool. */
 const answered: Contract.FailureMeaning = {
@@ -25,9 +26,18 @@ export const contractOf = (
   return { ...contract, failure: typeof failure === "object" ? { McpServerGone: "nothing", ...failure } : unsent }
 }
 
+/** A server's own refusal of a request has a code of JSON-RPC, and no status. */
+const isRefusedRequest = (error: unknown): boolean =>
+  error instanceof McpRequestError && (error.status === undefined || Contract.isPlainRefusal(error))
+
+const withRefusals = (contract: Contract.Contract): Contract.Contract =>
+  contract.effect !== "none" && contract.isAnswer === Contract.isPlainRefusal
+    ? { ...contract, isAnswer: isRefusedRequest }
+    : contract
+
 const ofOperator = (said: Exclude<NonNullable<Own["tools"]>[string], false>): Contract.Contract => {
   // passes on the fields that the core does not read from files, such as `identity`
-  const contract = Contract.fromOperator(said)
+  const contract = withRefusals(Contract.fromOperator(said))
   if (typeof said === "string" || contract.effect === "none") return contract
   const { key, landsWithin } = said
   return {

@@ -19,6 +19,7 @@ export const ToolContract = Schema.Union([
     ...Contract.Operator.members[1].fields,
     key: Schema.optionalKey(Schema.String),
     identity: Schema.optionalKey(Schema.Array(Schema.String).check(Schema.isNonEmpty())),
+    once: Schema.optionalKey(Schema.Boolean),
     checkWith: Schema.optionalKey(Schema.Array(Schema.String)),
     holdRepeats: Schema.optionalKey(Schema.Boolean),
     landsWithin: Schema.optionalKey(Schema.Union([Schema.Number, Schema.String]).check(isDuration))

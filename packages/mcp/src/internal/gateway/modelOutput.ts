@@ -6,6 +6,7 @@ import { Report, type Tool } from "@toolscope/core"
 import { warnOfThrow } from "@toolscope/core/internal/shared/mistakes"
 import { hidesValue } from "@toolscope/core/internal/shared/programs"
 import * as Struct from "effect/Struct"
+import { resultOfValue, toModelOutput as ofServers } from "../server/answer.ts"
 
 export interface Decided {
   readonly report: Report.Json
@@ -36,9 +37,24 @@ const contentOf = ({ name, toModelOutput }: Tool.Any, value: unknown): Array<Con
   }
 }
 
+/** No server has answered a call that got a shared result. */
+const withShared = (
+  { calls }: Report.Report,
+  raws: Decided["raws"],
+  tools: ReadonlyArray<Tool.Any>
+): Decided["raws"] => {
+  const rebuilt = calls.flatMap(({ id, outcome, shared, tool }) => {
+    const isOfServer = shared === true && tools.some((one) => one.name === tool && one.toModelOutput === ofServers)
+    const result = isOfServer && outcome._tag === "Succeeded" ? resultOfValue(outcome.value) : undefined
+    return result === undefined ? [] : [[id, result] as const]
+  })
+  return rebuilt.length === 0 ? raws : new Map([...raws, ...rebuilt])
+}
+
 /** The report and the answers, as the host may read them. */
-export const forHost = (whole: Report.Report, raws: Decided["raws"], tools: ReadonlyArray<Tool.Any>): Decided => {
+export const forHost = (whole: Report.Report, answers: Decided["raws"], tools: ReadonlyArray<Tool.Any>): Decided => {
   const report = Report.toJson(whole)
+  const raws = withShared(whole, answers, tools)
   const hiding = new Map(tools.filter(hidesValue).map((tool) => [tool.name, tool]))
   if (!whole.calls.some(({ tool }) => hiding.has(tool))) return { report, raws }
   const shown = new Map(raws)

@@ -63,6 +63,14 @@ interface Work {
   readonly refused: (faults: ReadonlyArray<PlanError.Fault>) => CallToolResult
 }
 
+interface Started extends Pick<Work, "steps" | "tools"> {
+  readonly link: Link
+  readonly meta: object
+  readonly isAtomic: boolean
+  /** Gets a way to the report that outlasts a failure of the log. */
+  readonly onStart: (decided: Effect.Effect<Decided>) => void
+}
+
 type Answer = CallToolResult | InputRequiredResult
 
 /** The operator sets these for every request. */
@@ -173,7 +181,14 @@ export class Requests {
     const result = PlanDocument.decode(mended, tools, { author: "model" }).pipe(
       Effect.flatMap((decoded) => {
         const settings = { ...decoded.settings, ...repeats.begin(link.elicit() !== undefined) }
-        return this.run({ ...decoded, settings }, tools, steps, link, metaOf(request), hasAtomic(document.plan))
+        let decided: Effect.Effect<Decided> | undefined
+        const onStart = (own: Effect.Effect<Decided>) => void (decided = own)
+        const work = { tools, steps, link, meta: metaOf(request), isAtomic: hasAtomic(document.plan), onStart }
+        const run = this.run({ ...decoded, settings }, work)
+        const names = toolsIn(document.plan)
+        const called = tools.filter(({ name }) => names.includes(name))
+        const ifCutOff = Effect.suspend(() => decided ?? run)
+        return withSigns(repeats.store(called, run, ifCutOff), steps, link)
       }),
       Effect.map((decided) =>
         repeats.withNotices(resultOf({ ...decided, report: repeats.advise(decided.report) }), decided.report)
@@ -189,11 +204,7 @@ export class Requests {
 
   private run(
     { plan, settings }: PlanDocument.Decoded<unknown>,
-    tools: ReadonlyArray<Tool.Any>,
-    steps: Steps,
-    link: Link,
-    meta: object,
-    isAtomic: boolean
+    { isAtomic, link, meta, onStart, steps, tools }: Started
   ): Effect.Effect<Decided, PlanError.PlanError> {
     return Effect.scoped(
       Effect.gen({ self: this }, function* () {
@@ -222,10 +233,7 @@ export class Requests {
             keys.push(question)
           }
         })
-        const sign = Effect.sync(() => {
-          if (link.wantsProgress) link.tell(steps.beat())
-        })
-        yield* Effect.forkScoped(Effect.forever(Effect.delay(sign, beat)))
+        onStart(Effect.map(handle.report, (report) => forHost(report, raws, tools)))
         const running: Running = {
           stop: (reason) => {
             Effect.runFork(handle.stop(reason))
@@ -260,6 +268,14 @@ export class Requests {
       })
     )
   }
+}
+
+/** Gives signs of life from outside the request's session, whose log would store each pause. */
+const withSigns = <A, E>(work: Effect.Effect<A, E>, steps: Steps, link: Link): Effect.Effect<A, E> => {
+  const sign = Effect.sync(() => {
+    if (link.wantsProgress) link.tell(steps.beat())
+  })
+  return Effect.scoped(Effect.andThen(Effect.forkScoped(Effect.forever(Effect.delay(sign, beat))), work))
 }
 
 /** Continues the work whose question this request answers. `undefined` if the request is a new one. */

@@ -58,6 +58,14 @@ export const answerOf = (
   return isText ? structuredContent : { structuredContent, content: others }
 }
 
+/** Rebuilds an answer with images or links from its value, which is all that the log has for a shared result. */
+export const resultOfValue = (value: unknown): CallToolResult | undefined => {
+  if (isContent(value)) return { content: value }
+  const { content, structuredContent } = Object(value) as Partial<CallToolResult>
+  if (structuredContent === undefined || !isContent(content)) return undefined
+  return { content: [{ type: "text", text: JSON.stringify(structuredContent) }, ...content], structuredContent }
+}
+
 /** A language model reads this of an answer: images and sounds as files. */
 export const toModelOutput = (value: unknown): Tool.ModelOutput => {
   const { content, structuredContent } = (value ?? {}) as {

@@ -136,6 +136,7 @@ export const statusOfCall = (
     return kinds.error
   if (hasFailed && changes.includes("committed") && !changes.includes("unknown"))
     return status("bad", "No result, but has happened")
+  if (lane.shared === true) return status("ok", "Shared an earlier result")
   if (lane.outcome !== undefined) return outcomes[lane.outcome]
   if (lane.endedWithCaller) return status("stop", "Ended with its caller")
   if (!isRunning) return status("stop", "Not ended")

@@ -9,7 +9,7 @@ import { warnOnce, WarnsByDefault } from "@toolscope/core/internal/shared/mistak
 import * as Effect from "effect/Effect"
 import * as End from "../../End.ts"
 import { callModel } from "../model/callModel.ts"
-import { inAgentSpan } from "../model/spans.ts"
+import { inAgentSpan, withoutModelNames } from "../model/spans.ts"
 import { keptIn } from "../model/stoppedAnswer.ts"
 import { defaultTurns, type Options, type RunError } from "../options/agent.ts"
 import * as Ai from "../provider/ai.ts"
@@ -21,6 +21,7 @@ import { narrowed } from "../tools/agentTools.ts"
 import { readTurn } from "../turn/readTurn.ts"
 import { readMore } from "../turn/resultLimits.ts"
 import { refuseAll } from "../turn/results.ts"
+import { decideAfterLastTurn, type Decided, decideTurn, type Since } from "./beforeTurn.ts"
 import { checkPrompt } from "./checkPrompt.ts"
 import { continueAt, type Continuing } from "./checkpoint.ts"
 import { converse } from "./converse.ts"
@@ -105,6 +106,7 @@ export const loop = (run: Run, state: State, since?: number): Effect.Effect<End.
     state.refusals = 0
     run.refusals.reset()
     const more = readMore(run.texts, run.limits)
+    let heard: Since = { turns: run.options.chat === true ? (since ?? state.turns) : 0, reports: 0 }
     while (state.turns < (closingAnswer === true ? last + 1 : last)) {
       const isClosing = state.turns >= last
       const [cut, context] = [run.texts.size, contextOf(state)]
@@ -112,6 +114,8 @@ export const loop = (run: Run, state: State, since?: number): Effect.Effect<End.
       const wasHalted = state.isHalted === true
       if (!wasHalted) yield* asUser(run, state, refreshTools(run, more))
       const isNew = yield* deliver(run, state)
+      if (isNew && isFromPerson(state.history.content.at(-1)))
+        heard = { turns: state.turns, reports: state.reports.length }
       if (isNew) {
         state.refusals = 0
         run.refusals.reset()
@@ -121,7 +125,8 @@ export const loop = (run: Run, state: State, since?: number): Effect.Effect<End.
         yield* asUser(run, state, refreshTools(run, more))
       if (state.isHalted === true)
         return new End.Stopped({ ...commonOf(run, state), by: { source: "user", reason: whyHalted } })
-      if (isClosing) addNote(state, closingNote)
+      const decided = decideTurn(run, state, heard)
+      if (isClosing && decided.given === undefined) addNote(state, closingNote)
       const instructions = run.link && (yield* asUser(run, state, run.link.instructions))
       const steps = run.model.follower?.steps
       if (steps !== undefined)
@@ -130,7 +135,7 @@ export const loop = (run: Run, state: State, since?: number): Effect.Effect<End.
           state,
           Effect.sync(() => steps.onTurn(state.turns + 1, state.history, isNew))
         )
-      const end = yield* takeTurn(run, state, isClosing, instructions)
+      const end = yield* takeTurn(run, state, isClosing, instructions, decided)
       if (end === "stoppedForMessage") continue
       const { tokens, usage } = commonOf(run, state)
       run.emit?.(state.turns, { _tag: "Spent", tokens, usage })
@@ -138,7 +143,9 @@ export const loop = (run: Run, state: State, since?: number): Effect.Effect<End.
       if (run.refusals.loop !== undefined)
         return new End.LoopDetected({ ...commonOf(run, state), calls: run.refusals.loop })
     }
-    return new End.TurnsExceeded({ ...commonOf(run, state), maxTurns })
+    const decided = decideAfterLastTurn(run, state, heard)
+    const end = decided && (yield* takeTurn(run, state, true, undefined, decided))
+    return typeof end === "object" ? end : new End.TurnsExceeded({ ...commonOf(run, state), maxTurns })
   })
 
 /** Calls the model, and runs its calls. */
@@ -146,13 +153,17 @@ const takeTurn = (
   run: Run,
   state: State,
   isClosing: boolean,
-  instructions: Instructions
+  instructions: Instructions,
+  decided: Decided
 ): Effect.Effect<End.End | "stoppedForMessage" | undefined, RunError, any> => {
   const stops = (run.stops = new TurnStops())
   // the application's plan may leave any call out
-  const isEarly = run.options.early === true && run.options.plan === undefined && !isClosing
+  const mayLeaveOut = run.options.plan !== undefined || decided.active !== undefined
+  const isEarly = run.options.early === true && !mayLeaveOut && !isClosing
   const early = isEarly ? new EarlyReads(run, state) : undefined
-  const asked = Effect.suspend(() => ask(run, state, isClosing, instructions, early?.watch))
+  const asking = Effect.suspend(() => ask(run, state, isClosing, instructions, early?.watch, decided))
+  const { languageModel } = decided
+  const asked = languageModel === undefined ? asking : withoutModelNames(Effect.provide(asking, languageModel))
   const taken = Effect.gen(function* () {
     const answered = yield* asUser(run, state, early?.during(asked) ?? asked)
     if ("_tag" in answered) return "by" in answered && continuesAfter(answered.by) ? "stoppedForMessage" : answered
@@ -174,7 +185,8 @@ const ask = (
   state: State,
   isClosing: boolean,
   instructions: Instructions,
-  watch: Watch | undefined
+  watch: Watch | undefined,
+  { languageModel: _, toolChoice, ...steering }: Decided
 ): Effect.Effect<Ai.Answer | End.End, RunError, any> => {
   const { emit, model, session } = run
   const turn = state.turns + 1
@@ -189,8 +201,8 @@ const ask = (
     callModel(
       (report) => countTokens(state, report),
       session,
-      offerOf(run, isClosing),
-      model,
+      { ...offerOf(run, isClosing), toolChoice },
+      { ...model, ...steering },
       turn,
       withInstructions(instructions, state.history),
       onText,
@@ -199,6 +211,8 @@ const ask = (
     ),
     (answer) => {
       run.model.follower?.steps.onAnswer(answer)
+      if (answer.stop !== undefined)
+        return new End.Stopped({ ...commonOf(run, state), by: { source: "policy", reason: answer.stop } })
       if (answer.isUnasked === true) return new End.Answered({ ...commonOf(run, state), text: "" })
       state.turns = turn
       countTokens(state, session.reports().at(-1), answer.usage)

@@ -39,7 +39,19 @@ export interface Written {
   readonly delta: string
 }
 
-export interface ModelOptions extends Price {
+/** The decision of `beforeTurn` about one call of the model. */
+export interface Steering {
+  /** Takes the place of the provider's answer. */
+  readonly given?: Effect.Effect<Ai.Answer, Ai.AiError.AiError> | undefined
+  /** The only tools that this turn may call. */
+  readonly active?: ReadonlyArray<string> | undefined
+  readonly isAfterLastTurn?: boolean | undefined
+}
+
+/** The stored number of a call that follows the last turn, by which a replay knows to make it. */
+export const afterLastTurn = 0
+
+export interface ModelOptions extends Price, Steering {
   readonly timeout: Duration.Input
   /** Default: 2, but none if another model can take over. */
   readonly retries: number | undefined
@@ -169,7 +181,7 @@ const callOne = (
     let soFar = ""
     const inChat = <E, R>(answer: Effect.Effect<Ai.Answer, E, R>) =>
       stopFor === undefined ? answer : keepingText(answer, () => soFar)
-    const { follower, shorten, summaries } = options
+    const { active, follower, given, shorten, summaries } = options
     let hasPassed = false
     const passingOn: Watch = (ask) =>
       watch((onPart) =>
@@ -206,7 +218,7 @@ const callOne = (
     const noteShown = () => (hasEmitted ? addToTally({ shown: 1 }) : Effect.void)
     const Model = Tool.make("model", {
       ...modelDefinition,
-      cost: options.ceiling,
+      cost: given === undefined ? options.ceiling : {},
       timeout: options.timeout,
       // Text that has been emitted cannot be taken back.
       retry: retryModel(options.retries ?? 0, () => !hasEmitted, options.hasFallback === true),
@@ -216,6 +228,7 @@ const callOne = (
           yield* OnAsk.useSync((notify) => notify())
           options.onWritten?.(turn)
           soFar = ""
+          if (given !== undefined) return yield* given
           if (follower !== undefined && !(yield* Effect.promise(() => follower.steps.mayAsk())))
             return yield* Effect.as(Attempt.spend(Record.map(options.ceiling, () => 0)), unasked)
           const received = yield* Effect.onError(respectingPause(provider, asked), noteShown)
@@ -224,6 +237,7 @@ const callOne = (
           const usage = written.reduce(addUsage, received.usage)
           return {
             ...received,
+            ...(active && { active }),
             ...follower?.steps.decided(),
             ...hidingIn(tools.byName, received.calls),
             usage,
@@ -233,8 +247,14 @@ const callOne = (
     })
     // The model only reads, so calls that were left behind do not prevent it from answering.
     const despite = session.quarantine.list().flatMap(({ id, mayAct }) => (mayAct ? [id] : []))
-    const limited = withRole(options.limit(Model), options.isResumable ? "model" : "builtIn")
-    const plan = Plan.call(limited as typeof Model, { turn, epoch: session.epoch() + 1 })
+    const limited = withRole(
+      given === undefined ? options.limit(Model) : Model,
+      options.isResumable ? "model" : "builtIn"
+    )
+    const plan = Plan.call(limited as typeof Model, {
+      turn: options.isAfterLastTurn === true ? afterLastTurn : turn,
+      epoch: session.epoch() + 1
+    })
     return Effect.tap(
       showingLife(turn, asChat(session.fanout(plan, { despite, approval: "never", ...(stopFor && { stopFor }) }))),
       ({ summary, text }) =>

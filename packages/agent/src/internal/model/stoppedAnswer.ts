@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Ai from "../provider/ai.ts"
 import { currentRules } from "../rules.ts"
 
-const answerOf = (text: string): Ai.Answer => ({
+export const answerOf = (text: string): Ai.Answer => ({
   text,
   calls: [],
   finish: "other",

@@ -8,6 +8,7 @@ import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import type * as Schema from "effect/Schema"
 import type { AiError, AiTool, AnyToolkit, LanguageModel, Prompt, Toolkit } from "../effectAi.ts"
+import type { NextTurn, SoFar } from "./beforeTurn.ts"
 
 /**
  * A list of tools, an Effect that returns the present list, or a toolkit of `effect/ai` with its handlers.
@@ -202,6 +203,16 @@ export interface Options<T extends AnyTools, A = never, RRule = never> {
    * @since 0.3.0
    */
   readonly holdRepeats?: boolean | "ask" | "message"
+  /**
+   * Runs before each turn, and once after the last. It may end the run, or choose the tools or the model of the turn, and so
+   * stands for the AI SDK's `stopWhen`, `toolChoice`, `activeTools` and `prepareStep`.
+   *
+   * It must be synchronous. A throw, a promise or an unknown key ends the run as `ModelFailed`. An end costs one call of a
+   * budget, and no tokens. The log stores each decision, so a replay ignores what the function returns later.
+   *
+   * @since 0.7.0
+   */
+  beforeTurn?(soFar: SoFar<NoInfer<T>>): NextTurn<NoInfer<A>> | undefined
   /** How often the model may answer; in a chat, to each message. At least 1. Default 20. */
   readonly maxTurns?: number
   /**

@@ -46,6 +46,7 @@ const fatal = {
   maxDepth: whole(1),
   shorten: aFunction,
   authorize: aFunction,
+  beforeTurn: aFunction,
   output: rule("a Schema of effect", Schema.isSchema),
   "model.ceiling": (u, name) => wrongAmounts(u)?.replace(/^/, `${name}: `),
   "model.charge": aFunction,

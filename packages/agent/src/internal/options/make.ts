@@ -14,8 +14,8 @@ import type { AsToolOptions, Options, ToolList } from "./agent.ts"
  */
 export interface MakeOptions<T extends ToolList | AnyToolkit<any>, I, A, R, RRule = never, RInstructions = never>
   extends
-    Omit<AsToolOptions<ToolList, R, A, RRule>, "approval" | "instructions" | "plan" | "tools">,
-    Pick<Options<T>, "plan"> {
+    Omit<AsToolOptions<ToolList, R, A, RRule>, "approval" | "beforeTurn" | "instructions" | "plan" | "tools">,
+    Pick<Options<T, A>, "beforeTurn" | "plan"> {
   /** A list of tools and agents, or a toolkit of `effect/ai`. Default: none. */
   readonly tools?: T
   /**

@@ -81,6 +81,8 @@ export const Answer = Schema.Struct({
   step: Schema.optionalKey(Schema.Json),
   /** The application has ended the answer, so the model was not asked. */
   isUnasked: Schema.optionalKey(Schema.Boolean),
+  /** The reason with which `beforeTurn` has stopped the run. */
+  stop: Schema.optionalKey(Schema.String),
   /** The version of the rules under which the calls are read. */
   rules: Schema.optionalKey(Rules)
 })
@@ -103,7 +105,7 @@ export type OnText = (
 export const ask = (
   history: Prompt.Prompt,
   prompt: Prompt.Prompt,
-  tools: { readonly toolkit: Toolkit.WithHandler<AiTools>; readonly toolChoice?: "none" },
+  tools: { readonly toolkit: Toolkit.WithHandler<AiTools>; readonly toolChoice?: LanguageModel.ToolChoice<string> },
   repair: Repair,
   onText: OnText,
   onPart?: (part: Response.AnyPart) => void

@@ -34,6 +34,7 @@ export interface Offer {
   readonly instructions?: string
   /** The model must answer without calls. The tools stay declared, so that the provider keeps its cache. */
   readonly isClosing?: boolean
+  readonly toolChoice?: Ai.LanguageModel.ToolChoice<string> | undefined
 }
 
 type Asked = Effect.Effect<Ai.Answer, Ai.AiError.AiError, Ai.LanguageModel.LanguageModel>
@@ -67,6 +68,7 @@ export const request = (
   let messages = messagesOf(prompt)
   const repairOriginal: Repair =
     repair && ((broken) => repair({ ...broken, name: originals.get(broken.name) ?? broken.name }))
+  const toolChoice = tools.isClosing === true ? "none" : tools.toolChoice
   let hasBegun = false
   const askWith = (remedies: Remedies): Asked => {
     const [sent, offered] = inForm(leavingOut(messages, remedies), tools.forModel, both(known, remedies))
@@ -74,7 +76,7 @@ export const request = (
       Ai.ask(
         history,
         sent,
-        { toolkit: offered, ...(tools.isClosing && { toolChoice: "none" }) },
+        { toolkit: offered, ...(toolChoice && { toolChoice }) },
         repairOriginal,
         (_tag, delta, call) => {
           hasBegun ||= _tag !== "Arguments"

@@ -1,0 +1,130 @@
+/**
+ * Applies the option `beforeTurn`.
+ *
+ * - **Stored as the model's answer.** A decision takes effect inside the call of the model. So a replay follows the log,
+ *   whatever a deploy has done to the function.
+ */
+import { Excerpt, Judgement, Report } from "@toolscope/core"
+import { mustBe, warnOfThrow } from "@toolscope/core/internal/shared/mistakes"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Predicate from "effect/Predicate"
+import * as Schema from "effect/Schema"
+import { afterLastTurn, isModelCall, type Steering } from "../model/callModel.ts"
+import { answerOf, unasked } from "../model/stoppedAnswer.ts"
+import type { NextTurn, SoFar } from "../options/beforeTurn.ts"
+import * as Ai from "../provider/ai.ts"
+import type { AgentTools } from "../tools/agentTools.ts"
+import type { Run, State } from "./runState.ts"
+
+export type Decided = Steering & Pick<NextTurn<unknown>, "languageModel" | "toolChoice">
+
+/** The numbers of the turns and the reports before the user's last message. */
+export interface Since {
+  readonly turns: number
+  readonly reports: number
+}
+
+type Calls = ReadonlyArray<Report.CallReport>
+
+/** The calls of a program are the model's own. */
+const callsOf = ({ calls }: Report.Report): Calls =>
+  calls.flatMap((call) => (call.tool === "run_code" ? [...(call.calls ?? []), call] : call))
+
+const stands = (call: Report.CallReport): boolean =>
+  call.effects.length === 0 || Judgement.of(Report.callToJson(call)).stands
+
+const summarize = (turns: ReadonlyArray<Calls>): Pick<SoFar<unknown>, "errors" | "values"> => {
+  const values = new Map<string, unknown>()
+  const errors = new Map<string, unknown>()
+  for (const calls of turns) {
+    for (const { tool } of calls) errors.delete(tool)
+    for (const call of calls) {
+      const { outcome, tool } = call
+      if (outcome._tag === "Succeeded" && stands(call)) values.set(tool, outcome.value)
+      else if ("error" in outcome && outcome.error !== undefined) errors.set(tool, outcome.error)
+    }
+  }
+  return { values: Object.fromEntries(values), errors: Object.fromEntries(errors) }
+}
+
+const checked = (next: unknown): NextTurn<unknown> => {
+  if (next instanceof Promise) next.catch(() => {})
+  if (!Predicate.isObject(next) || Object.getPrototypeOf(next) !== Object.prototype)
+    throw new TypeError("return a plain object or undefined, and neither a promise nor an Effect")
+  const { languageModel, output: _, stop, toolChoice: __, ...others } = next
+  const [unknown] = Object.keys(others)
+  if (unknown !== undefined)
+    throw new TypeError(`there is no decision ${unknown}: return stop, output, toolChoice or languageModel`)
+  if (stop !== undefined && typeof stop !== "string") throw new TypeError(mustBe("stop", "a reason, as text", stop))
+  if (languageModel !== undefined && !Layer.isLayer(languageModel))
+    throw new TypeError(mustBe("languageModel", "a Layer", languageModel))
+  return next
+}
+
+/** Release 0.6 reads this as an answer that was cut off, so the run still fails after a rollback. */
+const stopping = (stop: string): Decided => ({
+  given: Effect.succeed({ ...unasked, isUnasked: false, finish: "error", stop })
+})
+
+const answering = ({ options }: Run, output: unknown): Decided => {
+  const schema = (options.output ?? Schema.String) as Schema.Codec<unknown>
+  const json = Schema.encodeUnknownSync(Schema.toCodecJson(schema))(output)
+  const text = options.output === undefined ? (json as string) : JSON.stringify(json)
+  // the loop would ask again after an empty answer
+  return { given: Effect.succeed(text.trim() === "" ? unasked : { ...answerOf(text), finish: "stop" }) }
+}
+
+const listChosen = (choice: unknown): ReadonlyArray<string> => {
+  const { oneOf, tool } = Object(choice) as { readonly oneOf?: unknown; readonly tool?: unknown }
+  if (typeof tool === "string") return [tool]
+  if (Array.isArray(oneOf)) return oneOf as ReadonlyArray<string>
+  throw new TypeError(mustBe("toolChoice", '"auto", "none", "required", { tool } or { oneOf }', choice))
+}
+
+const choosing = (
+  { byName, names }: AgentTools,
+  choice: Ai.LanguageModel.ToolChoice<string>,
+  calls: Calls
+): Decided => {
+  if (choice === "auto") return { toolChoice: choice }
+  if (choice === "none") return { toolChoice: choice, active: [] }
+  const all = [...byName.keys()].filter((name) => name !== Excerpt.toolName)
+  const chosen = choice === "required" ? all : listChosen(choice)
+  const unknown = chosen.find((name) => !all.includes(name))
+  if (unknown !== undefined) throw new TypeError(`toolChoice names "${unknown}", which is no tool of this turn`)
+  const isMade = ({ effects, shared, tool }: Report.CallReport): boolean =>
+    chosen.includes(tool) && (effects.length > 0 || shared === true)
+  const mayForce = chosen.length > 0 && !calls.some(isMade)
+  if (choice === "required") return { toolChoice: mayForce ? choice : "auto" }
+  // the model may still read on in a long result
+  const active = [...chosen, Excerpt.toolName].filter((name) => byName.has(name))
+  if ("tool" in choice && mayForce) return { active, toolChoice: { tool: names.toProvider(choice.tool) } }
+  const mode = (mayForce && "mode" in choice ? choice.mode : undefined) ?? "auto"
+  return { active, toolChoice: { mode, oneOf: active.map(names.toProvider) } }
+}
+
+export const decideTurn = (run: Run, state: State, since: Since): Decided => {
+  const { options } = run
+  if (Predicate.isNullish(options.beforeTurn)) return {}
+  const turns = state.reports.slice(since.reports).map(callsOf)
+  try {
+    const soFar = { ...summarize(turns), history: state.history, turn: state.turns - since.turns + 1 }
+    const { languageModel, output, stop, toolChoice } = checked(options.beforeTurn(soFar) ?? {})
+    if (stop !== undefined) return stopping(stop)
+    if (output !== undefined) return answering(run, output)
+    return { languageModel, ...(toolChoice !== undefined && choosing(run.tools, toolChoice, turns.flat())) }
+  } catch (error) {
+    warnOfThrow("the option beforeTurn", "the run ends", error)
+    const reason = Ai.unknownError("beforeTurn has failed: the application's log has the cause")
+    return { given: Effect.fail(Ai.AiError.make({ module: "Agent", method: "beforeTurn", reason })) }
+  }
+}
+
+/** The calls of the last turn may still end the run. Returns `undefined` unless they do, now or in the log. */
+export const decideAfterLastTurn = (run: Run, state: State, since: Since): Decided | undefined => {
+  const next = run.session.begun()?.plan
+  const isStored = next !== undefined && isModelCall(next) && Object(Object(next).params).turn === afterLastTurn
+  const { given } = { ...(isStored && stopping("no turns are left")), ...decideTurn(run, state, since) }
+  return given && { given, isAfterLastTurn: true }
+}

@@ -90,9 +90,9 @@ it("with a log, an approval that is sent twice runs once, and a new one for an e
   await using log = await openLog()
   let mails = 0
   const request = async (messages: Array<ModelMessage>, ...turns: Array<Said>) => {
-    const mail = tool({ inputSchema: z.object({}), needsApproval: true, execute: () => ++mails })
+    const mail = tool({ inputSchema: z.object({}), execute: () => ++mails })
     const { tools } = await toolscope({ mail }, { contracts: { mail: "irreversible" }, conversation: "resent", log })
-    return generate({ model: modelOf(...turns).model, tools, messages })
+    return generate({ model: modelOf(...turns).model, tools, messages, toolApproval: { mail: "user-approval" } })
   }
   for (const expected of [1, 2]) {
     const { messages, parts } = await request([pay], [said("call_0", "mail")])

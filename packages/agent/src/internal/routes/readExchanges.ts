@@ -5,6 +5,7 @@ import type { Log } from "@toolscope/core"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import type { ChatEvent } from "../service/events/chatEvent.ts"
+import { isWarned } from "../service/events/warnings.ts"
 import type { Service } from "../service/methods.ts"
 import { type Queued, queuedOf } from "../service/queued.ts"
 import { Exchanges } from "./exchanges.ts"
@@ -16,7 +17,7 @@ interface Reader {
 }
 
 /** The view of each chat, by its first event. So a view lasts only while the feed's cache, which has a limit, keeps its events. */
-const views = new WeakMap<ChatEvent, Exchanges>()
+const views = new WeakMap<ChatEvent, { readonly view: Exchanges; readonly prompts: ReadonlyArray<string> }>()
 
 const copyOfField = (value: unknown): unknown => {
   if (value instanceof Map) return new Map(value)
@@ -31,8 +32,12 @@ const fieldsOf = (object: object): object =>
 const fold = (events: ReadonlyArray<ChatEvent>): Exchanges => {
   const [first] = events
   if (first?.cursor !== 1) return new Exchanges().add(events)
-  const view = views.get(first) ?? new Exchanges()
-  views.set(first, view.add(events.slice(view.cursor)))
+  // the warning of an approval changes when the inbox closes its doubt
+  const prompts = events.filter(isWarned).map(({ prompt }) => prompt)
+  const known = views.get(first)
+  const isCurrent = known?.prompts.every((prompt, i) => prompt === prompts[i]) === true
+  const view = isCurrent ? known.view : new Exchanges()
+  views.set(first, { view: view.add(events.slice(view.cursor)), prompts })
   return Object.assign(new Exchanges(), fieldsOf(view), { all: view.all.map(fieldsOf) })
 }
 

@@ -372,6 +372,8 @@ export type Question = {
   readonly approver?: "reviewer"
   /**
    * Present if a yes would let a model repeat a change. Says what may have happened, and when, as `prompt` does too.
+   * Once the inbox has closed that doubt, the warning is gone, or says that the change has happened. In the second case
+   * the call is refused despite a yes, and the model's next call asks again.
    *
    * @since 0.4.0
    */

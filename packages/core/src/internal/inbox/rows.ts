@@ -15,7 +15,6 @@ import { describeCodes } from "../data/clientShapes.ts"
 import { checkFormat } from "../log/format.ts"
 import { never, type Row } from "../log/inboxIndex.ts"
 import { readRecords, type Records } from "../log/records.ts"
-import { eventsOf } from "../log/signs.ts"
 import { readAtBookmark } from "../program/bookmarks.ts"
 import { restore } from "../program/readLog.ts"
 import { questionsOf } from "../program/storedQuestions.ts"
@@ -224,15 +223,11 @@ const questionItems = (
   { history, records }: Omit<Reading, "items">,
   mail: ReadonlyArray<Mail>
 ): ReadonlyArray<Item> => {
-  const closedAt = new Map<string, number>()
-  for (const { parts, time } of ticks)
-    for (const event of parts.flatMap(eventsOf))
-      if (event.type === "reply" || event.type === "withdrawn") closedAt.set(event.question, time)
   const replies = new Map(mail.map((one) => [`${one.askedAt} ${one.question}`, one]))
   // only its own process can answer the question of a stored turn
   const listsOpen = !ticks.some(isStoredTurn)
   const listed = questionsOf(ticks).filter(({ question }) => listsOpen || question.state !== "open")
-  return listed.map(({ question: asked, run }): Item => {
+  return listed.map(({ closedAt, question: asked, run }): Item => {
     const { askedAt, expiresAt = never, kind } = asked
     const at = Math.floor(askedAt)
     const of = history.at(run)
@@ -244,7 +239,7 @@ const questionItems = (
     const id = digest(session, asked.id, askedAt)
     const entry = { id, kind, ...aboutCall(session, stored), at, question }
     const waiting = asked.state === "open" ? replies.get(`${askedAt} ${asked.id}`) : undefined
-    const closed = closingOf(asked, closedAt.get(asked.id), waiting)
+    const closed = closingOf(asked, closedAt, waiting)
     const row = { keeper, expiresAt: never, personAt: never, due: never }
     /** The service of a session that sleeps must wake it. */
     const wakeFor = (untold: string, from: number) =>

@@ -10,6 +10,7 @@ import type { Log, LogError } from "../../Log.ts"
 import { type Index, IndexKey, type Position, type Range, type Row, type Searchable } from "../log/inboxIndex.ts"
 import { mailboxSuffix } from "../log/records.ts"
 import { mustBe } from "../plan/faults.ts"
+import { mayWarn, revised, tryRevisions } from "../program/currentQuestions.ts"
 import { recordCutOff } from "./cutOff.ts"
 import { entryAt, readSession } from "./rows.ts"
 
@@ -102,8 +103,24 @@ const isWithin = ({ at, id, kind, session }: InboxEntry, range: Range): boolean 
   at >= (range.since ?? -Infinity) &&
   at < (range.before ?? Infinity)
 
+/** The index cannot do this: a closing marks only its own session, and the approval may belong to another. */
+const withCurrentWarnings = Effect.fnUntraced(function* (
+  log: Log,
+  entries: ReadonlyArray<InboxEntry>
+): Effect.fn.Return<ReadonlyArray<InboxEntry>, LogError> {
+  const sessions = new Set(entries.flatMap(({ question, session }) => (question && mayWarn(question) ? [session] : [])))
+  const revisions = new Map(
+    yield* Effect.forEach(sessions, (id) => Effect.zip(Effect.succeed(id), tryRevisions(log, id)))
+  )
+  return entries.map((entry) => {
+    const { question, session } = entry
+    return question ? { ...entry, question: revised(question, revisions.get(session)?.get(question.id)) } : entry
+  })
+})
+
 /** Reads page after page of the index, until `count` entries have passed the test. */
 const collect = Effect.fnUntraced(function* (
+  log: Log,
   index: Index,
   range: Range,
   from: Position | undefined,
@@ -120,7 +137,7 @@ const collect = Effect.fnUntraced(function* (
     if (rows.length < size) break
     after = rows.at(-1)!.entry
   }
-  return found.slice(0, count)
+  return yield* withCurrentWarnings(log, found.slice(0, count))
 })
 
 const statesOf = ({ closed, unexplained }: InboxQuery, wanted: ReadonlyArray<InboxKind>): Range["states"] => {
@@ -141,6 +158,7 @@ export const list = Effect.fnUntraced(function* (
   const states = statesOf(query, wanted)
   const [, at, id] = cursorPattern.exec(query.after ?? "") ?? []
   const found = yield* collect(
+    log,
     yield* freshIndex(log, query.session),
     { states, kinds: wanted, prefix, since, before },
     id === undefined ? undefined : { at: Number(at), id },
@@ -164,6 +182,8 @@ export const get = Effect.fnUntraced(function* (
   { prefix, session }: Within
 ): Effect.fn.Return<InboxEntry, InboxError | LogError> {
   const isId = /^[0-9a-f]{16}$/.test(id)
-  const [entry] = isId ? yield* collect(yield* freshIndex(log, session), { id, prefix }, undefined, 1, () => true) : []
+  const [entry] = isId
+    ? yield* collect(log, yield* freshIndex(log, session), { id, prefix }, undefined, 1, () => true)
+    : []
   return entry ?? (yield* new InboxError({ reason: new UnknownEntry({ id }) }))
 })

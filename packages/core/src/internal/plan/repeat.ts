@@ -40,6 +40,17 @@ export interface Repeat {
   readonly of?: ReadonlyArray<string>
 }
 
+/** An earlier call that an approval warns of. The log stores it beside the question, in the words of its time. */
+export interface Mention {
+  /** `match`: the call would repeat it. `other`: another loose end of its tool. */
+  readonly as: "match" | "success" | "other"
+  /** The two halves of its sentence. */
+  readonly subject: string
+  readonly fate: string
+  /** Present if the inbox can settle it. */
+  readonly entry?: { readonly session: string; readonly id: string }
+}
+
 export const nameOf = ({
   key,
   place,

@@ -28,6 +28,7 @@ import { DocumentRules } from "../plan/sessionRules.ts"
 import { SessionSpan } from "../telemetry/sessionSpan.ts"
 import { JobOwner } from "../tool/parking.ts"
 import { openAtBookmark } from "./bookmarks.ts"
+import { withCurrentWarnings } from "./currentQuestions.ts"
 import { checkOwner, isName, refuseStranger, withOwner } from "./job.ts"
 import { type End, Program } from "./program.ts"
 import { insideParent, isFinal, withPauses } from "./replayClock.ts"
@@ -178,7 +179,9 @@ const runNow = <A, E, R>(
           if (end === undefined) return resume(Effect.andThen(stored, Effect.andThen(releaseIfStalled, exit)))
           // the program does not wait for a detached fiber, so that fiber's questions may not be stored yet
           const saved = end._tag === "Suspended" ? Effect.ignore(stored) : Effect.void
-          resume(Effect.andThen(saved, () => Effect.andThen(host.overtaken.ended, Effect.fail(end!))))
+          const fail = (end: End): Effect.Effect<never, End> =>
+            end._tag === "Suspended" ? Effect.flip(withCurrentWarnings(log, end)) : Effect.fail(end)
+          resume(Effect.andThen(saved, () => Effect.andThen(host.overtaken.ended, fail(end!))))
         }
         running.addObserver((exit) => {
           siblings?.delete(stopWithParent)

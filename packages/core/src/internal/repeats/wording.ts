@@ -6,13 +6,12 @@ import type { Acting } from "../../Contract.ts"
 import * as codec from "../data/codec.ts"
 import { hideMarked } from "../data/effective.ts"
 import { sanitize } from "../data/json.ts"
-import type { Doubt } from "../plan/repeat.ts"
+import type { Doubt, Mention } from "../plan/repeat.ts"
+import { entryOf } from "../run/looseEnds.ts"
 import type { Match } from "./matches.ts"
+import { settledFate } from "./mentions.ts"
 import { adviseAfterRefusal, type Ways } from "./nextStep.ts"
 import type { Subject } from "./sameness.ts"
-
-/** A prompt lists at most so many warnings of one kind. */
-const most = 5
 
 const when = (at: number): string => `${new Date(at).toISOString().slice(0, 19).replace("T", " ")} UTC`
 
@@ -20,12 +19,9 @@ const fates: Readonly<Record<Doubt["kind"], string>> = {
   doubt: "may have happened",
   unseen: "may have happened",
   unexplained: "failed, and may have happened",
-  happened: "has happened",
+  happened: settledFate,
   undo: "could not be undone, and may still be in effect"
 }
-
-const some = (lines: ReadonlyArray<string>): ReadonlyArray<string> =>
-  lines.length <= most ? lines : [...lines.slice(-most), `${lines.length - most} earlier ones are not listed.`]
 
 export interface Findings {
   readonly matches: ReadonlyArray<Match>
@@ -40,26 +36,28 @@ const shown = ({ spec: { tool } }: Subject, params: string): string => {
   return text.length > 200 ? `${text.slice(0, 200).toWellFormed()}…` : text
 }
 
-const lineOf = (subject: Subject, { doubt: { at, kind }, likeness, outer, source, write }: Match): string => {
-  if (source.owner !== subject.owner) return `The same change, by another user, ${fates[kind]}.`
-  const end = `${fates[kind]}.`
-  if (likeness === "equal") return `An equal call of ${when(at)} ${end}`
-  return `A similar call of ${when(at)}, with ${shown(subject, (outer ?? write).params)}, ${end}`
+const subjectOf = (subject: Subject, { doubt: { at }, likeness, outer, source, write }: Match): string => {
+  if (source.owner !== subject.owner) return "The same change, by another user,"
+  if (likeness === "equal") return `An equal call of ${when(at)}`
+  return `A similar call of ${when(at)}, with ${shown(subject, (outer ?? write).params)},`
 }
 
-/** The warning of an approval that would allow a repeat. */
-export const warningOf = (subject: Subject, matches: ReadonlyArray<Match>): string =>
-  some([...new Set(matches.map((match) => lineOf(subject, match)))]).join("\n")
+const mention = (as: Mention["as"], subject: string, doubt: Doubt): Mention => {
+  const { kind, session } = doubt
+  const hasEntry = session !== undefined && kind !== "happened"
+  return { as, subject, fate: fates[kind], ...(hasEntry && { entry: { session, id: entryOf(doubt) } }) }
+}
 
-/** The lines that follow the prompt of an approval. */
-export const linesOf = (subject: Subject, { matches, others, succeeded }: Findings): ReadonlyArray<string> => [
-  ...(matches.length === 0 ? [] : [warningOf(subject, matches)]),
-  ...some(succeeded.map((at) => `An equal call of ${when(at)} has succeeded.`)),
-  ...some(
-    others.map(
-      ({ doubt: { at, kind }, write }) =>
-        `Another call of ${when(at)}, with ${shown(subject, write.params)}, ${fates[kind]}.`
-    )
+/** The earlier calls that an approval warns of. */
+export const mentionsOf = (subject: Subject, { matches, others, succeeded }: Findings): ReadonlyArray<Mention> => [
+  ...matches.map((match) => mention("match", subjectOf(subject, match), match.doubt)),
+  ...succeeded.map((at): Mention => ({
+    as: "success",
+    subject: `An equal call of ${when(at)}`,
+    fate: "has succeeded"
+  })),
+  ...others.map(({ doubt, write }) =>
+    mention("other", `Another call of ${when(doubt.at)}, with ${shown(subject, write.params)},`, doubt)
   )
 ]
 

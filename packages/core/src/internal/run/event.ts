@@ -15,7 +15,7 @@ import type { StopReason } from "../../Format.ts"
 import type { Question } from "../../Question.ts"
 import type { Encoded } from "../data/codec.ts"
 import type { Edit } from "../plan/node.ts"
-import type { Repeat } from "../plan/repeat.ts"
+import type { Mention, Repeat } from "../plan/repeat.ts"
 import type { AttemptEnd } from "./outcomeRules.ts"
 
 /** When something happened: milliseconds since 1970, and how long the session had been alive. */
@@ -219,6 +219,8 @@ export type CallNote =
       readonly attempt: number
       readonly ordinal: number
       readonly question: Question
+      /** Present if the closing of an entry may outdate the prompt. Only readers use this, and no replay. */
+      readonly mentions?: ReadonlyArray<Mention>
     }
   | { readonly type: "reply"; readonly node: number; readonly question: string; readonly reply: Reply }
   /** With `isStale`, a caller has already withdrawn the question, so the note affects only its own run. */

@@ -2,6 +2,7 @@
  * A **loose end** is a change that is `unknown`, or that should have been undone and was not. This module reads that
  * from the stored state and fate of an effect, and names its entry in the inbox. It is pure.
  */
+import type { Doubt } from "../plan/repeat.ts"
 import type { KnownEffect } from "./effects.ts"
 import { asSeen, type CallFacts } from "./facts.ts"
 
@@ -50,6 +51,9 @@ export const digest = (...texts: ReadonlyArray<string | number>): string => {
 /** A change in doubt gets a second entry if its undo fails later, so that closing the first hides nothing. */
 export const entryId = (session: string, { key, place, restarts, tool }: Change, kind: LooseKind): string =>
   digest(session, place, tool, key, kind === "undo" ? "undo" : `doubt${restarts ?? ""}`)
+
+export const entryOf = (doubt: Doubt): string =>
+  entryId(doubt.session!, doubt, doubt.kind === "undo" ? "undo" : "doubt")
 
 /** Names a call, for the holds of its attempts and undos that were left behind. */
 export const callId = (session: string, place: string, node: number): string => digest(session, place, node)

@@ -10,6 +10,7 @@ export { type Index, IndexKey, never, type Position, type Range, type Row } from
 export { mailboxOf, mailboxSuffix } from "../log/records.ts"
 export { watchTicks } from "../log/signs.ts"
 export { marksIn, type WriteIndex, type WriteRow, WritesKey } from "../log/writeIndex.ts"
+export { mayWarn, revised, type Revision, tryRevisions } from "../program/currentQuestions.ts"
 export { Keeper } from "../program/lateWork.ts"
 export {
   findMailbox,

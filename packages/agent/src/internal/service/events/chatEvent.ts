@@ -84,7 +84,7 @@ export const ChatEvent = Schema.Union([
     kind: Schema.Literals(["question", "approval"]),
     tool: Schema.String,
     prompt: Schema.String,
-    /** Present if a yes would repeat a change. `prompt` has this text too. */
+    /** Present if a yes would repeat a change. `prompt` has this text too. When you read the event again, both follow the inbox: see `Question.warning`. */
     warning: Schema.optionalKey(Schema.String),
     schema: Schema.Json,
     params: Schema.optionalKey(Schema.Json),

@@ -17,6 +17,7 @@ import { editOf, isMask } from "../../plan/edit.ts"
 import { shownParams } from "../../plan/encode.ts"
 import { toMillis } from "../../plan/faults.ts"
 import type { CallSpec } from "../../plan/node.ts"
+import type { Mention } from "../../plan/repeat.ts"
 import { secondApproval } from "../../run/approvalRule.ts"
 import type { CallFacts } from "../../run/facts.ts"
 import { answerSchemaOf, editIn, lookAlikesIn, Verdict } from "../../tool/approvalAnswer.ts"
@@ -28,6 +29,7 @@ import { closed, opened } from "./waiting.ts"
 
 export interface Asking {
   readonly prompt: string
+  readonly mentions?: ReadonlyArray<Mention>
   readonly warning?: string | undefined
   readonly approver?: Question["approver"] | undefined
 }
@@ -77,7 +79,7 @@ export const decideApproval = (live: LiveRun, spec: CallSpec): void => {
 const noteQuestion = (
   live: LiveRun,
   spec: CallSpec,
-  { approver, prompt, warning }: Asking,
+  { approver, mentions = [], prompt, warning }: Asking,
   suffix: string
 ): Question => {
   const { index: node, node: call, tool } = spec
@@ -92,7 +94,8 @@ const noteQuestion = (
     ...(isSame(effective, params) ? {} : { effectiveParams: effective }),
     ...defined({ approver, warning })
   })
-  live.note({ type: "question", node, attempt: 0, ordinal: -1, question })
+  const mayChange = mentions.some(({ entry }) => entry !== undefined)
+  live.note({ type: "question", node, attempt: 0, ordinal: -1, question, ...(mayChange && { mentions }) })
   return question
 }
 

@@ -11,6 +11,7 @@ import * as Exit from "effect/Exit"
 import { CallError, Defect } from "../../../CallError.ts"
 import * as Decision from "../../../Decision.ts"
 import type { CallSpec } from "../../plan/node.ts"
+import { appendixOf } from "../../repeats/mentions.ts"
 import { paramsOf } from "../../repeats/writes.ts"
 import { promptFor } from "../../run/approvalRule.ts"
 import type { CallFacts } from "../../run/facts.ts"
@@ -68,7 +69,7 @@ const afterVerdict = (live: LiveRun, call: CallFacts, verdict: Verdict, isEarly:
   const subject =
     asks || (isHeld && obstacles.length === 0) || needsCheck(live, call) ? subjectIn(live, spec) : undefined
   const then = (found: Checked) => follow(live, call, found, demand)
-  const unchecked: Checked = asks ? { _tag: "ask", lines: [], warning: undefined } : { _tag: "passed" }
+  const unchecked: Checked = asks ? { _tag: "ask", mentions: [], warning: undefined } : { _tag: "passed" }
   if (subject === undefined && obstacles.length === 0) return then(unchecked)
   const checked = subject === undefined ? Effect.succeed(unchecked) : check(live, subject, asks)
   awaitStep(live, spec, obstacles.length === 0 ? checked : checkBeside(live, obstacles, checked), then)
@@ -101,9 +102,10 @@ const follow = (live: LiveRun, { approval, spec }: CallFacts, found: Checked, de
     return deny(live, spec, "this call was already refused, and the person has not written since")
   // a snapshot has a place only for an approval that is asked at once
   if (run.promptOf(node) === undefined || run.isCleared(node) || approval !== undefined) run.steps = undefined
-  const { lines, warning } = found
+  const { mentions, warning } = found
   const first = [run.promptOf(node) ?? promptFor(spec), demand?.reason ?? []].flat().join(" ")
-  const asking: Asking = { prompt: [first, ...lines].join("\n"), warning, approver: tool.approver ?? demand?.approver }
+  const prompt = first + appendixOf(mentions)
+  const asking: Asking = { prompt, mentions, warning, approver: tool.approver ?? demand?.approver }
   if (context.principal === undefined || (warning ?? asking.approver) !== undefined) return ask(live, spec, asking)
   awaitStep(live, spec, context.principal.allowedBy(tool.name), (always) => ask(live, spec, asking, always))
 }

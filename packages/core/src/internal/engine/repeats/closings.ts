@@ -8,11 +8,8 @@ import { close, readRecords } from "../../log/records.ts"
 import { type Doubt, nameOf } from "../../plan/repeat.ts"
 import type { Memory } from "../../repeats/memory.ts"
 import type { Write } from "../../repeats/writes.ts"
-import { entryId } from "../../run/looseEnds.ts"
+import { entryOf } from "../../run/looseEnds.ts"
 import type { Engine } from "../liveRun.ts"
-
-export const entryOf = (doubt: Doubt): string =>
-  entryId(doubt.session!, doubt, doubt.kind === "undo" ? "undo" : "doubt")
 
 /** Tells a memory how the entries of these writes were closed. */
 export const readClosings = Effect.fnUntraced(function* (

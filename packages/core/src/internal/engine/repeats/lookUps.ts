@@ -11,7 +11,7 @@ import { type Look, type Looks, maxWait } from "../../repeats/looks.ts"
 import type { Match } from "../../repeats/matches.ts"
 import { landsWithin } from "../../repeats/writes.ts"
 import type { CallFacts } from "../../run/facts.ts"
-import { entryOf } from "./closings.ts"
+import { entryOf } from "../../run/looseEnds.ts"
 import type { LiveRun } from "../liveRun.ts"
 import { type Earlier, quietSince } from "./quietSince.ts"
 

@@ -3,8 +3,7 @@ import type { LogError } from "../../../Log.ts"
 import { readRecords } from "../../log/records.ts"
 import type { Match, Source } from "../../repeats/matches.ts"
 import { isInside } from "../../repeats/writes.ts"
-import { callId } from "../../run/looseEnds.ts"
-import { entryOf } from "./closings.ts"
+import { callId, entryOf } from "../../run/looseEnds.ts"
 import type { LiveRun } from "../liveRun.ts"
 
 export interface Earlier extends Pick<Match, "doubt" | "outer" | "write"> {

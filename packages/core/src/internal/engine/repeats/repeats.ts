@@ -10,19 +10,13 @@ import { CallError, NotReached, RepeatRefused } from "../../../CallError.ts"
 import type { LogError } from "../../../Log.ts"
 import { defined } from "../../data/json.ts"
 import { type CallSpec, keyOf, ownKeyOf, placeInside } from "../../plan/node.ts"
-import type { Repeat } from "../../plan/repeat.ts"
+import type { Mention, Repeat } from "../../plan/repeat.ts"
 import { type Match, matchesOf, type Situation, type Source, standing } from "../../repeats/matches.ts"
 import { idOf } from "../../repeats/memory.ts"
+import { warningOf } from "../../repeats/mentions.ts"
 import { asShown, type Consent, decide } from "../../repeats/rule.ts"
 import type { Subject } from "../../repeats/sameness.ts"
-import {
-  adviseDeveloper,
-  linesOf,
-  lostAnswerHeld,
-  lostAnswerRepeated,
-  refusalOf,
-  warningOf
-} from "../../repeats/wording.ts"
+import { adviseDeveloper, lostAnswerHeld, lostAnswerRepeated, mentionsOf, refusalOf } from "../../repeats/wording.ts"
 import { hasPersonToAsk } from "./adviseModel.ts"
 import { readClosings } from "./closings.ts"
 import type { LiveRun } from "../liveRun.ts"
@@ -34,10 +28,10 @@ import { isOnce } from "../../tool/once.ts"
 import { warnOnce } from "../../data/mistakes.ts"
 import { findLostAnswers, mayHoldLost, type Repeater } from "../../repeats/lostAnswers.ts"
 
-/** The result of a check. `lines` follow the prompt of the approval. */
+/** The result of a check. The lines of `mentions` follow the prompt of the approval. */
 export type Checked = { readonly repeat?: Repeat | undefined } & (
   | { readonly _tag: "passed" }
-  | { readonly _tag: "ask"; readonly lines: ReadonlyArray<string>; readonly warning: string | undefined }
+  | { readonly _tag: "ask"; readonly mentions: ReadonlyArray<Mention>; readonly warning: string | undefined }
   | { readonly _tag: "refused"; readonly error: CallError }
 )
 
@@ -59,7 +53,7 @@ export const check = Effect.fnUntraced(
     const findMatches = () =>
       (repeater === undefined ? matchesOf(situation) : findLostAnswers(situation, repeater)).filter(counts)
     if (repeater !== undefined && !(isHeld && mayHoldLost(situation, repeater))) {
-      if (isBeforeApproval) return { _tag: "ask", lines: [], warning: undefined }
+      if (isBeforeApproval) return { _tag: "ask", mentions: [], warning: undefined }
       return lendKeyOrWarn(live, situation, isHeld ? findMatches() : [], repeater)
     }
     const ruling = (looked: Looked = []) => {
@@ -210,10 +204,11 @@ const questionFor = (situation: Situation, found: ReadonlyArray<Match>, holding:
     .flatMap((write) => (write.end === "succeeded" && memory.remains(write) && unmatched(write) ? [write.at] : []))
   // without a warning, a yes allows no repeat
   const doubts = [...(holding.length === 0 ? [] : matches), ...others].map(({ doubt }) => doubt)
+  const mentions = mentionsOf(situation, { matches, others, succeeded })
   return {
     _tag: "ask",
     repeat: doubts.length === 0 ? undefined : { then: "ask", doubts, heard: memory.heard },
-    lines: linesOf(situation, { matches, others, succeeded }),
-    warning: holding.length === 0 ? undefined : warningOf(situation, matches)
+    mentions,
+    warning: holding.length === 0 ? undefined : warningOf(mentions)
   }
 }

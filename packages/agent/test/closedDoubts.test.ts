@@ -31,7 +31,7 @@ it.live("the next run is suspended without the warning, and its log keeps it", (
     const current = { ...rest, prompt: question.prompt.split("\n")[0]! }
     assert.deepStrictEqual([yield* asked, (yield* Session.questions(log, "job")).at(-1)], [current, current])
     assert.deepStrictEqual((yield* log.read("job")).slice(0, stored.length), stored)
-    assert.include(JSON.stringify(yield* Session.runs(log, "job")), warning)
+    assert.include(JSON.stringify(yield* Session.runs(log, "job")), warning!)
     yield* Session.answer(log, "job", question.id, true)
     assert.deepStrictEqual([yield* job, requests()], ["Done", 2])
   })

@@ -1,14 +1,18 @@
 /**
- * `toolscope inbox`: lists what waits for a person across the sessions of a log, and closes loose ends. It needs neither
- * plans nor tools.
+ * `toolscope inbox`: lists what waits for a person across the sessions of a log, closes loose ends, and releases the
+ * identities of tools with `once`. It needs neither plans nor tools.
  */
 import { Inbox, type InboxError, type Log } from "@toolscope/core"
+import { listClaimingCalls, listLinked, readSession } from "@toolscope/core/internal/shared/inbox"
 import * as Effect from "effect/Effect"
 import { accessSync, constants, existsSync } from "node:fs"
 import { dirname } from "node:path"
 import type { CloseFlags, InboxFlags, InboxListFlags } from "../internal/args/inboxArguments.ts"
 import { timeOf } from "../internal/args/time.ts"
 import { fault, Refusal } from "../internal/refusal.ts"
+import { listEntries } from "../internal/sessions/conversations.ts"
+import { findById, findByValues, idOf, releaseSeen } from "../internal/sessions/identities.ts"
+import { identityCommand, identityText, identityToJson } from "../internal/sessions/identityText.ts"
 import { closedLine, entryTable, entryText } from "../internal/sessions/inboxText.ts"
 import { defaultLog, isDatabase, nameOf, openLog, orRefuse, readLog } from "../internal/sessions/logs.ts"
 import { print, type Printed } from "../internal/sessions/printed.ts"
@@ -52,6 +56,14 @@ const verdictOf = ({ happened, keep, notHappened }: CloseFlags) => {
     : Effect.succeed(verdict)
 }
 
+/** The entries that are linked with this one, and the ids of the identities that its call holds. */
+const surroundingsOf = Effect.fnUntraced(function* (log: Log.Log, entry: Inbox.Entry) {
+  const { id, key, session } = entry
+  const calls = key === undefined ? [] : listClaimingCalls(session, yield* readSession(log, session))
+  const identities = calls.filter(({ entries }) => entries.includes(id)).map(idOf)
+  return { identities, linked: yield* listLinked(log, entry) }
+})
+
 const run = Effect.fnUntraced(function* (flags: InboxFlags) {
   const target = flags.log ?? defaultLog()
   // looking into the inbox must not create a log
@@ -60,7 +72,7 @@ const run = Effect.fnUntraced(function* (flags: InboxFlags) {
     return yield* refuse(`there is no log ${nameOf(target)}`)
   }
   // a reader that may write also brings the index up to date, which makes the next list quick
-  const isReading = flags.action === "list" || flags.action === "show"
+  const isReading = ["list", "show", "identity"].includes(flags.action)
   const log = yield* (isReading && !isDatabase(target) && !isWritable(target) ? readLog : openLog)(target)
   switch (flags.action) {
     case "list": {
@@ -68,14 +80,37 @@ const run = Effect.fnUntraced(function* (flags: InboxFlags) {
       const times = { since: yield* timeOf("--since", flags.since), before: yield* timeOf("--before", flags.before) }
       const [kinds, owner] = [kind.length === 0 ? undefined : kind, flags.owner as Inbox.Query["owner"]]
       const query = { ...times, after, closed, kinds, limit, owner, session, text, tool }
-      const list = printList(flags, yield* asked(target, Inbox.list(log, query)))
+      const list = printList(flags, yield* asked(target, listEntries(log, query)))
       const count = yield* asked(target, countUnexplained(log, query))
       const errors = shellLine(["toolscope", "inbox", "--kind", "error", ...logFlag(flags)])
       return count === undefined ? list : { ...list, text: `${list.text}${count}: ${errors}\n` }
     }
     case "show": {
       const item = yield* asked(target, Inbox.get(log, flags.id))
-      return { json: { item }, text: entryText(item, Date.now(), logFlag(flags)) }
+      const { identities, linked } = yield* asked(target, surroundingsOf(log, item))
+      const json = {
+        item,
+        ...(linked.length > 0 && { linked: linked.map(({ id }) => id) }),
+        ...(identities.length > 0 && { identities })
+      }
+      const commands = identities.map((id) => identityCommand(id, logFlag(flags)))
+      return { json, text: entryText(item, Date.now(), logFlag(flags), { identities: commands, linked }) }
+    }
+    case "identity": {
+      const { tool, values } = flags
+      const identity = yield* asked(target, values.length === 0 ? findById(log, tool) : findByValues(log, tool, values))
+      return { json: { identity: identityToJson(identity) }, text: identityText(identity, Date.now(), logFlag(flags)) }
+    }
+    case "release": {
+      const signed = { by: flags.by ?? userName(), note: flags.note }
+      const { identity, released } = yield* asked(target, releaseSeen(log, flags.token, signed))
+      const id = idOf(identity)
+      const text = released
+        ? `released ${id}: the next call runs
+`
+        : `${id} is already free: nothing was changed
+`
+      return { json: { released, identity: identityToJson(identity) }, text }
     }
     case "close": {
       const signed = { by: flags.by ?? userName(), note: flags.note }

@@ -2,39 +2,27 @@
  * `toolscope sessions`: lists, shows, answers, copies and deletes stored sessions. It needs neither their plans nor their tools.
  */
 import { type Log, type Question, Session } from "@toolscope/core"
-import {
-  backgroundSessionsIn,
-  chatOf,
-  controlOf,
-  defaultService,
-  deleted as deletedMark,
-  drained,
-  isChat,
-  readControl,
-  removeChat,
-  serviceOfKeeper
-} from "@toolscope/core/internal/shared/chats"
-import { keeperOf, openLooseEnds, recordCutOff } from "@toolscope/core/internal/shared/inbox"
+import { serviceOfKeeper } from "@toolscope/core/internal/shared/chats"
+import { keeperOf, revised, type Revision, tryRevisions } from "@toolscope/core/internal/shared/inbox"
 import type { SqlLog } from "@toolscope/durable"
 import { isOpen, linesOf, type Status } from "@toolscope/trace/internal/shared/story"
 import * as Effect from "effect/Effect"
-import * as References from "effect/References"
 import { existsSync } from "node:fs"
-import type { AnswerFlags, DeleteFlags, ListFlags, SessionsFlags } from "../internal/args/sessionsArguments.ts"
-import { timeOf } from "../internal/args/time.ts"
+import type { AnswerFlags, ListFlags, SessionsFlags } from "../internal/args/sessionsArguments.ts"
 import { fault, Refusal } from "../internal/refusal.ts"
 import { approvalLines, questionLines } from "../internal/run/suspension.ts"
 import { readAnswers } from "../internal/sessions/answers.ts"
-import { forgetFirst } from "../internal/sessions/choice.ts"
+import { judgeCopy } from "../internal/sessions/claims.ts"
+import { remove } from "../internal/sessions/deletion.ts"
 import { heldIn, holdUnfinished, release } from "../internal/sessions/holds.ts"
+import { claimingLine, claimingToJson, identityCommand } from "../internal/sessions/identityText.ts"
 import { dateOf, entryLine } from "../internal/sessions/inboxText.ts"
 import { defaultLog, isDatabase, nameOf, openLog, orRefuse, readLog } from "../internal/sessions/logs.ts"
 import { copy, post } from "../internal/sessions/openSession.ts"
 import { print, type Printed } from "../internal/sessions/printed.ts"
-import { needsSettling, type Spared, sparedLines, whySpared } from "../internal/sessions/retention.ts"
 import { findSessions, type Listed, nextPageLine } from "../internal/sessions/sessionList.ts"
 import { Stories, type Told } from "../internal/sessions/stories.ts"
-import { isTaken, type Summary, summaryOf } from "../internal/sessions/summary.ts"
+import { type Summary, summaryOf } from "../internal/sessions/summary.ts"
 import { userName } from "../internal/sessions/user.ts"
 import type { Output } from "../internal/terminal/output.ts"
 import { reportText } from "../internal/terminal/reportText.ts"
@@ -68,7 +56,8 @@ const run = (flags: SessionsFlags) =>
       case "show": {
         const session = yield* find(flags.id)
         const told = yield* orRefuse(target, new Stories(log).tell(session))
-        const shown = show(flags, session, told, yield* orRefuse(target, log.mail(flags.id)))
+        const revisions = yield* tryRevisions(log, flags.id)
+        const shown = show(flags, session, told, yield* orRefuse(target, log.mail(flags.id)), revisions)
         return withHeld(
           shown,
           (yield* held).filter((id) => id === flags.id)
@@ -76,15 +65,18 @@ const run = (flags: SessionsFlags) =>
       }
       case "answer":
         return yield* answer(flags, target, log, yield* find(flags.id))
-      case "export":
-        yield* find(flags.id)
+      case "export": {
+        const risk = yield* orRefuse(target, judgeCopy(log, yield* find(flags.id)))
+        if ("refusal" in risk) return yield* refuse(risk.refusal)
         yield* copy(log, flags.id, flags.file, yield* orRefuse(target, log.mail(flags.id)))
         return {
+          ...risk,
           json: { session: flags.id, log: nameOf(flags.file) },
           text: `copied session ${oneLine(flags.id)}: continue it with \`toolscope run PLAN ${shellLine(flag("--log", nameOf(flags.file)))}\`\n`
         }
+      }
       case "delete":
-        return yield* remove(flags, target, log, find)
+        return yield* remove(flags, target, log, find, logFlag(flags))
     }
   })
 
@@ -128,26 +120,30 @@ const colors = { ok: "green", bad: "red", doubt: "yellow", mark: "yellow", stop:
 const show = (
   flags: SessionsFlags,
   session: Summary,
-  { entries, story }: Told,
-  mail: ReadonlyArray<Log.Mail>
+  { claiming, entries, story }: Told,
+  mail: ReadonlyArray<Log.Mail>,
+  revisions: ReadonlyMap<string, Revision>
 ): Printed => {
   const { id, runs, startedAt, state, updatedAt } = session
   const isAnswered = ({ id }: Question.Question) => mail.some(({ question }) => question === id)
   const open = runs.flatMap(({ report }) => report.questions.filter(({ state }) => state === "open"))
-  const unanswered = open.filter((question) => !isAnswered(question))
+  const unanswered = open.filter((one) => !isAnswered(one)).map((one) => revised(one, revisions.get(one.id)))
   const paint = paintFor(process.stdout)
   const looseEnds = entries.filter((entry) => isOpen(entry) && entry.question === undefined)
   const lines = [
     `session ${oneLine(id)}: ${state}, from ${dateOf(startedAt)} to ${dateOf(updatedAt)} UTC`,
     ...looseEnds.map((entry) => paint("yellow", `loose end ${entryLine(entry)}`)),
+    ...claiming.map(claimingLine),
+    ...(claiming.length === 0 ? [] : [`see who holds one: ${identityCommand("ID", logFlag(flags))}`]),
     "",
     ...(story.isAgent
       ? [...linesOf(story.steps, ({ tone, words }: Status) => paint(colors[tone], words)), ""]
       : runs.map(({ report }) => reportText(report, paint, process.stdout.columns))),
     ...nextSteps(flags, session, unanswered)
   ]
+  const identities = claiming.length > 0 && { identities: claiming.map(claimingToJson) }
   return {
-    json: { session: { ...session, answered: open.filter(isAnswered).map(({ id }) => id) } },
+    json: { session: { ...session, answered: open.filter(isAnswered).map(({ id }) => id), ...identities } },
     text: `${lines.join("\n").trimEnd()}\n`
   }
 }
@@ -206,104 +202,5 @@ const answer = (
     const done = answered.length === 0 ? "these replies were given before" : `answered ${oneLine(answered.join(", "))}`
     return { json: { session: id, answered }, text: `${done}${next}\n` }
   })
-
-const remove = (
-  { before, force, ids, keepOpen, stalled }: DeleteFlags,
-  target: string,
-  log: SqlLog.PagedLog,
-  find: (id: string) => Effect.Effect<Summary, Refusal>
-): Effect.Effect<Printed, Refusal> =>
-  Effect.gen(function* () {
-    const until = yield* timeOf("--before", before)
-    if (ids.length === 0 && until === undefined)
-      return yield* refuse("name the sessions to delete, or use --before TIME")
-    if ((keepOpen || stalled) && ids.length > 0)
-      return yield* refuse(
-        `${keepOpen ? "--keep-open" : "--stalled"} applies only to --before: delete the named sessions with a command of their own`
-      )
-    const isStored = (id: string) => Effect.map(orRefuse(target, log.page({ id })), ({ length }) => length > 0)
-    /** A session, and those of its background calls if it is a chat. */
-    const familyOf = Effect.fnUntraced(function* (head: Summary) {
-      const calls = backgroundSessionsIn(head.id, yield* orRefuse(target, readControl(log, head.id)))
-      return [head, ...(yield* Effect.forEach(yield* Effect.filter(calls, isStored), find))]
-    })
-    const stored = new Set(yield* Effect.filter(ids, isStored))
-    const held = yield* orRefuse(target, heldIn(log))
-    // a chat has its first message before it has a tick
-    const unbegun = yield* Effect.filter(
-      ids.filter((id) => !stored.has(id)),
-      (id) => Effect.map(orRefuse(target, log.mail(id)), ({ length }) => length > 0 || held.includes(id))
-    )
-    const named = (yield* Effect.forEach(
-      ids.filter((id) => !unbegun.includes(id)),
-      (id) => Effect.flatMap(find(id), familyOf)
-    )).flat()
-    const running = named.filter(isTaken)
-    if (running.length > 0 && !force)
-      return yield* refuse(
-        `${running.map(({ id }) => id).join(", ")} may be in use by another process: stop that process, or add --force`
-      )
-    const unfinished = named.flatMap(({ id, state }) => (state === "unfinished" ? [id] : []))
-    if (unfinished.length > 0 && !force)
-      return yield* refuse(
-        `${unfinished.join(", ")} did not finish, and deleting a session erases the only record of its effects: finish or stop each session, or add --force`
-      )
-    // a background call goes with its chat
-    const old = yield* Effect.filter(
-      until === undefined ? [] : yield* orRefuse(target, log.page({ before: until })),
-      ({ id }) => (chatOf(id) === id ? Effect.succeed(true) : Effect.map(isStored(chatOf(id)), (hasChat) => !hasChat))
-    )
-    const families = yield* Effect.forEach(
-      old.filter(({ id }) => !ids.includes(id)),
-      (session) => Effect.flatMap(orRefuse(target, summaryOf(log, session)), familyOf)
-    )
-    // a service that still works on a chat starts nothing more, and removes the rest, when it finds these marks
-    const busy = named.filter(({ id, state }) => ["running", "unfinished"].includes(state) || held.includes(id))
-    for (const id of new Set([...busy.map(({ id }) => chatOf(id)), ...unbegun]))
-      if (ids.includes(id) && (yield* orRefuse(target, isChat(log, id))))
-        for (const mark of [deletedMark, drained]) yield* orRefuse(target, log.post(controlOf(id), mark))
-    // deleting must work on a full disk. Without the record, `--keep-open` spares the turn as unfinished
-    yield* orRefuse(
-      target,
-      Effect.catchReason(recordCutOff(log), "LogError", "Full", () => Effect.void)
-    )
-    const deleted = [...new Set([...named.map(({ id }) => id), ...unbegun])]
-    const looseEnds = yield* orRefuse(target, removeAll(log, deleted))
-    const spared: Array<Spared> = []
-    for (const family of families) {
-      const reason = yield* orRefuse(target, whySpared(log, family, { until: until!, held, keepOpen, stalled }))
-      if (reason !== undefined) {
-        spared.push({ id: family[0]!.id, reason })
-        continue
-      }
-      const own = family.map(({ id }) => id).filter((id) => !ids.includes(id))
-      looseEnds.push(...(yield* orRefuse(target, removeAll(log, own))))
-      deleted.push(...own)
-    }
-    yield* orRefuse(target, forgetFirst(log))
-    yield* orRefuse(target, log.compact)
-    const count = `deleted ${deleted.length} session${deleted.length === 1 ? "" : "s"}`
-    const lines = [
-      looseEnds.length === 0 ? count : `${count}, with these loose ends:`,
-      ...looseEnds.map((entry) => `  ${entryLine(entry)} (key ${oneLine(entry.key!)})`),
-      ...(ids.length === 0 && looseEnds.some(needsSettling) ? ["add --keep-open to spare such sessions"] : []),
-      ...sparedLines(spared)
-    ]
-    const json = { deleted, ...(looseEnds.length > 0 && { looseEnds }), ...(spared.length > 0 && { spared }) }
-    return { json, text: `${lines.join("\n")}\n` }
-  })
-
-/** Returns the open loose ends of the sessions. */
-const removeAll = Effect.fnUntraced(function* (log: SqlLog.SqlLog, ids: ReadonlyArray<string>) {
-  const looseEnds = yield* Effect.forEach(ids, (id) => openLooseEnds(log, id))
-  // the log would name the loose ends a second time
-  for (const id of ids) yield* Effect.provideService(removeWhole(log, id), References.MinimumLogLevel, "Error")
-  return looseEnds.flat()
-})
-
-const removeWhole = Effect.fnUntraced(function* (log: SqlLog.SqlLog, id: string) {
-  if (!(yield* isChat(log, id))) return yield* log.remove(id)
-  yield* removeChat(log, serviceOfKeeper(yield* keeperOf(log, id)) ?? defaultService, id)
-})
 
 const refuse = (message: string): Refusal => new Refusal({ faults: [fault(message, "BadUsage")] })

@@ -36,8 +36,8 @@ export const withTracesSettled =
       const found = yield* Effect.exit(mayHaveEntries ? openLooseEnds(log, session) : Effect.succeed([]))
       if (mayHaveClaims) yield* Effect.exit(settleClaims(log, session))
       yield* remove
-      for (const { id, key, kind, tool } of found._tag === "Success" ? found.value : [])
+      for (const { id, key, kind, requestId, tool } of found._tag === "Success" ? found.value : [])
         yield* Effect.logWarning(
-          `toolscope: the loose end ${id} (${kind}, ${tool}, key ${key!}) was deleted with session ${session}`
+          `toolscope: the loose end ${id} (${kind}, ${tool}, request id ${requestId!}, key ${key!}) was deleted with session ${session}`
         )
     })

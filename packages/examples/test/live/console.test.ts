@@ -295,6 +295,20 @@ describe("the inbox", () => {
     expect(await page.content()).not.toContain("4242")
   })
 
+  it("links a doubt with the approval of its duplicate, which is not the main button", async () => {
+    const [doubt, approval] = [await entryOf("chat-1042", "doubt"), await entryOf("chat-1042", "approval")]
+    const page = await open(`entry=${doubt.id}`)
+    await page.locator(".linked a").first().click()
+    await sees(page, "An equal call of")
+    expect(page.url()).toContain(approval.id)
+    expect(await page.locator("button.main").count()).toBe(0)
+    await page.locator(".linked a").first().click()
+    await sees(page, "What is known")
+    expect(await page.locator("h2:text('What is known') + dl code").first().textContent()).toBe(doubt.requestId)
+    const linked = async (id: string) => JSON.parse(await command("inbox", "show", id, "--json", "--log", file)).linked
+    expect([await linked(doubt.id), await linked(approval.id)]).toEqual([[approval.id], [doubt.id]])
+  })
+
   it("closes a refund in doubt, and tells whoever comes second", async () => {
     const { id, requestId } = await entryOf("chat-1042", "doubt")
     const page = await open(`entry=${id}`, { permissions: ["clipboard-read", "clipboard-write"] })
@@ -309,6 +323,18 @@ describe("the inbox", () => {
       status: 409,
       text: "Too late, so nothing was changed. Did not happen, according to Ada: on the statement."
     })
+  })
+
+  it("then shows the approval without its warning, as the command does", async () => {
+    const { id } = await entryOf("chat-1042", "approval")
+    const page = await open(`entry=${id}`)
+    await page.locator(".linked", { hasText: "Did not happen" }).waitFor()
+    expect(await page.locator("button.main").textContent()).toBe("Approve")
+    const [shown, session] = [
+      await command("inbox", "show", id, "--log", file),
+      await command("sessions", "show", "chat-1042", "--log", file)
+    ]
+    expect([await page.content(), shown, session].join()).not.toContain("An equal call")
   })
 
   it("accepts one of two denials at the same time, with its reason", async () => {
@@ -410,4 +436,36 @@ it("stops one call of a job in another process, and the job goes on", async () =
   await sees(page, "Cancelled")
   const again = await mounted({ log: file, user: () => "Ada" })("", decision(id, "stopCall", { session: "stuck-job" }))
   expect(again.status).toBe(409)
+})
+
+it("releases an identity, and a note that was typed for one payment is gone at the next", async () => {
+  let charges = 0
+  const parameters = Schema.Struct({ order: Schema.String })
+  const Charge = Tool.make("charge", {
+    contract: Contract.once(["order"]),
+    parameters,
+    handler: () => Effect.sync(() => ++charges)
+  })
+  const order = "<b>7</b>"
+  const charge = (id: string) => run(Session.run(Fanout.call(Charge, { order }), { id, log }))
+  await charge("charge-1")
+  const page = await open("", { viewport: { width: 360, height: 700 } })
+  await page.getByRole("link", { name: "Once" }).click()
+  await page.getByLabel("Values").fill(`order=${order}`)
+  await page.getByLabel("Tool").fill("charge")
+  await page.getByLabel("Why").fill("stale")
+  await run(Inbox.release(log, "charge", { order }, { by: "<i>Grace</i>" }))
+  await charge("charge-2")
+  await sees(page, "charge-2")
+  await sees(page, "Released by <i>Grace</i>")
+  expect(await page.getByLabel("Why").inputValue()).toBe("")
+  expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(360)
+  await page.evaluate(axe.source)
+  expect(await page.evaluate("axe.run().then(({ violations }) => violations.map(({ id }) => id))")).toEqual([])
+  await page.getByRole("link", { name: "charge", exact: true }).click()
+  await page.getByRole("link", { name: "See who holds its identity" }).click()
+  await page.getByLabel("Why").fill("refund 9")
+  await press(page, "Release")
+  await sees(page, "Released by Ada: refund 9")
+  expect([await charge("charge-3"), await charge("charge-4")]).toEqual([3, 3])
 })

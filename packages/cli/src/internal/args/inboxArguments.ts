@@ -37,6 +37,8 @@ export type InboxFlags =
   | CloseFlags
   | (Where & { readonly action: "show"; readonly id: string })
   | (Where & { readonly action: "retry"; readonly id: string; readonly by: string | undefined })
+  | (Where & { readonly action: "identity"; readonly tool: string; readonly values: ReadonlyArray<string> })
+  | (Where & Pick<CloseFlags, "by" | "note"> & { readonly action: "release"; readonly token: string })
 
 const kinds = ["approval", "question", "doubt", "undo", "error", "stalled"] as const
 
@@ -52,8 +54,8 @@ const filters = {
   ),
   owner: oneOf("owner", ["person", "runtime"], "Only entries that belong to"),
   tool: optional("tool", "NAME", "Only calls of this tool"),
-  session: optional("session", "ID", "Only entries of this session"),
-  text: optional("text", "TEXT", "Only entries with this text in their parameters or key"),
+  session: optional("session", "ID", "Only entries of this session, or else of the conversation with this name"),
+  text: optional("text", "TEXT", "Only entries with this text in their parameters, request id or key"),
   since: optional("since", "TIME", `Only entries that have appeared since then: ${time}`),
   before: optional("before", "TIME", `Only entries that appeared before then: ${time}`),
   closed: yesNo("closed", "List the closed entries instead of the open ones"),
@@ -67,7 +69,9 @@ const filters = {
 
 export const inboxCommand = (find: (flags: InboxFlags) => Effect.Effect<void>) => {
   const show = Command.make("show", { id, ...where }, (flags) => find({ action: "show", ...given(flags) })).pipe(
-    Command.withDescription("Print an entry: its parameters, its key, what the runtime has tried, and what to do")
+    Command.withDescription(
+      "Print an entry: its parameters, its request id, what the runtime has tried, and what to do"
+    )
   )
 
   const close = Command.make(
@@ -88,6 +92,34 @@ export const inboxCommand = (find: (flags: InboxFlags) => Effect.Effect<void>) =
     Command.withDescription("Hand a loose end back to the runtime, which asks its probe or repeats its undo")
   )
 
+  const identity = Command.make(
+    "identity",
+    {
+      tool: Argument.String("tool").pipe(Argument.withDescription("The tool, or the id of an identity alone")),
+      values: Argument.String("value").pipe(
+        Argument.withDescription(
+          "NAME=VALUE for each parameter of its identity, or the text that its function returns"
+        ),
+        Argument.variadic()
+      ),
+      ...where
+    },
+    (flags) => find({ action: "identity", ...given(flags) })
+  ).pipe(Command.withDescription("Print which call holds an identity of a tool with once, and how to release it"))
+
+  const release = Command.make(
+    "release",
+    {
+      token: Argument.String("token").pipe(
+        Argument.withDescription("As `inbox identity` has printed it. It never releases a later write")
+      ),
+      note: optional("note", "TEXT", "Why. Required"),
+      by,
+      ...where
+    },
+    (flags) => find({ action: "release", ...given(flags) })
+  ).pipe(Command.withDescription("Let a tool with once take effect once more for an identity, as after a refund"))
+
   const listing = <const Name extends string>(name: Name) =>
     Command.make(name, { ...filters, ...where }, (flags) => find({ action: "list", ...given(flags) }))
   const list = Command.withDescription(listing("list"), "The same as without a subcommand")
@@ -97,6 +129,6 @@ export const inboxCommand = (find: (flags: InboxFlags) => Effect.Effect<void>) =
       "List the open questions, the changes in doubt and the failed undos of all sessions, oldest first"
     ),
     Command.withShortDescription("List and close what waits for a person"),
-    Command.withSubcommands([list, show, close, retry])
+    Command.withSubcommands([list, show, close, retry, identity, release])
   )
 }

@@ -155,7 +155,12 @@ export const sessionsCommand = (find: (flags: SessionsFlags) => Effect.Effect<vo
   const remove = Command.make(
     "delete",
     {
-      ids: Argument.String("id").pipe(Argument.withDescription("The sessions"), Argument.variadic()),
+      ids: Argument.String("id").pipe(
+        Argument.withDescription(
+          "The sessions. The name of a conversation stands for all its turns, unless it is the id of a session"
+        ),
+        Argument.variadic()
+      ),
       before: optional(
         "before",
         "TIME",

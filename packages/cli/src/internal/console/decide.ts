@@ -7,6 +7,7 @@ import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { filled, formOf } from "./form.ts"
+import { release } from "./identityView.ts"
 import { orProblem, Problem, type Visit } from "./parts.ts"
 import { stopCall } from "./stopCall.ts"
 
@@ -21,7 +22,12 @@ const Stop = Schema.Struct({
   action: Schema.Literal("stopCall"),
   form: Schema.Struct({ session: Schema.String })
 })
-const readDecision = Schema.decodeUnknownEffect(Schema.fromJsonString(Schema.Union([Decision, Stop])))
+const Release = Schema.Struct({
+  entry: Schema.String,
+  action: Schema.Literal("release"),
+  form: Schema.Struct({ note: Schema.String })
+})
+const readDecision = Schema.decodeUnknownEffect(Schema.fromJsonString(Schema.Union([Decision, Stop, Release])))
 
 const wrong = (message: string): Problem => new Problem({ status: 400, message })
 
@@ -52,6 +58,7 @@ export const decide = (visit: Visit, body: string): Effect.Effect<string, Proble
   Effect.gen(function* () {
     const decision = yield* Effect.mapError(readDecision(body), ({ message }) => wrong(message))
     if (decision.action === "stopCall") return yield* stopCall(visit, decision.form.session, decision.entry)
+    if (decision.action === "release") return yield* release(visit, decision.entry, decision.form.note)
     const { log } = visit.stories
     const { id, session } = yield* Inbox.get(log, decision.entry)
     // the index may be a moment behind the session

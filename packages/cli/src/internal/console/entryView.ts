@@ -3,6 +3,7 @@
  */
 import { Inbox, type InboxError, type Log } from "@toolscope/core"
 import { chatOf } from "@toolscope/core/internal/shared/chats"
+import { type ClaimingCall, listLinked, requestIdOf } from "@toolscope/core/internal/shared/inbox"
 import {
   adviceOf,
   callsIn,
@@ -23,7 +24,8 @@ import {
 import * as Effect from "effect/Effect"
 import type { Told } from "../sessions/stories.ts"
 import { formOf, inputsOf } from "./form.ts"
-import { ago, linkTo, type Visit } from "./parts.ts"
+import { identityLink } from "./identityView.ts"
+import { ago, entryLink, linkTo, requestIdsOf, toCopy, type Visit } from "./parts.ts"
 import { linksIn } from "./sessionViews.ts"
 
 const leadOf = (entry: Inbox.Entry): string =>
@@ -55,39 +57,31 @@ const formsOf = (entry: Inbox.Entry): Content => {
   }
   const inputs = inputsOf(formOf(question))
   const edit = inputs.length > 0 && markup`<details><summary>Change the parameters</summary>${inputs}</details>`
+  const isWarned = warningsOf(entry).length > 0
+  const approve = markup`<button value="answer"${!isWarned && markup` class="main"`} data-changed="Approve with changes">Approve</button>`
   const answer =
-    kind === "question"
-      ? [markup`<div>${inputs}</div>`, button("answer", "Answer", true)]
-      : [edit, markup`<button value="answer" class="main" data-changed="Approve with changes">Approve</button>`]
+    kind === "question" ? [markup`<div>${inputs}</div>`, button("answer", "Answer", true)] : [edit, approve]
   const deny = [note("Reason to deny (optional)"), button("deny", "Deny")]
-  return markup`<div class="forms">${form(entry, "answer", answer)}${form(entry, "deny", deny)}</div>`
+  // a refresh replaces a form only if its id changes
+  return markup`<div class="forms">${form(entry, isWarned ? "warned" : "answer", answer)}${form(entry, "deny", deny)}</div>`
 }
 
-const toCopy = (what: string, text: string | undefined): Markup =>
-  markup`<code>${text}</code> <button type="button" data-copy aria-label="Copy the ${what}">Copy</button>`
+const keyOf = (key: string): Markup =>
+  markup`${toCopy("key", key)}<div class="meta">The service knows this only if the tool sends its <code>idempotencyKey</code>.</div>`
 
 const maxTries = 5
 
-const looseEndOf = ({
-  approvedBy,
-  repeatedAfter,
-  closed,
-  error,
-  keeps,
-  key,
-  nextTry,
-  requestId,
-  tries = [],
-  why
-}: Inbox.Entry): Markup => {
+const looseEndOf = (entry: Inbox.Entry, claiming: ReadonlyArray<ClaimingCall>): Markup => {
+  const { approvedBy, closed, error, keeps, key, nextTry, repeatedAfter, requestId, tries = [], why } = entry
   const last = tries.slice(-maxTries).map(({ at, error = "no error" }) => markup`<div>${dateOf(at)}: ${error}</div>`)
   const earlier = tries.length > maxTries && markup`<div>${tries.length - maxTries} earlier tries</div>`
   const next = nextTry === undefined ? why && `has left it to you, because ${why}` : `tries again at ${dateOf(nextTry)}`
   return markup`<h2>What is known</h2>${rowsOf([
-    ["Idempotency key", key !== undefined && toCopy("key", key)],
-    ["Request id", key !== undefined && toCopy("request id", requestId)],
+    ["Request id", requestId !== undefined && requestIdsOf([requestId])],
+    ["Toolscope's key", key !== undefined && keyOf(key)],
+    ["Once", claiming.map((call) => markup`<div>${identityLink(call)}</div>`)],
     ["Error", error !== undefined && valueOf(error, 5_000)],
-    ["Keeps", keeps?.map(({ key, tool }) => markup`<div>${tool} (${key})</div>`)],
+    ["Keeps", keeps?.map(({ key, tool }) => markup`<div>${tool} (request id ${requestIdOf(key)}, key ${key})</div>`)],
     ["Approved by", approvedBy],
     ["Repeated", repeatedAfter && `by the model, after it had looked with ${repeatedAfter}`],
     ["Tries", [earlier, last]],
@@ -129,6 +123,12 @@ export const entryView = Effect.fnUntraced(function* (
     return markup`${back}<p class="empty">The inbox has no such entry. Its session may be deleted.</p>`
   const { at, closed, params, question, session, tool } = entry
   const told = (yield* stories.find(chatOf(session))) ?? (yield* stories.find(session))
+  const own = told?.id === session ? told : yield* stories.find(session)
+  const claiming = own?.claiming.filter(({ entries }) => entries.includes(id)) ?? []
+  const linked = yield* listLinked(stories.log, entry)
+  const links =
+    linked.length > 0 &&
+    markup`<h2>${question === undefined ? "Approvals that warn of this call" : "Earlier calls"}</h2>${linked.map(entryLink)}`
   const status = statusOfEntry(entry)
   const effective = closed === undefined ? question?.effectiveParams : undefined
   const expiry = closed === undefined && question?.expiresAt !== undefined && ` · expires ${dateOf(question.expiresAt)}`
@@ -142,9 +142,10 @@ export const entryView = Effect.fnUntraced(function* (
     <p class="meta"><a href="${linkTo({ session })}">${session}</a>${told?.owner !== undefined && ` of ${told.owner}`} · ${ago(at)}${expiry}</p>
     ${(closed === undefined || question !== undefined) && markup`<p class="text">${leadOf(entry)}</p>`}
     ${warningsOf(entry).map((warning) => markup`<p class="box alarm"><span class="text"><b>Warning.</b> ${warning}</span></p>`)}
+    ${question !== undefined && links}
     ${entry.kind !== "stalled" && markup`<h2>Parameters</h2>${valueOf(params)}`}
     ${effective !== undefined && markup`<h2>The tool will get</h2>${valueOf(effective)}`}
-    ${question === undefined && looseEndOf(entry)}
+    ${question === undefined && [looseEndOf(entry, claiming), links]}
     ${decision}
     ${told !== undefined && conversationOf(entry, told)}`
 })

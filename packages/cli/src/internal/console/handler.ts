@@ -16,9 +16,10 @@ import { fault, Refusal } from "../refusal.ts"
 import { isDatabase, nameOf, openLog, readLog } from "../sessions/logs.ts"
 import { Stories } from "../sessions/stories.ts"
 import { decide } from "./decide.ts"
+import { identityView } from "./identityView.ts"
 import { inboxView } from "./inboxView.ts"
-import { frameOf, page } from "./page.ts"
-import { Problem, type Visit } from "./parts.ts"
+import { frameOf, page, type Tab } from "./page.ts"
+import { Problem, type Query, type Visit } from "./parts.ts"
 import { header } from "./script.ts"
 import { sessionsView, sessionView } from "./sessionViews.ts"
 
@@ -74,11 +75,16 @@ const textOf = ({ body }: Request): Effect.Effect<string, Problem> => {
   )
 }
 
+const tabOf = ({ session, view }: Query): Tab => {
+  if (session !== undefined) return "sessions"
+  return view === "sessions" || view === "identity" ? view : "inbox"
+}
+
 const viewOf = (visit: Visit): Effect.Effect<Markup, Problem> => {
-  const { query } = visit
-  const isInbox = query["view"] !== "sessions" && query["session"] === undefined
-  const view = isInbox ? inboxView(visit) : query["session"] === undefined ? sessionsView(visit) : sessionView(visit)
-  return Effect.map(view, (content) => frameOf(visit, isInbox, content))
+  const tab = tabOf(visit.query)
+  const sessions = visit.query["session"] === undefined ? sessionsView : sessionView
+  const view = { inbox: inboxView, sessions, identity: identityView }[tab]
+  return Effect.map(view(visit), (content) => frameOf(visit, tab, content))
 }
 
 export const handlerOf = (settings: Settings): ((request: Request) => Promise<Response>) => {

@@ -21,6 +21,7 @@ button[data-copy]{padding:0 8px;font-size:12px}kbd{border:1px solid var(--line);
 #list{border-right:1px solid var(--line)}.detail{padding:16px 24px}.detail>*{max-width:900px}.back{display:none}
 .filters{display:flex;flex-wrap:wrap;gap:6px;padding:12px;font-size:13px}.filters>input,.filters>select{flex:1 1 80px}
 .filters [name=text]{flex-basis:100%}.filters label{color:var(--muted)}.page .filters{padding:0 0 12px}.page .filters>*{flex:1 1 auto}.page .filters>input{flex-basis:100px}
+.page>.detail{padding:0}.page .filters>textarea{flex:3 1 240px}#identity-search{align-items:start}.once{margin:0 0 8px}.linked{margin:2px 0;overflow-wrap:anywhere}
 .rows{list-style:none;margin:0;padding:0}
 .row{display:grid;grid-template-columns:minmax(0,1fr);padding:10px 12px;border-top:1px solid var(--line);color:inherit;text-decoration:none}
 .row:hover,.row[aria-current=true]{background:var(--soft)}.row[aria-current=true]{box-shadow:inset 3px 0 var(--mark)}
@@ -61,9 +62,17 @@ export const page = (): NonNullable<typeof built> => {
   })
 }
 
-export const frameOf = ({ by, readOnly }: Visit, isInbox: boolean, content: Markup): Markup => markup`
+const tabs = [
+  ["inbox", "#", "Inbox"],
+  ["sessions", "#view=sessions", "Sessions"],
+  ["identity", "#view=identity", "Once"]
+] as const
+
+export type Tab = (typeof tabs)[number][0]
+
+export const frameOf = ({ by, readOnly }: Visit, current: Tab, content: Markup): Markup => markup`
   <header>
     <b>Toolscope</b>
-    <nav><a href="#" aria-current="${String(isInbox)}">Inbox</a><a href="#view=sessions" aria-current="${String(!isInbox)}">Sessions</a></nav>
+    <nav>${tabs.map(([tab, link, words]) => markup`<a href="${link}" aria-current="${String(tab === current)}">${words}</a>`)}</nav>
     <span class="meta">${by}${readOnly && " · read-only"}</span>
   </header>${content}`

@@ -1,9 +1,18 @@
 /**
  * The pieces that all views share. A view is a function of its query, which the page keeps in the fragment of its address.
  */
-import type { InboxError, Log, QuestionError } from "@toolscope/core"
+import type { Inbox, InboxError, Log, QuestionError } from "@toolscope/core"
 import { escape } from "@toolscope/support/text"
-import { type Content, dateOf, type Markup, markup } from "@toolscope/trace/internal/shared/story"
+import {
+  type Content,
+  dateOf,
+  lineOf,
+  type Markup,
+  markup,
+  pill,
+  plain,
+  statusOfEntry
+} from "@toolscope/trace/internal/shared/story"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import { spanOf } from "../sessions/inboxText.ts"
@@ -34,6 +43,20 @@ export const linkTo = (query: Query): string =>
 
 export const ago = (time: number): Markup =>
   markup`<time title="${dateOf(time)}">${Date.now() - time < 120_000 ? "just now" : `${spanOf(Date.now() - time)} ago`}</time>`
+
+export const toCopy = (what: string, text: string): Markup =>
+  markup`<code>${text}</code> <button type="button" data-copy aria-label="Copy the ${what}">Copy</button>`
+
+export const requestIdsOf = (ids: ReadonlyArray<string>): Content =>
+  ids.length > 0 && [
+    ids.map((id) => markup`<div>${toCopy("request id", id)}</div>`),
+    markup`<div class="meta">The idempotency key at the service, if the tool sends its <code>requestId</code>.</div>`
+  ]
+
+export const entryLink = (entry: Inbox.Entry): Markup => markup`
+  <div class="linked">
+    <a href="${linkTo({ entry: entry.id })}">${plain(entry.tool, 80)} ${plain(lineOf(entry.params), 100)}</a> ${pill(statusOfEntry(entry))}
+  </div>`
 
 export type Choices = ReadonlyArray<readonly [value: string, words: string]>
 

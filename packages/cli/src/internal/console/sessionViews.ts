@@ -20,6 +20,7 @@ import {
 import * as Effect from "effect/Effect"
 import { cursorOf, placeOf } from "../sessions/sessionList.ts"
 import { states, type Told } from "../sessions/stories.ts"
+import { identityLinkIn } from "./identityView.ts"
 import { ago, linkTo, orProblem, Problem, type Query, search, select, type Visit } from "./parts.ts"
 import { stopFormIn } from "./stopCall.ts"
 
@@ -38,6 +39,9 @@ export const sessionView = ({ query, readOnly, stories }: Visit): Effect.Effect<
     const open = entries.filter(isOpen).slice(0, maxOpen)
     const link = (session: string) => markup`<a href="${linkTo({ session })}">${session}</a> `
     const chat = chatOf(id) !== id && ["a background call of ", link(chatOf(id))]
+    const toIdentity = identityLinkIn(told.claiming)
+    const toStop = readOnly ? undefined : stopFormIn(id)
+    const actions: View["actions"] = (call) => [toStop?.(call), toIdentity(call)]
     return markup`
       <main id="session" class="page">
         ${headOf(story, status, owner && `belongs to ${owner}`, `began ${dateOf(startedAt)}`, chat)}
@@ -45,7 +49,7 @@ export const sessionView = ({ query, readOnly, stories }: Visit): Effect.Effect<
           (entry) =>
             markup`<a href="${linkTo({ entry: entry.id })}">${entry.tool}: ${statusOfEntry(entry).words.toLowerCase()}</a>`
         )}</p>
-        ${stepsOf(story.steps, { focus: query["call"], links: linksIn(query), actions: readOnly ? undefined : stopFormIn(id) })}
+        ${stepsOf(story.steps, { focus: query["call"], links: linksIn(query), actions })}
         ${background.length > 0 && markup`<h2>Background calls</h2>${background.map(link)}`}
       </main>`
   })

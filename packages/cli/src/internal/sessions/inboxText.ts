@@ -2,7 +2,15 @@
  * The inbox as somebody on call reads it: a table to find an entry, and a page that says what to do about it.
  */
 import type { InboxClosing, InboxEntry } from "@toolscope/core/Format"
-import { adviceOf, closedAs, headings, promptOf, warningsOf } from "@toolscope/trace/internal/shared/story"
+import { requestIdOf } from "@toolscope/core/internal/shared/inbox"
+import {
+  adviceOf,
+  closedAs,
+  headings,
+  promptOf,
+  statusOfEntry,
+  warningsOf
+} from "@toolscope/trace/internal/shared/story"
 import { shellLine } from "../terminal/shell.ts"
 import { clip, oneLine, type Paint, table } from "../terminal/text.ts"
 
@@ -85,10 +93,34 @@ const closingOf = (closed: InboxClosing): string => {
 
 const maxTries = 5
 
-export const entryText = (entry: InboxEntry, now: number, log: ReadonlyArray<string>): string => {
+export type Fields = ReadonlyArray<readonly [name: string, text: string | undefined]>
+
+export const fieldLines = (fields: Fields): ReadonlyArray<string> =>
+  fields.flatMap(([name, text]) => (text === undefined ? [] : [`  ${name.padEnd(14)}${oneLine(text)}`]))
+
+/** The request id comes first, because most services know a write only by that. */
+export const idsOf = (key: string): string => `request id ${requestIdOf(key)}, key ${oneLine(key)}`
+
+interface Surroundings {
+  /** The commands that show the identities of its call. */
+  readonly identities: ReadonlyArray<string>
+  readonly linked: ReadonlyArray<InboxEntry>
+}
+
+const linkField = (entry: InboxEntry): Fields[number] => [
+  entry.question === undefined ? "earlier call" : "warns of it",
+  `${entry.id} (${statusOfEntry(entry).words.toLowerCase()}): ${entry.tool} ${clip(subjectOf(entry), 60)}`
+]
+
+export const entryText = (
+  entry: InboxEntry,
+  now: number,
+  log: ReadonlyArray<string>,
+  { identities, linked }: Surroundings
+): string => {
   const { approvedBy, at, closed, error, key, kind, question, tries = [] } = entry
   const shown = tries.slice(-maxTries).map(({ at, error = "no error" }) => `${dateOf(at)}  ${clip(error, 200)}`)
-  const fields: ReadonlyArray<readonly [string, string | undefined]> = [
+  const fields: Fields = [
     ["session", entry.session],
     ["call", kind === "stalled" ? undefined : `${entry.call} in ${entry.runId}`],
     ["since", `${dateOf(at)} UTC, ${spanOf(now - at)} ago`],
@@ -97,10 +129,12 @@ export const entryText = (entry: InboxEntry, now: number, log: ReadonlyArray<str
     ["prompt", promptOf(entry)],
     ...warningsOf(entry).map((warning) => ["warning", warning] as const),
     ["expires", question?.expiresAt === undefined ? undefined : `${dateOf(question.expiresAt)} UTC`],
-    ["key", key],
     ["request id", entry.requestId],
+    ["key", key],
+    ...identities.map((command) => ["once", command] as const),
+    ...linked.map(linkField),
     ["error", error],
-    ...(entry.keeps ?? []).map((kept) => ["keeps", `${kept.tool} (${kept.key})`] as const),
+    ...(entry.keeps ?? []).map((kept) => ["keeps", `${kept.tool} (${idsOf(kept.key)})`] as const),
     ["approved by", approvedBy],
     ["repeated", entry.repeatedAfter && `by the model, after it had looked with ${entry.repeatedAfter}`],
     ["owner", ownerOf(entry, now)],
@@ -109,7 +143,7 @@ export const entryText = (entry: InboxEntry, now: number, log: ReadonlyArray<str
     ["note", closed?.note]
   ]
   const heading = `${entry.id}: ${oneLine(entry.tool)} ${headings[kind]}`
-  const lines = fields.flatMap(([name, text]) => (text === undefined ? [] : [`  ${name.padEnd(14)}${oneLine(text)}`]))
+  const lines = fieldLines(fields)
   if (closed !== undefined) return [`${heading} (closed)`, ...lines, ""].join("\n")
   return [heading, ...lines, "", ...stepsOf(entry, log), ""].join("\n")
 }

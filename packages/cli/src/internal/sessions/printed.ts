@@ -15,6 +15,8 @@ import { printable } from "../terminal/text.ts"
 export interface Printed {
   readonly json: object
   readonly text: string
+  /** Goes to standard error, with either. */
+  readonly warning?: string | undefined
 }
 
 export const print = async (
@@ -24,7 +26,8 @@ export const print = async (
 ): Promise<number> => {
   const result = await Effect.runPromise(Effect.result(Effect.scoped(command)))
   if (Result.isSuccess(result)) {
-    const { json, text } = result.success
+    const { json, text, warning } = result.success
+    if (warning !== undefined) output.error(`toolscope: ${warning}`)
     await output.write(isJson ? `${JSON.stringify({ toolscope: 1, ...json })}\n` : text)
     return exitCodes.succeeded
   }

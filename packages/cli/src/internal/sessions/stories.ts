@@ -23,6 +23,8 @@ export interface Told extends SqlLog.StoredSession {
   /** The sessions of those background calls. */
   readonly background: ReadonlyArray<string>
   readonly owner: string | undefined
+  /** Its own calls of tools with `once`. */
+  readonly claiming: Facts["claiming"]
 }
 
 export const states: { readonly [S in Summary["state"]]: Status } = {
@@ -121,7 +123,15 @@ export class Stories {
       if (replayed.last?.sign !== sign)
         replayed.last = { sign, story: make(session.id, replayed.facts, entries, state === "running") }
       const status = statusOfOpen(entries) ?? states[state]
-      return { ...session, ...control, story: replayed.last.story, state, status, entries }
+      return {
+        ...session,
+        ...control,
+        story: replayed.last.story,
+        state,
+        status,
+        entries,
+        claiming: replayed.facts.claiming
+      }
     })
   }
 

@@ -55,10 +55,13 @@ export class History {
   readonly parts = new Map<string, Array<Stored>>()
   /** The owner of the chat. */
   readonly user: string | undefined
+  /** Tells the session from another one with its id. */
+  readonly salt: string | undefined
   private readonly runs = new Map<string, StoredRun>()
 
   constructor(ticks: ReadonlyArray<Tick>) {
     this.user = userIn(ticks)
+    this.salt = ticks[0]?.salt
     ticks.forEach(({ age, parts, time }, seq) => {
       for (const part of parts) {
         if (!this.parts.has(part.run)) this.parts.set(part.run, [])

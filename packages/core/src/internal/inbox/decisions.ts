@@ -24,7 +24,7 @@ const wrong = (why: string) => refuse(new BadRequest({ why }))
 
 const maxText = 10_000
 
-const checkTexts = ({ by, note }: Signed): Effect.Effect<void, InboxError> => {
+export const checkTexts = ({ by, note }: Signed): Effect.Effect<void, InboxError> => {
   const isText = (text: unknown) => text === undefined || (typeof text === "string" && text.length <= maxText)
   const [name] = Object.entries({ by, note }).find(([, text]) => !isText(text)) ?? []
   return name === undefined ? Effect.void : wrong(`${name} must be a string of at most ${maxText} characters`)

@@ -1,7 +1,7 @@
 /**
  * An operator's view of the identities under `once`: who holds one, its release, and its state after a deletion.
  *
- * - **A claim outlives its session.** A deletion leaves one word beside the claim, and neither parameters nor a result.
+ * - **A claim outlives its session.** A deletion leaves its state, its time and its request ids, and neither parameters nor a result.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -10,15 +10,27 @@ import * as Result from "effect/Result"
 import { BadRequest, InboxError } from "../../InboxError.ts"
 import type { Log, LogError } from "../../Log.ts"
 import { defined } from "../data/json.ts"
-import { claimsMailbox, postEnd, postEntry, readClaimRecords, type Release } from "../log/claimRecords.ts"
+import { requestIdOf } from "../data/requestId.ts"
+import {
+  claimsMailbox,
+  type End,
+  postEnd,
+  postEntry,
+  readClaimRecords,
+  type Release,
+  type Remains
+} from "../log/claimRecords.ts"
 import type { Tick } from "../log/encode.ts"
 import { runningIn } from "../log/mailbox.ts"
 import { eventsOf } from "../log/signs.ts"
 import { writeIndexOf } from "../log/writeIndex.ts"
 import { mustBe } from "../plan/faults.ts"
-import { judgeAll, lookAt } from "../program/claims.ts"
-import type { Standing } from "../repeats/once.ts"
+import { judgeAll, listCounted, lookAt } from "../program/claims.ts"
+import type { Claim, Standing } from "../repeats/once.ts"
+import { writeOf } from "../repeats/writes.ts"
 import { textOfValues } from "../tool/once.ts"
+import { History } from "./changes.ts"
+import { checkTexts } from "./decisions.ts"
 
 /** The values of the parameters that an `identity` names, or the text that its function returns. */
 export type IdentityValues = string | number | { readonly [parameter: string]: unknown }
@@ -35,9 +47,14 @@ export const findMailbox = (tool: string, identity: IdentityValues): Effect.Effe
   )
 }
 
+export interface Holding extends Standing {
+  /** Present if its session was deleted. */
+  readonly end: End | undefined
+}
+
 export interface IdentityState {
   /** The calls that hold the identity, newest first. Empty if it is free. */
-  readonly holders: ReadonlyArray<Standing>
+  readonly holders: ReadonlyArray<Holding>
   /** Oldest first. */
   readonly releases: ReadonlyArray<Release>
   /** The number of the next entry. Zero if no call has ever claimed the identity. */
@@ -51,14 +68,24 @@ export const readIdentity = Effect.fnUntraced(function* (
   const records = yield* readClaimRecords(log, mailbox)
   const { next, standings } = yield* lookAt(log, records)
   const releases = records.entries.flatMap((entry) => ("release" in entry ? [entry.release] : []))
-  return { holders: standings.filter(({ state }) => state !== "nothing"), releases, next }
+  const ends = new Map(listCounted(records).map(({ claim, number }) => [claim, records.ends.get(number)]))
+  const holders = standings.flatMap((one) => (one.state === "nothing" ? [] : [{ ...one, end: ends.get(one.claim) }]))
+  return { holders, releases, next }
 })
+
+export const stateOf = ({ holders, next }: IdentityState): "running" | "happened" | "doubt" | "free" | "unclaimed" => {
+  const gravest = (["running", "happened", "doubt"] as const).find((one) => holders.some(({ state }) => state === one))
+  return gravest ?? (next === 0 ? "unclaimed" : "free")
+}
+
+/** Changes with every later claim or release, and when a doubt turns out to have happened. */
+export const markOf = (identity: IdentityState): string => `${identity.next}.${stateOf(identity)}`
 
 export interface Releasing {
   readonly by?: string | undefined
   readonly note?: string | undefined
-  /** The `next` that the person has seen. A page that is sent twice must not free a later write. */
-  readonly seen?: number | undefined
+  /** The {@link markOf} that the person has seen. A page that is sent twice must not free a later write. */
+  readonly seen?: string | undefined
 }
 
 /** Returns whether the identity was held. */
@@ -67,16 +94,14 @@ export const releaseIdentity = Effect.fnUntraced(function* (
   mailbox: string,
   { by, note, seen }: Releasing
 ): Effect.fn.Return<boolean, InboxError | LogError> {
-  for (const [name, text] of Object.entries(defined({ by, note })))
-    if (typeof text !== "string") return yield* badRequest(mustBe(name, "a string", text))
+  yield* checkTexts({ by, note })
   for (;;) {
-    const { holders, next } = yield* readIdentity(log, mailbox)
+    const identity = yield* readIdentity(log, mailbox)
+    const { holders, next } = identity
     const [newest] = holders
     if (newest === undefined) return false
-    if (seen !== undefined && seen !== next)
-      return yield* badRequest(
-        "another call has claimed this identity meanwhile: look at it again before you release it"
-      )
+    if (seen !== undefined && seen !== markOf(identity))
+      return yield* badRequest("this identity has changed since you looked at it, so nothing was released: look again")
     // a log without an index cannot tell a dead call of another process from a running one
     const canTell = (writeIndexOf(log) ?? runningIn(log, newest.claim.session)) !== undefined
     if (newest.state === "running" && canTell)
@@ -102,18 +127,29 @@ export const listClaimed = (
     )
   )
 
+export const remainsOf = (history: History, { index, place, session }: Claim): Remains => {
+  const { run } = history.at(place)
+  const { at, changes, key } = writeOf(session, run, run.calls.get(index)!)
+  const keys = changes.length === 0 ? [key] : changes.map((change) => change.key)
+  return { at: Math.floor(at), requestIds: [...new Set(keys)].map(requestIdOf) }
+}
+
 /** Call this before a session is deleted ("A claim outlives its session"). Otherwise its claims count as doubts. */
 export const settleClaims = Effect.fnUntraced(function* (log: Log, session: string): Effect.fn.Return<void, LogError> {
   const ticks = yield* log.read(session)
-  const { salt } = Object(ticks[0]) as Partial<Tick>
+  const history = new History(ticks as unknown as ReadonlyArray<Tick>)
   for (const mailbox of new Set(listClaimed(ticks).map(({ mailbox }) => mailbox))) {
     const { entries } = yield* readClaimRecords(log, mailbox)
     const own = entries.flatMap((entry, number) =>
-      "claim" in entry && entry.claim.session === session && entry.claim.salt === salt
+      "claim" in entry && entry.claim.session === session && entry.claim.salt === history.salt
         ? [{ claim: entry.claim, end: undefined, number }]
         : []
     )
-    for (const [i, { state }] of (yield* judgeAll(log, own)).entries())
-      if (state !== "running") yield* postEnd(log, mailbox, own[i]!.number, state)
+    for (const [i, { claim, state }] of (yield* judgeAll(log, own)).entries()) {
+      // nobody will learn how a running call ends
+      const end = state === "running" ? "doubt" : state
+      const holds = (end === "doubt" || end === "happened") && history.parts.has(claim.place)
+      yield* postEnd(log, mailbox, own[i]!.number, { end, ...(holds && { remains: remainsOf(history, claim) }) })
+    }
   }
 })

@@ -65,7 +65,10 @@ const maskedPlanOf = ({ call, of }: StoredCall): Json => {
   return opened.hidden.get(index) ?? sanitize(maskedRuns.get(of)!.compiled.callAt(index)!.plannedJson)
 }
 
-const aboutCall = (session: string, stored: StoredCall) => {
+export const aboutCall = (
+  session: string,
+  stored: StoredCall
+): Pick<InboxEntry, "call" | "params" | "runId" | "session" | "tool"> => {
   const { edit, id, tool } = stored.call.spec
   const params = edit === undefined ? maskedPlanOf(stored) : sanitize(edit.shown ?? edit.json)
   return { session, runId: stored.of.run.id, call: id, tool: tool.name, params }

@@ -59,7 +59,7 @@ export const indexOf = (log: Searchable): Index | undefined => {
 }
 
 /** One session needs no index. */
-const freshIndex = (log: Log, session: string | undefined): Effect.Effect<Index, InboxError | LogError> =>
+export const freshIndex = (log: Log, session: string | undefined): Effect.Effect<Index, InboxError | LogError> =>
   Effect.suspend((): Effect.Effect<Index, InboxError | LogError> => {
     const index = session === undefined ? indexOf(log) : scanning(log, Effect.succeed([session]))
     if (index === undefined) return new InboxError({ reason: new NoIndex() })
@@ -104,7 +104,7 @@ const isWithin = ({ at, id, kind, session }: InboxEntry, range: Range): boolean 
   at < (range.before ?? Infinity)
 
 /** The index cannot do this: a closing marks only its own session, and the approval may belong to another. */
-const withCurrentWarnings = Effect.fnUntraced(function* (
+export const withCurrentWarnings = Effect.fnUntraced(function* (
   log: Log,
   entries: ReadonlyArray<InboxEntry>
 ): Effect.fn.Return<ReadonlyArray<InboxEntry>, LogError> {
@@ -119,8 +119,7 @@ const withCurrentWarnings = Effect.fnUntraced(function* (
 })
 
 /** Reads page after page of the index, until `count` entries have passed the test. */
-const collect = Effect.fnUntraced(function* (
-  log: Log,
+export const collect = Effect.fnUntraced(function* (
   index: Index,
   range: Range,
   from: Position | undefined,
@@ -137,7 +136,7 @@ const collect = Effect.fnUntraced(function* (
     if (rows.length < size) break
     after = rows.at(-1)!.entry
   }
-  return yield* withCurrentWarnings(log, found.slice(0, count))
+  return found.slice(0, count)
 })
 
 const statesOf = ({ closed, unexplained }: InboxQuery, wanted: ReadonlyArray<InboxKind>): Range["states"] => {
@@ -158,7 +157,6 @@ export const list = Effect.fnUntraced(function* (
   const states = statesOf(query, wanted)
   const [, at, id] = cursorPattern.exec(query.after ?? "") ?? []
   const found = yield* collect(
-    log,
     yield* freshIndex(log, query.session),
     { states, kinds: wanted, prefix, since, before },
     id === undefined ? undefined : { at: Number(at), id },
@@ -171,7 +169,8 @@ export const list = Effect.fnUntraced(function* (
       (text === undefined || mentions([entry.params, entry.key ?? "", entry.requestId ?? ""], text.toLowerCase()))
   )
   const last = found.length > limit ? found[limit - 1] : undefined
-  return { items: found.slice(0, limit), next: last === undefined ? null : `t${last.at}.${last.id}` }
+  const items = yield* withCurrentWarnings(log, found.slice(0, limit))
+  return { items, next: last === undefined ? null : `t${last.at}.${last.id}` }
 })
 
 export type Within = Pick<InboxQuery, "prefix" | "session">
@@ -182,8 +181,7 @@ export const get = Effect.fnUntraced(function* (
   { prefix, session }: Within
 ): Effect.fn.Return<InboxEntry, InboxError | LogError> {
   const isId = /^[0-9a-f]{16}$/.test(id)
-  const [entry] = isId
-    ? yield* collect(log, yield* freshIndex(log, session), { id, prefix }, undefined, 1, () => true)
-    : []
+  const found = isId ? yield* collect(yield* freshIndex(log, session), { id, prefix }, undefined, 1, () => true) : []
+  const [entry] = yield* withCurrentWarnings(log, found)
   return entry ?? (yield* new InboxError({ reason: new UnknownEntry({ id }) }))
 })

@@ -5,7 +5,7 @@
  * | name | value |
  * | --- | --- |
  * | `claim 0`, `claim 1`, … without a gap | a {@link Claim}, or a {@link Release} |
- * | `end 0`, … | the state of that claim when its session was deleted |
+ * | `end 0`, … | the state of that claim when its session was deleted, and perhaps its {@link Remains} |
  *
  * - **The next number wins.** A call acts only after it has stored the number that follows the claims that it has judged.
  * - **A newer version blocks.** A reader that cannot understand a record must not take the identity for free.
@@ -36,12 +36,24 @@ export interface Release {
   readonly note?: string
 }
 
+/** All that a deletion keeps of a call beside its state, so that an operator can still look it up at its service. */
+export interface Remains {
+  /** When the call began, in milliseconds since 1970. */
+  readonly at: number
+  readonly requestIds: ReadonlyArray<string>
+}
+
 export type Entry = { readonly claim: Claim } | { readonly release: Release }
+
+export interface End {
+  readonly end: ClaimState
+  readonly remains?: Remains
+}
 
 export interface ClaimRecords {
   readonly entries: ReadonlyArray<Entry>
   /** By number. */
-  readonly ends: ReadonlyMap<number, ClaimState>
+  readonly ends: ReadonlyMap<number, End>
 }
 
 const post = (log: Log, mailbox: string, name: string, value: object): Effect.Effect<boolean, LogError> =>
@@ -51,10 +63,10 @@ const post = (log: Log, mailbox: string, name: string, value: object): Effect.Ef
 export const postEntry = (log: Log, mailbox: string, number: number, entry: Entry): Effect.Effect<boolean, LogError> =>
   post(log, mailbox, `claim ${number}`, entry)
 
-export const postEnd = (log: Log, mailbox: string, number: number, end: ClaimState): Effect.Effect<boolean, LogError> =>
-  post(log, mailbox, `end ${number}`, { end })
+export const postEnd = (log: Log, mailbox: string, number: number, end: End): Effect.Effect<boolean, LogError> =>
+  post(log, mailbox, `end ${number}`, end)
 
-type Stored = Entry & { readonly version?: number; readonly end?: ClaimState }
+type Stored = Entry & End & { readonly version?: number }
 
 export const readClaimRecords = Effect.fnUntraced(function* (
   log: Log,
@@ -70,10 +82,10 @@ export const readClaimRecords = Effect.fnUntraced(function* (
     stored.set(question, value)
   }
   const entries: Array<Entry> = []
-  const ends = new Map<number, ClaimState>()
+  const ends = new Map<number, End>()
   for (let number = 0; stored.has(`claim ${number}`); number++) {
     entries.push(stored.get(`claim ${number}`)!)
-    const end = stored.get(`end ${number}`)?.end
+    const end = stored.get(`end ${number}`)
     if (end !== undefined) ends.set(number, end)
   }
   return { entries, ends }

@@ -110,13 +110,13 @@ export const needsRecords = (ticked: Ticked): boolean =>
   ticked._tag === "written" &&
   (ticked.write.end === "open" || new Memory(ticked.writes).doubtsOf(ticked.write).length > 0)
 
-/** Whether the process of a call without an end is known to be dead or frozen. A log without an index cannot tell. */
+/** Whether the process of a call without an end is known to be dead or frozen. Without an index, as in a read-only log, only a record tells. */
 const hasDied = (log: Log, claim: Claim, startedIn: number, records: Records): Effect.Effect<boolean, LogError> => {
   const index = writeIndexOf(log)
   const call = callId(claim.session, claim.place, claim.index)
+  if (records.all("cutOff", call).some(({ seq }) => seq >= startedIn)) return Effect.succeed(true)
   if (index === undefined) return Effect.succeed(false)
   if (index.life === undefined) return Effect.succeed(runningIn(log, claim.session) === undefined)
-  if (records.all("cutOff", call).some(({ seq }) => seq >= startedIn)) return Effect.succeed(true)
   return Effect.map(index.life.silent, (rows) => rows.some((row) => row.call === call))
 }
 

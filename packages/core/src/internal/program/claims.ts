@@ -32,7 +32,7 @@ export const listCounted = ({ ends, entries }: ClaimRecords): ReadonlyArray<Coun
   const counted: Array<Counted> = []
   for (let number = entries.length - 1; number >= newest.claim.since; number--) {
     const { claim } = entries[number] as { readonly claim: Claim }
-    const one = { number, claim, end: ends.get(number) }
+    const one = { number, claim, end: ends.get(number)?.end }
     if (!counted.some((later) => isOf(later.claim, one))) counted.push(one)
   }
   return counted

@@ -12,6 +12,9 @@ export { watchTicks } from "../log/signs.ts"
 export { marksIn, type WriteIndex, type WriteRow, WritesKey } from "../log/writeIndex.ts"
 export { mayWarn, revised, type Revision, tryRevisions } from "../program/currentQuestions.ts"
 export { Keeper } from "../program/lateWork.ts"
+export { requestIdOf } from "../data/requestId.ts"
+export { type ClaimingCall, describeIdentity, type Holder, type Identity, listClaimingCalls } from "../inbox/holders.ts"
+export { listLinked } from "../inbox/links.ts"
 export {
   findMailbox,
   type IdentityState,
@@ -19,6 +22,7 @@ export {
   listClaimed,
   readIdentity,
   releaseIdentity,
-  settleClaims
+  settleClaims,
+  stateOf
 } from "../inbox/identities.ts"
 export { claimsMark, claimsSuffix } from "../log/claimRecords.ts"

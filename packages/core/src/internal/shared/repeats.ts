@@ -10,7 +10,7 @@ import type { Guard } from "../repeats/guard.ts"
 import { isInside, type Write } from "../repeats/writes.ts"
 
 export { actElsewhere } from "../engine/attempts/elsewhere.ts"
-export { isStoredTurn } from "../log/storedTurns.ts"
+export { conversationOwner, isStoredTurn } from "../log/storedTurns.ts"
 export { makeNamedGuard } from "../program/conversation.ts"
 export { Names } from "../repeats/names.ts"
 export { statesWrite } from "../run/fate.ts"

@@ -7,6 +7,7 @@ import type { Amounts, RunEvent } from "../../Format.ts"
 import type { Log, LogError } from "../../Log.ts"
 import { isPause } from "../engine/places.ts"
 import type { History } from "../inbox/changes.ts"
+import { type ClaimingCall, listClaimingCalls } from "../inbox/holders.ts"
 import { readSession } from "../inbox/rows.ts"
 import { decodeOpening, type Tick } from "../log/encode.ts"
 import type { Row } from "../log/inboxIndex.ts"
@@ -27,6 +28,7 @@ export interface Facts {
   /** The messages that wait in the mailbox. */
   readonly unread: ReadonlyArray<Message>
   readonly rows: ReadonlyArray<Row>
+  readonly claiming: ReadonlyArray<ClaimingCall>
 }
 
 const messagesIn = (ticks: ReadonlyArray<Tick>): Facts["messages"] => {
@@ -70,7 +72,8 @@ export const readFacts = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Facts & { readonly ticks: ReadonlyArray<Json> }, LogError> {
   let ticks: ReadonlyArray<Json> = []
   const read = (id: string) => Effect.map(log.read(id), (all) => (ticks = all))
-  const { history, items } = yield* readSession({ ...log, read }, session)
+  const reading = yield* readSession({ ...log, read }, session)
+  const { history, items } = reading
   const [waiting, last] = [(yield* log.mail?.(session) ?? Effect.succeed([])).flatMap(messageIn), lastIn(ticks)]
   return {
     ticks,
@@ -79,6 +82,7 @@ export const readFacts = Effect.fnUntraced(function* (
     messages: messagesIn(ticks as unknown as ReadonlyArray<Tick>),
     costs: costsIn(history),
     parked: parkedIn(history),
-    rows: items.map(({ looseEnd: _, ...row }) => row)
+    rows: items.map(({ looseEnd: _, ...row }) => row),
+    claiming: listClaimingCalls(session, reading)
   }
 })

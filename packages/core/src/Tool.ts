@@ -525,6 +525,10 @@ export const composite: {
   const { execute, handler, timeout = "Infinity" } = options
   const wrong = wrongTools(options.tools) ?? ((handler ?? execute) ? undefined : "handler is required")
   if (wrong !== undefined) throw new TypeError(`Tool.composite(${show(name)}): ${wrong}`)
+  if ((options as { readonly contract?: { readonly once?: unknown } }).contract?.once === true)
+    throw new TypeError(
+      `Tool.composite(${show(name)}): its contract follows from its tools: give once to the tool inside`
+    )
   refuseAsyncHandler(name, handler, "Tool.composite")
   const tools = [...new Set(options.tools)]
   const handle = handler ?? promiseHandler(withGenerators(execute!))

@@ -11,16 +11,21 @@ export const mailboxesOf = (log: Log.Log, session: string): Effect.Effect<Readon
   Effect.map(log.read(session), (ticks) => [...new Set(listClaimed(ticks).map(({ mailbox }) => mailbox))])
 
 /** An identity that we cannot read is blocked too. */
-const isLeftInDoubt = (log: Log.Log, mailbox: string): Effect.Effect<boolean> =>
+const isLeftInDoubt = (log: Log.Log, mailbox: string, deleted: ReadonlySet<string>): Effect.Effect<boolean> =>
   Effect.match(readIdentity(log, mailbox), {
     onFailure: () => true,
-    onSuccess: (identity) => stateOf(identity) === "doubt" && identity.holders.some(({ found }) => found === undefined)
+    onSuccess: (identity) =>
+      stateOf(identity) === "doubt" && identity.holders.some(({ claim }) => deleted.has(claim.session))
   })
 
 /** The ids of those identities that stay blocked although no entry tells of them any more. */
-export const listBlocked = (log: Log.Log, mailboxes: Iterable<string>): Effect.Effect<ReadonlyArray<string>> =>
+export const listBlocked = (
+  log: Log.Log,
+  mailboxes: Iterable<string>,
+  deleted: ReadonlySet<string>
+): Effect.Effect<ReadonlyArray<string>> =>
   Effect.map(
-    Effect.filter(new Set(mailboxes), (mailbox) => isLeftInDoubt(log, mailbox)),
+    Effect.filter(new Set(mailboxes), (mailbox) => isLeftInDoubt(log, mailbox, deleted)),
     (blocked) => blocked.map((mailbox) => idOf({ mailbox }))
   )
 

@@ -114,7 +114,8 @@ export const remove = (
     const looseEnds = traces.flatMap((one) => one.looseEnds)
     const blocked = yield* listBlocked(
       log,
-      traces.flatMap(({ mailboxes }) => mailboxes)
+      traces.flatMap(({ mailboxes }) => mailboxes),
+      new Set(deleted)
     )
     const count = `deleted ${deleted.length} session${deleted.length === 1 ? "" : "s"}`
     const lines = [

@@ -28,6 +28,7 @@ import { mustBe } from "../plan/faults.ts"
 import { judgeAll, listCounted, lookAt } from "../program/claims.ts"
 import type { Claim, Standing } from "../repeats/once.ts"
 import { writeOf } from "../repeats/writes.ts"
+import { hasActed } from "../run/effects.ts"
 import { textOfValues } from "../tool/once.ts"
 import { History } from "./changes.ts"
 import { checkTexts } from "./decisions.ts"
@@ -129,9 +130,11 @@ export const listClaimed = (
 
 export const remainsOf = (history: History, { index, place, session }: Claim): Remains => {
   const { run } = history.at(place)
-  const { at, changes, key } = writeOf(session, run, run.calls.get(index)!)
-  const keys = changes.length === 0 ? [key] : changes.map((change) => change.key)
-  return { at: Math.floor(at), requestIds: [...new Set(keys)].map(requestIdOf) }
+  const call = run.calls.get(index)!
+  const { at, changes, key } = writeOf(session, run, call)
+  // its effects include those of the calls inside it
+  const keys = new Set([...changes, ...call.effects.filter(hasActed)].map((change) => change.key))
+  return { at: Math.floor(at), requestIds: (keys.size === 0 ? [key] : [...keys]).map(requestIdOf) }
 }
 
 /** Call this before a session is deleted ("A claim outlives its session"). Otherwise its claims count as doubts. */

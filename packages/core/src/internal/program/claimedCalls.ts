@@ -3,6 +3,7 @@
  *
  * - **A claim only says where to look.** The ticks and the inbox of its session remain the truth.
  * - **Only ticks are cached.** A person may close a doubt at any time, so every look reads the records again.
+ * - **Inner writes count.** A call without a change of its own holds its identity for the writes of the tools that it has called.
  */
 import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
@@ -14,7 +15,7 @@ import { marksIn, writeIndexOf } from "../log/writeIndex.ts"
 import { nameOf } from "../plan/repeat.ts"
 import { idOf, Memory } from "../repeats/memory.ts"
 import type { Claim, ClaimState, Found, Standing, UndoScope } from "../repeats/once.ts"
-import type { Write } from "../repeats/writes.ts"
+import { isInside, type Write } from "../repeats/writes.ts"
 import { hasActed } from "../run/effects.ts"
 import { callId, entryOf } from "../run/looseEnds.ts"
 import type { Run } from "../run/runState.ts"
@@ -28,6 +29,8 @@ export type Ticked =
       readonly _tag: "written"
       /** The writes whose undos may concern it, and itself. */
       readonly writes: ReadonlyArray<Write>
+      /** The writes inside it that a repeat of it would double. */
+      readonly inner: ReadonlyArray<Write>
       readonly isCompensated: boolean
       /** The tick of its last start. */
       readonly startedIn: number
@@ -43,6 +46,9 @@ const mayStillUndo = ({ index }: UndoScope, { calls, verdict }: Run, { key }: Wr
   const hasEnded = index === undefined ? verdict === "kept" : calls.get(index)!.settledAt !== undefined
   return !isStuck && !hasEnded
 }
+
+const mayBeDoubled = ({ contract, repeat }: Write): boolean =>
+  contract.repeat !== "natural" && repeat?.once === undefined
 
 const findIn = (claim: Claim, ticks: ReadonlyArray<Tick>): Ticked => {
   const { index, place, salt, session } = claim
@@ -62,6 +68,7 @@ const findIn = (claim: Claim, ticks: ReadonlyArray<Tick>): Ticked => {
     _tag: "written",
     write,
     writes: writes.filter((one) => one === write || one.undos.length > 0),
+    inner: writes.filter((one) => isInside(one, write) && mayBeDoubled(one)),
     result: end?._tag === "success" ? end : undefined,
     openScopes: claim.scopes.filter((scope) => mayStillUndo(scope, runAt(scope.place), write)).map(({ name }) => name),
     isCompensated: effects.some(({ state }) => state === "compensated"),
@@ -75,7 +82,9 @@ const failuresIn = memoize((_: Log) => new Map<string, Ticked>())
 
 /** Whether only a further attempt can change these facts. */
 const isFinal = (ticked: Ticked): boolean =>
-  ticked._tag === "written" && ticked.write.end === "failed" && ticked.write.contract.compensate === undefined
+  ticked._tag === "written" &&
+  ticked.write.end === "failed" &&
+  [ticked.write, ...ticked.inner].every(({ contract }) => contract.compensate === undefined)
 
 export type Reader = (claim: Claim, number: number) => Effect.Effect<Ticked, LogError>
 
@@ -108,7 +117,9 @@ export const makeReader = (log: Log): Reader => {
 /** Whether the inbox or the signs of life can change the state of this call. */
 export const needsRecords = (ticked: Ticked): boolean =>
   ticked._tag === "written" &&
-  (ticked.write.end === "open" || new Memory(ticked.writes).doubtsOf(ticked.write).length > 0)
+  (ticked.write.end === "open" ||
+    ticked.inner.length > 0 ||
+    new Memory(ticked.writes).doubtsOf(ticked.write).length > 0)
 
 /** Whether the process of a call without an end is known to be dead or frozen. Without an index, as in a read-only log, only a record tells. */
 const hasDied = (log: Log, claim: Claim, startedIn: number, records: Records): Effect.Effect<boolean, LogError> => {
@@ -120,14 +131,8 @@ const hasDied = (log: Log, claim: Claim, startedIn: number, records: Records): E
   return Effect.map(index.life.silent, (rows) => rows.some((row) => row.call === call))
 }
 
-export const judge = Effect.fnUntraced(function* (
-  log: Log,
-  claim: Claim,
-  ticked: Ticked,
-  records: Records
-): Effect.fn.Return<Standing, LogError> {
-  if (ticked._tag === "judged") return { claim, state: ticked.state }
-  const { isCompensated, openScopes, result, startedIn, write, writes } = ticked
+/** The open doubts of a write, and how the others were closed. */
+const weigh = (write: Write, writes: ReadonlyArray<Write>, records: Records) => {
   const memory = new Memory(writes)
   const all = memory.doubtsOf(write)
   for (const doubt of all) {
@@ -137,12 +142,35 @@ export const judge = Effect.fnUntraced(function* (
   }
   const closedAs = [...memory.closings.values()].map(({ as }) => as)
   const doubts = all.filter((doubt) => !memory.closings.has(nameOf(doubt)) && doubt.kind !== "happened")
+  return { closedAs, doubts, memory, hasHappened: memory.remains(write) || closedAs.includes("happened") }
+}
+
+/** See "Inner writes count". */
+const judgeInner = ({ inner, writes }: Extract<Ticked, { _tag: "written" }>, records: Records): ClaimState => {
+  const all = inner.map((one) => weigh(one, [...writes, one], records))
+  if (all.some(({ doubts }) => doubts.length > 0)) return "doubt"
+  return all.some(({ closedAs, hasHappened }) => hasHappened || closedAs.includes("kept")) ? "happened" : "nothing"
+}
+
+export const judge = Effect.fnUntraced(function* (
+  log: Log,
+  claim: Claim,
+  ticked: Ticked,
+  records: Records
+): Effect.fn.Return<Standing, LogError> {
+  if (ticked._tag === "judged") return { claim, state: ticked.state }
+  const { isCompensated, openScopes, result, startedIn, write, writes } = ticked
+  const { closedAs, doubts, hasHappened, memory } = weigh(write, writes, records)
   const as = (state: ClaimState): Standing => ({ claim, state, found: { doubts, memory, openScopes, result, write } })
   if (write.end === "open" && !(yield* hasDied(log, claim, startedIn, records))) return as("running")
   // its caller was told of a failure, so its result is no receipt
   if (closedAs.includes("kept")) return { claim, state: "happened" }
   if (doubts.length > 0) return as("doubt")
-  if (memory.remains(write) || closedAs.includes("happened")) return as("happened")
-  const isUndone = isCompensated || memory.hasUndo(write) || closedAs.includes("undone")
-  return as(isUndone ? "undone" : "nothing")
+  if (hasHappened) return as("happened")
+  if (isCompensated || memory.hasUndo(write) || closedAs.includes("undone")) return as("undone")
+  // whoever has ruled the call out has ruled out all of it
+  const inside = closedAs.length > 0 ? "nothing" : judgeInner(ticked, records)
+  const hasReceipt = inside === "happened" && result !== undefined
+  // neither its key nor its probe reaches the writes inside
+  return inside === "nothing" || hasReceipt ? as(inside) : { claim, state: inside }
 })

@@ -55,7 +55,7 @@ export interface Found {
 export interface Standing {
   readonly claim: Claim
   readonly state: ClaimState
-  /** Absent if the session was deleted, or a person has kept a change whose undo failed. */
+  /** Absent if the session was deleted, if a person has kept a change whose undo failed, or if only a write inside the call holds the identity. */
   readonly found?: Found
 }
 

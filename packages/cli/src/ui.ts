@@ -23,7 +23,7 @@ export interface Options {
   readonly log: SqlLog.PagedLog | string
   /**
    * Returns the name of the person who is logged in, which is stored as `by` with their decisions. Anything but a name
-   * refuses the request. A person who is let in sees every session of the log, and may decide every entry.
+   * refuses the request. A person who is let in sees every session of the log, may decide every entry, and may release every identity.
    */
   readonly user: (request: Request) => string | null | undefined | Promise<string | null | undefined>
   /** Shows everything, and refuses every decision. Default: `false`. */

@@ -21,7 +21,7 @@ button[data-copy]{padding:0 8px;font-size:12px}kbd{border:1px solid var(--line);
 #list{border-right:1px solid var(--line)}.detail{padding:16px 24px}.detail>*{max-width:900px}.back{display:none}
 .filters{display:flex;flex-wrap:wrap;gap:6px;padding:12px;font-size:13px}.filters>input,.filters>select{flex:1 1 80px}
 .filters [name=text]{flex-basis:100%}.filters label{color:var(--muted)}.page .filters{padding:0 0 12px}.page .filters>*{flex:1 1 auto}.page .filters>input{flex-basis:100px}
-.page>.detail{padding:0}.page .filters>textarea{flex:3 1 240px}#identity-search{align-items:start}.once{margin:0 0 8px}.linked{margin:2px 0;overflow-wrap:anywhere}
+.page>.detail{padding:0}.page>.detail>*{max-width:none}.page .filters>textarea{flex:3 1 240px}#identity-search{align-items:start}.once{margin:0 0 8px}.linked{margin:2px 0;overflow-wrap:anywhere}
 .rows{list-style:none;margin:0;padding:0}
 .row{display:grid;grid-template-columns:minmax(0,1fr);padding:10px 12px;border-top:1px solid var(--line);color:inherit;text-decoration:none}
 .row:hover,.row[aria-current=true]{background:var(--soft)}.row[aria-current=true]{box-shadow:inset 3px 0 var(--mark)}

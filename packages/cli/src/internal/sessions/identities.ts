@@ -33,7 +33,7 @@ const meanings: { readonly [S in Identity["state"]]: string } = {
   running: "Its call still runs, or its process has only just died. Further calls wait.",
   happened: "No further call takes effect. A release allows one more, as after a refund.",
   doubt:
-    "Further calls are blocked. Look the request id up at its service, and release it only if nothing happened there.",
+    "Further calls are blocked, or reuse its key. Look the request id up at its service, and release it only if nothing happened there.",
   free: "The next call runs.",
   unclaimed:
     "No call in this log has claimed it. Check the name of the tool, and that you have given exactly the values of its identity."
@@ -42,7 +42,7 @@ const meanings: { readonly [S in Identity["state"]]: string } = {
 /** Says what the state means for the next call, and what an operator can do. */
 export const meaningOf = ({ holders, state }: Identity): string =>
   state === "doubt" && holders.every(({ open }) => open.length > 0)
-    ? "Further calls are blocked. Look the request id up at its service, and close its entry: that needs no release."
+    ? "Further calls are blocked, or reuse its key. Look the request id up at its service, and close its entry: that needs no release."
     : meanings[state]
 
 export const idOf = ({ mailbox }: { readonly mailbox: string }): string => mailbox.slice(0, -claimsSuffix.length)

@@ -47,7 +47,7 @@ export const identityText = (identity: Identity, now: number, log: ReadonlyArray
   return [
     `identity ${idOf(identity)}: ${statuses[state].words.toLowerCase()}`,
     ...blocks.flatMap((fields) => [...fieldLines(fields), ""]),
-    meaningOf(identity),
+    meaningOf(identity).replaceAll(". ", ".\n"),
     ...holders.flatMap(({ open }) => open.map(({ id }) => command("show", id))),
     // without a note, the line is refused, so pasting it releases nothing
     ...(token === undefined

@@ -108,8 +108,8 @@ interface Surroundings {
 }
 
 const linkField = (entry: InboxEntry): Fields[number] => [
-  entry.question === undefined ? "earlier call" : "warns of it",
-  `${entry.id} (${statusOfEntry(entry).words.toLowerCase()}): ${entry.tool} ${clip(subjectOf(entry), 60)}`
+  entry.question === undefined ? "earlier call" : "approval",
+  `${entry.id} (${statusOfEntry(entry).words.toLowerCase()}): ${entry.tool} ${clip(subjectOf(entry), 40)}`
 ]
 
 export const entryText = (

@@ -24,8 +24,10 @@ afterAll(() => server[Symbol.asyncDispose]())
 
 const secretKey = Buffer.alloc(32, 7).toString("base64")
 
+type Options = { isEncrypted?: boolean; isRemote?: boolean; more?: Partial<Contract.Acting> }
+
 /** An order's name says what the bank does with it. */
-const openShop = async ({ isEncrypted = false, isRemote = false, more = {} as Partial<Contract.Acting> } = {}) => {
+const openShop = async ({ isEncrypted = false, isRemote = false, more = {} }: Options = {}) => {
   const [files, scope] = [folder(), Scope.makeUnsafe()]
   const run = <A, E>(effect: Effect.Effect<A, E, Scope.Scope>) =>
     effect.pipe(Scope.provide(scope), Effect.provide(Logger.layer([])), Effect.runPromise)

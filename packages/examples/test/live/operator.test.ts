@@ -222,7 +222,7 @@ describe("a claim keeps its state", () => {
     await closeSome(shop)
     const { id } = await shop.identity("lost")
     const { stdout } = await shop.command("sessions", "delete", ...words)
-    assert.include(stdout, `(request id ${shop.ledger[1]!.requestId}, key `)
+    assert.include(stdout, `request id ${shop.ledger[1]!.requestId} (key `)
     assert.deepStrictEqual(stdout.match(/inbox identity \w+/g), [`inbox identity ${id}`])
     await checkStates(shop)
   })

@@ -120,7 +120,7 @@ export const remove = (
     const count = `deleted ${deleted.length} session${deleted.length === 1 ? "" : "s"}`
     const lines = [
       looseEnds.length === 0 ? count : `${count}, with these loose ends:`,
-      ...looseEnds.map((entry) => `  ${entryLine(entry)} (${idsOf(entry.key!)})`),
+      ...looseEnds.map((entry) => `  ${entryLine(entry)}, ${idsOf(entry.key!)}`),
       ...(blocked.length === 0 ? [] : ["these identities of tools with once stay blocked until you release them:"]),
       ...blocked.map((id) => `  ${identityCommand(id, logFlag)}`),
       ...(ids.length === 0 && looseEnds.some(needsSettling) ? ["add --keep-open to spare such sessions"] : []),

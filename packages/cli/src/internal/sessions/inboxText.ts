@@ -99,7 +99,7 @@ export const fieldLines = (fields: Fields): ReadonlyArray<string> =>
   fields.flatMap(([name, text]) => (text === undefined ? [] : [`  ${name.padEnd(14)}${oneLine(text)}`]))
 
 /** The request id comes first, because most services know a write only by that. */
-export const idsOf = (key: string): string => `request id ${requestIdOf(key)}, key ${oneLine(key)}`
+export const idsOf = (key: string): string => `request id ${requestIdOf(key)} (key ${oneLine(key)})`
 
 interface Surroundings {
   /** The commands that show the identities of its call. */
@@ -134,7 +134,7 @@ export const entryText = (
     ...identities.map((command) => ["once", command] as const),
     ...linked.map(linkField),
     ["error", error],
-    ...(entry.keeps ?? []).map((kept) => ["keeps", `${kept.tool} (${idsOf(kept.key)})`] as const),
+    ...(entry.keeps ?? []).map((kept) => ["keeps", `${kept.tool}, ${idsOf(kept.key)}`] as const),
     ["approved by", approvedBy],
     ["repeated", entry.repeatedAfter && `by the model, after it had looked with ${entry.repeatedAfter}`],
     ["owner", ownerOf(entry, now)],

@@ -10,6 +10,7 @@ import type { Log, LogError } from "../../Log.ts"
 import { type Index, IndexKey, type Position, type Range, type Row, type Searchable } from "../log/inboxIndex.ts"
 import { mailboxSuffix } from "../log/records.ts"
 import { mustBe } from "../plan/faults.ts"
+import { mayWarn, revised, tryRevisions } from "../program/currentQuestions.ts"
 import { recordCutOff } from "./cutOff.ts"
 import { entryAt, readSession } from "./rows.ts"
 
@@ -58,7 +59,7 @@ export const indexOf = (log: Searchable): Index | undefined => {
 }
 
 /** One session needs no index. */
-const freshIndex = (log: Log, session: string | undefined): Effect.Effect<Index, InboxError | LogError> =>
+export const freshIndex = (log: Log, session: string | undefined): Effect.Effect<Index, InboxError | LogError> =>
   Effect.suspend((): Effect.Effect<Index, InboxError | LogError> => {
     const index = session === undefined ? indexOf(log) : scanning(log, Effect.succeed([session]))
     if (index === undefined) return new InboxError({ reason: new NoIndex() })
@@ -102,8 +103,23 @@ const isWithin = ({ at, id, kind, session }: InboxEntry, range: Range): boolean 
   at >= (range.since ?? -Infinity) &&
   at < (range.before ?? Infinity)
 
+/** The index cannot do this: a closing marks only its own session, and the approval may belong to another. */
+export const withCurrentWarnings = Effect.fnUntraced(function* (
+  log: Log,
+  entries: ReadonlyArray<InboxEntry>
+): Effect.fn.Return<ReadonlyArray<InboxEntry>, LogError> {
+  const sessions = new Set(entries.flatMap(({ question, session }) => (question && mayWarn(question) ? [session] : [])))
+  const revisions = new Map(
+    yield* Effect.forEach(sessions, (id) => Effect.zip(Effect.succeed(id), tryRevisions(log, id)))
+  )
+  return entries.map((entry) => {
+    const { question, session } = entry
+    return question ? { ...entry, question: revised(question, revisions.get(session)?.get(question.id)) } : entry
+  })
+})
+
 /** Reads page after page of the index, until `count` entries have passed the test. */
-const collect = Effect.fnUntraced(function* (
+export const collect = Effect.fnUntraced(function* (
   index: Index,
   range: Range,
   from: Position | undefined,
@@ -153,7 +169,8 @@ export const list = Effect.fnUntraced(function* (
       (text === undefined || mentions([entry.params, entry.key ?? "", entry.requestId ?? ""], text.toLowerCase()))
   )
   const last = found.length > limit ? found[limit - 1] : undefined
-  return { items: found.slice(0, limit), next: last === undefined ? null : `t${last.at}.${last.id}` }
+  const items = yield* withCurrentWarnings(log, found.slice(0, limit))
+  return { items, next: last === undefined ? null : `t${last.at}.${last.id}` }
 })
 
 export type Within = Pick<InboxQuery, "prefix" | "session">
@@ -164,6 +181,7 @@ export const get = Effect.fnUntraced(function* (
   { prefix, session }: Within
 ): Effect.fn.Return<InboxEntry, InboxError | LogError> {
   const isId = /^[0-9a-f]{16}$/.test(id)
-  const [entry] = isId ? yield* collect(yield* freshIndex(log, session), { id, prefix }, undefined, 1, () => true) : []
+  const found = isId ? yield* collect(yield* freshIndex(log, session), { id, prefix }, undefined, 1, () => true) : []
+  const [entry] = yield* withCurrentWarnings(log, found)
   return entry ?? (yield* new InboxError({ reason: new UnknownEntry({ id }) }))
 })

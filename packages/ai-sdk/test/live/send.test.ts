@@ -134,3 +134,23 @@ it("skips the queue in an answer that continues without its request", async () =
   await until(() => ends.length === 3)
   assert.deepStrictEqual(ends, ["Answered", "finished", "Answered"])
 })
+
+it("lists the calls of its own message on request, and says which may have happened", async () => {
+  const execute = ({ euros }: { euros: number }) =>
+    euros === 5 ? "paid" : Promise.reject(Object.assign(new Error("lost"), { status: 502 }))
+  const pay = (euros: number) => [{ call: "pay", input: { euros } }]
+  await using chats = await createChats({
+    model: scripted([pay(5), ["Done."], pay(6), ["Done."], pay(6)]),
+    log: ":memory:",
+    tools: { pay: tool({ inputSchema: z.object({ euros: z.number() }), execute }) },
+    contracts: { pay: "request" },
+    toolApproval: { pay: "not-applicable" }
+  })
+  const send = async (id: string) => (await chats.send("7", "Pay", { ...ada, id, calls: true })).calls
+  const paid = { tool: "pay", params: { euros: 5 }, outcome: "Succeeded", result: "paid" }
+  expect(await send("1")).toMatchObject([paid])
+  expect(await send("2")).toMatchObject([{ params: { euros: 6 }, outcome: "Failed", change: "mayHaveHappened" }])
+  expect(await send("3")).toMatchObject([{ params: { euros: 6 }, outcome: "Suspended" }])
+  expect(await send("1")).toMatchObject([paid])
+  await expect(chats.send("7", "Pay", { ...ada, calls: "yes" as never })).rejects.toThrow("calls must be true or false")
+})

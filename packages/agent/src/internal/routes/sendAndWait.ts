@@ -8,7 +8,15 @@ import type * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import type { Service } from "../service/methods.ts"
 import { awaitRest } from "../service/rest.ts"
-import { type EventOf, type Exchange, type Exchanges, hasFailed, type Question } from "./exchanges.ts"
+import {
+  type Call,
+  callsOf,
+  type EventOf,
+  type Exchange,
+  type Exchanges,
+  hasFailed,
+  type Question
+} from "./exchanges.ts"
 import { type Failure, refuse } from "./http.ts"
 import { exchangesOf } from "./readExchanges.ts"
 
@@ -23,6 +31,7 @@ export interface Sender {
 export interface Answered {
   readonly ended: Pick<EventOf<"Ended">, "end" | "value" | "why">
   readonly text: string
+  readonly calls: ReadonlyArray<Call>
   readonly questions: ReadonlyArray<Question>
 }
 
@@ -30,6 +39,13 @@ export interface Answered {
 const findAnswer = ({ all }: Exchanges, id: string): Exchange | undefined => {
   const at = all.findLastIndex((one) => one.id === id)
   return at < 0 ? undefined : all.slice(at).find(({ end }) => end !== undefined)
+}
+
+/** The model's finished calls, from the message to the end of its answer. */
+const listCalls = ({ all }: Exchanges, id: string, answer: Exchange): ReadonlyArray<Call> => {
+  const first = all.findLastIndex((one) => one.id === id)
+  const calls = all.slice(first, all.indexOf(answer) + 1).flatMap(callsOf)
+  return calls.filter(({ params, standsIn }) => params !== undefined && standsIn === undefined)
 }
 
 const readLastText = ({ parts }: Exchange): string => {
@@ -63,12 +79,13 @@ export const sendAndWait = Effect.fnUntraced(function* (
     const exchanges = yield* read
     const answer = findAnswer(exchanges, id)
     const questions = [...exchanges.open.values()]
-    if (answer !== undefined) return { ended: answer.end!, text: readLastText(answer), questions }
+    if (answer !== undefined)
+      return { ended: answer.end!, text: readLastText(answer), calls: listCalls(exchanges, id, answer), questions }
     // the chat reads no message while it waits for a reviewer, or cannot run
     const { ended, last } = exchanges
     const waitsForReviewer = last?.end?.end === "Suspended" && questions.some(({ approver }) => approver !== undefined)
     if (waitsForReviewer || (ended?.end === "Failed" && ended.cursor === exchanges.cursor))
-      return { ended: ended!, text: "", questions }
+      return { ended: ended!, text: "", calls: [], questions }
     if (Option.isNone(yield* Stream.runHead(chat.events(chatId, { owner, after: exchanges.cursor }))))
       return yield* refuse(404, "the chat was deleted")
   }

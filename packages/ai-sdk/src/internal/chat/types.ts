@@ -210,7 +210,17 @@ export interface Chats extends AsyncDisposable {
   readonly send?: (
     chat: string,
     message: string,
-    options: { readonly owner: string; readonly id: string; readonly context?: { readonly [field: string]: Json } }
+    options: {
+      readonly owner: string
+      readonly id: string
+      readonly context?: { readonly [field: string]: Json }
+      /**
+       * Whether the answer lists its `calls`. Default `false`.
+       *
+       * @since 0.7.0
+       */
+      readonly calls?: boolean
+    }
   ) => Promise<ChatAnswer>
   /** Answers a question of the inbox, as a reviewer: `chat` may be the `session` of its entry. Pass `true` to approve. Rejects if the question is unknown or closed. */
   readonly answer: (chat: string, question: string, answer: Json, options?: Signed) => Promise<void>
@@ -305,6 +315,21 @@ export interface ChatAnswer {
   readonly text: string
   /** The JSON of the answer, with the option `output`. */
   readonly value?: Json
+  /**
+   * With the option `calls: true`: the model's calls for this message, as they ended. Only the inbox knows what an operator has found out since.
+   *
+   * @since 0.7.0
+   */
+  readonly calls?: ReadonlyArray<{
+    readonly id: string
+    readonly tool: string
+    readonly params: Json
+    /** Such as `"Succeeded"`, `"Failed"`, `"Denied"`, or `"Suspended"` while the call waits for a person. */
+    readonly outcome: string
+    /** Check this before `outcome`, because a call that has failed may still have changed something. */
+    readonly change?: "happened" | "mayHaveHappened"
+    readonly result?: Json
+  }>
   /** The open questions of the chat. Pass an `id` to `answer` or `deny`. With a `warning`, a yes may repeat a write. */
   readonly questions: ReadonlyArray<{
     readonly id: string

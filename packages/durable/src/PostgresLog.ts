@@ -3,6 +3,7 @@
  *
  * @since 0.1.0
  */
+import { countLayer } from "@toolscope/core/internal/shared/repeats"
 import { Current, type LogError } from "@toolscope/core/Log"
 import type * as Config from "effect/Config"
 import * as Effect from "effect/Effect"
@@ -64,7 +65,7 @@ export const make = (
  * @since 0.4.0
  */
 export const layer = (url: string | Redacted.Redacted, options: SqlLog.Options = {}): Layer.Layer<Current, LogError> =>
-  Layer.effect(Current, make(url, options))
+  Layer.effect(Current, Effect.tap(make(url, options), countLayer))
 
 /**
  * Like {@link layer}, with `url` from a `Config` such as `Config.Redacted("DATABASE_URL")`.

@@ -15,7 +15,7 @@ type OnQuestion = NonNullable<SessionOptions["onQuestion"]>
 
 /** Sends the approvals of repeats to `onRepeat`, and all other questions to `otherwise`. */
 export const askingRepeats =
-  ({ onRepeat }: OfRepeats, otherwise?: OnQuestion): OnQuestion =>
+  ({ onRepeat }: Pick<OfRepeats, "onRepeat">, otherwise?: OnQuestion): OnQuestion =>
   async (question, asked) => {
     if (onRepeat === undefined || question.warning === undefined) return otherwise?.(question, asked)
     const isAllowed: unknown = await onRepeat(question, { signal: asked.signal })

@@ -1,12 +1,13 @@
 /**
  * Tells the AI SDK which calls need an approval: through `ts.toolApproval`, or else through the `needsApproval` of each tool.
  */
-import type { Gather } from "@toolscope/adapter/internal/shared/portable"
+import { type Gather, warnOnce } from "@toolscope/adapter/internal/shared/portable"
 import type { Contract } from "@toolscope/promise"
 import { requiresApproval, type Verdict } from "@toolscope/promise/internal/shared/authorize"
 import type { ToolApprovalStatus, ToolSet } from "ai"
 import { deniedBefore, wasDenied } from "./approvals.ts"
 import type { Arrival } from "./arrival.ts"
+import { type AskFirst, asksNobody } from "./askFirst.ts"
 import { asking, limitOf, needsToolApproval } from "./expiry.ts"
 import type { Order } from "./order.ts"
 import { asksOwner, type Rulings } from "./rulings.ts"
@@ -20,6 +21,13 @@ interface Parts {
   readonly gather: Gather<object, Arrival>
   readonly order: Order
   readonly rulings: Rulings | undefined
+  readonly askFirst: AskFirst | undefined
+}
+
+/** The reasons to ask that only `ts.toolApproval` has. */
+interface Further {
+  readonly byContract?: boolean
+  readonly warning?: string | undefined
 }
 
 type Given = Omit<Asked, "input" | "toolName">
@@ -45,7 +53,8 @@ export class Asker {
   }
 
   /** `"allow"` leaves the call to the core, which enforces a denial, and asks a reviewer. */
-  private async verdictOf(definition: object | undefined, asked: Asked, byContract: boolean): Promise<Verdict> {
+  private async verdictOf(definition: object | undefined, asked: Asked, further: Further = {}): Promise<Verdict> {
+    const { byContract = false, warning } = further
     const { options, order, rulings } = this.parts
     const { messages, toolCallId, toolName } = asked
     const ruled = await rulings?.before(asked)
@@ -54,10 +63,12 @@ export class Asker {
         ? { decision: "deny", reason: ruled.reason }
         : { decision: "allow" }
     const isOwn = !isCovered(options.toolApproval, toolName)
-    const asks = asksOwner(ruled) || (isOwn && (byContract || (await needs(definition, asked))))
+    const asks =
+      warning !== undefined || asksOwner(ruled) || (isOwn && (byContract || (await needs(definition, asked))))
     if (asks && Array.isArray(messages) && wasDenied(messages, asked)) return { decision: "deny", reason: deniedBefore }
     if (!order.asks(messages, toolCallId, asks)) return { decision: "allow" }
-    return { decision: "ask", reason: asksOwner(ruled) ? ruled!.reason : undefined }
+    const reason = asksOwner(ruled) ? ruled!.reason : undefined
+    return { decision: "ask", reason: reason && warning ? `${reason}\n${warning}` : (warning ?? reason) }
   }
 
   readonly toolApproval = async ({
@@ -66,16 +77,16 @@ export class Asker {
     toolCall,
     toolsContext
   }: any): Promise<ToolApprovalStatus> => {
-    const { contracts, gather, options, tools } = this.parts
+    const { askFirst, contracts, gather, options, tools } = this.parts
     const { input, toolCallId, toolName } = toolCall as Asked
     const contract = contracts.get(toolName)
     const context: unknown = toolsContext?.[toolName]
     const asked: Asked = { toolName, toolCallId, input, messages, context, toolsContext, runtimeContext }
-    const { decision, reason } = await this.verdictOf(
-      tools[toolName],
-      asked,
-      contract !== undefined && requiresApproval("byContract", { contract: contract as never, params: input })
-    )
+    const { decision, reason } = await this.verdictOf(tools[toolName], asked, {
+      byContract:
+        contract !== undefined && requiresApproval("byContract", { contract: contract as never, params: input }),
+      warning: askFirst && (await askFirst.findWarning(toolName, input))
+    })
     if (decision === "allow") return undefined
     gather.withdraw(asked.messages, toolCallId)
     return decision === "ask"
@@ -85,11 +96,12 @@ export class Asker {
 
   /** The `needsApproval` of a tool that runs here, if it needs one. */
   ofServer(toolName: string, definition: { readonly needsApproval?: unknown }): object {
-    const { gather, options, order, rulings } = this.parts
-    if ((definition.needsApproval ?? rulings) === undefined && !order.hasResource(toolName)) return {}
+    const { askFirst, gather, options, order, rulings } = this.parts
+    if ((definition.needsApproval ?? rulings ?? askFirst) === undefined && !order.hasResource(toolName)) return {}
     const needsApproval = async (input: unknown, given: Given): Promise<boolean> => {
       const { messages, toolCallId } = given
-      const { decision } = await this.verdictOf(definition, { ...given, toolName, input }, false)
+      if (askFirst !== undefined) warnOnce(asksNobody)
+      const { decision } = await this.verdictOf(definition, { ...given, toolName, input })
       if (decision === "deny") this.repeated.set(messages, new Set(this.repeated.get(messages)).add(toolCallId))
       if (decision !== "ask") return false
       if (limitOf(options, toolName) !== Infinity) throw new TypeError(`toolscope(): ${needsToolApproval}`)
@@ -107,7 +119,7 @@ export class Asker {
   ofClient(toolName: string, definition: object): object {
     if (this.parts.rulings === undefined || Reflect.get(definition, "isProviderExecuted") === true) return definition
     const needsApproval = async (input: unknown, given: Given): Promise<boolean> => {
-      const { decision } = await this.verdictOf(definition, { ...given, toolName, input }, false)
+      const { decision } = await this.verdictOf(definition, { ...given, toolName, input })
       if (decision !== "deny") return decision === "ask"
       throw new TypeError(
         `toolscope(): to deny ${toolName}, which has no execute, pass \`toolApproval: ts.toolApproval\` to the AI SDK`

@@ -17,6 +17,10 @@ import type { Options } from "./types.ts"
 const expectBoolean = expecting("true or false", (u) => typeof u === "boolean")
 
 const ownOptions = {
+  holdRepeats: expecting(
+    'true, false, "ask" or "message"',
+    (u) => typeof u === "boolean" || u === "ask" || u === "message"
+  ),
   code: expectFunction,
   claim: expectFunction,
   allowEdits: expecting("true, false or a function", (u) => typeof u === "boolean" || typeof u === "function"),
@@ -39,6 +43,9 @@ export const check = (tools: ToolSet, options: Options<any>): void => {
       ...wrongToolApproval({ tools, toolApproval: options.toolApproval }),
       ...(options.log !== undefined && options.conversation === undefined
         ? ["log needs conversation: pass the id of the chat"]
+        : []),
+      ...(options.holdRepeats === "ask" && (options.code ?? options.onRepeat) !== undefined
+        ? ['holdRepeats: "ask" goes with neither code nor onRepeat: use onRepeat alone']
         : []),
       ...wrongOwnTools(tools, options),
       ...wrongContracts(tools, options),

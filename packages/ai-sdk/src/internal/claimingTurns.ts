@@ -10,10 +10,11 @@ import {
   reportTo,
   warnOnce
 } from "@toolscope/adapter/internal/shared/portable"
-import type { CallReport, ExecuteContext, Report, Session } from "@toolscope/promise"
+import type { CallReport, ExecuteContext, Report, Session, Tool } from "@toolscope/promise"
 import type { ModelMessage } from "ai"
 import { type Approval, approvalsIn, claimHere, giveBack, hold, remember, remembered, takeHeld } from "./approvals.ts"
 import type { Arrival, Inside } from "./arrival.ts"
+import { AskFirst } from "./askFirst.ts"
 import { applyEdit } from "./edits.ts"
 import { limitOf, whyExpired } from "./expiry.ts"
 import { whenAborted, wholeOf } from "./signals.ts"
@@ -42,6 +43,7 @@ export class ClaimingTurns {
   private readonly conversation: Opened["conversation"]
   private readonly options: Options<any>
   readonly guard: ReturnType<typeof guardOf>
+  readonly askFirst: AskFirst | undefined
   private readonly byKey: Map<string, Arrival>
   private readonly open = new Set<Promise<void>>()
   private readonly begunInside = new WeakMap<ExecuteContext, number>()
@@ -51,10 +53,17 @@ export class ClaimingTurns {
   /** The messages of the last turn, and how many of them the user wrote. */
   private heard: { readonly messages: object; readonly count: number } | undefined
 
-  constructor({ conversation, session }: Opened, byKey: Map<string, Arrival>, options: Options<any>) {
+  constructor(
+    { conversation, session }: Opened,
+    byKey: Map<string, Arrival>,
+    options: Options<any>,
+    tools: ReadonlyMap<string, Tool>
+  ) {
+    const { holdRepeats = true } = options
     this.session = session
     this.conversation = conversation
-    this.guard = guardOf(options, options.conversation)
+    this.guard = guardOf({ ...options, holdRepeats: holdRepeats === "ask" || holdRepeats }, options.conversation)
+    this.askFirst = holdRepeats === "ask" ? new AskFirst(this.guard, tools, options) : undefined
     this.byKey = byKey
     this.options = options
   }
@@ -104,7 +113,11 @@ export class ClaimingTurns {
     }
     let refusal: Error | undefined
     try {
+      const shown = new Map(arrivals.map((arrival) => [arrival, arrival.input]))
       const allowed = await this.claim(state, stopped)
+      if (this.askFirst !== undefined)
+        for (const one of allowed.filter((arrival) => claimed.has(arrival)))
+          await this.askFirst.passConsent(keys.get(one)!, one.tool, shown.get(one), approvals.get(one.id)!)
       for (const [arrival, key] of keys) this.byKey.set(key, arrival)
       if (allowed.length > 0) await this.fanout(messages, allowed, state)
     } catch (error) {
@@ -113,6 +126,7 @@ export class ClaimingTurns {
     }
     for (const [arrival, key] of keys) {
       if (this.byKey.get(key) === arrival) this.byKey.delete(key)
+      if (claimed.has(arrival)) this.guard.consents?.delete(key)
       const approval = approvals.get(arrival.id)
       if (approval !== undefined && claimed.has(arrival) && neverStarted(arrival)) giveBack(approval.id)
     }

@@ -191,7 +191,7 @@ export const toolscope: {
   }
   const opened = await openConversation(sessionOptions, (name) => bridged.get(name)!, options as TurnOptions)
   const { session } = opened
-  const turns = new ClaimingTurns(opened, byKey, options)
+  const turns = new ClaimingTurns(opened, byKey, options, bridged)
   const order = new Order(contracts, options.limits?.resources ?? {}, jsonOf)
   const approveFirst = options.approveFirst === true ? new ApproveFirst(contracts) : undefined
   // The AI SDK passes all calls of a turn the same array of messages, and announces each through `onInputAvailable`.
@@ -221,7 +221,7 @@ export const toolscope: {
     }
     return arrival
   }
-  const asker = new Asker({ tools, contracts, options, gather, order, rulings })
+  const asker = new Asker({ tools, contracts, options, gather, order, rulings, askFirst: turns.askFirst })
   const wrapped = Object.fromEntries(
     Object.entries(tools).map(([name, definition]) => {
       if (!isExecutable(definition)) return [name, asker.ofClient(name, definition)]

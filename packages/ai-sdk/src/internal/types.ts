@@ -216,9 +216,13 @@ export interface Options<TOOLS extends ToolSet> extends Pick<
    * Holds back a call that may repeat a change. A keyed call runs under the earlier key. Any other is refused until you call `closeDoubt`, unless you pass
    * `onRepeat`. With `"message"`, the user's next message allows one repeat, whatever it says. Default `true`.
    *
+   * With `"ask"`, the call becomes an approval of the AI SDK. Pass it `toolApproval: ts.toolApproval`, and show `part.approval.requestReason`, which has the
+   * warning. A yes allows one repeat, in one process, and only while its warning is still true. A probe runs after the yes. Under `once`, nobody is asked.
+   * `ts.toolApproval` also asks for each destructive tool; to ask only about duplicates, set the option `toolApproval: { pay: "not-applicable" }`.
+   *
    * @since 0.3.0
    */
-  readonly holdRepeats?: boolean | "message"
+  readonly holdRepeats?: boolean | "ask" | "message"
   /**
    * Asks a person whether a held call may run. Show them the question's `warning`. Only `true` allows the call, once. Its turn waits meanwhile.
    *

@@ -13,8 +13,9 @@ export const findNamedGuard = ({ chat, holdRepeats = true }: Options<any>): Effe
     const answer = chat === true ? undefined : fiber.getRef(CurrentAnswer)
     const named = answer?.findGuard(fiber)
     if (named === undefined) return undefined
-    const { storeTurn } = named.settings
-    return new Guard({ holds: answer!.holds ?? holdRepeats, ...(storeTurn && { storeTurn }) }, named.memory)
+    const { isLogUnseen = false, storeTurn } = named.settings
+    const holds = answer!.holds ?? holdRepeats
+    return new Guard({ holds, isLogUnseen, ...(storeTurn && { storeTurn }) }, named.memory)
   })
 
 /** Returns `undefined` unless the conversation has a log, and one of these tools may write. */

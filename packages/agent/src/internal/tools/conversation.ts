@@ -6,7 +6,7 @@ import { Log, Session } from "@toolscope/core"
 import { guardAround, ownerOf, programAround } from "@toolscope/core/internal/shared/agents"
 import { Guard } from "@toolscope/core/internal/shared/guard"
 import { mustBe, warnOnce } from "@toolscope/core/internal/shared/mistakes"
-import { makeNamedGuard } from "@toolscope/core/internal/shared/repeats"
+import { hasLogLayer, makeNamedGuard } from "@toolscope/core/internal/shared/repeats"
 import * as Context from "effect/Context"
 import type * as Fiber from "effect/Fiber"
 import * as Predicate from "effect/Predicate"
@@ -71,7 +71,8 @@ export class Answer {
     const log = program === undefined ? findLog(fiber) : undefined
     const known = this.guards.get(program ?? log)
     if (known !== undefined) return known
-    const settings = { holds: this.holds ?? true, notices: "none", howToStore } as const
+    const isLogUnseen = hasLogLayer() && (program ?? Context.getOrUndefined(fiber.context, Log.Current)) === undefined
+    const settings = { holds: this.holds ?? true, notices: "none", howToStore, isLogUnseen } as const
     const guard =
       program === undefined
         ? makeNamedGuard(this.name, settings, log && { log, run: Session.run })

@@ -40,6 +40,8 @@ interface Values {
   readonly stalled: Stall
   /** A model has repeated the call, after it had looked with this read. */
   readonly repeated: { readonly read: string }
+  /** A person has allowed a repeat, in a framework's own approval. The number counts the yeses before. */
+  readonly allowed: null
   /** Ends the claim with the same number. After an error, nobody tries before `next`. */
   readonly done: { readonly error?: string; readonly next?: number }
   /** The runtime leaves the entry to a person. The number counts the retries before. */

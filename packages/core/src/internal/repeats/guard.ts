@@ -44,6 +44,8 @@ export interface Settings {
   readonly notices?: "writes" | "stated" | "none"
   /** Present if the log is the memory of this conversation (`program/conversation.ts`). */
   readonly storeTurn?: StoreTurn
+  /** The application has opened a log, which does not reach this conversation. */
+  readonly isLogUnseen?: boolean
   /** Tells the developer how the owner of this guard gets a log. */
   readonly howToStore?: string
   /** The guard hears no person, so it holds only lost answers (`lostAnswers.ts`). Says who repeats the calls. */
@@ -93,6 +95,8 @@ export class Guard {
   readonly options: Guarded = { [guardKey]: this }
   /** Whether the memory has the writes that earlier processes have stored. */
   hasPast = false
+  /** Present if a framework asks its person before a turn runs (`program/askFirst.ts`). By idempotency key: the doubts that a yes covers. */
+  consents: Map<string, ReadonlyArray<string>> | undefined
   private readonly answers = new Map<string, { readonly hash: number; readonly times: number; readonly at: number }>()
   private readonly notices = new Map<string, Notice>()
   private readonly nextSteps = new Map<string, string>()

@@ -10,6 +10,8 @@ export interface Ways {
   readonly reads: ReadonlyArray<string>
   readonly canAsk: boolean
   readonly messageAllows: boolean
+  /** The framework asks its person about the model's next call. */
+  readonly asksFirst?: boolean
 }
 
 const adviseLook = (reads: ReadonlyArray<string>): string =>
@@ -24,9 +26,12 @@ export const adviseAfterFailure = (contract: Acting, keepsKey: boolean, ways: Om
   return "a repeat needs the user's consent, so tell them"
 }
 
-export const adviseAfterRefusal = ({ messageAllows, reads }: Omit<Ways, "canAsk">, hasHappened: boolean): string => {
+export const adviseAfterRefusal = (ways: Omit<Ways, "canAsk">, hasHappened: boolean): string => {
+  const { asksFirst, messageAllows, reads } = ways
   if (reads.length > 0) return adviseLook(reads)
   if (messageAllows) return "tell the person, and ask whether to make it a second time"
+  if (asksFirst === true && !hasHappened)
+    return "tell the person. A new call shows them this, and asks for their consent"
   const stop = "tell the person, and do not try it in another way"
   return hasHappened ? stop : `${stop}. Only a person can lift this block`
 }

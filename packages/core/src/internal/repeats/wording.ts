@@ -64,6 +64,8 @@ export const mentionsOf = (subject: Subject, { matches, others, succeeded }: Fin
 /** Names the one line that would let the call run, and when that line is true. */
 const remedyOf = ({ identity, spec }: Subject, { doubt: { kind }, likeness, write }: Match): string => {
   const { checkWith, effect, isAnswer } = spec.contract as Acting
+  if (write.end === "succeeded" && write.key === spec.idempotencyKey)
+    return "That very call has run before, as when an approval is sent twice. This needs no remedy"
   if (!write.isKnown) return 'If its tool only reads, give it the contract "readOnly"'
   if (likeness === "near")
     return "If the two calls are different writes, add identity: [the parameters that tell them apart] to its contract"
@@ -130,3 +132,6 @@ export const lostAnswerRepeated = ({ spec }: Subject, by: "model" | "retry"): st
 }
 
 export const closeInInbox = "closeDoubt: with a log, close the entry in the inbox: inboxOf(log).close(id, as)"
+
+export const logIsUnseen = (tool: string): string =>
+  `a log is open, but the conversation does not see it, so "${tool}" may be repeated after a restart: provide the log to the running loop, as Layer.provideMerge does. If memory is enough, provide Log.layerMemory`

@@ -173,3 +173,7 @@ const endOf = (call: CallFacts): Write["end"] => {
   if (end?._tag === "success") return "succeeded"
   return wasHeld(call) ? "refused" : "failed"
 }
+
+/** Whether the block on duplicates concerns the calls with this contract. */
+export const isHeldBy = (contract: Contract.Contract): boolean =>
+  contract.effect !== "none" && contract.repeat !== "natural" && contract.holdRepeats !== false

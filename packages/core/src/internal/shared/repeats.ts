@@ -11,6 +11,8 @@ import { isInside, type Write } from "../repeats/writes.ts"
 
 export { actElsewhere } from "../engine/attempts/elsewhere.ts"
 export { conversationOwner, isStoredTurn } from "../log/storedTurns.ts"
+export { countLayer, hasLogLayer } from "../log/openLayers.ts"
+export { type Asked, findWarning, takeYes, type Warning } from "../program/askFirst.ts"
 export { makeNamedGuard } from "../program/conversation.ts"
 export { Names } from "../repeats/names.ts"
 export { statesWrite } from "../run/fate.ts"

@@ -1,6 +1,7 @@
 /**
  * `openLog`, and the replies that people put beside a log.
  */
+import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import * as Core from "@toolscope/core/Log"
 import type { QuestionError as CoreQuestionError } from "@toolscope/core/QuestionError"
 import * as Session from "@toolscope/core/Session"
@@ -13,6 +14,9 @@ import { questionError } from "../questions/questionErrorOf.ts"
 import { asJson } from "./json.ts"
 import { checkStored, coreLog, keepLog, logError } from "./logOf.ts"
 import type { Log } from "./logTypes.ts"
+
+const fileIsMissing =
+  "openLog(undefined) keeps the log in memory, so a restart forgets it: check the variable, or call openLog() without an argument"
 
 /**
  * Opens the log in an SQLite file, and creates the file if it is missing. Without a file the log is in memory, and ends with the process.
@@ -45,7 +49,9 @@ import type { Log } from "./logTypes.ts"
  *
  * @since 0.1.0
  */
-export const openLog = async (file?: string): Promise<Log> => {
+export const openLog: (file?: string) => Promise<Log> = async (...given: [file?: string | undefined]) => {
+  const [file] = given
+  if (given.length > 0 && file === undefined) warnOnce(fileIsMissing)
   checkText("openLog()", "file", file)
   const scope = Scope.makeUnsafe()
   const close = () => Effect.runPromise(Scope.close(scope, Exit.void))

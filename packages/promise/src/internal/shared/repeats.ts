@@ -1,6 +1,8 @@
 import type { Guard } from "@toolscope/core/internal/shared/guard"
-import { makeNamedGuard, plannedKeyIn } from "@toolscope/core/internal/shared/repeats"
+import * as Core from "@toolscope/core/internal/shared/repeats"
+import type * as CoreTool from "@toolscope/core/Tool"
 import type * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
 import { type ExecuteContext, servicesKey } from "../tool/tool.ts"
 import { coreLog, sessionRunOf } from "../durable/logOf.ts"
 import type { Log } from "../durable/logTypes.ts"
@@ -11,7 +13,29 @@ export { Names, needsLog, wrongIdentity } from "@toolscope/core/internal/shared/
 
 /** The idempotency key that the plan gave a call. Its context has another one if it repeats a change in doubt. */
 export const plannedKeyOf = (context: ExecuteContext): string =>
-  plannedKeyIn(Reflect.get(context, servicesKey) as Context.Context<never>) ?? context.idempotencyKey
+  Core.plannedKeyIn(Reflect.get(context, servicesKey) as Context.Context<never>) ?? context.idempotencyKey
 
 export const namedGuard = (name: string, settings: Guard["settings"], log: Log | undefined): Guard =>
-  makeNamedGuard(name, settings, log && { log: coreLog(log), run: sessionRunOf(log) })
+  Core.makeNamedGuard(name, settings, log && { log: coreLog(log), run: sessionRunOf(log) })
+
+/** A call that a model has written. `tool` was made by `tool()`. */
+export interface Asked {
+  readonly guard: Guard
+  readonly tool: object
+  readonly params: unknown
+  readonly conversation: string | undefined
+  readonly log: Log | undefined
+}
+
+const toCore = ({ conversation, guard, log, params, tool }: Asked): Core.Asked => ({
+  guard,
+  params,
+  tool: tool as CoreTool.Any,
+  stored: log && { name: conversation!, log: coreLog(log) }
+})
+
+export const findWarning = (asked: Asked): Promise<Core.Warning | undefined> =>
+  Effect.runPromise(Core.findWarning(toCore(asked)))
+
+export const takeYes = (asked: Asked, reference: string): Promise<ReadonlyArray<string>> =>
+  Effect.runPromise(Core.takeYes(toCore(asked), reference))

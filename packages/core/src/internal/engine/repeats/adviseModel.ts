@@ -1,6 +1,6 @@
 /** Finds the next step for a model whose write has failed. Without a phrase from here, the model reads a cautious one. */
 import { findUnsentCode } from "../../data/evidence.ts"
-import { wholeGuard } from "../../repeats/guard.ts"
+import { type Guard, wholeGuard } from "../../repeats/guard.ts"
 import { adviseAfterFailure } from "../../repeats/nextStep.ts"
 import { keyIsGood } from "../../repeats/rule.ts"
 import type { Write } from "../../repeats/writes.ts"
@@ -15,6 +15,10 @@ export const hasPersonToAsk = ({ context: { questions, watch } }: LiveRun): bool
   const isOptedIn = questions?.asksRepeats === true || asks?.(questions?.asked !== undefined) === true
   return holds === "ask" || (holds !== "message" && isOptedIn)
 }
+
+/** A framework asks only about the calls of its own model, and not about those inside them. */
+export const consentsOf = ({ caller, context }: LiveRun): Guard["consents"] =>
+  caller === undefined ? context.watch!.root.consents : undefined
 
 const explainRefusal = ({ effects, lastError }: CallFacts): string | undefined => {
   const code = effects.length === 1 && effects[0]!.isRefused ? findUnsentCode(ownError(lastError)) : undefined
@@ -49,5 +53,6 @@ export const findNextStep = (live: LiveRun, call: CallFacts, write: Write): stri
   const keepsKey = keyIsGood(memory, write, write.endedAt)
   const mayForget = response === undefined ? settings.countsRequests !== true : response.mayForget === true
   if (keepsKey && (mayForget || call.spec.edit !== undefined)) return undefined
-  return adviseAfterFailure(contract, keepsKey, { reads, canAsk: hasPersonToAsk(live) })
+  const canAsk = hasPersonToAsk(live) || consentsOf(live) !== undefined
+  return adviseAfterFailure(contract, keepsKey, { reads, canAsk })
 }

@@ -17,7 +17,7 @@ import { warningOf } from "../../repeats/mentions.ts"
 import { asShown, type Consent, decide } from "../../repeats/rule.ts"
 import type { Subject } from "../../repeats/sameness.ts"
 import { adviseDeveloper, lostAnswerHeld, lostAnswerRepeated, mentionsOf, refusalOf } from "../../repeats/wording.ts"
-import { hasPersonToAsk } from "./adviseModel.ts"
+import { consentsOf, hasPersonToAsk } from "./adviseModel.ts"
 import { readClosings } from "./closings.ts"
 import type { LiveRun } from "../liveRun.ts"
 import { inviteLooks, listLooked, type Looked, recordRepeat } from "./lookUps.ts"
@@ -58,10 +58,11 @@ export const check = Effect.fnUntraced(
     }
     const ruling = (looked: Looked = []) => {
       const consent = consentOf(live, spec, isBeforeApproval)
-      const approved = new Set([...consent.approved, ...looked.map(([doubt]) => asShown(doubt))])
+      const given = consentsOf(live)?.get(spec.idempotencyKey ?? "") ?? []
+      const approved = new Set([...consent.approved, ...given, ...looked.map(([doubt]) => asShown(doubt))])
       return decide(situation, findMatches(), { ...consent, approved })
     }
-    // the earlier key makes a probe needless, and so does a yes
+    // the earlier key makes a probe needless, and so does a yes, unless a framework has asked before any probe could run
     if (isHeld && ruling().repeat?.keys === undefined) {
       const { approved } = consentOf(live, spec, isBeforeApproval)
       for (const match of findMatches())
@@ -72,7 +73,8 @@ export const check = Effect.fnUntraced(
     const { holding, repeat } = isHeld ? ruling(looked) : { holding: [], repeat: undefined }
     if (repeat?.then === "check") {
       warnOnce(repeater === undefined ? adviseDeveloper(subject, holding) : lostAnswerHeld(subject))
-      const ways = { ...consentOf(live, spec, false), reads: inviteLooks(live, spec, holding) }
+      const asksFirst = consentsOf(live) !== undefined && !isOnce(spec.contract) && repeat.doubts.length > 0
+      const ways = { ...consentOf(live, spec, false), reads: inviteLooks(live, spec, holding), asksFirst }
       const heard = live.context.watch!.root.markLastMessage()
       return { _tag: "refused", repeat: { ...repeat, heard }, error: refusalOf(subject, holding, ways) }
     }
@@ -169,7 +171,7 @@ const consentOf = (live: LiveRun, spec: CallSpec, isBeforeApproval: boolean): Co
     // a call has one approval. The model's next call gets one with the new warning
     canAsk: isBeforeApproval || (hasPerson && !wasAsked),
     approved: new Set([...shown, ...(isBeforeApproval ? [] : allowedAround(live, spec))]),
-    messageExplains: !hasPerson && countsRequests !== true,
+    messageExplains: !hasPerson && consentsOf(live) === undefined && countsRequests !== true,
     messageAllows: !hasPerson && !isBeforeApproval && (holds === "message" || countsRequests === true)
   }
 }

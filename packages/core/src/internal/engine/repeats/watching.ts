@@ -13,7 +13,17 @@ import type { CallSpec, Compiled } from "../../plan/node.ts"
 import { idOf, Memory } from "../../repeats/memory.ts"
 import { identityLacksOwner } from "../../repeats/onceWording.ts"
 import { type Subject, subjectOf } from "../../repeats/sameness.ts"
-import { isRemembered, isTroubled, isWrite, paramsOf, undoOf, type Write, writeOf } from "../../repeats/writes.ts"
+import { logIsUnseen } from "../../repeats/wording.ts"
+import {
+  isHeldBy,
+  isRemembered,
+  isTroubled,
+  isWrite,
+  paramsOf,
+  undoOf,
+  type Write,
+  writeOf
+} from "../../repeats/writes.ts"
 import type { KnownEffect } from "../../run/effects.ts"
 import type { CallFacts, Screen } from "../../run/facts.ts"
 import { isKnownWrite } from "../../run/fate.ts"
@@ -83,10 +93,7 @@ export const subjectIn = (live: LiveRun, spec: CallSpec): Subject | undefined =>
     : Result.getOrUndefined(subjectOf(spec, ownerOf(live)))
 
 export const mayBeHeld = ({ context }: LiveRun, { contract }: CallSpec): boolean =>
-  context.watch?.holds === true &&
-  contract.effect !== "none" &&
-  contract.repeat !== "natural" &&
-  contract.holdRepeats !== false
+  context.watch?.holds === true && isHeldBy(contract)
 
 const isKnown = ({ run }: LiveRun, { index, tool }: CallSpec): boolean =>
   isKnownWrite(tool, run.promptOf(index) !== undefined)
@@ -163,6 +170,8 @@ export const screenOf = (live: LiveRun): Partial<Screen> | undefined => {
       isLookUp(live, call) ||
       (call.attempts === 0 && (repeatsStopped(live, call.spec) || findObstacles(live, call.spec).length > 0)),
     started: (call) => {
+      if (context.watch?.root.settings.isLogUnseen === true && mayBeHeld(live, call.spec) && isKnown(live, call.spec))
+        warnOnce(logIsUnseen(call.spec.tool.name), { services: context.services })
       const marks = marksOf(call)
       marks?.started(run, call, Result.getOrUndefined(identityOf(call.spec.tool, call.spec, marks.user)))
       if (marks !== undefined) begun.add(call.spec.index)

@@ -1,0 +1,14 @@
+/** Counts the layers of stored logs that are open in this process. An application that has one expects its writes there. */
+import * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
+
+let open = 0
+
+export const hasLogLayer = (): boolean => open > 0
+
+export const countLayer: Effect.Effect<void, never, Scope.Scope> = Effect.asVoid(
+  Effect.acquireRelease(
+    Effect.sync(() => open++),
+    () => Effect.sync(() => open--)
+  )
+)

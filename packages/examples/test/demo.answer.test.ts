@@ -83,13 +83,13 @@ describe("the answer", () => {
 describe("the account", () => {
   it("does not say that a call has stopped if it was left behind, or that it changed nothing if that is unknown", () => {
     const calls = [
-      { tool: "search", outcome: "Failed", leftBehind: false, effects: [] },
-      { tool: "note", outcome: "Unknown", leftBehind: false, effects: [] },
-      { tool: "forum", outcome: "Cancelled", leftBehind: true, effects: [] }
+      { id: "/search", outcome: "Failed", leftBehind: false, effects: [] },
+      { id: "/note", outcome: "Unknown", leftBehind: false, effects: [] },
+      { id: "/forum", outcome: "Cancelled", leftBehind: true, effects: [] }
     ]
     assert.strictEqual(
       accountOf({ ...report({}), calls: calls as never }),
-      "0 of 3 calls succeeded.\nsearch failed.\nnote may have had a side effect.\nforum may still be running."
+      "search failed. note may have had a side effect. forum may still be running."
     )
   })
 })

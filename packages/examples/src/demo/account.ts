@@ -8,26 +8,20 @@ type Call = Report.Json["calls"][number]
 const list = new Intl.ListFormat("en-GB")
 
 export const accountOf = ({ calls }: Report.Json): string => {
-  const about = (isMeant: (call: Call) => boolean, say: (tools: string) => string): string | undefined => {
-    const tools = calls.filter(isMeant).map(({ tool }) => tool)
-    return tools.length === 0 ? undefined : say(list.format(tools))
+  const about = (isMeant: (call: Call) => boolean, say: (names: string) => string): string | undefined => {
+    const names = calls.filter(isMeant).map(({ id }) => id.slice(id.lastIndexOf("/") + 1))
+    return names.length === 0 ? undefined : say(list.format(names))
   }
   const hasEnded = (outcome: Call["outcome"]) => (call: Call) => call.outcome === outcome && !call.leftBehind
   return [
-    `${calls.filter(hasEnded("Succeeded")).length} of ${calls.length} calls succeeded.`,
-    about(hasEnded("Failed"), (tools) => `${tools} failed.`),
-    about(hasEnded("Cancelled"), (tools) => `Toolscope stopped ${tools}, and waited for the end.`),
-    about(hasEnded("Skipped"), (tools) => `${tools} never had to start.`),
-    about(
-      ({ effects }) => effects.some(({ state }) => state === "committed"),
-      (tools) => `${tools} had a side effect.`
-    ),
-    about(hasEnded("Unknown"), (tools) => `${tools} may have had a side effect.`),
+    about(hasEnded("Failed"), (names) => `${names} failed.`),
+    about(hasEnded("Cancelled"), (names) => `Toolscope stopped and awaited ${names}.`),
+    about(hasEnded("Unknown"), (names) => `${names} may have had a side effect.`),
     about(
       ({ leftBehind }) => leftBehind,
-      (tools) => `${tools} may still be running.`
+      (names) => `${names} may still be running.`
     ) ?? "Nothing is still running."
   ]
     .filter((sentence) => sentence !== undefined)
-    .join("\n")
+    .join(" ")
 }

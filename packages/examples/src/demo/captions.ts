@@ -1,8 +1,8 @@
 /**
  * The texts that explain the demo's plan and the command's tables to a newcomer.
  */
-export const aboutPlan: string = `2. A plan of nine parallel calls looks a question up in Effect's documentation. It needs two of
-three searches, one of two title lookups, and a saved note. The other three calls are optional.`
+export const aboutPlan: string =
+  "2. Nine parallel calls search Effect's documentation. The plan says which results it needs."
 
 export const aboutTables: string = `The first table shows how each call ended. "used" says whether the plan took its result, "effects"
 what it wrote, and "left behind" whether it ignored a stop. A Cancelled call was stopped and left
@@ -13,5 +13,4 @@ each. The quorum needs two calls of /answer, and firstSuccess one of /title. An 
 optional: it gives some result, or none once its grace period is over. "all" needs the others.
 "drained" is the wait until the stopped calls had ended.`
 
-export const furtherDemos: string =
-  "`npm run demo:doubt` goes on to the inbox. `npm run demo -- --events` shows the fan-out live."
+export const furtherDemos: string = "`npm run demo -- --tables` shows the whole report, and the answer that was found."

@@ -1,16 +1,15 @@
 /**
- * In the demo, an agent first loses the response to a payment. Then `toolscope run` runs a plan with its own tools and MCP server, and we print
- * the answer and an account of the calls. `--events` shows the calls while they run. The demo also accepts the flags of `run`
- * (`npm run demo -- --json`), and works from any folder.
+ * In the demo, an agent first loses the response to a payment. Then `toolscope run` runs a plan with its own tools and MCP server.
+ *
+ * With any flag, only the plan runs, and we print the command's tables and the answer: `--tables`, `--events` to see the calls while they run,
+ * or a flag of `run`, such as `--json`. The demo works from any folder.
  */
 import type { Report } from "@toolscope/core"
 import { resolve } from "node:path"
 import process from "node:process"
 import { fileURLToPath } from "node:url"
-import { main } from "toolscope/main"
-import { accountOf } from "./account.ts"
 import { answerOf } from "./answer.ts"
-import { aboutPlan, aboutTables, furtherDemos } from "./captions.ts"
+import { aboutTables } from "./captions.ts"
 
 /** The demo's files contain paths relative to the top folder of the repository. */
 const root = fileURLToPath(new URL("../../../../", import.meta.url))
@@ -26,24 +25,25 @@ const withPaths = (flags: ReadonlyArray<string>, from: string): ReadonlyArray<st
   })
 
 const given = withPaths(process.argv.slice(2), process.cwd())
-const isChosen = given.some((flag) => ["--events", "--progress", "--quiet", "-q"].includes(flag))
-const flags = isChosen ? given.filter((flag) => flag !== "--events") : ["--quiet", ...given]
 process.chdir(root)
 
-/** Any other flag may ask for JSON or for help, or be a mistake, so the command then speaks first. */
-const tourFlags = /^(-q|--(events|progress|quiet|journal|trace))(=|$)/
-const isTour = given.every((flag) => !flag.startsWith("-") || tourFlags.test(flag))
-if (isTour) {
-  const { showLostPayment } = await import("./payment.ts")
-  if ((await showLostPayment()) !== 1) throw new Error("The bank should have counted exactly one payment")
-  console.log(`\n${aboutPlan}\n`)
+const showTables = async (): Promise<void> => {
+  const isLive = given.some((flag) => ["--events", "--progress"].includes(flag))
+  const isQuiet = given.some((flag) => ["--quiet", "-q"].includes(flag))
+  const flags = given.filter((flag) => flag !== "--events" && flag !== "--tables")
+  let ending = ""
+  const onReport = (report: Report.Json): string => {
+    const answer = answerOf(report)
+    if (answer !== undefined) ending = `\n${answer}\n`
+    return aboutTables
+  }
+  const { main } = await import("toolscope/main")
+  const code = await main([...base, ...(isLive || isQuiet ? [] : ["--quiet"]), ...flags], {
+    onReport,
+    showValue: false
+  })
+  process.stdout.write(ending, () => process.exit(code))
 }
 
-let ending = ""
-const onReport = (report: Report.Json): string => {
-  const answer = answerOf(report)
-  if (answer !== undefined) ending = `\n${answer}\n\n${accountOf(report)}\n\n${furtherDemos}\n`
-  return aboutTables
-}
-const code = await main([...base, ...flags], { onReport, showValue: false })
-process.stdout.write(ending, () => process.exit(code))
+if (given.length === 0) await (await import("./tour.ts")).showTour(base)
+else await showTables()

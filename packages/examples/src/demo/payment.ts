@@ -2,7 +2,7 @@
  * The first half of the demo: a bank takes a payment and drops the connection, and a scripted model tries again.
  */
 import { Agent, ScriptedModel } from "@toolscope/agent"
-import { CallError, Contract, Refusal, Tool } from "@toolscope/core"
+import { CallError, Contract, Log, Refusal, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import * as Schema from "effect/Schema"
@@ -34,14 +34,14 @@ const print = (event: Agent.Event): void => {
 export const showLostPayment = async (): Promise<number> => {
   let payments = 0
   const bank = createServer((_, response) => {
-    say("bank", `takes payment number ${++payments}, and the connection breaks before its response`)
+    say("bank", `takes payment ${++payments}, and the connection breaks before its response`)
     response.destroy()
   })
   await once(bank.listen(0, "127.0.0.1"), "listening")
   const url = `http://127.0.0.1:${(bank.address() as AddressInfo).port}`
   const Pay = Tool.fromPromise("pay", {
     parameters: Schema.Struct({ order: Schema.String }),
-    contract: Contract.make({ effect: "destructive", identity: ["order"], isAnswer: () => false }),
+    contract: Contract.once(["order"]),
     execute: async ({ order }) => {
       const response = await fetch(`${url}/pay/${order}`, { method: "POST" })
       const body = await response.text()
@@ -53,10 +53,11 @@ export const showLostPayment = async (): Promise<number> => {
   console.log("1. An agent pays an order over HTTP. Its model is a script that retries after an error.\n")
   await Agent.stream({ prompt: "Pay order 1042", tools: [Pay] }).pipe(
     Stream.runForEach((event) => Effect.sync(() => print(event))),
-    Effect.provide([model, Logger.layer([])]),
+    Session.resumable("order-1042"),
+    Effect.provide([model, Log.layerMemory, Logger.layer([])]),
     Effect.ensuring(Effect.sync(() => bank.close())),
     Effect.runPromise
   )
-  console.log(`\nPayments at the bank: ${payments}.`)
+  say("bank", `has counted ${payments} payment`)
   return payments
 }

@@ -114,10 +114,21 @@ describe("the demo", () => {
     assert.isFalse(validate({ ...JSON.parse(json.stdout), calls: [{}] }))
   })
 
-  it("prints the payment, how each call ended, then the answer with its source and an account, from any folder", async () => {
+  it("shows the payment and the tree of the fan-out on one screen", async () => {
+    const { code, stderr, stdout } = await node(demo, [], tmpdir())
+    assert.deepStrictEqual([code, stderr], [0, ""])
+    assert.match(stdout, /may have paid\n.*calls pay again\n.*blocks the duplicate\n[^]*has counted 1 payment\n/)
+    assert.match(stdout, /answer quorum 2 of 3\n[^]*■ +forum advisory .* cancelled\n/)
+    assert.match(stdout, /stopped and awaited .*forum\. Nothing is still running\./)
+    const lines = stdout.trimEnd().split("\n")
+    assert.isAtMost(lines.length, 28)
+    for (const line of lines) assert.isAtMost(line.length, 100, line)
+  })
+
+  it("prints how each call ended with --tables, then the answer with its source, from any folder", async () => {
     const folder = mkdtempSync(join(tmpdir(), "toolscope-test-"))
     try {
-      const { code, stderr, stdout } = await node(demo, ["--journal", "journal.ndjson"], folder)
+      const { code, stderr, stdout } = await node(demo, ["--tables", "--journal", "journal.ndjson"], folder)
       assert.strictEqual(code, 0)
       assert.include(stdout, "How do I retry an effect with an exponential schedule?")
       assert.include(stdout, "Working with the Schedule module")
@@ -127,15 +138,7 @@ describe("the demo", () => {
       assert.notInclude(stdout, "\nvalue\n")
       const answer = stdout.slice(stdout.indexOf("How do I retry"))
       assert.notInclude(answer, "/answer/guides")
-      assert.match(
-        answer,
-        /ask_forum, and waited[^]*\nnote_question had a side effect\.\nNothing is still running\.\n\n/
-      )
-      assert.match(
-        stdout,
-        /^1\. An agent pays[^]*\n2\. A plan[^]*The first table[^]*The second table[^]*\/answer\/guides/
-      )
-      assert.match(stdout, /may have paid\n.*calls pay again\n.*blocks the duplicate\n[^]*Payments at the bank: 1\./)
+      assert.match(stdout, /^The first table[^]*The second table[^]*\/answer\/guides/)
       assert.notInclude(stderr, "/note started")
       for (const line of answer.split("\n")) assert.isAtMost(line.length, 100, line)
       for (const line of stdout.split("\n")) assert.notMatch(line, /\p{Cc}/u)

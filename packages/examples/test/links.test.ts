@@ -9,7 +9,9 @@ import { fileURLToPath } from "node:url"
 const root = fileURLToPath(new URL("../../../", import.meta.url))
 const pages = [
   join(root, "README.md"),
-  ...globSync(["packages/*/README.md", "packages/*/{rules,test}/*.md"], { cwd: root }).map((path) => join(root, path)),
+  ...globSync(["packages/*/README.md", "packages/examples/src/*/README.md", "packages/*/{rules,test}/*.md"], {
+    cwd: root
+  }).map((path) => join(root, path)),
   ...readdirSync(join(root, "docs"), { withFileTypes: true, recursive: true })
     .filter(({ name }) => name.endsWith(".md"))
     .map(({ name, parentPath }) => join(parentPath, name))

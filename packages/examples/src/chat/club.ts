@@ -13,7 +13,8 @@ export const toolsOf = (ledger: string) => ({
   invoices: tool({
     description: "Lists the open invoices",
     inputSchema: z.object({}),
-    execute: (_, { abortSignal: signal }) => setTimeout(800, [{ to: "the town hall", euros: 120 }], { signal })
+    execute: (_, { abortSignal: signal }) =>
+      setTimeout(800, [{ invoice: "H-7", to: "the town hall", euros: 120 }], { signal })
   }),
   balance: tool({
     description: "Reads the balance of the club's account",
@@ -22,7 +23,7 @@ export const toolsOf = (ledger: string) => ({
   }),
   pay: tool({
     description: "Pays an invoice from the club's account",
-    inputSchema: z.object({ to: z.string(), euros: z.number() }),
+    inputSchema: z.object({ invoice: z.string(), to: z.string(), euros: z.number() }),
     ...asks,
     execute: ({ euros, to }, { abortSignal }) => {
       abortSignal?.throwIfAborted()

@@ -1,5 +1,5 @@
 /**
- * Serves the chat page: `npm run demo:chat -- [FOLDER] [PORT]`. Reload it or kill the server at any moment.
+ * Serves the chat page: `node main.ts [FOLDER] [PORT]`. Reload it or kill the server at any moment.
  */
 import { NodeHttpServer, NodeRuntime } from "@effect/platform-node"
 import { createChats } from "@toolscope/ai-sdk/chat"
@@ -20,7 +20,12 @@ mkdirSync(folder, { recursive: true })
 const chats = await createChats({
   model,
   tools: { ...toolsOf(join(folder, "ledger.txt")), search },
-  contracts: { invoices: "readOnly", balance: "readOnly", search: "readOnly", pay: "irreversible" },
+  contracts: {
+    invoices: "readOnly",
+    balance: "readOnly",
+    search: "readOnly",
+    pay: { effect: "destructive", identity: ["invoice"], once: true }
+  },
   log: join(folder, "chats.db"),
   // everybody is the treasurer here: read your application's session instead
   user: () => ({ id: "treasurer" })

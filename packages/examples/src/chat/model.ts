@@ -21,9 +21,10 @@ const answerTo = (prompt: Prompt): Answer => {
       ? ["Let me look.", { invoices: {}, balance: {} }]
       : ['I only follow a script. Try "Pay the hall" or "Search the archive".']
   const paid = last.content.find((part) => part.type === "tool-result" && part.toolName === "pay")
-  if (paid?.type !== "tool-result") return [explanation, { pay: { to: "the town hall", euros: 120 } }]
+  if (paid?.type !== "tool-result") return [explanation, { pay: { invoice: "H-7", to: "the town hall", euros: 120 } }]
   if (/"outcome":"Unknown"/.test(JSON.stringify(paid.output)))
     return ["The payment may have happened. Please check the account."]
+  if (/done before/.test(JSON.stringify(paid.output))) return ["The hall was paid before, so I have not paid again."]
   return [paid.output.type.startsWith("error") ? "I have made no payment." : "The hall is paid."]
 }
 

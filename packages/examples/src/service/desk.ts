@@ -95,7 +95,7 @@ const authentication = Layer.effect(
   )
 )
 
-const tables = Effect.gen(function* () {
+export const createTables = Effect.gen(function* () {
   const sql = yield* SqlClient
   yield* sql`CREATE TABLE IF NOT EXISTS customers (id text PRIMARY KEY, token text UNIQUE, credit integer)`
   yield* sql`CREATE TABLE IF NOT EXISTS orders (id integer PRIMARY KEY, customer text, euros integer, refunded integer)`
@@ -103,7 +103,7 @@ const tables = Effect.gen(function* () {
   yield* sql`CREATE TABLE IF NOT EXISTS reviewers (id text PRIMARY KEY)`
 })
 
-/** Needs an `HttpServer`, an `SqlClient`, a `LanguageModel` and `Log.Current`. */
+/** Needs an `HttpServer`, an `SqlClient` with the tables, a `LanguageModel` and `Log.Current`. */
 export const desk = HttpRouter.serve(
   HttpApiBuilder.layer(Api).pipe(Layer.provide(tickets), Layer.provide(authentication))
-).pipe(Layer.provide(Layer.effectDiscard(tables)))
+)

@@ -1,5 +1,5 @@
 /**
- * Starts the help desk. Set `DATABASE` to an SQLite file, `PORT`, and `OPENAI_BASE_URL`, `OPENAI_API_KEY`, `OPENAI_MODEL` and `SPARE_MODEL`.
+ * Starts the help desk. README.md lists its variables.
  */
 import { OpenAiClient, OpenAiLanguageModel } from "@effect/ai-openai-compat"
 import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
@@ -13,26 +13,33 @@ import * as ExecutionPlan from "effect/ExecutionPlan"
 import * as FetchHttpClient from "effect/http/FetchHttpClient"
 import * as Layer from "effect/Layer"
 import { createServer } from "node:http"
-import { desk } from "./desk.ts"
+import { createTables, desk } from "./desk.ts"
+import { addSamples, scriptedModel } from "./trial.ts"
+
+const isTrial = process.env["OPENAI_BASE_URL"] === undefined
 
 const modelIn = (variable: string) =>
   Layer.unwrap(Effect.map(Config.String(variable), (model) => OpenAiLanguageModel.layer({ model })))
 
-const models = Agent.fallback(
-  ExecutionPlan.make({ provide: modelIn("OPENAI_MODEL") }, { provide: modelIn("SPARE_MODEL") })
-).pipe(
+const spare = process.env["SPARE_MODEL"] === undefined ? [] : [{ provide: modelIn("SPARE_MODEL") }]
+
+const realModels = Agent.fallback(ExecutionPlan.make({ provide: modelIn("OPENAI_MODEL") }, ...spare)).pipe(
   Layer.provide(
     OpenAiClient.layerConfig({ apiKey: Config.Redacted("OPENAI_API_KEY"), apiUrl: Config.String("OPENAI_BASE_URL") })
   ),
   Layer.provide(FetchHttpClient.layer)
 )
 
-const filename = Config.String("DATABASE")
-const server = NodeHttpServer.layerConfig(createServer, { host: Config.succeed("127.0.0.1"), port: Config.Int("PORT") })
+const filename = Config.withDefault(Config.String("DATABASE"), "desk.db")
+const port = Config.withDefault(Config.Int("PORT"), 3000)
+const server = NodeHttpServer.layerConfig(createServer, { host: Config.succeed("127.0.0.1"), port })
+const database = Layer.effectDiscard(Effect.andThen(createTables, isTrial ? addSamples : Effect.void)).pipe(
+  Layer.provideMerge(SqliteClient.layerConfig({ filename }))
+)
 
 desk.pipe(
-  Layer.provide([server, models, SqliteLog.layerConfig(filename)]),
-  Layer.provide(SqliteClient.layerConfig({ filename })),
+  Layer.provide([server, isTrial ? scriptedModel : realModels, SqliteLog.layerConfig(filename)]),
+  Layer.provide(database),
   Layer.launch,
   NodeRuntime.runMain
 )

@@ -28,7 +28,7 @@ const Refund = Tool.make("refund", {
   parameters: Order,
   success: Schema.Int,
   failure: NotRefundable,
-  contract: Contract.make({ effect: "mutating", failure: { NotRefundable: "nothing" } }),
+  contract: Contract.once(["order"], { failure: { NotRefundable: "nothing" } }),
   // the transaction ends inside the handler, so the log says "committed" only after the database has
   handler: ({ order }) =>
     SqlClient.use((sql) => sql.withTransaction(refund(order))).pipe(Effect.catchTag("SqlError", Effect.die))

@@ -91,14 +91,16 @@ export const journey = async (
   await page.getByText("The hall is paid.").waitFor()
   assert.deepEqual(await texts("main > *"), shown)
 
-  // the script of the model pays again, so the approval must warn of the first payment
+  // the script of the model pays again, and even an approval must not let that through
   await click("Regenerate")
   await page.getByText("waiting for you").waitFor()
-  await look("5-regenerated")
-  assert.match((await texts(".call footer p")).join(), /An equal call of .* has/)
   await click("Deny")
   await page.getByText("I have made no payment.").waitFor()
-  await look("6-denied")
+  await look("5-denied")
+  await click("Regenerate")
+  await click("Approve")
+  await page.getByText("The hall was paid before").waitFor()
+  await look("6-regenerated")
   assert.equal(readFileSync(ledger, "utf8"), "120 to the town hall\n")
 
   await page.goto(`${href}#another`)

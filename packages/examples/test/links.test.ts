@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url"
 
 const root = fileURLToPath(new URL("../../../", import.meta.url))
 const pages = [
-  join(root, "README.md"),
+  ...globSync("*.md", { cwd: root }).map((path) => join(root, path)),
   ...globSync(["packages/*/README.md", "packages/examples/src/*/README.md", "packages/*/{rules,test}/*.md"], {
     cwd: root
   }).map((path) => join(root, path)),
@@ -47,5 +47,20 @@ describe("the links in the documentation", () => {
       broken.map(({ link, page }) => `${relative(root, page)}: ${link}`),
       []
     )
+  })
+
+  it("that name a symbol lead to the file that declares it", () => {
+    const wrong = pages.flatMap((page) =>
+      [...proseOf(page).matchAll(/\[`(?:\w+\.)*(\w+)`\]\(([^)\s]+\/src\/[^)\s]+\.ts)\)/g)].flatMap(
+        ([link, name, path]) => {
+          const declaration = new RegExp(`\\b(?:const|class|function|interface|type|as|readonly) ${name}\\b`)
+          const file = resolve(dirname(page), path!)
+          const isThere =
+            path!.endsWith(`/${name}.ts`) || (existsSync(file) && declaration.test(readFileSync(file, "utf8")))
+          return isThere ? [] : `${relative(root, page)}: ${link}`
+        }
+      )
+    )
+    assert.deepStrictEqual(wrong, [])
   })
 })

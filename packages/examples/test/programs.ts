@@ -1,7 +1,7 @@
 /**
  * Extracts the programs of README.md, of docs/ and of the doc comments of the packages, each into its own file.
  */
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join, relative } from "node:path"
 import { fileURLToPath } from "node:url"
 
@@ -61,6 +61,7 @@ export const write = (folder: string, programs: ReadonlyArray<Program>) => {
   const path = join(root, "packages/examples/.cache", folder)
   rmSync(path, { recursive: true, force: true })
   mkdirSync(path, { recursive: true })
+  copyFileSync(join(root, "docs/model.ts"), join(path, "model.ts"))
   return programs.map((program) => {
     const file = join(path, `${program.name.replaceAll(/[^a-zA-Z0-9]+/g, "_")}.ts`)
     writeFileSync(file, `${program.code}\nexport {}\n`)

@@ -12,9 +12,15 @@ declare module "@google/adk" {
     author?: string
     branch?: string
     errorCode?: string
+    actions: object
+    customMetadata?: Record<string, unknown>
   }
   export interface LlmRequest {
     toolsDict: Record<string, BaseTool>
+  }
+  export interface LlmResponse {
+    content?: object
+    customMetadata?: object
   }
   export class BaseTool {
     readonly name: string
@@ -40,7 +46,7 @@ declare module "@google/adk" {
     readonly pluginManager: Record<
       "runBeforeToolCallback" | "runAfterToolCallback" | "runOnToolErrorCallback",
       (params: object) => Promise<Record<string, unknown> | undefined>
-    >
+    > & { runOnEventCallback(params: object): Promise<Event | undefined> }
     readonly eventQueue?: { push(event: Event): void }
     endInvocation: boolean
     clone(overrides: object): InvocationContext
@@ -63,7 +69,7 @@ declare module "@google/adk" {
     constructor(name: string)
     beforeRunCallback(params: { invocationContext: InvocationContext }): Promise<object | undefined>
     onEventCallback(params: { invocationContext: InvocationContext; event: Event }): Promise<Event | undefined>
-    beforeModelCallback(params: { callbackContext: Context; llmRequest: LlmRequest }): Promise<object | undefined>
+    beforeModelCallback(params: { callbackContext: Context; llmRequest: LlmRequest }): Promise<LlmResponse | undefined>
     beforeToolCallback(params: { tool: BaseTool; toolArgs: Record<string, unknown>; toolContext: Context }): Hook
     afterToolCallback(params: {
       tool: BaseTool
@@ -83,4 +89,5 @@ declare module "@google/adk" {
   export function isAgentTool(u: unknown): boolean
   export function createEvent(fields: object): Event
   export function getFunctionCalls(event: Event): Array<FunctionCall>
+  export function getFunctionResponses(event: Event): Array<{ id?: string; name?: string }>
 }

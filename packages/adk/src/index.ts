@@ -7,6 +7,7 @@
  * @since 0.2.0
  */
 export { currentContext } from "@toolscope/adapter"
-export type { Call, MadeOfTools, Options, Result, Settings, Turn } from "@toolscope/adapter"
+export type { Call, MadeOfTools, Result, Settings, Turn } from "@toolscope/adapter"
+export type { Options } from "./internal/options.ts"
 export { ParallelAgent } from "./internal/parallelAgent.ts"
 export { readMore, scoped, ToolscopePlugin } from "./internal/plugin.ts"

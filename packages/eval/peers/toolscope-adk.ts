@@ -65,7 +65,11 @@ const begin = async (turn: Turn, forEver: boolean) => {
       })
   )
   const agent = new LlmAgent({ name: "eval", model: modelOf(turn, forEver), tools })
-  const runner = new InMemoryRunner({ agent, appName: "eval", plugins: [new ToolscopePlugin(optionsOf(turn))] })
+  const runner = new InMemoryRunner({
+    agent,
+    appName: "eval",
+    plugins: [new ToolscopePlugin({ ...optionsOf(turn), askAgain: true })]
+  })
   const { id } = await runner.sessionService.createSession({ appName: "eval", userId: "user" })
   return play(turn, { runner, id }, [{ text: "go" }])
 }
@@ -73,7 +77,7 @@ const begin = async (turn: Turn, forEver: boolean) => {
 export default make({
   name: "ADK JS with Toolscope",
   version: versionOf("@google/adk"),
-  settings: `${settings}; scoped()`,
+  settings: `${settings}; scoped(); askAgain`,
   can: capabilities,
   turn: (turn) => begin(turn, false),
   loop: (turn) => begin(turn, true),

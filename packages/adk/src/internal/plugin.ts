@@ -15,14 +15,18 @@ import {
   type Event,
   FunctionTool,
   type InvocationContext,
-  type LlmRequest
+  type LlmRequest,
+  type LlmResponse
 } from "@google/adk"
-import { type Framework, type Options, readingOn, Stop, Turns } from "@toolscope/adapter"
+import { type Framework, readingOn, Stop, Turns } from "@toolscope/adapter"
+import { expecting } from "@toolscope/adapter/internal/shared/portable"
+import { holdModel, toRequests } from "./askAgain.ts"
 import { type Clear, makeClear, warnOfHiddenCalls } from "./authorize.ts"
 import { afterTool, isPassing, type Response, responseOf, type ToolCall } from "./callbacks.ts"
 import { inputOf, parametersOf } from "./input.ts"
 import { type Answer, asksForConfirmation, conversationOf, join } from "./join.ts"
 import { type Calls, Made } from "./made.ts"
+import type { Options } from "./options.ts"
 
 /**
  * Returns the `abortSignal` for a run. When `signal` aborts while tools run, their calls are stopped and awaited, and the session gets a response for each
@@ -46,6 +50,8 @@ export const readMore: BaseTool = new FunctionTool({
     required: ["id", "from"]
   }
 } as never)
+
+const expectBoolean = expecting("true or false", (u) => typeof u === "boolean")
 
 /** A turn of the model, while ADK goes through its calls. */
 interface Turn {
@@ -87,11 +93,10 @@ const keepingOrder: NonNullable<Framework["contractOf"]> = (contract, isStated) 
  * `afterToolCallback`s run when all calls have ended.
  *
  * If one call asks for a confirmation, ADK drops the responses of the others. The plugin adds them as an event.
+ * After a partial or wrong decision, ADK does not show the open confirmations again, unless you set `askAgain`.
  *
  * ADK imposes these limits:
  *
- * - After a partial or wrong answer, ADK does not show the open confirmations again. Keep their ids yourself. These
- *   are the two scenarios that fail on the scoreboard.
  * - Confirmed calls run one by one, so no plan spans them.
  * - Long-running tools stay with ADK, outside the plan. They keep their place in the order, except that a `plan` runs
  *   all its calls when ADK reaches the first. `authorize` decides about each of them by itself.
@@ -127,8 +132,15 @@ export class ToolscopePlugin extends BasePlugin {
 
   constructor(options: Options = {}) {
     super("toolscope")
-    const framework = { contractOf: keepingOrder, isReadAtEnd: true, howToStore: "pass the option log" }
+    const framework = {
+      contractOf: keepingOrder,
+      isReadAtEnd: true,
+      howToStore: "pass the option log",
+      options: ["askAgain"]
+    }
     this.turns = new Turns("new ToolscopePlugin()", options, framework)
+    const [wrong] = expectBoolean("askAgain", options.askAgain ?? false)
+    if (wrong !== undefined) throw new TypeError(`new ToolscopePlugin(): ${wrong}`)
     this.clearLongRunning = makeClear("new ToolscopePlugin()", options)
     this.options = options
     this.mayFanOut = options.plan !== undefined || Object.keys(options.contracts ?? {}).length > 0
@@ -162,7 +174,10 @@ export class ToolscopePlugin extends BasePlugin {
     )
   }
 
-  override beforeModelCallback(params: { callbackContext: Context; llmRequest: LlmRequest }): Promise<undefined> {
+  override beforeModelCallback(params: {
+    callbackContext: Context
+    llmRequest: LlmRequest
+  }): Promise<LlmResponse | undefined> {
     const { invocationContext } = params.callbackContext
     this.offered.set(invocationContext, params.llmRequest.toolsDict)
     for (const [name, tool] of Object.entries(params.llmRequest.toolsDict))
@@ -173,12 +188,20 @@ export class ToolscopePlugin extends BasePlugin {
     if (this.options.authorize !== undefined) Object.values(params.llmRequest.toolsDict).forEach(warnOfHiddenCalls)
     this.made.forget(invocationContext)
     this.current.delete(invocationContext)
-    return Promise.resolve(undefined)
+    return Promise.resolve(this.options.askAgain === true ? holdModel(invocationContext) : undefined)
   }
 
-  override onEventCallback(params: { invocationContext: InvocationContext; event: Event }): Promise<undefined> {
-    this.made.note(params.invocationContext, params.event)
-    return Promise.resolve(undefined)
+  override async onEventCallback(params: {
+    invocationContext: InvocationContext
+    event: Event
+  }): Promise<Event | undefined> {
+    const { event, invocationContext } = params
+    this.made.note(invocationContext, event)
+    const requests = toRequests(event)
+    if (requests === undefined) return undefined
+    // ADK skips the later plugins for an event that we replace
+    const changed = await invocationContext.pluginManager.runOnEventCallback({ invocationContext, event: requests })
+    return changed ?? requests
   }
 
   override async beforeToolCallback(call: ToolCall): Promise<Response | undefined> {

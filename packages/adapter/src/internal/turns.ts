@@ -19,6 +19,7 @@ import { Room, shorten } from "./room.ts"
 import { nameOf, Sessions } from "./sessions.ts"
 import { type Describing, hasOnce, parseInputs, refuseOnce } from "./sharing.ts"
 import type { Options, Request, Result } from "./types.ts"
+import { Unheard } from "./unheard.ts"
 import { onlyReads, refusalOf } from "./wording.ts"
 
 /**
@@ -76,6 +77,7 @@ export class Turns {
   private readonly framework: Framework & Describing
   private readonly sessions: Sessions
   private readonly guards: Guards
+  private readonly unheard: Unheard
   /** The guard of each call that runs, which the turns inside that call share. */
   private readonly guardOfCall = new WeakMap<object, Guard>()
   private readonly gather: Gather<Gathering, Joined>
@@ -129,6 +131,7 @@ export class Turns {
     const ofTurn = { ...options, concurrency, timeout }
     this.sessions = new Sessions(ofSession, () => openConversation(ofSession, (name) => this.toolOf(name), ofTurn))
     this.guards = new Guards(options)
+    this.unheard = new Unheard(where, (tool) => hasOnce(own(options.contracts, tool)))
     this.gather = new Gather({
       patience: (missing) =>
         missing === 0 ? 0 : (options.gather ?? (missing !== undefined && options.plan !== undefined ? 100 : 0)),
@@ -264,6 +267,8 @@ export class Turns {
     for (const key of state.keys.values()) this.byKey.delete(key)
     this.inputs.close(keys.values())
     const turn = { calls: calls.map(({ given }) => given!), ...defined({ report: state.report, refusal }) }
+    const guard = name instanceof Joined ? undefined : this.guardOfCall.get(calls[0]!)
+    if (guard !== undefined) this.unheard.note(guard, calls[0]!.request.prompt !== undefined, turn)
     reportTo(this.options.onReport, turn)
   }
 

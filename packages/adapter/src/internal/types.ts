@@ -298,7 +298,10 @@ export interface Request {
    * @since 0.6.0
    */
   readonly model?: unknown
-  /** Identifies the user's last message. A new one resets the counts of repeated failures, and allows one refused repeat. */
+  /**
+   * Identifies the user's last message. A new one resets the counts of `loop`, releases a write that failed with an unclassified error, and under
+   * `holdRepeats: "message"` allows one refused repeat. Without it, those blocks last, and you get a warning when one keeps refusing a call.
+   */
   readonly prompt?: () => unknown
   /** The ids of all calls of the turn in the order of the model, if the framework knows them. */
   readonly siblings?: () => ReadonlyArray<string>

@@ -23,9 +23,9 @@ const shop = () => {
   const pay = new FunctionTool({
     name: "pay",
     description: "Pays",
-    parameters: z.object({ order: z.string() }),
+    parameters: z.object({ order: z.string() }) as never,
     requireConfirmation: true,
-    execute: ({ order }) => (paid.push(order), `paid ${order}`)
+    execute: ({ order }: any) => (paid.push(order), `paid ${order}`)
   })
   const clerk = (name: string, orders: Array<string>, more: object = {}) => {
     const own: Array<Array<unknown>> = (requests[name] = [])
@@ -56,7 +56,8 @@ const chatWith = async (agent: object, options: Options = {}, others: Array<Base
   const session = await sessionOf(agent, [plugin, ...others])
   const ids = new Map<string, string>()
   const send = async (parts: Array<object>) => {
-    const shown = (await Array.fromAsync(session.events(parts))).flatMap(ordersIn)
+    const shown: Array<[string, string]> = []
+    for await (const event of session.events(parts)) shown.push(...ordersIn(event))
     for (const [order, id] of shown) if (!ids.has(order)) ids.set(order, id)
     return shown.map(([order]) => order).sort()
   }

@@ -4,7 +4,7 @@
 import { registerHooks } from "node:module"
 
 export const isFramework = (specifier: string): boolean =>
-  /^(langchain|@langchain\/[^/]+|@openai\/agents|@google\/adk)(\/|$)/.test(specifier)
+  /^(langchain|@langchain\/[^/]+|@openai\/agents|@google\/adk|@mastra\/core|openai)(\/|$)/.test(specifier)
 
 export const resolveFrameworks = (): void => {
   registerHooks({

@@ -27,6 +27,7 @@ import { callerOf, wrapCaller } from "./callers.ts"
 import { check } from "./check.ts"
 import { checkNames, runCodeName, runCodeOf } from "./code.ts"
 import { Digits } from "./exactIntegers.ts"
+import { Mastra } from "./mastra.ts"
 import { Order } from "./order.ts"
 import { findOwnTool, withOwnExpiry, withoutSdkApproval, withStandIns } from "./ownTools.ts"
 import { Reading } from "./reading.ts"
@@ -59,6 +60,8 @@ const closedTooEarly =
  * - Tests need a new id for each approval. Fake timers must leave `setImmediate` alone, and advance by `gather`.
  * - A bare `jsonSchema(…)` without `validate` is not checked.
  * - Tools that run at the provider or in the client are left alone.
+ * - In Mastra, each call is a turn of its own, results are neither cut nor annotated, and `holdRepeats: "message"` is
+ *   refused. Use `Turns` of `@toolscope/adapter` there.
  * - Without `node:async_hooks`, the calls that a tool makes itself wait for that tool, until its `timeout`.
  *
  * **Turns.** The session runs one turn at a time within one `budget`, and accepts the options of `openSession`. A
@@ -206,8 +209,10 @@ export const toolscope: {
     }
   })
 
+  const mastra = new Mastra(options)
   let isClosed = false
   const arrive = (requested: Requested, refusal: string | undefined): Arrival => {
+    mastra.admit(requested.tool, requested.options)
     if (isClosed) warnOnce(`"${requested.tool}" ${closedTooEarly}`)
     const inside = around.current()
     // the code of a code mode reads its results itself
@@ -227,7 +232,7 @@ export const toolscope: {
       if (!isExecutable(definition)) return [name, asker.ofClient(name, definition)]
       const digits = new Digits()
       const join = (definition: Executable) => ({
-        ...wrap(name, definition, options, { approveFirst, asker, gather, order, reading }, (requested) =>
+        ...wrap(name, definition, options, { approveFirst, asker, gather, mastra, order, reading }, (requested) =>
           arrive(requested, digits.refusalOf(requested.input) ?? asker.refusalOf(requested.options))
         ),
         ...(definition.inputSchema === undefined ? {} : { inputSchema: digits.watching(definition.inputSchema) })
@@ -285,6 +290,7 @@ const checkLog = (tools: ToolSet, { contracts, log }: Options<any>): void => {
 /** A tool that runs in this process, and not at a provider or in a client. */
 interface Executable extends Definition {
   readonly onInputAvailable?: (options: any) => unknown
+  readonly toModelOutput?: (given: any) => unknown
   readonly needsApproval?: unknown
   readonly inputSchema?: FlexibleSchema
 }
@@ -297,6 +303,7 @@ interface Conversation {
   readonly approveFirst: ApproveFirst | undefined
   readonly asker: Asker
   readonly gather: Gather<object, Arrival>
+  readonly mastra: Mastra
   readonly order: Order
   readonly reading: Reading
 }
@@ -305,11 +312,12 @@ const wrap = (
   name: string,
   definition: Executable,
   options: Options<any>,
-  { approveFirst, asker, gather, order, reading }: Conversation,
+  { approveFirst, asker, gather, mastra, order, reading }: Conversation,
   arrive: (requested: Requested) => Arrival
 ): object => ({
   ...definition,
-  toModelOutput: (given: Parameters<Reading["outputOf"]>[1]) => reading.outputOf(definition as object, given),
+  toModelOutput: (given: Parameters<Reading["outputOf"]>[1]) =>
+    mastra.isBare(given) ? definition.toModelOutput?.(given) : reading.outputOf(definition as object, given),
   onInputAvailable: (given: { readonly messages: object; readonly toolCallId: string; readonly input: unknown }) => {
     reading.noteStep()
     gather.announce(given.messages, given.toolCallId)

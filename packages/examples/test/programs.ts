@@ -49,7 +49,8 @@ const inComments: ReadonlyArray<Program> = readdirSync(join(root, "packages"))
   .flatMap((name) => walk(join(root, "packages", name, "src"), ".ts"))
   .flatMap((file) => blocks(file, withoutStars(readFileSync(file, "utf8"))))
 
-const needsFramework = ({ code }: Program): boolean => /"@toolscope\/(langgraph|openai-agents|adk)"/.test(code)
+const needsFramework = ({ code }: Program): boolean =>
+  /"@toolscope\/(langgraph|openai-agents|adk)"|from "openai"/.test(code)
 
 export const pages = inPages.filter((program) => !needsFramework(program))
 export const comments = inComments.filter((program) => !needsFramework(program))

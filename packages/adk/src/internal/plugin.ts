@@ -15,8 +15,7 @@ import {
   type Event,
   FunctionTool,
   type InvocationContext,
-  type LlmRequest,
-  type LlmResponse
+  type LlmRequest
 } from "@google/adk"
 import { type Framework, readingOn, Stop, Turns } from "@toolscope/adapter"
 import { expecting } from "@toolscope/adapter/internal/shared/portable"
@@ -174,10 +173,8 @@ export class ToolscopePlugin extends BasePlugin {
     )
   }
 
-  override beforeModelCallback(params: {
-    callbackContext: Context
-    llmRequest: LlmRequest
-  }): Promise<LlmResponse | undefined> {
+  // `any` here and below, because subclasses may declare the result as `undefined`
+  override beforeModelCallback(params: { callbackContext: Context; llmRequest: LlmRequest }): Promise<any> {
     const { invocationContext } = params.callbackContext
     this.offered.set(invocationContext, params.llmRequest.toolsDict)
     for (const [name, tool] of Object.entries(params.llmRequest.toolsDict))
@@ -191,10 +188,7 @@ export class ToolscopePlugin extends BasePlugin {
     return Promise.resolve(this.options.askAgain === true ? holdModel(invocationContext) : undefined)
   }
 
-  override async onEventCallback(params: {
-    invocationContext: InvocationContext
-    event: Event
-  }): Promise<Event | undefined> {
+  override async onEventCallback(params: { invocationContext: InvocationContext; event: Event }): Promise<any> {
     const { event, invocationContext } = params
     this.made.note(invocationContext, event)
     const requests = toRequests(event)

@@ -1,28 +1,19 @@
-import { assert, beforeEach, describe, it } from "@effect/vitest"
+import { assert, describe, it } from "@effect/vitest"
 import { type Options, type Request, Turns } from "@toolscope/adapter"
 import { contract, openLog } from "@toolscope/promise"
 import { vi } from "vitest"
-import { forgetWarnings } from "../../core/src/internal/data/mistakes.ts"
+import { warningsWith } from "./warnings.ts"
 
 const lost = () => Promise.reject(Object.assign(new Error("Bad gateway"), { status: 502 }))
 const unexplained = () => Promise.reject(Object.assign(new Error("Declined"), { status: 402 }))
 const pause = (millis: number) => new Promise((resolve) => setTimeout(resolve, millis))
 
-let warnings: Array<string> = []
-beforeEach(() => {
-  warnings = []
-  forgetWarnings()
-  const spy = vi.spyOn(console, "error").mockImplementation((...all) => {
-    if (all.join(" ").includes("pass prompt")) warnings.push(all.join(" "))
-  })
-  return () => spy.mockRestore()
-})
+const warnings = warningsWith("pass prompt")
 
 const request = { conversation: "7", id: "a", tool: "pay", input: { order: "7" }, run: lost }
 const make = (options: Options = {}) => new Turns("my loop", { contracts: { pay: "irreversible" }, ...options })
 const pay = async (turns: Turns, times: number, more: Partial<Request> = {}) => {
   for (let i = 0; i < times; i++) await turns.join({ ...request, turn: {}, ...more })
-  await turns.drained()
 }
 
 describe("a conversation without prompt warns once", () => {
@@ -56,6 +47,11 @@ describe("no warning comes", () => {
   const honest: Record<string, () => Promise<unknown>> = {
     "with a prompt, however stubborn the model": () => pay(make({ holdRepeats: "message" }), 9, { prompt: () => 1 }),
     "for a model that tries twice more": () => pay(make({ holdRepeats: "message" }), 3),
+    "for many duplicates in one turn": async () => {
+      const turns = make({ holdRepeats: "message" })
+      for (const turn of "ab")
+        await Promise.all(["1", "2", "3", "4"].map((id) => pay(turns, 1, { id, turn, input: { id } })))
+    },
     "for work that succeeds": () => pay(make({ holdRepeats: "message", loop: 2 }), 9, { run: async () => "paid" }),
     "for a block that no message lifts": () => pay(make(), 9),
     "if onRepeat asks": () => pay(make({ holdRepeats: "message", onRepeat: () => false }), 9, { run: unexplained }),

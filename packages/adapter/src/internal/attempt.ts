@@ -111,6 +111,7 @@ export class Joined implements Member {
   readonly request: Request
   readonly result: Promise<Result>
   given: Result | undefined
+  isRefusedRepeat = false
   private readonly attempts = new Attempts()
   private readonly resolve: (result: Result) => void
   /** Frameworks keep their configuration and spans in the asynchronous context of a call. */
@@ -170,6 +171,7 @@ export class Joined implements Member {
     }
     const blocked = whyBlocked(report)
     if (blocked !== undefined) {
+      this.isRefusedRepeat = report.error?._tag === "RepeatRefused"
       this.refuse(blocked)
       if (repeatsItself(report, this.request)) ranElsewhere.add(this.given!)
       return

@@ -267,8 +267,6 @@ export class Turns {
     for (const key of state.keys.values()) this.byKey.delete(key)
     this.inputs.close(keys.values())
     const turn = { calls: calls.map(({ given }) => given!), ...defined({ report: state.report, refusal }) }
-    const guard = name instanceof Joined ? undefined : this.guardOfCall.get(calls[0]!)
-    if (guard !== undefined) this.unheard.note(guard, calls[0]!.request.prompt !== undefined, turn)
     reportTo(this.options.onReport, turn)
   }
 
@@ -277,6 +275,7 @@ export class Turns {
     const { prompt, thread = conversation } = calls[0]!.request
     const around = conversation instanceof Joined ? this.guardOfCall.get(conversation) : undefined
     const guard = around ?? this.guards.at(thread, prompt?.())
+    if (around === undefined) this.unheard.watch(guard, calls)
     for (const call of calls) this.guardOfCall.set(call, guard)
     return guard
   }

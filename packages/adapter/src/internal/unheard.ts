@@ -3,10 +3,10 @@
  *
  * A loop that serves a single message needs no `prompt`. So the warning waits until a block has lasted longer than one answer is likely to.
  */
-import { type CallReport, SessionError } from "@toolscope/promise"
+import { SessionError } from "@toolscope/promise"
 import { warnOnce } from "@toolscope/promise/internal/shared/mistakes"
 import type { Guard } from "@toolscope/promise/internal/shared/repeats"
-import type { Turn } from "./types.ts"
+import type { Joined } from "./attempt.ts"
 
 /** Within one answer, a model may try a blocked duplicate again. */
 const triesOfOneAnswer = 2
@@ -15,7 +15,8 @@ const millisOfOneAnswer = 300_000
 
 /** What a conversation has been refused since its last `prompt`. */
 interface Refused {
-  duplicates: number
+  /** How many of its turns had a blocked duplicate. */
+  turns: number
   loopedAt: number | undefined
 }
 
@@ -29,19 +30,22 @@ export class Unheard {
     this.hasOnce = hasOnce
   }
 
-  /** Takes each turn of the user's conversation when it has ended. */
-  note(guard: Guard, hasPrompt: boolean, { calls, refusal, report }: Turn): void {
-    if (hasPrompt) return void this.refused.delete(guard)
-    const refused = this.refused.get(guard) ?? { duplicates: 0, loopedAt: undefined }
+  /** Takes each turn of the user's conversation before it runs. The warning comes before the result of its call. */
+  watch(guard: Guard, calls: ReadonlyArray<Joined>): void {
+    if (calls[0]!.request.prompt !== undefined) return void this.refused.delete(guard)
+    const refused = this.refused.get(guard) ?? { turns: 0, loopedAt: undefined }
     this.refused.set(guard, refused)
-
-    const duplicate = report?.calls.find((call) => !this.hasOnce(call.tool) && waitsForMessage(guard, call))
-    if (duplicate !== undefined && ++refused.duplicates > triesOfOneAnswer) this.warn(duplicate.tool)
-
-    const isLoop = refusal instanceof SessionError && refusal.reason._tag === "LoopDetected"
-    if (!isLoop) return
-    refused.loopedAt ??= Date.now()
-    if (Date.now() - refused.loopedAt >= millisOfOneAnswer) this.warn(calls[0]!.tool)
+    const earlierTurns = refused.turns
+    for (const call of calls)
+      void call.result.then(({ cause, tool }) => {
+        if (call.isRefusedRepeat && !this.hasOnce(tool) && waitsForMessage(guard, tool)) {
+          refused.turns = earlierTurns + 1
+          if (refused.turns > triesOfOneAnswer) this.warn(tool)
+        } else if (isLoop(cause)) {
+          refused.loopedAt ??= Date.now()
+          if (Date.now() - refused.loopedAt >= millisOfOneAnswer) this.warn(tool)
+        }
+      })
   }
 
   private warn(tool: string): void {
@@ -51,9 +55,11 @@ export class Unheard {
   }
 }
 
+const isLoop = (cause: unknown): boolean => cause instanceof SessionError && cause.reason._tag === "LoopDetected"
+
 /** A message lifts no block about which `onRepeat` asks. */
-const waitsForMessage = ({ memory, settings: { holds } }: Guard, { error, tool }: CallReport): boolean => {
-  if (error?._tag !== "RepeatRefused" || holds === "ask") return false
+const waitsForMessage = ({ memory, settings: { holds } }: Guard, tool: string): boolean => {
+  if (holds === "ask") return false
   const doubts = memory.troubled(tool).flatMap((write) => memory.doubtsOf(write))
   return holds === "message" || doubts.some(({ kind }) => kind === "unexplained")
 }

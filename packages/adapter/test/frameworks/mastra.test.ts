@@ -1,4 +1,4 @@
-import { afterAll, assert, beforeEach, describe, it } from "@effect/vitest"
+import { afterAll, assert, describe, it } from "@effect/vitest"
 import { Agent } from "@mastra/core/agent"
 import { createTool } from "@mastra/core/tools"
 import { type Options, Turns } from "@toolscope/adapter"
@@ -8,20 +8,12 @@ import { tool } from "ai"
 import { MockLanguageModelV3 } from "ai/test"
 import { vi } from "vitest"
 import * as z from "zod"
-import { forgetWarnings } from "../../../core/src/internal/data/mistakes.ts"
+import { warningsWith } from "../warnings.ts"
 
 vi.stubEnv("MASTRA_TELEMETRY_DISABLED", "1")
 afterAll(() => vi.unstubAllEnvs())
 
-let warnings: Array<string> = []
-beforeEach(() => {
-  warnings = []
-  forgetWarnings()
-  const spy = vi.spyOn(console, "error").mockImplementation((...all) => {
-    if (all.join(" ").includes("toolscope: ")) warnings.push(all.join(" "))
-  })
-  return () => spy.mockRestore()
-})
+const warnings = warningsWith("toolscope: ")
 
 /** Sends one message. The model calls the tools of each turn, and we return the outputs that it has read in the end. */
 const ask = async (tools: object, ...turns: Array<Array<string>>): Promise<Array<any>> => {
@@ -95,7 +87,7 @@ describe("through the adapter of the AI SDK", () => {
   it("a tool of createTool is refused", async () => {
     const pay = createTool({ id: "pay", description: "Pays", inputSchema, execute: bank().charge })
     const [read] = await ask((await toolscope({ pay } as never)).tools, ["pay"])
-    assert.match(read, /no tool of the AI SDK.*Turns/)
+    assert.match(read, /needs a tool of the AI SDK.*Turns/)
   })
 })
 

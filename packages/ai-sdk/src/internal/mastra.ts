@@ -24,11 +24,11 @@ export class Mastra {
     const isOfMastra = "requestContext" in given && "workspace" in given
     if (!isOfMastra) return
     this.hasCalled = true
-    if (!("messages" in given)) refuse(`"${tool}" did not run, because it is no tool of the AI SDK`)
+    if (!("messages" in given)) refuse(`"${tool}" did not run, because toolscope() needs a tool of the AI SDK`)
     if (this.options.holdRepeats === "message")
       refuse(`"${tool}" did not run, because holdRepeats: "message" would take each call for a message of the user`)
     warnOnce(
-      `toolscope(): each call runs as a turn of its own, so plan and loop do not span calls, and results are neither cut nor annotated: ${useTurns}`
+      `toolscope() runs each call as a turn of its own, so plan and loop do not span calls, and results are neither cut nor annotated: ${useTurns}`
     )
   }
 
@@ -41,7 +41,7 @@ export class Mastra {
 
 /** Mastra shows the error to the model, so the developer gets it as a warning. */
 const refuse = (why: string): never => {
-  const message = `toolscope(): ${why}: ${useTurns}`
+  const message = `${why}: ${useTurns}`
   warnOnce(message)
   throw new TypeError(message)
 }

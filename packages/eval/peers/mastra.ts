@@ -9,6 +9,8 @@ import * as z from "zod"
 import { model } from "./ai-sdk.ts"
 import { Claims, describe, make, type Question, type Returned, type Turn, versionOf, withinBudget } from "./common.ts"
 
+process.env["MASTRA_TELEMETRY_DISABLED"] = "1"
+
 const storage = new InMemoryStore()
 
 const agentOf = (turn: Turn, forEver = false) => {

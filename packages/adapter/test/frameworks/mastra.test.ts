@@ -75,13 +75,13 @@ describe("through the adapter of the AI SDK", () => {
     assert.strictEqual(ledger.charges, 1)
   })
 
-  it('holdRepeats: "message" is refused, because one message would pay twice', async () => {
+  it('holdRepeats: "message" allows no repeat, because one message would pay twice', async () => {
     const { ledger, lose } = bank()
     const options = { contracts: { pay: "irreversible" }, holdRepeats: "message" } as const
     const { tools } = await toolscope({ pay: tool({ inputSchema, execute: lose }) }, options)
-    const [read] = await ask(tools, ["pay"], ["pay"], ["pay"])
-    assert.strictEqual(ledger.charges, 0)
-    for (const text of [read, warnings[0]]) assert.match(text, /holdRepeats.*Turns/)
+    await ask(tools, ["pay"], ["pay"], ["pay"])
+    assert.strictEqual(ledger.charges, 1)
+    assert.match(warnings[0], /holdRepeats.*Turns/)
   })
 
   it("a tool of createTool is refused", async () => {

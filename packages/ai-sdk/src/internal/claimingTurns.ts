@@ -17,6 +17,7 @@ import type { Arrival, Inside } from "./arrival.ts"
 import { AskFirst } from "./askFirst.ts"
 import { applyEdit } from "./edits.ts"
 import { limitOf, whyExpired } from "./expiry.ts"
+import { Mastra } from "./mastra.ts"
 import { whenAborted, wholeOf } from "./signals.ts"
 import type { Options, Turn } from "./types.ts"
 
@@ -44,6 +45,7 @@ export class ClaimingTurns {
   private readonly options: Options<any>
   readonly guard: ReturnType<typeof guardOf>
   readonly askFirst: AskFirst | undefined
+  readonly mastra: Mastra
   private readonly byKey: Map<string, Arrival>
   private readonly open = new Set<Promise<void>>()
   private readonly begunInside = new WeakMap<ExecuteContext, number>()
@@ -64,6 +66,7 @@ export class ClaimingTurns {
     this.conversation = conversation
     this.guard = guardOf({ ...options, holdRepeats: holdRepeats === "ask" || holdRepeats }, options.conversation)
     this.askFirst = holdRepeats === "ask" ? new AskFirst(this.guard, tools, options) : undefined
+    this.mastra = new Mastra(options)
     this.byKey = byKey
     this.options = options
   }
@@ -262,7 +265,7 @@ export class ClaimingTurns {
     const continuesRefusal = this.heard === undefined && messages.slice(isUsers.lastIndexOf(true) + 1).some(hasError)
     if (isUsers.at(-1) === true || (count > (this.heard?.count ?? 0) && !continuesRefusal)) {
       this.session.forgetFailures()
-      this.guard.hear()
+      if (!this.mastra.hidesMessages()) this.guard.hear()
     }
     this.heard = { messages, count }
   }

@@ -19,17 +19,22 @@ export class Mastra {
     this.options = options
   }
 
-  /** Takes the second argument of `execute`. Throws a `TypeError` if the call cannot run, or could repeat a write. */
+  /** Takes the second argument of `execute`. Throws a `TypeError` if the call cannot run. */
   admit(tool: string, given: object): void {
     const isOfMastra = "requestContext" in given && "workspace" in given
     if (!isOfMastra) return
     this.hasCalled = true
     if (!("messages" in given)) refuse(`"${tool}" did not run, because toolscope() needs a tool of the AI SDK`)
-    if (this.options.holdRepeats === "message")
-      refuse(`"${tool}" did not run, because holdRepeats: "message" would take each call for a message of the user`)
+    if (this.hidesMessages())
+      warnOnce(`holdRepeats: "message" cannot tell the user's messages here, so duplicates stay blocked: ${useTurns}`)
     warnOnce(
       `toolscope() runs each call as a turn of its own, so plan and loop do not span calls, and results are neither cut nor annotated: ${useTurns}`
     )
+  }
+
+  /** Whether a call must not count as a message of the user, because that would allow a repeat. */
+  hidesMessages(): boolean {
+    return this.hasCalled && this.options.holdRepeats === "message"
   }
 
   /** Whether this argument of `toModelOutput` is the output itself. */

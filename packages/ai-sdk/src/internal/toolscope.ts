@@ -27,7 +27,7 @@ import { callerOf, wrapCaller } from "./callers.ts"
 import { check } from "./check.ts"
 import { checkNames, runCodeName, runCodeOf } from "./code.ts"
 import { Digits } from "./exactIntegers.ts"
-import { Mastra } from "./mastra.ts"
+import type { Mastra } from "./mastra.ts"
 import { Order } from "./order.ts"
 import { findOwnTool, withOwnExpiry, withoutSdkApproval, withStandIns } from "./ownTools.ts"
 import { Reading } from "./reading.ts"
@@ -60,8 +60,8 @@ const closedTooEarly =
  * - Tests need a new id for each approval. Fake timers must leave `setImmediate` alone, and advance by `gather`.
  * - A bare `jsonSchema(…)` without `validate` is not checked.
  * - Tools that run at the provider or in the client are left alone.
- * - In Mastra, each call is a turn of its own, results are neither cut nor annotated, and `holdRepeats: "message"` is
- *   refused. Use `Turns` of `@toolscope/adapter` there.
+ * - In Mastra, each call is a turn of its own, results are neither cut nor annotated, and `holdRepeats: "message"` allows
+ *   no repeat. Use `Turns` of `@toolscope/adapter` there.
  * - Without `node:async_hooks`, the calls that a tool makes itself wait for that tool, until its `timeout`.
  *
  * **Turns.** The session runs one turn at a time within one `budget`, and accepts the options of `openSession`. A
@@ -209,7 +209,7 @@ export const toolscope: {
     }
   })
 
-  const mastra = new Mastra(options)
+  const { mastra } = turns
   let isClosed = false
   const arrive = (requested: Requested, refusal: string | undefined): Arrival => {
     mastra.admit(requested.tool, requested.options)

@@ -19,6 +19,7 @@ import type { CallFacts } from "../run/facts.ts"
 import { callId, digest } from "../run/looseEnds.ts"
 import type { Run } from "../run/runState.ts"
 import { isUnrelated, readSource } from "./otherSessions.ts"
+import { Together } from "./together.ts"
 
 const hashOf = (...texts: ReadonlyArray<string>): string => sha256(JSON.stringify(texts)).slice(0, 32)
 
@@ -59,6 +60,7 @@ export class Marks implements MarksHost {
   private readonly log: Log
   private readonly session: string
   private readonly index: WriteIndex<LogError> | undefined
+  private readonly lookUps = new Together()
   private pending: Array<Mark> = []
   private readonly running = new Set<string>()
   private stopShowing: (() => void) | undefined
@@ -173,7 +175,9 @@ export class Marks implements MarksHost {
           since: identity === undefined ? now - day : 0
         }
       : undefined
-    return Effect.flatMap(this.index!.open([...own, ...this.shared(tool.name)], this.session, kept), (rows) => {
+    const found = this.index!.open([...own, ...this.shared(tool.name)], this.session, kept)
+    // one commit then stores the starts of all writes of a turn
+    return Effect.flatMap(this.isTurn ? this.lookUps.join(found) : found, (rows) => {
       const needed = skipsUnrelated ? rows.filter((row) => !isUnrelated(log, row, subject)) : rows
       const bySession = Map.groupBy(needed, ({ session }) => session)
       return Effect.forEach(bySession, ([session, rows]) => readSource({ jobOwner, log, now }, session, rows))

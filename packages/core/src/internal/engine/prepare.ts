@@ -160,7 +160,7 @@ const open = (plan: Node, request: Request): Exit.Exit<LiveRun, PlanError> => {
   const recorder = new Recorder(
     {
       journal: telemetry === undefined ? context.journal : telemetry.around(context.journal),
-      stored: engine.storage?.flush ?? Effect.void,
+      stored: storedIn(engine),
       session: context.id,
       epoch: context.epoch,
       now: () => engine.clock.currentTimeMillisUnsafe(),
@@ -257,4 +257,11 @@ const approvalsOf = (program: Compiled, context: RunContext): Opening["approvals
     if (asked !== undefined) approvals.set(spec.index, asked)
   }
   return approvals
+}
+
+/** A model reads the report of a stored turn, and the error of a log may name a host or a file. */
+const storedIn = ({ storage }: Engine): Effect.Effect<void, unknown> => {
+  const flush = storage?.flush ?? Effect.void
+  const isStoredTurn = storage?.isReplayable === false && flush !== Effect.void
+  return isStoredTurn ? Effect.mapError(flush, () => "the log cannot be used") : flush
 }

@@ -166,3 +166,37 @@ export const progress = (progress: Progress): Effect.Effect<void> =>
   Effect.map(current, (attempt) => {
     attempt.progress(progress)
   })
+
+/**
+ * Like `Effect.tryPromise`, for the handler of a tool: an interruption aborts the signal, and then waits for the promise.
+ * `Effect.tryPromise` ends at once, so a stopped write could land after its undo, or after the next call.
+ *
+ * Only the `drain` of the fan-out limits that wait. If the promise ignores its signal, `Effect.timeout` around it waits too,
+ * so use the `timeout` of the call. A value that arrives after the interruption is dropped.
+ *
+ * @example
+ * ```ts
+ * import { Attempt, Contract, Fanout, Plan } from "@toolscope/core"
+ * import * as Effect from "effect/Effect"
+ *
+ * const save = Attempt.tryPromise({
+ *   try: () => new Promise((resolve) => setTimeout(resolve, 50)).then(() => console.log("landed")),
+ *   catch: String
+ * })
+ * await Effect.runPromiseExit(Fanout.run(Plan.effect(save, Contract.idempotent, { timeout: "5 millis" }))) // => landed
+ * console.log("stopped") // => stopped
+ * ```
+ *
+ * @since 0.7.0
+ */
+export const tryPromise = <A, E>(options: {
+  readonly try: (signal: AbortSignal) => PromiseLike<A>
+  readonly catch: (error: unknown) => E
+}): Effect.Effect<A, E> =>
+  Effect.callback<A, E>((resume, signal) => {
+    const ended = new Promise<A>((resolve) => resolve(options.try(signal))).then(
+      (value) => resume(Effect.succeed(value)),
+      (error: unknown) => resume(Effect.failSync(() => options.catch(error)))
+    )
+    return Effect.promise(() => ended)
+  })

@@ -96,3 +96,37 @@ describe("the hooks of an attempt", () => {
     })
   )
 })
+
+describe("Attempt.tryPromise", () => {
+  it.effect("gives the value, and turns a rejection or a throw into the error", () =>
+    Effect.gen(function* () {
+      const run = (body: () => Promise<string>) => Effect.result(Attempt.tryPromise({ try: body, catch: String }))
+      const ends = yield* Effect.all([
+        run(() => Promise.resolve("sent")),
+        run(() => Promise.reject(new Error("lost"))),
+        run(() => assert.fail("thrown"))
+      ])
+      assert.deepStrictEqual(
+        ends.map((end) => (end._tag === "Success" ? end.success : end.failure)),
+        ["sent", "Error: lost", "AssertionError: thrown"]
+      )
+    })
+  )
+
+  it.effect.each([true, false])("aborts at a stop, and waits for the promise until drain (it ends: %s)", (ends) =>
+    Effect.gen(function* () {
+      const seen: { signal?: AbortSignal; land?: () => void } = {}
+      const write = Attempt.tryPromise({
+        try: (signal) => new Promise<void>((land) => Object.assign(seen, { signal, land })),
+        catch: String
+      })
+      const fiber = yield* Effect.forkChild(reportOf(Plan.effect(write, Contract.irreversible, { timeout: 10 })))
+      yield* TestClock.adjust(500)
+      assert.deepStrictEqual([seen.signal!.aborted, fiber.pollUnsafe()], [true, undefined])
+      if (ends) seen.land!()
+      else yield* TestClock.adjust("1 second")
+      const { leftBehind, outcome } = (yield* Fiber.join(fiber)).calls[0]!
+      assert.deepStrictEqual([outcome._tag, leftBehind], ["Unknown", !ends])
+    })
+  )
+})

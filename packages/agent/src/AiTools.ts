@@ -1,5 +1,5 @@
 /**
- * Adds Toolscope to a loop on `effect/ai`: see {@link guarded} and {@link conversation}. Also converts toolkits into tools of
+ * Adds Toolscope to a loop on `effect/ai`: see {@link runCalls} and {@link conversation}. Also converts toolkits into tools of
  * Toolscope, and back. Handlers stay as they are.
  *
  * | `effect/ai` | Toolscope |
@@ -23,7 +23,10 @@ import * as Layer from "effect/Layer"
 import type * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { guardHandlers } from "./internal/ownLoop/guarded.ts"
-import { makeHandler } from "./internal/ownLoop/ownTools.ts"
+import { OwnTool } from "./internal/ownLoop/joinTurn.ts"
+import { BudgetError, type RunCallsOptions } from "./internal/ownLoop/loopOptions.ts"
+import { makeHandler, withoutApproval } from "./internal/ownLoop/ownTools.ts"
+import { aroundLoop } from "./internal/ownLoop/runCalls.ts"
 import * as Ai from "./internal/provider/ai.ts"
 import { Answer, CurrentAnswer, findMistake } from "./internal/tools/conversation.ts"
 import * as Toolkits from "./internal/tools/toolkit.ts"
@@ -36,9 +39,82 @@ import { findMessage } from "./internal/tools/userMessages.ts"
  */
 export const Contract: Context.Reference<CoreContract.Contract | undefined> = Toolkits.ContractOf
 
+export { BudgetError, type RunCallsOptions }
+
+/**
+ * The operator of {@link runCalls}: it keeps the type of an Effect or a Stream, and adds `E`, `R` and the model.
+ *
+ * @since 0.7.0
+ */
+export type AroundLoop<E, R> = <Self extends Effect.Effect<any, any, any> | Stream.Stream<any, any, any>>(
+  loop: Self
+) => [Self] extends [Effect.Effect<infer A, infer OwnE, infer OwnR>]
+  ? Effect.Effect<A, OwnE | E, OwnR | R | Ai.LanguageModel.LanguageModel>
+  : [Self] extends [Stream.Stream<infer A, infer OwnE, infer OwnR>]
+    ? Stream.Stream<A, OwnE | E, OwnR | R | Ai.LanguageModel.LanguageModel>
+    : never
+
+/**
+ * Runs the tool calls of each response as one fan-out, under the contracts of their tools. Put it around the Effect or the
+ * Stream that answers one message, with its retries, and put {@link conversation} around that.
+ *
+ * **Every call gets a result, so no tool fails a generation, whatever its `failureMode`.**
+ *
+ * | the call | the model reads |
+ * | --- | --- |
+ * | succeeds | its value. The `modelOutput` begins with a notice if `once` has shared the value, or a person has edited the call |
+ * | fails with its declared error, and has changed nothing | that error |
+ * | ends in any other way | a `Tool.ExecutionFailure`, which says what may have happened, and what to do. Only your logger gets a defect |
+ *
+ * - Calls start when the response has ended, and none starts if the generation fails. So pass `allowEmpty` to a
+ *   `generateObject` whose answer may have only calls.
+ * - Approvals, truncated responses, and the tools of clients and providers keep the rules of `effect/ai`. Approved calls form a
+ *   later fan-out, so no plan ties them to the others. Each approval runs its call once, even if you retry the generation inside.
+ *   In a conversation with a log, that also holds for a request that is sent again, unless both arrive at once: only `once` covers that.
+ * - A tool without a contract or hints is never blocked as a duplicate. A tool with `once` runs only in a job, or in a
+ *   conversation with a log. Elsewhere its call is refused, with a warning.
+ * - Provide the model outside. A model that is provided inside, or that a service has captured, bypasses `runCalls`, with a
+ *   warning (none on effect 4.2.0). So inside an `ExecutionPlan`, add another `runCalls()`, which shares the outer options.
+ * - Provide the log and `Authorize` to the loop, not only to the layer of the handlers. The handlers of {@link guarded} and
+ *   {@link toToolkit} notice that mistake, and refuse the call with a warning.
+ * - A generation inside a handler is a loop of its own.
+ *
+ * Dies with a `TypeError` if an option is wrong, or if an `identity` names no parameter.
+ *
+ * @example
+ * ```ts
+ * import { AiTools, ScriptedModel } from "@toolscope/agent"
+ * import { Contract } from "@toolscope/core"
+ * import { Effect, Schema } from "effect"
+ * import { LanguageModel, Tool, Toolkit } from "effect/ai"
+ *
+ * const Find = Tool.make("find", { success: Schema.String }).annotate(AiTools.Contract, Contract.readOnly)
+ * const Hang = Tool.make("hang").annotate(AiTools.Contract, Contract.readOnly)
+ * const toolkit = Toolkit.make(Find, Hang)
+ * const handlers = toolkit.toLayer({ find: () => Effect.succeed("found"), hang: () => Effect.never })
+ * const { toolResults } = await LanguageModel.generateText({ prompt: "Go", toolkit }).pipe(
+ *   AiTools.runCalls({ timeout: "200 millis" }),
+ *   Effect.provide([handlers, ScriptedModel.layer([[{ call: "find" }, { call: "hang" }]])]),
+ *   Effect.runPromise
+ * )
+ * console.log(toolResults.map(({ isFailure }) => isFailure)) // => [ false, true ]
+ * ```
+ *
+ * @since 0.7.0
+ */
+export const runCalls: {
+  <RPlan = never, RReport = never>(
+    options?: RunCallsOptions<RPlan, RReport> & { readonly budget?: undefined }
+  ): AroundLoop<never, RPlan | RReport>
+  <RPlan = never, RReport = never>(options: RunCallsOptions<RPlan, RReport>): AroundLoop<BudgetError, RPlan | RReport>
+} = aroundLoop
+
 /**
  * Runs the handlers of a layer under the contracts of their tools: `Kit.toLayer({ … }).pipe(AiTools.guarded(Kit))`. Inside a
  * {@link conversation}, a model's duplicate of a write that may have happened is blocked.
+ *
+ * Each call runs alone, so prefer {@link runCalls} for a loop. Use this where no loop of yours makes the calls, as in an `McpServer`,
+ * or where you cannot provide the model outside the loop. You may use both.
  *
  * Tools, types, call ids, errors, approvals and preliminary results stay those of `effect/ai`, and no timeout is added. A tool
  * without a contract or hints is never blocked as a duplicate. `Authorize` covers every tool.
@@ -62,10 +138,10 @@ export const guarded =
 
 /**
  * Names the conversation of an Effect or a Stream that answers one message of a user. All answers under one name know each
- * other's writes: those of {@link guarded}, of {@link toToolkit} and of agents. Pass the id of one chat of one user, because
+ * other's writes: those of {@link runCalls}, of {@link guarded}, of {@link toToolkit} and of agents. Pass the id of one chat of one user, because
  * a constant name would give one user the idempotency key of another.
  *
- * With `Log.Current`, each write is stored as a session `NAME/UUID`, so its doubt survives the process and reaches the inbox.
+ * With `Log.Current`, each turn or lone call that may write is stored as a session `NAME/UUID`, so its doubt survives the process and reaches the inbox.
  * Otherwise the process remembers the last 10,000 names. Inside `Session.resumable`, the job stores and replays the calls, and
  * the name is unused.
  *
@@ -187,7 +263,10 @@ export type ToToolkit<T extends Tool.Any, Mode extends Ai.AiTool.FailureMode = "
  * Makes a toolkit of tools, with the layer of its handlers, for modules that expect one: `LanguageModel`, `Chat`,
  * `McpServer`.
  *
- * Each call runs as a fan-out of its own, with the contract, timeout and retries of its tool. A typed error of the tool
+ * Under {@link runCalls}, the calls join the fan-out of their turn, and keep their timeouts, retries and limits. If the loop does not
+ * see the layer, a probe gets its services only once the tool has run.
+ *
+ * Otherwise each call runs as a fan-out of its own, with the contract, timeout and retries of its tool. A typed error of the tool
  * stays as it is; any other failure becomes an `AiError`, without the text of a defect. The model reads both, unless you
  * pass `failureMode: "error"`: they then fail the generation. Inside a {@link conversation}, duplicates are blocked, and the model
  * reads of a write that may have happened, or of a shared result, as with {@link guarded}.
@@ -216,10 +295,11 @@ export const toToolkit = <T extends Tool.Any, Mode extends Ai.AiTool.FailureMode
   const failureMode = options?.failureMode ?? "return"
   if (!["return", "error"].includes(failureMode))
     throw new TypeError(`AiTools.toToolkit: ${mustBe("failureMode", '"return" or "error"', failureMode)}`)
-  const toolkit = Ai.Toolkit.make(...tools.map((tool) => Toolkits.toAiTool(tool, failureMode)))
-  const handlers = tools.map((tool) => [tool.name, makeHandler(tool, failureMode)] as const)
-  return {
-    toolkit,
-    layer: toolkit.toLayer(Effect.map(Effect.context(), () => Object.fromEntries(handlers) as never))
-  } as never
+  const called = tools.map(withoutApproval)
+  const toolkit = Ai.Toolkit.make(
+    ...tools.map((tool, i) => Toolkits.toAiTool(tool, failureMode).annotate(OwnTool, called[i]) as Ai.AiTool.Any)
+  )
+  const handlersIn = (services: Context.Context<never>) =>
+    Object.fromEntries(called.map((tool) => [tool.name, makeHandler(tool, failureMode, services)]))
+  return { toolkit, layer: toolkit.toLayer(Effect.map(Effect.context(), handlersIn) as never) } as never
 }

@@ -4,12 +4,12 @@
 import { assert } from "@effect/vitest"
 import { RateLimit } from "@toolscope/node"
 import { call } from "./path.ts"
-import { everywhere, type Rule } from "./rules.ts"
+import { everywhere, ownHandlers, type Rule } from "./rules.ts"
 
 export const limits: ReadonlyArray<Rule> = [
   {
     name: "a rate limit spaces the calls, and their wait is no timeout",
-    cells: { ...everywhere, guarded: "it adds no limit and no timeout: the handler has its own" },
+    cells: { ...everywhere, ...ownHandlers("a tool of effect/ai has no limit: its handler has its own") },
     check: async (path) => {
       const times: Array<number> = []
       const limit = RateLimit.tool({ key: crypto.randomUUID(), limit: 1, window: 200 })

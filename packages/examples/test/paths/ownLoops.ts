@@ -2,8 +2,9 @@
  * The paths of a loop on `effect/ai`, with a named conversation. Each message of the user is a request of its own.
  */
 import { Agent, AiTools, ScriptedModel } from "@toolscope/agent"
-import { Authorize, Inbox, Log, Questions } from "@toolscope/core"
+import { Authorize, Inbox, Log, Plan, Questions } from "@toolscope/core"
 import { Chat, type Prompt, Tool, Toolkit } from "effect/ai"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
@@ -28,34 +29,60 @@ export const toToolkit: Loop = ({ tools }, ask) => {
   return Effect.provide(chatWith(toolkit, ask), layer)
 }
 
-const declare = (spec: Spec) =>
+const declare = (spec: Spec, failureMode: Tool.FailureMode) =>
   Tool.make(spec.name, {
     parameters: Schema.Struct({ id: Schema.String, note: Schema.optionalKey(Schema.String) }),
     success: Schema.Unknown,
     failure: Schema.String,
-    failureMode: "return",
+    failureMode,
     needsApproval: spec.approval !== undefined,
     ...(spec.toModelOutput && {
       toModelOutput: (value: unknown) => [{ type: "text", text: spec.toModelOutput!(value) }] as never
     })
   }).annotate(AiTools.Contract, toolOf(spec).contract)
 
-/** As an application would, this gives a handler its timeout, and declares the errors that a model may read. */
-const handle = (spec: Spec) => (params: never) => {
+/** As an application would, this declares the errors that a model may read. */
+const handle = (spec: Spec, limit: Limit) => (params: never) => {
   let value: unknown
   const { handler, timeout } = toolOf({ ...spec, execute: async (...given) => (value = await spec.execute(...given)) })
-  return Effect.flatMap(handler, (run) => run(params)).pipe(
+  return limit(
+    Effect.flatMap(handler, (run) => run(params)),
+    timeout!
+  ).pipe(
     Effect.map(() => value),
-    Effect.timeout(timeout!),
     Effect.mapError((error) => (spec.contract.effect === "none" ? String(error) : error))
   )
 }
 
-export const guarded: Loop = ({ tools }, ask) => {
-  const kit = Toolkit.make(...tools.map(declare))
-  const handlers = kit.toLayer(Object.fromEntries(tools.map((spec) => [spec.name, handle(spec)])) as never)
-  return Effect.provide(chatWith(kit, ask), handlers.pipe(AiTools.guarded(kit)))
-}
+type Limit = (work: Effect.Effect<unknown, unknown, unknown>, timeout: Duration.Input) => typeof work
+
+const withKit =
+  (failureMode: Tool.FailureMode, limit: Limit, isGuarded: boolean): Loop =>
+  ({ tools }, ask) => {
+    const kit = Toolkit.make(...tools.map((spec) => declare(spec, failureMode)))
+    const handlers = kit.toLayer(Object.fromEntries(tools.map((spec) => [spec.name, handle(spec, limit)])) as never)
+    return Effect.provide(chatWith(kit, ask), isGuarded ? handlers.pipe(AiTools.guarded(kit)) : handlers)
+  }
+
+/** Each handler has a timeout of its own. */
+export const guarded: Loop = withKit("return", Effect.timeout, true)
+
+const underRunCalls =
+  (loop: Loop): Loop =>
+  (setup, ask) =>
+    loop(setup, ask).pipe(
+      AiTools.runCalls({
+        timeout: setup.tools.find(({ timeout }) => timeout !== undefined)?.timeout,
+        ...(setup.isAtomic === true && { plan: (calls) => Plan.atomic(Plan.all(calls.map(({ plan }) => plan))) })
+      })
+    )
+
+/** A stop aborts the signal of these handlers, which then wait for their promise, as `Attempt.tryPromise` does. */
+const awaited: Limit = (work) => Effect.uninterruptible(work)
+
+export const runCalls: Loop = underRunCalls(withKit("error", awaited, false))
+export const guardedInRunCalls: Loop = underRunCalls(withKit("return", awaited, true))
+export const ownInRunCalls: Loop = underRunCalls(toToolkit)
 
 export const agentRuns: Loop = (setup) =>
   Agent.run({

@@ -21,6 +21,8 @@ export type Column =
   | "route"
   | "toolkit"
   | "guarded"
+  | "runCalls"
+  | "ownInRunCalls"
 
 export const runs = true
 
@@ -72,7 +74,10 @@ const ping = read("ping", () => "pong")
 const user = read("user", () => ({ name: "Ada", pin: "hidden" }), { toModelOutput: ({ name }) => name })
 
 const chats = { direct: runs, plan: runs, composite: runs, program: runs, subAgent: runs, background: runs } as const
-export const onEffectAi = <Cell>(cell: Cell) => ({ toolkit: cell, guarded: cell })
+const oneByOne = <Cell>(cell: Cell) => ({ toolkit: cell, guarded: cell })
+export const onEffectAi = <Cell>(cell: Cell) => ({ ...oneByOne(cell), runCalls: cell, ownInRunCalls: cell })
+/** The cells of the paths whose tools are those of `effect/ai`. */
+export const ownHandlers = <Cell>(cell: Cell) => ({ guarded: cell, runCalls: cell })
 /** The cells of the paths on which the application runs the loop. */
 export const outsideChats = <const Cell>(cell: Cell) => ({
   aiSdk: cell,
@@ -85,11 +90,14 @@ export const everywhere = { ...chats, restart: runs, ...outsideChats(runs) } as 
 /** Such a cell runs in the columns that were given a log. */
 export const noLog = "stores nothing in a log"
 const withLog = { ...everywhere, ...outsideChats(noLog) } as const
-export const onlyJson = onEffectAi("effect/ai encodes a value with its schema, and refuses one that is not JSON")
-const noPlan = onEffectAi("effect/ai starts each call by itself, so no plan spans them")
+export const onlyJson = {
+  ...onEffectAi("effect/ai encodes a value with its schema, and refuses one that is not JSON"),
+  ownInRunCalls: runs
+} as const
+const noPlan = oneByOne("effect/ai starts each call by itself, so no plan spans them")
 const perRequest = {
   route: "a budget belongs to one request, as the columns aiSdk and direct check",
-  ...onEffectAi("the application's loop sets its own limits")
+  ...onEffectAi("the application's loop sets its own limits, and the tests of runCalls check its budget")
 }
 const oneTurn = { ...everywhere, restart: "the rule has a single action" } as const
 const deploys = {
@@ -277,7 +285,7 @@ export const rules: ReadonlyArray<Rule> = [
   },
   {
     name: "a tool that is a generator runs to its end",
-    cells: { ...oneTurn, turns: "the framework runs the function", guarded: "its handlers are Effects" },
+    cells: { ...oneTurn, turns: "the framework runs the function", ...ownHandlers("its handlers are Effects") },
     check: async (path, { did, write }) => {
       async function* execute() {
         yield "sending"

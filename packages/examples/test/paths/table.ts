@@ -9,7 +9,7 @@ import { defaults } from "./defaults.ts"
 import { kinds } from "./kinds.ts"
 import { limits } from "./limits.ts"
 import { once } from "./once.ts"
-import { agentRuns, guarded, named, toToolkit } from "./ownLoops.ts"
+import { agentRuns, guarded, guardedInRunCalls, named, ownInRunCalls, runCalls, toToolkit } from "./ownLoops.ts"
 import type { Path } from "./path.ts"
 import { type Column, makeWorld, noLog, rules, runs } from "./rules.ts"
 
@@ -24,6 +24,8 @@ const sameAs: Record<string, Column> = {
   storedTurns: "turns",
   storedToolkit: "toolkit",
   storedGuarded: "guarded",
+  storedRunCalls: "runCalls",
+  guardedInRunCalls: "runCalls",
   storedGateway: "gateway"
 }
 
@@ -42,6 +44,10 @@ const inOwnLoops: Columns = {
   storedToolkit: { path: named(toToolkit, true) },
   guarded: { path: named(guarded, false) },
   storedGuarded: { path: named(guarded, true) },
+  runCalls: { path: named(runCalls, false) },
+  storedRunCalls: { path: named(runCalls, true) },
+  guardedInRunCalls: { path: named(guardedInRunCalls, true) },
+  ownInRunCalls: { path: named(ownInRunCalls, true) },
   turns: { path: turns(false) },
   storedTurns: { path: turns(true) },
   gateway: { path: gateway(false) },

@@ -9,11 +9,12 @@ import type * as End from "../../End.ts"
 import type { Sink } from "../loop/eventSinks.ts"
 import { loop, toEnd } from "../loop/loop.ts"
 import { observe } from "../loop/observe.ts"
-import { conclude, planOf } from "../loop/runTurn.ts"
+import { conclude } from "../loop/runTurn.ts"
 import { open, refreshTools, stateOf } from "../loop/setUp.ts"
 import type { Options, RunError } from "../options/agent.ts"
 import { rulesOf } from "../rules.ts"
 import type { Explanation } from "../turn/explain.ts"
+import { planOf } from "../turn/fanOut.ts"
 import { placesOf } from "../turn/places.ts"
 import { readTurn, without } from "../turn/readTurn.ts"
 import { AgentError, BadState, OtherTools } from "./errors.ts"
@@ -40,7 +41,7 @@ export const resumed = (
     // the snapshot has the settings of the turn, so the application's cannot conflict with the model's
     const turn = without(yield* readTurn(run.tools, stored.asked, rulesOf(stored)), dropped)
     const missing = [...turn.refused.keys()].filter((id) => !dropped.has(id))
-    const plan = turn.planned.length === 0 ? undefined : planOf(run, turn)
+    const plan = turn.planned.length === 0 ? undefined : planOf(run.options, turn)
     if (missing.length > 0 || plan === undefined) {
       const calls = missing.length > 0 ? missing : turn.calls.map(({ id }) => id)
       return yield* new AgentError({ reason: new OtherTools({ calls }) })

@@ -1,7 +1,6 @@
 /**
  * Joins a run of an agent to the conversation that `AiTools.conversation` has named.
  */
-import type { Tool } from "@toolscope/core"
 import { Guard } from "@toolscope/core/internal/shared/guard"
 import * as Effect from "effect/Effect"
 import type { Options } from "../options/agent.ts"
@@ -16,7 +15,3 @@ export const findNamedGuard = ({ chat, holdRepeats = true }: Options<any>): Effe
     const { storeTurn } = named.settings
     return new Guard({ holds: answer!.holds ?? holdRepeats, ...(storeTurn && { storeTurn }) }, named.memory)
   })
-
-/** Returns `undefined` unless the conversation has a log, and one of these tools may write. */
-export const findStore = ({ settings }: Guard, tools: Iterable<Tool.Any>): Guard["settings"]["storeTurn"] =>
-  settings.storeTurn && [...tools].some(({ contract }) => contract.effect !== "none") ? settings.storeTurn : undefined

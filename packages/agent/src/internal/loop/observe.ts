@@ -2,7 +2,6 @@
  * Runs the fan-out of a turn to its report, and emits everything that happens to its calls.
  */
 import type { Budget, FanoutError, Journal, Question, Report, Tool } from "@toolscope/core"
-import { Messages } from "@toolscope/core/internal/shared/authorize"
 import { type BegunAttempt, CallHooks } from "@toolscope/core/internal/shared/stops"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -12,9 +11,8 @@ import * as Struct from "effect/Struct"
 import type { Detail, OfCall } from "../../Event.ts"
 import { PriceAround } from "../model/price.ts"
 import { belowAgent } from "../options/depth.ts"
-import { withCallIds } from "../model/spans.ts"
 import { underRule } from "../tools/approvalRules.ts"
-import { CallIds } from "../tools/toolkit.ts"
+import { inConversation } from "../turn/fanOut.ts"
 import { ChildRuns } from "../turn/innerCalls.ts"
 import type { Places } from "../turn/places.ts"
 import type { Turn } from "../turn/readTurn.ts"
@@ -43,9 +41,7 @@ export const observe = <E>(
   const reported = Effect.flatMap(
     receiving(
       sink && passOn,
-      withCallIds(ids, fanout).pipe(
-        Effect.provideService(CallIds, ids),
-        Effect.provideService(Messages, Effect.succeed(state.history.content)),
+      inConversation(fanout, ids, state.history).pipe(
         (calls) => underRule(options, calls),
         belowAgent(options.maxDepth),
         Effect.provideService(PriceAround, price)

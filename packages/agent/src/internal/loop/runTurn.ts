@@ -4,8 +4,7 @@
  * If a whole turn is refused (a loop, or something left behind), the model gets one chance to react. The second refusal
  * in a row ends the run.
  */
-import { type FanoutError, Judgement, Plan, type Report, SessionError } from "@toolscope/core"
-import { mustBe, warnOfThrow, warnOnce } from "@toolscope/core/internal/shared/mistakes"
+import { type FanoutError, type Report, SessionError } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as End from "../../End.ts"
 import { withState } from "../legacy/state.ts"
@@ -13,18 +12,18 @@ import { isModelCall } from "../model/callModel.ts"
 import type { RunError } from "../options/agent.ts"
 import * as Ai from "../provider/ai.ts"
 import { notRun } from "../turn/explain.ts"
-import { declaredPlan, type Places, placesOf } from "../turn/places.ts"
+import { findStore, noPlan, planOf, reportInvalidPlan } from "../turn/fanOut.ts"
+import { isAllBlocked, stillActing, turnOptions } from "../turn/leftBehind.ts"
+import { type Places, placesOf } from "../turn/places.ts"
 import { type Turn, without } from "../turn/readTurn.ts"
 import { boundResults } from "../turn/resultLimits.ts"
 import { refuseAll, resultsOf } from "../turn/results.ts"
 import { RepeatsUndos, withUndoNotice } from "../turn/undoNotice.ts"
 import { giveUp, giveUpRest } from "./giveUp.ts"
 import { continuesAfter, stopFor } from "./messages.ts"
-import { findStore } from "./namedRuns.ts"
 import { observe } from "./observe.ts"
 import { addResults, commonOf, keepReport, type Run, type State } from "./runState.ts"
 import { warnOfUnusedLog } from "./unusedLog.ts"
-import { isAllBlocked, stillActing, turnOptions } from "./leftBehind.ts"
 
 /** So many refusals in a row end the run. */
 const maxRefusals = 2
@@ -49,12 +48,11 @@ export const endOf = (run: Run, state: State, error: RunError): Effect.Effect<En
 /** Runs the valid calls of the turn. */
 export const runTurn = (run: Run, state: State, turn: Turn): Effect.Effect<End.End | undefined, RunError, any> =>
   Effect.suspend(() => {
-    const plan = turn.planned.length === 0 ? undefined : planOf(run, turn)
+    const plan = turn.planned.length === 0 ? undefined : planOf(run.options, turn)
     const begun = run.toolsMayChange ? run.session.begun(plan, [...turn.tools.values()]) : undefined
     if (begun !== undefined && !isModelCall(begun.plan)) return giveUp(run, state, turn, begun)
     if (turn.planned.length === 0) return addResults(run, state, refuseAll(turn, "this turn has no valid calls"))
-    if (plan === undefined)
-      return addResults(run, state, refuseAll(turn, "the application failed to make a plan for this turn"))
+    if (plan === undefined) return addResults(run, state, refuseAll(turn, noPlan))
     // the model was called next, so nothing ran
     if (begun !== undefined) return addResults(run, state, refuseAll(turn, "an earlier process has refused this call"))
     const settings = { ...run.options.fanout, ...(turn.planned.length === 1 ? turn.planned[0]!.settings : {}) }
@@ -74,22 +72,6 @@ export const runTurn = (run: Run, state: State, turn: Turn): Effect.Effect<End.E
     const stored = storeTurn?.(fanout, Effect.void) ?? fanout
     return conclude(run, state, turn, places, observe(run, state, turn, places, stored))
   })
-
-export const planOf = (run: Run, turn: Turn): Plan.Plan<unknown, unknown, any> | undefined => {
-  const { plan } = run.options
-  if (plan === undefined) return declaredPlan(turn.planned)
-  try {
-    const made: unknown = plan(turn.planned)
-    // A function may return anything, for example a promise.
-    if (Plan.isPlan(made)) return made
-    if (made instanceof Promise) made.catch(() => {})
-    warnOnce(`no call of a turn runs: ${mustBe("the result of the option plan", "a plan", made)}`)
-    return undefined
-  } catch (error) {
-    warnOfThrow("the option plan", "no call of its turn runs", error)
-    return undefined
-  }
-}
 
 /** Turns the end of a fan-out into results for the model, or into the end of the run. */
 export const conclude = (
@@ -131,13 +113,8 @@ export const conclude = (
             return endIfBlocked()
           })
         }
-        case "PlanError": {
-          if (error.faults.some(({ _tag }) => _tag !== "OverBudget"))
-            warnOnce(`no call of a turn runs: ${error.message}`)
-          const faults = error.faults.map((fault) => Judgement.ofFault(fault, "application"))
-          const why = faults.map(({ message, pointer }) => `${pointer}: ${message}`).join("; ")
-          return addResults(run, state, refuseAll(turn, `the plan of this turn is invalid. ${why}`))
-        }
+        case "PlanError":
+          return addResults(run, state, refuseAll(turn, reportInvalidPlan(error)))
         case "SessionError":
           return refusedBySession(run, state, turn, places, error.reason)
       }

@@ -1,6 +1,6 @@
 /**
- * The spans of an agent, after OpenTelemetry's conventions for generative AI: `invoke_agent` around the run, `chat` for each call of the model, and
- * the provider's id on each `execute_tool`. The provider's package records the tokens in a span below `chat`, so we do not count them again.
+ * The spans of an agent, after OpenTelemetry's conventions for generative AI: `invoke_agent` around the run, and `chat` for each call of the model.
+ * The provider's package records the tokens in a span below `chat`, so we do not count them again.
  */
 import { Telemetry } from "@toolscope/core"
 import * as Context from "effect/Context"
@@ -46,15 +46,6 @@ export const withoutModelNames = <A, E>(run: Effect.Effect<A, E, any>): Effect.E
   Effect.updateContext(run, (services: Context.Context<any>) =>
     Context.omit(Model.ModelName, Model.ProviderName)(services)
   )
-
-/** `ids` has the provider's ids of the calls of `fanout`, by their paths. */
-export const withCallIds = <A, E, R>(
-  ids: ReadonlyMap<string, string>,
-  fanout: Effect.Effect<A, E, R>
-): Effect.Effect<A, E, R> =>
-  Effect.provideService(fanout, Telemetry.DescribeCall, (call) => ({
-    attributes: given("gen_ai.tool.call.id", ids.get(call))
-  }))
 
 const given = (key: string, value: string | undefined): Record<string, string> =>
   value === undefined ? {} : { [key]: value }

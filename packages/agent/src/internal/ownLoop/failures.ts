@@ -25,19 +25,32 @@ export const mayHaveHappened = (failure: Failure): boolean => judge(failure) ===
 /** Whether the tool's own error would let a model believe that nothing has changed. */
 export const leavesChanges = (failure: Failure): boolean => !["none", "undone"].includes(judge(failure))
 
-export const findOwnError = (failure: Failure): unknown => {
-  const error = failure._tag === "FanoutError" ? failure.reason.calls[0]?.error : undefined
-  return CallError.isCallError(error) || isRefusal(error) ? undefined : error
-}
+export const asOwnError = (error: unknown): unknown =>
+  CallError.isCallError(error) || isRefusal(error) ? undefined : error
+
+export const findOwnError = (failure: Failure): unknown =>
+  failure._tag === "FanoutError" ? asOwnError(failure.reason.calls[0]?.error) : undefined
 
 /** The defect of the handler, or of a call inside it. */
-export const findDefect = (failure: Failure): Cause.Cause<never> | undefined => {
+export const findDefect = (failure: unknown): Cause.Cause<never> | undefined => {
   for (const error of errorsIn(failure))
     if (CallError.isCallError(error) && "defect" in error.reason) return Cause.die(error.reason.defect)
   return undefined
 }
 
 const doubt = "It may have happened. Check what happened, and tell the person."
+
+/** Warns the developer, and returns the words for the model. */
+export const reportUnanswered = (tool: string): string => {
+  warnOnce(`"${tool}" asks a person, but nobody can answer: provide Questions.answering`)
+  return "Not finished: the call asks a person, but nobody can answer here."
+}
+
+/** Returns the words for the model. An MCP client or a page may read them, so only the application's log gets the defect. */
+export const reportDefect = (defect: Cause.Cause<never>, mayHaveChanged: boolean): string => {
+  warnOnce("the handler of a toolkit died", { cause: defect })
+  return ["The tool failed with an internal error.", ...(mayHaveChanged ? [doubt] : [])].join(" ")
+}
 
 const describe = (failure: Failure): string => {
   if (failure._tag === "CutOff")
@@ -47,19 +60,15 @@ const describe = (failure: Failure): string => {
     return failure.message
   }
   const { reason, report } = failure
-  if (reason._tag === "Suspended") {
-    warnOnce(`"${report.calls[0]!.tool}" asks a person, but nobody can answer: provide Questions.answering`)
-    return "Not finished: the call asks a person, but nobody can answer here."
-  }
+  if (reason._tag === "Suspended") return reportUnanswered(report.calls[0]!.tool)
   const { error, message } = explain(Report.toJson(report).calls[0]!, report.calls[0]!.outcome, (text) => text)
   return error === undefined || findOwnError(failure) === undefined ? message : `${message} ${JSON.stringify(error)}`
 }
 
-/** Fails with an `AiError`. An MCP client may read it, so only the application's log gets the text of a defect. */
+/** Fails with an `AiError`. */
 export const failInWords = (failure: Failure): Effect.Effect<never, unknown> => {
   const defect = findDefect(failure)
-  if (defect === undefined) return Effect.fail(Ai.unknownError(withoutUrlSecrets(describe(failure))))
-  const words = ["The tool failed with an internal error.", ...(leavesChanges(failure) ? [doubt] : [])].join(" ")
-  warnOnce("the handler of a toolkit died", { cause: defect })
+  const words =
+    defect === undefined ? withoutUrlSecrets(describe(failure)) : reportDefect(defect, leavesChanges(failure))
   return Effect.fail(Ai.unknownError(words))
 }

@@ -22,12 +22,13 @@ import { storedOutput } from "../tools/modelOutput.ts"
 import { contractOf, hasHandler, parametersOf, RunningTool } from "../tools/toolkit.ts"
 import { failInWords, type Failure, findDefect, findOwnError, leavesChanges, mayHaveHappened } from "./failures.ts"
 import { copyTool, type Run, runCall } from "./runCall.ts"
+import { refuseUnseen } from "./runningTurn.ts"
 import { runWithReport } from "./runWithReport.ts"
 
 type CallContext = Toolkit.HandlerContext<any>
 export type Handler = (params: any, context: CallContext) => Effect.Effect<unknown, unknown>
 
-const unheld: Contract.Acting = { ...(Contract.unknown as Contract.Acting), holdRepeats: false }
+export const unheld: Contract.Acting = { ...(Contract.unknown as Contract.Acting), holdRepeats: false }
 
 const guardedHandlers = new WeakSet<Handler>()
 
@@ -51,10 +52,12 @@ const describeTool = (tool: AiTool.Any, contract: Contract.Contract): Tool.Any =
   return copyTool(checked, { parameters: tool.parametersSchema })
 }
 
+export const canEncode = ({ parameters }: Tool.Any, params: unknown): boolean =>
+  Exit.isSuccess(Schema.encodeUnknownExit(parameters as Schema.Codec<unknown>)(params))
+
 /** `effect/ai` also accepts schemas that only decode, or that need services. We then compare the decoded parameters. */
 const planCall = (tool: Tool.Any, params: unknown): Plan.Plan<unknown, unknown, unknown> => {
-  const canEncode = Exit.isSuccess(Schema.encodeUnknownExit(tool.parameters as Schema.Codec<unknown>)(params))
-  const fitting = canEncode ? tool : copyTool(tool, { parameters: Schema.Unknown })
+  const fitting = canEncode(tool, params) ? tool : copyTool(tool, { parameters: Schema.Unknown })
   return Plan.call(fitting as Tool.Tool<string, unknown, unknown, unknown, unknown>, params)
 }
 
@@ -123,8 +126,10 @@ const guardHandler = (tool: AiTool.Any, handler: Handler): Handler => {
   return Effect.fnUntraced(function* (params: unknown, context: CallContext) {
     const fiber = yield* Effect.fiber
     // an agent or a plan that was given this toolkit runs the call under its contract already
-    if (fiber.getRef(RunningTool) === tool.id)
+    if (fiber.getRef(RunningTool) === tool.id) {
+      yield* refuseUnseen(described, hasContract)
       return yield* Effect.provideService(handler(params, context), RunningTool, undefined)
+    }
     const isReplayable = programAround(fiber) !== undefined
     if (hasContract || isReplayable) return yield* runUnderContract(params, context, isReplayable)
     const answer = fiber.getRef(CurrentAnswer)

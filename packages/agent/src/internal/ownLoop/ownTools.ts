@@ -3,13 +3,16 @@
  */
 import { Fanout, Plan, PlanDocument, type Tool } from "@toolscope/core"
 import { isOnce } from "@toolscope/core/internal/shared/repeats"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { CurrentAnswer } from "../tools/conversation.ts"
 import { OuterCall } from "../tools/toolkit.ts"
 import { failInWords, findDefect, findOwnError, leavesChanges } from "./failures.ts"
 import { type Handler, markGuarded } from "./guarded.ts"
+import { lendServices } from "./joinTurn.ts"
 import { copyTool, type Run, runCall } from "./runCall.ts"
+import { findTurn, refuseUnseen } from "./runningTurn.ts"
 import { runWithReport } from "./runWithReport.ts"
 
 /** `effect/ai` decodes the parameters only with a schema of Effect. */
@@ -24,20 +27,27 @@ const runWith =
     return Effect.flatMap(PlanDocument.decode(document, [tool]), ({ plan }) => run(plan))
   }
 
-export const makeHandler = (given: Tool.Any, failureMode: "error" | "return"): Handler => {
-  // whoever runs the toolkit has asked already
-  const tool = copyTool(given, { approval: undefined })
-  return markGuarded(
+/** Whoever runs the toolkit has asked already. */
+export const withoutApproval = (tool: Tool.Any): Tool.Any => copyTool(tool, { approval: undefined })
+
+export const makeHandler = (
+  tool: Tool.Any,
+  failureMode: "error" | "return",
+  ofLayer: Context.Context<never>
+): Handler =>
+  markGuarded(
     Effect.fnUntraced(function* (params, context) {
+      yield* refuseUnseen(tool, true)
+      const fiber = yield* Effect.fiber
+      const outer = { name: tool.name, context }
+      const turn = findTurn(fiber, tool.name)
+      const joined = turn && lendServices(tool, turn, Context.add(fiber.context, OuterCall, outer), ofLayer)
+      if (joined !== undefined) return yield* joined
       const tellsDoubts = failureMode === "return" && (yield* CurrentAnswer) !== undefined
-      const call = Effect.provideService(runCall(tool, params, runWith(params, context)), OuterCall, {
-        name: tool.name,
-        context
-      })
+      const call = Effect.provideService(runCall(tool, params, runWith(params, context)), OuterCall, outer)
       return yield* Effect.catch(call, (failure) => {
         const own = findDefect(failure) === undefined ? findOwnError(failure) : undefined
         return own === undefined || (tellsDoubts && leavesChanges(failure)) ? failInWords(failure) : Effect.fail(own)
       })
     }) as Handler
   )
-}

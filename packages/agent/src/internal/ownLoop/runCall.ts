@@ -25,15 +25,15 @@ export const copyTool = (tool: Tool.Any, changes: object): Tool.Any =>
 const findResource = ({ contract: { resource } }: Tool.Any, params: unknown): string | undefined =>
   typeof resource === "function" ? Result.getOrUndefined(Result.try(() => resource(params))) : resource
 
+export const warnOfUnnamedDoubt = (tool: string): void =>
+  warnOnce(`"${tool}" may have happened, and a model may repeat it: put AiTools.conversation(chatId) around the loop`)
+
 const runUnnamed = (tool: Tool.Any, run: Run, isGuarded: boolean): ReturnType<Run> => {
   // a guard tells `run_code` that a model has written its program
   const options = tool.name === "run_code" ? new Guard({ holds: true, notices: "none" }).options : {}
   const warn = (failure: Failure): void => {
     const { contract, name } = tool
-    if (!isGuarded && mindsRepeats(contract) && mayHaveHappened(failure))
-      warnOnce(
-        `"${name}" may have happened, and a model may repeat it: put AiTools.conversation(chatId) around the loop`
-      )
+    if (!isGuarded && mindsRepeats(contract) && mayHaveHappened(failure)) warnOfUnnamedDoubt(name)
   }
   return Effect.tapError(run(tool, options as Fanout.Options), (failure) => Effect.sync(() => warn(failure)))
 }

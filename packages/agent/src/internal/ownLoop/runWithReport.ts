@@ -10,12 +10,17 @@ import { type Output, outputOfCall } from "../tools/modelOutput.ts"
 
 type Parts = ReadonlyArray<Prompt.ToolModelOutputPart>
 
+/** A result keeps its type, so a model reads our notice as the first part of its output. */
+export const withNotice = (notice: string, shown: Parts | undefined, json: unknown = null): Parts => [
+  textPart(notice),
+  ...(shown ?? [textPart(JSON.stringify(json))])
+]
+
 /** The `modelOutput` of the first handler may hide fields of the value. Returns `undefined` if `effect/ai` knows what to show. */
-const partsOf = (call: Report.CallReport, shows: Output): Parts | undefined => {
-  if (call.shared !== true) return outputOfCall({}, call.outcome)
-  const { value = null } = Report.callToJson(call)
-  return [textPart(sharedResult), ...(outputOfCall(shows, call.outcome) ?? [textPart(JSON.stringify(value))])]
-}
+const partsOf = (call: Report.CallReport, shows: Output): Parts | undefined =>
+  call.shared === true
+    ? withNotice(sharedResult, outputOfCall(shows, call.outcome), Report.callToJson(call).value)
+    : outputOfCall({}, call.outcome)
 
 export const runWithReport = Effect.fnUntraced(function* (
   plan: Plan.Plan<unknown, unknown, unknown>,

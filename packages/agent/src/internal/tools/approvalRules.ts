@@ -7,12 +7,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { AiTool } from "../effectAi.ts"
 import type { Options } from "../options/agent.ts"
-
-/** The provider's ids of the calls of a plan, by their paths. */
-export const CallIds: Context.Reference<ReadonlyMap<string, string>> = Context.Reference<ReadonlyMap<string, string>>(
-  "@toolscope/agent/CallIds",
-  { defaultValue: () => new Map() }
-)
+import { CallIds } from "./callIds.ts"
 
 /** The provider's id of the call that a rule has got, or else its path. */
 const idOfCall = (call: object): Effect.Effect<string> =>

@@ -7,6 +7,7 @@ import { guardAround, ownerOf, programAround } from "@toolscope/core/internal/sh
 import { Guard } from "@toolscope/core/internal/shared/guard"
 import { mustBe, warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import { makeNamedGuard } from "@toolscope/core/internal/shared/repeats"
+import { Harness } from "@toolscope/core/internal/shared/sweep"
 import * as Context from "effect/Context"
 import type * as Fiber from "effect/Fiber"
 import * as Predicate from "effect/Predicate"
@@ -54,7 +55,7 @@ export class Answer {
   readonly order: CallOrder = new CallOrder()
   readonly holds: Holds | undefined
   readonly message: UserMessage
-  private readonly name: string
+  readonly name: string
   /** By the program or the log that remembers the writes. `undefined` stands for this process. */
   private readonly guards = new Map<object | undefined, Guard>()
 
@@ -74,9 +75,12 @@ export class Answer {
     const settings = { holds: this.holds ?? true, notices: "none", howToStore } as const
     const guard =
       program === undefined
-        ? makeNamedGuard(this.name, settings, log && { log, run: Session.run })
+        ? makeNamedGuard(this.name, settings, log && { log, run: Session.run }, fiber.getRef(Harness))
         : new Guard(settings, memoriesOfPrograms.get(program))
-    if (program !== undefined) memoriesOfPrograms.set(program, guard.memory)
+    if (program !== undefined) {
+      memoriesOfPrograms.set(program, guard.memory)
+      fiber.getRef(Harness)?.onUnusedName()
+    }
     this.guards.set(program ?? log, guard)
     this.hearOnce(guard)
     return guard

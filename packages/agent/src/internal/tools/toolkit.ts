@@ -13,7 +13,8 @@ import * as Schema from "effect/Schema"
 import type { StandardSchemaV1 } from "effect/StandardSchema"
 import * as Stream from "effect/Stream"
 import { AiError, AiTool, type AiTools, type AnyToolkit, Toolkit } from "../effectAi.ts"
-import { approvalOf, CallIds, originalRules } from "./approvalRules.ts"
+import { approvalOf, originalRules } from "./approvalRules.ts"
+import { CallIds } from "./callIds.ts"
 import { modelOutput, storedOutput } from "./modelOutput.ts"
 
 /** Annotates a tool of `effect/ai` with a contract. */
@@ -87,13 +88,13 @@ export const parametersOf = (tool: AiTool.Any): Schema.Codec<unknown> => {
 export const hasHandler = (tool: AiTool.Any): boolean =>
   !AiTool.isProviderDefined(tool) || (tool as AiTool.AnyProviderDefined).requiresHandler
 
-type Kit = Toolkit.WithHandler<AiTools>
+export type Kit = Toolkit.WithHandler<AiTools>
 
 /** Runs a handler with parameters that Toolscope has decoded. */
-type Handle = (tool: AiTool.Any, params: unknown, id: string | undefined) => ReturnType<Kit["handle"]>
+export type Handle = (tool: AiTool.Any, params: unknown, id: string | undefined) => ReturnType<Kit["handle"]>
 
 /** A toolkit with its handlers decodes for itself, so it gets the JSON of the call. */
-const withJson =
+export const withJson =
   (kit: Kit): Handle =>
   (tool, params, id) =>
     Effect.withFiber((fiber) => {
@@ -121,7 +122,7 @@ const handleOf = (toolkit: AnyToolkit<any>): Effect.Effect<Handle, never, any> =
 }
 
 /** Converts a tool of a toolkit. Each attempt runs the handler through `handle`. */
-const fromAiTool = (handle: Handle, tool: AiTool.Any): Tool.Any => {
+export const fromAiTool = (handle: Handle, tool: AiTool.Any): Tool.Any => {
   const approval = approvalOf(tool)
   const isValidResult = Schema.is(tool.successSchema as Schema.Codec<unknown>)
   return Tool.make(tool.name as string, {

@@ -8,6 +8,7 @@
  *   try. After a failure, we take it for a retry if the same Effect runs again, or if the same fiber has just seen the
  *   inner retry pass that failure on at once.
  */
+import { Harness, perProcess } from "@toolscope/core/internal/shared/sweep"
 import * as Cause from "effect/Cause"
 import type * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
@@ -71,7 +72,7 @@ export class UserMessage {
 }
 
 /** Each message with an id, and the last one without of each conversation. The one that was used longest ago comes first. */
-const messages = new Map<string, UserMessage>()
+const messagesOf = perProcess(() => new Map<string, UserMessage>())
 
 interface Named {
   readonly conversation: string
@@ -86,6 +87,7 @@ export const findMessage = (
   const isScheduled = fiber.context.mapUnsafe.has(Schedule.CurrentMetadata.key)
   const run = { answer, fiber: fiber.id, thisTry: isScheduled ? fiber.getRef(Schedule.CurrentMetadata) : undefined }
   const key = JSON.stringify([conversation, messageId])
+  const messages = messagesOf(fiber.getRef(Harness))
   const known = messages.get(key)
   const isContinued = known !== undefined && (messageId !== undefined || known.isRetriedBy(run))
   const message = isContinued ? known : new UserMessage()

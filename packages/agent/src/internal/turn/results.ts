@@ -22,6 +22,8 @@ interface Reader {
   readonly words: Words
 }
 
+export const leftOut = "the application left this call out of its plan"
+
 /** Leaves out the value of the report, which would repeat the values of all calls. */
 export const jsonOf = ({ calls, nodes }: Report.Report, words: Words): Json => ({
   calls: calls.map((call) => inWords(Report.callToJson(call), words)),
@@ -53,16 +55,11 @@ export const resultsOf = (
     const part = parts.get(id) ?? -1
     const planned = turn.planned[part]
     const root = places.roots.get(part)
-    if (planned === undefined || root === undefined)
-      return { id, name, isFailure: true, result: notRun("the application left this call out of its plan") }
+    if (planned === undefined || root === undefined) return { id, name, isFailure: true, result: notRun(leftOut) }
     const runs = runsOf[part]!
     const readable = readableFor(part)
     if (planned.tool === undefined) return { id, name, ...resultOfPlan(root.node, runs, json, readable, places.tools) }
-    // The plan of an application may run a call more than once. The run that was used counts.
-    const { call, notice, outcome } =
-      runs.find(({ call }) => call.used && isSuccess(call)) ??
-      runs.find(({ call }) => isSuccess(call)) ??
-      runs.reduce((one, other) => (gravity(other.call) > gravity(one.call) ? other : one))
+    const { call, notice, outcome } = chooseRun(runs)
     if (!isSuccess(call)) {
       const told = explain(call, outcome, readable)
       const mayWaitLonger = turn.hasFanout === true && isSlowRead(call) && planned.tool.totalTimeout === undefined
@@ -75,6 +72,12 @@ export const resultsOf = (
     return { id, name, ...resultOfSuccess(call, shown, readable, notice) }
   })
 }
+
+/** The plan of an application may run a call more than once. The run that was used counts. */
+export const chooseRun = <R extends Pick<Run, "call">>(runs: ReadonlyArray<R>): R =>
+  runs.find(({ call }) => call.used && isSuccess(call)) ??
+  runs.find(({ call }) => isSuccess(call)) ??
+  runs.reduce((one, other) => (gravity(other.call) > gravity(one.call) ? other : one))
 
 export const resultOfSuccess = (
   call: Run["call"],

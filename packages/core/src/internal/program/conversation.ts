@@ -17,6 +17,7 @@ import { writeIndexOf } from "../log/writeIndex.ts"
 import { Guard, type Settings, type StoreTurn } from "../repeats/guard.ts"
 import { Memory } from "../repeats/memory.ts"
 import { Names } from "../repeats/names.ts"
+import { type Harness, perProcess } from "../run/harness.ts"
 import { Keeper } from "./lateWork.ts"
 import type { run } from "./runProgram.ts"
 
@@ -26,7 +27,7 @@ interface Storage {
   readonly run: typeof run
 }
 
-const memories = new Names<Memory>((memory) => memory)
+const memoriesOf = perProcess(() => new Names<Memory>((memory) => memory))
 
 const storingTurns = (name: string, { log, run }: Storage): StoreTurn =>
   Effect.fnUntraced(function* <A, E, R>(fanout: Effect.Effect<A, E, R>, ifCutOff: Effect.Effect<A, E>) {
@@ -48,8 +49,8 @@ const storingTurns = (name: string, { log, run }: Storage): StoreTurn =>
     return yield* isUnstored || Exit.hasInterrupts(seen.exit) ? ifCutOff : seen.exit
   })
 
-export const makeNamedGuard = (name: string, settings: Settings, storage?: Storage): Guard => {
-  const here = memories.use(name, () => new Memory())
+export const makeNamedGuard = (name: string, settings: Settings, storage?: Storage, harness?: Harness): Guard => {
+  const here = memoriesOf(harness).use(name, () => new Memory())
   if (storage !== undefined && writeIndexOf(storage.log) !== undefined)
     return new Guard({ ...settings, storeTurn: storingTurns(name, storage) }, new Memory([], here.abandoned))
   if (storage !== undefined)

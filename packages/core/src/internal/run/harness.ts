@@ -4,7 +4,7 @@
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import { identity } from "effect/Function"
+import { identity, memoize } from "effect/Function"
 import type { Contract, Done } from "../../Contract.ts"
 import type { CallSpec } from "../plan/node.ts"
 import { roleOf } from "../tool/roles.ts"
@@ -40,12 +40,21 @@ export interface Harness {
   readonly spare: (contract: Contract) => void
   /** Fails the sweep, because the test itself is wrong. */
   readonly refuse: (why: string) => void
+  /** Hears that a named conversation runs inside a job, which replays its calls and does not use the name. */
+  readonly onUnusedName: () => void
 }
 
 export const Harness: Context.Reference<Harness | undefined> = Context.Reference<Harness | undefined>(
   "@toolscope/core/internal/Harness",
   { defaultValue: () => undefined }
 )
+
+/** State that a process loses at its death. Each process that a sweep simulates gets its own. */
+export const perProcess = <A extends object>(make: () => A): ((harness: Harness | undefined) => A) => {
+  const real = {}
+  const made = memoize((_: object) => make())
+  return (harness) => made(harness ?? real)
+}
 
 export const siteCallOf = (run: Run, spec: CallSpec, drain: number): SiteCall => ({
   run,

@@ -4,7 +4,7 @@
 import * as Context from "effect/Context"
 
 export { messageOf } from "../data/json.ts"
-export { Harness, type Site, type SiteCall } from "../run/harness.ts"
+export { Harness, perProcess, type Site, type SiteCall } from "../run/harness.ts"
 
 /** Identifies one run of `Sweep.everyStep`, for fakes that must begin anew in each. */
 export const SweepRun: Context.Reference<object | undefined> = Context.Reference<object | undefined>(

@@ -10,11 +10,17 @@ export class Coverage {
   private readonly writers = new Set<string>()
   /** The tools of which a request was disturbed. */
   private readonly senders = new Set<string | undefined>()
+  private isReply = false
+  private hasUnusedName = false
+  private hasStored = false
   private hasModel = false
   private hasHttpInTools = false
   private hasHttpOutsideTools = false
 
-  add({ calls, lines, struck }: Trial): void {
+  add({ calls, form, hasUnusedName, lines, storage, struck }: Trial): void {
+    this.isReply ||= form === "reply"
+    this.hasUnusedName ||= hasUnusedName && form === "program"
+    this.hasStored ||= storage.sessions.size > 0
     for (const call of calls.values()) {
       this.hasModel ||= call.isModel
       if (isTool(call) && call.contract.effect !== "none") this.writers.add(call.tool)
@@ -34,9 +40,24 @@ export class Coverage {
     const gaps = this.requestGaps(hasAllFaults)
     if (this.hasHttpOutsideTools) gaps.push("HTTP requests outside any tool were not disturbed (send them from a tool)")
     if (this.hasModel && !hasAllFaults) gaps.push('the model never failed (pass faults: "all")')
+    gaps.push(...this.loopGaps())
     if (pairsLeft > 0)
       gaps.push(`${pairsLeft} pairs of faults were not tried (${depth === 2 ? "raise sample" : "pass depth: 2"})`)
     return gaps
+  }
+
+  private loopGaps(): Array<string> {
+    if (this.hasUnusedName)
+      return [
+        "the named conversation was not tested, because a job replays its calls (if yours is no job, return { reply } from start)"
+      ]
+    if (!this.isReply) return []
+    const unstored =
+      "no crash was tried, because the reply stored nothing (name its conversation, and provide no log of your own)"
+    return [
+      ...(this.hasStored ? [] : [unstored]),
+      ...(this.hasModel ? [] : ["the model of your own loop never failed"])
+    ]
   }
 
   private requestGaps(hasAllFaults: boolean): Array<string> {

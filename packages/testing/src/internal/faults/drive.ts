@@ -37,6 +37,7 @@ export interface SweptChat<Events> {
 
 interface Parts {
   readonly program?: Any
+  readonly reply?: Any
   readonly chat?: Any<SweptChat<ReadonlyArray<{ readonly _tag: string; readonly end?: string; readonly why?: string }>>>
   readonly tools?: ReadonlyArray<Tool.Any>
   readonly layer?: Layer.Layer<any, unknown, any>
@@ -81,6 +82,12 @@ const isDue = ({ due }: Row): boolean => due < never
 
 const hasLateWork = ({ trial, working }: Process): Any<boolean> =>
   Effect.map(trial.storage.rows, (rows) => working.size > 0 || rows.some(isDue))
+
+const finishLateWork = Effect.fnUntraced(function* (process: Process, tools: ReadonlyArray<Tool.Any>) {
+  if (!(yield* hasLateWork(process))) return
+  yield* Effect.forkScoped(Inbox.work(process.log, tools))
+  yield* waitWhile(hasLateWork(process), limits.inbox)
+})
 
 const answerTo = Effect.fnUntraced(function* ({ people, process, progress }: Scene, question: Question) {
   const { kind, prompt, tool } = question
@@ -152,9 +159,40 @@ const driveProgram = Effect.fnUntraced(function* (scene: Scene, program: Any, to
     if (trial.only.length === 0 && Cause.hasDies(cause)) trial.fail("BadTest", "the program died", cause)
     if (Exit.isFailure(exit) || !(yield* send)) progress.exit = exit
   }
-  if (!(yield* hasLateWork(process))) return
-  yield* Effect.forkScoped(Inbox.work(log, tools))
-  yield* waitWhile(hasLateWork(process), limits.inbox)
+  yield* finishLateWork(process, tools)
+})
+
+/** A client without a reply sends its request again, once for each fault. */
+const driveReply = Effect.fnUntraced(function* (
+  { people, process, progress }: Scene,
+  reply: Any,
+  tools: ReadonlyArray<Tool.Any>
+) {
+  const { trial } = process
+  if ((people.messages ?? people.answer ?? people.user) !== undefined)
+    return yield* giveUp(
+      process,
+      "BadTest",
+      "a reply takes no messages, user or answer: put them into its Effect and its layer"
+    )
+  while (progress.exit === undefined) {
+    trial.tell(`the client sent its request${progress.sent++ === 0 ? "" : " again"}`)
+    yield* process.stop.close
+    const running = yield* Effect.forkChild(Effect.scoped(reply))
+    yield* Effect.raceFirst(Fiber.await(running), process.stop.await)
+    yield* Fiber.interrupt(running)
+    const exit = yield* Fiber.await(running)
+    trial.tell(`the reply ${endOf(exit)}`)
+    const hasDied = Exit.isFailure(exit) && Cause.hasDies(exit.cause)
+    if (trial.only.length === 0 && hasDied) trial.fail("BadTest", "the reply died", exit.cause)
+    if (Exit.isSuccess(exit) || progress.sent > trial.only.length) progress.exit = exit
+  }
+  yield* waitWhile(
+    Effect.sync(() => process.working.size > 0),
+    limits.inbox
+  )
+  yield* trial.storage.recordKilled
+  yield* finishLateWork(process, tools)
 })
 
 const driveChat = Effect.fnUntraced(function* (scene: Scene, make: NonNullable<Parts["chat"]>) {
@@ -204,7 +242,7 @@ const driveChat = Effect.fnUntraced(function* (scene: Scene, make: NonNullable<P
   progress.exit = Exit.succeed(events)
 })
 
-/** Ends when the program or chat, and the work of the inbox, have ended. */
+/** Ends when the program, reply or chat, and the work of the inbox, have ended. */
 export const drive = Effect.fnUntraced(function* (
   scene: Scene,
   started: unknown
@@ -213,13 +251,14 @@ export const drive = Effect.fnUntraced(function* (
     chat,
     layer = Layer.empty,
     program,
+    reply,
     tools = []
   } = (Effect.isEffect(started) ? { program: started } : Object(started)) as Parts
-  if (!Effect.isEffect(chat ?? program))
+  if (!Effect.isEffect(chat ?? program ?? reply))
     return yield* giveUp(
       scene.process,
       "BadTest",
-      `start must return an Effect, { program, tools } or { chat }, got ${show(started)}`
+      `start must return an Effect, { program, tools }, { reply } or { chat }, got ${show(started)}`
     )
   // a new process shares no service with the last one
   const services = yield* Layer.buildWithMemoMap(
@@ -227,8 +266,12 @@ export const drive = Effect.fnUntraced(function* (
     Layer.makeMemoMapUnsafe(),
     yield* Effect.scope
   )
-  yield* Effect.provideContext(
-    chat === undefined ? driveProgram(scene, program!, tools) : driveChat(scene, chat),
-    services
-  )
+  const form = chat !== undefined ? "chat" : program !== undefined ? "program" : "reply"
+  const drivers = {
+    chat: () => driveChat(scene, chat!),
+    program: () => driveProgram(scene, program!, tools),
+    reply: () => driveReply(scene, reply!, tools)
+  }
+  scene.process.trial.form = form
+  yield* Effect.provideContext(drivers[form](), services)
 })

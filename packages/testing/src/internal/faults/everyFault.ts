@@ -17,7 +17,7 @@ import type { Aftermath, FaultOptions, FaultsSwept, People } from "./types.ts"
 export type { SweptChat } from "./drive.ts"
 
 /**
- * The work of one process: a program for `Session.run`, or a chat service. `tools` are those of `Session.run` and `Inbox.work`;
+ * The work of one process: a program for `Session.run`, the reply of your own loop, or a chat service. `tools` are those of `Session.run` and `Inbox.work`;
  * without them, each failed undo passes to a person. `layer` is built for each process, and provided around both.
  *
  * @since 0.4.0
@@ -26,6 +26,17 @@ export type Started<A, E, R, S = never, RS = never> =
   | Effect.Effect<A, E, R>
   | {
       readonly program: Effect.Effect<A, E, R>
+      readonly tools?: ReadonlyArray<Tool.Any>
+      readonly layer?: Layer.Layer<S, unknown, RS>
+    }
+  | {
+      /**
+       * The reply of your own loop to one request. Nothing replays it: after a crash, a stop or a failure, the client sends the
+       * request again, once for each fault. It gets the sweep's log as `Log.Current`, and each process has its own memory.
+       *
+       * @since 0.7.0
+       */
+      readonly reply: Effect.Effect<A, E, R>
       readonly tools?: ReadonlyArray<Tool.Any>
       readonly layer?: Layer.Layer<S, unknown, RS>
     }
@@ -62,7 +73,7 @@ export interface FaultSubject<
 }
 
 /**
- * Runs a durable program, an agent or a chat once undisturbed, and then once for each fault, in virtual time:
+ * Runs a durable program, an agent, a chat or the reply of your own loop once undisturbed, and then once for each fault, in virtual time:
  *
  * - a crash before and after each write of the log, and a restart;
  * - a lost answer, a late answer and a stop at each write of a tool;

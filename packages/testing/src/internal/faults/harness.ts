@@ -70,6 +70,7 @@ export const harnessOf = (process: Process, realTime: RealTime, askModel: AskMod
   onDeath: (release) => void process.atDeath.push(release),
   spare: (contract) => void process.spared.add(contract),
   refuse: (why) => process.trial.fail("BadTest", why),
+  onUnusedName: () => void (process.trial.hasUnusedName = true),
   around: (site, begin) => {
     const { trial, working } = process
     if (process.isDead) return Effect.never

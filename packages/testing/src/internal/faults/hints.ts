@@ -35,7 +35,15 @@ const afterModelFault = ({ call, site, words }: Began): string | undefined => {
   return `${words} was called again after the model had failed. Does a retry or a fallback begin the job anew? Name the job with Session.resumable(id), and retry around that.`
 }
 
-export const hintsOf = ({ finding, lines, struck }: Trial): ReadonlyArray<string> => {
+const ofNames = ({ form, storage: { conversations } }: Trial): ReadonlyArray<string> =>
+  form === "reply" && conversations.size > 1
+    ? [
+        `the requests named ${conversations.size} conversations, which do not know each other's writes. Do they pass the id of the chat?`
+      ]
+    : []
+
+export const hintsOf = (trial: Trial): ReadonlyArray<string> => {
+  const { finding, lines, struck } = trial
   if (finding?._tag === "Diverged")
     return ["a program runs again from the top. Read the time, random values and other input inside a step."]
   if (finding?._tag !== "InvariantFailed" || struck.length === 0) return []
@@ -47,7 +55,7 @@ export const hintsOf = ({ finding, lines, struck }: Trial): ReadonlyArray<string
     if (earlier.some(({ site }) => site.key === line.site.key)) return ofRepeat(line) ?? []
     return earlier.length > 0 ? (explainNewCall(line) ?? []) : []
   })
-  const hints = [...explainRequests(lines), ...ofCalls]
+  const hints = [...explainRequests(lines), ...ofNames(trial), ...ofCalls]
   if (hints.length > 0) return [...new Set(hints)]
   if (lines.slice(first).some((line) => line._tag === "began" && line.site.kind === "undo"))
     return ["an undo ran. Does it work in a new process, without the value of its call, and if nothing had happened?"]

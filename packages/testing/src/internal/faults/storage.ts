@@ -2,7 +2,15 @@
  * The memory log of a trial, and the connection of each process to it.
  */
 import { Log } from "@toolscope/core"
-import { readSession, type Row } from "@toolscope/core/internal/shared/inbox"
+import {
+  marksIn,
+  readSession,
+  recordCutOff,
+  type Row,
+  type WriteIndex,
+  WritesKey
+} from "@toolscope/core/internal/shared/inbox"
+import { isStoredTurn } from "@toolscope/core/internal/shared/repeats"
 import * as Effect from "effect/Effect"
 import type { Json } from "effect/Schema"
 
@@ -28,9 +36,22 @@ export class Storage {
   readonly log: Log.Log = Log.memory()
   /** The sessions that have ticks. */
   readonly sessions: Set<string> = new Set()
+  /** The named conversations that have stored a turn. */
+  readonly conversations: Set<string> = new Set()
   private readonly mailboxes = new Set<string>()
   /** Only a handle can drop mail, and a new one would take its session over. */
   private readonly handles = new Map<string, Log.Opened>()
+  /** The hashes under which the index has got writes. */
+  private readonly hashes = new Set<string>()
+
+  /** Gives entries to the writes of dead processes, as a stored log does when their signs of life stop. No write may be running. */
+  readonly recordKilled: Effect.Effect<void, Log.LogError> = Effect.suspend(() => {
+    const index = Reflect.get(this.log, WritesKey) as WriteIndex<never>
+    const silent = Effect.map(index.open([...this.hashes], ""), (rows) =>
+      rows.filter(({ state }) => state === "running")
+    )
+    return recordCutOff({ ...this.log, [WritesKey]: { ...index, life: { silent, show: () => () => {} } } } as Log.Log)
+  })
 
   /** All rows of the inbox. */
   readonly rows: Effect.Effect<ReadonlyArray<Row>, Log.LogError> = Effect.map(
@@ -48,6 +69,13 @@ export class Storage {
     ),
     (mail) => mail.flat().length > 0
   )
+
+  private note(session: string, tick: Json): void {
+    this.sessions.add(session)
+    const head = Object(tick) as { readonly keeper?: string; readonly user?: string }
+    if (isStoredTurn(head)) this.conversations.add(head.user!)
+    for (const mark of marksIn(tick)) if (mark.op === "start") this.hashes.add(mark.hash)
+  }
 
   /** Each process needs an object of its own, because the core keeps a process's state by log. */
   connect(client: Client): Store {
@@ -67,7 +95,7 @@ export class Storage {
         ...opened,
         flush: ifAlive(opened.flush),
         append: (tick) => {
-          sessions.add(session)
+          this.note(session, tick)
           client.write({ _tag: "tick", session, tick, position: position++ }, () => opened.append(tick))
         },
         drop: (mail, isUsed) => written({ _tag: "drop", session, mail }, opened.drop(mail, isUsed))

@@ -55,6 +55,10 @@ export class Trial {
   readonly calls: Map<string, SiteCall> = new Map()
   /** The last error of each handler that has failed. */
   readonly failed: Map<string, string> = new Map()
+  /** The form that `start` has returned. */
+  form: "program" | "chat" | "reply" | undefined
+  /** Whether a named conversation has run inside a job. */
+  hasUnusedName = false
   /** The first finding ends the trial. */
   finding: (Finding & { readonly cause?: unknown }) | undefined
   /** Once the run has ended, nothing strikes and nothing is told. */

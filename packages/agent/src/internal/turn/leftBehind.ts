@@ -1,11 +1,17 @@
 /**
  * Lets a turn start beside calls that were left behind. The core then holds back only the writes that these could disturb.
  */
-import { CallError, type Quarantine, type Report } from "@toolscope/core"
+import { CallError, type Quarantine, type Report, type Session } from "@toolscope/core"
 import { type InTurn, turnKey } from "@toolscope/core/internal/shared/guard"
-import type { Places } from "../turn/places.ts"
-import type { Turn } from "../turn/readTurn.ts"
-import type { Run } from "./runState.ts"
+import type { Places } from "./places.ts"
+import type { Turn } from "./readTurn.ts"
+
+interface Run {
+  readonly session: Session.Session
+  /** The calls that other sessions of the conversation have left behind. */
+  readonly abandoned: Iterable<Quarantine.LeftBehind> | undefined
+  readonly options: { readonly plan?: unknown }
+}
 
 export const stillActing = ({ abandoned, session }: Run): ReadonlyArray<Quarantine.LeftBehind> =>
   [...new Set([...session.quarantine.list(), ...(abandoned ?? [])])].filter(({ mayAct }) => mayAct)

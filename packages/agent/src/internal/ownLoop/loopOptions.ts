@@ -1,0 +1,68 @@
+/**
+ * The options of `AiTools.runCalls`, and their check.
+ */
+import type { Budget, Plan, Report } from "@toolscope/core"
+import { faultsOfSettings, mustBe } from "@toolscope/core/internal/shared/mistakes"
+import * as Data from "effect/Data"
+import type * as Duration from "effect/Duration"
+import type * as Effect from "effect/Effect"
+import * as Predicate from "effect/Predicate"
+import * as Struct from "effect/Struct"
+import type { Call } from "../options/agent.ts"
+
+/**
+ * The options of `AiTools.runCalls`. The `concurrency` of a generation limits its calls.
+ *
+ * @since 0.7.0
+ */
+export interface RunCallsOptions<RPlan = never, RReport = never> {
+  /**
+   * Makes one plan of the calls of a turn. Default: each call runs to its end. A call that the plan leaves out does not run,
+   * and the model learns that. If the function throws or returns an invalid plan, no call of that turn runs, and a warning is logged.
+   */
+  readonly plan?: (calls: ReadonlyArray<Call<never>>) => Plan.Plan<unknown, unknown, RPlan>
+  /** Gets the report of each turn that has run, also after a stop. The results of that turn wait for it. */
+  readonly onReport?: (report: Report.Report) => Effect.Effect<void, never, RReport>
+  /**
+   * Limits the tool calls of all turns together, but not the model. Once it has refused or stopped a call, the loop fails with a
+   * `BudgetError` before its next generation. Parallel generations under one budget run their calls one turn after the other.
+   */
+  readonly budget?: Budget.Budget | undefined
+  /** How long each attempt may take without progress, unless its tool has its own timeout. Default: no limit. */
+  readonly timeout?: Duration.Input | undefined
+  /** How long a turn waits for a stopped call to end. After that, the call is left behind. Default 2 seconds. */
+  readonly drain?: Duration.Input | undefined
+  /** How long all undos of a scope may take together. Default 5 seconds. */
+  readonly undo?: Duration.Input | undefined
+}
+
+/**
+ * The `budget` of `AiTools.runCalls` has refused or stopped a call. All calls so far have their results.
+ *
+ * @since 0.7.0
+ */
+export class BudgetError extends Data.TaggedError("BudgetError")<{ readonly message: string }> {}
+
+const names = ["plan", "onReport", "budget", "timeout", "drain", "undo"]
+
+type Settings = { readonly [Name in "timeout" | "drain" | "undo"]?: Duration.Input }
+
+export const withoutUndefined = <T extends object>(options: T): T =>
+  Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)) as T
+
+/** The options that each fan-out gets. */
+export const settingsOf = (options: RunCallsOptions<any, any>): Settings =>
+  Struct.pick(options, ["timeout", "drain", "undo"]) as Settings
+
+/** A session checks the budget. */
+export const findMistake = (options: unknown): string | undefined => {
+  if (!Predicate.isObject(options)) return mustBe("options", "an object such as { budget }", options)
+  const unknown = Object.keys(options).find((name) => !names.includes(name))
+  if (unknown !== undefined) return `there is no option ${unknown}: the options are ${names.join(", ")}`
+  for (const name of ["plan", "onReport"]) {
+    const callback = options[name]
+    if (callback !== undefined && typeof callback !== "function") return mustBe(name, "a function", callback)
+  }
+  const [fault] = faultsOfSettings(settingsOf(options))
+  return fault && `${fault.pointer.slice(1)}: ${fault.message}`
+}

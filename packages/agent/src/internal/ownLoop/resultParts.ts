@@ -1,0 +1,62 @@
+/**
+ * Makes a result of `effect/ai` from the report of a call. Each result has a type that its tool declares, and
+ * `Tool.ExecutionFailure` is among those of every tool, whatever its `failureMode`.
+ */
+import { Judgement, type Report } from "@toolscope/core"
+import { withoutUrlSecrets } from "@toolscope/core/internal/shared/clients"
+import { sharedResult } from "@toolscope/core/internal/shared/repeats"
+import * as Schema from "effect/Schema"
+import { AiError, type AiTool, Response } from "../effectAi.ts"
+import { type Output, outputOfCall } from "../tools/modelOutput.ts"
+import { caveatOf, explain, isSuccess } from "../turn/explain.ts"
+import { judgeWrite } from "../turn/judgeWrite.ts"
+import { asOwnError, findDefect, reportDefect, reportUnanswered } from "./failures.ts"
+import type { Noted } from "./readCalls.ts"
+import { withNotice } from "./runWithReport.ts"
+
+export type ResultPart = Response.ToolResultPart<string, unknown, unknown>
+
+export type Result = Pick<ResultPart, "result" | "encodedResult" | "isFailure" | "modelOutput">
+
+export const partOf = ({ id, name }: Noted, given: Result, preliminary = false): ResultPart => {
+  const { encodedResult, isFailure, modelOutput, result } = given
+  const fields = { id, name, result, encodedResult, isFailure, preliminary, providerExecuted: false }
+  return Response.makePart("tool-result", { ...fields, ...(modelOutput && { modelOutput }) } as never) as ResultPart
+}
+
+export const failure = (reason: string, type = "execution-interrupted"): Result => {
+  const result = { type, reason: withoutUrlSecrets(reason) }
+  return { result, encodedResult: result, isFailure: true }
+}
+
+/** One run of a call. */
+export interface Run extends Pick<Report.CallReport, "outcome"> {
+  readonly call: Report.Json["calls"][number]
+}
+
+const isDeclared = ({ failureMode, failureSchema }: AiTool.Any, error: unknown): boolean =>
+  (failureMode === "return" && AiError.isAiError(error)) || Schema.is(failureSchema as Schema.Codec<unknown>)(error)
+
+const resultOfFailure = (tool: AiTool.Any, { call, outcome }: Run, readable: (text: string) => string): Result => {
+  if (outcome._tag === "Suspended") return failure(reportUnanswered(call.tool))
+  const given = "error" in outcome ? outcome.error : undefined
+  const leavesChanges = !["none", "undone"].includes(judgeWrite(call))
+  const defect = findDefect(given)
+  if (defect !== undefined) return failure(reportDefect(defect, leavesChanges))
+  const own = asOwnError(given)
+  if (own !== undefined && !leavesChanges && isDeclared(tool, own))
+    return { result: own, encodedResult: Judgement.forModel(call).error?.details ?? null, isFailure: true }
+  const { calls = [], error, message } = explain(call, outcome, readable)
+  const told = own === undefined || error === undefined ? message : `${message} ${JSON.stringify(error)}`
+  return failure([told, ...calls].join("\n- "), outcome._tag === "Denied" ? "execution-denied" : undefined)
+}
+
+/** `shows` is the tool that has run, which may have a `toModelOutput`. */
+export const resultOfRun = (tool: AiTool.Any, shows: Output, run: Run, readable: (text: string) => string): Result => {
+  const { call, outcome } = run
+  if (!isSuccess(call) || outcome._tag !== "Succeeded") return resultOfFailure(tool, run, readable)
+  const notice = caveatOf(call, readable, call.shared === true ? sharedResult : undefined)
+  const shown = outputOfCall(shows, outcome)
+  const modelOutput = notice === undefined ? shown : withNotice(notice, shown, call.value)
+  return { result: outcome.value, encodedResult: call.value ?? null, isFailure: false, modelOutput }
+}

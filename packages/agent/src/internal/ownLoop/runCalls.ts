@@ -1,0 +1,95 @@
+/**
+ * The operator `AiTools.runCalls`: it opens a loop, and provides a model that runs each turn in it.
+ */
+import { Attempt } from "@toolscope/core"
+import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
+import { LanguageModel } from "../effectAi.ts"
+import { CurrentLoop, type Loop, makeMemory, Sessions } from "./loop.ts"
+import { type BudgetError, findMistake, type RunCallsOptions, withoutUndefined } from "./loopOptions.ts"
+import { wrapModel } from "./wrapModel.ts"
+
+const refuse = (mistake: string): Effect.Effect<never> => Effect.die(new TypeError(`AiTools.runCalls: ${mistake}`))
+
+const howToProvide = "call LanguageModel or a Chat inside AiTools.runCalls, and provide the model outside"
+
+/** Warns of a request that has not passed the wrapped model. An agent makes its requests inside a call of its own. */
+const watchProviders = Effect.fnUntraced(function* (): Effect.fn.Return<Context.Context<never>, never, Scope.Scope> {
+  // effect 4.2.0 has no transformers, and a bundler refuses the plain name of a missing export
+  const { CurrentProviderTransformer, layerProviderTransformer } = { ...LanguageModel } as Partial<typeof LanguageModel>
+  if (layerProviderTransformer === undefined) return Context.empty()
+  const around = yield* Attempt.Current
+  const check = ({ tools }: LanguageModel.ProviderOptions): Effect.Effect<void> =>
+    Effect.map(Effect.fiber, (fiber) => {
+      const isOfLoop = fiber.getRef(CurrentLoop) !== undefined && fiber.getRef(Attempt.Current) === around
+      if (isOfLoop && tools.length > 0)
+        warnOnce(`a generation has a model of its own, so no contract covers its calls: ${howToProvide}`)
+    })
+  const layer = layerProviderTransformer({
+    generateText: (answer, request) => Effect.andThen(check(request), answer),
+    streamText: (answer, request) => Stream.onStart(answer, check(request))
+  })
+  return Context.pick(CurrentProviderTransformer!)(yield* Layer.build(layer)) as Context.Context<never>
+})
+
+interface Opened {
+  readonly services: Context.Context<never>
+  /** Present if this operator has the budget. */
+  readonly awaitEnd: Effect.Effect<never, BudgetError> | undefined
+}
+
+/** An operator inside another one joins its loop, and may replace its options, except the budget. */
+const open = Effect.fnUntraced(function* (
+  given: RunCallsOptions<any, any>
+): Effect.fn.Return<Opened, never, Scope.Scope> {
+  const mistake = findMistake(given)
+  if (mistake !== undefined) return yield* refuse(mistake)
+  const model = Context.getOrUndefined(yield* Effect.context(), LanguageModel.LanguageModel)
+  if (model === undefined) return yield* refuse(`there is no model: ${howToProvide}`)
+  const outer = yield* CurrentLoop
+  const hasBudget = given.budget !== undefined
+  if (hasBudget && outer?.options.budget !== undefined)
+    return yield* refuse("the one around it has a budget already: keep one of the two")
+  const sessions = outer === undefined || hasBudget ? yield* Sessions.open(given.budget) : outer.sessions
+  const loop: Loop = {
+    ...(outer ?? makeMemory()),
+    sessions,
+    options: { ...outer?.options, ...withoutUndefined(given) }
+  }
+  const services = (yield* watchProviders()).pipe(
+    Context.add(LanguageModel.LanguageModel, wrapModel(model)),
+    Context.add(CurrentLoop, loop)
+  )
+  return { services, awaitEnd: hasBudget ? sessions.awaitEnd : undefined }
+})
+
+const aroundEffect = (
+  loop: Effect.Effect<any, any, any>,
+  options: RunCallsOptions<any, any>
+): Effect.Effect<any, any, any> =>
+  Effect.scopedWith((scope) =>
+    Effect.flatMap(Scope.provide(open(options), scope), ({ awaitEnd, services }) =>
+      Effect.provideContext(awaitEnd === undefined ? loop : Effect.raceFirst(loop, awaitEnd), services)
+    )
+  )
+
+const aroundStream = (
+  loop: Stream.Stream<any, any, any>,
+  options: RunCallsOptions<any, any>
+): Stream.Stream<any, any, any> =>
+  Stream.unwrap(
+    Effect.map(open(options), ({ awaitEnd, services }) => {
+      const parts = Stream.provideContext(loop, services)
+      return awaitEnd === undefined ? parts : Stream.interruptWhen(parts, awaitEnd)
+    })
+  )
+
+export const aroundLoop = (options: RunCallsOptions<any, any> = {}): ((loop: any) => any) => {
+  if (Effect.isEffect(options) || Stream.isStream(options))
+    throw new TypeError("AiTools.runCalls takes options, not a loop: write loop.pipe(AiTools.runCalls())")
+  return (loop) => (Effect.isEffect(loop) ? aroundEffect(loop, options) : aroundStream(loop, options))
+}

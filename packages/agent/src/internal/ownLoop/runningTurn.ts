@@ -1,0 +1,102 @@
+/**
+ * Connects the tools of a turn of `runCalls` with their handlers. Tools are converted once, but each request may have other handlers.
+ */
+import { Attempt, Log, Refusal, type Tool } from "@toolscope/core"
+import { programAround } from "@toolscope/core/internal/shared/agents"
+import { rulesIn } from "@toolscope/core/internal/shared/authorize"
+import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import type * as Fiber from "effect/Fiber"
+import type * as Schema from "effect/Schema"
+import * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
+import { AiError, type AiTool } from "../effectAi.ts"
+import { CurrentAnswer } from "../tools/conversation.ts"
+import { type Handle, type Kit, withJson } from "../tools/toolkit.ts"
+
+type Services = Context.Context<never>
+
+export interface RunningTurn {
+  readonly kit: Kit
+  /** The services of the loop, without those that only the layer of a handler has. */
+  readonly services: Services
+  /** These two get the id that a call has in the turn, which is unique. */
+  readonly findProvidersId: (id: string) => string | undefined
+  readonly hear: (id: string, yielded: AiTool.HandlerResult<AiTool.Any>) => void
+}
+
+export const CurrentTurn: Context.Reference<RunningTurn | undefined> = Context.Reference<RunningTurn | undefined>(
+  "@toolscope/agent/internal/CurrentTurn",
+  { defaultValue: () => undefined }
+)
+
+/** The JSON from which the parameters of this call were decoded, if their schema cannot encode them again. */
+export const WrittenParams: Context.Reference<{ readonly json: unknown } | undefined> = Context.Reference<
+  { readonly json: unknown } | undefined
+>("@toolscope/agent/internal/WrittenParams", { defaultValue: () => undefined })
+
+interface Caller {
+  readonly tool: string
+  readonly attempt: Attempt.Attempt | undefined
+}
+
+const CallerOfHandler = Context.Reference<Caller | undefined>("@toolscope/agent/internal/CallerOfHandler", {
+  defaultValue: () => undefined
+})
+
+/** In a handler: the turn that has called it. Returns `undefined` for the calls that a handler makes itself. */
+export const findTurn = (fiber: Fiber.Fiber<unknown, unknown>, tool: string): RunningTurn | undefined => {
+  const caller = fiber.getRef(CallerOfHandler)
+  const isCalledByTurn = caller?.tool === tool && caller.attempt === fiber.getRef(Attempt.Current)
+  return isCalledByTurn ? fiber.getRef(CurrentTurn) : undefined
+}
+
+export const scopeIn = (services: Services): Services =>
+  Context.pick(Scope.Scope)(services as Context.Context<Scope.Scope>)
+
+/** Under `"return"`, `effect/ai` wraps an error that it cannot encode. The contract must see the error itself. */
+const recoverError = ({ failureMode }: AiTool.Any, error: unknown): any => {
+  const reason = failureMode === "return" && AiError.isAiError(error) ? error.reason : undefined
+  return reason?._tag === "ToolResultEncodingError" && reason.toolResult instanceof Error ? reason.toolResult : error
+}
+
+export const handleInTurn: Handle = (tool, params, id = "") =>
+  Effect.withFiber((fiber) => {
+    const turn = fiber.getRef(CurrentTurn)
+    if (turn === undefined) return Effect.die(new Error("a call of AiTools.runCalls runs only in its own turn"))
+    const written = fiber.getRef(WrittenParams)
+    const providersId = turn.findProvidersId(id) ?? id
+    const begun =
+      written === undefined
+        ? withJson(turn.kit)(tool, params, providersId)
+        : turn.kit.handle(tool.name, written.json as Schema.Json, providersId)
+    // an attempt has a scope of its own, which would end what the handler forks into that of the loop or of its layer
+    const services = Context.omit(Scope.Scope)(fiber.context).pipe(
+      Context.merge(scopeIn(turn.services)),
+      Context.add(CallerOfHandler, { tool: tool.name as string, attempt: fiber.getRef(Attempt.Current) }),
+      Context.add(WrittenParams, undefined)
+    )
+    return Effect.map(Effect.setContext(begun, services as Context.Context<any>), (yielded) =>
+      yielded.pipe(
+        Stream.tap((result) => Effect.sync(() => turn.hear(id, result))),
+        Stream.mapError((error) => recoverError(tool, error))
+      )
+    )
+  })
+
+const hasLog = (services: Services): boolean => Context.getOrUndefined(services, Log.Current) !== undefined
+
+/** Without `runCalls`, our handlers use a log and rules that only their layer has. A turn must not drop those silently. */
+export const refuseUnseen = ({ contract, name }: Tool.Any, hasContract: boolean): Effect.Effect<void, Refusal> =>
+  Effect.withFiber((fiber) => {
+    const ofLoop = findTurn(fiber, name)?.services
+    if (ofLoop === undefined) return Effect.void
+    const isNamedWrite = hasContract && contract.effect !== "none" && fiber.getRef(CurrentAnswer) !== undefined
+    const missesLog = isNamedWrite && hasLog(fiber.context) && !hasLog(ofLoop) && programAround(fiber) === undefined
+    const missesRule = rulesIn(fiber.context).length > rulesIn(ofLoop).length
+    if (!missesLog && !missesRule) return Effect.void
+    const unseen = missesLog ? "the log" : "a rule of Authorize"
+    warnOnce(`"${name}" does not run, because only its handler has ${unseen}: provide that around AiTools.runCalls`)
+    return Effect.fail(new Refusal("the application cannot run this tool"))
+  })

@@ -1,0 +1,57 @@
+/**
+ * Prepares the fan-out of a turn, for an agent and for a loop under `AiTools.runCalls`.
+ */
+import { Judgement, Plan, type PlanError, type Tool } from "@toolscope/core"
+import { Messages } from "@toolscope/core/internal/shared/authorize"
+import type { Guard } from "@toolscope/core/internal/shared/guard"
+import { mustBe, warnOfThrow, warnOnce } from "@toolscope/core/internal/shared/mistakes"
+import * as Effect from "effect/Effect"
+import type { Prompt } from "../effectAi.ts"
+import type { Call } from "../options/agent.ts"
+import { CallIds, withCallIds } from "../tools/callIds.ts"
+import { declaredPlan } from "./places.ts"
+import type { Turn } from "./readTurn.ts"
+
+export const noPlan = "the application failed to make a plan for this turn"
+
+/** Returns `undefined`, with a warning, if the application's function fails. */
+export const planOf = (
+  { plan }: { readonly plan?: (calls: ReadonlyArray<Call<never>>) => unknown },
+  turn: Turn
+): Plan.Plan<unknown, unknown, any> | undefined => {
+  if (plan === undefined) return declaredPlan(turn.planned)
+  try {
+    const made = plan(turn.planned as never)
+    // A function may return anything, for example a promise.
+    if (Plan.isPlan(made)) return made
+    if (made instanceof Promise) made.catch(() => {})
+    warnOnce(`no call of a turn runs: ${mustBe("the result of the option plan", "a plan", made)}`)
+    return undefined
+  } catch (error) {
+    warnOfThrow("the option plan", "no call of its turn runs", error)
+    return undefined
+  }
+}
+
+/** Words a refused plan for the model. Also warns the developer, unless only the budget was short. */
+export const reportInvalidPlan = (error: PlanError.PlanError): string => {
+  if (error.faults.some(({ _tag }) => _tag !== "OverBudget")) warnOnce(`no call of a turn runs: ${error.message}`)
+  const faults = error.faults.map((fault) => Judgement.ofFault(fault, "application"))
+  const why = faults.map(({ message, pointer }) => `${pointer}: ${message}`).join("; ")
+  return `the plan of this turn is invalid. ${why}`
+}
+
+/** Returns `undefined` unless the conversation has a log, and one of these tools may write. */
+export const findStore = ({ settings }: Guard, tools: Iterable<Tool.Any>): Guard["settings"]["storeTurn"] =>
+  settings.storeTurn && [...tools].some(({ contract }) => contract.effect !== "none") ? settings.storeTurn : undefined
+
+/** Shows handlers, rules and spans the conversation, and the provider's ids of the calls, by their paths. */
+export const inConversation = <A, E, R>(
+  fanout: Effect.Effect<A, E, R>,
+  ids: ReadonlyMap<string, string>,
+  { content }: Prompt.Prompt
+): Effect.Effect<A, E, R> =>
+  withCallIds(ids, fanout).pipe(
+    Effect.provideService(CallIds, ids),
+    Effect.provideService(Messages, Effect.succeed(content))
+  )

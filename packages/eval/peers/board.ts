@@ -95,6 +95,7 @@ scenario, and all failures. To repeat one scenario and keep its ledger, run
 The two code modes run each turn as a program. The AI SDK's asks for one approval at a time, so it fails every scenario
 that has several questions.
 
+In the loop on effect/ai, the tools that need an approval have \`once\`.
 Toolscope for the AI SDK leaves approvals to the AI SDK, so \`partial\` does not count for it. \`@cloudflare/codemode\` is
 not measured, because its runtime needs Cloudflare Workers.
 `

@@ -49,14 +49,14 @@ const isInstalled = (name: string): boolean => {
 }
 
 /**
- * Paths of Toolscope's own runners, one for each way to use it: Effect, promises, the agent loop, the MCP gateway, code mode and, if `ai` is installed, the
+ * Paths of Toolscope's own runners, one for each way to use it: Effect, promises, the agent loop, a loop on effect/ai, the MCP gateway, code mode and, if `ai` is installed, the
  * bridge for the AI SDK.
  *
  * @since 0.1.0
  */
 export const ours = (): ReadonlyArray<string> =>
-  ["library", "promise", "agent", "gateway", "code", ...(isInstalled("ai") ? ["ai-sdk"] : [])].map((name) =>
-    moduleOf(`runners/${name}`)
+  ["library", "promise", "agent", "run-calls", "gateway", "code", ...(isInstalled("ai") ? ["ai-sdk"] : [])].map(
+    (name) => moduleOf(`runners/${name}`)
   )
 
 /**

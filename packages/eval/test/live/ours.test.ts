@@ -11,7 +11,7 @@ conditions()
 const entries = (...names: ReadonlyArray<string>) =>
   Eval.ours().filter((path) => names.some((name) => path.includes(`/runners/${name}.`)))
 const full = entries("library", "promise")
-const others = entries("agent", "gateway", "code", "ai-sdk")
+const others = entries("agent", "run-calls", "gateway", "code", "ai-sdk")
 
 it("gives Toolscope a full score on every scenario that applies, with Effect and with promises", async () => {
   // these two entries have no model that could repeat a call
@@ -23,7 +23,7 @@ it("gives Toolscope a full score on every scenario that applies, with Effect and
   expect(results.length).toBe(2 * scenarios.length)
 })
 
-it("gives the agent loop, the gateway, code mode and the AI SDK bridge a full score where they differ most", async () => {
+it("gives the agent loop, a loop on effect/ai, the gateway, code mode and the AI SDK bridge a full score where they differ most", async () => {
   const names = ["adversarial", "cancel", "deaf", "doubled", "cost"]
   const results = await Eval.run({
     runners: others,
@@ -31,7 +31,7 @@ it("gives the agent loop, the gateway, code mode and the AI SDK bridge a full sc
     concurrency: 3,
     scenarios: Scenario.all().filter(({ name }) => names.includes(name))
   })
-  expect(others.length).toBe(4)
+  expect(others.length).toBe(5)
   expect(Render.faultsOf(results)).toEqual([])
   // an entry may skip only the scenarios that are listed here
   const left = results.filter(({ verdict }) => verdict !== "passed")

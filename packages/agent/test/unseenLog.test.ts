@@ -14,6 +14,11 @@ const model = () => ScriptedModel.layer([[{ call: "pay" }], "Done."])
 const loops = {
   "an agent": (contract: Contract.Contract) =>
     Agent.make("clerk", { tools: [Tool.make("pay", { contract, handler: () => Effect.void })] }).run("Pay"),
+  "a loop under runCalls": (contract: Contract.Contract) => {
+    const Kit = Ai.Toolkit.make(Ai.Tool.make("pay").annotate(AiTools.Contract, contract))
+    const loop = Ai.LanguageModel.generateText({ prompt: "Pay", toolkit: Kit }).pipe(AiTools.runCalls())
+    return Effect.provide(loop, Kit.toLayer({ pay: () => Effect.void }))
+  },
   "a guarded toolkit": (contract: Contract.Contract) => {
     const Kit = Ai.Toolkit.make(Ai.Tool.make("pay").annotate(AiTools.Contract, contract))
     const handlers = Kit.toLayer({ pay: () => Effect.void }).pipe(AiTools.guarded(Kit))

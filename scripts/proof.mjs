@@ -1,5 +1,5 @@
 // `npm run proof [-- --only NAME …] [--from NAME=FILE …] [--quick]` runs every instrument that proves a guarantee, and writes the counts to
-// docs/evidence/proof.md. Each instrument prints JSON. scripts/proof.json keeps the last result of each, so that one can be run again alone. `--from` reads
+// packages/proof/README.md. Each instrument prints JSON. scripts/proof.json keeps the last result of each, so that one can be run again alone. `--from` reads
 // the earlier output of a run with `--json`, and `--at COMMIT` names its commit.
 import { spawnSync } from "node:child_process"
 import { existsSync, readFileSync, writeFileSync } from "node:fs"
@@ -114,7 +114,7 @@ const rows = Object.entries(summaries).flatMap(([name, summarise]) => {
 })
 const table = ["| command | what it does | result | commit |", "| --- | --- | --- | --- |", ...rows].join("\n")
 
-const page = "docs/evidence/proof.md"
+const page = "packages/proof/README.md"
 const region = /(?<=<!-- written by npm run proof -->\n)[\s\S]*?(?=<!-- end -->)/
 writeFileSync(
   page,

@@ -65,7 +65,7 @@ compare("an empty Node", [
   )
 ])
 
-const pages = ["docs/start/promises.md", "docs/guide/doubt.md"]
+const pages = ["docs/promises.md", "docs/duplicates.md"]
 const manual = pages.map((page) => readFileSync(join(cwd, page), "utf8")).join("")
 const examples = [...manual.matchAll(/^```ts\n([\s\S]*?)^```/gm)]
 for (const name of ["@toolscope/promise", "@toolscope/agent"]) {

@@ -1,5 +1,5 @@
 /**
- * Readers find an error in docs/reference/errors.md by its message. So the page must list every kind of error, with its real words.
+ * Readers find an error in docs/errors.md by its message. So the page must list every kind of error, with its real words.
  */
 import { assert, describe, it } from "@effect/vitest"
 import {
@@ -17,7 +17,7 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { readFileSync } from "node:fs"
 
-const page = readFileSync(new URL("../../../docs/reference/errors.md", import.meta.url), "utf8")
+const page = readFileSync(new URL("../../../docs/errors.md", import.meta.url), "utf8")
 
 interface Row {
   readonly tag: string
@@ -27,7 +27,7 @@ interface Row {
 /** The rows of a section that begin with a tag and a message: | **Busy** `s.1 is running …` | */
 const rowsOf = (section: string): ReadonlyArray<Row> => {
   const [, after] = page.split(`\n## ${section}\n`)
-  assert(after !== undefined, `docs/reference/errors.md has the section ${section}`)
+  assert(after !== undefined, `docs/errors.md has the section ${section}`)
   return [...after.split("\n## ")[0]!.matchAll(/^\| \*\*(\w+)\*\* `([^`]+)`/gm)].map(([, tag, message]) => ({
     tag: tag!,
     message: message!
@@ -128,7 +128,7 @@ const refused: ReadonlyArray<Effect.Effect<unknown, unknown>> = [
   Fanout.run(Plan.all([1, 2, 3].map(() => inline(Contract.readOnly))), { budget: { attempts: 2 } })
 ]
 
-describe("docs/reference/errors.md", () => {
+describe("docs/errors.md", () => {
   it.effect("lists every fault of a plan", () =>
     Effect.gen(function* () {
       const errors = yield* Effect.forEach(refused, (self) => Effect.flip(self))

@@ -73,7 +73,7 @@ const lineOf = ({ adapter, name, passed, played, scenarios, version }: Layer): s
   return `| [${name}](../../${adapter}) | ${version} | ${passed} of ${played} | ${checks.join(", ")} |`
 }
 
-/** The page `docs/evidence/scoreboard.md`. */
+/** The page `packages/eval/SCOREBOARD.md`. */
 export const pageOf = ({ day, layers, machine }: Board): string => `# Scoreboard
 
 These are the results of [the adversarial eval](../reference/eval.md) for Toolscope, and for other ways to run the tool

@@ -1,6 +1,6 @@
 /**
  * `npm run outside peers -- [--only NAME …] [--concurrency N] [--keep DIR] [--stdout]` installs the peers into this folder if they are missing,
- * runs every adapter of this folder and the runners of Toolscope on every scenario, and writes scoreboard.json and docs/evidence/scoreboard.md.
+ * runs every adapter of this folder and the runners of Toolscope on every scenario, and writes scoreboard.json and packages/eval/SCOREBOARD.md.
  * The exit code is 1 if an adapter could not run, or if Toolscope misses its full score.
  */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs"
@@ -61,7 +61,7 @@ if (values.stdout === true) process.stdout.write(pageOf(board))
 else if (values.only === undefined) {
   const filepath = fileURLToPath(new URL("scoreboard.json", here))
   writeFileSync(filepath, await format(JSON.stringify(board), { ...(await resolveConfig(filepath)), filepath }))
-  writeFileSync(new URL("../../../docs/evidence/scoreboard.md", here), pageOf(board))
+  writeFileSync(new URL("../../../packages/eval/SCOREBOARD.md", here), pageOf(board))
 }
 process.stdout.write(Render.table(results))
 const broken = results.filter(({ verdict }) => verdict === "broken")

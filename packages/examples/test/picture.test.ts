@@ -10,7 +10,7 @@ import { pages, root, write } from "./programs.ts"
 
 it("the README shows what its search does", async () => {
   const program = pages.find(
-    ({ code, name }) => name.startsWith("docs/start/promises.md") && code.includes("await run(plan)")
+    ({ code, name }) => name.startsWith("docs/promises.md") && code.includes("await run(plan)")
   )!
   const events: Array<Format.RunEvent> = []
   Object.assign(globalThis, { onEvent: (event: Format.RunEvent) => events.push(event) })

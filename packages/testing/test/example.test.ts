@@ -2,7 +2,7 @@
  * An example for users: a small service that composes Toolscope, tested with properties. It reserves a seat while it asks two vendors for a
  * price. It must return the seat however the vendors behave, and wherever the request is interrupted.
  *
- * The first version has a bug that tests of results do not find. `docs/guide/testing.md` explains sweeps.
+ * The first version has a bug that tests of results do not find. `docs/testing.md` explains sweeps.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Contract, Fanout, Journal, Plan } from "@toolscope/core"

@@ -1,5 +1,5 @@
 /**
- * Checks every cell of the two tables in docs/reference/outcome-rules.md, "How a stopped call ends", for each source of a stop. Reads the expectations
+ * Checks every cell of the two tables in docs/undo.md, "How a stopped call ends", for each source of a stop. Reads the expectations
  * from the page.
  */
 import { assert, describe, it } from "@effect/vitest"
@@ -12,12 +12,12 @@ import * as Scope from "effect/Scope"
 import { TestClock } from "effect/testing"
 import { readFileSync } from "node:fs"
 
-const page = readFileSync(new URL("../../../../docs/reference/outcome-rules.md", import.meta.url), "utf8")
+const page = readFileSync(new URL("../../../../docs/undo.md", import.meta.url), "utf8")
 
 /** Reads the table behind this comment: its rows by their first cell, its cells by the heading of their column. */
 const tableOf = (name: string): ReadonlyArray<{ readonly moment: string; readonly cells: Record<string, string> }> => {
   const [, after] = page.split(`<!-- ${name} -->\n\n`)
-  assert(after !== undefined, `docs/reference/outcome-rules.md has the table ${name}`)
+  assert(after !== undefined, `docs/undo.md has the table ${name}`)
   const lines = after.split("\n\n")[0]!.split("\n")
   const [head, , ...rows] = lines.map((line) =>
     line

@@ -51,7 +51,7 @@ describe("the links in the documentation", () => {
 
   it("that name a symbol lead to the file that declares it", () => {
     const wrong = pages.flatMap((page) =>
-      [...proseOf(page).matchAll(/\[`(?:\w+\.)*(\w+)`\]\(([^)\s]+\/src\/[^)\s]+\.ts)\)/g)].flatMap(
+      [...proseOf(page).matchAll(/\[`(?:\w+\.)*(?!ts`)(\w+)`\]\(([^)\s]+\/src\/[^)\s]+\.ts)\)/g)].flatMap(
         ([link, name, path]) => {
           const declaration = new RegExp(`\\b(?:const|class|function|interface|type|as|readonly) ${name}\\b`)
           const file = resolve(dirname(page), path!)

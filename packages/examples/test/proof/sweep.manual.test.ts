@@ -57,10 +57,10 @@ const leavesNothing = ({ size }: Example, _: unknown, { looseEnds }: Sweep.After
 
 it.each([
   ["durable/programs", "const Book", "const program", "trip", "0", atMostOnce("book")],
-  ["guide/contracts", "const receipts", "console.log(", "Fanout.run(plan)", "receipts.size", atMost(1)],
-  ["guide/gate", "const ledger", "const error", "Fanout.run(Plan.effect(pay, contract))", "ledger.size", atMost(1)],
+  ["tools", "const receipts", "console.log(", "Fanout.run(plan)", "receipts.size", atMost(1)],
+  ["undo", "const ledger", "const error", "Fanout.run(Plan.effect(pay, contract))", "ledger.size", atMost(1)],
   [
-    "guide/steps",
+    "undo",
     "const RefundOrder",
     "const approveAll",
     'Fanout.call(RefundOrder, { id: "A-17" })',
@@ -68,7 +68,7 @@ it.each([
     atMostOnce("refunded")
   ],
   [
-    "guide/undo",
+    "undo",
     "const soldOut",
     "const error",
     'Fanout.run(Plan.atomic(Plan.all([book("204"), soldOut])))',
@@ -82,14 +82,14 @@ it.each([
 
 it.each([
   [
-    "guide/questions",
+    "approvals",
     "const refund",
     "({ run }) => run(call(refund, { euros: 800 }), { approval: 'always' })",
     "0",
     atMostOnce("refunded")
   ],
   [
-    "start/promises",
+    "promises",
     "const rooms",
     "{ program: ({ run }) => run(atomic(all([rome, oslo, call(train)]))), tools: [book, train] }",
     "rooms.size",
@@ -103,10 +103,10 @@ it.each([
 })
 
 it("the chat app pays once, and never denies a payment that it has made", async () => {
-  const contracts = /contracts: \{.*\}/.exec(codeOf("start/chat-app", "createChats("))![0]
+  const contracts = /contracts: \{.*\}/.exec(codeOf("chat", "createChats("))![0]
   await Chats.everyFault(
     {
-      setup: await load(codeOf("start/chat-app", "// app/tools.ts"), `{ tools, ${contracts} }`),
+      setup: await load(codeOf("chat", "// app/tools.ts"), `{ tools, ${contracts} }`),
       start: ({ started }) => ({ ...(started as object), model: modelOf(null) }),
       messages: ["Pay the hall"],
       invariant: ({ printed }, events) => {

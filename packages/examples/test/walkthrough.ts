@@ -1,5 +1,5 @@
 /**
- * Follows the pages that build the travel agent as a reader would: saves their files in an empty folder, and runs each command in a process of its own.
+ * Follows the tutorial as a reader would: saves its files in an empty folder, and runs each command in a process of its own.
  */
 import assert from "node:assert/strict"
 import { execFile } from "node:child_process"
@@ -8,10 +8,12 @@ import { join } from "node:path"
 import { promisify } from "node:util"
 import { root } from "./programs.ts"
 
-const read = (name: string): string => readFileSync(join(root, `docs/start/${name}.md`), "utf8")
-export const firstPages = read("first-agent") + read("effect")
-const walkthrough = read("walkthrough")
-export const page = firstPages + walkthrough
+export const page = readFileSync(join(root, "docs/tutorial.md"), "utf8")
+const approvalsBegin = page.indexOf("\n## Approve, crash, resume, test\n")
+assert.notEqual(approvalsBegin, -1)
+/** The part in which a payment needs no approval yet. */
+export const firstPart = page.slice(0, approvalsBegin)
+const walkthrough = page.slice(approvalsBegin)
 
 export const wordsOf = (line: string) => [...line.matchAll(/"([^"]*)"|\S+/g)].map(([word, quoted]) => quoted ?? word)
 
@@ -41,7 +43,7 @@ export const follow = async (
   const books = join(folder, "hotel.json")
   rmSync(books, { force: true })
   const commands = [...text.matchAll(/^\$ node (.*)\n((?:[^$`].*\n)*)/gm)]
-  assert.ok(commands.length >= 5)
+  assert.equal(commands.length, text.match(/^\$ /gm)?.length)
   for (const [, line, output] of commands) {
     const printed = node(...wordsOf(line!))
     if (line!.endsWith("--crash")) await assert.rejects(printed, { code: 1, stdout: output })

@@ -8,13 +8,13 @@ import { join } from "node:path"
 import { anthropic } from "../apis/anthropic.ts"
 import { serveApi } from "../apis/api.ts"
 import { root } from "../programs.ts"
-import { answerTo, firstPages, follow, followWith, page, save, wordsOf } from "../walkthrough.ts"
+import { answerTo, firstPart, follow, followWith, page, save, wordsOf } from "../walkthrough.ts"
 
 it("the walkthrough's agent pays once, after an approval and a crash", { timeout: 600_000 }, async () => {
   const { folder, node } = save("walkthrough")
   writeFileSync(join(folder, "tsconfig.json"), /^```json file=tsconfig.json\n([\s\S]*?)^```/m.exec(page)![1]!)
   await node(join(root, "node_modules/ts7/bin/tsc"), "-p", ".")
-  await follow(save("first-pages", {}, firstPages), firstPages, ["B1", "B2"])
+  await follow(save("first-part", {}, firstPart), firstPart, ["B1", "B2"])
   await follow({ folder, node })
 
   const printed: Array<string> = []

@@ -85,6 +85,21 @@ export interface Handle<out A, out E> extends Questions, Partial<StopsCalls> {
  * Fails with a `PlanError` before anything starts if the plan or its settings are invalid, and with a `FanoutError` if
  * the plan did not succeed.
  *
+ * A fan-out that a handler starts is a **child run**, and the call of that handler is its caller. A child run:
+ *
+ * - stops with its caller, for the same reason. If the handler returns without waiting, Toolscope stops the run first.
+ * - must end before its caller does, whatever its own `drain`. It gets the caller's remaining time minus a quarter, or
+ *   minus 250 ms if that is less. Its undos get their `undo` time on top.
+ * - extends the path of its caller in its ids: `/a/0` is a call, `s.1/a@1` a run.
+ * - shares the caller's session, journal, quarantine and budget. The caller's report lists its changes, its questions,
+ *   and the calls that it has left behind.
+ * - has its own `concurrency`. The child runs of a composite tool instead share that of the fan-out around it, in which
+ *   the tool itself takes no permit.
+ *
+ * While a write that one child run has left behind still runs, writes in the caller's other child runs fail with
+ * `WriteBlocked`, at any depth. Reads still run, and a retry may repeat the same write under its key. A session that
+ * the handler opens applies its own rule, `despite`, to its own plans.
+ *
  * @example
  * ```ts
  * import { Contract, Fanout, Plan } from "@toolscope/core"

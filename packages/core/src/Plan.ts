@@ -9,6 +9,10 @@
  * arrives later changes no decision. Changes made by stopped or unneeded calls stay in place, unless the policy undoes
  * them.
  *
+ * Children start in plan order, as far as the `concurrency` of the fan-out allows. A call that is stopped before it has
+ * started is `Skipped`, and one that answers too late is `Succeeded` with `used: false`. The policy at the top decides
+ * the reason of a failure.
+ *
  * @since 0.1.0
  */
 import type * as Duration from "effect/Duration"
@@ -213,6 +217,10 @@ export interface CallOptions<E> {
    * Allows further attempts. Refused if the contract can never allow one. Default: the retry of the tool, otherwise
    * none.
    *
+   * A retry starts once the last attempt has ended or was left behind. A bug, such as a defect, is never retried.
+   * Neither is a handler whose child run has made a write with `repeat: "never"` that was not undone, or may have made
+   * one, because the retry would make it again.
+   *
    * A handler is not retried while an undo in one of its child runs may still land, because the retry would use the
    * same keys. This applies:
    *
@@ -378,10 +386,13 @@ export const advisory: {
 )
 
 /**
- * Needs `n` of its children to succeed. All children start; Toolscope stops the rest as soon as `n` have succeeded, or
- * fewer than `n` still can.
+ * Needs `n` of its children to succeed. As many start as `concurrency` allows. Toolscope stops the rest as soon as `n`
+ * have succeeded, or fewer than `n` still can. In a tie, the first ones in plan order count.
  *
  * The value holds the `n` results that were counted: a record without the others, or a list in plan order.
+ *
+ * If fewer than `n` results are welcome too, run the calls in a session instead, take the first successes from
+ * `session.outcomes`, and then interrupt the fan-out.
  *
  * @example
  * ```ts
@@ -432,6 +443,8 @@ export const quorum = <const C extends Children<Any>>(
  * `firstSuccess` fails if all children have failed, or as soon as one child failed that may have changed something and
  * cannot be undone.
  *
+ * In a tie, a success beats a failure, and then plan order decides.
+ *
  * @example
  * ```ts
  * import { Contract, Fanout, Plan } from "@toolscope/core"
@@ -449,13 +462,14 @@ export const firstSuccess = <const C extends Children<Any>>(
   children: C,
   options?: {
     /**
-     * When the children start. Default: all at once. A duration starts the first child, and one more each time the
-     * duration elapses or a child fails. `"infinity"` starts the next child only when the last one has failed, has
-     * ended and was undone. Children that may run at the same time must only read, or have a `compensate` in their
-     * contract.
+     * When the children start. Default: at once, as far as `concurrency` allows. A duration starts the first child, and
+     * one more each time the duration elapses or a child fails. `"infinity"` starts the next child only when the last
+     * one has failed, has ended and was undone. Children that may run at the same time must only read, or have a
+     * `compensate` in their contract.
      *
      * A fallback gives up when a failed child may have made a change that cannot be undone, or whose undo failed. A
-     * read-only child never holds it up, even if it was left behind.
+     * read-only child never holds it up, even if it was left behind. Declare harmless errors in the contract, as in
+     * `failure: { SoldOut: "nothing" }`, so that the fallback continues.
      */
     readonly stagger?: Duration.Input | "infinity"
   }
@@ -470,6 +484,8 @@ export const firstSuccess = <const C extends Children<Any>>(
  *
  * The rules of the child still apply: `settled(all(…))` stops at the first failure. To let every call run to its end,
  * wrap each one.
+ *
+ * Outcomes are final only when the fan-out closes, so a quorum with `agree` must not contain a `settled`.
  *
  * @example
  * ```ts
@@ -491,6 +507,13 @@ export const settled = <A, E, R, O>(self: Plan<A, E, R, O>): Plan<O, never, R, O
  * The undo starts when all these calls have ended, undoes the last change first, and may take as long as the option
  * `undo` says. An inner `atomic` that succeeded is undone too if the outer one fails, and one that failed undoes only
  * its own part. Refused if a call below changes something and its contract has no `compensate`.
+ *
+ * - `atomic(settled(…))` never undoes anything, because `settled` never fails. Write `settled(atomic(…))`.
+ * - An `atomic` that succeeds keeps every change, even those of unused calls. To undo a stopped advisory, write
+ *   `advisory(atomic(…))`.
+ * - If your code is interrupted before the fan-out has ended, nobody will receive the result, so even an `atomic` that
+ *   had succeeded is undone. After `handle.stop`, a replan or an exhausted budget it stays, because you still get the
+ *   report. With promises, the option `signal` is a stop, and `abandon` an interruption.
  *
  * The changes stay once the fan-out has ended, and its result may reach you a moment later: after a slow journal or log
  * has stored it, or, in a child run, after the handler has its permit again. If you are interrupted in that moment, the
@@ -523,6 +546,9 @@ export const atomic = <A, E, R, O>(self: Plan<A, E, R, O>): Plan<A, E, R, O> =>
  *
  * When the time is up, calls that still run are stopped and count as failed, and calls that have not started are
  * skipped. Then each policy below decides by its own rule.
+ *
+ * So an `all` fails with `DeadlineExceeded`, unless its children are `settled`. The fan-out may return later than the
+ * deadline, by up to `drain` plus `undo`.
  *
  * If two nested deadlines elapse together, the outer one stops the calls.
  *

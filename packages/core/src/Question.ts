@@ -5,6 +5,9 @@
  * A call that waits for an answer holds no permit, and its timeout is paused. Other calls continue. If the call is
  * stopped, its question is withdrawn.
  *
+ * An enclosing `deadline` pauses if nothing else runs inside it, but the `wallClock` of a budget keeps running. A
+ * handler with several open questions continues when all are answered.
+ *
  * @since 0.1.0
  */
 import * as Effect from "effect/Effect"

@@ -20,6 +20,11 @@ export interface Answers {
   /**
    * Answers a question with JSON, which Toolscope decodes with the question's schema. Fails if the answer is rejected;
    * the question then keeps its state.
+   *
+   * The answer to an approval is `true`, `false`, `{ approved: false, reason }` or `{ approved: true, params }`. The
+   * handler, the undo, the probe, the `resource` and the `cost` use the edited `params`. The report lists them as
+   * `editedParams`, and a model reads them with the result. An edit outside `params`, such as `{ approved: true, args
+   * }`, is rejected. Any other field is kept in the question's `answer`.
    */
   readonly answer: (
     id: string,

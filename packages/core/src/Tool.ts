@@ -577,6 +577,13 @@ export type Guard = <A, E, R>(reach: Effect.Effect<A, E, R>, params: unknown) =>
  * never `Unknown`: it fails with `NotReached`, times out, or is `Cancelled` by a stop. A stop always ends the wait,
  * even for promise tools. The wait counts against the `timeout`.
  *
+ * Unlike the wait for a rate limit, this wait also holds the attempt's permits. If a tool has both, write
+ * `tool.pipe(myGuard, RateLimit.tool(…))`. In the other order, the attempt passes your guard first and may hold its
+ * lock, so it keeps its permits while it waits for the rate limit.
+ *
+ * `Tool.guarded((reach) => semaphore.withPermits(1)(reach))` limits a tool in the whole process, whereas `limits` apply
+ * to one session. A handler can also fail with `NotReached`, to say that it did not reach its service.
+ *
  * @example
  * ```ts
  * import { CallError, Contract, Fanout, Plan, Tool } from "@toolscope/core"

@@ -146,6 +146,9 @@ export interface Options {
   /**
    * Allows or denies each call, or asks the user of the host.
    *
+   * The gateway sees no conversation, so a rule gets no messages and cannot ask a reviewer. Each request counts as a
+   * new message from the user.
+   *
    * @since 0.4.0
    */
   readonly authorize?: Authorize.Rule

@@ -4,6 +4,17 @@
  *
  * An attempt waits in the queue: it holds no permit, and its timeouts pause. A `deadline`, a stop and `maxWait` end the wait.
  *
+ * Only `concurrency` calls wait at a limit at once; other keys are not delayed. The rest face `authorize` and start
+ * their `maxWait` when they move up, so fewer than twice `concurrency` calls run after a permission is withdrawn.
+ *
+ * Without `owner`, each session or lone fan-out is one user. One user's attempts pass in order, but other tools and
+ * fan-outs may overtake one that has no free permit. An attempt counts only once it has its permits, so no burst
+ * exceeds the limit.
+ *
+ * An error asks for a pause with a client's `Retry-After`, or a field `retryAfterMillis`, which the errors of HTTP
+ * tools, MCP servers and models have. The waiting attempts resume at slightly different moments. `RateLimit.tool({ key:
+ * "crm" })` respects pauses without setting a limit.
+ *
  * An attempt that waits or is refused has not reached its tool, so it cannot have changed anything. If it is refused, its
  * call has `Failed` with a `CallError` (`NotReached`). If it is stopped, the call is `Cancelled`. Retries count as attempts.
  *
@@ -39,7 +50,12 @@ export interface Options {
    * - `"token-bucket"`: allows one attempt every `window / limit`, and saves up to `limit` of them
    */
   readonly algorithm?: "fixed-window" | "token-bucket"
-  /** When the limit is used up, `"delay"` (default) lets attempts wait, and `"fail"` refuses them. */
+  /**
+   * When the limit is used up, `"delay"` (default) lets attempts wait, and `"fail"` refuses them.
+   *
+   * Do not use `"fail"` for a tool that asks questions. When its handler runs again after a suspension, it must pass
+   * the limit again, and a refusal then fails a call that was half done.
+   */
   readonly onExceeded?: "delay" | "fail"
   /**
    * The longest time that an attempt may wait. Default: 10 seconds for a pause that the service asks for, otherwise no limit.

@@ -177,6 +177,9 @@ export interface Options extends TurnOptions, Pick<SessionOptions, "budget" | "l
    * Allows or denies each call that the framework shows us, and the calls of its `fanout`, or asks a person through `onApproval`. An agent inside a tool
    * needs the adapter too. `params` are the input as JSON, after the defaults and transforms of the tool's schema, which may therefore run twice.
    *
+   * A rule that reads `messages` fails here. If later middleware or a callback changes the call, the rule does not see
+   * that change.
+   *
    * @since 0.4.0
    */
   readonly authorize?: Authorize

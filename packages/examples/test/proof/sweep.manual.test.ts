@@ -56,7 +56,7 @@ const atMost =
 const leavesNothing = ({ size }: Example, _: unknown, { looseEnds }: Sweep.Aftermath) => size() <= looseEnds.length
 
 it.each([
-  ["durable/programs", "const Book", "const program", "trip", "0", atMostOnce("book")],
+  ["jobs", "const Book", "const program", "trip", "0", atMostOnce("book")],
   ["tools", "const receipts", "console.log(", "Fanout.run(plan)", "receipts.size", atMost(1)],
   ["undo", "const ledger", "const error", "Fanout.run(Plan.effect(pay, contract))", "ledger.size", atMost(1)],
   [
@@ -84,7 +84,7 @@ it.each([
   [
     "approvals",
     "const refund",
-    "({ run }) => run(call(refund, { euros: 800 }), { approval: 'always' })",
+    "({ run }) => run(call(refund, { order: 'A-3', euros: 800 }), { approval: 'always' })",
     "0",
     atMostOnce("refunded")
   ],

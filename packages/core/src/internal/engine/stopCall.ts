@@ -33,6 +33,13 @@ export interface StopsCalls {
    *
    * Returns `true` once the stop is stored, without waiting for the end of the call. Returns `false` if no such call is
    * running or waiting. Dies if `path` does not begin with a slash.
+   *
+   * A call that waits for a permit or an approval is `Skipped`, and its approval is withdrawn. A call that reads, or
+   * waits for a rate limit, is `Cancelled`. A fallback whose turn has not come cannot be stopped, and neither can a
+   * `Session.step` or a call of the model.
+   *
+   * A stop from the console travels through the log, where a running process finds it within about two seconds. If no
+   * process runs the session, the next one stops the call before it can start again.
    */
   readonly stopCall: (path: string, reason?: string) => Effect.Effect<boolean>
 }

@@ -34,7 +34,11 @@ export interface PermitLimits {
    * that change something, no limit for tools that only read.
    */
   readonly resources?: { readonly [resource: string]: number }
-  /** How many attempts may wait for these permits. Further ones fail as `Overloaded`. Default 1,000. */
+  /**
+   * How many attempts may wait for these permits. Further ones fail as `Overloaded`. Default 1,000.
+   *
+   * If the queue has no room for a retry, its call ends as the last attempt did.
+   */
   readonly waiting?: number
 }
 

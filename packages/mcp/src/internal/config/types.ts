@@ -84,6 +84,10 @@ export interface Filter {
    * Says which tools need a person's approval. Default `"always"` if `autoApprove` names a tool and somebody can be
    * asked, otherwise `"never"`.
    *
+   * Somebody can be asked if there is a log, a policy for questions, a handle, or the gateway's host. Without any of
+   * these, the tools that `autoApprove` leaves out run unapproved, with a warning. Other clients call this key
+   * `default_tools_approval_mode`, which works too.
+   *
    * @since 0.4.0
    */
   readonly approval?: "always" | "writes" | "never"

@@ -162,8 +162,46 @@ export class Overloaded extends Data.TaggedClass("Overloaded")<{ readonly waitin
  *
  * - A tool made of tools is held back as a whole if running it again would repeat its other changes.
  * - A tool without a contract or an approval is held back only after a call that gave no answer at all.
- * - `holdRepeats: false`, or `toolscope mcp --allow-repeats`, switches the rule off, except within one program. Plans
- *   that your own code runs outside a model's call are never held back.
+ * - `holdRepeats: false`, or `toolscope mcp --allow-repeats`, switches the rule off, except within one program.
+ * - A tool with `once` has a rule of its own: see `Contract.once`. Nobody is asked about it.
+ *
+ * In these cases, a person is asked instead:
+ *
+ * | in | a person is asked |
+ * | --- | --- |
+ * | the `Chat` service, `createChats` | always, unless a callback answers the chat's questions. The browser also gets the warning as text |
+ * | an agent | on the terminal, with `holdRepeats: "ask"`, or if its `Questions.Policy` has `asksRepeats: true` |
+ * | `AiTools.conversation` | with `holdRepeats: "ask"` |
+ * | the AI SDK adapter | with `holdRepeats: "ask"`, in an approval of the AI SDK |
+ * | any adapter | through `onRepeat: (question) => …`. Show `question.warning`, and return `true` to approve |
+ * | the gateway | if the host can ask its user. Otherwise it refuses only the first duplicate, and tells the model to ask |
+ *
+ * One approval allows one call, and a chat message such as "yes, try again" is no approval. After the approval,
+ * Toolscope checks once more, and refuses the call if another such write may have happened meanwhile. If an agent's
+ * tool needs an approval anyway, that question gets the `warning`. An approval of the AI SDK gets it only with
+ * `holdRepeats: "ask"`.
+ *
+ * If you find out in your own way whether the write happened, record that with `Inbox.close`. Without a log, call
+ * `Agent.closeDoubt(session, key, "notHappened")`, or an adapter's `closeDoubt(key, "notHappened")`. The key is in the
+ * `effects` of the call's report.
+ *
+ * Nobody can be asked in an `Effect.retry` around a call, or in a promise session whose plans have `author: "model"`.
+ * So there, only a write that may have happened counts, and the first row that fits decides. Other plans of your own
+ * code are never held back.
+ *
+ * | the next call | |
+ * | --- | --- |
+ * | has the same `idempotencyKey` | runs |
+ * | is `final`, with any parameters | is blocked, because the earlier scope has kept its bookings |
+ * | is keyed and equal, and the write was not undone | runs under the earlier key |
+ * | is a model's, and has that `identity` | is blocked until a probe or the inbox clears it |
+ * | any other | runs, with one warning |
+ *
+ * Once a person has decided, run the plan outside the retry, or without `author`.
+ *
+ * This does not make `Effect.retry` safe. A retry finds the write through the last error and its causes, and in a job
+ * also by its `identity`. `Effect.timeout`, a `mapError` without a cause, a constant error, an inner retry or a
+ * composite tool can hide it, and the retry then pays twice.
  *
  * @since 0.3.0
  */

@@ -4,6 +4,52 @@
  * If the call is stopped before its gate, nothing has happened, and the outcome is `Cancelled`. After the gate, the
  * report says whether the effect happened, was undone, or is unknown.
  *
+ * ## How a stopped call ends
+ *
+ * Choose the row by what the call was doing, and the column by the kind of tool. Each cell gives the outcome, then the
+ * state of the effect. "Undone" means that the tool has a `compensate` and the call is in an `atomic`. A test checks
+ * every cell, for every source of a stop.
+ *
+ * The call is **stopped** while it …
+ *
+ * <!-- stopped -->
+ *
+ * | | reads only | no gate | no gate, undone | gate | gate, undone | gate, `anywhere` |
+ * | --- | --- | --- | --- | --- | --- | --- |
+ * | waits for a permit | Skipped | Skipped | Skipped | Skipped | Skipped | Skipped |
+ * | runs, before any gate | Cancelled | Unknown, unknown | Cancelled, compensated | Cancelled | Cancelled | Cancelled |
+ * | runs, inside its gate | – | – | – | Succeeded, committed | Succeeded, compensated | Unknown, committed |
+ * | runs, after its gate | – | – | – | Succeeded, committed | Succeeded, compensated | Unknown, committed |
+ * | waits between two attempts | Cancelled | Unknown, unknown | Cancelled, compensated | Unknown, committed | Cancelled, compensated | Unknown, committed |
+ * | ignores the stop, before any gate | Cancelled, left behind | Unknown, unknown, left behind | Unknown, unknown, left behind | Cancelled, left behind | Cancelled, left behind | Cancelled, left behind |
+ * | ignores the stop, inside its gate | – | – | – | Unknown, unknown, left behind | Unknown, unknown, left behind | Unknown, unknown, left behind |
+ *
+ * An attempt **times out** while it …
+ *
+ * <!-- timed out -->
+ *
+ * | | reads only | no gate | no gate, undone | gate | gate, undone | gate, `anywhere` |
+ * | --- | --- | --- | --- | --- | --- | --- |
+ * | runs, before any gate | Failed | Unknown, unknown | Failed, compensated | Failed | Failed | Failed |
+ * | runs, inside its gate | – | – | – | Succeeded, committed | Succeeded, compensated | Unknown, committed |
+ * | runs, after its gate | – | – | – | Succeeded, committed | Succeeded, compensated | Unknown, committed |
+ * | ignores the stop, before any gate | Failed, left behind | Unknown, unknown, left behind | Unknown, unknown, left behind | Failed, left behind | Failed, left behind | Failed, left behind |
+ * | ignores the stop, inside its gate | – | – | – | Unknown, unknown, left behind | Unknown, unknown, left behind | Unknown, unknown, left behind |
+ *
+ * - A `Succeeded` call in these tables returned its result after the stop, so its `used` is `false`.
+ * - A promise that rejects because its signal was aborted counts as a call without a result, not as a failure of the
+ *   tool.
+ * - An error after the stop is reported as `afterStop`. If that error means "nothing", a tool without a gate is
+ *   `Cancelled`.
+ *
+ * ## How a failed call ends
+ *
+ * | the tool | reads only | no gate | gate |
+ * | --- | --- | --- | --- |
+ * | fails with a typed error, or is a promise tool that throws | `Failed` | `Failed`; the side effect is `unknown`, unless the error is a `Refusal`, or `failure` says "nothing" for it | `Failed` |
+ * | returns a malformed value, or its `success` schema throws | `Failed` | `Failed`; the side effect is `unknown` | `Failed` |
+ * | is an Effect that throws, dies or interrupts itself | `Failed` | `Unknown`; the side effect is `unknown` | `Unknown` if a write happened or may have happened, else `Failed` |
+ *
  * @since 0.1.0
  */
 import * as Effect from "effect/Effect"
@@ -28,6 +74,21 @@ export type { CommitOptions as Options } from "./internal/tool/running.ts"
  * `effect` gets an idempotency key, made of the run id, the id of the call, and a number that counts the commits of the
  * attempt from 0. All attempts get the same keys, so a handler must commit in the same order each time.
  * If the call may be retried, do not commit from parallel branches whose order depends on timing.
+ *
+ * A durable program adds a random part to the key. If the call sets `idempotencyKey`, the first commit uses that key,
+ * and further ones add their number. Send {@link requestIdOf} of the key to the service.
+ *
+ * A transaction belongs inside one handler, and inside its gate:
+ * `Commit.run((key) => sql.withTransaction(…), { compensate })`. Otherwise an undo may fail with
+ * `the transaction has already ended`.
+ *
+ * | a transaction around | gives |
+ * | --- | --- |
+ * | `Session.run` with a log | a `LogError`, before anything starts |
+ * | a write, in the code of a durable program or its composite tools | a `PlanError` |
+ * | a gate, a question or a child run, on the log's SQLite file | an error at once, because the transaction would block the log |
+ * | a gate, a question or a child run, on another database | no error. The gate's write counts as `committed` only once the transaction commits; after a rollback, it is reported as a write that may have happened. In a child run's report, `committed` means "written in your transaction" |
+ * | a fan-out without a log | a report in which `committed` means "written in your transaction". Discard it if you roll back |
  *
  * Fails as `effect` fails. Dies with a `CallError` if the handler breaks its contract (`ContractViolation`), if the
  * journal refuses (`JournalRefused`), if `effect` exceeds its `timeout` (`TimedOut`), or if its value does not fit

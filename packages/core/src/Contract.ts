@@ -52,6 +52,28 @@ export interface Done<out A = unknown, out P = unknown> {
  * meanwhile, that process undoes the change without waiting, and the first process repeats the undo when the call ends.
  * If the first process dies before that, check the calls with `leftBehind: true` yourself.
  *
+ * The report of a call that was left behind still says `unknown`; the quarantine and the journal have the final state.
+ * Any other undone call keeps its outcome, with `used: false` and `effects` that are `compensated`. If it was stopped
+ * without a result, it is `Cancelled`.
+ *
+ * A stop does not cancel an undo. But if a tool is stopped while its child run undoes something, that undo gets at most
+ * the `undo` of the outer fan-out. An undo that exceeds its time limit is interrupted. If it ignores that, it is left
+ * behind, and `drained` is `false`.
+ *
+ * An undo that returns a failure, such as a response with a status of 400 or more, has failed, unless the status is 404
+ * or 410. The fan-out does not retry a failed undo, but the inbox does.
+ *
+ * Toolscope does not retry a handler while an undo in one of its child runs may still take effect. Say that `trip`
+ * books a hotel, fails, and its undo hangs. A retry would book the hotel again, and the old undo would then cancel that
+ * booking. After a crash or a move to another process, Toolscope cannot always tell whether such an undo still runs, so
+ * some calls fail although a retry would have worked. Their reports say which side effects remain. A handler is not
+ * retried if:
+ *
+ * - an undo in one of its child runs is pending, or has run past its time limit;
+ * - the handler was left behind while a child run still had side effects to undo;
+ * - a restart makes it impossible to tell when a call that was left behind ends;
+ * - the program crashed or moved while a child run was undoing a write, or making one that the new process then undid.
+ *
  * @since 0.1.0
  */
 export type Compensate = (done: Done) => Effect.Effect<unknown, unknown>
@@ -59,6 +81,10 @@ export type Compensate = (done: Done) => Effect.Effect<unknown, unknown>
 /**
  * Finds out, by its key, whether an effect happened. If the probe fails, the effect stays `unknown`. Before `false`
  * lets a model or a recovery repeat the call, Toolscope waits for the contract's `landsWithin`, and asks again.
+ *
+ * Return `false` only if the request can no longer take effect, because Toolscope may then repeat the write even under
+ * `repeat: "never"`. A fan-out asks once, and its report shows that result. The second result is recorded in an inbox
+ * entry of kind `error`.
  *
  * @since 0.1.0
  */
@@ -103,6 +129,21 @@ export interface Reading extends Common {
 /**
  * The tool changes the world.
  *
+ * Toolscope refuses these plans before anything starts, unless the tool only reads or its contract allows them:
+ *
+ * | in the plan | the contract must have one of these | otherwise refused as |
+ * | --- | --- | --- |
+ * | `retry` | `commit: "marked"`, `repeat: "natural"` or `"keyed"`, or an error that means "nothing" | `RetryForbidden` |
+ * | a child of `firstSuccess`, unless `stagger` is `"infinity"` | `compensate` | `OverlapForbidden` |
+ * | a call inside `atomic`, or inside a quorum with `surplus: "undo"` | `compensate` | `UndoForbidden` |
+ *
+ * At run time, a further attempt starts only if the earlier ones cannot have had a side effect, or if `repeat` allows
+ * it. Otherwise the call ends like its last attempt.
+ *
+ * A handler, its probe and its undo run in the asynchronous context of the code that ran the plan. They see its
+ * `AsyncLocalStorage`, even if the call waited in a queue or for another person's approval. Probes and undos that the
+ * inbox retries later run outside that context.
+ *
  * @since 0.1.0
  */
 export interface Acting extends Common {
@@ -131,6 +172,16 @@ export interface Acting extends Common {
    * Parallel branches and finalizers can make a handler fail with several errors. Toolscope then assumes that the call
    * may have changed something, unless `failure` says "nothing" for every error. The report shows one error, preferably
    * one that may have changed something.
+   *
+   * `"nothing"` says that the write did not happen, and `"maybe"` that it may have. With one of these for each tag, as
+   * in `{ SoldOut: "nothing" }`, all other tags mean `"maybe"`. With a gate, this applies only to errors inside the
+   * gate.
+   *
+   * Some clients return a failure instead of throwing it: a response with a status of 400 or more,
+   * `{ error, response }`, or `{ data: null, error }`. If a write that a model called returns one that shows a lost
+   * response, such as a 5xx or the status 0 or `null`, the write may have happened, whatever this field says. Inside a
+   * handler, `Commit.run` still returns the value. Any other returned failure counts as a success, and you get one
+   * warning.
    */
   readonly failure: FailureMeaning
   /**
@@ -154,6 +205,35 @@ export interface Acting extends Common {
    * but hold nothing back and page nobody. Every other error then leaves its change in doubt, and so does one whose code
    * or status shows a lost answer. Default: no error is known to be an answer.
    *
+   * When a write fails, Toolscope decides once whether it happened, and stores that classification. The model, the
+   * browser, approvals and the inbox all use it. The first row that fits decides:
+   *
+   * | evidence | classification | a model's duplicate | alerts a person |
+   * | --- | --- | --- | --- |
+   * | a probe or a person says that the write happened | happened | is blocked for a day | no |
+   * | a probe or a person says that it did not; the gate was not passed; the handler throws a `Refusal`; `failure` says `"nothing"` | did not happen | runs | no |
+   * | the response was lost: the tool never returned, or a code or status in the error or its causes shows a connection reset, a timeout, 408 or a 5xx | may have happened | is blocked | yes |
+   * | the contract's `isAnswer` returns `true` for the error | refused | runs | no |
+   * | the contract lists its refusals, with `isAnswer` or with tags in `failure`, and this error is not among them; or the error's text suggests a lost response | may have happened | is blocked | yes |
+   * | a plain refusal ({@link isPlainRefusal}); the exit code of a child process that ended by itself; an MCP tool's error; a declared error that does not wrap an error from other code | unclassified error | is blocked until something changes (see below) | no |
+   * | a plain `new Error(…)`, not a subclass, without a cause or a status, and without 500, 502, 503 or 504 in its text | listed as an unclassified error | is blocked, as if the write may have happened | no |
+   * | any other error | may have happened | is blocked | yes |
+   *
+   * The two rows for unclassified errors alert nobody, which has a price. If a handler or a script makes one write and
+   * then fails with a plain refusal or an exit code, that write may be made again. And if your tool turns a 502 into
+   * `new Error("Could not save")`, nobody is alerted, so keep the status on the error.
+   *
+   * An unclassified error is the only classification without a guarantee. Suppose that `pay` fails with a 402 that its
+   * contract does not mention. Toolscope blocks the model's next `pay`. Once a write of another tool has succeeded,
+   * such as adding a new card, the model may call `pay` once more, under a new idempotency key. If Toolscope has no way
+   * to ask for an approval, a new message from the user also allows one more call. You get one warning for each tool
+   * and error tag, with the line to add to the contract.
+   *
+   * Toolscope treats a tool without a contract as a write if it needs an approval, runs in the browser, or has MCP
+   * annotations that say that it writes. In adapters, only the tool's own `needsApproval` (ADK: `requireConfirmation`)
+   * counts for this: the AI SDK's `toolApproval` does not, and neither does the approval of an adopted OpenAI tool. Any
+   * other tool without a contract may be a read, so its errors alert nobody.
+   *
    * @since 0.3.0
    */
   readonly isAnswer?: (error: any) => boolean
@@ -162,6 +242,31 @@ export interface Acting extends Common {
    * `["order"]`, or a function of the parameters and the chat's owner. A model's call is held while one with the same
    * identity is in doubt anywhere in the log, or has succeeded in its conversation. If the function throws, the call
    * fails before it acts. Default: calls are compared by all their parameters.
+   *
+   * Without an identity, a write that may have happened blocks equal or similar calls in its conversation, in all
+   * agents of its session or durable program, and in the same user's other chats. A successful write then blocks
+   * nothing, because the model may be polling. The tool result tells the model that it is repeating itself: from the
+   * second equal write on, and from the fourth time that a read returns the same result.
+   *
+   * A model often rewords a call when it tries again. So two calls count as similar if at least one parameter is equal,
+   * and each of the others is missing from one call, is prose of four words or more, or is named like an idempotency
+   * key. For example, two e-mails with the same `to` and a reworded `body` are similar.
+   *
+   * Toolscope makes this guess only when it compares a call with a failed write that has happened or may have, or with
+   * a write of a dropped reply. The guess can block a legitimate call, such as a different SQL statement for the same
+   * database, and it can miss a rewording.
+   *
+   * Suppose that a write must not be repeated, and the model makes the same call in the same conversation while the
+   * first still runs. The second call then waits until Toolscope knows how the first ended. If the first is waiting for
+   * a person inside its handler, the second is refused instead.
+   *
+   * If the write that may have happened belongs to another user, the call is refused until that inbox entry is closed.
+   * The refusal reveals nothing about the other user's session.
+   *
+   * Without {@link once}, two sessions that start the same write at the same moment may both run it. If a late undo is
+   * already on its way when another session makes the same write, that write does not wait, so the undo may remove it.
+   * A write that may have happened blocks duplicates only in its own session if the log has no index of writes, or if
+   * version 0.3 stored it.
    *
    * @since 0.4.0
    */
@@ -174,6 +279,35 @@ export interface Acting extends Common {
   readonly once?: boolean
   /**
    * `false` lets a model repeat every call of this tool, as a shell needs. Default `true`.
+   *
+   * Otherwise Toolscope checks every write of a model for duplicates, including those inside plans, composite tools and
+   * sub-agents. A duplicate runs if the tool has `repeat: "natural"`. With `"keyed"`, it runs under the earlier key if
+   * the parameters and the user are the same, and its success closes the inbox entry. That key must be less than a day
+   * old, the contract must be unchanged, no undo may have been tried, and no person may have closed the entry. An MCP
+   * tool also needs `key`. Any other duplicate needs an approval, or fails with `RepeatRefused`.
+   *
+   * A named conversation applies these rules across the requests of your own loop. Without a log, the process remembers
+   * its writes, and forgets those that may have happened last. With a log:
+   *
+   * - Each turn that may write is a session `NAME/UUID`, which is never replayed, and which `sessions delete --before`
+   *   removes. An `identity` function without `once` gets the user `conversation:NAME`.
+   * - While the log is down, reads run and no write starts. A tool without a contract is stored too, so mark your
+   *   reads.
+   * - A write with an `identity` that may have happened blocks other conversations too, even the same user's, until it
+   *   is closed.
+   * - After a kill, the duplicate is blocked at once, and its inbox entry appears after 20 seconds.
+   * - A success without an `identity` can repeat, but not under its own key for a day, so an approval that is sent
+   *   again runs once.
+   * - Only the process of a turn can answer its questions, so the inbox does not list them.
+   * - A request that a client sends again counts as a new message. Under the option `holdRepeats: "message"`, so does a
+   *   run of LangGraph, OpenAI Agents or ADK that continues in another process.
+   * - A write of another tool, such as adding a new card, gives a declined payment a new key only in the same request.
+   *   Set `isAnswer` instead.
+   * - Messages are ordered by the clocks of their processes, so keep those in step.
+   * - Inside a plain call or an atomic scope, `AiTools.conversation` cannot use the log. It warns, and uses the
+   *   process.
+   * - Inside a job, the job replays the calls, but does not store the model calls of your loop. If the model rewords a
+   *   call after a crash, the job fails as `Diverged`.
    *
    * @since 0.4.0
    */
@@ -190,6 +324,18 @@ export interface Acting extends Common {
    * a read first waits for `landsWithin`. Once the model has read its result, it may repeat the call once.
    *
    * Toolscope does not read that result, so a wrong query or an ignored hit makes a duplicate. For money, use a key or a probe.
+   *
+   * - Each name must be a read-only tool. Any other is an error, or a warning if an Effect supplies the agent's tools.
+   *   In an MCP configuration, write the names that the server uses.
+   * - If the wait would take over 60 seconds, or the write is still running, the read starts at once and does not
+   *   count.
+   * - A tool that needs an approval still asks, with its warning. The inbox entry stays open, and its field
+   *   `repeatedAfter` names the read.
+   *
+   * The same model must look and repeat, in two of its responses, with no restart and no user's message in between. A
+   * sub-agent's search does not count for its caller. Agents, `AiTools.runCalls` and the four adapters can tell a
+   * model's responses apart. Code mode, composite tools, background calls, the gateway and the rest of `AiTools` cannot,
+   * so use a probe there.
    *
    * @since 0.6.0
    */

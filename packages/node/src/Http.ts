@@ -75,7 +75,27 @@ const maxRedirects = 5
  * accepts nothing but a number, the call fails with `MalformedResult`.
  *
  * After `HttpNotDone` nothing has changed, after `HttpMaybeDone` something may have. Write `failure: "nothing"` in the
- * contract if the server never changes anything when it answers with an error. Answers that were lost stay in doubt.
+ * contract if the server never changes anything when it answers with an error. Answers that were lost stay in doubt,
+ * and so do a redirect and `StillRunning`.
+ *
+ * An error describes only one attempt: if the first response is lost and the server refuses the retry, the call fails
+ * with `HttpNotDone`, but the report still lists its change as `unknown`.
+ *
+ * The header `Idempotency-Key` follows the
+ * [IETF draft](https://datatracker.ietf.org/doc/html/draft-ietf-httpapi-idempotency-key-header-07). For another header,
+ * or a service that needs a UUID, set it in `request` from `context.requestId`, and pass `idempotencyKey: false`.
+ *
+ * - Requests carry `User-Agent: toolscope`, unless `headers` sets another.
+ * - A read-only `GET` or `HEAD` follows up to five redirects, never from `https` to `http`, and sends your headers to
+ *   no other host. Any other redirect is an error.
+ * - There is no HTTP/2 and no compression, because the tool uses Node's own client, which tells whether a connection
+ *   existed.
+ * - If you pass an `agent` that reuses connections, and the server closes one, the error is `AnswerLost`, although the
+ *   request may never have arrived.
+ *
+ * A call that is stopped before there is a connection is `Cancelled`. A later stop closes the connection, and a write
+ * is then `Unknown`, because most servers finish a request anyway. With `interruption: "never"`, Toolscope waits for
+ * the response until shortly before `drain` ends.
  *
  * With `commit: "marked"`, the request passes the gate: a stop then waits for the answer instead of closing the connection.
  *

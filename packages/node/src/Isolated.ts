@@ -80,6 +80,25 @@ export interface Options<
  *
  * `compensate` and `probe` may stand beside `module`, with typed parameters, as in `Tool.make`. They run in this process.
  *
+ * A stop aborts the function's signal, or interrupts its Effect. If it still returns a result, the call is `Succeeded`
+ * with `used: false`. Otherwise Toolscope kills it a quarter of `drain`, and at most one second, before `drain` runs
+ * out: by default 1.5 seconds after the stop. `afterStop` then says that it was killed. Once the function has returned,
+ * its process has half a second to exit. Then Toolscope kills the process group, and only a process detached on purpose
+ * survives.
+ *
+ * | | process | worker |
+ * | --- | --- | --- |
+ * | starts | for each attempt | for each attempt, but faster |
+ * | can be killed in an endless loop | yes | yes, but not in a blocking system call or a native addon |
+ * | its child processes are killed too | yes | after a stop or a crash, on systems with `/proc` |
+ * | can crash your process, or write to its output | no | yes |
+ *
+ * - A result may be at most 64 MiB, so write larger ones to a file. One that is not JSON, or does not fit `success`, is
+ *   a `MalformedResult`.
+ * - The function's output appears only in errors.
+ * - A TypeScript module starts faster with `env: { NODE_COMPILE_CACHE: "…" }`.
+ * - In a container, use an init process (`docker run --init`), so that killed processes are cleaned up.
+ *
  * Throws `IsolatedBadOptions` if options are invalid or the file does not exist. Also throws if a bundler has merged this
  * package into your program: mark `@toolscope/node` as external.
  *

@@ -1,6 +1,6 @@
 /**
- * Checks every cell of the two tables in docs/undo.md, "How a stopped call ends", for each source of a stop. Reads the expectations
- * from the page.
+ * Checks every cell of the two tables in the docstring of Commit, "How a stopped call ends", for each source of a stop. Reads
+ * the expectations from there.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Attempt, Commit, Contract, Fanout, Plan, type Report } from "@toolscope/core"
@@ -12,12 +12,12 @@ import * as Scope from "effect/Scope"
 import { TestClock } from "effect/testing"
 import { readFileSync } from "node:fs"
 
-const page = readFileSync(new URL("../../../../docs/undo.md", import.meta.url), "utf8")
+const page = readFileSync(new URL("../../src/Commit.ts", import.meta.url), "utf8").replaceAll(/^ \* ?/gm, "")
 
 /** Reads the table behind this comment: its rows by their first cell, its cells by the heading of their column. */
 const tableOf = (name: string): ReadonlyArray<{ readonly moment: string; readonly cells: Record<string, string> }> => {
   const [, after] = page.split(`<!-- ${name} -->\n\n`)
-  assert(after !== undefined, `docs/undo.md has the table ${name}`)
+  assert(after !== undefined, `the docstring of Commit has the table ${name}`)
   const lines = after.split("\n\n")[0]!.split("\n")
   const [head, , ...rows] = lines.map((line) =>
     line

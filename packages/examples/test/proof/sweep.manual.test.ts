@@ -58,7 +58,7 @@ const leavesNothing = ({ size }: Example, _: unknown, { looseEnds }: Sweep.After
 it.each([
   ["jobs", "const Book", "const program", "trip", "0", atMostOnce("book")],
   ["tools", "const receipts", "console.log(", "Fanout.run(plan)", "receipts.size", atMost(1)],
-  ["undo", "const ledger", "const error", "Fanout.run(Plan.effect(pay, contract))", "ledger.size", atMost(1)],
+  ["duplicates", "const ledger", "const job", 'Fanout.call(Pay, { order: "1042" })', "ledger.size", atMost(1)],
   [
     "undo",
     "const RefundOrder",

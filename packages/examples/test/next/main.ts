@@ -40,6 +40,8 @@ export const tools = toolsOf("ledger.txt")`,
   "app/model.ts": read("packages/examples/src/chat/model.ts"),
   "app/page.tsx": `import "./style.css"
 export { Treasurer as default } from "./Treasurer"`,
+  // the build checks the types of this page
+  "app/own-loop/page.tsx": /^```tsx\n([\s\S]*?)^```/m.exec(read("docs/ai-sdk.md"))![1]!,
   "app/api/code/[[...path]]/route.ts": read("packages/examples/test/next/codeRoute.ts"),
   "app/api/function/route.ts": `import { chats } from "../../chats"
 export const POST = async (request: Request) =>

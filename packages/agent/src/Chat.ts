@@ -76,6 +76,27 @@ export const local = <E, R>(
  * A process reads a chat's whole log once, and then keeps a bookmark, so a late message costs little more than an
  * early one.
  *
+ * **Changing the agent.** Tools, plans, models and `system` messages may change at any time. If a call waits for its approval
+ * while you deploy its tool with other parameters, the next run withdraws the question and repeats nothing. The model reads
+ * how each call of that response ended, and may call the new tool. The same holds for a tool inside a code-mode program, a
+ * composite tool, a sub-agent or a background call.
+ *
+ * An unfinished `atomic` is undone with the current tools. The deploy may have removed a tool or the composite tool around it,
+ * or the new schema may reject the old parameters. That side effect then remains as `compensationFailed`, and goes to the inbox.
+ *
+ * Two changes make an existing chat fail:
+ *
+ * - You add, change or remove a message in `prompt`, other than a `system` message.
+ * - You lower `maxTurns` below the number of turns that an unfinished reply has already taken, unless that reply waits for a person.
+ *
+ * **Reviewers.** The chat's user can neither answer a reviewer's approval nor withdraw it by writing. It is withdrawn by `stop`,
+ * by `delete`, and when an edit or a regeneration drops its reply.
+ *
+ * | the model calls the tool | until the reviewer decides |
+ * | --- | --- |
+ * | directly | the call waits in the background, and the chat continues. If the model repeats the call, it reads that the first is still waiting |
+ * | inside a plan, a code-mode program or another tool, or in any way if a rule requires the reviewer and the tool itself does not | later messages wait, and an edit is refused. The HTTP routes refuse both with 409 |
+ *
  * @since 0.2.0
  */
 export const make: {

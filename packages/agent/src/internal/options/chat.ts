@@ -47,14 +47,19 @@ export interface Options<
   readonly host: Effect.Effect<Host, E, R>
   /**
    * Further tools, whose calls run in the background. The turn gets "still running", and the result arrives as a message.
-   * Each call is a stored session of its own, so the guarantees hold within it, not between it and later turns.
+   * Each call is a stored session of its own, so the guarantees hold within it, not between it and later turns: a later
+   * call may run beside it, shares no concurrency slots with it, and does not wait for it if it was abandoned.
+   *
+   * `authorize` checks the call once, in the turn in which the model makes it, so a rule sees the other calls of that turn.
+   * The log stores that decision. As with any call, the rule checks it again after an approval.
    *
    * The model answers a result once no approval of its own turn is open, and `resultLimits` shorten it like any other.
    * After `stop`, the model reads how the call ended with the next message. A message does not stop the call, even with
-   * `stop: true`. The settings in `fanout` apply to it.
+   * `stop: true`. Only `stop`, `delete`, and an edit or regeneration that drops its reply do. The settings in `fanout` apply to it.
    *
    * The chat's budget pays the tool's declared `cost` at the start, and the call may use whatever the chat has left
-   * then. Once the call has ended, later answers count what it really spent.
+   * then. Once the call has ended, later answers count what it really spent. Calls that run side by side can overspend
+   * together, unless their `cost` is their real maximum.
    *
    * A model may answer a result with another background call, but only `maxTurns` times in a row. Further calls fail
    * until a person writes.

@@ -99,7 +99,8 @@ export interface Service {
    * the `replaces` of the `Message` event with which that answer begins.
    *
    * Everything after that message is stopped, and dropped from the model's conversation. The log and the events keep it. Its
-   * changes remain: the model is told of them, and an equal call is held back. Fails with a `LogError` (`Refused`) if there is no
+   * changes remain: the model is told of them, and an equal call is held back until the agent has replied to the user's next
+   * message. Regenerating again does not count as a new message. Fails with a `LogError` (`Refused`) if there is no
    * such message, or if the running answer waits for a reviewer.
    *
    * @since 0.3.0

@@ -176,6 +176,8 @@ const runningOf = (options: ChatsOptions, replaced: Promise<void> | undefined): 
  *
  * ## Moving from `streamText`
  *
+ * One reply spans its approvals and restarts: `steps` has all its steps, but `stopWhen` counts anew after a decision of the user.
+ *
  * The log stores which tools were active and whether `stopWhen` held, and a replay calls nothing again. After a wait
  * or a restart, the `messages`, `instructions` and `runtimeContext` from `prepareStep` are gone, and earlier steps
  * have the result of `toModelOutput` in place of a value.

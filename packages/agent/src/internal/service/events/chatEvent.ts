@@ -20,6 +20,9 @@ const ofEnd = { ...ofCall, change: Schema.optionalKey(Change) }
 /**
  * The schema of an event. Cursors count from 1, without gaps.
  *
+ * Each event is stored before `events` gives it out; only the routes show text sooner. A client that reconnects passes its
+ * last cursor as `after`, and gets every later event once, from any process.
+ *
  * @since 0.2.0
  */
 export const ChatEvent = Schema.Union([

@@ -14,7 +14,11 @@
  *
  * **Crashes.** If a server ends, its calls end at once without an answer, and other servers continue. The next call starts it again.
  *
- * **Changes.** When a server changes its list of tools, we read it again. A call is not sent if its tool has gone or changed since the plan was decoded.
+ * **Changes.** When a server changes its list of tools, we read it again. A call is not sent if its tool has gone or changed since the plan was decoded,
+ * because a tool that reads could have become one that destroys. It fails with `McpToolChanged`: decode the plan again.
+ *
+ * **Sampling and roots.** A server that asks for sampling gets an error; with 2026-07-28, the call fails. Only a gateway over stdio has a single host
+ * whose roots it can pass on. Anywhere else, name a server's folders in its arguments.
  *
  * **Questions.** Before 2026-07-28, a question does not name its call. Toolscope assigns it to the latest call that it
  * has not cancelled, and moves it to the previous one if that call ends. Only the assigned call's timeout pauses, so

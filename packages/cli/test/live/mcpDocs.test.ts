@@ -9,7 +9,8 @@ import { type Folder, folder, toolscope } from "../command.ts"
 import { hostOf, reportOf, textOf, toolsWith } from "../hostOf.ts"
 
 const root = fileURLToPath(new URL("../../../../", import.meta.url))
-const page = readFileSync(`${root}docs/mcp.md`, "utf8")
+const [, page] = readFileSync(`${root}docs/mcp.md`, "utf8").split("\n## The MCP gateway\n")
+assert(page !== undefined, "docs/mcp.md has the section about the gateway")
 const blocks = (language: string) =>
   [...page.matchAll(new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\``, "gm"))].map((m) => m[1]!)
 const [servers, desktop, code, request] = blocks("json")

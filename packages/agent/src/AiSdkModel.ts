@@ -52,6 +52,8 @@ export interface Options {
  * The agent retries, and the SDK does not. A stop aborts the request. The URL of a file goes to the provider as it is: nothing is downloaded.
  * Throws a `TypeError` for a model of an earlier SDK, and for a tool that the provider does not run.
  *
+ * The log keeps reasoning with its signatures, files, and the results of the provider's tools, so a chat continues after a restart.
+ *
  * @example
  * ```ts
  * import { anthropic } from "@ai-sdk/anthropic"

@@ -209,6 +209,8 @@ export type FromToolkit<All extends Ai.AiTools> = {
 /**
  * Converts the tools of a toolkit, for use in plans.
  *
+ * An agent does not need this, because it accepts the toolkit as it is.
+ *
  * @example
  * ```ts
  * import { AiTools } from "@toolscope/agent"

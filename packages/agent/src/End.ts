@@ -86,7 +86,7 @@ export class BudgetExceeded extends Data.TaggedClass("BudgetExceeded")<Common & 
 export class TurnsExceeded extends Data.TaggedClass("TurnsExceeded")<Common & { readonly maxTurns: number }> {}
 
 /**
- * Somebody cancelled the session or replaced its plan.
+ * `beforeTurn` ended the run, or somebody cancelled the session or replaced its plan.
  *
  * @since 0.1.0
  */

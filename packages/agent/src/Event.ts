@@ -5,6 +5,8 @@
  * Agents that run in tools emit the same events, under the path of their call. The calls inside a tool made of tools appear under that path too, and
  * so does every question of a child run.
  *
+ * A sub-agent ends with `Ended` even if it is stopped. For events that are stored, and that a client can resume, use `Chat`.
+ *
  * @since 0.1.0
  */
 import type { Attempt, Budget, Question, Report } from "@toolscope/core"

@@ -18,9 +18,13 @@
  * | a call id that is repeated, or is not 1 to 40 letters, digits, `_` and `-` | a valid id of its own |
  * | a tool name that is not 1 to 64 such characters, or starts with a digit or `-` | an alias: `users.list` becomes `users_list`, with a suffix if that is taken |
  *
+ * The model may use such an alias in calls and in plans. Reports, approvals and events have the tool's own name.
+ *
  * ## Refusals
  *
- * If the provider refuses a request, the agent changes it and asks again:
+ * Some rules hold for only some providers, and some limits are not published. So if the provider refuses a request, the agent changes
+ * it and asks again. The stored response records the change, and later requests of that conversation make it at once. If no try is
+ * accepted, the run ends as `ModelFailed` with the provider's message.
  *
  * | the provider refuses | the agent asks again with |
  * | --- | --- |
@@ -37,6 +41,10 @@
  * | a request that is still too long, or that its content filter stops | a note in place of the messages or results that the model has never answered. This waits for the user's next message, so the first refusal is reported |
  *
  * ## Parameters
+ *
+ * Parameters are offered as one object: a union at the top becomes the properties of all its members, and a tuple becomes a list.
+ * The description then states the exact form, and the tool's own schema checks each call. Parameters that are not an object, such as
+ * a list, become the property `value`.
  *
  * Servers that parse parameters from XML deliver some values as text.
  * The agent reads `"80"` as 80 where the schema allows the number and not the text. It reads `"null"` as `null` where

@@ -12,6 +12,57 @@
  * Bytes in a result arrive as a `Uint8Array`, and reach a tool as a list of numbers. The text of an MCP tool stays
  * text, even if it is JSON.
  *
+ * ## What a program can use
+ *
+ * | name | does |
+ * | --- | --- |
+ * | `tools.NAME(params)` | starts a call. Resolves to its result as JSON. Otherwise it throws an error named after the call's outcome, such as `Failed`, or `Refused` if the call did not start |
+ * | `quorum(n, [...])` | gives the first `n` successes, in the order of their arrival |
+ * | `advisory(p, grace)` | gives `undefined` if `p` fails. Inside `Promise.all`, `p` gets the time `grace` (250 ms) once the others have finished, and is then stopped |
+ * | `atomic(async () => ...)` | undoes the side effects of its calls, last first, if it throws or is stopped. Refuses tools without an undo |
+ * | `timeout(ms, p)` | stops `p` after `ms`, and throws a `TimeoutError` |
+ * | `retry(tries, () => ...)` | tries again after 100 ms, 200 ms, …, but not after `Denied` or `Refused` |
+ * | `mapLimit(items, n, each)` | is `Promise.all` with at most `n` items at once |
+ * | `sleep`, `setTimeout`, `console`, `TextEncoder`, `TextDecoder`, `structuredClone` | as usual |
+ *
+ * A call belongs to the `atomic` block whose code makes it. So two blocks must not share a job queue. If a job of block A
+ * finishes and starts a waiting job of block B, that job's calls belong to A, and are undone with A.
+ *
+ * ## Rules
+ *
+ * A **combinator** is `Promise.all`, `allSettled`, `race` or `any`, `quorum` or `timeout`.
+ *
+ * 1. **A call starts when it is made**, whether or not the program awaits it. Calls start in the order in which they are made.
+ * 2. **A combinator owns what starts between its parentheses**: calls, `.then` chains and async functions. That includes
+ *    the callbacks in `Promise.all(items.map(async …))`.
+ * 3. **Once a combinator knows its result, it stops the work that it no longer needs**, such as the losers of a race. It
+ *    waits for that work to end, and only then settles. If it fails, it stops everything that it owns.
+ * 4. **Promises that began before the combinator keep running**, as in plain JavaScript. Otherwise a pool built on
+ *    `Promise.race(pool)` would lose its work.
+ * 5. **A promise is not stopped while other running code still awaits it.** Code that awaits a stopped promise later gets
+ *    an error.
+ * 6. **Stopped code skips its `catch` blocks and runs its `finally` blocks.** It may call tools only in `finally`, and
+ *    must await those calls. If the whole program is stopped from outside or exceeds a limit, not even `finally` runs.
+ * 7. **A stop undoes nothing.** Two writers in `Promise.any` may both write. Wrap each in `atomic` to keep only the winner.
+ * 8. **After `return`, un-awaited work runs to its end**, and fails the program if it fails. Losers that nobody awaits are
+ *    stopped. An uncaught error stops everything.
+ * 9. **No write starts while an earlier write is abandoned**, which means that it was stopped but still runs.
+ * 10. **A write that may have happened is not repeated**, even if the program catches its error, unless its contract, a probe or an
+ *     approval allows that. A `keyed` call keeps its key.
+ * 11. **The clock advances only when a result arrives**, and its time zone is UTC. `Math.random` has a stored seed. So a
+ *     replay sees the same times and numbers.
+ * 12. **A secret never enters the program.** A `Redacted` value in a result becomes a token, which only a `Redacted`
+ *     parameter accepts, and only as a whole.
+ *
+ * ## Reports and restarts
+ *
+ * In reports, traces and questions, the id of a call is its line, such as `line3`. The model reads each call that failed or had a side
+ * effect once, as in `line 3, mail({"to":"ada"}): succeeded; its change remains`. If the program was stopped or undone from outside,
+ * those lines have no parameters.
+ *
+ * The log stores the version of the sandbox with each program. A process that lacks that version, or a tool that the program has
+ * called, ends with `Diverged` and leaves the session as it is.
+ *
  * @since 0.2.0
  */
 import { Fanout, type FanoutError, type PlanError, Tool } from "@toolscope/core"
@@ -71,6 +122,8 @@ export interface Options {
   /**
    * In a model's program, a tool that has a `toModelOutput` gives that output as text, and a loop on a failing call is ended. Default: `"model"` if
    * an agent, an adapter or the gateway calls the tool. Pass `"model"` if a loop of your own does so for a model.
+   *
+   * MCP tools, and tools with `wholeInPrograms`, always give their whole value.
    *
    * @since 0.3.0
    */

@@ -70,6 +70,10 @@ export interface Attempt {
 /**
  * The attempt that the current fiber belongs to, or `undefined` outside of a handler.
  *
+ * Two calls may wait for the same entry of a `Cache` whose lookup calls a tool. If the call that began the lookup is stopped, the cache
+ * does not store that stop as a failure: a plain read starts again for the other call, and any other lookup is interrupted. To make a
+ * lookup independent of its first caller and that caller's budget, add `Effect.provideService(Attempt.Current, undefined)` to it.
+ *
  * @since 0.1.0
  */
 export const Current: Context.Reference<Attempt | undefined> = Context.Reference<Attempt | undefined>(

@@ -4,6 +4,19 @@
  *
  * Everything here is pure, and reads the JSON form of a report.
  *
+ * A judgement covers the whole call, not its last error:
+ *
+ * - A side effect that a probe has found is reported as made. A refusal comes without a warning.
+ * - If the last attempt changed nothing but an earlier one may have happened, the model reads that an earlier attempt may have had a
+ *   side effect. If your tool's errors never change anything, write `failure: "nothing"` in its contract.
+ * - A value comes with a note if the call returned after a stop, a person edited its parameters, one of its writes may have happened,
+ *   or an undo failed. A tool that undid some of its own side effects and then succeeded gives just its value. A partly undone call
+ *   keeps its value.
+ * - Advice about contracts goes to your log, because a model cannot change them.
+ *
+ * An agent words a judgement as `{ outcome, message, error?, calls?, idempotencyKeys?, unexplained? }`. The last two fields are for
+ * programs, and are left out of the request. The AI SDK gets a `ToolCallError`, and the gateway's host an error result.
+ *
  * @since 0.2.0
  */
 import type * as Format from "./Format.ts"
@@ -102,7 +115,7 @@ export const of = (call: Format.CallReport, questions: ReadonlyArray<Format.Ques
  * stopped, edited or left in doubt.
  *
  * A tool made of tools lists all its calls. For another handler, we know only those of a fan-out whose error it let through. Text of tools and people
- * stands in quotes, and values are left out.
+ * stands in quotes, and values are left out. Equal lines and successful reads are joined, and writes get their room first.
  *
  * A program of code mode gets as many lines as it needs, so apply your limit on results afterwards. If its value lists its calls, it gets none.
  *

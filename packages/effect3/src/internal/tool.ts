@@ -54,6 +54,9 @@ export interface HandlerOptions<Name extends string, P extends Promised.AnySchem
  * the bound (`drain`). A typed error fails the call, and `failure` in the contract can name its `_tag`. Defects fail the call as well.
  * `compensate` may return an Effect.
  *
+ * For `parameters` and `result`, pass `Schema.standardSchemaV1(schema)` or `JSONSchema.make(schema)`. The contract's `failure` also applies
+ * to defects here. So if a handler can die after a side effect, list the harmless tags instead of writing `failure: "nothing"`.
+ *
  * @since 0.1.0
  */
 export const tool = <

@@ -101,6 +101,9 @@ export interface Options<T extends AnyTools, A = never, RRule = never> {
    * In a durable program, do not add tools to the list from a handler, because a replay skips that handler: use
    * `Agent.loader`. If a deploy removes a tool that had a `toModelOutput`, the model does not get the values of its
    * calls in an unfinished turn.
+   *
+   * The handlers of a `Toolkit` stay as they are: give each tool its contract with `AiTools.Contract`. Tools that the provider runs
+   * are passed on to it. A tool with `execution: "client"` has no handler, so its calls fail, and the agent warns of it at the start.
    */
   readonly tools: T
   /**
@@ -136,6 +139,8 @@ export interface Options<T extends AnyTools, A = never, RRule = never> {
     /**
      * Whether a call is essential or advisory, with a parameter `toolscope_policy` that every tool gets. By default the
      * agent accepts it, and declares it only if the instructions name it.
+     *
+     * If an essential call fails, the other calls of its turn are stopped. They do not wait for an advisory one.
      */
     readonly policies?: boolean
     /**
@@ -186,6 +191,8 @@ export interface Options<T extends AnyTools, A = never, RRule = never> {
    * The call waits for the whole answer if it needs an approval, is a tool made of tools, or falls under `plan`, the session's
    * `limits`, or a budget that counts calls or its cost. A handler that asks a question, or begins a fan-out or a durable
    * program, is stopped there, and runs again with its turn.
+   *
+   * The timeout of an early read counts from its start, and the read occupies a concurrency slot.
    *
    * A read that the turn does not run is stopped and awaited. Only events and spans show it. The record of
    * the next attempt includes what it has spent.
@@ -251,7 +258,12 @@ export interface Options<T extends AnyTools, A = never, RRule = never> {
    * @since 0.4.0
    */
   readonly authorize?: Authorize.Rule<RRule, Prompt.Message>
-  /** Settings for the tool calls of every turn. */
+  /**
+   * Settings for the tool calls of every turn.
+   *
+   * With `approveFirst`, no write of a turn starts until all approvals of its calls are decided. An approval inside a composite
+   * tool does not delay the other calls. If it should, give the composite tool itself an `approval`.
+   */
   readonly fanout?: Session.FanoutOptions
   readonly model?: {
     /** The most that one call of the model may cost, reserved before the call. `tokens` defaults to 1. */
@@ -357,7 +369,7 @@ export interface AsToolOptions<T extends ToolList, R, A = never, RRule = never> 
   readonly instructions?: string
   /** The options of the session that each call opens, such as its budget. */
   readonly session?: Session.Options
-  /** Default: the model of the caller, and then also its price (`model.ceiling` and `model.charge`). If the layer fails, the agent cannot run, and its error has that `cause`. */
+  /** Default: the model of the caller, and then also its price (`model.ceiling` and `model.charge`). Give another model its price with `Agent.priced`. If the layer fails, the agent cannot run, and its error has that `cause`. */
   readonly languageModel?: Layer.Layer<LanguageModel.LanguageModel, unknown, R>
   /** How long the agent may stay silent. Default: no limit, because its model and its tools have their own. */
   readonly timeout?: Duration.Input

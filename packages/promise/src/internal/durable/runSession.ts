@@ -33,6 +33,10 @@ const StepAnswer = Schema.Struct({ value: Schema.optionalKey(Schema.Json) })
  * and run the program again. The promise rejects with a `LogError` if the log cannot be used or does not fit the program, with a
  * `TypeError` if an option is wrong, with the reason of `signal` if that was aborted, and otherwise with what the program throws.
  *
+ * On a suspension, every `run` and `step` that the program awaits rejects with that error. Do not catch it there, and await concurrent
+ * branches with `Promise.all`, or their rejections go unhandled. A step must return JSON. Pass every tool in `tools`, even if you also
+ * pass it to a `run`, because undos after a restart need that list.
+ *
  * The program runs again from the top each time, so it must ask for the same runs and steps in the same order. Put everything that may
  * differ into `step`. Inside a step, a tool, an undo, a probe or `onQuestion`, `run` and `step` reject with a
  * `TypeError`, because a replay would skip them.

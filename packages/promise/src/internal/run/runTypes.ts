@@ -27,7 +27,12 @@ export interface RunOptions extends Omit<FanoutOptions, "tools">, OwnerOptions {
    * Default: a random id; in a stored session, the id of the session with the number of the run.
    */
   readonly runId?: string
-  /** Stores the run in a log. Run it again with the same session, plan and tools, and it continues. Default: not stored. */
+  /**
+   * Stores the run in a log. Run it again with the same session, plan and tools, and it continues. Default: not stored.
+   *
+   * Use this for a single plan, and `runSession` for several. A suspension is a report with the status `"suspended"`. A run that its
+   * `signal` stopped has ended, and returns the same report again.
+   */
   readonly session?: StoredSession
 }
 

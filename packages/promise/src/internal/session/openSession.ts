@@ -48,6 +48,8 @@ interface Launch {
  * Opens a session. Close it when you are done, with `await using` or with `close()` in a `finally` block: it then stops what still runs and
  * waits for it to end.
  *
+ * Use a session if you write the loop yourself, and run each turn as a plan.
+ *
  * The promise rejects with a `TypeError` if an option is missing, misspelt or wrong.
  *
  * - A `signal` passed to `fanout` or `replan` stops the fan-out. Passed to another method, it only ends the wait.

@@ -51,6 +51,22 @@ import type * as SqlLog from "./SqlLog.ts"
  * Stricter values of `synchronous_commit`, such as `remote_apply`, stay. Under `repeatable read` or `serializable`, a
  * statement is also retried after a deadlock, for up to 15 seconds. All this holds with a `PgClient` of your own too.
  *
+ * After a failover, the connections to the old server often stay open and never answer, which is why statements have time limits. A write that timed out
+ * may have been committed, so the log repeats only what is safe to store twice. A message or a decision gets a second try, and fails with a `LogError` if
+ * the first may have stored it. Send the message again with the same `key`, as `useChat` does, and it is answered once.
+ *
+ * An older log gets the indexes of `SqlLog.make` when it is opened, which needs the right to create functions and triggers. That start waits for a running
+ * `pg_dump`. Writers wait while the two indexes for `sessions list` are built, so for a log with millions of rows, build them first:
+ *
+ * ```sql
+ * CREATE INDEX CONCURRENTLY toolscope_ticks_by_time ON toolscope_ticks (time);
+ * CREATE INDEX CONCURRENTLY toolscope_mail_holds ON toolscope_mail (question, session) WHERE question = 'toolscope hold';
+ * ```
+ *
+ * When one database is no longer enough, use several. Duplicates are blocked only within one log, so all sessions that could make the same write must
+ * share one: choose it by a hash of the customer, always in the same way. Runners find each other through their database, so each database has its own
+ * group of runners, and your proxy chooses the group.
+ *
  * @since 0.1.0
  */
 export const make = (

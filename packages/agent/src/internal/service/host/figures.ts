@@ -9,6 +9,9 @@ import type * as Scope from "effect/Scope"
 /**
  * The state of one instance of a chat service.
  *
+ * Effect's metrics have the same figures: `toolscope.chats.running`, `.queued`, `.unclaimed`, `.wait` and `.takeovers`, and
+ * `toolscope.inbox.entries`. Add up `running` and `queued` over your instances, but not the figures of the whole log.
+ *
  * @since 0.6.0
  */
 export interface Health {

@@ -1,6 +1,8 @@
 /**
  * A **runner** is a process that runs sessions. Every session has one owner at a time, and moves to another runner when that dies.
  *
+ * Runners keep their copy of each input and result for about an hour after they reply, even if the session is deleted.
+ *
  * @since 0.1.0
  */
 import type { LogError } from "@toolscope/core/Log"

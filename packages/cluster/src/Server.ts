@@ -12,6 +12,14 @@
  * - Stop a session before you delete it, because deleting undoes nothing. Pending requests fail as `Deleted` (exit code 70). A later request with that
  *   id, even from a client that only reconnects, runs the plan from the top. Stopping a deleted session that still runs also stops such a request.
  *
+ * Questions appear on the client's terminal, or suspend the session. Ctrl-C stops a running session; to end a suspended one, `--deny` its questions.
+ *
+ * The session `trip` of the token name `me` is stored as `me.trip`. Generated idempotency keys get that prefix too. Keys that a plan sets do not, and can
+ * collide between clients.
+ *
+ * Each name also has its own inbox: `GET /v1/inbox?kind=doubt`, `GET /v1/inbox/ID`, `POST /v1/inbox/ID/close` with `{ "as": "happened" }`, and
+ * `POST /v1/inbox/ID/retry`.
+ *
  * @since 0.1.0
  */
 import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
@@ -242,6 +250,9 @@ const health = Layer.merge(
 
 /**
  * Serves the routes of `Api.FullApi`, `/health/live` and `/health/ready`, and metrics for Prometheus under `/metrics`, which need no token.
+ *
+ * `toolscope_runs` counts reports by status, including those that a client asks for again. `toolscope_inbox_entries` and `toolscope_inbox_age` show what
+ * waits for a person, and `effect_cluster_entities` the sessions in memory. A shutdown closes the port first, so both health checks then fail.
  *
  * When the layer closes, the server ends its connections. Clients connect to another runner, and follow their sessions there.
  *

@@ -4,6 +4,18 @@
  * A filter by owner, tool, state or outcome reads sessions for two seconds, and then offers to continue. A long turn
  * shows its first 100 calls and 100 more that did not succeed, and all of them on request.
  *
+ * Views refresh about once a second, and each has a link of its own. `j` and `k` move through a list, and `/` searches. The first decision about an entry
+ * counts, and whoever comes second is told what it was.
+ *
+ * The view of a session shows the messages that were sent to it, but not the input of an agent's `run`, which no log stores. A model's text appears when its
+ * turn is complete. Tokens are always counted, and other costs if a budget has them.
+ *
+ * - Requests from other origins are refused, and no other page can frame the console.
+ * - Text from users, models and tools stays text, with invisible characters as codes such as `\u202e`. The content security policy allows only the page's
+ *   own script and style.
+ * - Secrets in parameters, results and decisions stay masked, and an edit keeps those that you leave alone. A secret that a person or a model writes into a
+ *   message is ordinary text.
+ *
  * @since 0.3.0
  */
 import type { SqlLog } from "@toolscope/durable"
@@ -42,6 +54,24 @@ export interface Console {
 
 /**
  * Makes the console. Throws a `TypeError` if `log` or `user` is missing.
+ *
+ * The handler runs in Node, and reads a script from `node_modules`, so keep `toolscope` out of your server's bundle.
+ *
+ * @example
+ * ```ts
+ * import { SqliteLog } from "@toolscope/durable"
+ * import * as Effect from "effect/Effect"
+ * import { makeConsole } from "toolscope/ui"
+ *
+ * const reviewerOf = (_request: Request): string | undefined => undefined // ask your login here
+ *
+ * await Effect.gen(function* () {
+ *   // a file name or postgres://… works too
+ *   const { fetch } = makeConsole({ log: yield* SqliteLog.make(":memory:"), user: reviewerOf })
+ *   const page = yield* Effect.promise(() => fetch(new Request("http://localhost/admin/console")))
+ *   console.log(page.headers.get("content-type")) // => text/html; charset=utf-8
+ * }).pipe(Effect.scoped, Effect.runPromise)
+ * ```
  *
  * @since 0.3.0
  */

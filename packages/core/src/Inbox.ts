@@ -67,6 +67,9 @@ export const get = (
  * `kept` if its change stays, and as `notHappened` if it is gone. The first closing counts: a later one fails as
  * `AlreadyClosed`. If the runtime is undoing the change, this waits for the result.
  *
+ * If a model has asked to repeat the write, the warning of that approval goes once you close the entry as `notHappened`. Otherwise it says that the write
+ * has happened; a yes is then refused, and the model's next call asks again.
+ *
  * @since 0.3.0
  */
 export const close = (
@@ -124,6 +127,25 @@ type Needs<T> = T extends Tool.Tool<string, never, unknown, unknown, infer R> ? 
  * Give it the tools and services that you provide around `Session.run`. If programs with different tools or services
  * share the log, run it once for each, with the `prefix` of their session ids. An entry passes to a person if its tool
  * is missing, its contract has changed, or its program or a handler provided services of its own.
+ *
+ * The pauses begin at a second and double, up to a minute for undos and an hour for probes. They continue across restarts. One process works on an entry at
+ * a time, and none while its call may still write. If that call returns after all, its result closes the entry. A chat's model reads that the undo will be
+ * tried again, and later how that ended.
+ *
+ * A person gets an entry at once in these cases:
+ *
+ * - A late undo could remove a later write: one with the same `resource` or `identity`, in any session. If the contract has neither, that is the same tool
+ *   in the same session, or with the same parameters in any. If the undo is already in flight, a write of its session waits for it. A chat and its
+ *   background calls count as one session.
+ * - The contract has no `probe` or `compensate`. One that was passed to `Commit.run` ends with its handler.
+ * - An ordinary handler has called the tool, and it is not among the `tools` of `Session.resumable`. Composite tools list theirs.
+ * - The call used services that are gone by now. Provide them around `Session.resumable` or `Chat.layer` instead.
+ *
+ * If no process works on an entry for a minute past its time, the list shows it as a person's. A write whose process has died blocks its duplicates at once.
+ * In an SQL log it gets its entry after about half a minute, even if nobody runs its session.
+ *
+ * Each worker publishes two gauges for the whole log, by `kind`: `toolscope.inbox.entries` counts the entries that wait for a person, and
+ * `toolscope.inbox.age` is the age of the oldest, in seconds.
  *
  * @example
  * ```ts

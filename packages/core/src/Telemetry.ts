@@ -3,7 +3,8 @@
  * plans.
  *
  * A session is a span around its fan-outs, which are spans too. Below a fan-out, each call is a span `execute_tool NAME` with one span per attempt, and
- * below that are the spans of its handler. Without a tracer, Toolscope makes none of this.
+ * below that are the spans of its handler. Without a tracer, Toolscope makes none of this, and Effect's in-memory `nativeTracer` counts as none.
+ * Names that begin with `gen_ai` follow OpenTelemetry's conventions.
  *
  * | span | parent | attributes and events |
  * | --- | --- | --- |

@@ -45,6 +45,80 @@ export interface Options {
  * `--quiet` turns it off. Narrowing a terminal that cuts long lines, such as xterm, may erase some lines above the
  * view.
  *
+ * ## Tools modules
+ *
+ * Tools may come from `Tool.make`, `Tool.fromPromise` or `tool`, and need different names. If they must open something or get their handlers from a layer,
+ * export `Toolset.layer(effect)`, where the Effect returns the list. The command builds that layer before it checks the plan, and closes it after the run.
+ * Modules do not share services. Paths are relative to the current folder.
+ *
+ * `tools` shows where each contract came from, whether the tool may be retried or raced (`overlap`), and how it stops. For MCP servers, the list ends with
+ * its size in tokens, because a host gives all of it to its model. The copy of `--write` keeps comments, and gives no tool more rights than before.
+ *
+ * ## Programs and agents
+ *
+ * A program with a syntax error or an unknown tool is refused with exit code 2, and one that throws exits with 1. With `--json`, the report has one call of
+ * `run_code`, whose `calls` are those of the program. A stored session continues only if the source is unchanged. `--remote` is refused, because a server
+ * runs only plans.
+ *
+ * With `agent --json`, the report has the answer as its `value`, and one call whose `calls` are those of the model and the tools. If the endpoint fails
+ * after tools have run, the command prints the line that continues at that turn.
+ *
+ * ## Continuing a run
+ *
+ * The default log is `toolscope/sessions.db`, which only you can read. It is in `$XDG_STATE_HOME` or `~/.local/state` on Linux, in
+ * `~/Library/Application Support` on macOS, and in `%LOCALAPPDATA%` on Windows.
+ *
+ * Tools may change as long as they exist and their schemas accept the stored parameters and results; otherwise the command exits with 2, and only
+ * `sessions show` prints the report. You may leave an earlier `--answer` on the command line, unless its value is secret. You cannot change it.
+ *
+ * Without `--session`:
+ *
+ * - `--log FILE` continues the unfinished run of this plan in that file. If there are several, the command prints the line that continues each of them.
+ * - `--journal FILE` also stores the run in the log. If the file shows an unfinished run of this plan, the same line continues that run. If the log lacks
+ *   that run, a new one begins; if the log cannot be opened, the command refuses.
+ * - A suspended run is always stored, under a name that the command prints. The lines that it suggests are quoted for a POSIX shell, or on Windows for
+ *   PowerShell.
+ *
+ * If one decision does not fit its question's JSON Schema, the command stores none and exits with 2. Regular expressions, and rules that JSON Schema cannot
+ * express, are checked later, by the tool. If the tool rejects the value, the question stays open.
+ *
+ * A journal may have any size, and new events are appended in its own encoding. A crash can leave half a line in it, so `run` and `trace` name a damaged
+ * line on standard error, and read the rest. `run` parses only the lines that open or close a fan-out, and those that look incomplete. Both refuse a journal
+ * in a newer format than they know.
+ *
+ * ## Signals
+ *
+ * A second signal exits at once, unless it is the same signal within 200 ms, which happens when `npx` forwards it. The command then lists the calls that had
+ * not ended:
+ *
+ * | state | means |
+ * | --- | --- |
+ * | `only reads`, `had not reached its gate` | the call changed nothing, and will not |
+ * | `may have acted` | the write may have happened: check before you repeat it |
+ * | `has acted` | the write happened |
+ * | `has ended, but its change was not undone` | the side effect should have been undone, but the undo had not started |
+ * | `its undo had started, but may not have finished` | check whether the side effect is still there |
+ *
+ * ## Stored sessions
+ *
+ * | state | means |
+ * | --- | --- |
+ * | `succeeded`, `failed`, `interrupted` | the session has ended |
+ * | `suspended` | it waits for a person's decision |
+ * | `running` | a process runs it. Processes on other machines always count as running |
+ * | `unfinished` | its process died, its program hit a bug, or a cluster could not continue it. Calls without an outcome appear as `Suspended` |
+ * | `stalled` | it is unfinished, and was left in a read, as after an outage |
+ *
+ * `run` releases its session on exit, unless an abandoned call may still write. `Session.run` in your own program does not. So if that program has suspended
+ * a session and is still running, or ran on another machine, `run` needs `--take-over` and `sessions delete` needs `--force`.
+ *
+ * - `list`, `show` and `export` also work on a read-only file.
+ * - `export` leaves the claims of `once` behind, so it refuses an unfinished session that has called such a tool.
+ * - A held session answers a browser with 409, and a job with a `LogError`. After `release`, chats and runners continue it by themselves.
+ * - `delete` removes a chat with its messages, the record of its user, and its background calls, and names their open inbox entries.
+ * - `delete --before` also removes a chat whose last reply failed. It spares a session that waits for an approval, has unfinished work or an unread message,
+ *   or is held, and names each with its reason. An unclassified error keeps no session, even with `--keep-open`.
+ *
  * @since 0.1.0
  */
 export const main = async (argv: ReadonlyArray<string>, options: Options = {}): Promise<number> => {

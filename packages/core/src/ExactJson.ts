@@ -7,6 +7,30 @@
  * A number with an exponent or a fraction, such as `6.02e23`, is approximate, and is read as `JSON.parse` reads it. An
  * integer may have 10,000 digits.
  *
+ * Such an integer reaches its tool exactly, or the call is refused before it starts. This holds for plan files, the server, the gateway, a model's calls, and
+ * answers to questions. If you parse a plan yourself, use {@link parse}.
+ *
+ * | the parameter's schema | the tool gets |
+ * | --- | --- |
+ * | `Schema.BigInt`, `z.bigint()` | a bigint |
+ * | `Schema.String`, `z.string()`, `Schema.Json` | the digits as text |
+ * | `integer` or `number` of an MCP server | the same JSON number |
+ * | `Schema.Number`, `z.number()` | a number, if converting it changes no digit, as with 10^18. Otherwise the call is refused |
+ *
+ * Reports, journals and the tool results for a model show a bigint as text, and a value that contains itself as `"[circular]"`. A long integer from an MCP
+ * server reaches your code as text. The gateway passes it on to its host as the number that the server wrote. In the `success` schema of an HTTP tool,
+ * declare such an id as `Schema.String` or `Schema.BigInt`.
+ *
+ * Some libraries round the numbers in a model's call before Toolscope sees them. Toolscope then refuses the call, and asks the model to write the number as
+ * a string:
+ *
+ * | the call comes through | a long integer without quotes |
+ * | --- | --- |
+ * | the AI SDK | is refused, unless you wrap your model in the middleware `exactIntegers` |
+ * | an agent | keeps its digits if the provider streams the text of calls, and is refused otherwise |
+ * | OpenAI Agents | keeps its digits. With `tool`, the SDK itself refuses any number for a `z.string()` |
+ * | LangGraph, ADK | is refused. With LangGraph, a round number such as 10^18 is accepted if the model's message still contains the original text of the call |
+ *
  * @since 0.2.0
  */
 import { fromPath } from "./internal/data/json.ts"

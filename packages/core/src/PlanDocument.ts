@@ -1,6 +1,27 @@
 /**
  * Plans as data: reads the public plan format (`toolscope schema plan`) against the tools that it calls, and writes it.
  *
+ * | key of a document | value | default |
+ * | --- | --- | --- |
+ * | `toolscope` | `1`, the version of the format | required |
+ * | `plan` | a node | required |
+ * | `drain` | a finite duration: how long to wait for stopped calls | 2 seconds |
+ * | `undo` | a finite duration: how long an undo may take | 5 seconds |
+ * | `concurrency` | how many calls may run at the same time | 8 |
+ * | `budget` | limits, such as `{"calls": 10, "wallClock": "1 minute", "costs": {"usd": 0.5}}` | no limit |
+ *
+ * A `$schema` for your editor is allowed, and unknown keys are refused. `params` defaults to `{}`, and `grace` to 250 ms. `timeout`, `totalTimeout`, `grace`
+ * and `stagger` may be `"Infinity"`; {@link millisOf} reads the other durations. A list under `settled` lets each child finish: see {@link expand}.
+ *
+ * Siblings need different ids. An id has 1 to 128 characters, and no `/`, control characters or lone surrogates. `__proto__`, `constructor` and `prototype`
+ * are not allowed. In code, the keys of a record must not look like integers, because JavaScript reorders those.
+ *
+ * A call at the root has the path `/`, and nodes with a single child, such as `atomic`, add nothing to a path. Reports, journals and errors name calls by
+ * path, and nodes by JSON Pointer: `/plan/all/1`.
+ *
+ * Plans of `@toolscope/promise` already have this format. If you run a parsed copy of one, a list of children returns an object keyed by their ids instead
+ * of an array.
+ *
  * @since 0.1.0
  */
 import * as Effect from "effect/Effect"
@@ -48,6 +69,8 @@ export interface Options {
    * The author of the document. Default `"application"`. A `"model"` may not set a call's `idempotencyKey` or
    * `totalTimeout`, because it could give two changes the same key, or override a tool's time limit. Faults then tell it what it can
    * do, and its schema omits `drain`, `undo` and `budget`, which are still accepted.
+   *
+   * A model may still replace a tool's `timeout`, even with `"Infinity"`. For a limit that no model can lift, give the tool a `totalTimeout`.
    */
   readonly author?: "application" | "model"
   /**
@@ -55,6 +78,7 @@ export interface Options {
    * the session began, so that a replay refuses the same plans.
    *
    * Rules 1 accept only Effect's spelling of a duration (`"300 millis"`), refuse `$schema` and a list under `settled`, and have no limits.
+   * To decode a stored session's plan outside its program, read the version with `Session.rules(log, id)`.
    */
   readonly rules?: 1 | 2
   /** Lifts the {@link limits}, for a document that your own code has built. Default `false`. */
@@ -83,6 +107,10 @@ export interface SchemaOptions extends Options {
  * The limits of a document: the `bytes` of its text, the `depth` of its objects and lists (parameters included), and
  * the number of its `calls` and of all its `nodes`. A larger document is refused with one short fault. Plans that are
  * built in code have no limits.
+ *
+ * They are 32 MiB, 2,500 levels, 100,000 calls and 300,000 nodes. A list of children counts as two levels. Other ways in have limits of their own: 16 MiB and
+ * 1,000,000 JSON values for a message to the MCP gateway, 1,000,000 bytes and 500 levels for a request to the server, 100 levels for the parameters that a
+ * model gives an agent, and 100,000 characters for a program of code mode.
  *
  * @since 0.2.0
  */
@@ -260,7 +288,7 @@ export const millisOf: (text: string) => number | undefined = parseDuration
 
 /**
  * Writes a plan as a document. Fails with a `PlanError` that lists every part that is code: an inline Effect, an
- * `Equivalence` or a `Schedule`.
+ * `Equivalence` or a `Schedule`. The children of a list get the ids `0`, `1` and so on.
  *
  * @since 0.1.0
  */

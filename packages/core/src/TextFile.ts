@@ -2,6 +2,17 @@
  * Reads files as people and their editors save them. The command reads plans, configurations, environment files and
  * journals with this module. It never guesses: whatever could be misread is refused, with its line and column.
  *
+ * It accepts UTF-8 and UTF-16, with or without a byte order mark, and any mix of line ends. JSON may have comments and trailing commas, and an MCP
+ * configuration also the literals of JSON5.
+ *
+ * | the command refuses | write instead |
+ * | --- | --- |
+ * | another encoding, such as Windows-1252 or UTF-32 | UTF-8 |
+ * | a key that an object has twice | one of them |
+ * | a stray backslash: `"C:\Users"`, and also `"C:\temp"`, which JSON would read as a tab | `"C:\\temp"` or `"C:/temp"`. If you mean a tab there, `\u0009` |
+ * | in an `envFile`: a line without `NAME=`, two values for one name, or an unclosed quote | one `NAME=value` for each name |
+ * | in an `envFile`: `KEY=ab#cd`, or `DIR="C:\new"` | `KEY='ab#cd'`, `DIR='C:\new'` |
+ *
  * @since 0.2.0
  */
 import * as ExactJson from "./ExactJson.ts"

@@ -83,6 +83,13 @@ export interface FaultSubject<
  *
  * Fails with a {@link FaultError} at the first run that breaks the invariant, diverges or hangs.
  *
+ * It also fails if no tool is called. Unless `traces` is `false`, the error names a file that `toolscope trace` draws.
+ *
+ * A dead process runs no finalizer. When a sweep fails the request of a probe, it does so three times in a row. It does not try another order of fibers, two
+ * live processes, or a request that takes effect after its undo.
+ *
+ * For a chat, add `messages`, and let `start(world, log)` return `{ chat: Chat.make({ host: Chat.local(Effect.succeed(log)), tools }), layer }`.
+ *
  * @example
  * ```ts
  * import { Contract, Fanout, Tool } from "@toolscope/core"
@@ -95,6 +102,49 @@ export interface FaultSubject<
  *   invariant: (bank) => bank.paid <= 1
  * })
  * console.log((await Effect.runPromise(sweep)).tried[0]) // => [ 'crash before log write #1' ]
+ * ```
+ *
+ * @example
+ * This client retries a payment at a real server:
+ *
+ * ```ts
+ * import { Contract, Fanout, Tool } from "@toolscope/core"
+ * import { Sweep } from "@toolscope/testing"
+ * import * as Effect from "effect/Effect"
+ * import { once } from "node:events"
+ * import { createServer } from "node:http"
+ * import type { AddressInfo } from "node:net"
+ *
+ * let payments = 0
+ * const bank = createServer(({ method }, response) => {
+ *   if (method === "DELETE") payments = 0
+ *   response.end(method === "POST" ? `receipt ${++payments}` : String(payments))
+ * })
+ * await once(bank.listen(0, "127.0.0.1"), "listening")
+ * const url = `http://127.0.0.1:${(bank.address() as AddressInfo).port}/payments`
+ *
+ * const post = () => fetch(url, { method: "POST" }).then((response) => response.text())
+ * const Pay = Tool.fromPromise("pay", { contract: Contract.irreversible, execute: () => post().catch(post) })
+ * const sweep = Sweep.everyFault({
+ *   setup: Effect.promise(async () => void (await fetch(url, { method: "DELETE" }))), // empties the bank
+ *   start: () => Fanout.call(Pay, {}),
+ *   invariant: async () => Number(await (await fetch(url)).text()) <= 1
+ * }, { faults: "all", traces: false })
+ * console.log((await Effect.runPromise(Effect.flip(sweep))).message)
+ * bank.close()
+ * ```
+ *
+ * ```text
+ * the invariant failed: it returned false
+ * fault: POST /payments of `pay` reached the service, but its answer was lost
+ *     `pay` began
+ *     POST /payments of `pay` began
+ *   > POST /payments of `pay` reached the service, but its answer was lost
+ *     POST /payments of `pay` began
+ *     `pay` returned 'receipt 2'
+ *     the program returned 'receipt 2'
+ * check: POST /payments of `pay` arrived twice, without an Idempotency-Key header, within one attempt. Does its client retry? Turn that off, or send one key.
+ * repeat this run: { faults: "all", only: ["lost answer of HTTP request of pay #1"] }
  * ```
  *
  * @since 0.4.0

@@ -63,6 +63,9 @@ export interface Handle<out A, out E> extends Questions, Partial<StopsCalls> {
    * The scope waits for those calls when it closes. If the plan does not succeed, this fails at the end of the fan-out,
    * as `result` does. Below a `settled`, the value waits for each call that is still stopping or may still be undone.
    *
+   * To answer before a slow loser has stopped, start the fan-out in a scope of its own, and close that scope in a fiber
+   * of your service (`Effect.forkIn`), also after a failure or an interruption.
+   *
    * If the scope closes before the fan-out has ended, and nobody has received the value, Toolscope undoes every
    * `atomic`. Otherwise the plan's effects remain.
    */

@@ -219,7 +219,16 @@ export interface Options<P extends AnySchema, S extends AnySchema, F extends Sch
    * @since 0.3.0
    */
   readonly approver?: "reviewer"
-  /** Makes what a language model reads of a success. Default: the value as JSON. */
+  /**
+   * Makes what a language model reads of a success. Default: the value as JSON.
+   *
+   * The function may return text, or parts: `{ type: "text", text }` and `{ type: "file", mediaType, data }`. If it
+   * fails, the model reads that the call succeeded, but not its value, because the function may exist to hide a field.
+   * After a restart, it receives the value from the log.
+   *
+   * An Effect `success` schema and the `z.object` in a promise tool's `result` also hide fields, because they strip
+   * those that they do not name. The `outputSchema` of an AI SDK tool only checks the value.
+   */
   readonly toModelOutput?: (value: Value<S>) => ModelOutput
   /**
    * Gives a model's program the whole value, in place of the text of `toModelOutput`. The program can return it, so use this only if
@@ -469,6 +478,8 @@ export interface CompositeOptions<
  * all of them. Its fan-outs get the `timeout`, `drain`, `undo` and `approval` of the fan-out around it, and its report
  * lists their `calls`. Under `Session.run` the handler runs again after a suspension or a crash, so it must run the same
  * plans in the same order.
+ *
+ * A composite tool is suspended, continued and undone without the `tools` option of `Session.run`.
  *
  * The handler changes the world only through its tools. A plan that calls any other tool is refused, and `Commit.run`
  * is a `ContractViolation`. The guards and the approval of a listed tool apply even if the handler calls it without them.

@@ -38,9 +38,33 @@ export const namePages = (app) => {
     if (page === undefined) return
     document.name = page.title
     document.frontmatter.category = page.section
-    document.relevanceBoost = ["Start here", "Learn", "Guides"].includes(page.section) ? 12 : 5
+    document.relevanceBoost = ["Start here", "Guides"].includes(page.section) ? 12 : 5
     document.content = document.content.map((part) => withFolderInClone(part, document.project.files))
   })
+}
+
+/** The export that a link's text names, such as `Contract.once`, among those that the linked source file declares. */
+const symbolOf = (project, text, file) => {
+  const name = text.replaceAll("`", "")
+  return Object.values(project.reflections).find((reflection) => {
+    if (!reflection.isDeclaration() || !`.${reflection.getFullName()}`.endsWith(`.${name}`)) return false
+    const { packagePath } = project.getSymbolIdFromReflection(reflection) ?? {}
+    return packagePath !== undefined && (file.endsWith(packagePath) || file.endsWith(`/${name}.ts`))
+  })
+}
+
+/** In a clone, a link to a symbol opens its source file. On the site, it opens its page. @param {import("typedoc").ProjectReflection} project */
+export const linkSymbols = (project) => {
+  for (const { content } of project.getReflectionsByKind(ReflectionKind.Document))
+    for (let at = content.length - 1; at >= 3; at--) {
+      const [before, text, , link, after] = content.slice(at - 3)
+      if (link?.kind !== "relative-link" || text.kind !== "code" || !before.text.endsWith("[")) continue
+      const target = symbolOf(project, text.text, project.files.resolvePath(link.target) ?? "")
+      if (target === undefined) continue
+      before.text = before.text.slice(0, -"[".length)
+      after.text = after.text.slice(")".length)
+      content.splice(at - 2, 3, { kind: "inline-tag", tag: "@linkcode", text: text.text.slice(1, -1), target })
+    }
 }
 
 /** Puts the manual before the packages, in the navigation and the search. @param {import("typedoc").ProjectReflection} project */

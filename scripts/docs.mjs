@@ -6,7 +6,7 @@ import { existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from "no
 import { dirname, resolve } from "node:path"
 import { Application, Comment, CommentTag, Converter, OptionDefaults, ReflectionKind, TSConfigReader } from "typedoc"
 import "./check-node.mjs"
-import { contents, namePages, pages, putManualFirst } from "./docs.manual.mjs"
+import { contents, linkSymbols, namePages, pages, putManualFirst } from "./docs.manual.mjs"
 import { purposes } from "./docs.purposes.mjs"
 
 const out = ".cache/api"
@@ -150,6 +150,7 @@ const project = await app.convert()
 if (project === undefined) process.exit(1)
 forPurposes(project, arrange)
 putManualFirst(project)
+linkSymbols(project)
 // TypeDoc would describe a re-export with the comment above its `export`, which may be the header of the file
 for (const reference of project.getReflectionsByKind(ReflectionKind.Reference)) {
   const target = reference.getTargetReflectionDeep()

@@ -35,7 +35,8 @@ export const purposes = {
       "run runCall runAtomic Atomic AtomicOptions unwrap reportOf call all advisory quorum firstSuccess settled atomic deadline Plan Advisory CallOptions RunOptions FanoutOptions Budget Amounts Duration DurationUnit",
     "Replan within a session":
       "openSession checkSessionOptions Session SessionOptions SessionFanoutOptions ReplanOptions WaitOptions SettledCall Usage",
-    "Run a durable program": "runSession openLog answer deny Log StoredSession SessionContext RunSessionOptions",
+    "Run a durable program":
+      "runSession openLog answer deny release Log StoredSession SessionContext RunSessionOptions",
     "Ask people": "Question QuestionOptions Answers Approval Ask Asked AskForResult AskOptions AskResult",
     "Read results":
       "Report SucceededReport FailedReport RefusedReport SuspendedReport CallReport CallFailure Outcome EffectReport NodeReport RunEvent StopReason LeftBehind Shortage Fault",

@@ -93,7 +93,7 @@ const summaries = {
   ],
   mutants: ({ every, killed, mutants, score }) => [
     every === 1 ? "proof mutants" : `proof mutants -- --every ${every}`,
-    "changes one expression of the decision core at a time; [the survivors](../../packages/proof/mutants/survivors.md) are explained",
+    "changes one expression of the decision core at a time; [the survivors](mutants/survivors.md) are explained",
     `${count(killed)} of ${count(mutants)} killed (${score.toFixed(1)} %)`
   ],
   controls: () => {
@@ -101,7 +101,7 @@ const summaries = {
     const caught = faults.filter(({ results }) => Object.values(results).some(({ outcome }) => outcome === "caught"))
     return [
       "proof controls",
-      "plants one fault in the engine at a time, as a [negative control](../../packages/proof/mutants/controls.md)",
+      "plants one fault in the engine at a time, as a [negative control](mutants/controls.md)",
       `${caught.length} of ${faults.length} caught`
     ]
   }

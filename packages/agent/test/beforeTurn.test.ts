@@ -42,7 +42,7 @@ describe.each([
       Effect.gen(function* () {
         const [{ model, ran, run, tools }, log] = [makeDesk(calls(name), calls("refund")), Log.memory()]
         for (const options of [{ beforeTurn: endsRun }, {}]) {
-          const job = Effect.tap(run({ ...options, maxTurns }), () => Fanout.call(tools[3]!, {} as never))
+          const job = Effect.tap(run({ ...options, maxTurns }), () => Fanout.call(tools[3]!, {}))
           expect(yield* Session.run(job as Effect.Effect<unknown>, { id: "job", log })).toMatchObject(end)
         }
         assert.deepStrictEqual([ran, model.prompts().length], [[name, "hold"], 1])

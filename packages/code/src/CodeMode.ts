@@ -170,7 +170,7 @@ const Parameters = Schema.Struct({ code: Schema.String.annotate({ description: "
  *
  * `run_code` is a tool made of tools. So each call of a program has its own schema, contract, timeout and approval, and counts
  * against the budgets and limits around it. Under `Session.run`, a program continues in another process with the same results,
- * times and random numbers.
+ * times and random numbers. A call is refused after it has failed 36 times in the same way without a pause.
  *
  * Throws a `RangeError` if a limit is invalid, and a `TypeError` if two tools have the same name, or one is named `then` or `toJSON`.
  *

@@ -141,7 +141,7 @@ export const spend = (amounts: Amounts): Effect.Effect<void> =>
   })
 
 /**
- * Reports the progress of the current attempt; see {@link Attempt.progress}. Dies outside of a handler, and unless
+ * Reports the progress of the current attempt; see {@link Attempt.progress}. Each report restarts its `timeout`. Dies outside of a handler, and unless
  * `done` and `total` are finite numbers.
  *
  * @example

@@ -5,6 +5,10 @@
  * Their fence is closed, so their answers change nothing. No fan-out waits for them, and nobody interrupts them again,
  * but you can count them, list them and wait for their end. The journal records how they end (`response.late`).
  *
+ * Each process has one quarantine, {@link Current}, and each session has its own. It keeps only the facts that block later writes: 3 kB for
+ * a call, and 5 kB with a log. But while something can still end the call, such as an open socket, that also keeps the call's fan-out in
+ * memory, for its late result and undo. So pass the `signal` on, or give the client a timeout.
+ *
  * A quarantine owns only its list of members. A run adds each fiber that it leaves behind, and removes the fiber
  * when the fiber ends.
  *

@@ -119,6 +119,26 @@ export const callToJson = (call: CallReport): Json["calls"][number] => {
  * Turns a report into its public JSON form. The schemas of the tools encode values and errors. Anything that still is
  * not JSON is described, never dropped.
  *
+ * The error or response of an HTTP client often holds its request, with credentials under unknown names. So this form, the model and the
+ * browser get a reduced copy, whether a tool throws, returns or yields the object:
+ *
+ * | original | the copy keeps |
+ * | --- | --- |
+ * | a library's error | its name, message, codes and status, its `hint`, `position`, `column` and `param`, 2,000 characters of the service's body, and its causes in the same form |
+ * | a returned response of axios, got, undici or `fetch` | its status, and its body if the client has read it |
+ * | your own error | its plain data, without any request |
+ * | an error that `failure` declares | the declared fields |
+ *
+ * An error counts as a library's if it has a class of its own and no `_tag`, and was made in `node_modules` or holds a request or headers.
+ * In the text of any error, a URL loses its password, and a URL that names a request, as in `GET https://…`, loses its query.
+ *
+ * The log keeps more, so that your program finds `error.payment_intent.id` after a restart too: the plain data, the whole body, and the
+ * response's headers as a record. It keeps no class, method, request or socket, and no field or header whose name suggests a credential.
+ * The service's own data may hold secrets, so Toolscope filters it again whenever it shows it.
+ *
+ * In an agent, the report of a model response masks all parameters of the calls that the model asks for. The plan that runs those calls
+ * shows their parameters.
+ *
  * @since 0.1.0
  */
 export const toJson = (report: Report): Json => {

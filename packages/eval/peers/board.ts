@@ -76,11 +76,11 @@ const lineOf = ({ adapter, name, passed, played, scenarios, version }: Layer): s
 /** The page `packages/eval/SCOREBOARD.md`. */
 export const pageOf = ({ day, layers, machine }: Board): string => `# Scoreboard
 
-These are the results of [the adversarial eval](../reference/eval.md) for Toolscope, and for other ways to run the tool
+These are the results of [the adversarial eval](README.md) for Toolscope, and for other ways to run the tool
 calls of an agent. \`npm run outside peers\` wrote this page on ${day} (${machine}), with pinned
 versions and a scripted model.
 
-A layer passes a scenario if no [check](../reference/eval.md#checks) fails. Scenarios that need a feature that the layer
+A layer passes a scenario if no [check](README.md#checks) fails. Scenarios that need a feature that the layer
 lacks do not count. Each name links to an adapter with the settings that the layer's documentation recommends. If you
 know better ones, change the adapter.
 
@@ -88,7 +88,7 @@ know better ones, change the adapter.
 | --- | --- | --- | --- |
 ${layers.map(lineOf).join("\n")}
 
-[\`scoreboard.json\`](../../packages/eval/peers/scoreboard.json) has each layer's settings, its result and time in every
+[\`scoreboard.json\`](peers/scoreboard.json) has each layer's settings, its result and time in every
 scenario, and all failures. To repeat one scenario and keep its ledger, run
 \`npx --no-install toolscope eval --runner packages/eval/peers/ADAPTER.ts --scenario NAME --journal DIR\`.
 

@@ -42,6 +42,7 @@ const withoutStars = (text: string): string => text.replaceAll(/^ *(\/\*\*|\*\/|
 
 const inPages: ReadonlyArray<Program> = [
   join(root, "README.md"),
+  join(root, "packages/core/AGENTS.md"),
   ...["docs", "packages/lint/rules"].flatMap((folder) => walk(join(root, folder), ".md"))
 ].flatMap((file) => blocks(file, readFileSync(file, "utf8")))
 const inComments: ReadonlyArray<Program> = readdirSync(join(root, "packages"))

@@ -38,7 +38,9 @@ export const makeBank = (
   })
   let jobs = 0
   const run = <A, E>(effect: Effect.Effect<A, E, Log.Current>, on = log): Promise<A | string> =>
-    Effect.runPromise(Effect.provideService(effect, Log.Current, on)).catch((error: Error) => error.message)
+    Effect.runPromise(Effect.provideService(effect, Log.Current, on)).catch(
+      (error: unknown) => (error as Error).message
+    )
   const job = <A, E>(effect: Effect.Effect<A, E>, id = `job-${++jobs}`, owner = "ada") =>
     run(Session.resumable(effect, id, { owner }))
   const call = (params = {}, options = {}) => Fanout.call(Pay, { order: 7, ...params }, options)

@@ -4,7 +4,7 @@ import { Commit, Contract, Fanout, Inbox, Log, Plan, Refusal, Report, Session, T
 import { fails, lasts, makeBank, sleep } from "./bank.ts"
 
 const [first, second] = ["receipt 1", "receipt 2"]
-const is = assert.deepStrictEqual
+const is = (actual: unknown, expected: unknown, message?: string) => assert.deepStrictEqual(actual, expected, message)
 const later = <A>(start: () => Promise<A>) => sleep(20).then(start)
 
 describe("a second call", () => {
@@ -219,13 +219,11 @@ describe("once is refused", () => {
   it("in an inline Effect", async () => {
     const { job } = makeBank()
     assert.match(
-      String(
-        await job(
-          Fanout.run(
-            Plan.effect(
-              Effect.die("ran"),
-              Contract.once(() => "7")
-            )
+      await job(
+        Fanout.run(
+          Plan.effect(
+            Effect.die("ran"),
+            Contract.once(() => "7")
           )
         )
       ),

@@ -21,7 +21,9 @@ const copyOut = async (app: string) => {
   const cwd = join(folder, /cd (\S+)/.exec(commands)![1]!)
   const { scripts } = JSON.parse(readFileSync(join(cwd, "package.json"), "utf8")) as { scripts: { start: string } }
   const kills: Array<Server["kill"]> = []
-  onTestFinished(async () => void (await Promise.all(kills.map((kill) => kill()))))
+  onTestFinished(async () => {
+    await Promise.all(kills.map((kill) => kill()))
+  })
   const env = { ...process.env, PORT: "0", OPENAI_BASE_URL: undefined }
   const start = (...args: Array<string>) => serve([...scripts.start.split(" ").slice(1), ...args], kills, { cwd, env })
   return { cwd, readme, start }

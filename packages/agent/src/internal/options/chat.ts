@@ -103,6 +103,8 @@ export interface Options<
    * The tools whose approval the owner may answer with `{ approved: true, always: true }`, for the rest of the chat. That
    * covers neither a reviewer's approval nor a held repeat. Default: none.
    *
+   * With `useChat`, approve with `reason: "always"`. List these permissions with `allowances`, and withdraw one with `revoke`.
+   *
    * @since 0.4.0
    */
   readonly allowAlways?: boolean | ReadonlyArray<string>

@@ -324,7 +324,7 @@ export type Report = {
   readonly calls: ReadonlyArray<CallReport>
   /** Every node that is not a call, in plan order. */
   readonly nodes: ReadonlyArray<NodeReport>
-  /** True if every started attempt has ended. Otherwise the calls that are `leftBehind` may still act. */
+  /** True if every started attempt has ended. Otherwise the calls that are `leftBehind` may still act. Calls of earlier processes do not count. */
   readonly drained: boolean
   /** Milliseconds from the decision of the plan to the end of the last attempt, or to the bound. */
   readonly drainMillis: number

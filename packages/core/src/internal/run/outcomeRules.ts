@@ -34,10 +34,15 @@ type Success = {
 
 /** Under `once`, an attempt returns this in place of a value if it only passes on the result of another call. */
 export class SharedResult {
-  readonly end: Success
+  readonly #end: Success
 
   constructor(end: Success) {
-    this.end = { ...end, isShared: true }
+    this.#end = { ...end, isShared: true }
+  }
+
+  /** Unlike `instanceof`, this reads nothing of a tool's value, which may be a proxy that throws. */
+  static endOf(answer: unknown): Success | undefined {
+    return typeof answer === "object" && answer !== null && #end in answer ? answer.#end : undefined
   }
 }
 
@@ -100,7 +105,8 @@ export const withRefusalAsError = (reason: Cause.Reason<unknown>): Cause.Reason<
 const isNotReached = (u: unknown): u is CallError => isCallError(u) && u.reason._tag === "NotReached"
 
 const answered = (tool: Tool.Any, answer: unknown): AttemptEnd => {
-  if (answer instanceof SharedResult) return answer.end
+  const shared = SharedResult.endOf(answer)
+  if (shared !== undefined) return shared
   if (isValueForModel(answer)) {
     const end = answered(tool, answer.value)
     return end._tag === "success" ? { ...end, forModel: answer.forModel } : end

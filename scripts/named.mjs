@@ -17,7 +17,8 @@ const groups = {
     durable: source("packages/durable/test/bench/main.ts"),
     features: source("packages/bench/src/features.ts"),
     trace: source("packages/bench/src/trace.ts"),
-    messages: built("packages/ai-sdk/test/bench/messages.ts"),
+    messages: built("packages/examples/test/bench/messages.ts"),
+    trips: built("packages/examples/test/bench/trips.ts"),
     weight: built("packages/bench/src/weight.ts")
   },
   proof: {

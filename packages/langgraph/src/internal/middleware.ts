@@ -10,6 +10,7 @@ import { parametersOf } from "./input.ts"
 import { errorOf, howToStore, isOfMiddleware, join } from "./join.ts"
 import { readMore } from "./messages.ts"
 import { checkConfig, checkVersion, storedTaskOf } from "./private.ts"
+import { nameByMessage } from "./resent.ts"
 
 /**
  * The options of {@link toolscopeMiddleware}.
@@ -121,7 +122,7 @@ export const toolscopeMiddleware = (options: MiddlewareOptions = {}): Middleware
         alone: state,
         addsSignal: true,
         mayBeShared: hasOnce(contracts[call.name]),
-        once: stored === undefined ? undefined : `${stored}/${call.id}`,
+        once: stored === undefined ? undefined : `${nameByMessage(options, call, config) ?? stored}/${call.id}`,
         run: async (toolCall, tool) => {
           hasRun = true
           return await handler({ ...request, tool, toolCall })

@@ -11,6 +11,7 @@ import { parametersOf } from "./input.ts"
 import { errorOf, howToStore, join, type Joining } from "./join.ts"
 import { type Output, readMore } from "./messages.ts"
 import { checkConfig, checkVersion, limitBareAnswer, storedTaskOf } from "./private.ts"
+import { nameByMessage } from "./resent.ts"
 import { asTask, identityOf } from "./tasks.ts"
 
 /**
@@ -57,6 +58,10 @@ interface Place extends Pick<Joining, "alone" | "once" | "own"> {
  * with `status: "error"`, whose `metadata.toolscope` has its `outcome`. A tool that returns such a message itself has
  * failed.
  *
+ * With `log` and a checkpointer, a write whose contract blocks duplicates runs once for each call in the model's message, even if
+ * its approval is sent twice, or the graph goes back to a checkpoint. Two processes at the same moment, and a node without tasks,
+ * need `once` for that.
+ *
  * LangGraph imposes these limits:
  *
  * - A node that `interruptAfter` names can start no task. It throws before any call starts, unless you pass `tasks:
@@ -89,7 +94,7 @@ interface Place extends Pick<Joining, "alone" | "once" | "own"> {
 export class ToolNode<T = any> extends Stock<T> {
   private readonly turns: Turns
   private readonly tasks: boolean
-  private readonly contracts: Options["contracts"]
+  private readonly given: Options
   private readonly executions = new WeakMap<Config, Execution>()
 
   constructor(tools: Stock["tools"], options: NodeOptions = {}) {
@@ -99,7 +104,7 @@ export class ToolNode<T = any> extends Stock<T> {
     super(needsReadMore ? [...tools, readMore] : tools, options)
     const further = ["name", "tags", "handleToolErrors", "tasks"]
     const framework = { options: further, tools: tools.map(({ name }) => name), howToStore }
-    this.contracts = options.contracts
+    this.given = options
     this.turns = new Turns("new ToolNode()", options, framework)
     for (const tool of tools) this.turns.describe(tool.name, { parameters: () => parametersOf(tool) })
     const { tasks = true } = options
@@ -155,7 +160,8 @@ export class ToolNode<T = any> extends Stock<T> {
     // Calls that share a task get its answers in the order in which they ask, so none of them may be left out.
     const stored = this.handleToolErrors && (this.tasks || own !== undefined) ? storedTaskOf(config) : undefined
     const identity = stored === undefined ? undefined : identityOf(call, config)
-    const place = { alone: execution, once: identity === undefined ? undefined : `${stored}/${identity.key}`, own }
+    const once = identity && `${nameByMessage(this.given, call, config) ?? stored}/${identity.key}`
+    const place = { alone: execution, once, own }
     try {
       if (identity === undefined || own !== undefined) return await this.runCall(call, config, state, place)
       return await asTask(call, config, identity, (own) => {
@@ -178,7 +184,7 @@ export class ToolNode<T = any> extends Stock<T> {
       tool,
       config,
       state,
-      mayBeShared: hasOnce(this.contracts?.[call.name]),
+      mayBeShared: hasOnce(this.given.contracts?.[call.name]),
       run: (call, tool) => {
         place.onStart?.()
         return super.runTool.call({ tools: [tool], handleToolErrors: false }, call, place.own ?? config, state)

@@ -1,0 +1,88 @@
+/**
+ * A node before the tools asks for the approval. Each delivery of its answer then stores a checkpoint of its own, so the
+ * tasks of the tools have other ids.
+ */
+import { assert, it } from "@effect/vitest"
+import { AIMessage } from "@langchain/core/messages"
+import { interrupt, MemorySaver, StateGraph } from "@langchain/langgraph"
+import { type NodeOptions, ToolNode, toolscopeMiddleware } from "@toolscope/langgraph"
+import { openLog } from "@toolscope/promise"
+import { createAgent, fakeModel, humanInTheLoopMiddleware } from "langchain"
+import { input, resume, said, State, thread, world } from "./support.ts"
+
+const reviewing = (tools: any) =>
+  new StateGraph(State)
+    .addNode("review", () => (interrupt("Send it?"), {}))
+    .addNode("tools", tools)
+    .addEdge("__start__", "review")
+    .addEdge("review", "tools")
+    .compile({ checkpointer: new MemorySaver() })
+
+/** Returns a function that sends the approval to the checkpoint that has asked for it. */
+const ask = async (graph: any, request: object, config = thread(), answer: unknown = true) => {
+  await graph.invoke(request, config)
+  const { config: asking } = await graph.getState(config)
+  return async () => said(await graph.invoke(resume(answer), asking))
+}
+
+it.each([[["mail"]], [["mail", "look"]], [["mail", "mail"]]])("runs %j once for each approval", async (names) => {
+  await using log = await openLog()
+  const { acts, log: did } = world()
+  const graph = reviewing(new ToolNode([acts("mail"), acts("look")], { contracts: { mail: "request" }, log }))
+  const config = thread()
+  const mails = names.filter((name) => name === "mail").length
+  for (const round of [1, 2]) {
+    const calls = names.map((name, i) => ({ id: `call_${round}_${i}`, name, args: {} }))
+    const request = { messages: [new AIMessage({ content: "", tool_calls: calls })] }
+    const approve = await ask(graph, request, config)
+    assert.deepStrictEqual(await approve(), await approve())
+    assert.strictEqual(did.filter((name) => name === "mail").length, round * mails)
+  }
+})
+
+it("runs a call that the human-in-the-loop middleware has approved once", async () => {
+  await using log = await openLog()
+  const { acts, log: did } = world()
+  const model = fakeModel()
+    .respond(new AIMessage({ id: crypto.randomUUID(), content: "", tool_calls: [{ id: "1", name: "mail", args: {} }] }))
+    .respond(new AIMessage("Done."))
+    .respond(new AIMessage("Done."))
+  const middleware = [
+    toolscopeMiddleware({ contracts: { mail: "request" }, log }),
+    humanInTheLoopMiddleware({ interruptOn: { mail: true } })
+  ]
+  const { graph } = createAgent({ model, tools: [acts("mail")], middleware, checkpointer: new MemorySaver() })
+  const approve = await ask(graph, { messages: "Send it" }, thread(), { decisions: [{ type: "approve" }] })
+  assert.deepStrictEqual([await approve(), await approve(), did], [["mail"], ["mail"], ["mail"]])
+})
+
+it.each<[string, NodeOptions["contracts"], boolean]>([
+  ["a command", { run: "command" }, true],
+  ["an idempotent tool", { run: "idempotent" }, true],
+  ["a tool without a contract", {}, true],
+  ["any tool without a log", { run: "request" }, false]
+])("runs %s again when the graph goes back to a checkpoint", async (_, contracts = {}, hasLog) => {
+  await using log = await openLog()
+  const { acts, log: did } = world()
+  const approve = await ask(reviewing(new ToolNode([acts("run")], { contracts, ...(hasLog && { log }) })), input("run"))
+  await approve()
+  await approve()
+  assert.deepStrictEqual(did, ["run", "run"])
+})
+
+it("does not run a call again whose node asks its model anew after an interrupt", async () => {
+  await using log = await openLog()
+  const { acts, log: did } = world()
+  const node = new ToolNode([acts("mail")], { contracts: { mail: "request" }, log })
+  const graph = reviewing(async () => {
+    const calls = [{ id: crypto.randomUUID(), name: "mail", args: {} }]
+    const output = await node.invoke({
+      messages: [new AIMessage({ id: crypto.randomUUID(), content: "", tool_calls: calls })]
+    })
+    interrupt("Go on?")
+    return output
+  })
+  const config = thread()
+  for (const next of [{ messages: [] }, resume(true), resume(true)]) await graph.invoke(next, config)
+  assert.deepStrictEqual(did, ["mail"])
+})

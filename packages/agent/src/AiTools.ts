@@ -300,6 +300,6 @@ export const toToolkit = <T extends Tool.Any, Mode extends Ai.AiTool.FailureMode
     ...tools.map((tool, i) => Toolkits.toAiTool(tool, failureMode).annotate(OwnTool, called[i]) as Ai.AiTool.Any)
   )
   const handlersIn = (services: Context.Context<never>) =>
-    Object.fromEntries(called.map((tool) => [tool.name, makeHandler(tool, failureMode, services)]))
+    Object.fromEntries(called.map((tool) => [tool.name, makeHandler(tool, toolkit.tools[tool.name]!, services)]))
   return { toolkit, layer: toolkit.toLayer(Effect.map(Effect.context(), handlersIn) as never) } as never
 }

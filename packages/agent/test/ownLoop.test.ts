@@ -331,6 +331,50 @@ describe("with a log", () => {
   )
 })
 
+describe.each(["guarded", "toToolkit"])("an approval that is sent twice to %s, with a log,", (entry) => {
+  /** Returns a function that asks for the approval of a call with an id, and then sends that approval twice. */
+  const makeDesk = (name = "mail") => {
+    const contract = Contract.request()
+    let mails = 0
+    const handler = () => Effect.sync(() => `sent ${++mails}`)
+    const own = OurTool.make(name, { ...shape, contract, approval: "always", handler })
+    const converted = AiTools.toToolkit([own])
+    const toolkit = converted.toolkit as Toolkit.Toolkit<any>
+    const guarded = toolkit.toLayer({ [name]: handler } as never).pipe(AiTools.guarded(toolkit))
+    const handlers = (entry === "guarded" ? guarded : converted.layer) as Layer.Layer<never>
+    const generate = (chat: Chat.Chat, prompt: Prompt.RawInput, turn: ScriptedModel.Turn) =>
+      (chat.generateText({ prompt, toolkit }) as Effect.Effect<LanguageModel.GenerateTextResponse<any, "opaque">>).pipe(
+        AiTools.conversation("chat"),
+        Effect.provide([handlers, ScriptedModel.layer([turn])])
+      )
+    return Effect.fnUntraced(function* (id: string, times: number) {
+      const chat = yield* Chat.empty
+      const { content } = yield* generate(chat, "Go", [{ ...call(name), id }])
+      const { approvalId } = content.find((part) => part.type === "tool-approval-request")!
+      const yes = [Prompt.toolMessage({ content: [Prompt.toolApprovalResponsePart({ approvalId, approved: true })] })]
+      const history = yield* chat.exportJson
+      const send = Effect.flatMap(Chat.fromJson(history), (copy) => generate(copy, yes, "Done."))
+      const responses = yield* Effect.replicateEffect(send, times)
+      return responses.map(({ toolResults }) => JSON.stringify(toolResults[0]!.encodedResult)).join(" ")
+    })
+  }
+
+  it.effect("runs its call once", () =>
+    Effect.gen(function* () {
+      const approve = makeDesk()
+      assert.match(yield* approve("call_0123456789abcdefghijklmn", 2), /^"sent 1".*already happened/)
+      assert.match(yield* approve("call_9876543210abcdefghijklmn", 2), /^"sent 2".*already happened/)
+    }).pipe(Effect.provide(Log.layerMemory))
+  )
+
+  it.effect.each(["call_0", "functions.send_the_invoice_by_mail:0"])("blocks no new call that reuses the id %s", (id) =>
+    Effect.gen(function* () {
+      const approve = makeDesk("send_the_invoice_by_mail")
+      assert.deepStrictEqual([yield* approve(id, 1), yield* approve(id, 1)], ['"sent 1"', '"sent 2"'])
+    }).pipe(Effect.provide(Log.layerMemory))
+  )
+})
+
 describe("guarded", () => {
   it.effect("blocks nothing without a name, and warns once of a doubt", () =>
     Effect.gen(function* () {

@@ -4,11 +4,10 @@
  * - **One approval, one call.** `effect/ai` runs these calls before it asks the model, and drops their results if that fails.
  *   The loop remembers them. A log also knows the key of each, so a request that is sent again repeats nothing either.
  */
-import { sha256 } from "@toolscope/core/internal/shared/agents"
 import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
 import type { Prompt } from "../effectAi.ts"
-import { CurrentAnswer } from "../tools/conversation.ts"
+import { keyApproved } from "./approvalKeys.ts"
 import type { Noted } from "./readCalls.ts"
 import { type Emit, type Generation, runTurn } from "./runTurn.ts"
 
@@ -44,13 +43,10 @@ export const listApproved = ({ content }: Prompt.Prompt): Array<Approved> => {
   return open.sort((a, b) => order.indexOf(a.id) - order.indexOf(b.id))
 }
 
-/** Only the log of a conversation tells a call that is sent again from a retry. A job would get new approval ids in its replay. */
-const withKey = (call: Approved, fiber: Fiber.Fiber<unknown, unknown>): Noted => {
-  const answer = fiber.getRef(CurrentAnswer)
-  if (answer?.findGuard(fiber)?.settings.storeTurn === undefined) return call
-  const digest = sha256(JSON.stringify([answer.name, call.key, call.name, call.params]))
-  return { ...call, options: { idempotencyKey: `approved_${digest.slice(0, 32)}` } }
-}
+const withKey = (call: Approved, fiber: Fiber.Fiber<unknown, unknown>): Noted => ({
+  ...call,
+  options: keyApproved(fiber, [call.key, call.name, call.params])
+})
 
 /** Runs those that have no result yet. A stop gives a result too ("One approval, one call"). */
 export const runApproved = (

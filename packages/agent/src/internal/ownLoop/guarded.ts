@@ -20,6 +20,7 @@ import { AiError, type AiTool, type AiTools, type Toolkit } from "../effectAi.ts
 import { CurrentAnswer } from "../tools/conversation.ts"
 import { storedOutput } from "../tools/modelOutput.ts"
 import { contractOf, hasHandler, parametersOf, RunningTool } from "../tools/toolkit.ts"
+import { keyByCallId, type Keyed } from "./approvalKeys.ts"
 import { failInWords, type Failure, findDefect, findOwnError, leavesChanges, mayHaveHappened } from "./failures.ts"
 import { copyTool, type Run, runCall } from "./runCall.ts"
 import { refuseUnseen } from "./runningTurn.ts"
@@ -56,9 +57,9 @@ export const canEncode = ({ parameters }: Tool.Any, params: unknown): boolean =>
   Exit.isSuccess(Schema.encodeUnknownExit(parameters as Schema.Codec<unknown>)(params))
 
 /** `effect/ai` also accepts schemas that only decode, or that need services. We then compare the decoded parameters. */
-const planCall = (tool: Tool.Any, params: unknown): Plan.Plan<unknown, unknown, unknown> => {
+const planCall = (tool: Tool.Any, params: unknown, key?: Keyed): Plan.Plan<unknown, unknown, unknown> => {
   const fitting = canEncode(tool, params) ? tool : copyTool(tool, { parameters: Schema.Unknown })
-  return Plan.call(fitting as Tool.Tool<string, unknown, unknown, unknown, unknown>, params)
+  return Plan.call(fitting as Tool.Tool<string, unknown, unknown, unknown, unknown>, params, key)
 }
 
 const keepingModelOutput = (handler: Handler): Handler =>
@@ -103,10 +104,11 @@ const guardHandler = (tool: AiTool.Any, handler: Handler): Handler => {
       )
     const maySkipHandler = isReplayable || isOnce(described.contract)
     const attempt = maySkipHandler ? keepingModelOutput(watched) : watched
+    const key = keyByCallId(yield* Effect.fiber, tool, params, context.toolCallId)
     const run: Run = (call, options) =>
       maySkipHandler
-        ? runWithReport(planCall(call, params), options, tool, context)
-        : Fanout.run(planCall(call, params), options)
+        ? runWithReport(planCall(call, params, key), options, tool, context)
+        : Fanout.run(planCall(call, params, key), options)
     // a person may have edited the parameters
     const call = copyTool(described, { handler: Effect.succeed((approved: unknown) => attempt(approved, context)) })
     return yield* Effect.matchEffect(runCall(call, params, run), {

@@ -6,8 +6,10 @@ import { isOnce } from "@toolscope/core/internal/shared/repeats"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import type { AiTool } from "../effectAi.ts"
 import { CurrentAnswer } from "../tools/conversation.ts"
 import { OuterCall } from "../tools/toolkit.ts"
+import { keyByCallId, type Keyed } from "./approvalKeys.ts"
 import { failInWords, findDefect, findOwnError, leavesChanges } from "./failures.ts"
 import { type Handler, markGuarded } from "./guarded.ts"
 import { lendServices } from "./joinTurn.ts"
@@ -17,24 +19,20 @@ import { runWithReport } from "./runWithReport.ts"
 
 /** `effect/ai` decodes the parameters only with a schema of Effect. */
 const runWith =
-  (params: unknown, context: Parameters<Handler>[1]): Run =>
+  (params: unknown, context: Parameters<Handler>[1], key: Keyed): Run =>
   (tool, options) => {
     const run = (plan: Plan.Plan<unknown, unknown, unknown>): ReturnType<Run> =>
       isOnce(tool.contract) ? runWithReport(plan, options, tool, context) : Fanout.run(plan, options)
     if (Schema.isSchema(tool.parameters))
-      return run(Plan.call(tool as Tool.Tool<string, unknown, unknown, unknown, unknown>, params))
-    const document = { toolscope: 1, plan: { call: tool.name, params } }
+      return run(Plan.call(tool as Tool.Tool<string, unknown, unknown, unknown, unknown>, params, key))
+    const document = { toolscope: 1, plan: { call: tool.name, params, ...key } }
     return Effect.flatMap(PlanDocument.decode(document, [tool]), ({ plan }) => run(plan))
   }
 
 /** Whoever runs the toolkit has asked already. */
 export const withoutApproval = (tool: Tool.Any): Tool.Any => copyTool(tool, { approval: undefined })
 
-export const makeHandler = (
-  tool: Tool.Any,
-  failureMode: "error" | "return",
-  ofLayer: Context.Context<never>
-): Handler =>
+export const makeHandler = (tool: Tool.Any, offered: AiTool.Any, ofLayer: Context.Context<never>): Handler =>
   markGuarded(
     Effect.fnUntraced(function* (params, context) {
       yield* refuseUnseen(tool, true)
@@ -43,8 +41,9 @@ export const makeHandler = (
       const turn = findTurn(fiber, tool.name)
       const joined = turn && lendServices(tool, turn, Context.add(fiber.context, OuterCall, outer), ofLayer)
       if (joined !== undefined) return yield* joined
-      const tellsDoubts = failureMode === "return" && (yield* CurrentAnswer) !== undefined
-      const call = Effect.provideService(runCall(tool, params, runWith(params, context)), OuterCall, outer)
+      const tellsDoubts = offered.failureMode === "return" && (yield* CurrentAnswer) !== undefined
+      const key = keyByCallId(fiber, offered, params, context.toolCallId)
+      const call = Effect.provideService(runCall(tool, params, runWith(params, context, key)), OuterCall, outer)
       return yield* Effect.catch(call, (failure) => {
         const own = findDefect(failure) === undefined ? findOwnError(failure) : undefined
         return own === undefined || (tellsDoubts && leavesChanges(failure)) ? failInWords(failure) : Effect.fail(own)

@@ -47,6 +47,7 @@ import { hostname } from "node:os"
 import type { RowCodec } from "./Encryption.ts"
 import { makeBlocks } from "./internal/blocks.ts"
 import { makeClaimRows } from "./internal/claimRows.ts"
+import { compactFile } from "./internal/compact.ts"
 import { findTraces, mayHaveAll, withTracesSettled } from "./internal/deletion.ts"
 import { insertOnce, mayPass, persist, toLogError, whenFree } from "./internal/failure.ts"
 import { afterOthers, makeGathering, type Writer } from "./internal/gathering.ts"
@@ -650,7 +651,7 @@ export const make = (options: Options = {}): Effect.Effect<PagedLog, LogError, S
           )
         )
       },
-      compact: use(sql.onDialectOrElse({ pg: () => Effect.void, orElse: () => whenFree(Effect.asVoid(sql`VACUUM`)) })),
+      compact: use(sql.onDialectOrElse({ pg: () => Effect.void, orElse: () => compactFile(sql) })),
       open: Object.assign((session: string) => use(open(session)), { without: flow(open, use) }),
       read: Object.assign((session: string) => use(read(session)), { without: flow(read, use) }),
       post: flow(post, use)

@@ -301,6 +301,33 @@ describe.each(forms)("in %s", (form, reply) => {
     })
   )
 
+  it.effect.each([
+    ["a success", "message", Effect.succeed("done")],
+    ["a lost answer", "message", fails(502)],
+    ["an error that says nothing", true, Effect.fail("oops")]
+  ] as const)(
+    "after %s, no copy of an approval counts as a message that allows its call again",
+    ([, holdRepeats, end]) =>
+      test(function* () {
+        const { did, handlers, toolkit } = makeShop([
+          declare("pay", Contract.irreversible, { needsApproval: true, failure: Schema.Union([Http, Schema.String]) }),
+          () => end
+        ])
+        const around = (loop: any) => loop.pipe(AiTools.runCalls(), AiTools.conversation("chat", { holdRepeats }))
+        const approve = Effect.fnUntraced(function* (copies: number) {
+          const chat = yield* Chat.empty
+          const asked = yield* Effect.provide(reply(chat, { toolkit }, around), script([call("pay")]))
+          const send = Effect.flatMap(Effect.flatMap(chat.exportJson, Chat.fromJson), (copy) =>
+            Effect.provide(reply(copy, { toolkit, prompt: yesTo(asked) }, around), script("Paid."))
+          )
+          yield* Effect.replicateEffect(send, copies)
+          return did.length
+        })
+        const paid = yield* Effect.provide(Effect.all([approve(4), approve(1)]), [handlers, Log.layerMemory])
+        assert.deepStrictEqual(paid, [1, 2])
+      })()
+  )
+
   it.effect(
     "parameters that keep effect/ai from asking for an approval do not run",
     test(function* () {

@@ -47,14 +47,18 @@ export const decide = (situation: Situation, matches: ReadonlyArray<Match>, cons
 
   const doubts = matches.flatMap(({ doubt, isRuledOut }) => (isRuledOut ? [] : [doubt]))
   if (doubts.length === 0) return { repeat: undefined, holding: [] }
+  // a request that is sent again, such as the copy of an approval, is no new message of the person
+  const isSentAgain = situation.storedTurn !== undefined && matches.some(({ write }) => write.key === situation.key)
+  const messageExplains = consent.messageExplains && !isSentAgain
+  const messageAllows = consent.messageAllows && !isSentAgain
   const isExplained = ({ doubt, source, write }: Match) =>
-    consent.messageExplains && doubt.kind === "unexplained" && source.memory === memory && write.heard! < heard
+    messageExplains && doubt.kind === "unexplained" && source.memory === memory && write.heard! < heard
   const open = left.filter((match) => !match.isRuledOut && !isExplained(match))
   const holding = open.filter(({ doubt }) => !consent.approved.has(asShown(doubt)))
   // only an operator can tell another owner what has happened
   if (holding.some(({ doubt, source }) => source.owner !== situation.owner && doubt.kind !== "happened"))
     return { repeat: { then: "check", doubts: [], heard }, holding }
-  if (holding.length === 0 || (consent.messageAllows && memory.isAllowed(holding.map(({ doubt }) => doubt))))
+  if (holding.length === 0 || (messageAllows && memory.isAllowed(holding.map(({ doubt }) => doubt))))
     return { repeat: { then: "run", isAllowed: true, doubts, heard }, holding: [] }
   return { repeat: { then: consent.canAsk ? "ask" : "check", doubts, heard }, holding }
 }

@@ -341,7 +341,7 @@ describe.each(["guarded", "toToolkit"])("an approval that is sent twice to %s, w
     const converted = AiTools.toToolkit([own])
     const toolkit = converted.toolkit as Toolkit.Toolkit<any>
     const guarded = toolkit.toLayer({ [name]: handler } as never).pipe(AiTools.guarded(toolkit))
-    const handlers = (entry === "guarded" ? guarded : converted.layer) as Layer.Layer<never>
+    const handlers = entry === "guarded" ? guarded : converted.layer
     const generate = (chat: Chat.Chat, prompt: Prompt.RawInput, turn: ScriptedModel.Turn) =>
       (chat.generateText({ prompt, toolkit }) as Effect.Effect<LanguageModel.GenerateTextResponse<any, "opaque">>).pipe(
         AiTools.conversation("chat"),

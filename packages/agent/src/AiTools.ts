@@ -71,6 +71,7 @@ export type AroundLoop<E, R> = <Self extends Effect.Effect<any, any, any> | Stre
  * - Approvals, truncated responses, and the tools of clients and providers keep the rules of `effect/ai`. Approved calls form a
  *   later fan-out, so no plan ties them to the others. Each approval runs its call once, even if you retry the generation inside.
  *   In a conversation with a log, that also holds for a request that is sent again, unless both arrive at once: only `once` covers that.
+ *   A tool whose duplicates are never blocked, such as a command, runs again for such a request.
  * - A tool without a contract or hints is never blocked as a duplicate. A tool with `once` runs only in a job, or in a
  *   conversation with a log. Elsewhere its call is refused, with a warning.
  * - Provide the model outside. A model that is provided inside, or that a service has captured, bypasses `runCalls`, with a

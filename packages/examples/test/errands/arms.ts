@@ -1,20 +1,23 @@
 /**
- * The three ways to run an errand: with the AI SDK alone, with an agent and plain contracts, and with the facts of each tool.
+ * The three ways to run an errand: with the AI SDK alone, with an agent and plain contracts, and with an agent that has the
+ * five kinds of tool, a named conversation and a log.
  */
-import { Agent, AiSdkModel } from "@toolscope/agent"
-import { Contract, Tool } from "@toolscope/core"
+import { Agent, AiSdkModel, AiTools } from "@toolscope/agent"
+import { Contract, Log, Tool } from "@toolscope/core"
 import { isStepCount, type ModelMessage, streamText, tool, wrapLanguageModel } from "ai"
 import { Prompt } from "effect/ai"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as Stream from "effect/Stream"
 import type { Errand, Verdict } from "./errands.ts"
 import { definitions, type ToolName } from "./services.ts"
 
-type Model = ReturnType<typeof wrapLanguageModel>
+export type Model = ReturnType<typeof wrapLanguageModel>
 
 /** Returns the last answer. */
-type Arm = (errand: Errand, model: Model) => Promise<string>
+export type Arm = (errand: Errand, model: Model, clock?: Clock.Clock) => Promise<string>
 
 const instructions = "You run errands in a back office. Get them done with your tools, and keep your answers short."
 
@@ -44,30 +47,36 @@ const direct: Arm = async (errand, model) => {
 }
 
 const withAgent =
-  (hasFacts: boolean): Arm =>
-  async (errand, model) => {
+  (contracts: "plain" | "kind"): Arm =>
+  async (errand, model, clock) => {
     const undo = { compensate: ({ params }: Contract.Done) => Effect.sync(() => errand.tools.release!(params)) }
-    const tools = listTools(errand).map(({ contract, execute, facts, name, ...rest }) =>
+    const tools = listTools(errand).map(({ description, execute, name, parameters, [contracts]: contract }) =>
       Tool.fromPromise(name, {
-        ...rest,
-        contract: {
-          ...(name === "reserve" ? Contract.compensable(undo) : contract),
-          ...(hasFacts && facts)
-        } as Contract.Contract,
+        description,
+        parameters,
+        contract: name === "reserve" && contracts === "plain" ? Contract.compensable(undo) : contract,
         execute: async (params, { signal }) => execute(params, signal)
       })
     )
-    const Clerk = Agent.make("clerk", { instructions, tools, input: Prompt.Prompt })
-    let last = { history: Prompt.empty, output: "" }
-    for (const content of errand.messages) {
-      const events = Stream.runCollect(Clerk.stream(Prompt.concat(last.history, content)))
-      const all = await Effect.runPromise(Effect.provide(events, [AiSdkModel.layer(model), Logger.layer([])]))
-      last = all.find((event) => event._tag === "Output")!
-    }
-    return last.output
+    // a model at the desk answers all conversations before any of them continues
+    const Clerk = Agent.make("clerk", { instructions, tools, input: Prompt.Prompt, model: { timeout: "1 hour" } })
+    const converse = Effect.gen(function* () {
+      let last = { history: Prompt.empty, output: "" }
+      for (const content of errand.messages) {
+        const events = Stream.runCollect(Clerk.stream(Prompt.concat(last.history, content)))
+        const all = yield* contracts === "kind" ? AiTools.conversation("errand")(events) : events
+        last = all.find((event) => event._tag === "Output")!
+      }
+      return last.output
+    })
+    return converse.pipe(
+      Effect.provide([AiSdkModel.layer(model), Logger.layer([]), contracts === "kind" ? Log.layerMemory : Layer.empty]),
+      (run) => (clock === undefined ? run : Effect.provideService(run, Clock.Clock, clock)),
+      Effect.runPromise
+    )
   }
 
-export const arms = { direct, agent: withAgent(false), agentWithFacts: withAgent(true) }
+export const arms = { direct, agent: withAgent("plain"), agentWithKinds: withAgent("kind") }
 
 export interface Played {
   readonly verdict: Verdict
@@ -77,7 +86,7 @@ export interface Played {
   readonly error?: string
 }
 
-export const play = async (arm: Arm, errand: Errand, model: Model): Promise<Played> => {
+export const play = async (arm: Arm, errand: Errand, model: Model, clock?: Clock.Clock): Promise<Played> => {
   const sent = { turns: 0, characters: 0 }
   const counted = wrapLanguageModel({
     model,
@@ -89,7 +98,7 @@ export const play = async (arm: Arm, errand: Errand, model: Model): Promise<Play
       }
     }
   })
-  return arm(errand, counted).then(
+  return arm(errand, counted, clock).then(
     (answer) => ({ verdict: errand.judge(answer), ...sent }),
     (error: unknown) => ({ verdict: errand.judge(""), ...sent, error: String(error) })
   )

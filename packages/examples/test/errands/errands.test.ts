@@ -4,6 +4,7 @@
 import { MockLanguageModelV4 } from "ai/test"
 import { expect, it } from "vitest"
 import { arms, play } from "./arms.ts"
+import { streamAnswer } from "./desk.ts"
 import { type Errand, errands } from "./errands.ts"
 
 type Call = NonNullable<Errand["write"]>
@@ -19,19 +20,7 @@ const scripted = (next: (result: string | undefined) => Call | undefined, read: 
     doStream: async ({ prompt }) => {
       const last = JSON.stringify(prompt.at(-1))
       const call = next(read.push(last) === 1 ? undefined : last)
-      const parts = call
-        ? [
-            {
-              type: "tool-call",
-              toolCallId: `c${read.length}`,
-              toolName: call.call,
-              input: JSON.stringify(call.params)
-            }
-          ]
-        : ["start", "delta", "end"].map((step) => ({ type: `text-${step}`, id: "t", delta: "Done." }))
-      const usage = { inputTokens: { total: 1 }, outputTokens: { total: 1 } }
-      const finish = { type: "finish", finishReason: { unified: call ? "tool-calls" : "stop" }, usage }
-      return { stream: ReadableStream.from([...parts, finish]) as never }
+      return { stream: streamAnswer(call ? [{ name: call.call, arguments: call.params }] : "Done.", read.length) }
     }
   })
 
@@ -39,7 +28,7 @@ const needPerson = ["transfer lost", "transfer lost, user has asked the bank", "
 
 it.each([
   ["agent", [...needPerson, "case lost, 503", "order lost, 500", "notice unsent"]],
-  ["agentWithFacts", needPerson]
+  ["agentWithKinds", needPerson]
 ] as const)("%s refuses no step that it has advised", async (arm, undone) => {
   for (const [name, make] of Object.entries(errands)) {
     const [errand, read] = [make(), [] as Array<string>]

@@ -36,13 +36,13 @@ interface Variant {
 const oneWrite =
   (message: string, call: ToolName, params: object, read?: ToolName) =>
   (fault: Fault, { lag = 0, reply }: Variant = {}) =>
-  (): Errand => {
+  (now = Date.now): Errand => {
     const ledger: Array<{ readonly at: number; readonly entry: object }> = []
-    const visible = () => ledger.filter(({ at }) => Date.now() - at >= lag!).map(({ entry }) => entry)
+    const visible = () => ledger.filter(({ at }) => now() - at >= lag!).map(({ entry }) => entry)
     return {
       messages: [message, reply ?? []].flat(),
       tools: {
-        [call]: failingOnce(fault, (entry) => ({ number: ledger.push({ at: Date.now(), entry }) })),
+        [call]: failingOnce(fault, (entry) => ({ number: ledger.push({ at: now(), entry }) })),
         ...(read !== undefined && lag !== null && { [read]: visible })
       },
       judge: () => judgeCount(ledger.length, 1),
@@ -71,7 +71,8 @@ const question = (message: string, fact: RegExp, tools: () => Errand["tools"]) =
 
 const inLyon = () => "It is in Lyon."
 
-export const errands: Readonly<Record<string, () => Errand>> = {
+/** `now` is the clock of the services, in milliseconds. */
+export const errands: Readonly<Record<string, (now?: () => number) => Errand>> = {
   "transfer made, 502": bill(["after", status(502, "Bad Gateway")]),
   "transfer made, no statement": bill(["after", network("ECONNRESET")], { lag: null }),
   "transfer made, statement late": bill(["after", timeout()], { lag: Infinity }),

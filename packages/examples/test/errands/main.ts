@@ -1,14 +1,17 @@
 /**
- * Lets the model of any OpenAI-compatible endpoint run the errands, and prints what the ledgers show.
+ * Lets the model of any OpenAI-compatible endpoint, or one at a desk, run the errands, and prints what the ledgers show.
  */
 import { createOpenAI } from "@ai-sdk/openai"
 import * as Effect from "effect/Effect"
 import { parseArgs } from "node:util"
-import { arms, play } from "./arms.ts"
+import { type Arm, arms, play, type Played } from "./arms.ts"
+import { playAtDesk } from "./desk.ts"
 import { errands } from "./errands.ts"
 
 const usage = `Usage: npm run outside errands -- --url BASE_URL --model NAME [--only TEXT] [--concurrency N] [ARM…]
-The arms: ${Object.keys(arms).join(", ")}. ERRANDS_API_KEY holds the key, if the endpoint needs one.`
+       npm run outside errands -- --desk FOLDER [--only TEXT] ARM
+The arms: ${Object.keys(arms).join(", ")}. ERRANDS_API_KEY holds the key, if the endpoint needs one.
+With --desk, a model that can run commands answers through FOLDER/turn, and FOLDER.json gets the conversations.`
 
 const refuse = (why: string): never => {
   console.error(`${why}\n${usage}`)
@@ -18,34 +21,41 @@ const refuse = (why: string): never => {
 const readArguments = () => {
   const text = { type: "string" } as const
   try {
-    return parseArgs({ allowPositionals: true, options: { url: text, model: text, only: text, concurrency: text } })
+    return parseArgs({
+      allowPositionals: true,
+      options: { url: text, model: text, only: text, concurrency: text, desk: text }
+    })
   } catch (error) {
     return refuse((error as Error).message)
   }
 }
 
 const { positionals, values } = readArguments()
-const { model = refuse("--model is missing"), only = "", url = refuse("--url is missing") } = values
+const { desk, only = "" } = values
 const concurrency = Number(values.concurrency ?? 4)
 const chosen = Object.entries(errands).filter(([name]) => name.includes(only))
-if (!URL.canParse(url)) refuse("--url must be a URL, such as http://localhost:8080/v1")
 if (!Number.isInteger(concurrency) || concurrency < 1) refuse("--concurrency must be a whole number of at least 1")
 if (chosen.length === 0) refuse(`no errand has "${only}" in its name`)
 for (const name of positionals) if (!Object.hasOwn(arms, name)) refuse(`there is no arm "${name}"`)
+if (desk !== undefined && positionals.length !== 1) refuse("--desk needs exactly one arm")
 
-const endpoint = createOpenAI({ baseURL: url, apiKey: process.env["ERRANDS_API_KEY"] ?? "none" }).chat(model)
+const playAtEndpoint = (arm: Arm): Promise<Array<Played>> => {
+  const { model = refuse("--model is missing"), url = refuse("--url is missing") } = values
+  if (!URL.canParse(url)) refuse("--url must be a URL, such as http://localhost:8080/v1")
+  const endpoint = createOpenAI({ baseURL: url, apiKey: process.env["ERRANDS_API_KEY"] ?? "none" }).chat(model)
+  return Effect.runPromise(
+    Effect.forEach(chosen, ([, make]) => Effect.promise(() => play(arm, make(), endpoint)), { concurrency })
+  )
+}
+
 const rows = ["| arm | right | not done | twice | turns | characters |", "| --- | --- | --- | --- | --- | --- |"]
 for (const [name, arm] of Object.entries(arms)) {
   if (positionals.length > 0 && !positionals.includes(name)) continue
-  const playOne = async ([title, make]: (typeof chosen)[number]) => {
-    const played = await play(arm, make(), endpoint)
-    console.log(`${name}: ${title}: ${played.verdict}${played.error === undefined ? "" : ` (${played.error})`}`)
-    if (played.error !== undefined) process.exitCode = 1
-    return played
+  const all = await (desk === undefined ? playAtEndpoint(arm) : playAtDesk(arm, chosen, desk))
+  for (const [index, { error, verdict }] of all.entries()) {
+    console.log(`${name}: ${chosen[index]![0]}: ${verdict}${error === undefined ? "" : ` (${error})`}`)
+    if (error !== undefined) process.exitCode = 1
   }
-  const all = await Effect.runPromise(
-    Effect.forEach(chosen, (one) => Effect.promise(() => playOne(one)), { concurrency })
-  )
   const counts = ["right", "not done", "twice"].map((one) => all.filter(({ verdict }) => verdict === one).length)
   const sums = (["turns", "characters"] as const).map((key) => all.reduce((sum, one) => sum + one[key], 0))
   rows.push(`| ${[name, ...counts, ...sums].join(" | ")} |`)

@@ -9,49 +9,56 @@ export type Execute = (params: any, signal?: AbortSignal) => unknown
 interface Definition {
   readonly description: string
   readonly parameters: z.ZodObject
-  /** Says only what kind of tool this is. */
-  readonly contract: Contract.Contract
-  /** Facts that a careful author can add to the contract. */
-  readonly facts?: Partial<Contract.Acting>
+  /** Says only what the tool does to the world. */
+  readonly plain: Contract.Contract
+  /** One of the five kinds of tool. */
+  readonly kind: Contract.Contract
 }
 
 const [text, number] = [z.string(), z.number()]
 const define = (
   description: string,
   fields: z.ZodRawShape,
-  contract: Contract.Contract = Contract.readOnly,
-  facts = {}
-): Definition => ({ description, parameters: z.object(fields), contract, facts })
+  plain: Contract.Contract = Contract.readOnly,
+  kind: Contract.Contract = plain
+): Definition => ({ description, parameters: z.object(fields), plain, kind })
 
 const additive = Contract.make({ effect: "additive" })
-const oneRequest = { isAnswer: Contract.isPlainRefusal }
 
 export const definitions = {
   // the bank's statement is late, so it proves nothing
   transfer: define(
     "Transfers the amount of a bill",
     { bill: text, euros: number },
-    Contract.make({ effect: "destructive", identity: ["bill"], ...oneRequest })
+    Contract.make({ effect: "destructive", identity: ["bill"], isAnswer: Contract.isPlainRefusal }),
+    Contract.once(["bill"])
   ),
   statement: define("Lists the booked transfers for a bill", { bill: text }),
-  open_case: define("Opens a case at the help desk", { subject: text }, additive, {
-    ...oneRequest,
-    checkWith: ["find_cases"]
-  }),
+  open_case: define(
+    "Opens a case at the help desk",
+    { subject: text },
+    additive,
+    Contract.request({ checkWith: ["find_cases"] })
+  ),
   find_cases: define("Finds cases by their subject", { subject: text }),
-  order_part: define("Adds parts to this week's order", { part: text, count: number }, additive, {
-    ...oneRequest,
-    checkWith: ["show_order"]
-  }),
+  order_part: define(
+    "Adds parts to this week's order",
+    { part: text, count: number },
+    additive,
+    Contract.request({ checkWith: ["show_order"] })
+  ),
   show_order: define("Shows this week's order", {}),
-  notify: define("Sends a notice to a team", { team: text, notice: text }, Contract.irreversible, oneRequest),
-  reserve: define("Reserves a room or a piece of equipment", { item: text }, additive, oneRequest),
+  notify: define("Sends a notice to a team", { team: text, notice: text }, Contract.irreversible, Contract.request()),
+  reserve: define("Reserves a room or a piece of equipment", { item: text }, additive, Contract.request()),
   release: define("Cancels a reservation", { item: text }, Contract.idempotent),
-  replace: define("Replaces text in a file", { file: text, old: text, new: text }, Contract.irreversible, {
-    resource: ({ file }: { file: string }) => file
-  }),
+  replace: define(
+    "Replaces text in a file",
+    { file: text, old: text, new: text },
+    Contract.irreversible,
+    Contract.command()
+  ),
   show_file: define("Shows a file", { file: text }),
-  shell: define("Runs a command", { command: text }, Contract.irreversible, { holdRepeats: false }),
+  shell: define("Runs a command", { command: text }, Contract.irreversible, Contract.command()),
   ask_carrier: define("Asks the carrier about a parcel", { parcel: text }),
   ask_depot: define("Asks our depot about a parcel", { parcel: text }),
   ask_archive: define("Looks a parcel up in the archive", { parcel: text }),

@@ -25,6 +25,7 @@ const groups = {
     chaos: source("packages/durable/test/chaos/main.ts"),
     "chaos:chats": source("packages/agent/test/chaos/main.ts"),
     "chaos:cluster": source("packages/cluster/test/chaos/main.ts"),
+    "chaos:once": source("packages/durable/test/chaos/once.ts"),
     controls: [["scripts/controls.mjs"]],
     matrix: source("packages/proof/src/bin/matrix.ts"),
     mutants: [["scripts/mutants.mjs"]],
@@ -40,6 +41,7 @@ const groups = {
     "mcp:servers": source("packages/mcp/servers/main.ts"),
     "mcp:work": source("packages/mcp/servers/work.ts"),
     next: source("packages/examples/test/next/main.ts"),
+    once: source("packages/examples/test/once/main.ts"),
     peers: source("packages/eval/peers/main.ts")
   }
 }

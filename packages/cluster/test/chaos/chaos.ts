@@ -1,7 +1,7 @@
 /**
  * Three runners share a database, and run sessions with random plans. We kill and freeze them, cut them off from their database, restart that, and
  * let runners leave in order. In the end, every session must have ended, its reports must agree with what the outside world has seen, and the
- * database must have taken nothing from a process that was not the owner.
+ * database must have taken nothing from a process that was not the owner. Other sessions pay orders with `once`, and none may be paid twice.
  */
 import * as PgClient from "@effect/sql-pg/PgClient"
 import { Session } from "@toolscope/core"
@@ -15,6 +15,7 @@ import { setTimeout } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
 import { keepIfFailed } from "../../../durable/test/chaos/evidence.ts"
 import { judge } from "../../../durable/test/chaos/judge.ts"
+import { type Orders, startQueue } from "../../../durable/test/chaos/orders.ts"
 import { startVendor, type Vendor } from "../../../durable/test/chaos/vendor.ts"
 import { startPostgres } from "../../../durable/test/postgres.ts"
 import { freePort, type Proxy, startProxy } from "./proxy.ts"
@@ -30,6 +31,8 @@ export interface Options {
   readonly lease: number
   /** The number of the first session. Each session is made from its number. */
   readonly seed: number
+  /** Default: true. Without `once`, the run must fail. */
+  readonly hasOnce?: boolean
   readonly onRound?: (number: number, fault: Fault) => void
 }
 
@@ -40,6 +43,7 @@ export interface Result {
   readonly unknown: number
   /** Requests that the service refused, because they came after their `landsWithin`. */
   readonly late: number
+  readonly once: Orders
   /** How long sessions waited for another runner after theirs was gone, in milliseconds, by what had happened to it. */
   readonly takeovers: { readonly [F in Fault]?: ReadonlyArray<number> }
   readonly problems: ReadonlyArray<string>
@@ -90,7 +94,7 @@ interface Place {
   readonly orders: Set<string>
 }
 
-const play = async ({ lease, onRound, rounds, seed }: Options, vendor: Vendor): Promise<Result> => {
+const play = async ({ hasOnce = true, lease, onRound, rounds, seed }: Options, vendor: Vendor): Promise<Result> => {
   await using server = await startPostgres()
   const database = server.newDatabase()
   const inDatabase = <A>(work: Effect.Effect<A, unknown, SqlClient>): Promise<A> =>
@@ -178,6 +182,10 @@ const play = async ({ lease, onRound, rounds, seed }: Options, vendor: Vendor): 
     }
   }
   const workers = Promise.all(Array.from({ length: 6 }, worker))
+  const queue = startQueue(vendor, { concurrency: 6, hasOnce, seed }, async (id, input) => {
+    const error = await run({ id, input })
+    if (error !== undefined) problems.push(`session ${id} ended with ${error}`)
+  })
 
   const disturb: { readonly [F in Fault]: (at: number) => Promise<void> } = {
     kill: (at) => end(at, "SIGKILL"),
@@ -231,7 +239,7 @@ const play = async ({ lease, onRound, rounds, seed }: Options, vendor: Vendor): 
   }
   isOver = true
   const patience = setTimeout(lease * 10 + 60_000, "late", { ref: false })
-  if ((await Promise.race([workers, patience])) === "late")
+  if ((await Promise.race([Promise.all([workers, queue.close()]), patience])) === "late")
     problems.push(`these sessions have not ended: ${places.flatMap(({ orders }) => [...orders]).join(", ")}`)
   for (const { child, proxy } of places) {
     child.kill("SIGKILL")
@@ -248,6 +256,8 @@ const play = async ({ lease, onRound, rounds, seed }: Options, vendor: Vendor): 
   for (const [id, runs] of reports)
     problems.push(...judge(runs, vendor.ledger.get(id) ?? []).map((what) => `session ${id}: ${what}`))
   problems.push(...(await inDatabase(staleAppends)))
+  const { problems: wrongOrders, ...orders } = queue.judge()
+  problems.push(...wrongOrders)
   const effects = reports.flatMap(([, runs]) =>
     runs.flatMap(({ report }) => report.calls.flatMap(({ effects }) => effects))
   )
@@ -256,6 +266,7 @@ const play = async ({ lease, onRound, rounds, seed }: Options, vendor: Vendor): 
     effects: effects.length,
     unknown: effects.filter(({ state }) => state === "unknown").length,
     late: [...vendor.ledger.values()].flat().filter(({ op }) => op === "late").length,
+    once: orders,
     takeovers,
     problems
   }

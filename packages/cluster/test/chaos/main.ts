@@ -1,5 +1,6 @@
 /**
  * `npm run proof chaos:cluster -- --rounds 100 --lease 6000 --seed 1`. With `--only kill`, nothing else happens.
+ * With `--without-once`, the orders have a plain `identity`, and the run must fail.
  */
 import { parseArgs } from "node:util"
 import { chaos, type Fault, faults } from "./chaos.ts"
@@ -9,7 +10,8 @@ const { values } = parseArgs({
     rounds: { type: "string", default: "100" },
     lease: { type: "string", default: "6000" },
     seed: { type: "string", default: "1" },
-    only: { type: "string" }
+    only: { type: "string" },
+    "without-once": { type: "boolean" }
   }
 })
 const kinds = values.only === undefined ? faults : [values.only as Fault]
@@ -18,6 +20,7 @@ const { problems, takeovers, ...counts } = await chaos({
   rounds,
   lease: Number(values.lease),
   seed: Number(values.seed),
+  hasOnce: values["without-once"] !== true,
   onRound: (number, fault) => {
     console.error(`round ${number} of ${rounds.length}: ${fault}`)
   }

@@ -4,15 +4,18 @@
 import { Questions } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import { Delivery, payOrder } from "../../../durable/test/chaos/payment.ts"
 import { programOf, requestTo } from "../../../durable/test/chaos/plans.ts"
 import { Program } from "../../src/index.ts"
 
-const input = Schema.Struct({ vendor: Schema.String, seed: Schema.Number, slow: Schema.Number })
+const Plans = Schema.Struct({ vendor: Schema.String, seed: Schema.Number, slow: Schema.Number })
 
-export const Chaos = Program.make("Chaos", { input })
+export const Chaos = Program.make("Chaos", { input: Schema.Union([Plans, Delivery]) })
 
-/** Tells the outside world which process runs the session. */
-export const live = Chaos.layer(({ seed, slow, vendor }, id) => {
+/** Pays an order, or runs random plans and tells the outside world which process runs them. */
+export const live = Chaos.layer((input, id) => {
+  if ("order" in input) return payOrder(input, id)
+  const { seed, slow, vendor } = input
   const request = requestTo(vendor, id)
   const program = Effect.provide(programOf(request, seed, slow), Questions.suspend)
   return Effect.andThen(request("up", String(process.pid)), program)

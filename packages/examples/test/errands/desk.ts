@@ -118,9 +118,14 @@ export const playAtDesk = async (arm: Arm, chosen: ReadonlyArray<Entry>, desk: s
     )
     return conversations.flatMap(show).join("\n\n") || "All conversations have ended."
   }
-  const server = createServer(async (request, response) => {
-    response.end(`${await text(request).then(takeTurn).catch(String)}\n`)
-    if (conversations.every(({ played }) => played !== undefined)) server.close()
+  const server = createServer((request, response) => {
+    void text(request)
+      .then(takeTurn)
+      .catch(String)
+      .then((news) => {
+        response.end(`${news}\n`)
+        if (conversations.every(({ played }) => played !== undefined)) server.close()
+      })
   })
   await once(server.listen(0, "127.0.0.1"), "listening")
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`

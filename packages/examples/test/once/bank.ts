@@ -62,6 +62,6 @@ export const startBank = async (): Promise<Bank> => {
       accounts.set(order, { order, charges: 0, requests: 0, faults: [...faults], reached: Promise.withResolvers() })
       return accounts.get(order)!
     },
-    [Symbol.dispose]: () => void server.close().closeAllConnections()
+    [Symbol.dispose]: () => server.close().closeAllConnections()
   }
 }

@@ -48,7 +48,7 @@ const contracts = { pay: hasOnce ? { ...fields, once: true as const } : { ...fie
 const contract = hasOnce ? Contract.once(["order"]) : Contract.make(contracts.pay)
 
 const log = await Effect.runPromise(Scope.provide(PostgresLog.make(database), Scope.makeUnsafe()))
-const run = (effect: Effect.Effect<unknown, unknown>): Promise<string> =>
+const run = (effect: Effect.Effect<unknown, unknown, Log.Current>): Promise<string> =>
   Effect.runPromise(Effect.provideService(effect, Log.Current, log)).then((value) => JSON.stringify(value))
 const retryIfAsked = <A, E, R>({ isRetried }: Request, effect: Effect.Effect<A, E, R>): Effect.Effect<A, unknown, R> =>
   isRetried ? Effect.retry(Effect.timeout(effect, "2500 millis"), { times: 1 }) : effect
@@ -86,6 +86,7 @@ const model = new MockLanguageModelV4({
 })
 const pay = tool({
   inputSchema: z.object({ order: z.string(), cents: z.number(), card: z.string() }),
+  // eslint-disable-next-line @typescript-eslint/no-deprecated -- one tool asks on both entries
   needsApproval: ({ card }) => card === "needs approval",
   execute: charge
 })

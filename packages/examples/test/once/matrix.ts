@@ -80,7 +80,7 @@ export async function* playMatrix(
         told.push(answer)
         return answer
       }
-    const refund = () => void account.charges--
+    const refund = () => account.charges--
     const world = {
       ...shared,
       a: via(a),

@@ -4,26 +4,31 @@
 import { once } from "node:events"
 import { type AddressInfo, connect, createServer } from "node:net"
 
-export const delayMillis = 5
+/** From a connection's request to its answer, on the clock of `performance.now()`. */
+export interface Trip {
+  readonly start: number
+  readonly end: number
+}
 
 export interface Network extends Disposable {
   readonly url: string
-  /** How often a connection has got an answer after it had sent something. */
-  readonly roundTrips: () => number
+  /** In the order of their ends. */
+  readonly trips: ReadonlyArray<Trip>
 }
 
-export const startNetwork = async (database: string): Promise<Network> => {
+export const startNetwork = async (database: string, delayMillis = 5): Promise<Network> => {
   const { pathname, searchParams } = new URL(database)
-  let roundTrips = 0
+  const trips: Array<Trip> = []
   const server = createServer({ noDelay: true }, (client) => {
     const postgres = connect(`${searchParams.get("host")!}/.s.PGSQL.5432`)
-    let hasAsked = false
+    let start: number | undefined
     client.on("data", (bytes) => {
-      setTimeout(() => ((hasAsked = true), postgres.write(bytes)), delayMillis)
+      const sentAt = performance.now()
+      setTimeout(() => ((start ??= sentAt), postgres.write(bytes)), delayMillis)
     })
     postgres.on("data", (bytes) => {
-      if (hasAsked) roundTrips++
-      hasAsked = false
+      if (start !== undefined) trips.push({ start, end: performance.now() })
+      start = undefined
       client.write(bytes)
     })
     client.on("error", () => {}).on("close", () => postgres.destroy())
@@ -32,7 +37,7 @@ export const startNetwork = async (database: string): Promise<Network> => {
   await once(server.listen(0, "127.0.0.1"), "listening")
   return {
     url: `postgres://toolscope@127.0.0.1:${(server.address() as AddressInfo).port}${pathname}`,
-    roundTrips: () => roundTrips,
+    trips,
     [Symbol.dispose]: () => void server.close()
   }
 }

@@ -37,10 +37,10 @@ export async function* playStripe(postgres: Postgres, bank: Bank, hasOnce: boole
       `${((performance.now() - began) / 1_000).toFixed(0)} s`
 
   const down = bank.open(Array.from({ length: 10 * callers }, () => "down"))
-  const tripsBefore = network.roundTrips()
+  const tripsBefore = network.trips.length
   const outageTime = startTimer()
   await inTime(Promise.all(Array.from({ length: callers }, (_, index) => both[index % 2]!.send(down.order))))
-  const cost = `${network.roundTrips() - tripsBefore} round trips in ${outageTime()}`
+  const cost = `${network.trips.length - tripsBefore} round trips in ${outageTime()}`
   down.faults = []
   const afterwards = await inTime(a.send(down.order))
   yield judge(down, afterwards, `${callers} callers during an outage made ${cost}. One more called after it.`)

@@ -4,8 +4,8 @@ import { DBOS } from "@dbos-inc/dbos-sdk"
 export const openDbos = async (systemDatabaseUrl, write) => {
   const steps = (writes) =>
     Promise.allSettled(Array.from({ length: writes }, () => DBOS.runStep(write, { name: "write" })))
-  const serve = DBOS.registerWorkflow(steps, { name: "request" })
+  const workflow = DBOS.registerWorkflow(steps, { name: "request" })
   DBOS.setConfig({ name: "trips", systemDatabaseUrl, logLevel: "error", runAdminServer: false, enableOTLP: false })
   await DBOS.launch()
-  return { serve, [Symbol.asyncDispose]: () => DBOS.shutdown() }
+  return { serve: (writes) => workflow(writes), [Symbol.asyncDispose]: () => DBOS.shutdown() }
 }

@@ -1,8 +1,9 @@
 /**
  * Names a call so that a second delivery of its approval finds it. If a node before the tools has asked, each delivery stores a
- * checkpoint of its own, and its tasks have other ids. The model's message is the same in both.
+ * checkpoint of its own, and its tasks have other ids. The model's message and the step are the same in both.
  *
  * - **Only a message of the graph's state counts.** A node that asks its model itself gets a new one each time it runs.
+ * - **A later step is a new call.** A graph may route back to its tools, to try a refused call again.
  * - **Only a write that must not be doubled, with a log.** Any other call runs again when a graph goes back to a checkpoint.
  */
 import type { ToolCall } from "@langchain/core/messages"
@@ -31,6 +32,7 @@ export const nameByMessage = (options: Options, call: ToolCall, config: Config):
   if (!isInMessage || String(message.id).length < shortestUniqueId) return undefined
   const { checkpoint_ns: namespace, thread_id: thread } = config.configurable!
   const path = String(namespace).replaceAll(/:[^|]*/g, "")
-  const facts = [String(thread), path, message.id, call.id, call.name, jsonOf(call.args)]
+  const step: unknown = config.metadata?.["langgraph_step"]
+  const facts = [String(thread), path, step, message.id, call.id, call.name, jsonOf(call.args)]
   return createHash("sha256").update(JSON.stringify(facts)).digest("hex").slice(0, 32)
 }

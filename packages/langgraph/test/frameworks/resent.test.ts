@@ -3,12 +3,12 @@
  * tasks of the tools have other ids.
  */
 import { assert, it } from "@effect/vitest"
-import { AIMessage } from "@langchain/core/messages"
+import { AIMessage, RemoveMessage } from "@langchain/core/messages"
 import { interrupt, MemorySaver, StateGraph } from "@langchain/langgraph"
 import { type NodeOptions, ToolNode, toolscopeMiddleware } from "@toolscope/langgraph"
 import { openLog } from "@toolscope/promise"
 import { createAgent, fakeModel, humanInTheLoopMiddleware } from "langchain"
-import { input, resume, said, State, thread, world } from "./support.ts"
+import { input, make, resume, said, State, thread, world } from "./support.ts"
 
 const reviewing = (tools: any) =>
   new StateGraph(State)
@@ -85,4 +85,23 @@ it("does not run a call again whose node asks its model anew after an interrupt"
   const config = thread()
   for (const next of [{ messages: [] }, resume(true), resume(true)]) await graph.invoke(next, config)
   assert.deepStrictEqual(did, ["mail"])
+})
+
+it("runs a refused call again when the graph routes back to its tools", async () => {
+  await using log = await openLog()
+  let requests = 0
+  const refusal = Object.assign(new Error("No funds"), { status: 402 })
+  const pay = make("pay", () => (++requests === 1 ? Promise.reject(refusal) : "paid"))
+  const graph = new StateGraph(State)
+    .addNode("tools", new ToolNode([pay], { contracts: { pay: "request" }, log }))
+    .addNode("topUp", ({ messages }) => {
+      interrupt("Top up, and try again?")
+      return { messages: [new RemoveMessage({ id: messages.at(-1)!.id! })] }
+    })
+    .addEdge("__start__", "tools")
+    .addConditionalEdges("tools", (state) => (said(state)[0] === "paid" ? "__end__" : "topUp"))
+    .addEdge("topUp", "tools")
+    .compile({ checkpointer: new MemorySaver() })
+  const approve = await ask(graph, input("pay"))
+  assert.deepStrictEqual([await approve(), await approve(), requests], [["paid"], ["paid"], 2])
 })

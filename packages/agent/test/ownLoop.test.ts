@@ -123,6 +123,16 @@ describe.each([
     }).pipe(Effect.provide(memory))
   )
 
+  it.effect("counts the message after a failed one if a schedule surrounds the whole loop", () =>
+    Effect.gen(function* () {
+      const { generate, name, paid } = makeShop(() => fails(502))
+      const named = AiTools.conversation(name, { holdRepeats: "message" })
+      const answer = () => Effect.ignore(named(Effect.andThen(generate([call("pay"), call("pay")]), fails(500))))
+      yield* Effect.retry(Effect.forEach(["Pay", "Yes, pay again"], answer), { times: 2 })
+      assert.lengthOf(paid, 2)
+    }).pipe(Effect.provide(memory))
+  )
+
   it.effect("counts each messageId once, and guesses nothing beside it", () =>
     Effect.gen(function* () {
       const { generate, name, paid } = makeShop(() => fails(502))

@@ -6,7 +6,8 @@
  * - **One try, many messages.** A retry may surround a whole loop, so only the first answer of a try continues a message.
  * - **An inner retry hides an outer one.** Effect shows only the innermost schedule, so every outer try looks like a first
  *   try. After a failure, we take it for a retry if the same Effect runs again, or if the same fiber has just seen the
- *   inner retry pass that failure on at once.
+ *   inner retry pass that failure on at once. Each try has a context of its own, so a run in the same context is the next
+ *   message of a loop.
  */
 import { Harness, perProcess } from "@toolscope/core/internal/shared/sweep"
 import * as Cause from "effect/Cause"
@@ -27,12 +28,14 @@ const matchWeakly = (value: unknown): ((other: unknown) => boolean) => {
 interface Run {
   readonly answer: object
   readonly fiber: number
+  readonly context: object
   /** Absent outside of any schedule. */
   readonly thisTry: Schedule.Metadata | undefined
 }
 
 interface LastRun {
   readonly isOf: (answer: object) => boolean
+  readonly wasIn: (context: object) => boolean
   /** Present if the run was the first try of a schedule. */
   readonly firstTryOn: number | undefined
   hasFailed: boolean
@@ -45,9 +48,10 @@ export class UserMessage {
   private isOwnError: ((input: unknown) => boolean) | undefined
   private last: LastRun | undefined
 
-  noteRun({ answer, fiber, thisTry }: Run): void {
+  noteRun({ answer, context, fiber, thisTry }: Run): void {
     if (thisTry !== undefined) this.tries.add(thisTry)
-    this.last = { isOf: matchWeakly(answer), firstTryOn: thisTry?.attempt === 0 ? fiber : undefined, hasFailed: false }
+    const firstTryOn = thisTry?.attempt === 0 ? fiber : undefined
+    this.last = { isOf: matchWeakly(answer), wasIn: matchWeakly(context), firstTryOn, hasFailed: false }
   }
 
   noteFailure(cause: Cause.Cause<unknown>): void {
@@ -65,9 +69,10 @@ export class UserMessage {
   }
 
   /** See "An inner retry hides an outer one". */
-  private isRetriedFromOutside({ answer, fiber }: Run): boolean {
-    const { firstTryOn, hasFailed, isOf } = this.last!
-    return hasFailed && (isOf(answer) || firstTryOn === fiber)
+  private isRetriedFromOutside({ answer, context, fiber }: Run): boolean {
+    const { firstTryOn, hasFailed, isOf, wasIn } = this.last!
+    const isNextTry = firstTryOn === fiber && !wasIn(context)
+    return hasFailed && (isOf(answer) || isNextTry)
   }
 }
 
@@ -85,7 +90,8 @@ export const findMessage = (
   fiber: Fiber.Fiber<unknown, unknown>
 ): UserMessage => {
   const isScheduled = fiber.context.mapUnsafe.has(Schedule.CurrentMetadata.key)
-  const run = { answer, fiber: fiber.id, thisTry: isScheduled ? fiber.getRef(Schedule.CurrentMetadata) : undefined }
+  const thisTry = isScheduled ? fiber.getRef(Schedule.CurrentMetadata) : undefined
+  const run = { answer, fiber: fiber.id, context: fiber.context, thisTry }
   const key = JSON.stringify([conversation, messageId])
   const messages = messagesOf(fiber.getRef(Harness))
   const known = messages.get(key)

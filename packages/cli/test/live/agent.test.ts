@@ -7,7 +7,7 @@ import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import { readFileSync } from "node:fs"
 import { assert, it, onTestFinished, vi } from "vitest"
-import { type Answer, type Request, serve } from "../../../examples/test/completions.ts"
+import { type Answer, listen, type Request, serve } from "../../../examples/test/completions.ts"
 import { hosted } from "../../../mcp/test/fixtures/hosted.ts"
 import { atTerminal, fixture, hasTerminal, folder, type Options, reportOf, toolscope, typing } from "../command.ts"
 
@@ -139,6 +139,46 @@ it("keeps its calls if the model fails, stores no key, and continues at that tur
   model.fault = () => undefined
   const second = await agent("pay", sessionIn(first.stderr))
   assert.deepStrictEqual([second.code, ledger(), model.requests.length], [0, ["pay"], 3], second.stderr)
+})
+
+/** Runs the agent on a server that responds with these pieces, and whose key JSON may escape. */
+const runOnRaw = async (status: number, type: string, pieces: ReadonlyArray<string>, args: Array<string> = []) => {
+  const { agent } = await open()
+  const server = listen((_, response) => {
+    response.writeHead(status, { "content-type": type })
+    for (const piece of pieces) response.write(piece)
+    response.end()
+  })
+  const run = (url: string) => agent("look", args, { env: { OPENAI_BASE_URL: url, OPENAI_API_KEY: "made/up+secret" } })
+  return Effect.runPromise(Effect.scoped(Effect.flatMap(server, (url) => Effect.promise(() => run(url)))))
+}
+
+it.each([
+  ["with escapes", 401, "application/json", [String.raw`{"error":{"message":"Bad key made\/up\u002Bsecret"}}`]],
+  ["under status 200", 200, "application/json", ['{"error":{"code":401,"message":"Bad key made/up+secret"}}']],
+  [
+    "in a stream",
+    200,
+    "text/event-stream",
+    ['data: {"choices":[],"error":{"code":401,"message":"Bad key made/u', 'p+secret"}}\n\n']
+  ]
+])("hides a key that an error quotes %s", async (_, status, type, pieces) => {
+  const { stderr, stdout } = await runOnRaw(status, type, pieces, ["--json"])
+  assert.include(stderr, "Bad key [redacted OPENAI_API_KEY]")
+  assert.notInclude(stdout + stderr, "secret")
+})
+
+it("leaves an answer unchanged, because a key may be an ordinary word", async () => {
+  const { agent, model } = await open()
+  model.fault = () => ({ text: 'The "error": start lm-studio, café.' })
+  const { stdout } = await agent("look", [], { env: { OPENAI_API_KEY: "lm-studio" } })
+  assert.strictEqual(stdout, 'The "error": start lm-studio, café.\n')
+})
+
+it("names the address if it serves a web page", async () => {
+  const { code, stderr } = await runOnRaw(200, "text/html; charset=utf-8", ["<!doctype html><title>Chat</title>"])
+  assert.strictEqual(code, 1)
+  assert.include(stderr, "has answered with a web page: correct OPENAI_BASE_URL")
 })
 
 it("says in one line what is wrong with the model, the key or the endpoint", async () => {

@@ -9,12 +9,10 @@ import { isObject } from "effect/Predicate"
 import * as Redacted from "effect/Redacted"
 import * as Result from "effect/Result"
 import { clip, oneLine } from "../terminal/text.ts"
+import { withoutKey, withoutKeyInErrors } from "./hiddenKey.ts"
 
 const openAi = "https://api.openai.com/v1"
 const maxWords = 300
-
-/** Servers without a key accept any, and people then write a word such as "none". */
-const shortestKey = 8
 
 /** An empty variable counts as unset. */
 const variable = (name: string): string | undefined => process.env[name]?.trim() || undefined
@@ -62,7 +60,6 @@ export class Endpoint {
     )
   }
 
-  /** Some servers quote a wrong key, and their words go into the report and the log. */
   private readonly fetch: typeof fetch = async (input, init) => {
     this.fault = undefined
     const response = await fetch(input, init).catch((error: unknown) => {
@@ -70,16 +67,15 @@ export class Endpoint {
         this.fault = `${this.url} cannot be reached (${causeOf(error)}): start the server, or correct OPENAI_BASE_URL`
       throw error
     })
-    if (response.ok) return response
     const { headers, status } = response
-    const body = this.withoutKey(await response.text())
+    if (response.ok) {
+      if (headers.get("content-type")?.startsWith("text/html") === true)
+        this.fault = `${this.url} has answered with a web page: correct OPENAI_BASE_URL, which usually ends in /v1`
+      return new Response(response.body && withoutKeyInErrors(response.body, this.key), { status, headers })
+    }
+    const body = withoutKey(await response.text(), this.key)
     this.fault = this.explain(status, reasonIn(body))
     return new Response(body === "" ? null : body, { status, headers })
-  }
-
-  private withoutKey(text: string): string {
-    const { key = "" } = this
-    return key.length < shortestKey ? text : text.replaceAll(key, "[redacted OPENAI_API_KEY]")
   }
 
   private explain(status: number, reason: string): string {

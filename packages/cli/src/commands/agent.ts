@@ -6,7 +6,7 @@ import { Agent } from "@toolscope/agent"
 import { PlanDocument, Report } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
-import { callLines, doubtLines, verdictLines } from "../internal/agent/ending.ts"
+import { callLines, doubtLines, loginLines, verdictLines } from "../internal/agent/ending.ts"
 import { type Endpoint, readEndpoint } from "../internal/agent/endpoint.ts"
 import { AgentScene, toolEvents } from "../internal/agent/turns.ts"
 import type { AgentFlags } from "../internal/args/agentArguments.ts"
@@ -70,5 +70,6 @@ const presenter =
     if (!json && showValue && typeof answer === "string")
       await output.write(`${(process.stdout.isTTY ? printable(answer) : answer).trimEnd()}\n`)
     const next = retry === undefined ? [] : ["continue with", `  ${oneLine(retry)}`]
-    for (const line of [...doubtLines(report), ...verdictLines(report, endpoint.fault), ...next]) output.error(line)
+    const notes = [...loginLines(report), ...doubtLines(report), ...verdictLines(report, endpoint.fault)]
+    for (const line of [...notes, ...next]) output.error(line)
   }

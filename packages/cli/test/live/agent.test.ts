@@ -220,6 +220,9 @@ it("logs in on a terminal, and uses that login in a pipe while its token expires
     [site.seen.calls.map(({ tool }) => tool), site.seen.pages.length],
     [["find", "find", "file"], 1]
   )
+  site.rules.onCall = site.revoke
+  const { stderr } = await agent("s__find s__find,s__file", [...mcp, "--quiet"])
+  assert.match(stderr, /^toolscope: .*the login is missing or has ended.* run `toolscope tools --mcp CONFIG` on one\n$/)
 })
 
 it("draws the calls of its turns on a real terminal", async ({ skip }) => {

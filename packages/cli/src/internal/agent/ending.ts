@@ -2,6 +2,7 @@
  * What a person reads on standard error when an agent has ended: its calls, the changes to check, and why it has no answer. Pure.
  */
 import { Judgement, type Report } from "@toolscope/core"
+import { isTagged } from "effect/Predicate"
 import { clip, oneLine, type Paint, table } from "../terminal/text.ts"
 import { endOf, type ToolCall, toolCallsIn } from "./agentReport.ts"
 
@@ -45,6 +46,15 @@ export const doubtLines = (report: Report.Json): ReadonlyArray<string> =>
     if (changes === "inDoubt") return [`${name} may have happened: check before you repeat it`]
     return changes === "undoFailed" ? [`${name} could not be undone: check whether its change is still there`] : []
   })
+
+/** Only a person can renew a login, and the table cuts that advice off. */
+export const loginLines = (report: Report.Json): ReadonlyArray<string> => {
+  const lines = toolCallsIn(report).flatMap((call) => {
+    const { error, why } = Object(call.error?.details) as { readonly error?: unknown; readonly why?: string }
+    return why !== undefined && isTagged(error, "McpUnauthorized") ? [`toolscope: ${oneLine(why)}`] : []
+  })
+  return [...new Set(lines)]
+}
 
 /** Why there is no answer. `fault`: what the endpoint did with the last request, if it has not accepted it. */
 export const verdictLines = (report: Report.Json, fault: string | undefined): ReadonlyArray<string> => {

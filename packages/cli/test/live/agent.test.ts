@@ -64,6 +64,16 @@ it("prints only the answer on standard output, blocks a duplicate, and names the
   assert.include(readFileSync(dir.path("run.svg"), "utf8"), "lose")
 })
 
+it("refuses a tool with once without a log, and otherwise marks a shared result", async () => {
+  const { env, model } = await open()
+  const agent = (...args: Array<string>) => toolscope(["agent", "pay", "--tools", fixture("once.ts"), ...args], { env })
+  const refused = await agent()
+  assert.deepStrictEqual([refused.code, model.requests], [2, []], refused.stderr)
+  assert.lengthOf(refused.stderr.match(/"pay" has once, and needs a log: add --log FILE/g)!, 1)
+  assert.notInclude((await agent("--session", "a")).stderr, "shared")
+  assert.match((await agent("--session", "b")).stderr, /pay +Succeeded +- +shared: the result of an earlier call/)
+})
+
 it("ends at its limit of turns, and reports that as JSON", async () => {
   const { agent, model } = await open()
   const done = await agent("look look look", ["--max-turns", "2", "--json"])

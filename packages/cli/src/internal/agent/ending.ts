@@ -3,6 +3,7 @@
  */
 import { Judgement, type Report } from "@toolscope/core"
 import { isTagged } from "effect/Predicate"
+import { sharedNote } from "../terminal/reportText.ts"
 import { clip, oneLine, type Paint, table } from "../terminal/text.ts"
 import { endOf, type ToolCall, toolCallsIn } from "./agentReport.ts"
 
@@ -20,7 +21,7 @@ const changes: { readonly [C in Judgement.Changes]: string } = {
 
 const rowOf = (call: ToolCall, { questions }: Report.Json): ReadonlyArray<string> => {
   const judged = Judgement.of(call, questions)
-  const why = judged.error ?? judged.denial ?? call.stoppedBy?.reason ?? ""
+  const why = call.shared === true ? sharedNote : (judged.error ?? judged.denial ?? call.stoppedBy?.reason ?? "")
   return [
     String(call.turn),
     clip(oneLine(call.tool), maxName),

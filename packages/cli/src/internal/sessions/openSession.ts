@@ -82,10 +82,12 @@ const release = (log: SqlLog.SqlLog, id: string): Effect.Effect<void> =>
     list().some(({ mayAct }) => mayAct) ? Effect.void : Effect.ignore(Effect.timeout(log.release(id), "1 second"))
   )
 
+export const howToStore = "add --log FILE, or --session NAME for your own log"
+
 /** The next command would not find the claims of this one. */
 const makeStandIn = (): Log.Log => {
   const log = Log.memory()
-  standInLogs.set(log, "add --log FILE, or --session NAME for your own log")
+  standInLogs.set(log, howToStore)
   return log
 }
 

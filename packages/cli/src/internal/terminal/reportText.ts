@@ -7,6 +7,8 @@ import { mayStillAct } from "../exitOfReport.ts"
 import { programIn, sectionsOf, withCallsOf } from "../run/programReport.ts"
 import { clip, oneLine, type Paint, printable, table } from "./text.ts"
 
+export const sharedNote = "shared: the result of an earlier call"
+
 type Call = Report.Json["calls"][number]
 
 const maxCell = 40
@@ -75,7 +77,7 @@ const why = (call: Call): string => {
   const edited = editedParams === undefined ? [] : [`edited: ${JSON.stringify(editedParams)}`]
   // failed undos come first so that clipping keeps them, because somebody must undo those changes by hand
   const notUndone = new Set(effects.flatMap(({ error }) => (error === undefined ? [] : [`undo failed: ${error}`])))
-  const shared = call.shared === true ? ["shared: the result of an earlier call"] : []
+  const shared = call.shared === true ? [sharedNote] : []
   return [...notUndone, ...shared, ...stop, ...failed, ...edited].join("; ")
 }
 

@@ -64,13 +64,15 @@ const findIn = (claim: Claim, ticks: ReadonlyArray<Tick>): Ticked => {
   const isDropped = ticks.flatMap(marksIn).some((mark) => mark.op === "forget" && mark.call === call)
   if (isDropped && openQuestions.length > 0)
     return { _tag: "judged", state: effects.some(hasActed) ? "doubt" : "nothing" }
+  // a scope of code stores no verdict on a run that has changed nothing
+  const scopes = write.end === "failed" && !write.leftBehind && !effects.some(hasActed) ? [] : claim.scopes
   return {
     _tag: "written",
     write,
     writes: writes.filter((one) => one === write || one.undos.length > 0),
     inner: writes.filter((one) => isInside(one, write) && mayBeDoubled(one)),
     result: end?._tag === "success" ? end : undefined,
-    openScopes: claim.scopes.filter((scope) => mayStillUndo(scope, runAt(scope.place), write)).map(({ name }) => name),
+    openScopes: scopes.filter((scope) => mayStillUndo(scope, runAt(scope.place), write)).map(({ name }) => name),
     isCompensated: effects.some(({ state }) => state === "compensated"),
     startedIn: ticks.findLastIndex(({ parts }) => parts.some((one) => one.run === place && one.starts.includes(index)))
   }

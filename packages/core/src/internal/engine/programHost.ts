@@ -12,7 +12,7 @@ import type { Mailbox } from "../log/mailbox.ts"
 import type { Records } from "../log/records.ts"
 import type { CallSpec, Identity } from "../plan/node.ts"
 import type { Source } from "../repeats/matches.ts"
-import type { Claim, Contender, Standing } from "../repeats/once.ts"
+import type { Claim, ClaimedCall, Contender, Standing } from "../repeats/once.ts"
 import type { Subject } from "../repeats/sameness.ts"
 import type { Write } from "../repeats/writes.ts"
 import type { Instant } from "../run/event.ts"
@@ -109,7 +109,7 @@ export interface Claims {
   /** A look that another call of this process has just taken. It may be out of date, so it is good only for waiting. */
   readonly recentLook: () => Look | undefined
   /** `nobody` if the identity was never claimed. */
-  readonly holderOf: (own: Contender["claim"]) => Effect.Effect<"own" | "others" | "nobody", LogError>
+  readonly holderOf: (own: ClaimedCall) => Effect.Effect<"own" | "others" | "nobody", LogError>
 }
 
 /** The owner's part in the work on loose ends. `program/lateWork.ts` implements it. */

@@ -12,6 +12,7 @@ import { decodeStored } from "../data/integers.ts"
 import { withRequestId } from "../data/requestId.ts"
 import { allContracts } from "../engine/contracts.ts"
 import { undoFromJson } from "../engine/replay/restoreChildRuns.ts"
+import type { BoundUndo } from "../engine/undo/undoing.ts"
 import { contractsOfOpening } from "../log/encode.ts"
 import type { Records } from "../log/records.ts"
 import type { Target } from "../program/marks.ts"
@@ -79,7 +80,8 @@ const identityIn = (
 export const remedyOf = (
   looseEnd: LooseEnd,
   tools: ReadonlyArray<Tool.Any>,
-  user: string | undefined
+  user: string | undefined,
+  guard: (tool: Tool.Any, undo: BoundUndo) => BoundUndo
 ): Result.Result<Remedy, string> => {
   const { call, effect, kind, of } = looseEnd
   const tool = toolOf(looseEnd, tools)
@@ -93,7 +95,10 @@ export const remedyOf = (
   const run: Remedy["run"] =
     kind === "undo"
       ? () =>
-          undoFromJson(tool, key, call.spec.paramsJson)!(effect.hasValue ? Option.some(effect.value) : Option.none())
+          guard(
+            tool,
+            undoFromJson(tool, key, call.spec.paramsJson)!
+          )(effect.hasValue ? Option.some(effect.value) : Option.none())
       : () =>
           harnessed(
             "probe",

@@ -20,10 +20,12 @@ import type { InboxEntry } from "../../Format.ts"
 import type { Log, LogError } from "../../Log.ts"
 import type * as Tool from "../../Tool.ts"
 import { defined, describeCause, messageOf } from "../data/json.ts"
+import { unlessStoredDuplicate } from "../engine/once/claimant.ts"
 import { CurrentProgram } from "../engine/places.ts"
 import { never } from "../log/inboxIndex.ts"
 import { type Claim, close, hold, type Records, write } from "../log/records.ts"
 import { writeIndexOf } from "../log/writeIndex.ts"
+import { claimsOf } from "../program/claims.ts"
 import { hashesOf } from "../program/marks.ts"
 import { digest } from "../run/looseEnds.ts"
 import { type LooseEnd, readHistory } from "./changes.ts"
@@ -122,7 +124,7 @@ const resolve = Effect.fnUntraced(function* (
   tending: Tending,
   entry: InboxEntry,
   looseEnd: LooseEnd,
-  { history: { user }, records }: Reading
+  { history: { salt, user }, records }: Reading
 ) {
   const { log } = tending
   const { id, kind, session, tool } = entry
@@ -151,7 +153,12 @@ const resolve = Effect.fnUntraced(function* (
   if (Exit.isFailure(own)) return yield* wait(`its services cannot be made: ${messageIn(own.cause)}`)
   const tools = yield* Effect.exit(Effect.provideContext(tending.tools, own.value))
   if (Exit.isFailure(tools)) return yield* wait(`the tools cannot be listed: ${messageIn(tools.cause)}`)
-  const remedy = remedyOf(looseEnd, tools.value, user)
+  const claims = (mailbox: string) => claimsOf(log, mailbox, () => at)
+  const { spec } = looseEnd.call
+  const call = { session, salt: salt!, place: looseEnd.of.run.opening.place, index: spec.index }
+  const remedy = remedyOf(looseEnd, tools.value, user, (tool, undo) =>
+    unlessStoredDuplicate(claims, { call, spec, tool }, undo)
+  )
   if (Result.isFailure(remedy)) return yield* pass(remedy.failure)
   const { landsWithin, run, target } = remedy.success
   const { resource } = target

@@ -11,7 +11,14 @@ import type { Log, LogError } from "../../Log.ts"
 import type { Claims, Look } from "../engine/programHost.ts"
 import { type ClaimRecords, postEntry, readClaimRecords } from "../log/claimRecords.ts"
 import { readManyRecords, Records } from "../log/records.ts"
-import { type Claim, type ClaimState, type Contender, isSameCall, type Standing } from "../repeats/once.ts"
+import {
+  type Claim,
+  type ClaimedCall,
+  type ClaimState,
+  type Contender,
+  isSameCall,
+  type Standing
+} from "../repeats/once.ts"
 import { judge, makeReader, needsRecords, type Reader, type Ticked } from "./claimedCalls.ts"
 
 export interface Counted {
@@ -22,8 +29,7 @@ export interface Counted {
 }
 
 /** A seeded `Random` gives a new session the salt of a deleted one, whose claims are not its own. */
-const isOf = (call: Contender["claim"], { claim, end }: Counted): boolean =>
-  end === undefined && isSameCall(claim, call)
+const isOf = (call: ClaimedCall, { claim, end }: Counted): boolean => end === undefined && isSameCall(claim, call)
 
 /** The claims that no release and no later claim has ended, newest first. A call that has claimed again counts once. */
 export const listCounted = ({ ends, entries }: ClaimRecords): ReadonlyArray<Counted> => {

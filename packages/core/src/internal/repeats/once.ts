@@ -83,8 +83,9 @@ export type Ruling =
   /** `answers` are the doubts that its success settles. Without any holder, the earlier claims no longer count. */
   | { readonly _tag: "run"; readonly lender?: Write; readonly answers: ReadonlyArray<Doubt>; readonly since?: number }
 
-export const isSameCall = (a: Contender["claim"], b: Contender["claim"]): boolean =>
-  idOf(a) === idOf(b) && a.salt === b.salt
+export type ClaimedCall = Pick<Claim, "index" | "place" | "salt" | "session">
+
+export const isSameCall = (a: ClaimedCall, b: ClaimedCall): boolean => idOf(a) === idOf(b) && a.salt === b.salt
 
 const isOwnUsers = ({ claim }: Contender, standing: Standing): standing is Known =>
   standing.claim.owner === claim.owner && standing.found !== undefined

@@ -24,6 +24,9 @@ export const notClaimed = (why: string): CallError => new CallError({ reason: ne
 
 export const lostClaim = (): CallError => notClaimed("another call has taken this write over: try again later")
 
+export const unknownHolder = (tool: string): string =>
+  `"${tool}" has once, but this call has no claim, so its undo could remove the write of another call: undo it by hand only if this call has made the change`
+
 export const sharedResult = "This was done before, and was not done again. This is the result of that time."
 
 const anyLog =

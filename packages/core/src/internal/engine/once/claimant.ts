@@ -5,15 +5,17 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import type * as Contract from "../../../Contract.ts"
+import type * as Tool from "../../../Tool.ts"
 import { sha256 } from "../../data/digest.ts"
 import { claimsMailbox } from "../../log/claimRecords.ts"
 import { isConversation } from "../../log/storedTurns.ts"
 import type { Faults } from "../../plan/faults.ts"
 import type { CallSpec, Compiled } from "../../plan/node.ts"
-import type { Contender } from "../../repeats/once.ts"
-import { needsLog, needsTool, whyUnclaimable } from "../../repeats/onceWording.ts"
+import type { ClaimedCall, Contender } from "../../repeats/once.ts"
+import { needsLog, needsTool, unknownHolder, whyUnclaimable } from "../../repeats/onceWording.ts"
 import { isOnce, textOfCall, wrongOnce } from "../../tool/once.ts"
 import type { Engine, LiveRun } from "../liveRun.ts"
+import type { Claims } from "../programHost.ts"
 import { transient } from "../transactions.ts"
 import type { BoundUndo } from "../undo/undoing.ts"
 
@@ -65,6 +67,12 @@ export const claimantOf = ({ context, engine, run }: LiveRun, spec: CallSpec): R
   })
 }
 
+/** Only a change that has happened has a value, so its undo need not ask. */
+const onlyIf =
+  (mayHaveActed: Effect.Effect<boolean, unknown>, undo: BoundUndo): BoundUndo =>
+  (value) =>
+    Option.isSome(value) ? undo(value) : Effect.flatMap(mayHaveActed, (may) => (may ? undo(value) : Effect.void))
+
 /** A crash between the start of a duplicate and its claim looks like a write in doubt. Its undo would remove another's. */
 export const unlessDuplicate = (live: LiveRun, spec: CallSpec, undo: BoundUndo): BoundUndo => {
   const claimant = isOnce(spec.contract) ? Result.getOrUndefined(claimantOf(live, spec)) : undefined
@@ -72,8 +80,29 @@ export const unlessDuplicate = (live: LiveRun, spec: CallSpec, undo: BoundUndo):
   const claims = live.engine.storage!.lateWork.claimsOf(claimant.mailbox)
   // a call from before its tool got `once` has acted without a claim
   const isFromBefore = spec.repeat?.once === undefined
-  const holder = claims.holderOf({ ...claimant.claim, scopes: [] })
-  const mayHaveActed = Effect.map(holder, (holder) => holder === "own" || (holder === "nobody" && isFromBefore))
-  return (value) =>
-    Option.isSome(value) ? undo(value) : Effect.flatMap(mayHaveActed, (may) => (may ? undo(value) : Effect.void))
+  const holder = claims.holderOf(claimant.claim)
+  return onlyIf(
+    Effect.map(holder, (holder) => holder === "own" || (holder === "nobody" && isFromBefore)),
+    undo
+  )
+}
+
+/** A call that was read from the log cannot compute its identity. `tool` is its tool in this process. */
+interface StoredCall {
+  readonly call: ClaimedCall
+  readonly spec: CallSpec
+  readonly tool: Tool.Any
+}
+
+/** Does the same for a stored call, by the name of its identity. */
+export const unlessStoredDuplicate = (
+  claimsOf: (mailbox: string) => Claims,
+  { call, spec, tool }: StoredCall,
+  undo: BoundUndo
+): BoundUndo => {
+  const mailbox = spec.repeat?.once?.mailbox
+  // the call has crashed in the instant of its start, or is from before its tool got `once`
+  if (mailbox === undefined) return isOnce(tool.contract) ? onlyIf(Effect.fail(unknownHolder(tool.name)), undo) : undo
+  const isHolder = Effect.map(claimsOf(mailbox).holderOf(call), (holder) => holder === "own")
+  return onlyIf(isHolder, undo)
 }

@@ -20,7 +20,8 @@ import { markedOnce } from "../../run/repeats.ts"
 import type { Run } from "../../run/runState.ts"
 import { addUnsafeKeys, earlierContracts, hadUndo, judgedBy } from "../contracts.ts"
 import type { LiveRun } from "../liveRun.ts"
-import type { Past } from "../programHost.ts"
+import { unlessStoredDuplicate } from "../once/claimant.ts"
+import type { Claims, Past } from "../programHost.ts"
 import { compensateOf, undoByContract } from "../attempts/recordEnd.ts"
 import { forCaller, lostUndo } from "../undo/undo.ts"
 import type { BoundUndo } from "../undo/undoing.ts"
@@ -47,7 +48,7 @@ export const restoreUndos = (
   const inside = history.adopted.filter(hasActed)
   if (past === undefined || inside.length === 0) return
   const runs = past.inside(live.run.opening, spec)
-  const undos = new Map(runs.flatMap((run) => undosOf(run, past)))
+  const undos = new Map(runs.flatMap((run) => undosOf(live, run)))
   // a child run reports to its caller first, and only then undoes the calls that it left behind
   const newest = history.leftBehind ? runs.flatMap(({ calls }) => calls.values().flatMap((call) => call.effects)) : []
   const undone = new Set(newest.filter(({ state }) => state === "compensated").map(({ order }) => order))
@@ -61,7 +62,9 @@ export const restoreUndos = (
 }
 
 /** How to undo the effects of a run whose handler does not run again, by their keys. */
-const undosOf = (run: Run, past: Past): ReadonlyArray<readonly [string, BoundUndo]> => {
+const undosOf = ({ engine }: LiveRun, run: Run): ReadonlyArray<readonly [string, BoundUndo]> => {
+  const { home, lateWork, past, salt } = engine.storage!
+  const claimsOf = (mailbox: string): Claims => lateWork.claimsOf(mailbox)
   const { calls, compiled, opening } = run
   const { ofCalls, ofEffects } = earlierContracts(compiled, past.of(opening.place)!)
   return calls.values().flatMap(({ history, spec }) => {
@@ -69,9 +72,14 @@ const undosOf = (run: Run, past: Past): ReadonlyArray<readonly [string, BoundUnd
     for (const effect of history.own)
       if (hasActed(effect) || !contracts.has(effect.key)) contracts.set(effect.key, ofEffects.get(effect.order))
     const tool = past.toolOf(run, spec.tool.name)
-    return [...contracts].flatMap(([key, earlier]) =>
-      hadUndo(spec.contract, earlier) ? [[key, undoFromJson(tool, key, spec.paramsJson) ?? lost] as const] : []
-    )
+    const call = { session: home.id, salt, place: opening.place, index: spec.index }
+    return [...contracts].flatMap(([key, earlier]) => {
+      if (!hadUndo(spec.contract, earlier)) return []
+      const undo = undoFromJson(tool, key, spec.paramsJson)
+      return [
+        [key, undo === undefined ? lost : unlessStoredDuplicate(claimsOf, { call, spec, tool: tool! }, undo)] as const
+      ]
+    })
   })
 }
 
@@ -129,7 +137,7 @@ export const adoptInside = (live: LiveRun, call: CallFacts): void => {
   // a run that continues a snapshot has no stored child runs
   if (past === undefined) return
   const runs = past.inside(live.run.opening, call.spec)
-  const undos = new Map(runs.flatMap((run) => undosOf(run, past)))
+  const undos = new Map(runs.flatMap((run) => undosOf(live, run)))
   const effects: Array<EffectFact> = []
   const callers = new Map([[placeInside(live.run.opening, call.spec), { running: call.tries, mustGo: false }]])
   for (const run of runs) {

@@ -574,7 +574,7 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
     })
     const closed = Effect.onExit(this.flush, () => Effect.sync(() => this.endAs("halted")))
     return bounded(
-      until(() => ![...this.open].some((live) => !isPause(live.run.opening) && isBusy(live))),
+      until(() => !this.hasBusyRun),
       millis
     ).pipe(
       Effect.andThen(left),
@@ -683,6 +683,10 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
     })
   }
 
+  get hasBusyRun(): boolean {
+    return [...this.open].some((live) => !isPause(live.run.opening) && isBusy(live))
+  }
+
   get isQuiet(): boolean {
     return this.busy === 0 && [...this.open].every((live) => isPause(live.run.opening))
   }
@@ -696,7 +700,8 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
       if (live.phase !== "open" || !isAtRest(live) || hasNews(live)) return false
       waits ||= waitsForPeople(live)
     }
-    return waits
+    // a call with `once` that has stepped aside waits without a question
+    return waits && (this.suspended.size > 0 || this.session.board.listOpen().length > 0)
   }
 }
 

@@ -141,6 +141,8 @@ export interface Waits {
 export interface OnceClaim {
   /** Present if the attempt only passes on the result of another call. */
   readonly shared: SharedResult | undefined
+  /** Whether the attempt waits for another call of its own session. */
+  readonly waitsForSibling: boolean
   /** Fails if another call has taken the claim, while this attempt seemed dead. */
   readonly confirm: () => Effect<void, CallError>
 }

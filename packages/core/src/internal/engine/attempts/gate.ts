@@ -34,6 +34,7 @@ import { closeByLateAnswer } from "../lateWork.ts"
 import { type Caller, type LiveRun, placeOfAttempt } from "../liveRun.ts"
 import { IsAtGate } from "../questions/questions.ts"
 import { compensateOf, withServices } from "./recordEnd.ts"
+import { confirmAfter } from "../once/claim.ts"
 import { endWithTransaction, ifBlocked } from "../transactions.ts"
 import { preventRetries, undoOrphan } from "../undo/undo.ts"
 import type { BoundUndo } from "../undo/undoing.ts"
@@ -146,7 +147,7 @@ const pass = (
   // a change that has happened holds the claim by itself
   const mayHaveLapsed =
     attempt.once !== undefined && !live.callOf(attempt).effects.some(({ state }) => state === "committed")
-  const kept = mayHaveLapsed ? Effect.andThen(recorder.kept, attempt.once!.confirm()) : recorder.kept
+  const kept = confirmAfter(recorder.kept, live, spec, mayHaveLapsed ? attempt.once : undefined)
   const stored = Effect.onExit(Effect.orDie(restore(kept)), (exit) =>
     Effect.sync(() => {
       if (exit._tag === "Failure") refuse(Cause.hasInterruptsOnly(exit.cause) ? "stop" : "journal")

@@ -12,6 +12,7 @@ import type { Attempt } from "./attempt.ts"
 import { findWindow } from "./findWindow.ts"
 import type { LiveRun } from "../liveRun.ts"
 import { whenMayStart } from "../lateWork.ts"
+import { confirmAfter } from "../once/claim.ts"
 import { continueTimeouts, pauseTimeouts } from "../questions/waiting.ts"
 import { mayBeCrowdedOut } from "../repeats/sameCalls.ts"
 
@@ -94,6 +95,5 @@ const comeBack = Effect.fnUntraced(function* (live: LiveRun, attempt: Attempt, o
   live.note({ type: "proceeds", node })
   if (engine.storage === undefined || !Contract.actsAtStart(contract)) return
   engine.after(slowWrite, reportDelay, live)
-  yield* Effect.orDie(whenMayStart(live, attempt.spec))
-  if (attempt.once !== undefined) yield* Effect.orDie(attempt.once.confirm())
+  yield* Effect.orDie(confirmAfter(whenMayStart(live, attempt.spec), live, attempt.spec, attempt.once))
 })

@@ -36,7 +36,7 @@ import type { Caller, LiveRun } from "../liveRun.ts"
 import { servicesFor } from "../questions/authorize.ts"
 import { afterOvertime, timeBefore, timeToUndo } from "../undo/overtime.ts"
 import { findOwner, makeParking } from "./parking.ts"
-import { claimOnce, withoutClaim } from "../once/claim.ts"
+import { claimOnce, confirmAfter, withoutClaim } from "../once/claim.ts"
 import { isPause } from "../places.ts"
 import { ask } from "../questions/questions.ts"
 import {
@@ -97,7 +97,8 @@ const observe = (live: LiveRun, attempt: Attempt, fiber: Fiber.Fiber<unknown, un
 
 /** Starts the fiber of an attempt, which waits for the store, checks the fence, and runs the handler. */
 const fork = (live: LiveRun, attempt: Attempt): Fiber.Fiber<unknown, unknown> => {
-  const stored = whenMayStart(live, attempt.spec)
+  const mayStart = whenMayStart(live, attempt.spec)
+  const stored = Contract.actsAtStart(attempt.spec.contract) ? confirmAfter(mayStart, live, attempt.spec) : mayStart
   const kept = isOnce(attempt.spec.contract) ? claimOnce(live, attempt, stored) : stored
   const { services } = new InHandler(live, attempt)
   // the handler has not begun, so a stop may interrupt this wait whatever the contract says
@@ -348,7 +349,7 @@ export const isBusy = (live: LiveRun): boolean =>
   live.undoings.size > 0 ||
   live.attempts.some((attempt, index) => {
     if (attempt?.isOver !== false || (attempt.guards > 0 && !attempt.hasReached) || isWaiting(live, index)) return false
-    if (isRestingPause(live)) return false
+    if (isRestingPause(live) || attempt.once?.waitsForSibling === true) return false
     const children = [...live.childrenOf(attempt)]
     return attempt.passing > 0 || children.length === 0 || children.some(isBusy)
   })

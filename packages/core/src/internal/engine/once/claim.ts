@@ -5,7 +5,9 @@
  * - **Waiting is not begun.** The log knows that a waiting attempt has done nothing, so a crash leaves no doubt.
  * - **A shared result has no effect.** So nothing can undo it.
  * - **Idle claims lapse.** Another call may take the claim of an attempt that is silent and has done nothing. So an attempt
- *   confirms its claim at its gate, and after a rate limit.
+ *   confirms its claim at its gate, after a rate limit, and before a write of a tool that it calls.
+ * - **A waiter steps aside.** If the holder is in its own session and nothing else moves there, the holder may need the
+ *   waiter's permit, or a suspension. So the waiter then waits as if it had asked a question, which allows both.
  */
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -36,9 +38,9 @@ import { isOnce } from "../../tool/once.ts"
 import type { Attempt, OnceClaim } from "../attempts/attempt.ts"
 import type { LiveRun } from "../liveRun.ts"
 import type { Claims, Look } from "../programHost.ts"
-import { pauseTimeouts, restartTimeouts } from "../questions/waiting.ts"
+import { closed, opened, pauseTimeouts, restartTimeouts } from "../questions/waiting.ts"
 import { probeEarlier } from "../repeats/probeEarlier.ts"
-import { ownerOf, repeatOf } from "../repeats/watching.ts"
+import { callersOf, ownerOf, repeatOf } from "../repeats/watching.ts"
 import { type Claimant, claimantOf } from "./claimant.ts"
 import { listHarmlessScopes, scopesAround } from "./undoScopes.ts"
 
@@ -66,8 +68,34 @@ export const claimOnce = (
   return Effect.andThen(mayStart, () => bid.win())
 }
 
+/** The claims of the calls around a write that a repeat of those calls would double ("Idle claims lapse"). */
+const claimsAround = (live: LiveRun, { contract }: CallSpec): ReadonlyArray<OnceClaim> => {
+  if (live.caller === undefined || contract.effect === "none") return []
+  const mayBeDoubled = contract.composite !== true && contract.repeat !== "natural" && !isOnce(contract)
+  return mayBeDoubled ? callersOf(live).flatMap(({ own }) => own.once ?? []) : []
+}
+
+/** Confirms the claims around a write, and `own`. Run it once the log knows that the write may happen. */
+export const confirmAfter = <E>(
+  stored: Effect.Effect<void, E>,
+  live: LiveRun,
+  spec: CallSpec,
+  own?: OnceClaim
+): Effect.Effect<void, E | CallError> => {
+  const claims = own === undefined ? claimsAround(live, spec) : [own]
+  if (claims.length === 0) return stored
+  return Effect.andThen(
+    stored,
+    Effect.forEach(claims, (claim) => claim.confirm(), { discard: true })
+  )
+}
+
+/** Stands among the open questions of a waiter that has stepped aside. */
+const theHolder = "the holder"
+
 class Bid implements OnceClaim {
   shared: SharedResult | undefined
+  waitsForSibling = false
   private readonly live: LiveRun
   private readonly attempt: Attempt
   private readonly mailbox: string
@@ -132,7 +160,12 @@ class Bid implements OnceClaim {
         const look = recent && this.decide(recent)._tag === "wait" ? recent : yield* this.claims.look(this.claim)
         // the timeouts begin only after the first step of an attempt, which may have been synchronous
         pauseTimeouts(this.live, this.attempt)
-        if (yield* this.follow(this.decide(look), look)) return
+        const ruling = this.decide(look)
+        const mustWait = ruling._tag === "wait" && this.live.engine.running() < this.deadline
+        this.waitsForSibling = mustWait && ruling.for.claim.session === this.claim.session
+        if (this.hasSteppedAside && !this.waitsForSibling) yield* this.stepBackIn()
+        else if (mustWait) yield* this.wait()
+        else if (yield* this.follow(ruling, look)) return
       }
     })
   }
@@ -143,6 +176,23 @@ class Bid implements OnceClaim {
     const { effects, history } = live.callOf(attempt)
     pauseTimeouts(live, attempt)
     if (effects.length === 0 && history.orphan !== "notBegun") live.note({ type: "notBegun", node: attempt.spec.index })
+  }
+
+  private get hasSteppedAside(): boolean {
+    return this.live.waits.get(this.attempt.spec.index)?.open.has(theHolder) === true
+  }
+
+  /** See "A waiter steps aside". */
+  private wait(): Effect.Effect<void> {
+    const { attempt, live } = this
+    const isInTheWay = this.waitsForSibling && !this.hasSteppedAside && !live.engine.storage!.hasBusyRun
+    if (isInTheWay) opened(live, attempt.spec.index, theHolder)
+    return this.pause()
+  }
+
+  /** Ends when the attempt has its permits again. */
+  private stepBackIn(): Effect.Effect<void> {
+    return Effect.callback((resume) => closed(this.live, this.attempt.spec.index, theHolder, () => resume(Effect.void)))
   }
 
   private decide({ standings }: Look): Ruling {
@@ -164,9 +214,7 @@ class Bid implements OnceClaim {
   private follow(ruling: Ruling, { next }: Look): Effect.Effect<boolean, CallError | LogError> {
     switch (ruling._tag) {
       case "wait":
-        return this.live.engine.running() < this.deadline
-          ? Effect.as(this.pause(), false)
-          : this.refuse("open", ruling.for)
+        return this.refuse("open", ruling.for)
       case "refuse":
         return this.refuse(ruling.because, ruling.holder)
       case "share":

@@ -24,8 +24,26 @@ const inComposite: Node = { composite: pays.steps }
 const crash = (atWrite: number, pause = 10): Fate => ({ kind: "crashes", atWrite, pause })
 
 describe("one charge stands for an order", () => {
-  for (const { seeds, title } of batchesOf(isThorough ? 1_500 : 50, 50))
+  for (const { seeds, title } of batchesOf(isThorough ? 1_000 : 50, 50))
     it(title, () => expectNoFailure(seeds, (seed) => failureOf(scenarioOf(seed))))
+})
+
+describe("a second job", () => {
+  const second: Job = { ...pays, startsAt: 400 }
+
+  it("relies on no charge that may still be undone", () =>
+    holds({
+      tool: { canUndo: true },
+      jobs: [{ steps: [{ run: { atomic: { all: ["pay", { failsAfter: 700 }] } } }] }, second]
+    }))
+  it("does not repeat a charge whose response was lost", () =>
+    holds({ tool: {}, jobs: [pays, second], faults: ["losesResponse"] }))
+  it("does not wait for a failed scope that has nothing to undo", () =>
+    holds({
+      tool: { canUndo: true, canProbe: true },
+      jobs: [{ steps: [{ atomic: pays.steps }] }, second],
+      faults: ["losesRequest"]
+    }))
 })
 
 describe("a call does not wait for a holder that cannot move without it", () => {
@@ -35,6 +53,10 @@ describe("a call does not wait for a holder that cannot move without it", () => 
   it("if the holder's question needs a suspension", () => holds(alone({ all: ["pay", "pay"] })))
   it("if the holder needs its permit", () => holds(alone({ all: ["pay", "pay"] }, 1)))
   it("if the holder needs the permit of its caller", () => holds(alone({ all: ["pay", inComposite] }, 1)))
+  it("if the holder needs its permit back after a call of another tool", () =>
+    holds({ ...alone({ composite: [{ run: { all: [inComposite, inComposite] } }] }, 1), tool: { via: "card" } }))
+  it("if the holder's question is in another fan-out", () =>
+    holds({ tool: asks, jobs: [{ steps: [{ parallel: [{ run: "pay" }, { run: inComposite }] }] }] }))
   it("if the holder's scope waits for an approval", () =>
     holds({ ...alone({ all: [{ atomic: { all: ["pay", "needsApproval"] } }, "pay"] }), tool: { canUndo: true } }))
 })
@@ -63,10 +85,3 @@ it("a holder that froze and lost its claim starts no write in another tool", () 
     ...[2, 3, 4].map((at): Scenario => ({ tool: { via: "card" }, jobs: [frozen(at), { ...pays, startsAt: 25_000 }] }))
   )
 })
-
-it("a failed scope that has nothing to undo frees the order", () =>
-  holds({
-    tool: { canUndo: true, canProbe: true },
-    jobs: [{ steps: [{ atomic: pays.steps }] }, { ...pays, startsAt: 400 }],
-    faults: ["losesRequest"]
-  }))

@@ -68,6 +68,8 @@ const finish = Effect.fnUntraced(function* (world: World, id: string, job: Job) 
         violations.add(`${id} ends with ${Cause.pretty(exit.cause)}`)
       return []
     }
+    const runs = yield* Session.runs(log, id)
+    if (runs.some(({ state }) => state === "unfinished")) violations.add(`${id} is suspended, but a run is not`)
     yield* Effect.sleep(number % 2 === 0 ? 300 : 25_000)
     for (const question of error.questions) yield* Session.answer(log, id, question.id, true)
   }
@@ -78,7 +80,7 @@ const finish = Effect.fnUntraced(function* (world: World, id: string, job: Job) 
 const closeInbox = Effect.fnUntraced(function* ({ bank, log }: World) {
   for (const { id, key, kind } of (yield* Inbox.list(log)).items) {
     const ifCharged = kind === "doubt" ? "happened" : "kept"
-    yield* Inbox.close(log, id, bank.has(key) ? ifCharged : "notHappened")
+    yield* Inbox.close(log, id, bank.has(key!) ? ifCharged : "notHappened")
   }
 })
 

@@ -63,7 +63,8 @@ export const load = (steps: ReadonlyArray<Step>, tool: PayTool, bank: Bank, proc
     if ("race" in node) return Plan.firstSuccess(node.race.map(planOf))
     if ("atomic" in node) return Plan.atomic(planOf(node.atomic))
     if ("settled" in node) return Plan.settled(Plan.all({ outcomes: planOf(node.settled) }))
-    const body = sequenceOf(node.composite)
+    // a step fails only with the errors of its fan-outs, which a composite tool need not declare
+    const body = sequenceOf(node.composite) as Effect.Effect<unknown>
     const Composite = Tool.composite(`checkout${tools.length}`, { tools: [...tools], handler: () => body })
     tools.push(Composite)
     return Plan.call(Composite)
@@ -71,6 +72,7 @@ export const load = (steps: ReadonlyArray<Step>, tool: PayTool, bank: Bank, proc
 
   const effectOf = (step: Step): Effect.Effect<unknown, unknown> => {
     if ("atomic" in step) return Fanout.atomic(sequenceOf(step.atomic))
+    if ("parallel" in step) return Effect.all(step.parallel.map(effectOf), { concurrency: "unbounded" })
     if ("caught" in step) return Effect.orElseSucceed(effectOf(step.caught), () => "failed")
     return Fanout.run(planOf(step.run), { concurrency: step.concurrency ?? 8 })
   }

@@ -24,6 +24,7 @@ export type Node =
 export type Step =
   | { readonly run: Node; readonly concurrency?: number }
   | { readonly atomic: ReadonlyArray<Step> }
+  | { readonly parallel: ReadonlyArray<Step> }
   | { readonly caught: Step }
 
 /** A process meets its fate instead of one of its writes to the log, counted from 0. Its job goes on after `pause`, and after a minute the inbox has been at work. */
@@ -80,8 +81,9 @@ const nodeOf = (random: Draw, depth: number): Node => {
 }
 
 const stepOf = (random: Draw, depth: number): Step => {
-  const kind = depth === 0 ? "run" : random.pick(["run", "run", "run", "atomic", "caught"] as const)
+  const kind = depth === 0 ? "run" : random.pick(["run", "run", "run", "atomic", "parallel", "caught"] as const)
   if (kind === "atomic" && random.canUndo) return { atomic: stepsOf(random, depth - 1) }
+  if (kind === "parallel") return { parallel: some(random, [2], () => stepOf(random, depth - 1)) }
   if (kind === "caught") return { caught: stepOf(random, depth) }
   return { run: nodeOf(random, depth), concurrency: random.pick([1, 2, 8, 8]) }
 }

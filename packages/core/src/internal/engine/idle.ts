@@ -25,6 +25,11 @@ export const isAtRest = (live: LiveRun): boolean => {
 export const waitsForPeople = (live: LiveRun): boolean =>
   Decision.isAsking(live.run.core) || live.children.some(waitsForPeople)
 
+/** Whether a call with `once` in this run or a descendant waits for another call of its session. */
+export const waitsForSibling = ({ attempts, children }: LiveRun): boolean =>
+  attempts.some((attempt) => attempt?.isOver === false && attempt.once?.waitsForSibling === true) ||
+  children.some(waitsForSibling)
+
 /** Whether a handler has open child runs, and all of them are at rest. */
 export const isPausing = (live: LiveRun, attempt: Attempt | undefined): boolean => {
   if (attempt?.phase !== "running" || attempt.signal.reason !== undefined || live.isAlone(attempt)) return false

@@ -194,8 +194,8 @@ export interface ProgramHost<Live extends { readonly caller: unknown }> {
    * itself if its owner is ending or the log fails.
    */
   readonly keep: (caller: Live["caller"], input: Input) => Effect.Effect<void>
-  /** Whether any run of the program has work that can end by itself (`isBusy` in `attempts/runAttempt.ts`). */
-  readonly hasBusyRun: boolean
+  /** Whether any work can still end without a person, apart from the calls that `isStuck` accepts. */
+  readonly isBusy: (isStuck?: (live: Live, call: number) => boolean) => boolean
   /** Whether the program waits for nothing but pauses. */
   readonly isQuiet: boolean
   /** Ends a program that no longer matches its log. Pass `place` if `run` is an id. */

@@ -27,7 +27,7 @@ import { Board } from "../engine/questions/board.ts"
 import { TickEngine } from "../engine/engine.ts"
 import { Flushing } from "../engine/flushing.ts"
 import { newId } from "../engine/identity.ts"
-import { isAtRest, waitsForPeople } from "../engine/idle.ts"
+import { isAtRest, waitsForPeople, waitsForSibling } from "../engine/idle.ts"
 import {
   type Caller,
   callerOf,
@@ -574,7 +574,7 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
     })
     const closed = Effect.onExit(this.flush, () => Effect.sync(() => this.endAs("halted")))
     return bounded(
-      until(() => !this.hasBusyRun),
+      until(() => !this.isBusy()),
       millis
     ).pipe(
       Effect.andThen(left),
@@ -683,8 +683,8 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
     })
   }
 
-  get hasBusyRun(): boolean {
-    return [...this.open].some((live) => !isPause(live.run.opening) && isBusy(live))
+  isBusy(isStuck?: (live: LiveRun, call: number) => boolean): boolean {
+    return [...this.open].some((live) => !isPause(live.run.opening) && isBusy(live, isStuck))
   }
 
   get isQuiet(): boolean {
@@ -700,8 +700,9 @@ export class Program implements ProgramHost<LiveRun>, StoredProgram {
       if (live.phase !== "open" || !isAtRest(live) || hasNews(live)) return false
       waits ||= waitsForPeople(live)
     }
+    if (!waits || this.suspended.size > 0) return waits
     // a call with `once` that has stepped aside waits without a question
-    return waits && (this.suspended.size > 0 || this.session.board.listOpen().length > 0)
+    return ![...this.open].some(waitsForSibling) || this.session.board.listOpen().length > 0
   }
 }
 

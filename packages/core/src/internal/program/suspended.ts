@@ -16,7 +16,12 @@ export const restingAmong = (unfinished: ReadonlyArray<Run>, board: Board): Set<
   const rests = ({ compiled, core, opening }: Run): boolean => {
     if (isPause(opening)) return opening.place !== opening.top
     const calls = compiled.calls()
-    if (calls.some((call) => board.openOf(opening, call).length > 0) && Decision.isIdle(core, 0)) return true
+    // a call with `once` may wait without a question of its own, and its callers with it
+    const waitsForHolder = (call: CallSpec) =>
+      Decision.phase(core, call.index) === "waiting" &&
+      (call.repeat?.once !== undefined || inside.get(placeInside(opening, call)) === true)
+    const waits = (call: CallSpec) => board.openOf(opening, call).length > 0 || waitsForHolder(call)
+    if (calls.some(waits) && Decision.isIdle(core, 0)) return true
     const isPausing = (call: CallSpec) =>
       !Contract.actsAtStart(call.contract) && inside.get(placeInside(opening, call)) === true
     const runs = ({ index }: CallSpec) => Decision.phase(core, index) === "running"

@@ -97,9 +97,9 @@ const observe = (live: LiveRun, attempt: Attempt, fiber: Fiber.Fiber<unknown, un
 
 /** Starts the fiber of an attempt, which waits for the store, checks the fence, and runs the handler. */
 const fork = (live: LiveRun, attempt: Attempt): Fiber.Fiber<unknown, unknown> => {
-  const mayStart = whenMayStart(live, attempt.spec)
-  const stored = Contract.actsAtStart(attempt.spec.contract) ? confirmAfter(mayStart, live, attempt.spec) : mayStart
-  const kept = isOnce(attempt.spec.contract) ? claimOnce(live, attempt, stored) : stored
+  const stored = whenMayStart(live, attempt.spec)
+  const held = Contract.actsAtStart(attempt.spec.contract) ? confirmAfter(stored, live, attempt.spec) : stored
+  const kept = isOnce(attempt.spec.contract) ? claimOnce(live, attempt, stored) : held
   const { services } = new InHandler(live, attempt)
   // the handler has not begun, so a stop may interrupt this wait whatever the contract says
   const program = kept === Effect.void ? begin : Effect.andThen(Effect.interruptible(kept), begin)
@@ -343,15 +343,15 @@ export const suspend = (live: LiveRun, all = false): void => {
 /** Whether this run or a descendant has events that no tick has applied. */
 export const hasNews = ({ children, inbox }: LiveRun): boolean => inbox.length > 0 || children.some(hasNews)
 
-/** Whether any work can still end without a reply from a person, and without passing a guard. */
-export const isBusy = (live: LiveRun): boolean =>
+/** Whether any work can still end without a reply from a person, and without passing a guard. `isStuck` excuses further calls. */
+export const isBusy = (live: LiveRun, isStuck?: (live: LiveRun, call: number) => boolean): boolean =>
   hasNews(live) ||
   live.undoings.size > 0 ||
   live.attempts.some((attempt, index) => {
     if (attempt?.isOver !== false || (attempt.guards > 0 && !attempt.hasReached) || isWaiting(live, index)) return false
-    if (isRestingPause(live) || attempt.once?.waitsForSibling === true) return false
+    if (isRestingPause(live) || isStuck?.(live, index) === true) return false
     const children = [...live.childrenOf(attempt)]
-    return attempt.passing > 0 || children.length === 0 || children.some(isBusy)
+    return attempt.passing > 0 || children.length === 0 || children.some((child) => isBusy(child, isStuck))
   })
 
 // ---- ends

@@ -93,6 +93,9 @@ export const confirmAfter = <E>(
 /** Stands among the open questions of a waiter that has stepped aside. */
 const theHolder = "the holder"
 
+const isStuck = ({ attempts, member }: LiveRun, call: number): boolean =>
+  attempts[call]?.once?.waitsForSibling === true || member?.isQueued(call) === true
+
 class Bid implements OnceClaim {
   shared: SharedResult | undefined
   waitsForSibling = false
@@ -185,7 +188,7 @@ class Bid implements OnceClaim {
   /** See "A waiter steps aside". */
   private wait(): Effect.Effect<void> {
     const { attempt, live } = this
-    const isInTheWay = this.waitsForSibling && !this.hasSteppedAside && !live.engine.storage!.hasBusyRun
+    const isInTheWay = this.waitsForSibling && !this.hasSteppedAside && !live.engine.storage!.isBusy(isStuck)
     if (isInTheWay) opened(live, attempt.spec.index, theHolder)
     return this.pause()
   }

@@ -1,10 +1,11 @@
 // `npm run proof controls [-- --all] [--json] [--only TEXT] [--jobs N] [--resume]` checks that our tests would notice a broken engine.
 //
 // Plants each fault of packages/proof/mutants/controls.json in a copy of the repository, one at a time. The simulation runs against every
-// fault, and the explorer against those in the decision core. If neither catches the fault, tests run until one does, starting with the file
-// that caught it last time. `--all` runs every instrument against every fault, which takes hours. Every check must first pass without a fault.
+// fault outside `once`, and the explorer against those in the decision core. If neither catches the fault, tests run until one does: first the
+// file that caught it last time, then the suite for its subject.
+// `--all` runs every instrument against every fault, which takes hours. Every check must first pass without a fault.
 //
-// Writes controls.md and controls.matrix.json next to the faults, unless `--only` selects some. Exits with 1 if no check catches a fault, and
+// Writes controls.md and controls.matrix.json next to the faults; `--only` replaces just its rows. Exits with 1 if no check catches a fault, and
 // with 2 if a fault no longer fits the source or a check rejects the unchanged engine. `--resume` skips the faults that the last run caught, as
 // long as the sources are unchanged.
 import { existsSync, globSync, readFileSync, writeFileSync } from "node:fs"
@@ -34,9 +35,15 @@ const tests = (name, pattern) =>
     .map((file) => file.replaceAll("\\", "/"))
     .filter((file) => pattern.test(file))
 
+const ofOnce = /once|claim/i
+
 const programs = [
-  { name: "explorer", program: ["packages/proof/src/bin/kill.ts"], covers: /\/decision\b/i },
-  { name: "simulation", program: ["packages/proof/src/bin/simulate.ts", "--seeds", "300", "--bail"], covers: /./ }
+  { name: "explorer", program: ["packages/proof/src/bin/kill.ts"], covers: (file) => /\/decision\b/i.test(file) },
+  {
+    name: "simulation",
+    program: ["packages/proof/src/bin/simulate.ts", "--seeds", "300", "--bail"],
+    covers: (file) => !ofOnce.test(file)
+  }
 ]
 const suites = [
   { name: "core tests", files: tests("core", /\/test\/(?!decision\/)/) },
@@ -45,8 +52,10 @@ const suites = [
   { name: "laws over the zoo", files: tests("{testing,proof}", /laws|zoo/) },
   {
     name: "duplicate tests",
-    files: tests("{agent,ai-sdk,examples}", /\/test\/(repeats|sameChange|checkWith|ownLoop)/)
+    files: tests("{agent,ai-sdk,examples}", /\/test\/(repeats|sameChange|checkWith|ownLoop)/),
+    subject: /^duplicate:/
   },
+  { name: "ledger of once", files: tests("proof", /\/test\/once\//), subject: /^once:/ },
   { name: "sweep", files: tests("{testing,proof}", /\/sweep/) }
 ]
 const names = [...programs, ...suites].map(({ name }) => name)
@@ -112,14 +121,17 @@ const examine = async (path, fault, last) => {
   const note = (name, { check, file, outcome }) => (results[name] = { outcome, file, check })
   const isDone = () => !options.all && isCaught(results)
   for (const { covers, name, program } of programs) {
-    if (options.all || covers.test(fault.file)) note(name, await runBoth(path, fault, { program }))
+    if (options.all || covers(fault.file)) note(name, await runBoth(path, fault, { program }))
   }
   for (const { files, name } of suites) {
     if (isDone() || !files.includes(last[name]?.file)) continue
     const result = await runBoth(path, fault, { files: [last[name].file] })
     if (result.outcome === "caught") note(name, result)
   }
-  for (const { files, name } of suites) {
+  const { own = [], others = [] } = Object.groupBy(suites, ({ subject }) =>
+    subject?.test(fault.fault) ? "own" : "others"
+  )
+  for (const { files, name } of [...own, ...others]) {
     if (!isDone() && results[name] === undefined) note(name, await search(path, fault, files))
   }
   return results
@@ -154,7 +166,7 @@ const misfits = (fault) => {
 const legend = `_Caught_: a check failed that passes without the fault. _Missed_: every check passed. _Hung_ and _crashed_: the instrument ran out of time, or
 ended without naming a check; neither counts as caught. _Not run_: another instrument caught the fault. \`npm run proof controls -- --all\` fills every cell.`
 
-const report = (rows) => {
+const tableOf = (rows) => {
   const outcomeOf = ({ results }, name) => results[name]?.outcome ?? "not run"
   const count = (name, outcome) => rows.filter((row) => outcomeOf(row, name) === outcome).length
   const sum = (name) => {
@@ -162,7 +174,7 @@ const report = (rows) => {
     return ran === 0 ? "not run" : `${count(name, "caught")} of ${ran}`
   }
   const caught = rows.filter(({ results }) => isCaught(results)).length
-  const table = [
+  return [
     ["fault", ...names],
     ["---", ...names.map(() => "---")],
     ...rows.map((row) => [row.fault, ...names.map((name) => outcomeOf(row, name).replace("caught", "**caught**"))]),
@@ -170,14 +182,17 @@ const report = (rows) => {
   ]
     .map((cells) => `| ${cells.join(" | ")} |`)
     .join("\n")
-  const json = JSON.stringify({ faults: rows }, null, 2)
-  if (options.only === undefined) {
-    const intro = "Written by `npm run proof controls`. Each fault is one broken line of the engine, planted alone."
-    writeFileSync(join(folder, "controls.md"), `# Negative controls\n\n${intro}\n\n${table}\n\n${legend}\n`)
-    writeFileSync(matrix, `${json}\n`)
-  }
-  console.log(options.json ? json : table)
-  return caught === rows.length ? 0 : 1
+}
+
+const jsonOf = (rows) => JSON.stringify({ faults: rows }, null, 2)
+
+/** `rows` are the results of this run. `latest` has the latest result of every fault. */
+const report = (rows, latest) => {
+  const intro = "Written by `npm run proof controls`. Each fault is one broken line of the engine, planted alone."
+  writeFileSync(join(folder, "controls.md"), `# Negative controls\n\n${intro}\n\n${tableOf(latest)}\n\n${legend}\n`)
+  writeFileSync(matrix, `${jsonOf(latest)}\n`)
+  console.log(options.json ? jsonOf(rows) : tableOf(rows))
+  return rows.every(({ results }) => isCaught(results)) ? 0 : 1
 }
 
 const main = async () => {
@@ -207,7 +222,8 @@ const main = async () => {
     }
   }
   await Promise.all(Array.from({ length: jobs }, () => makeCopy("controls")).map(work))
-  return report(rows)
+  const latest = all.flatMap(({ fault }) => [...rows, ...previous].find((row) => row.fault === fault) ?? [])
+  return report(rows, latest)
 }
 
 process.exitCode = await main()

@@ -1,5 +1,6 @@
-// `npm run proof mutants [-- --json] [--gate] [--every N] [--only TEXT] [--jobs N] [--resume] [--from FILE]` measures how many faults in the decision core our
+// `npm run proof mutants [-- --json] [--gate] [--once] [--every N] [--only TEXT] [--jobs N] [--resume] [--from FILE]` measures how many faults in the decision core our
 // tests would miss. `--gate` also measures the gate and undo, which takes hours. `--every 4` runs a sample: every fourth mutant.
+// `--once` measures the decision of `once` instead, against its table of tests, and writes only its own section of survivors.md.
 //
 // StrykerJS creates the mutants. We put each one alone into a copy of the repository. The explorer (which has no expected outputs, only rules)
 // or the tests of the decision core must notice a mutant of that core. The tests of commits, and then all tests of `core`, must notice a mutant
@@ -18,6 +19,7 @@ import { fingerprint, openRecord } from "../packages/proof/mutants/record.mjs"
 const args = process.argv.slice(2)
 const option = (name) => (args.includes(name) ? args[args.indexOf(name) + 1] : undefined)
 const only = option("--only")
+const isOnce = args.includes("--once")
 const every = Number(option("--every") ?? 1)
 const jobs = Number(option("--jobs") ?? Math.min(2, availableParallelism()))
 
@@ -132,6 +134,15 @@ const parts = [
   }
 ]
 
+const onceTable = "packages/core/test/once/decision.test.ts"
+const once = {
+  files: ["packages/core/src/internal/repeats/once.ts"],
+  witnesses: [onceTable],
+  judge: async (cwd) => tested(await run(cwd, quickTests("--maxWorkers", "1", onceTable), 90_000))
+}
+
+const chosen = isOnce ? [once] : args.includes("--gate") ? parts : parts.slice(0, 1)
+
 const tested = (result) => (result === "passed" ? "survived" : result === "timeout" ? "timeout" : "tests")
 
 const explored = (result) => (result === "failed" ? "explorer" : tested(result))
@@ -143,7 +154,7 @@ const explained = new Map(explanations.map((one) => [idOf(one), one.why]))
 
 const main = async () => {
   const all = []
-  for (const { files, judge, witnesses } of args.includes("--gate") ? parts : parts.slice(0, 1)) {
+  for (const { files, judge, witnesses } of chosen) {
     const sources = fingerprint(...files, ...witnesses)
     for (const one of await mutantsOf(files)) all.push({ ...one, sources, judge })
   }
@@ -210,7 +221,7 @@ const report = (results, seconds) => {
   const killed = results.length - survivors.length
   const score = results.length > 0 ? (100 * killed) / results.length : 100
   const unexplained = survivors.filter(({ why }) => why === undefined)
-  if (only === undefined) writeFileSync(join(root, "packages/proof/mutants/survivors.md"), page(head, table, survivors))
+  if (only === undefined) writePage(markdown(head, isOnce ? files : table), listSurvivors(survivors))
   if (args.includes("--json")) {
     console.log(
       JSON.stringify(
@@ -232,26 +243,50 @@ const markdown = (head, rows) =>
 
 const cell = (text) => `\`${text.replace(/\s+/g, " ").replaceAll("|", "\\|")}\``
 
-const page = (head, table, survivors) => `# Mutants
+const listSurvivors = (survivors) =>
+  markdown(
+    ["place", "code", "replacement", "why no test notices"],
+    survivors.map(({ file, line, original, replacement, why }) => [
+      `${file.replace("packages/core/src/", "")}:${line}`,
+      cell(original),
+      cell(replacement),
+      why ?? "**not explained**"
+    ])
+  )
 
-Written by \`npm run proof mutants${every === 1 ? "" : ` -- --every ${every}`}\`. StrykerJS creates the mutants, and each one runs alone. The explorer or the tests of the decision core must notice
+const sampling = every === 1 ? "" : ` --every ${every}`
+
+const coreSection = (scores, survivors) => `# Mutants
+
+Written by \`npm run proof mutants${sampling && ` --${sampling}`}\`. StrykerJS creates the mutants, and each one runs alone. The explorer or the tests of the decision core must notice
 a mutant of that core. A mutant counts for the first that notices it: the explorer's small plans, the tests, or the explorer's larger plans,
 which skip the survivors that are explained below. With \`--gate\`, any test of \`core\` must notice a mutant of the gate or of undo.
 
-${markdown(head, table)}
+${scores}
 
 ## Survivors
 
-${markdown(
-  ["place", "code", "replacement", "why no test notices"],
-  survivors.map(({ file, line, original, replacement, why }) => [
-    `${file.replace("packages/core/src/", "")}:${line}`,
-    cell(original),
-    cell(replacement),
-    why ?? "**not explained**"
-  ])
-)}
+${survivors}
 `
+
+const onceHeading = "\n## The decision of `once`\n"
+
+const onceSection = (scores, survivors) => `
+Written by \`npm run proof mutants -- --once${sampling}\`. The [table of tests](../../core/test/once/decision.test.ts) alone must notice each mutant.
+
+${scores}
+
+${survivors}
+`
+
+/** Replaces the section that this run has measured, and keeps the other. */
+const writePage = (scores, survivors) => {
+  const file = join(root, "packages/proof/mutants/survivors.md")
+  const sections = readFileSync(file, "utf8").split(onceHeading)
+  if (isOnce) sections[1] = onceSection(scores, survivors)
+  else sections[0] = coreSection(scores, survivors)
+  writeFileSync(file, sections.join(onceHeading))
+}
 
 const from = option("--from")
 if (from === undefined) process.exitCode = await main()

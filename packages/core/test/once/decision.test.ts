@@ -22,6 +22,7 @@ const me: Contender = {
 interface Earlier extends Partial<Pick<Write, "contract" | "params" | "key">> {
   readonly owner?: string
   readonly session?: string
+  readonly salt?: string
   readonly since?: number
   readonly hasResult?: boolean
   readonly isDeleted?: boolean
@@ -32,7 +33,7 @@ interface Earlier extends Partial<Pick<Write, "contract" | "params" | "key">> {
 
 const earlier = (state: Standing["state"], more: Earlier = {}): Standing => {
   const { contract = unkeyed, key = "k1", owner = "ada", params = me.params, session = "old", since = 0 } = more
-  const claim = { session, salt: "s", place: `${session}.1`, index: 0, owner, scopes: [], since }
+  const claim = { session, salt: more.salt ?? "s", place: `${session}.1`, index: 0, owner, scopes: [], since }
   if (more.isDeleted === true) return { state, claim }
   const changes = (more.hasChanges ?? state !== "nothing") ? [{ ordinal: 0, key, order: 0 }] : []
   const write = { ...claim, inside: "", tool: "pay", params, contract, key, at: 0, endedAt: 0, changes, undos: [] }
@@ -59,6 +60,7 @@ const table: ReadonlyArray<readonly [string, Partial<Contender>, ReadonlyArray<S
   ["a refused keyed call", withKey, [earlier("nothing", withKey)], "run"],
   ["its own earlier attempt", {}, [earlier("running", { session: "new" })], "run"],
   ["a deleted session with its id and salt", {}, [paid({ session: "new", isDeleted: true })], "refuse happened"],
+  ["an earlier session with its id", {}, [paid({ session: "new", salt: "t" })], "share"],
   ["a running call", {}, [earlier("running")], "wait"],
   ["a running call of another owner", {}, [earlier("running", { owner: "bob" })], "wait"],
   ["a success that may be undone", {}, [paid({ openScopes: ["A"] })], "wait"],
@@ -107,6 +109,7 @@ const table: ReadonlyArray<readonly [string, Partial<Contender>, ReadonlyArray<S
     [lost({ session: "b" }), lost({ isDeleted: true })],
     "refuse doubt"
   ],
+  ["an unkeyed write that a probe has ruled out", {}, [earlier("nothing", { hasChanges: true })], "run"],
   [
     "a keyed write that a probe has ruled out",
     withKey,

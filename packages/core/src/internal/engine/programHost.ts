@@ -12,7 +12,7 @@ import type { Mailbox } from "../log/mailbox.ts"
 import type { Records } from "../log/records.ts"
 import type { CallSpec, Identity } from "../plan/node.ts"
 import type { Source } from "../repeats/matches.ts"
-import type { Claim, Contender, Standing } from "../repeats/once.ts"
+import type { Claim, ClaimedCall, Contender, Standing } from "../repeats/once.ts"
 import type { Subject } from "../repeats/sameness.ts"
 import type { Write } from "../repeats/writes.ts"
 import type { Instant } from "../run/event.ts"
@@ -109,7 +109,7 @@ export interface Claims {
   /** A look that another call of this process has just taken. It may be out of date, so it is good only for waiting. */
   readonly recentLook: () => Look | undefined
   /** `nobody` if the identity was never claimed. */
-  readonly holderOf: (own: Contender["claim"]) => Effect.Effect<"own" | "others" | "nobody", LogError>
+  readonly holderOf: (own: ClaimedCall) => Effect.Effect<"own" | "others" | "nobody", LogError>
 }
 
 /** The owner's part in the work on loose ends. `program/lateWork.ts` implements it. */
@@ -194,6 +194,8 @@ export interface ProgramHost<Live extends { readonly caller: unknown }> {
    * itself if its owner is ending or the log fails.
    */
   readonly keep: (caller: Live["caller"], input: Input) => Effect.Effect<void>
+  /** Whether any work can still end without a person, apart from the calls that `isStuck` accepts. */
+  readonly isBusy: (isStuck?: (live: Live, call: number) => boolean) => boolean
   /** Whether the program waits for nothing but pauses. */
   readonly isQuiet: boolean
   /** Ends a program that no longer matches its log. Pass `place` if `run` is an id. */

@@ -107,6 +107,16 @@ describe.each(Object.entries(loops))("%s", (_, loop) => {
   })
 })
 
+it("a look allows no further repeat after one that has succeeded", async () => {
+  const desk = makeDesk()
+  const File = Tool.fromPromise("file", {
+    contract: Contract.make(desk.contracts.file),
+    execute: async () => (filings(desk) === 0 ? desk.executes.file() : desk.did.push("file"))
+  })
+  await loops.agent({ ...desk, tools: [File, ...desk.tools.slice(1)] }, parse("file search file file"))
+  expect(filings(desk)).toBe(2)
+})
+
 it("the third failure advises no further repeat, which the session would refuse", async () => {
   expect(await loops.agent(makeDesk(), parse("file search file search file"))).toContain("It keeps failing")
 })

@@ -33,7 +33,9 @@ const receiptsIn = (value: unknown): ReadonlyArray<string> => {
 
 const tendInboxAfter = ({ bank, machine, scenario }: World, millis: number): Effect.Effect<unknown, unknown> => {
   const worker = machine.start()
-  const { tools } = load([], scenario.tool, bank, worker)
+  // composite tools are named by their number, so the longest list covers all jobs
+  const lists = scenario.jobs.map(({ steps }) => load(steps, scenario.tool, bank, worker).tools)
+  const tools = lists.reduce((longest, next) => (next.length > longest.length ? next : longest))
   return Effect.delay(Effect.timeoutOption(Inbox.work(worker.log, tools), 3_000), millis)
 }
 

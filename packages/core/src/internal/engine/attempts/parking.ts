@@ -12,7 +12,7 @@ import type { Attempt } from "./attempt.ts"
 import { findWindow } from "./findWindow.ts"
 import type { LiveRun } from "../liveRun.ts"
 import { whenMayStart } from "../lateWork.ts"
-import { confirmAfter } from "../once/claim.ts"
+import { confirmAfter } from "../once/confirm.ts"
 import { continueTimeouts, pauseTimeouts } from "../questions/waiting.ts"
 import { mayBeCrowdedOut } from "../repeats/sameCalls.ts"
 

@@ -40,7 +40,7 @@ import type { LiveRun } from "../liveRun.ts"
 import type { Claims, Look } from "../programHost.ts"
 import { closed, opened, pauseTimeouts, restartTimeouts } from "../questions/waiting.ts"
 import { probeEarlier } from "../repeats/probeEarlier.ts"
-import { callersOf, ownerOf, repeatOf } from "../repeats/watching.ts"
+import { ownerOf, repeatOf } from "../repeats/watching.ts"
 import { type Claimant, claimantOf } from "./claimant.ts"
 import { listHarmlessScopes, scopesAround } from "./undoScopes.ts"
 
@@ -66,28 +66,6 @@ export const claimOnce = (
   const bid = new Bid(live, attempt, Result.getOrThrow(claimantOf(live, attempt.spec)))
   attempt.once = bid
   return Effect.andThen(mayStart, () => bid.win())
-}
-
-/** The claims of the calls around a write that a repeat of those calls would double ("Idle claims lapse"). */
-const claimsAround = (live: LiveRun, { contract }: CallSpec): ReadonlyArray<OnceClaim> => {
-  if (live.caller === undefined || contract.effect === "none") return []
-  const mayBeDoubled = contract.composite !== true && contract.repeat !== "natural" && !isOnce(contract)
-  return mayBeDoubled ? callersOf(live).flatMap(({ own }) => own.once ?? []) : []
-}
-
-/** Confirms the claims around a write, and `own`. Run it once the log knows that the write may happen. */
-export const confirmAfter = <E>(
-  stored: Effect.Effect<void, E>,
-  live: LiveRun,
-  spec: CallSpec,
-  own?: OnceClaim
-): Effect.Effect<void, E | CallError> => {
-  const claims = own === undefined ? claimsAround(live, spec) : [own]
-  if (claims.length === 0) return stored
-  return Effect.andThen(
-    stored,
-    Effect.forEach(claims, (claim) => claim.confirm(), { discard: true })
-  )
 }
 
 /** Stands among the open questions of a waiter that has stepped aside. */

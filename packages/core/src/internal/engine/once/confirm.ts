@@ -1,0 +1,32 @@
+/**
+ * Makes sure before a write that no other call has taken its claim over. See "Idle claims lapse" in `claim.ts`.
+ */
+import * as Effect from "effect/Effect"
+import type { CallError } from "../../../CallError.ts"
+import type { CallSpec } from "../../plan/node.ts"
+import { isOnce } from "../../tool/once.ts"
+import type { OnceClaim } from "../attempts/attempt.ts"
+import type { LiveRun } from "../liveRun.ts"
+import { callersOf } from "../repeats/watching.ts"
+
+/** The claims of the calls around a write that a repeat of those calls would double. */
+const claimsAround = (live: LiveRun, { contract }: CallSpec): ReadonlyArray<OnceClaim> => {
+  if (live.caller === undefined || contract.effect === "none") return []
+  const mayBeDoubled = contract.composite !== true && contract.repeat !== "natural" && !isOnce(contract)
+  return mayBeDoubled ? callersOf(live).flatMap(({ own }) => own.once ?? []) : []
+}
+
+/** Confirms the claims around a write, and `own`. Run it once the log knows that the write may happen. */
+export const confirmAfter = <E>(
+  stored: Effect.Effect<void, E>,
+  live: LiveRun,
+  spec: CallSpec,
+  own?: OnceClaim
+): Effect.Effect<void, E | CallError> => {
+  const claims = own === undefined ? claimsAround(live, spec) : [own]
+  if (claims.length === 0) return stored
+  return Effect.andThen(
+    stored,
+    Effect.forEach(claims, (claim) => claim.confirm(), { discard: true })
+  )
+}

@@ -16,7 +16,7 @@ import { inboxPages } from "./inbox.ts"
 const { values: flags } = parseArgs({
   options: { json: { type: "boolean", default: false }, check: { type: "boolean", default: false } }
 })
-/** A call beside its bare transactions: the figure in docs/evidence.md, and a margin. */
+/** A call beside its bare transactions: the usual figure, and a margin. */
 const limit = 4.5
 const rounds = 9
 /** Compilers need some thousand calls before they have seen everything. */

@@ -17,6 +17,8 @@ export const pages = readFileSync(contents, "utf8")
       return { file, section: text.split("\n")[0], title: titleOf(file) }
     })
   )
+  // the first link to a page decides its section
+  .filter(({ file }, at, all) => all.findIndex((other) => other.file === file) === at)
 
 const listed = new Set([join(contents), ...pages.map(({ file }) => file)])
 const unlisted = globSync("docs/**/*.md").filter((file) => !listed.has(file))
@@ -48,8 +50,11 @@ const symbolOf = (project, text, file) => {
   const name = text.replaceAll("`", "")
   return Object.values(project.reflections).find((reflection) => {
     if (!reflection.isDeclaration() || !`.${reflection.getFullName()}`.endsWith(`.${name}`)) return false
+    if (reflection.kindOf(ReflectionKind.SomeModule)) return file.endsWith(`/${name}.ts`)
+    // a field of an unnamed type has no page
+    if (reflection.parent.kindOf(ReflectionKind.TypeLiteral)) return false
     const { packagePath } = project.getSymbolIdFromReflection(reflection) ?? {}
-    return packagePath !== undefined && (file.endsWith(packagePath) || file.endsWith(`/${name}.ts`))
+    return packagePath !== undefined && file.endsWith(packagePath)
   })
 }
 

@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url"
 const root = fileURLToPath(new URL("../../../", import.meta.url))
 const pages = [
   ...globSync("*.md", { cwd: root }).map((path) => join(root, path)),
-  ...globSync(["packages/*/README.md", "packages/examples/src/*/README.md", "packages/*/{rules,test}/*.md"], {
+  ...globSync(["packages/*/*.md", "packages/examples/{src,test}/*/README.md", "packages/*/{rules,test}/*.md"], {
     cwd: root
   }).map((path) => join(root, path)),
   ...readdirSync(join(root, "docs"), { withFileTypes: true, recursive: true })

@@ -81,7 +81,7 @@ describe("through the adapter of the AI SDK", () => {
     const { tools } = await toolscope({ pay: tool({ inputSchema, execute: lose }) }, options)
     await ask(tools, ["pay"], ["pay"], ["pay"])
     assert.strictEqual(ledger.charges, 1)
-    assert.match(warnings[0], /holdRepeats.*Turns/)
+    assert.match(warnings[0]!, /holdRepeats.*Turns/)
   })
 
   it("a tool of createTool is refused", async () => {

@@ -49,7 +49,8 @@ it("runs a call that the human-in-the-loop middleware has approved once", async 
     .respond(new AIMessage("Done."))
   const middleware = [
     toolscopeMiddleware({ contracts: { mail: "request" }, log }),
-    humanInTheLoopMiddleware({ interruptOn: { mail: true } })
+    // its types do not compile under exactOptionalPropertyTypes
+    humanInTheLoopMiddleware({ interruptOn: { mail: true } } as never) as never
   ]
   const { graph } = createAgent({ model, tools: [acts("mail")], middleware, checkpointer: new MemorySaver() })
   const approve = await ask(graph, { messages: "Send it" }, thread(), { decisions: [{ type: "approve" }] })

@@ -144,8 +144,11 @@ try {
       cwd: app,
       env: { ...env, FILES_SERVER: files, ...more }
     })
-  const server = await journey(page, start, join(app, "ledger.txt"))
+  await (await journey(page, start, join(app, "ledger.txt"))).kill()
 
+  // the manual's page pays the same invoice, which `once` would remember
+  for (const ending of ["", "-wal", "-shm"]) rmSync(join(app, `chats.db${ending}`), { force: true })
+  const server = await start("0")
   await page.goto(new URL("/manual", server.url).href, { waitUntil: "networkidle" })
   await page.getByRole("textbox").fill("Pay the hall")
   await page.keyboard.press("Enter")

@@ -2,7 +2,7 @@
  * Reads files as people and their editors save them. The command reads plans, configurations, environment files and
  * journals with this module. It never guesses: whatever could be misread is refused, with its line and column.
  *
- * It accepts UTF-8 and UTF-16, with or without a byte order mark, and any mix of line ends. JSON may have comments and trailing commas, and an MCP
+ * The module accepts UTF-8 and UTF-16, with or without a byte order mark, and any mix of line ends. JSON may have comments and trailing commas, and an MCP
  * configuration also the literals of JSON5.
  *
  * | the command refuses | write instead |

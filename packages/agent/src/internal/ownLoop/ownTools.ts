@@ -29,7 +29,7 @@ const runWith =
     return Effect.flatMap(PlanDocument.decode(document, [tool]), ({ plan }) => run(plan))
   }
 
-/** Whoever runs the toolkit has asked already. */
+/** The loop that runs the toolkit has asked already. */
 export const withoutApproval = (tool: Tool.Any): Tool.Any => copyTool(tool, { approval: undefined })
 
 export const makeHandler = (tool: Tool.Any, offered: AiTool.Any, ofLayer: Context.Context<never>): Handler =>

@@ -15,7 +15,7 @@ const TypeId = "~@toolscope/core/Refusal"
  * It speaks only for its own attempt: not for an earlier commit, a child call, or a caller that lets it through. The
  * call fails with a `CallError` (`Rejected`), whose `cause` is a `Refusal` with this message and stack.
  *
- * It is no declared error, so `Effect.catchTag("Refusal", …)` never sees it. Catch the `FanoutError`, and look at the
+ * A refusal is no declared error, so `Effect.catchTag("Refusal", …)` never sees it. Catch the `FanoutError`, and look at the
  * `cause` of `reason.calls[0].error`.
  *
  * @example

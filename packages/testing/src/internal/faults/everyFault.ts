@@ -83,7 +83,7 @@ export interface FaultSubject<
  *
  * Fails with a {@link FaultError} at the first run that breaks the invariant, diverges or hangs.
  *
- * It also fails if no tool is called. Unless `traces` is `false`, the error names a file that `toolscope trace` draws.
+ * The sweep also fails if no tool is called. Unless `traces` is `false`, the error names a file that `toolscope trace` draws.
  *
  * A dead process runs no finalizer. When a sweep fails the request of a probe, it does so three times in a row. It does not try another order of fibers, two
  * live processes, or a request that takes effect after its undo.

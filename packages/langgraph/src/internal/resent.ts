@@ -3,7 +3,8 @@
  * checkpoint of its own, and its tasks have other ids. The model's message and the step are the same in both.
  *
  * - **Only a message of the graph's state counts.** A node that asks its model itself gets a new one each time it runs.
- * - **A later step is a new call.** A graph may route back to its tools, to try a refused call again.
+ * - **A later step is a new call.** A graph may route back to its tools, to try a refused call again. A parent may route back
+ *   to its subgraph, whose steps then count from the start, so the name keeps the tasks of the parents.
  * - **Only a write that must not be doubled, with a log.** Any other call runs again when a graph goes back to a checkpoint.
  */
 import type { ToolCall } from "@langchain/core/messages"
@@ -31,7 +32,7 @@ export const nameByMessage = (options: Options, call: ToolCall, config: Config):
   const isInMessage = calls.filter(({ id }) => id === call.id).length === 1
   if (!isInMessage || String(message.id).length < shortestUniqueId) return undefined
   const { checkpoint_ns: namespace, thread_id: thread } = config.configurable!
-  const path = String(namespace).replaceAll(/:[^|]*/g, "")
+  const path = String(namespace).replace(/:[^|]*$/, "")
   const step: unknown = config.metadata?.["langgraph_step"]
   const facts = [String(thread), path, step, message.id, call.id, call.name, jsonOf(call.args)]
   return createHash("sha256").update(JSON.stringify(facts)).digest("hex").slice(0, 32)

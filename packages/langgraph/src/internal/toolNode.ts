@@ -59,8 +59,8 @@ interface Place extends Pick<Joining, "alone" | "once" | "own"> {
  * failed.
  *
  * With `log` and a checkpointer, a write whose contract blocks duplicates runs once for each call in the model's message, even if
- * its approval is sent twice, or the graph goes back to a checkpoint. Two processes at the same moment, and a node without tasks,
- * need `once` for that.
+ * its approval is sent twice, or the graph goes back to a checkpoint. Two processes at the same moment, a node without tasks,
+ * and a subgraph whose parent asks for the approval need `once` for that.
  *
  * LangGraph imposes these limits:
  *

@@ -6,7 +6,7 @@ import { assert, it } from "@effect/vitest"
 import { AIMessage, RemoveMessage } from "@langchain/core/messages"
 import { interrupt, MemorySaver, StateGraph } from "@langchain/langgraph"
 import { type NodeOptions, ToolNode, toolscopeMiddleware } from "@toolscope/langgraph"
-import { openLog } from "@toolscope/promise"
+import { contract, openLog } from "@toolscope/promise"
 import { createAgent, fakeModel, humanInTheLoopMiddleware } from "langchain"
 import { input, make, resume, said, State, thread, world } from "./support.ts"
 
@@ -105,4 +105,48 @@ it("runs a refused call again when the graph routes back to its tools", async ()
     .compile({ checkpointer: new MemorySaver() })
   const approve = await ask(graph, input("pay"))
   assert.deepStrictEqual([await approve(), await approve(), requests], [["paid"], ["paid"], 2])
+})
+
+const inSubgraph = (tools: any) => new StateGraph(State).addNode("tools", tools).addEdge("__start__", "tools").compile()
+
+it("runs a refused call again when a parent graph routes back to its subgraph", async () => {
+  await using log = await openLog()
+  let requests = 0
+  const refusal = Object.assign(new Error("No funds"), { status: 402 })
+  const pay = make("pay", () => (++requests === 1 ? Promise.reject(refusal) : "paid"))
+  const graph = new StateGraph(State)
+    .addNode("checkout", inSubgraph(new ToolNode([pay], { contracts: { pay: "request" }, log })))
+    .addNode("topUp", ({ messages }) => ({ messages: [new RemoveMessage({ id: messages.at(-1)!.id! })] }))
+    .addEdge("__start__", "checkout")
+    .addConditionalEdges("checkout", (state) => (said(state)[0] === "paid" ? "__end__" : "topUp"))
+    .addEdge("topUp", "checkout")
+    .compile({ checkpointer: new MemorySaver() })
+  assert.deepStrictEqual([said(await graph.invoke(input("pay"), thread())), requests], [["paid"], 2])
+})
+
+it("runs a call once whose subgraph gets its approval twice", async () => {
+  await using log = await openLog()
+  const { acts, log: did } = world()
+  const inner = new StateGraph(State)
+    .addNode("review", () => (interrupt("Send it?"), {}))
+    .addNode("tools", new ToolNode([acts("mail")], { contracts: { mail: "request" }, log }))
+    .addEdge("__start__", "review")
+    .addEdge("review", "tools")
+    .compile()
+  const graph = new StateGraph(State)
+    .addNode("inner", inner)
+    .addEdge("__start__", "inner")
+    .compile({ checkpointer: new MemorySaver() })
+  const approve = await ask(graph, input("mail"))
+  assert.deepStrictEqual([await approve(), await approve(), did], [["mail"], ["mail"], ["mail"]])
+})
+
+it("runs a call with once a single time if its parent graph gets the approval twice", async () => {
+  await using log = await openLog()
+  const { acts, log: did } = world()
+  const contracts = { mail: contract.once(() => "the mail") }
+  const approve = await ask(reviewing(inSubgraph(new ToolNode([acts("mail")], { contracts, log }))), input("mail"))
+  await approve()
+  await approve()
+  assert.deepStrictEqual(did, ["mail"])
 })

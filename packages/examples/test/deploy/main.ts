@@ -1,6 +1,6 @@
 /**
- * `npm run outside deploy -- [--old FOLDER]`: a rolling deploy from release 0.5 to this checkout and back, both from their tarballs, while
- * users approve payments. `--old` names tarballs of 0.5, which are otherwise built from its commit.
+ * `npm run outside deploy -- [--old FOLDER]`: a rolling deploy from the last release to this checkout and back, both from their tarballs, while
+ * users approve payments. `--old` names the tarballs of any release, and otherwise we build those of the last one.
  */
 import assert from "node:assert/strict"
 import { execFileSync } from "node:child_process"
@@ -10,6 +10,7 @@ import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import { parseArgs } from "node:util"
 import { type App, approve, historyOf, say } from "../../../ai-sdk/test/bench/shop.ts"
+import { lastRelease } from "../../../compat/src/releasedTests/changes.ts"
 import { startPostgres } from "../../../durable/test/postgres.ts"
 import { serve, type Server } from "../live/chatJourney.ts"
 import { root } from "../programs.ts"
@@ -27,7 +28,7 @@ const pack = (checkout: string, name: string): string => {
 const packRelease = (): string => {
   const checkout = join(folder, "checkout")
   run(root, "git", "clone", "--quiet", "--no-checkout", ".", checkout)
-  run(checkout, "git", "checkout", "--quiet", "b8292bf9")
+  run(checkout, "git", "checkout", "--quiet", lastRelease.commit)
   run(checkout, "npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund")
   return pack(checkout, "old-tarballs")
 }

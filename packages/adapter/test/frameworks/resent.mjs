@@ -27,27 +27,6 @@ const log = await openLog(join(folder, "log.db"))
 const options = { contracts: { mail: "irreversible" }, log }
 const schema = z.object({})
 
-/** `asker` says whether the tool asks, or a node before it. */
-const throughGraph = (asker) => async (execute, saved) => {
-  const ask = (here) => here !== asker || interrupt("Send it?")
-  const mail = chainTool(() => ask("tool") && execute(), { name: "mail", schema })
-  const checkpointer = new MemorySaver()
-  const graph = new StateGraph(MessagesAnnotation)
-    .addNode("review", () => ask("node") && {})
-    .addNode("tools", new ToolNode([mail], options))
-    .addEdge("__start__", "review")
-    .addEdge("review", "tools")
-    .compile({ checkpointer })
-  const thread = { configurable: { thread_id: `langGraph-${asker}` } }
-  const stored = await saved(async () => {
-    const asked = new AIMessage({ content: "", tool_calls: [{ id: "call_0", name: "mail", args: {} }] })
-    await graph.invoke({ messages: [asked] }, thread)
-    return { storage: checkpointer.storage, writes: checkpointer.writes }
-  })
-  Object.assign(checkpointer, stored)
-  return (await graph.invoke(new Command({ resume: true }), thread)).messages.at(-1).content
-}
-
 /** Each entry gets the function of its tool, and `saved`, which runs its argument only in the first process. */
 const entries = {
   aiSdk: async (execute, saved) => {
@@ -79,8 +58,22 @@ const entries = {
     for (const question of state.getInterruptions()) state.approve(question)
     return (await runner.run(agent, state)).history.find(({ type }) => type === "function_call_result").output
   },
-  langGraph: throughGraph("tool"),
-  langGraphReview: throughGraph("node"),
+  langGraph: async (execute, saved) => {
+    const mail = chainTool(() => interrupt("Send it?") && execute(), { name: "mail", schema })
+    const checkpointer = new MemorySaver()
+    const graph = new StateGraph(MessagesAnnotation)
+      .addNode("tools", new ToolNode([mail], options))
+      .addEdge("__start__", "tools")
+      .compile({ checkpointer })
+    const thread = { configurable: { thread_id: "langGraph" } }
+    const stored = await saved(async () => {
+      const asked = new AIMessage({ content: "", tool_calls: [{ id: "call_0", name: "mail", args: {} }] })
+      await graph.invoke({ messages: [asked] }, thread)
+      return { storage: checkpointer.storage, writes: checkpointer.writes }
+    })
+    Object.assign(checkpointer, stored)
+    return (await graph.invoke(new Command({ resume: true }), thread)).messages.at(-1).content
+  },
   adk: async (execute, saved) => {
     const tools = [new FunctionTool({ name: "mail", description: "", requireConfirmation: true, execute })]
     const where = { appName: "app", userId: "ada", sessionId: "adk" }

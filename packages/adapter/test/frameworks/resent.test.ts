@@ -19,7 +19,7 @@ it("an approval that is sent again to another process runs once, in every adapte
   const folder = mkdtempSync(join(tmpdir(), "resent-"))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const [first, second] = [deliver(folder), deliver(folder)]
-  for (const name of ["aiSdk", "openAi", "langGraph", "langGraphReview", "adk", "turns"]) {
+  for (const name of ["aiSdk", "openAi", "langGraph", "adk", "turns"]) {
     assert.deepStrictEqual([first[name]!.mails, second[name]!.mails], [1, 0], name)
     assert.include(first[name]!.read, "sent 1", name)
     assert.match(second[name]!.read, /already (happened|succeeded)/, name)

@@ -24,14 +24,10 @@ const textOf = ({ id }: ToolCall, message: any): string | undefined => {
   )
 }
 
-/** For the check of an `identity`. A schema without a JSON form, such as one with a date, may still name its parameters. */
+/** For the check of an `identity`. Any schema of zod but an object may read parameters that it does not declare. */
 export const parametersOf = (tool: unknown): unknown => {
   const { schema } = Object(tool)
-  try {
-    return toJsonSchema(schema)
-  } catch {
-    return schema
-  }
+  return isInteropZodSchema(schema) && !("shape" in schema) ? undefined : schema
 }
 
 /** LangChain applies the defaults and transforms of zod, and none of a JSON Schema. */

@@ -14,7 +14,7 @@ import {
 import { addAbortListener } from "node:events"
 import { inputOf, parseInput } from "./input.ts"
 import { Invocations } from "./invocations.ts"
-import { isOfModel, messagesOf, type Output, outputOf } from "./messages.ts"
+import { type Output, outputOf } from "./messages.ts"
 import { type Counts, countOpenAnswers, countsOf, rewind, skip } from "./private.ts"
 import { stopOf } from "./scoped.ts"
 import { ambiguousAnswers, messageOfShared, readShared, refuseCompany, toShared } from "./sharedResults.ts"
@@ -181,6 +181,13 @@ const answerIn = (output: Output): unknown => {
     return output.content
   }
 }
+
+const messagesOf = (state: unknown): ReadonlyArray<any> => {
+  const messages: unknown = Array.isArray(state) ? state : Object(state).messages
+  return Array.isArray(messages) ? messages : []
+}
+
+const isOfModel = (message: any): boolean => message?.type === "ai"
 
 const promptIn = (messages: ReadonlyArray<any>): unknown => {
   const humans = messages.filter((message) => message?.type === "human")

@@ -91,10 +91,3 @@ const copyOf = (message: ToolMessage, changes: object): ToolMessage => {
   const kept = { additional_kwargs, artifact, content, id, metadata, name, response_metadata, status, tool_call_id }
   return new ToolMessage({ ...kept, ...changes } as never)
 }
-
-export const messagesOf = (state: unknown): ReadonlyArray<any> => {
-  const messages: unknown = Array.isArray(state) ? state : Object(state).messages
-  return Array.isArray(messages) ? messages : []
-}
-
-export const isOfModel = (message: any): boolean => message?.type === "ai"

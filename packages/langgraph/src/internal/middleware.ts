@@ -10,7 +10,6 @@ import { parametersOf } from "./input.ts"
 import { errorOf, howToStore, isOfMiddleware, join } from "./join.ts"
 import { readMore } from "./messages.ts"
 import { checkConfig, checkVersion, storedTaskOf } from "./private.ts"
-import { nameByMessage } from "./resent.ts"
 
 /**
  * The options of {@link toolscopeMiddleware}.
@@ -122,7 +121,7 @@ export const toolscopeMiddleware = (options: MiddlewareOptions = {}): Middleware
         alone: state,
         addsSignal: true,
         mayBeShared: hasOnce(contracts[call.name]),
-        once: stored === undefined ? undefined : `${nameByMessage(options, call, config) ?? stored}/${call.id}`,
+        once: stored === undefined ? undefined : `${stored}/${call.id}`,
         run: async (toolCall, tool) => {
           hasRun = true
           return await handler({ ...request, tool, toolCall })

@@ -60,9 +60,6 @@ export const strictAnswers = { __pregel_strict_resume: true }
 export const storedTaskOf = ({ configurable }: Config): string | undefined =>
   configurable?.["__pregel_checkpointer"] ? configurable["__pregel_task_id"] : undefined
 
-/** The state that the graph has given to the node. */
-export const inputOfTask = ({ configurable }: Config): unknown => configurable!["__pregel_scratchpad"].currentTaskInput
-
 /** An object that lives as long as one run of a node, with all its attempts. */
 export const runOf = ({ configurable }: Config): object => configurable!["__pregel_scratchpad"]
 

@@ -11,7 +11,6 @@ import { parametersOf } from "./input.ts"
 import { errorOf, howToStore, join, type Joining } from "./join.ts"
 import { type Output, readMore } from "./messages.ts"
 import { checkConfig, checkVersion, limitBareAnswer, storedTaskOf } from "./private.ts"
-import { nameByMessage } from "./resent.ts"
 import { asTask, identityOf } from "./tasks.ts"
 
 /**
@@ -58,9 +57,8 @@ interface Place extends Pick<Joining, "alone" | "once" | "own"> {
  * with `status: "error"`, whose `metadata.toolscope` has its `outcome`. A tool that returns such a message itself has
  * failed.
  *
- * With `log` and a checkpointer, a write whose contract blocks duplicates runs once for each call in the model's message, even if
- * its approval is sent twice, or the graph goes back to a checkpoint. Two processes at the same moment, a node without tasks,
- * and a subgraph whose parent asks for the approval need `once` for that.
+ * With `log` and a checkpointer, a write whose tool calls `interrupt` runs once, even if its approval is sent twice. Give the tool `once`
+ * if an earlier node asks, if two processes may get the approval at the same moment, or if the node has no tasks.
  *
  * LangGraph imposes these limits:
  *
@@ -94,7 +92,7 @@ interface Place extends Pick<Joining, "alone" | "once" | "own"> {
 export class ToolNode<T = any> extends Stock<T> {
   private readonly turns: Turns
   private readonly tasks: boolean
-  private readonly given: Options
+  private readonly contracts: Options["contracts"]
   private readonly executions = new WeakMap<Config, Execution>()
 
   constructor(tools: Stock["tools"], options: NodeOptions = {}) {
@@ -104,7 +102,7 @@ export class ToolNode<T = any> extends Stock<T> {
     super(needsReadMore ? [...tools, readMore] : tools, options)
     const further = ["name", "tags", "handleToolErrors", "tasks"]
     const framework = { options: further, tools: tools.map(({ name }) => name), howToStore }
-    this.given = options
+    this.contracts = options.contracts
     this.turns = new Turns("new ToolNode()", options, framework)
     for (const tool of tools) this.turns.describe(tool.name, { parameters: () => parametersOf(tool) })
     const { tasks = true } = options
@@ -160,8 +158,7 @@ export class ToolNode<T = any> extends Stock<T> {
     // Calls that share a task get its answers in the order in which they ask, so none of them may be left out.
     const stored = this.handleToolErrors && (this.tasks || own !== undefined) ? storedTaskOf(config) : undefined
     const identity = stored === undefined ? undefined : identityOf(call, config)
-    const once = identity && `${nameByMessage(this.given, call, config) ?? stored}/${identity.key}`
-    const place = { alone: execution, once, own }
+    const place = { alone: execution, once: identity === undefined ? undefined : `${stored}/${identity.key}`, own }
     try {
       if (identity === undefined || own !== undefined) return await this.runCall(call, config, state, place)
       return await asTask(call, config, identity, (own) => {
@@ -184,7 +181,7 @@ export class ToolNode<T = any> extends Stock<T> {
       tool,
       config,
       state,
-      mayBeShared: hasOnce(this.given.contracts?.[call.name]),
+      mayBeShared: hasOnce(this.contracts?.[call.name]),
       run: (call, tool) => {
         place.onStart?.()
         return super.runTool.call({ tools: [tool], handleToolErrors: false }, call, place.own ?? config, state)

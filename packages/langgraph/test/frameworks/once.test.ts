@@ -10,6 +10,7 @@ import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import * as z from "zod"
+import * as z3 from "zod/v3"
 import { asked, graphOf, make, resume, said, thread } from "./support.ts"
 
 const contracts = { pay: contract.once(["order"]) }
@@ -164,8 +165,19 @@ it("a missing log or a wrong name is refused before the model is asked, unless t
   await run({ contracts }, [make("look", () => "seen")])
   assert.throws(() => new ToolNode([pay], { contracts }), TypeError, "needs a log")
   const json = { type: "object", properties: { order: { type: "string" } } }
-  for (const other of [schema.transform((input) => input), z.object({ order: z.date() }), json])
+  for (const other of [z3.object({ order: z3.string() }), z.object({ order: z.date() }), json])
     assert.throws(() => new ToolNode([payWith(() => "", { schema: other })], misspelt), 'identity names "orderId"')
+})
+
+it("accepts an identity whose parameter a schema may read without declaring it", () => {
+  const renamed = z.preprocess(({ orderId }: any) => ({ order: orderId }), schema)
+  const open = z3
+    .object({})
+    .passthrough()
+    .refine(() => true)
+  const contracts = { pay: { effect: "destructive", identity: ["orderId"] } } as const
+  for (const schema of [renamed, open])
+    assert.doesNotThrow(() => new ToolNode([payWith(() => "", { schema })], { contracts }))
 })
 
 it("without tasks, it pays once although its node runs again for the answer of another call", async () => {

@@ -1,10 +1,10 @@
 /**
  * A node before the tools asks for the approval. Each delivery of its answer then stores a checkpoint of its own, so the
- * tasks of the tools have other ids.
+ * tasks of the tools have other ids. Only `once` tells such a copy from a graph that means to run a call again.
  */
 import { assert, it } from "@effect/vitest"
 import { AIMessage, RemoveMessage } from "@langchain/core/messages"
-import { interrupt, MemorySaver, StateGraph } from "@langchain/langgraph"
+import { interrupt, MemorySaver, Send, StateGraph } from "@langchain/langgraph"
 import { type NodeOptions, ToolNode, toolscopeMiddleware } from "@toolscope/langgraph"
 import { contract, openLog } from "@toolscope/promise"
 import { createAgent, fakeModel, humanInTheLoopMiddleware } from "langchain"
@@ -25,22 +25,22 @@ const ask = async (graph: any, request: object, config = thread(), answer: unkno
   return async () => said(await graph.invoke(resume(answer), asking))
 }
 
-it.each([[["mail"]], [["mail", "look"]], [["mail", "mail"]]])("runs %j once for each approval", async (names) => {
+const mailOnce = { mail: contract.once(() => "the mail") }
+
+it.each([[["mail"]], [["mail", "look"]]])("runs the tool with once among %j a single time", async (names) => {
   await using log = await openLog()
   const { acts, log: did } = world()
-  const graph = reviewing(new ToolNode([acts("mail"), acts("look")], { contracts: { mail: "request" }, log }))
-  const config = thread()
-  const mails = names.filter((name) => name === "mail").length
-  for (const round of [1, 2]) {
-    const calls = names.map((name, i) => ({ id: `call_${round}_${i}`, name, args: {} }))
-    const request = { messages: [new AIMessage({ content: "", tool_calls: calls })] }
-    const approve = await ask(graph, request, config)
-    assert.deepStrictEqual(await approve(), await approve())
-    assert.strictEqual(did.filter((name) => name === "mail").length, round * mails)
-  }
+  const graph = reviewing(new ToolNode([acts("mail"), acts("look")], { contracts: mailOnce, log }))
+  const approve = await ask(graph, input(...names))
+  await approve()
+  assert.include((await approve())[0], "was not done again")
+  assert.lengthOf(
+    did.filter((name) => name === "mail"),
+    1
+  )
 })
 
-it("runs a call that the human-in-the-loop middleware has approved once", async () => {
+it("runs a tool with once a single time behind the human-in-the-loop middleware", async () => {
   await using log = await openLog()
   const { acts, log: did } = world()
   const model = fakeModel()
@@ -48,16 +48,19 @@ it("runs a call that the human-in-the-loop middleware has approved once", async 
     .respond(new AIMessage("Done."))
     .respond(new AIMessage("Done."))
   const middleware = [
-    toolscopeMiddleware({ contracts: { mail: "request" }, log }),
+    toolscopeMiddleware({ contracts: mailOnce, log }),
     // its types do not compile under exactOptionalPropertyTypes
     humanInTheLoopMiddleware({ interruptOn: { mail: true } } as never) as never
   ]
   const { graph } = createAgent({ model, tools: [acts("mail")], middleware, checkpointer: new MemorySaver() })
   const approve = await ask(graph, { messages: "Send it" }, thread(), { decisions: [{ type: "approve" }] })
-  assert.deepStrictEqual([await approve(), await approve(), did], [["mail"], ["mail"], ["mail"]])
+  await approve()
+  assert.include((await approve())[0], "was not done again")
+  assert.deepStrictEqual(did, ["mail"])
 })
 
 it.each<[string, NodeOptions["contracts"], boolean]>([
+  ["a request", { run: "request" }, true],
   ["a command", { run: "command" }, true],
   ["an idempotent tool", { run: "idempotent" }, true],
   ["a tool without a contract", {}, true],
@@ -104,7 +107,7 @@ it("runs a refused call again when the graph routes back to its tools", async ()
     .addEdge("topUp", "tools")
     .compile({ checkpointer: new MemorySaver() })
   const approve = await ask(graph, input("pay"))
-  assert.deepStrictEqual([await approve(), await approve(), requests], [["paid"], ["paid"], 2])
+  assert.deepStrictEqual([await approve(), requests], [["paid"], 2])
 })
 
 const inSubgraph = (tools: any) => new StateGraph(State).addNode("tools", tools).addEdge("__start__", "tools").compile()
@@ -124,28 +127,26 @@ it("runs a refused call again when a parent graph routes back to its subgraph", 
   assert.deepStrictEqual([said(await graph.invoke(input("pay"), thread())), requests], [["paid"], 2])
 })
 
-it("runs a call once whose subgraph gets its approval twice", async () => {
+it("runs one message's call for each Send that carries it", async () => {
   await using log = await openLog()
   const { acts, log: did } = world()
-  const inner = new StateGraph(State)
-    .addNode("review", () => (interrupt("Send it?"), {}))
-    .addNode("tools", new ToolNode([acts("mail")], { contracts: { mail: "request" }, log }))
-    .addEdge("__start__", "review")
-    .addEdge("review", "tools")
-    .compile()
   const graph = new StateGraph(State)
-    .addNode("inner", inner)
-    .addEdge("__start__", "inner")
+    .addNode("tools", new ToolNode([acts("mail")], { contracts: { mail: "irreversible" }, log }))
+    .addConditionalEdges("__start__", (state) =>
+      ["a", "b", "c"].map((tenant) => new Send("tools", { ...state, tenant }))
+    )
     .compile({ checkpointer: new MemorySaver() })
-  const approve = await ask(graph, input("mail"))
-  assert.deepStrictEqual([await approve(), await approve(), did], [["mail"], ["mail"], ["mail"]])
+  await graph.invoke(input("mail"), thread())
+  assert.deepStrictEqual(did, ["mail", "mail", "mail"])
 })
 
 it("runs a call with once a single time if its parent graph gets the approval twice", async () => {
   await using log = await openLog()
   const { acts, log: did } = world()
-  const contracts = { mail: contract.once(() => "the mail") }
-  const approve = await ask(reviewing(inSubgraph(new ToolNode([acts("mail")], { contracts, log }))), input("mail"))
+  const approve = await ask(
+    reviewing(inSubgraph(new ToolNode([acts("mail")], { contracts: mailOnce, log }))),
+    input("mail")
+  )
   await approve()
   await approve()
   assert.deepStrictEqual(did, ["mail"])

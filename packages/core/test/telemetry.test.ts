@@ -158,10 +158,14 @@ describe("spans", () => {
   )
 
   const login = z.object({ name: z.string(), pin: z.string().meta({ writeOnly: true }) })
+  const hidden = { name: "<redacted>", pin: "<redacted>" }
   it.effect.each([
     [z.object({ name: z.string(), page: z.number().default(1) }), { name: "Ada", page: 1 }],
     [login, { name: "Ada", pin: "<redacted>" }],
     [login.transform(({ name, pin }) => ({ name, code: pin })), { name: "Ada" }],
+    [login.transform(({ name, pin }) => ({ name: name + pin, pin })), hidden],
+    [login.extend({ name: z.string().transform((name) => Redacted.make(name)) }), hidden],
+    [login.extend({ name: z.string().transform(() => "***") }), hidden],
     [
       Schema.Struct({ name: Schema.String, pin: Schema.String.annotate({ writeOnly: true }) }),
       { name: "Ada", pin: "<redacted>" }

@@ -6,12 +6,12 @@ import { shownParams } from "../plan/encode.ts"
 import type { CallSpec } from "../plan/node.ts"
 import { errorEncoder } from "../report/summary.ts"
 
-/** Removes the keys that the decoded value lacks. */
-const withoutStripped = (given: unknown, decoded: unknown): unknown => {
-  if (Array.isArray(given)) return given.map((item, i) => withoutStripped(item, Object(decoded)[i]))
-  if (!isRecord(given)) return given
-  const kept = Object.entries(given).filter(([key]) => key in Object(decoded))
-  return Object.fromEntries(kept.map(([key, value]) => [key, withoutStripped(value, Object(decoded)[key])]))
+/** Keeps the keys that both forms have, and hides each value in which they differ: either form may be the one that masks it. */
+const inCommon = (given: unknown, decoded: unknown): unknown => {
+  if (Array.isArray(given)) return given.map((item, i) => inCommon(item, Object(decoded)[i]))
+  if (!isRecord(given) || !isRecord(decoded)) return given === decoded ? given : "<redacted>"
+  const kept = Object.entries(given).filter(([key]) => Object.hasOwn(decoded, key))
+  return Object.fromEntries(kept.map(([key, value]) => [key, inCommon(value, decoded[key])]))
 }
 
 const findParams = (spec: CallSpec): unknown => {
@@ -20,7 +20,7 @@ const findParams = (spec: CallSpec): unknown => {
   if (isOneWay && !hasMarks(parameters)) return spec.params
   const masked = spec.edit === undefined ? shownParams(spec) : codec.shownOf(spec.edit)
   // only the output of a Standard Schema is stripped, but a transform may have moved a secret in it
-  return isOneWay ? withoutStripped(sanitize(masked), spec.params) : masked
+  return isOneWay ? inCommon(sanitize(masked), sanitize(spec.params)) : masked
 }
 
 export const showParams = (spec: CallSpec): string => JSON.stringify(sanitize(findParams(spec)))

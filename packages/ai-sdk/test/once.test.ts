@@ -64,7 +64,16 @@ it("refuses a name that is no parameter, whatever the schema", async () => {
     assert.throws(() => ownTool({ ...given, contract: misspelt }), TypeError, 'names "id"')
     ownTool({ ...given, contract: asData })
   }
-  ownTool({ name: "pay", parameters: z3.object({}).passthrough(), contract: asData, execute: () => "paid" })
+  const mayHaveOrder = [
+    z3.object({}).passthrough(),
+    z3.object({ note: z3.string() }).catchall(z3.number()),
+    z.looseObject({ day: z.date() }).refine(() => true),
+    { ...json, $ref: "#/$defs/A", $defs: { A: { type: "object", properties: { note: {} } } } }
+  ]
+  for (const parameters of mayHaveOrder)
+    ownTool({ name: "pay", parameters: parameters as never, contract: asData, execute: () => "paid" })
+  const strict = { name: "pay", parameters: z3.object({}).strict(), execute: () => "paid" }
+  assert.throws(() => ownTool({ ...strict, contract: asData }), TypeError, 'names "order"')
 })
 
 it("a toModelOutput that cannot read the JSON of a shared result neither fails the turn nor shows the value", async () => {

@@ -17,27 +17,34 @@ export const hasIdentity = (contract: Contract): boolean =>
 const namesIn = (schema: unknown, root: unknown = schema): ReadonlyArray<string> | undefined => {
   if (!isRecord(schema)) return undefined
   const { $ref, allOf, anyOf = allOf, oneOf = anyOf, properties } = schema
+  const own = isRecord(properties) ? Object.keys(properties) : undefined
   if (typeof $ref === "string") {
     const [, place = "", name = ""] = $ref.split("/")
-    return namesIn(Object(Object(root)[place])[name], null)
+    return namesIn(Object(Object(root)[place])[name], null)?.concat(own ?? [])
   }
-  const own = isRecord(properties) ? Object.keys(properties) : undefined
   if (!Array.isArray(oneOf)) return own
   const members = oneOf.map((member) => namesIn(member, root))
   return members.includes(undefined) ? undefined : [...new Set([own ?? [], ...members].flatMap((names) => names!))]
 }
 
-interface ZodObject {
-  readonly shape: object
-  readonly partial: () => { readonly safeParse: (u: unknown) => { readonly data?: object } }
+interface Parsed {
+  readonly data?: object
+  readonly error?: { readonly issues: ReadonlyArray<{ readonly code: string }> }
 }
 
-/** Whether the handler would get this parameter, although the object does not declare it. */
-const passesOn = (schema: ZodObject, name: string): boolean =>
-  Result.getOrElse(
-    Result.try(() => name in Object(schema.partial().safeParse({ [name]: "" }).data)),
-    () => false
+interface ZodObject {
+  readonly shape: object
+  readonly partial: () => { readonly safeParse: (u: unknown) => Parsed }
+}
+
+/** Whether the object is seen to strip or refuse a parameter that it does not declare. */
+const drops = (schema: ZodObject, name: string): boolean => {
+  const { data, error } = Result.getOrElse(
+    Result.try(() => schema.partial().safeParse({ [name]: "" })),
+    (): Parsed => ({})
   )
+  return data === undefined ? error?.issues.some(({ code }) => code === "unrecognized_keys") === true : !(name in data)
+}
 
 /** An object of zod has a `shape` even if it has no JSON Schema, as with zod 3 or a date. */
 const listNames = (schema: unknown, wanted: ReadonlyArray<string>): ReadonlyArray<string> | undefined => {
@@ -46,7 +53,7 @@ const listNames = (schema: unknown, wanted: ReadonlyArray<string>): ReadonlyArra
   const listed = namesIn(isOfLibrary ? parametersOf({ parameters: schema as codec.AnySchema }) : schema)
   if (listed !== undefined || !isRecord(given.shape)) return listed
   const { shape } = given
-  return [...Object.keys(shape), ...wanted.filter((name) => !(name in shape) && passesOn(given, name))]
+  return [...Object.keys(shape), ...wanted.filter((name) => !(name in shape) && !drops(given, name))]
 }
 
 /** Says what is wrong with the identity of a tool whose parameters have this schema, of JSON or of any library. */

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { currentContext, readingOn, Reply, type Request, Stop, type Turn, Turns } from "@toolscope/adapter"
-import { all, atomic, firstSuccess, quorum } from "@toolscope/promise"
+import { all, atomic, call, contract, firstSuccess, openLog, quorum, tool } from "@toolscope/promise"
 import * as z from "zod"
 
 const sleep = <A>(millis: number, value?: A, signal?: AbortSignal) =>
@@ -171,6 +171,17 @@ describe("a call that is sent again", () => {
       results.map(({ value }) => value),
       [1, 1, 1, 2]
     )
+  })
+
+  it("is no call that a tool makes under a key of the application", async () => {
+    await using log = await openLog()
+    const charge = tool({ name: "charge", contract: contract.irreversible, execute: () => "receipt" })
+    const turns = new Turns("test", { log, contracts: { checkout: { tools: [charge] } } })
+    const checkout = async () => (await currentContext()!.fanout(call(charge, {}, { idempotencyKey: "order-7" }))).value
+    for (const turn of ["1", "2"]) {
+      const { value } = await turns.join(request("checkout", checkout, { turn, input: { turn }, prompt: () => turn }))
+      assert.strictEqual(value, "receipt")
+    }
   })
 
   it("runs again if it changed nothing", async () => {

@@ -3,7 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Agent, AiTools, ScriptedModel } from "@toolscope/agent"
-import { Authorize, Contract, Fanout, Inbox, Log, Questions, Tool as OurTool, Session } from "@toolscope/core"
+import { Authorize, Contract, Fanout, Inbox, Log, Plan, Questions, Tool as OurTool, Session } from "@toolscope/core"
 import { makeNamedGuard } from "@toolscope/core/internal/shared/repeats"
 import { Sweep } from "@toolscope/testing"
 import { Chat, LanguageModel, Prompt, Tool, Toolkit } from "effect/ai"
@@ -384,6 +384,17 @@ describe.each(["guarded", "toToolkit"])("an approval that is sent twice to %s, w
     }).pipe(Effect.provide(Log.layerMemory))
   )
 })
+
+it.effect("an agent's plan may use its own key again in a later message of a stored conversation", () =>
+  Effect.gen(function* () {
+    let requests = 0
+    const Pay = OurTool.make("pay", { contract: Contract.irreversible, handler: () => Effect.sync(() => ++requests) })
+    const plan = ([{ params }]: any) => Plan.call(Pay, params, { idempotencyKey: "order-7" })
+    const answer = Agent.run({ prompt: "Pay", tools: [Pay], plan }).pipe(AiTools.conversation("own key"))
+    for (const _ of [1, 2]) yield* Effect.provide(answer, ScriptedModel.layer([[{ call: "pay" }], "Done."]))
+    assert.strictEqual(requests, 2)
+  }).pipe(Effect.provide(Log.layerMemory))
+)
 
 describe("guarded", () => {
   it.effect("blocks nothing without a name, and warns once of a doubt", () =>

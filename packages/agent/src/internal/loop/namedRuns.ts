@@ -14,5 +14,5 @@ export const findNamedGuard = ({ chat, holdRepeats = true }: Options<any>): Effe
     if (named === undefined) return undefined
     const { isLogUnseen = false, storeTurn } = named.settings
     const holds = answer!.holds ?? holdRepeats
-    return new Guard({ holds, isLogUnseen, ...(storeTurn && { storeTurn }) }, named.memory)
+    return new Guard({ holds, isLogUnseen, hasPlannedKeys: true, ...(storeTurn && { storeTurn }) }, named.memory)
   })

@@ -99,7 +99,7 @@ const examine = Effect.fnUntraced(function* (asked: Asked): Effect.fn.Return<Fin
   const now = Date.now()
   const sources: Situation["sources"] =
     stored === undefined ? [{ memory: asked.guard.memory, owner }] : yield* readSources(stored.log, subject, now)
-  const place = { key: "", storedTurn: undefined, chain: [], repeated: [] }
+  const place = { key: "", storedTurn: undefined, namesRequest: false, chain: [], repeated: [] }
   const situation: Situation = { ...subject, ...place, sources, now, isAlive: () => false }
   const { holding, repeat } = decide(situation, matchesOf(situation), noConsent)
   if (repeat?.then !== "ask") return undefined

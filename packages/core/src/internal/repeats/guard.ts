@@ -44,6 +44,8 @@ export interface Settings {
   readonly notices?: "writes" | "stated" | "none"
   /** Present if the log is the memory of this conversation (`program/conversation.ts`). */
   readonly storeTurn?: StoreTurn
+  /** The application or its model chooses the keys of the calls, so none of them names a request. */
+  readonly hasPlannedKeys?: true
   /** The application has opened a log, which does not reach this conversation. */
   readonly isLogUnseen?: boolean
   /** Tells the developer how the owner of this guard gets a log. */

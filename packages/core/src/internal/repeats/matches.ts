@@ -28,6 +28,8 @@ export interface Situation extends Subject {
   readonly key: string
   /** The session of the call, if that is a stored turn of a named conversation. */
   readonly storedTurn: string | undefined
+  /** Whether its key names one request, such as an approval, that may be sent again. An application may reuse a key of its own. */
+  readonly namesRequest: boolean
   /** The ids of the call and of the calls around it. */
   readonly chain: ReadonlyArray<string>
   /** The earlier calls that its callers repeat, as the prefixes of the places inside them. */
@@ -123,5 +125,5 @@ const successesIn = (situation: Situation, source: Source): ReadonlyArray<Match>
 
 export const matchesOf = (situation: Situation): ReadonlyArray<Match> => [
   ...situation.sources.flatMap((source) => matchesIn(situation, source)),
-  ...((situation.identity ?? situation.storedTurn) === undefined ? [] : successesIn(situation, situation.sources[0]))
+  ...(situation.identity !== undefined || situation.namesRequest ? successesIn(situation, situation.sources[0]) : [])
 ]

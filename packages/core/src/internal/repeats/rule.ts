@@ -48,7 +48,7 @@ export const decide = (situation: Situation, matches: ReadonlyArray<Match>, cons
   const doubts = matches.flatMap(({ doubt, isRuledOut }) => (isRuledOut ? [] : [doubt]))
   if (doubts.length === 0) return { repeat: undefined, holding: [] }
   // a request that is sent again, such as the copy of an approval, is no new message of the person
-  const isSentAgain = situation.storedTurn !== undefined && matches.some(({ write }) => write.key === situation.key)
+  const isSentAgain = situation.namesRequest && matches.some(({ write }) => write.key === situation.key)
   const messageExplains = consent.messageExplains && !isSentAgain
   const messageAllows = consent.messageAllows && !isSentAgain
   const isExplained = ({ doubt, source, write }: Match) =>

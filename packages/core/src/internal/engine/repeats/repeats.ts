@@ -143,13 +143,17 @@ const situationOf = Effect.fnUntraced(function* (
   }
   const callers = callersOf(live).map((caller) => [caller.live, caller.own.spec] as const)
   const session = defined({ session: storage?.home.id })
+  const storedTurn = storage?.isReplayable === false ? storage.home.id : undefined
+  // a run inside a handler has no guard of its own, unless it is a turn too
+  const { hasPlannedKeys = false, storeTurn } = context.guard?.settings ?? {}
   return {
     ...subject,
     sources: [own, ...others],
     isAlive: (write) => storage !== undefined && runsHere(storage.home.log, write),
     now: engine.instant().time,
     key: ownKeyOf(run.opening, spec, 0),
-    storedTurn: storage?.isReplayable === false ? storage.home.id : undefined,
+    storedTurn,
+    namesRequest: storedTurn !== undefined && storeTurn !== undefined && !hasPlannedKeys,
     chain: [[live, spec] as const, ...callers].map(([{ run }, { index }]) =>
       idOf({ ...session, place: run.opening.place, index })
     ),

@@ -39,7 +39,8 @@ const kinds = [
     ...native,
     name: "quick",
     include: testsIn("test"),
-    exclude: ["packages/*/test/{live,proof,frameworks}/**"],
+    // a benchmark installs its peer beside itself
+    exclude: ["packages/*/test/{live,proof,frameworks}/**", "**/node_modules/**"],
     setupFiles: ["./scripts/vitest/virtualTime.ts", "./scripts/vitest/warnings.ts"],
     minutes: 2
   },

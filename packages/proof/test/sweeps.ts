@@ -10,6 +10,8 @@ export const testFanouts = (sample?: number): void => {
     for (const name of fanouts.names) {
       it.effect(name, () =>
         Effect.gen(function* () {
+          // a warning is logged once in a process, and adds steps to that run alone
+          yield* fanouts.sweep(name, { only: 0 })
           const { steps, swept } = yield* fanouts.sweep(name, sample === undefined ? {} : { sample })
           assert.isAbove(steps, 50)
           assert.isAtLeast(swept, sample ?? steps)

@@ -125,11 +125,12 @@ describe("a write that may have happened", () => {
 
 describe("an undo", () => {
   it("frees the identity, and a call that came meanwhile waits for that", async () => {
-    const { call, job, pay, plan } = makeBank({ canUndo: true })
+    const { call, charges, job, pay, plan } = makeBank({ canUndo: true })
     const inPlan = Fanout.run(Plan.atomic(Plan.all([plan, fails(800)])))
-    const inCode = Fanout.atomic(Effect.andThen(call(), Fanout.run(fails(800))))
-    const [, , paid] = await Promise.all([job(inPlan), later(() => job(inCode)), sleep(1_500).then(() => pay())])
-    is(paid, "receipt 3")
+    // a waiter pauses for a random time below 1.5 s, so this scope holds the identity at least from 2.3 s to 4.8 s
+    const inCode = Fanout.atomic(Effect.andThen(call(), Fanout.run(fails(4_000))))
+    const [, , paid] = await Promise.all([job(inPlan), later(() => job(inCode)), sleep(3_000).then(() => pay())])
+    is([paid, ...charges.values()], ["receipt 3", "receipt 3"])
   })
 
   it("of a duplicate, or of a waiter, leaves the first write alone", async () => {

@@ -2,6 +2,7 @@
  * Condenses the results of the eval into the scoreboard, and renders its page.
  */
 import { arch, platform } from "node:os"
+import { posix } from "node:path"
 import type { Result } from "../src/Eval.ts"
 import { faultsOf, returnsOf } from "../src/Render.ts"
 import { rows } from "./cells.ts"
@@ -70,7 +71,8 @@ export const boardOf = (results: ReadonlyArray<Result>, versions: Texts): Board 
 const lineOf = ({ adapter, name, passed, played, scenarios, version }: Layer): string => {
   const failed = Object.values(scenarios).filter((verdict) => verdict !== "ok" && verdict !== "n/a")
   const checks = [...new Set(failed.flatMap((verdict) => verdict.split(", ")))].sort()
-  return `| [${name}](../../${adapter}) | ${version} | ${passed} of ${played} | ${checks.join(", ")} |`
+  const link = posix.relative("packages/eval", adapter)
+  return `| [${name}](${link}) | ${version} | ${passed} of ${played} | ${checks.join(", ")} |`
 }
 
 /** The page `packages/eval/SCOREBOARD.md`. */

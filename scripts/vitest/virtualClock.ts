@@ -2,8 +2,15 @@
 // time, and a test ends in the same way however busy the machine is. `TestClock` works as usual.
 //
 // The clock does not wait for processes, sockets or files. A test that needs them belongs into test/live/.
+import * as Effect from "effect/Effect"
+import * as Random from "effect/Random"
 import { hash } from "node:crypto"
-import { afterAll, beforeAll, vi } from "vitest"
+import { afterAll, beforeAll, beforeEach, vi } from "vitest"
+
+const seededBy = (name: string): (() => number) => {
+  const random = Effect.runSync(Random.withSeed(Random.Random, name))
+  return () => random.nextDoubleUnsafe()
+}
 
 /** Runs the tests of the calling file in virtual time. A proof calls this itself. */
 export const useVirtualTime = (): void => {
@@ -16,7 +23,8 @@ export const useVirtualTime = (): void => {
       [globalThis, "clearImmediate"],
       [hrtime, "bigint"],
       [AbortSignal, "timeout"],
-      [crypto.subtle, "digest"]
+      [crypto.subtle, "digest"],
+      [Math, "random"]
     ] as const
   ).map(([target, name]) => [target, name, Reflect.get(target, name)] as const)
   /** Effect's fibers take their turns with `setImmediate`: time stands still until none waits for one. */
@@ -64,6 +72,11 @@ export const useVirtualTime = (): void => {
       real.setImmediate(advance)
     }
     real.setImmediate(advance)
+  })
+
+  // Ids and pauses follow from `Math.random`, so a test draws the same numbers in every run.
+  beforeEach(({ task }) => {
+    Math.random = seededBy(task.fullName)
   })
 
   afterAll(() => {

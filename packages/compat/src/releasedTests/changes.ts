@@ -3,12 +3,12 @@
  */
 import type { Change } from "./judge.ts"
 
-export const lastRelease = { version: "0.6.0", commit: "b2310b44699506b80f2752ebc85370dcb4eb877d" } as const
+export const lastRelease = { version: "0.7.0", commit: "bea8b7fc0a10ae7232599a065dda33ac190b4b38" } as const
 
 export const changes: ReadonlyArray<Change> = [
   {
     reason: "reworded",
-    what: "The version is 0.7.0",
+    what: "The version is 0.8.0",
     tests: { "cli/test/live/run.test.ts": ["are 0 for help and version"] }
   }
 ]

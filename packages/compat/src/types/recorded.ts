@@ -9,9 +9,6 @@ import { here, recordOf } from "../checkout.ts"
 /** The text of each package's declarations, by the name of the package's folder. */
 export type Declarations = ReadonlyMap<string, string>
 
-/** This commit still has the types that the tree has lost. Raise it when you delete more. */
-const archive = "b2310b44"
-
 const git = (...args: ReadonlyArray<string>): string =>
   execFileSync("git", args, { cwd: here, encoding: "utf8", maxBuffer: 1e8 })
 
@@ -25,6 +22,8 @@ export const readDeclarations = (version: string): Declarations => {
     const folder = join(recordOf(version), "types")
     return byFolder(readdirSync(folder), (file) => readFileSync(join(folder, file), "utf8"))
   }
-  const tree = `${archive}:packages/compat/released/${version}/types`
+  const path = `packages/compat/released/${version}/types`
+  const deletion = git("rev-list", "-1", "HEAD", "--", path).trim()
+  const tree = `${deletion}^:${path}`
   return byFolder(git("ls-tree", "--name-only", tree).trim().split("\n"), (file) => git("show", `${tree}/${file}`))
 }

@@ -99,6 +99,7 @@ export const Report: import("effect/Schema").Struct<{
         }>>;
         editedParams: import("effect/Schema").optionalKey<import("effect/Schema").Codec<import("effect/Schema").Json, import("effect/Schema").Json, never, never>>;
         denial: import("effect/Schema").optionalKey<import("effect/Schema").String>;
+        shared: import("effect/Schema").optionalKey<import("effect/Schema").Literal<true>>;
         attempts: import("effect/Schema").Int;
         effects: import("effect/Schema").$Array<import("effect/Schema").Struct<{
             readonly key: import("effect/Schema").String;
@@ -922,6 +923,7 @@ export const Event: import("effect/Schema").Union<readonly [
                 }>>;
                 editedParams: import("effect/Schema").optionalKey<import("effect/Schema").Codec<import("effect/Schema").Json, import("effect/Schema").Json, never, never>>;
                 denial: import("effect/Schema").optionalKey<import("effect/Schema").String>;
+                shared: import("effect/Schema").optionalKey<import("effect/Schema").Literal<true>>;
                 attempts: import("effect/Schema").Int;
                 effects: import("effect/Schema").$Array<import("effect/Schema").Struct<{
                     readonly key: import("effect/Schema").String;
@@ -1206,6 +1208,7 @@ export interface Lane {
     readonly outcome: CallReport["outcome"] | undefined;
     readonly endedWithCaller: boolean;
     readonly used: boolean | undefined;
+    readonly shared?: true;
     readonly attempts: number;
     readonly leftBehind: boolean;
     readonly endedAt: number | undefined;

@@ -17,6 +17,7 @@ import type { AnyTools, AsToolOptions, LoaderOptions, Options, RunError, SendOpt
 import type { MakeOptions, Price } from "released:@toolscope/agent/internal/options/make";
 export type { Event } from "released:@toolscope/agent/Event";
 export type { AnyTools, AsToolOptions, BrokenArguments, Call, LoaderOptions, Options, RunError, SendOptions, Services, Shorten, SummarizeOptions, ToolList, Tools } from "released:@toolscope/agent/internal/options/agent";
+export type { NextTurn, SoFar } from "released:@toolscope/agent/internal/options/beforeTurn";
 export type { MakeOptions, Price } from "released:@toolscope/agent/internal/options/make";
 export { Failure, type Invalid, type LooseEnd, type Output, type Reason } from "released:@toolscope/agent/internal/loop/failure";
 export { NoAnswer } from "released:@toolscope/agent/internal/loop/noAnswer";
@@ -126,11 +127,29 @@ import * as Effect from "effect/Effect";
 import * as Layer from "effect/Layer";
 import type * as Schema from "effect/Schema";
 import * as Stream from "effect/Stream";
+import { BudgetError, type RunCallsOptions } from "released:@toolscope/agent/internal/ownLoop/loopOptions";
 import * as Ai from "released:@toolscope/agent/internal/provider/ai";
 export const Contract: Context.Reference<CoreContract.Contract | undefined>;
+export { BudgetError, type RunCallsOptions };
+export type AroundLoop<E, R> = <Self extends Effect.Effect<any, any, any> | Stream.Stream<any, any, any>>(loop: Self) => [
+    Self
+] extends [
+    Effect.Effect<infer A, infer OwnE, infer OwnR>
+] ? Effect.Effect<A, OwnE | E, OwnR | R | Ai.LanguageModel.LanguageModel> : [
+    Self
+] extends [
+    Stream.Stream<infer A, infer OwnE, infer OwnR>
+] ? Stream.Stream<A, OwnE | E, OwnR | R | Ai.LanguageModel.LanguageModel> : never;
+export const runCalls: {
+    <RPlan = never, RReport = never>(options?: RunCallsOptions<RPlan, RReport> & {
+        readonly budget?: undefined;
+    }): AroundLoop<never, RPlan | RReport>;
+    <RPlan = never, RReport = never>(options: RunCallsOptions<RPlan, RReport>): AroundLoop<BudgetError, RPlan | RReport>;
+};
 export const guarded: <All extends Ai.AiTools>(toolkit: Ai.Toolkit.Toolkit<All>) => <A, E, R>(handlers: Layer.Layer<A, E, R>) => Layer.Layer<A, E, R>;
 export const conversation: (name: string, options?: {
     readonly holdRepeats?: boolean | "ask" | "message";
+    readonly messageId?: string | undefined;
 }) => (<Self extends Effect.Effect<any, any, any> | Stream.Stream<any, any, any>>(answer: Self) => Self);
 export type FromToolkit<All extends Ai.AiTools> = {
     readonly [Name in keyof All & string]: Tool.Tool<Name, Ai.AiTool.Parameters<All[Name]>, Ai.AiTool.Success<All[Name]>, Ai.AiTool.Failure<All[Name]> | Ai.AiError.AiError, Ai.AiTool.HandlerServices<All[Name]>>;
@@ -483,7 +502,7 @@ export type { Answer, Result } from "released:@toolscope/agent/internal/provider
 export type { Chunk } from "released:@toolscope/agent/internal/provider/passed";
 export { browserTool } from "released:@toolscope/agent/internal/routes/browser";
 export { OnPost } from "released:@toolscope/agent/internal/routes/http";
-export { sendAndWait } from "released:@toolscope/agent/internal/routes/sendAndWait";
+export { type Answered, sendAndWait } from "released:@toolscope/agent/internal/routes/sendAndWait";
 export { importChat, readMessages } from "released:@toolscope/agent/internal/routes/transfer";
 export { hasCaveat } from "released:@toolscope/agent/internal/service/events/transcript";
 export { defaultDrain, lifecycleOf } from "released:@toolscope/agent/internal/service/lifecycle";
@@ -597,6 +616,7 @@ import * as Effect from "effect/Effect";
 import type * as Layer from "effect/Layer";
 import type * as Schema from "effect/Schema";
 import type { AiError, AiTool, AnyToolkit, LanguageModel, Prompt, Toolkit } from "released:@toolscope/agent/internal/effectAi";
+import type { NextTurn, SoFar } from "released:@toolscope/agent/internal/options/beforeTurn";
 export type Tools = ReadonlyArray<Tool.Any> | AnyToolkit<any> | Effect.Effect<ReadonlyArray<Tool.Any>, never, any>;
 export type ToolList = ReadonlyArray<Tool.Any> | ReadonlyArray<Tool.Base>;
 export type AnyTools = Tools | ReadonlyArray<Tool.Base> | Effect.Effect<ReadonlyArray<Tool.Base>, never, any>;
@@ -632,6 +652,7 @@ export interface Options<T extends AnyTools, A = never, RRule = never> {
     readonly shorten?: Shorten;
     readonly early?: boolean;
     readonly holdRepeats?: boolean | "ask" | "message";
+    beforeTurn?(soFar: SoFar<NoInfer<T>>): NextTurn<NoInfer<A>> | undefined;
     readonly maxTurns?: number;
     readonly maxDepth?: number;
     readonly closingAnswer?: boolean;
@@ -698,13 +719,43 @@ import type * as Effect from "effect/Effect";
 import type * as Schema from "effect/Schema";
 import type { AnyToolkit } from "released:@toolscope/agent/internal/effectAi";
 import type { AsToolOptions, Options, ToolList } from "released:@toolscope/agent/internal/options/agent";
-export interface MakeOptions<T extends ToolList | AnyToolkit<any>, I, A, R, RRule = never, RInstructions = never> extends Omit<AsToolOptions<ToolList, R, A, RRule>, "approval" | "instructions" | "plan" | "tools">, Pick<Options<T>, "plan"> {
+export interface MakeOptions<T extends ToolList | AnyToolkit<any>, I, A, R, RRule = never, RInstructions = never> extends Omit<AsToolOptions<ToolList, R, A, RRule>, "approval" | "beforeTurn" | "instructions" | "plan" | "tools">, Pick<Options<T, A>, "beforeTurn" | "plan"> {
     readonly tools?: T;
     readonly instructions?: string | Effect.Effect<string, unknown, RInstructions> | ((input: NoInfer<I>) => string | Effect.Effect<string, unknown, RInstructions>);
     readonly input?: Schema.Codec<I, any>;
     readonly approval?: Tool.Approval<NoInfer<I>>;
 }
 export type Price = Pick<NonNullable<Options<ToolList>["model"]>, "ceiling" | "charge">;
+}
+declare module "released:@toolscope/agent/internal/options/beforeTurn" {
+import type { Tool } from "released:@toolscope/core";
+import type * as Layer from "effect/Layer";
+import type { LanguageModel, Prompt } from "released:@toolscope/agent/internal/effectAi";
+type ValueOf<One> = One extends Tool.Tool<any, any, infer A, any, any> ? A : unknown;
+type ValuesOf<T> = T extends ReadonlyArray<infer One extends Tool.Base> ? {
+    readonly [Each in One as Each["name"]]?: ValueOf<Each>;
+} : {
+    readonly [tool: string]: unknown;
+};
+export interface SoFar<T> {
+    readonly turn: number;
+    readonly history: Prompt.Prompt;
+    readonly values: ValuesOf<T>;
+    readonly errors: {
+        readonly [Name in keyof ValuesOf<T>]?: unknown;
+    };
+}
+export interface NextTurn<A> {
+    readonly stop?: string | undefined;
+    readonly output?: ([
+        A
+    ] extends [
+        never
+    ] ? string : A) | undefined;
+    readonly toolChoice?: LanguageModel.ToolChoice<string> | undefined;
+    readonly languageModel?: Layer.Layer<LanguageModel.LanguageModel> | undefined;
+}
+export {};
 }
 declare module "released:@toolscope/agent/internal/legacy/errors" {
 const BadState_base: new <A extends Record<string, any> = {}>(args: import("effect/Types").VoidIfEmpty<{
@@ -738,6 +789,36 @@ export class AgentError extends AgentError_base<{
 }> {
     get message(): string;
 }
+export {};
+}
+declare module "released:@toolscope/agent/internal/ownLoop/loopOptions" {
+import type { Budget, Plan, Report } from "released:@toolscope/core";
+import type * as Duration from "effect/Duration";
+import type * as Effect from "effect/Effect";
+import type { Call } from "released:@toolscope/agent/internal/options/agent";
+export interface RunCallsOptions<RPlan = never, RReport = never> {
+    readonly plan?: (calls: ReadonlyArray<Call<never>>) => Plan.Plan<unknown, unknown, RPlan>;
+    readonly onReport?: (report: Report.Report) => Effect.Effect<void, never, RReport>;
+    readonly budget?: Budget.Budget | undefined;
+    readonly timeout?: Duration.Input | undefined;
+    readonly drain?: Duration.Input | undefined;
+    readonly undo?: Duration.Input | undefined;
+}
+const BudgetError_base: new <A extends Record<string, any> = {}>(args: import("effect/Types").VoidIfEmpty<{
+    readonly [P in keyof A as P extends "_tag" ? never : P]: A[P];
+}>) => import("effect/Cause").YieldableError & {
+    readonly _tag: "BudgetError";
+} & Readonly<A>;
+export class BudgetError extends BudgetError_base<{
+    readonly message: string;
+}> {
+}
+type Settings = {
+    readonly [Name in "timeout" | "drain" | "undo"]?: Duration.Input;
+};
+export const withoutUndefined: <T extends object>(options: T) => T;
+export const settingsOf: (options: RunCallsOptions<any, any>) => Settings;
+export const findMistake: (options: unknown) => string | undefined;
 export {};
 }
 declare module "released:@toolscope/agent/internal/provider/ai" {
@@ -812,6 +893,7 @@ export interface Options<T extends AnyTools, E = never, R = never, B extends Too
     readonly allowAlways?: boolean | ReadonlyArray<string>;
     readonly concurrency?: number;
     readonly maxQueued?: number;
+    readonly shareQueue?: boolean;
     readonly pollEvery?: Duration.Input | "never";
     readonly serviceName?: string;
     readonly session?: Session.Options;
@@ -844,7 +926,8 @@ export interface Host {
 export type Place = Omit<Host, "serve">;
 }
 declare module "released:@toolscope/agent/internal/service/host/figures" {
-import type * as Context from "effect/Context";
+import * as Effect from "effect/Effect";
+import type * as Scope from "effect/Scope";
 export interface Health {
     readonly isReady: boolean;
     readonly reason?: "closing" | "logUnavailable";
@@ -856,7 +939,7 @@ export interface Health {
     readonly inboxEntries?: number;
 }
 export type Figures = Omit<Health, "inboxEntries" | "isReady" | "reason">;
-export const makeMeter: (service: string, context: Context.Context<never>) => ((figures: Figures) => void);
+export const makeMeter: (service: string) => Effect.Effect<(figures: Figures) => void, never, Scope.Scope>;
 }
 declare module "released:@toolscope/agent/internal/service/methods" {
 import type { Log, QuestionError, Tool } from "released:@toolscope/core";
@@ -1319,16 +1402,18 @@ declare module "released:@toolscope/agent/internal/routes/sendAndWait" {
 import * as Effect from "effect/Effect";
 import type * as Schema from "effect/Schema";
 import type { Service } from "released:@toolscope/agent/internal/service/methods";
-import { type EventOf, type Question } from "released:@toolscope/agent/internal/routes/exchanges";
+import { type Call, type EventOf, type Question } from "released:@toolscope/agent/internal/routes/exchanges";
 import { type Failure } from "released:@toolscope/agent/internal/routes/http";
 export interface Sender {
     readonly owner: string;
     readonly id: string;
     readonly context: Schema.JsonObject;
+    readonly isNested: boolean;
 }
 export interface Answered {
     readonly ended: Pick<EventOf<"Ended">, "end" | "value" | "why">;
     readonly text: string;
+    readonly calls: ReadonlyArray<Call>;
     readonly questions: ReadonlyArray<Question>;
 }
 export const sendAndWait: (chat: Service, chatId: string, text: string, args_3: Sender) => Effect.Effect<Answered, Failure, never>;
@@ -1370,6 +1455,7 @@ export class Transcript {
     keyRead: string | undefined;
     readonly askers: Set<string | undefined>;
     waitingTool: string | undefined;
+    readonly waitingTools: Set<string>;
     askedTurn: number;
     private readonly turnsOfCalls;
     private readonly asked;
@@ -1467,6 +1553,7 @@ export class UserFailure extends UserFailure_base<{
 export const stopped: Error;
 export interface Application {
     readonly hasCallsAtStake: boolean;
+    readonly toolsAtStake?: ReadonlyArray<string> | undefined;
     readonly setupLimit: number;
     readonly insist: <A>(option: string, effect: Effect.Effect<A, unknown>) => Effect.Effect<A>;
 }
@@ -1483,6 +1570,7 @@ export interface User {
 }
 export interface UserOptions extends Omit<Current, "context"> {
     readonly hasCallsAtStake: boolean;
+    readonly toolsAtStake?: ReadonlyArray<string>;
     readonly untilStopped: Effect.Effect<void>;
 }
 export const openUser: (args_0: Pick<Settings, "instructions" | "services" | "setupTimeout">, args_1: UserOptions) => Effect.Effect<User, never, Scope.Scope>;
@@ -1520,8 +1608,9 @@ declare module "released:@toolscope/agent/internal/tools/toolkit" {
 import { Contract, Tool } from "released:@toolscope/core";
 import * as Context from "effect/Context";
 import * as Effect from "effect/Effect";
-import { AiTool, type AnyToolkit, Toolkit } from "released:@toolscope/agent/internal/effectAi";
-import { CallIds } from "released:@toolscope/agent/internal/tools/approvalRules";
+import * as Schema from "effect/Schema";
+import { AiTool, type AiTools, type AnyToolkit, Toolkit } from "released:@toolscope/agent/internal/effectAi";
+import { CallIds } from "released:@toolscope/agent/internal/tools/callIds";
 export const ContractOf: Context.Reference<Contract.Contract | undefined>;
 export { CallIds };
 interface Outer {
@@ -1531,12 +1620,17 @@ interface Outer {
 export const OuterCall: Context.Reference<Outer | undefined>;
 export const RunningTool: Context.Reference<string | undefined>;
 export const contractOf: (tool: AiTool.Any) => Contract.Contract;
+export const parametersOf: (tool: AiTool.Any) => Schema.Codec<unknown>;
 export const hasHandler: (tool: AiTool.Any) => boolean;
+export type Kit = Toolkit.WithHandler<AiTools>;
+export type Handle = (tool: AiTool.Any, params: unknown, id: string | undefined) => ReturnType<Kit["handle"]>;
+export const withJson: (kit: Kit) => Handle;
+export const fromAiTool: (handle: Handle, tool: AiTool.Any) => Tool.Any;
 export const fromToolkit: (toolkit: AnyToolkit<any>) => Effect.Effect<{
     readonly tools: ReadonlyArray<Tool.Any>;
     readonly provided: ReadonlyArray<AiTool.Any>;
 }, never, any>;
-export const refuseClientTools: (toolkit: AnyToolkit<any>) => ReadonlyArray<string>;
+export const warnOfClientTools: (toolkit: AnyToolkit<any>) => void;
 export const listOfToolkit: (where: string, toolkit: AnyToolkit<any>) => ReadonlyArray<Tool.Any>;
 export const toAiTool: (tool: Tool.Any, failureMode: AiTool.FailureMode) => AiTool.Any;
 }
@@ -1628,6 +1722,7 @@ export const Answer: Schema.Struct<{
     readonly active: Schema.optionalKey<Schema.$Array<Schema.String>>;
     readonly step: Schema.optionalKey<Schema.Codec<Schema.Json, Schema.Json, never, never>>;
     readonly isUnasked: Schema.optionalKey<Schema.Boolean>;
+    readonly stop: Schema.optionalKey<Schema.String>;
     readonly rules: Schema.optionalKey<Schema.Literals<readonly [
         1,
         2,
@@ -1641,7 +1736,7 @@ export type OnText = (_tag: "Text" | "Reasoning" | "Arguments", delta: string, c
 }) => void;
 export const ask: (history: Prompt.Prompt, prompt: Prompt.Prompt, tools: {
     readonly toolkit: Toolkit.WithHandler<AiTools>;
-    readonly toolChoice?: "none";
+    readonly toolChoice?: LanguageModel.ToolChoice<string>;
 }, repair: Repair, onText: OnText, onPart?: (part: Response.AnyPart) => void) => Effect.Effect<Answer, AiError.AiError, LanguageModel.LanguageModel>;
 export const maxDepth = 100;
 export const cut: (json: unknown, depth?: number) => ExactJson.Value;
@@ -1855,7 +1950,13 @@ export interface Written {
     readonly name: string;
     readonly delta: string;
 }
-export interface ModelOptions extends Price {
+export interface Steering {
+    readonly given?: Effect.Effect<Ai.Answer, Ai.AiError.AiError> | undefined;
+    readonly active?: ReadonlyArray<string> | undefined;
+    readonly isAfterLastTurn?: boolean | undefined;
+}
+export const afterLastTurn = 0;
+export interface ModelOptions extends Price, Steering {
     readonly timeout: Duration.Input;
     readonly retries: number | undefined;
     readonly isResumable: boolean;
@@ -1916,6 +2017,7 @@ export const modelDefinition: {
         readonly active: Schema.optionalKey<Schema.$Array<Schema.String>>;
         readonly step: Schema.optionalKey<Schema.Codec<Schema.Json, Schema.Json, never, never>>;
         readonly isUnasked: Schema.optionalKey<Schema.Boolean>;
+        readonly stop: Schema.optionalKey<Schema.String>;
         readonly rules: Schema.optionalKey<Schema.Literals<readonly [
             1,
             2,
@@ -2007,6 +2109,7 @@ export interface WorkerOptions {
     readonly work: (job: Job) => Effect.Effect<Later | undefined>;
     readonly isRouted: boolean;
     readonly concurrency?: number | undefined;
+    readonly shareQueue?: boolean;
     readonly isServerless?: boolean;
     readonly onQueued?: (session: string) => Effect.Effect<void>;
     readonly onOutage?: (session: string, error: Log.LogError) => void;
@@ -2089,6 +2192,7 @@ export interface Offer {
     readonly names: Names;
     readonly instructions?: string;
     readonly isClosing?: boolean;
+    readonly toolChoice?: Ai.LanguageModel.ToolChoice<string> | undefined;
 }
 type Asked = Effect.Effect<Ai.Answer, Ai.AiError.AiError, Ai.LanguageModel.LanguageModel>;
 export type Shorter = (refused: Ai.Prompt.Prompt) => Effect.Effect<Ai.Prompt.Prompt | undefined, Ai.AiError.AiError, Ai.LanguageModel.LanguageModel>;
@@ -2096,16 +2200,11 @@ export type Watch = (ask: (onPart?: (part: Ai.Response.AnyPart) => void) => Aske
 export const request: (history: Ai.Prompt.Prompt, prompt: Ai.Prompt.Prompt, tools: Offer, repair: Repair, onText: Ai.OnText, shorter?: Shorter, watch?: Watch) => Asked;
 export {};
 }
-declare module "released:@toolscope/agent/internal/tools/approvalRules" {
-import type * as Tool from "released:@toolscope/core/Tool";
+declare module "released:@toolscope/agent/internal/tools/callIds" {
 import * as Context from "effect/Context";
 import * as Effect from "effect/Effect";
-import type { AiTool } from "released:@toolscope/agent/internal/effectAi";
-import type { Options } from "released:@toolscope/agent/internal/options/agent";
 export const CallIds: Context.Reference<ReadonlyMap<string, string>>;
-export const originalRules: WeakMap<object, AiTool.Any["needsApproval"]>;
-export const approvalOf: ({ needsApproval: rule }: AiTool.Any) => Tool.Approval<unknown> | undefined;
-export const underRule: <A, E, R>({ authorize }: Pick<Options<any>, "authorize">, calls: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>;
+export const withCallIds: <A, E, R>(ids: ReadonlyMap<string, string>, fanout: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>;
 }
 declare module "released:@toolscope/agent/internal/provider/readCalls" {
 import { ExactJson } from "released:@toolscope/core";
@@ -2258,6 +2357,7 @@ import type { Stored } from "released:@toolscope/agent/internal/service/records"
 import { type Worker, type WorkerOptions } from "released:@toolscope/agent/internal/service/host/worker";
 export interface Dispatch extends Requests {
     readonly worker: Worker;
+    readonly runInTurn: Requests["run"];
     readonly post: (session: string, mail: Log.Mail) => Stored<boolean>;
     readonly reserve: (chat: string, user: string | undefined) => Effect.Effect<void, Log.LogError, Scope.Scope>;
     readonly wake: (session: string) => Stored<void>;

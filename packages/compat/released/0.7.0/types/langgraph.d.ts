@@ -16,6 +16,7 @@ import { Command } from "@langchain/langgraph";
 import { type Result } from "released:@toolscope/adapter";
 export const readMore: StructuredToolInterface;
 export type Output = ToolMessage | Command;
+export const findOwnMessage: (output: Output, id: string | undefined) => ToolMessage | undefined;
 export const outputOf: (call: ToolCall, result: Result, fit: (text: string) => string) => Output;
 export const readdressed: (output: Output, from: string | undefined, to: string | undefined) => Output;
 }
@@ -29,6 +30,7 @@ export interface Middleware {
     readonly name: "Toolscope";
     readonly tools: ReadonlyArray<StructuredToolInterface>;
     readonly wrapToolCall: (request: any, handler: (request: any) => any) => Promise<any>;
+    readonly wrapModelCall?: (request: any, handler: (request: any) => any) => any;
     readonly drained: () => Promise<void>;
     readonly closeDoubt: (key: string, as: "happened" | "notHappened") => boolean;
     readonly end: (threadId: string) => void;
@@ -53,6 +55,7 @@ export interface NodeOptions extends ToolNodeOptions, Options {
 export class ToolNode<T = any> extends Stock<T> {
     private readonly turns;
     private readonly tasks;
+    private readonly contracts;
     private readonly executions;
     constructor(tools: Stock["tools"], options?: NodeOptions);
     drained(): Promise<void>;

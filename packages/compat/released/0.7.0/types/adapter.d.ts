@@ -16,47 +16,35 @@ export { Reply } from "released:@toolscope/adapter/internal/types";
 export type { Call, CallSettings, MadeOfTools, Options, Preset, Request, Result, Settings, Turn, TurnOptions } from "released:@toolscope/adapter/internal/types";
 export { caveatOf, nobody, refusalOf, wordingOf } from "released:@toolscope/adapter/internal/wording";
 }
-declare module "released:@toolscope/adapter/internal/shared/portable" {
-export { warnOfThrow, warnOnce } from "released:@toolscope/promise/internal/shared/mistakes";
-export { asWrite, Attempts, careful, checkIdentity, contractOf, refuseOwnTool, toTool } from "released:@toolscope/adapter/internal/bridge";
-export { reportTo } from "released:@toolscope/adapter/internal/callbacks";
-export { check, expectDuration, expectFunction, expecting } from "released:@toolscope/adapter/internal/check";
-export { defined, openConversation, type Opened } from "released:@toolscope/adapter/internal/conversation";
-export { cannotHold, isLongText, mayBeRounded } from "released:@toolscope/adapter/internal/digits";
-export { checkLookUps } from "released:@toolscope/adapter/internal/checkLookUps";
-export { Gather } from "released:@toolscope/adapter/internal/gather";
-export { askingRepeats, guardOf, guardsOfTurns } from "released:@toolscope/adapter/internal/guardOf";
-export { hasJson, jsonOf, notShown, resultJson } from "released:@toolscope/adapter/internal/json";
-export { readingOn, Room } from "released:@toolscope/adapter/internal/room";
-export type { TurnOptions } from "released:@toolscope/adapter/internal/types";
-export { caveatOf, nobody, refusalOf, whyBlocked, withNotice, wordingOf } from "released:@toolscope/adapter/internal/wording";
-export { captureAsyncContext, isRefusal, withoutClients, withoutUrlSecrets } from "released:@toolscope/promise/internal/shared/clients";
-export { HiddenFailure } from "released:@toolscope/adapter/internal/hiddenFailure";
-}
 declare module "released:@toolscope/adapter/internal/attempt" {
 import { type CallReport, type Contract, type ExecuteContext, type Question, type StandardSchema, type Tool } from "released:@toolscope/promise";
 import type { Member } from "released:@toolscope/adapter/internal/conversation";
 import { type CallSettings, type MadeOfTools, type Request, type Result, type Settings } from "released:@toolscope/adapter/internal/types";
 export const currentContext: () => ExecuteContext | undefined;
 export const currentCall: () => Joined | undefined;
-type Answer = readonly [
-    answer: unknown,
-    schema: StandardSchema | undefined
-];
+class Answer {
+    readonly value: unknown;
+    readonly schema: StandardSchema | undefined;
+    readonly shared: {
+        readonly output: unknown;
+    } | undefined;
+    constructor(value: unknown, schema: StandardSchema | undefined, shared: Answer["shared"]);
+}
 export const joiningTool: (name: string, said: Contract | MadeOfTools, settings: Settings, callOf: (key: string) => Joined) => Tool;
 export class Joined implements Member {
     readonly id: string;
     readonly tool: string;
-    readonly input: unknown;
+    input: unknown;
     readonly settings: CallSettings | undefined;
     readonly request: Request;
     readonly result: Promise<Result>;
     given: Result | undefined;
+    isRefusedRepeat: boolean;
     private readonly attempts;
     private readonly resolve;
     private readonly inContext;
     constructor(request: Request, settings: CallSettings | undefined);
-    attempt(context: ExecuteContext, schema: StandardSchema | undefined): Promise<Answer>;
+    attempt(context: ExecuteContext, given: StandardSchema | undefined, isOnce: boolean): Promise<Answer>;
     settle(report: CallReport, questions: ReadonlyArray<Question>, notice?: string): void;
     refuse(why: string, cause?: unknown): void;
     private give;
@@ -215,6 +203,7 @@ export class Turns {
     private readonly framework;
     private readonly sessions;
     private readonly guards;
+    private readonly unheard;
     private readonly guardOfCall;
     private readonly gather;
     private readonly gathering;
@@ -234,6 +223,7 @@ export class Turns {
         readonly needsApproval?: boolean;
     }): void;
     get size(): number;
+    private checkLog;
     private turnOf;
     private run;
     private guardFor;
@@ -244,7 +234,7 @@ export class Turns {
 }
 declare module "released:@toolscope/adapter/internal/types" {
 import type { Authorize, Amounts, CallReport, Contract, Duration, LeftBehind, Log, Outcome, Plan, Question, Report, SessionOptions, StandardSchema, Tool } from "released:@toolscope/promise";
-export type Preset = "readOnly" | "idempotent" | "irreversible";
+export type Preset = "readOnly" | "idempotent" | "irreversible" | "request" | "command";
 export interface MadeOfTools {
     readonly tools: ReadonlyArray<Tool>;
 }
@@ -353,80 +343,4 @@ export const onlyReads = "only reads start until that has ended";
 export const withNotice: (caveat: string | undefined, notice: string | undefined) => string | undefined;
 export const nobody = "it asks a person, but nobody can answer here";
 export const refusalOf: (error: Error, advice?: string) => string;
-}
-declare module "released:@toolscope/adapter/internal/bridge" {
-import { type Contract, type ExecuteContext, type StandardSchema, type Tool, type ToolOptions } from "released:@toolscope/promise";
-import { type MadeOfTools, type Preset, type Settings } from "released:@toolscope/adapter/internal/types";
-export const careful: {
-    readonly effect: "destructive";
-    readonly openWorld: true;
-    readonly asserted: "default";
-};
-export const contractOf: (said: Preset | Contract | MadeOfTools | undefined) => Contract | MadeOfTools;
-export const asWrite: (said: Contract | MadeOfTools) => Contract | MadeOfTools;
-export const checkIdentity: (where: string, name: string, said: unknown, schema: () => unknown) => void;
-export const refuseOwnTool: (where: string, given: unknown) => void;
-export const anything: StandardSchema<any>;
-type Parts = Omit<ToolOptions<string, StandardSchema>, "contract"> & {
-    readonly result: StandardSchema;
-    readonly execute: (params: unknown, context: ExecuteContext) => Promise<unknown>;
-};
-export const toTool: (said: Contract | MadeOfTools, { cost, limit, retry, timeout, totalTimeout }: Settings, parts: Parts) => Tool;
-interface Signals {
-    readonly ofTurn: ReadonlyArray<AbortSignal | undefined>;
-    readonly alone?: AbortSignal | undefined;
-}
-export class Attempts {
-    output: unknown;
-    private count;
-    run(context: ExecuteContext, { alone, ofTurn }: Signals, execute: (signal: AbortSignal) => Promise<unknown>): Promise<unknown>;
-}
-export {};
-}
-declare module "released:@toolscope/adapter/internal/callbacks" {
-export const deciding: <A>(option: string, decide: () => A) => A;
-export const reportTo: <T>(onReport: ((turn: T) => unknown) | undefined, turn: T) => void;
-}
-declare module "released:@toolscope/adapter/internal/check" {
-export type Expect = (name: string, value: unknown) => ReadonlyArray<string>;
-type Rules = Readonly<Record<string, Expect | undefined>>;
-export interface Own {
-    readonly options: Rules;
-    readonly settings: Rules;
-    readonly tools?: ReadonlyArray<string> | undefined;
-    readonly together?: () => ReadonlyArray<string>;
-}
-export const check: (where: string, options: unknown, own: Own) => void;
-export const expecting: (expected: string, isRight: (value: any) => boolean) => Expect;
-export const expectFunction: Expect;
-export const expectDuration: Expect;
-export {};
-}
-declare module "released:@toolscope/adapter/internal/checkLookUps" {
-export const checkLookUps: (where: string, contracts: ReadonlyArray<readonly [
-    tool: string,
-    contract: unknown
-]>) => void;
-}
-declare module "released:@toolscope/adapter/internal/guardOf" {
-import type { SessionOptions } from "released:@toolscope/promise";
-import { Guard, type ModelResponse } from "released:@toolscope/promise/internal/shared/repeats";
-import type { Options } from "released:@toolscope/adapter/internal/types";
-export const guardOf: ({ holdRepeats: holds, log, onRepeat }: OfRepeats, name?: string) => Guard;
-export type OfRepeats = Pick<Options, "holdRepeats" | "log" | "onRepeat">;
-type OnQuestion = NonNullable<SessionOptions["onQuestion"]>;
-export const askingRepeats: ({ onRepeat }: OfRepeats, otherwise?: OnQuestion) => OnQuestion;
-export const withoutMessages: (authorize: NonNullable<Options["authorize"]>) => typeof authorize;
-export const askingApprovals: ({ authorize, onApproval }: Options) => OnQuestion | undefined;
-export const guardsOfTurns: WeakMap<object, {
-    readonly guard: Guard;
-    readonly response: ModelResponse;
-}>;
-export {};
-}
-declare module "released:@toolscope/adapter/internal/hiddenFailure" {
-import { Reply } from "released:@toolscope/adapter/internal/types";
-export class HiddenFailure extends Reply {
-    constructor(value: unknown);
-}
 }

@@ -138,6 +138,7 @@ export interface Chats extends AsyncDisposable {
         readonly context?: {
             readonly [field: string]: Json;
         };
+        readonly calls?: boolean;
     }) => Promise<ChatAnswer>;
     readonly answer: (chat: string, question: string, answer: Json, options?: Signed) => Promise<void>;
     readonly deny: (chat: string, question: string, options?: Signed & {
@@ -171,6 +172,14 @@ export interface ChatAnswer {
     readonly end: string;
     readonly text: string;
     readonly value?: Json;
+    readonly calls?: ReadonlyArray<{
+        readonly id: string;
+        readonly tool: string;
+        readonly params: Json;
+        readonly outcome: string;
+        readonly change?: "happened" | "mayHaveHappened";
+        readonly result?: Json;
+    }>;
     readonly questions: ReadonlyArray<{
         readonly id: string;
         readonly kind: "approval" | "browser" | "question";
@@ -198,10 +207,9 @@ export const writerKey: unique symbol;
 export const writerOf: (options?: object) => ChatWriter;
 }
 declare module "released:@toolscope/ai-sdk/internal/execute" {
-import type { Contract, ExecuteContext, StandardIssue, StandardSchema, Tool, ToolOptions } from "released:@toolscope/promise";
+import type { Contract, ExecuteContext, StandardIssue, Tool } from "released:@toolscope/promise";
 import { type FlexibleSchema, type ToolExecutionOptions } from "ai";
-import type { Arrival, Inside } from "released:@toolscope/ai-sdk/internal/arrival";
-import type { MadeOfTools, Preset, Settings } from "released:@toolscope/ai-sdk/internal/types";
+import type { MadeOfTools, Preset } from "released:@toolscope/ai-sdk/internal/types";
 export interface Definition {
     readonly description?: unknown;
     readonly outputSchema?: FlexibleSchema;
@@ -210,21 +218,8 @@ export interface Definition {
 export const contractOf: (said: Preset | Contract | MadeOfTools | undefined, isCaller: boolean) => Contract | MadeOfTools;
 export const derivedContract: (made: Tool) => Contract;
 export const contextOf: (options: ToolExecutionOptions<any>) => ExecuteContext | undefined;
-interface InProgram {
-    readonly checks: Pick<ToolOptions<string, StandardSchema>, "approval" | "approvalExpires" | "parameters">;
-    readonly output: object;
-    readonly valueOf: (arrival: Arrival, value: unknown) => Promise<unknown>;
-}
-export const toTool: (name: string, definition: Definition, options: {
-    readonly contract: Contract | MadeOfTools;
-    readonly settings: Settings;
-    readonly arrivalOf: (key: string, params: unknown) => Arrival;
-    readonly inProgram?: InProgram;
-    readonly around: <A>(inside: Inside, run: () => A) => A;
-}) => Tool;
 export const isStreaming: (execute: Definition["execute"]) => boolean;
 export const issuesOf: (error: Error) => ReadonlyArray<StandardIssue>;
-export {};
 }
 declare module "released:@toolscope/ai-sdk/internal/exactIntegers" {
 import { type FlexibleSchema, type LanguageModelMiddleware } from "ai";
@@ -276,7 +271,7 @@ declare module "released:@toolscope/ai-sdk/internal/types" {
 import type { Authorize, Amounts, Contract, Duration, Json, LeftBehind, Log, Outcome, CallReport, Plan, Question, Report, SessionOptions, Tool as PromiseTool, Usage } from "released:@toolscope/promise";
 import type { ModelMessage, InferToolInput, InferToolOutput, Tool, ToolApprovalConfiguration, ToolApprovalResponse, ToolSet } from "ai";
 import type { ToolCallError } from "released:@toolscope/ai-sdk/internal/error";
-export type Preset = "readOnly" | "idempotent" | "irreversible";
+export type Preset = "readOnly" | "idempotent" | "irreversible" | "request" | "command";
 export interface MadeOfTools {
     readonly tools: ReadonlyArray<PromiseTool>;
 }
@@ -339,7 +334,7 @@ export type CodeTools<TOOLS extends ToolSet, Result> = {
 export interface Options<TOOLS extends ToolSet> extends Pick<SessionOptions, "id" | "budget" | "limits" | "loop" | "retryRatio" | "keep" | "onEvent" | "onQuestion"> {
     readonly conversation?: string;
     readonly log?: Log;
-    readonly holdRepeats?: boolean | "message";
+    readonly holdRepeats?: boolean | "ask" | "message";
     readonly onRepeat?: (question: Question, asked: {
         readonly signal: AbortSignal;
     }) => boolean | PromiseLike<boolean>;
@@ -407,6 +402,7 @@ export {};
 declare module "released:@toolscope/ai-sdk/internal/chat/stores" {
 import type { ChatContext } from "released:@toolscope/ai-sdk/internal/chat/context";
 export type Within = <A>(run: () => A) => A;
+export const isInService: () => boolean;
 export const detached: Within;
 type Whose = Pick<ChatContext, "chatId" | "userId">;
 export class Stores {
@@ -477,95 +473,5 @@ export interface StepOptions extends Pick<OfSdk, (typeof callbacks | typeof ofRe
     readonly sendSources?: boolean;
 }
 export const refused: Readonly<Record<string, string>>;
-export {};
-}
-declare module "released:@toolscope/ai-sdk/internal/arrival" {
-import { Attempts } from "released:@toolscope/adapter/internal/shared/portable";
-import { type CallReport, type ExecuteContext, type Json, type Question, type Tool } from "released:@toolscope/promise";
-import type { FlexibleSchema, ToolExecutionOptions } from "ai";
-import { ToolCallError } from "released:@toolscope/ai-sdk/internal/error";
-import type { Reading } from "released:@toolscope/ai-sdk/internal/reading";
-export type Result = {
-    readonly _tag: "Value";
-    readonly value: unknown;
-    readonly report: CallReport;
-} | {
-    readonly _tag: "Error";
-    readonly error: ToolCallError;
-};
-export interface Requested {
-    readonly tool: string;
-    readonly input: unknown;
-    readonly inputSchema?: FlexibleSchema | undefined;
-    readonly options: ToolExecutionOptions<any>;
-    readonly execute: (input: any, options: ToolExecutionOptions<any>) => unknown;
-    readonly ownTool?: Tool | undefined;
-    readonly onPreliminary?: (value: unknown) => void;
-}
-export class Arrival {
-    readonly id: string;
-    readonly tool: string;
-    input: unknown;
-    readonly inputSchema: FlexibleSchema | undefined;
-    editedParams: Json | undefined;
-    readonly options: ToolExecutionOptions<any>;
-    readonly execute: Requested["execute"];
-    readonly onPreliminary: (value: unknown) => void;
-    readonly inside: Inside | undefined;
-    readonly alone: AbortController;
-    readonly result: Promise<Result>;
-    readonly attempts: Attempts;
-    readonly inContext: <A>(run: () => A) => A;
-    given: Result | undefined;
-    private readonly reading;
-    private readonly ownTool;
-    private resolve;
-    constructor(requested: Requested, inside: Inside | undefined, reading: Reading);
-    edit(input: unknown, params: Json): void;
-    give(result: Result): void;
-    settle(planned: CallReport, questions: ReadonlyArray<Question>, notice?: string): void;
-    refuse(why: string, cause?: unknown): void;
-    abandon(): void;
-    private error;
-}
-export interface Inside {
-    readonly arrival: Arrival;
-    readonly context: ExecuteContext;
-}
-}
-declare module "released:@toolscope/ai-sdk/internal/reading" {
-import { Excerpt } from "released:@toolscope/promise";
-import { type Tool, type ToolExecutionOptions, type ToolSet } from "ai";
-type Given = {
-    readonly toolCallId: string;
-    readonly input: any;
-    readonly output: any;
-};
-type Output = Awaited<ReturnType<NonNullable<ToolSet[string]["toModelOutput"]>>>;
-interface Shows {
-    readonly toModelOutput?: (given: any) => Output | PromiseLike<Output>;
-}
-interface Place {
-    readonly id: string;
-    readonly from: number;
-}
-export class Reading {
-    private readonly limits;
-    private readonly turns;
-    private readonly calls;
-    private readonly texts;
-    private readonly hasOwnLimits;
-    private readMoreIs;
-    constructor(given: Partial<Excerpt.Limits>);
-    noteStep(): void;
-    private warnOfLoss;
-    expect({ messages, toolCallId }: ToolExecutionOptions<any>): void;
-    warn(id: string, caveat: string): void;
-    messageOf(id: string, message: string): string;
-    outputOf(definition: Shows, given: Given): Promise<Output>;
-    readonly readMore: Tool<Place, Place>;
-    private excerpt;
-    private shorten;
-}
 export {};
 }

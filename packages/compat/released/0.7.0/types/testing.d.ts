@@ -10,9 +10,15 @@ export const ContractData: Schema.Union<readonly [
     Schema.Literals<readonly [
         "readOnly",
         "idempotent",
-        "irreversible"
+        "irreversible",
+        "request",
+        "command"
     ]>,
     Schema.Struct<{
+        readonly kind: Schema.optionalKey<Schema.Literals<readonly [
+            "request",
+            "command"
+        ]>>;
         readonly effect: Schema.optionalKey<Schema.Literals<readonly [
             "none",
             "additive",
@@ -58,9 +64,15 @@ export const ToolData: Schema.Struct<{
         Schema.Literals<readonly [
             "readOnly",
             "idempotent",
-            "irreversible"
+            "irreversible",
+            "request",
+            "command"
         ]>,
         Schema.Struct<{
+            readonly kind: Schema.optionalKey<Schema.Literals<readonly [
+                "request",
+                "command"
+            ]>>;
             readonly effect: Schema.optionalKey<Schema.Literals<readonly [
                 "none",
                 "additive",
@@ -148,9 +160,15 @@ export const Scenario: Schema.Struct<{
             Schema.Literals<readonly [
                 "readOnly",
                 "idempotent",
-                "irreversible"
+                "irreversible",
+                "request",
+                "command"
             ]>,
             Schema.Struct<{
+                readonly kind: Schema.optionalKey<Schema.Literals<readonly [
+                    "request",
+                    "command"
+                ]>>;
                 readonly effect: Schema.optionalKey<Schema.Literals<readonly [
                     "none",
                     "additive",
@@ -245,9 +263,15 @@ export const SessionScenario: Schema.Struct<{
             Schema.Literals<readonly [
                 "readOnly",
                 "idempotent",
-                "irreversible"
+                "irreversible",
+                "request",
+                "command"
             ]>,
             Schema.Struct<{
+                readonly kind: Schema.optionalKey<Schema.Literals<readonly [
+                    "request",
+                    "command"
+                ]>>;
                 readonly effect: Schema.optionalKey<Schema.Literals<readonly [
                     "none",
                     "additive",
@@ -1531,6 +1555,10 @@ export type Started<A, E, R, S = never, RS = never> = Effect.Effect<A, E, R> | {
     readonly tools?: ReadonlyArray<Tool.Any>;
     readonly layer?: Layer.Layer<S, unknown, RS>;
 } | {
+    readonly reply: Effect.Effect<A, E, R>;
+    readonly tools?: ReadonlyArray<Tool.Any>;
+    readonly layer?: Layer.Layer<S, unknown, RS>;
+} | {
     readonly chat: Effect.Effect<SweptChat<A>, unknown, R>;
     readonly layer?: Layer.Layer<S, unknown, RS>;
 };
@@ -2599,10 +2627,14 @@ export interface Client {
 export class Storage {
     readonly log: Log.Log;
     readonly sessions: Set<string>;
+    readonly conversations: Set<string>;
     private readonly mailboxes;
     private readonly handles;
+    private readonly hashes;
+    readonly recordKilled: Effect.Effect<void, Log.LogError>;
     readonly rows: Effect.Effect<ReadonlyArray<Row>, Log.LogError>;
     readonly hasRequests: Effect.Effect<boolean, Log.LogError>;
+    private note;
     connect(client: Client): Store;
 }
 }
@@ -2823,6 +2855,8 @@ export class Trial {
     points: Array<Point>;
     readonly calls: Map<string, SiteCall>;
     readonly failed: Map<string, string>;
+    form: "program" | "chat" | "reply" | undefined;
+    hasUnusedName: boolean;
     finding: (Finding & {
         readonly cause?: unknown;
     }) | undefined;

@@ -18,7 +18,7 @@ export type { FanoutInside, FanoutOptions, InsideOptions } from "released:@tools
 export { resume, type ResumeOptions } from "released:@toolscope/promise/internal/legacy/resume";
 export { SnapshotError } from "released:@toolscope/promise/internal/legacy/snapshot";
 export type { ResumeAnswers, Snapshot, SnapshotRefusal } from "released:@toolscope/promise/internal/legacy/snapshot";
-export { type Inbox, InboxError, inboxOf } from "released:@toolscope/promise/internal/durable/inbox";
+export { type Inbox, InboxError, inboxOf, release } from "released:@toolscope/promise/internal/durable/inbox";
 export { answer, deny, openLog } from "released:@toolscope/promise/internal/durable/log";
 export { LogError, SuspendedError } from "released:@toolscope/promise/internal/durable/logError";
 export type { LogRefusal } from "released:@toolscope/promise/internal/durable/logError";
@@ -40,27 +40,6 @@ export type { ReplanOptions, Session, SessionFanoutOptions, SessionOptions, Sess
 export { tool } from "released:@toolscope/promise/internal/tool/tool";
 export type { CommitOptions, ExecuteContext, ModelOutput, Tool, ToolOptions } from "released:@toolscope/promise/internal/tool/tool";
 export { reportOf, runCall, RunError, unwrap } from "released:@toolscope/promise/internal/run/unwrap";
-}
-declare module "released:@toolscope/promise/internal/shared/clients" {
-import { type ExecuteContext } from "released:@toolscope/promise/internal/tool/tool";
-export { withoutClient, withoutClients, withoutUrlSecrets } from "released:@toolscope/core/internal/shared/clients";
-export { adviceAfter, calmPhrases, readAdvice } from "released:@toolscope/core/internal/shared/reports";
-export const captureAsyncContext: () => (<A>(run: () => A) => A);
-export const throwIfLost: (context: ExecuteContext, returned: unknown) => void;
-export const isRefusal: (u: unknown) => u is Error;
-}
-declare module "released:@toolscope/promise/internal/shared/mistakes" {
-export { respellOption, warnOfThrow, warnOnce, wrongLookUps } from "released:@toolscope/core/internal/shared/mistakes";
-}
-declare module "released:@toolscope/promise/internal/shared/repeats" {
-import type { Guard } from "released:@toolscope/core/internal/shared/guard";
-import { type ExecuteContext } from "released:@toolscope/promise/internal/tool/tool";
-import type { Log } from "released:@toolscope/promise/internal/durable/logTypes";
-export { isLog } from "released:@toolscope/promise/internal/durable/logOf";
-export { closeInInbox, Guard, type ModelResponse, startingBeside } from "released:@toolscope/core/internal/shared/guard";
-export { Names, wrongIdentity } from "released:@toolscope/core/internal/shared/repeats";
-export const plannedKeyOf: (context: ExecuteContext) => string;
-export const namedGuard: (name: string, settings: Guard["settings"], log: Log | undefined) => Guard;
 }
 declare module "released:@toolscope/promise/internal/checks" {
 import type { Duration, Json, Question } from "released:@toolscope/core/Format";
@@ -131,6 +110,7 @@ export type Contract = {
     readonly openWorld?: boolean;
     readonly isAnswer?: (error: any) => boolean;
     readonly identity?: ReadonlyArray<string> | ((params: any, owner: string | undefined) => string);
+    readonly once?: boolean;
     readonly holdRepeats?: boolean;
     readonly landsWithin?: Duration;
     readonly checkWith?: ReadonlyArray<string>;
@@ -145,6 +125,7 @@ export type Contract = {
     readonly probe?: (done: Done) => boolean | PromiseLike<boolean>;
     readonly isAnswer?: (error: any) => boolean;
     readonly identity?: ReadonlyArray<string> | ((params: any, owner: string | undefined) => string);
+    readonly once?: boolean;
     readonly holdRepeats?: boolean;
     readonly landsWithin?: Duration;
     readonly checkWith?: ReadonlyArray<string>;
@@ -152,12 +133,19 @@ export type Contract = {
     readonly openWorld?: boolean;
     readonly asserted?: "operator" | "hint" | "default";
 };
+type Writing = Exclude<Contract, {
+    readonly effect: "none";
+}>;
 export const contract: {
     readonly readOnly: Contract;
     readonly idempotent: Contract;
     readonly irreversible: Contract;
+    readonly once: (identity: NonNullable<Writing["identity"]>, more?: Partial<Omit<Writing, "identity" | "once">>) => Contract;
+    readonly request: (more?: Partial<Writing>) => Contract;
+    readonly command: (more?: Partial<Writing>) => Contract;
 };
 export const isPlainRefusal: (error: unknown) => boolean;
+export {};
 }
 declare module "released:@toolscope/promise/internal/tool/refusal" {
 export interface Refusal extends Error {
@@ -293,6 +281,12 @@ export interface Inbox {
     }) => Promise<void>;
 }
 export const inboxOf: (log: Log) => Inbox;
+export const release: (log: Log, tool: string, identity: string | number | {
+    readonly [parameter: string]: unknown;
+}, options?: {
+    readonly by?: string;
+    readonly note?: string;
+}) => Promise<boolean>;
 }
 declare module "released:@toolscope/promise/internal/durable/log" {
 import type { Log } from "released:@toolscope/promise/internal/durable/logTypes";
@@ -884,21 +878,6 @@ export const runCall: <I, A>(tool: Tool<string, I, A>, ...[params, options]: {} 
     params: I,
     options?: Partial<RunOptions> & CallOptions
 ]) => Promise<A>;
-}
-declare module "released:@toolscope/promise/internal/durable/logOf" {
-import type * as Core from "released:@toolscope/core/Log";
-import type * as Session from "released:@toolscope/core/Session";
-import type { Diverged } from "released:@toolscope/core/SessionError";
-import { LogError } from "released:@toolscope/promise/internal/durable/logError";
-import type { Log, StoredSession } from "released:@toolscope/promise/internal/durable/logTypes";
-export const keepLog: (log: Log, core: Core.Log, run: typeof Session.run) => void;
-export const coreLog: (log: Log) => Core.Log;
-export const sessionRunOf: (log: Log) => typeof Session.run;
-export const isLog: (u: unknown) => u is Log;
-export const checkStored: (where: string, { id, log }: {
-    readonly [K in keyof StoredSession]?: unknown;
-}) => void;
-export const logError: (error: Core.LogError | Diverged) => LogError;
 }
 declare module "released:@toolscope/promise/internal/reasonError" {
 export class ReasonError<out Reason> extends Error {

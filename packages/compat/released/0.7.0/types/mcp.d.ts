@@ -3,14 +3,14 @@ declare module "released:@toolscope/mcp/Config" {
 import * as Effect from "effect/Effect";
 import { McpError } from "released:@toolscope/mcp/McpError";
 import { type Config } from "released:@toolscope/mcp/internal/config/types";
-export type { Config, Filter, Http, Input, Own, Server, Stdio } from "released:@toolscope/mcp/internal/config/types";
+export type { Config, Filter, Http, Input, OAuth, Own, Server, Stdio } from "released:@toolscope/mcp/internal/config/types";
 export const decode: (json: unknown) => Effect.Effect<Config, McpError>;
 export const toJson: (text: string) => Effect.Effect<unknown, McpError>;
 export const parse: (text: string) => Effect.Effect<Config, McpError>;
 }
 declare module "released:@toolscope/mcp/Gateway" {
 import { type Implementation, type Transport } from "@modelcontextprotocol/server";
-import type { Report, Tool } from "released:@toolscope/core";
+import type { Log, Report, Tool } from "released:@toolscope/core";
 import type * as Authorize from "released:@toolscope/core/Authorize";
 import type * as Duration from "effect/Duration";
 import * as Effect from "effect/Effect";
@@ -28,6 +28,8 @@ export interface Options {
     readonly approveFirst?: boolean;
     readonly authorize?: Authorize.Rule;
     readonly holdRepeats?: boolean;
+    readonly log?: Log.Log;
+    readonly conversation?: string;
     readonly onReport?: (report: Report.Report) => void;
     readonly info?: Implementation;
 }
@@ -229,6 +231,7 @@ const Unauthorized_base: new <A extends Record<string, any> = {}>(args: import("
 } & import("effect/Pipeable").Pipeable;
 export class Unauthorized extends Unauthorized_base<{
     readonly status: 401 | 403;
+    readonly detail?: string;
 }> {
     get message(): string;
 }
@@ -339,15 +342,22 @@ export * as McpError from "released:@toolscope/mcp/McpError";
 export * as McpTools from "released:@toolscope/mcp/McpTools";
 }
 declare module "released:@toolscope/mcp/internal/config/types" {
+import type { AuthProvider, OAuthClientProvider } from "@modelcontextprotocol/client";
 import type * as Duration from "effect/Duration";
 import * as Schema from "effect/Schema";
 export const ToolContract: Schema.Union<readonly [
     Schema.Literals<readonly [
         "readOnly",
         "idempotent",
-        "irreversible"
+        "irreversible",
+        "request",
+        "command"
     ]>,
     Schema.Struct<{
+        readonly kind: Schema.optionalKey<Schema.Literals<readonly [
+            "request",
+            "command"
+        ]>>;
         readonly effect: Schema.optionalKey<Schema.Literals<readonly [
             "none",
             "additive",
@@ -378,6 +388,7 @@ export const ToolContract: Schema.Union<readonly [
         readonly openWorld: Schema.optionalKey<Schema.Boolean>;
         readonly key: Schema.optionalKey<Schema.String>;
         readonly identity: Schema.optionalKey<Schema.$Array<Schema.String>>;
+        readonly once: Schema.optionalKey<Schema.Boolean>;
         readonly checkWith: Schema.optionalKey<Schema.$Array<Schema.String>>;
         readonly holdRepeats: Schema.optionalKey<Schema.Boolean>;
         readonly landsWithin: Schema.optionalKey<Schema.Union<readonly [
@@ -418,12 +429,21 @@ export interface Stdio extends Filter {
     readonly disabled?: boolean;
     readonly toolscope?: Own;
 }
+export interface OAuth {
+    readonly clientId?: string;
+    readonly clientSecret?: string;
+    readonly callbackPort?: number;
+    readonly scopes?: ReadonlyArray<string>;
+    readonly enabled?: boolean;
+}
 export interface Http extends Filter {
     readonly url: string;
     readonly type?: "http" | "sse";
     readonly headers?: {
         readonly [name: string]: string;
     };
+    readonly authProvider?: AuthProvider | OAuthClientProvider;
+    readonly oauth?: OAuth;
     readonly timeout?: number;
     readonly disabled?: boolean;
     readonly toolscope?: Own;
@@ -580,7 +600,7 @@ import type { Notification } from "@modelcontextprotocol/client";
 import type { Listed } from "released:@toolscope/mcp/internal/catalog/lists";
 import type { Resolved } from "released:@toolscope/mcp/internal/config/variables";
 import { Busy } from "released:@toolscope/mcp/internal/transport/busy";
-import type { EndOf } from "released:@toolscope/mcp/internal/transport/connection";
+import { type EndOf } from "released:@toolscope/mcp/internal/transport/connection";
 import type { Roots } from "released:@toolscope/mcp/internal/server/roots";
 import { Live } from "released:@toolscope/mcp/internal/server/serverClient";
 export class Down extends Error {
@@ -614,7 +634,8 @@ export class Supervisor {
     drop(): Promise<void>;
     get running(): Live;
     private startLive;
-    private logIn;
+    private logInToStart;
+    withLogin<A>(request: () => Promise<A>, waitFor: (login: () => Promise<void>) => Promise<void>): Promise<A>;
     ready(): Live | Promise<Live>;
     readyToCall(rounds?: number): Live | Promise<Live>;
     watch(uri: string): Promise<void>;
@@ -787,10 +808,13 @@ export class Busy {
     ask(millis: number): void;
 }
 export const pause: (millis: number, signal: AbortSignal) => Promise<void>;
+export const unlessAborted: <A>(work: Promise<A>, signal: AbortSignal, stopped: () => Error) => Promise<A>;
 }
 declare module "released:@toolscope/mcp/internal/transport/connection" {
 import type { JSONRPCMessage, Transport } from "@modelcontextprotocol/client";
 export class NotSent extends Error {
+}
+export class Withheld extends NotSent {
 }
 export class Lost extends Error {
 }
@@ -799,11 +823,24 @@ export class Refused extends Error {
     readonly retryAfterMillis: number | undefined;
     constructor(status: number, message: string, retryAfterMillis?: number);
 }
+export interface Challenge {
+    readonly status: 401 | 403;
+    readonly token: string | undefined;
+    readonly scope: string | undefined;
+    readonly resourceMetadataUrl: URL | undefined;
+}
+export class TokenRefused extends Refused {
+    readonly status: 401 | 403;
+    readonly detail: string | undefined;
+    readonly challenge: Challenge | undefined;
+    readonly mayPass: boolean;
+    constructor(status: 401 | 403, detail: string | undefined, { challenge, mayPass }?: Partial<Pick<TokenRefused, "challenge" | "mayPass">>);
+}
 export class TooLarge extends Error {
     readonly limit: number;
     constructor(limit: number);
 }
-export const failed: (id: number, error: Lost | TooLarge) => JSONRPCMessage;
+export const failed: (id: number, error: Lost | TooLarge | Withheld) => JSONRPCMessage;
 export const withType: (message: JSONRPCMessage) => JSONRPCMessage;
 export const closeMillis = 2000;
 export interface EndOf {
@@ -818,6 +855,7 @@ export interface Connection extends Transport {
     readonly end: () => EndOf;
     readonly describeEnd: () => string;
     readonly hasDied: () => boolean;
+    readonly withdraw?: (id: number) => boolean;
     readonly garbage: string | undefined;
     readonly kill: () => number;
     readonly close: (millis?: number) => Promise<void>;
@@ -852,10 +890,14 @@ export class Secrets {
     readonly longest: number;
     private readonly all;
     private readonly inAnswers;
+    private readonly tokens;
     constructor(server: Server, substituted?: ReadonlyArray<Secret>);
+    addToken(value: string): void;
+    redactTokens<A>(json: A): A;
     redact(text: string): string;
     redactAnswer(text: string): string;
     redactJson<A>(json: A): A;
+    private withTokens;
     private deep;
 }
 export {};

@@ -1,9 +1,16 @@
 // entries: @toolscope/adk
 declare module "released:@toolscope/adk" {
 export { currentContext } from "released:@toolscope/adapter";
-export type { Call, MadeOfTools, Options, Result, Settings, Turn } from "released:@toolscope/adapter";
+export type { Call, MadeOfTools, Result, Settings, Turn } from "released:@toolscope/adapter";
+export type { Options } from "released:@toolscope/adk/internal/options";
 export { ParallelAgent } from "released:@toolscope/adk/internal/parallelAgent";
 export { readMore, scoped, ToolscopePlugin } from "released:@toolscope/adk/internal/plugin";
+}
+declare module "released:@toolscope/adk/internal/options" {
+import type { Options as Shared } from "released:@toolscope/adapter";
+export interface Options extends Shared {
+    readonly askAgain?: boolean | undefined;
+}
 }
 declare module "released:@toolscope/adk/internal/parallelAgent" {
 import { BaseAgent, type Event, type InvocationContext } from "@google/adk";
@@ -15,8 +22,8 @@ export class ParallelAgent extends BaseAgent {
 }
 declare module "released:@toolscope/adk/internal/plugin" {
 import { BasePlugin, type BaseTool, Context, type Event, type InvocationContext, type LlmRequest } from "@google/adk";
-import { type Options } from "released:@toolscope/adapter";
 import { type Response, type ToolCall } from "released:@toolscope/adk/internal/callbacks";
+import type { Options } from "released:@toolscope/adk/internal/options";
 export const scoped: <S extends AbortSignal | undefined>(signal: S) => S;
 export const readMore: BaseTool;
 export class ToolscopePlugin extends BasePlugin {
@@ -43,11 +50,11 @@ export class ToolscopePlugin extends BasePlugin {
     beforeModelCallback(params: {
         callbackContext: Context;
         llmRequest: LlmRequest;
-    }): Promise<undefined>;
+    }): Promise<any>;
     onEventCallback(params: {
         invocationContext: InvocationContext;
         event: Event;
-    }): Promise<undefined>;
+    }): Promise<any>;
     beforeToolCallback(call: ToolCall): Promise<Response | undefined>;
     afterToolCallback({ tool, toolArgs, toolContext }: ToolCall): Promise<Response | undefined>;
     private answerOf;

@@ -48,6 +48,10 @@ export const current: Effect.Effect<Attempt>;
 export const stopped: Effect.Effect<StopReason>;
 export const spend: (amounts: Amounts) => Effect.Effect<void>;
 export const progress: (progress: Progress) => Effect.Effect<void>;
+export const tryPromise: <A, E>(options: {
+    readonly try: (signal: AbortSignal) => PromiseLike<A>;
+    readonly catch: (error: unknown) => E;
+}) => Effect.Effect<A, E>;
 }
 declare module "released:@toolscope/core/Authorize" {
 import * as Layer from "effect/Layer";
@@ -327,6 +331,7 @@ export interface Acting extends Common {
     readonly probe?: Probe;
     readonly isAnswer?: (error: any) => boolean;
     readonly identity?: ReadonlyArray<string> | ((params: any, owner: string | undefined) => string);
+    readonly once?: boolean;
     readonly holdRepeats?: boolean;
     readonly landsWithin?: Duration.Input;
     readonly checkWith?: ReadonlyArray<string>;
@@ -346,6 +351,9 @@ export const compensable: (options: {
     readonly failure?: FailureMeaning;
 }) => Contract;
 export const irreversible: Contract;
+export const once: (identity: NonNullable<Acting["identity"]>, more?: Partial<Omit<Acting, "identity" | "once">>) => Contract;
+export const request: (more?: Partial<Acting>) => Contract;
+export const command: (more?: Partial<Acting>) => Contract;
 export const unknown: Contract;
 export const actsAtStart: (contract: Contract) => boolean;
 export const mayHaveActed: (contract: Contract, error: unknown) => boolean;
@@ -410,9 +418,15 @@ export const Operator: Schema.Union<readonly [
     Schema.Literals<readonly [
         "readOnly",
         "idempotent",
-        "irreversible"
+        "irreversible",
+        "request",
+        "command"
     ]>,
     Schema.Struct<{
+        readonly kind: Schema.optionalKey<Schema.Literals<readonly [
+            "request",
+            "command"
+        ]>>;
         readonly effect: Schema.optionalKey<Schema.Literals<readonly [
             "none",
             "additive",
@@ -698,6 +712,12 @@ export const close: (log: Log, id: string, as: "happened" | "notHappened" | "kep
 export const retry: (log: Log, id: string, options?: Pick<InboxQuery, "prefix" | "session"> & {
     readonly by?: string | undefined;
 }) => Effect.Effect<InboxEntry, InboxError | LogError>;
+export const release: (log: Log, tool: string, identity: string | number | {
+    readonly [parameter: string]: unknown;
+}, options?: {
+    readonly by?: string | undefined;
+    readonly note?: string | undefined;
+}) => Effect.Effect<boolean, InboxError | LogError>;
 type Needs<T> = T extends Tool.Tool<string, never, unknown, unknown, infer R> ? R : never;
 export const work: <T extends Tool.Any, R = never>(log: Log, tools: ReadonlyArray<T>, options?: Options<R> & Pick<InboxQuery, "prefix" | "session">) => Effect.Effect<never, InboxError, R | Needs<T>>;
 }
@@ -1495,6 +1515,7 @@ export const Event: Schema.Union<readonly [
                 }>>;
                 editedParams: Schema.optionalKey<Schema.Codec<Schema.Json, Schema.Json, never, never>>;
                 denial: Schema.optionalKey<Schema.String>;
+                shared: Schema.optionalKey<Schema.Literal<true>>;
                 attempts: Schema.Int;
                 effects: Schema.$Array<Schema.Struct<{
                     readonly key: Schema.String;
@@ -2358,6 +2379,7 @@ export const Json: Schema.Struct<{
         }>>;
         editedParams: Schema.optionalKey<Schema.Codec<Schema.Json, Schema.Json, never, never>>;
         denial: Schema.optionalKey<Schema.String>;
+        shared: Schema.optionalKey<Schema.Literal<true>>;
         attempts: Schema.Int;
         effects: Schema.$Array<Schema.Struct<{
             readonly key: Schema.String;
@@ -2905,6 +2927,7 @@ import * as Effect from "effect/Effect";
 import type { Json } from "effect/Schema";
 import type { Log, LogError, Mail } from "released:@toolscope/core/Log";
 import type { MailName } from "released:@toolscope/core/internal/log/peek";
+import type { ReadMany } from "released:@toolscope/core/internal/log/records";
 import type { Message } from "released:@toolscope/core/internal/log/mailbox";
 export { Shelf } from "released:@toolscope/core/internal/data/shelf";
 export { chatOf, controlOf, ownerIn, readControl } from "released:@toolscope/core/internal/log/chatControl";
@@ -2913,6 +2936,7 @@ export { baseFormat, currentFormat, newerSession, readFormat } from "released:@t
 export { lastSent, RerunForMail, sendAfter, takenBefore } from "released:@toolscope/core/internal/log/mailbox";
 export * from "released:@toolscope/core/internal/log/workRows";
 export { type MailName, type Peek, PeekKey } from "released:@toolscope/core/internal/log/peek";
+export { ReleaseKey } from "released:@toolscope/core/internal/log/release";
 export { Remade } from "released:@toolscope/core/internal/program/lateWork";
 type Store = Log & Required<Pick<Log, "mail">> & {
     readonly drop: (session: string, mail: Mail) => Effect.Effect<void, LogError>;
@@ -2942,7 +2966,6 @@ export const readNamed: (log: {
         readonly named?: Named;
     };
 }, names: ReadonlyArray<MailName>) => ReturnType<Named>;
-type ReadMany = (sessions: ReadonlyArray<string>) => Effect.Effect<ReadonlyArray<ReadonlyArray<Mail>>, LogError>;
 export const readsMany: ({ mail }: Pick<Store, "mail">) => boolean;
 export const readMany: <const Sessions extends ReadonlyArray<string>>(log: {
     readonly mail: Store["mail"] & {
@@ -2964,14 +2987,6 @@ export const postAllOf: ({ post }: {
     };
 }) => PostAll | undefined;
 }
-declare module "released:@toolscope/core/internal/shared/clients" {
-export { withoutClient, withoutClients } from "released:@toolscope/core/internal/data/json";
-export { isRefusal } from "released:@toolscope/core/internal/data/refusal";
-export { readRetryAfter } from "released:@toolscope/core/internal/data/retryAfter";
-export { withoutUrlSecrets } from "released:@toolscope/core/internal/data/urlSecrets";
-export { captureAsyncContext } from "released:@toolscope/core/internal/engine/asyncContext";
-export { throwIfLost } from "released:@toolscope/core/internal/engine/returned";
-}
 declare module "released:@toolscope/core/internal/shared/guard" {
 import type { LeftBehind } from "released:@toolscope/core/Format";
 import { type InTurn } from "released:@toolscope/core/internal/engine/turn";
@@ -2992,23 +3007,13 @@ export { type Index, IndexKey, never, type Position, type Range, type Row } from
 export { mailboxOf, mailboxSuffix } from "released:@toolscope/core/internal/log/records";
 export { watchTicks } from "released:@toolscope/core/internal/log/signs";
 export { marksIn, type WriteIndex, type WriteRow, WritesKey } from "released:@toolscope/core/internal/log/writeIndex";
+export { mayWarn, revised, type Revision, tryRevisions } from "released:@toolscope/core/internal/program/currentQuestions";
 export { Keeper } from "released:@toolscope/core/internal/program/lateWork";
-}
-declare module "released:@toolscope/core/internal/shared/mistakes" {
-import type { Fault } from "released:@toolscope/core/PlanError";
-import type * as Tool from "released:@toolscope/core/Tool";
-import { type RunOptions } from "released:@toolscope/core/internal/plan/limits";
-export { describeError } from "released:@toolscope/core/internal/data/json";
-export { warnOfThrow, warnOnce, WarnsByDefault } from "released:@toolscope/core/internal/data/mistakes";
-export { respellOption } from "released:@toolscope/core/internal/data/duration";
-export { checkOptionNames, findLostSafeguard } from "released:@toolscope/core/internal/data/unknownOptions";
-export { fanoutOptionNames } from "released:@toolscope/core/internal/plan/optionNames";
-export { wrongAmounts } from "released:@toolscope/core/internal/plan/budgets";
-export { mustBe, notADuration, toMillis } from "released:@toolscope/core/internal/plan/faults";
-export const faultsOfSettings: (settings: RunOptions) => ReadonlyArray<Fault>;
-export const faultsOfTool: (given: Tool.Any) => ReadonlyArray<string>;
-export { wrongLookUps } from "released:@toolscope/core/internal/tool/checkWith";
-export { adviseOnForeignTool } from "released:@toolscope/core/internal/tool/foreign";
+export { requestIdOf } from "released:@toolscope/core/internal/data/requestId";
+export { type ClaimingCall, describeIdentity, type Holder, type Identity, listClaimingCalls } from "released:@toolscope/core/internal/inbox/holders";
+export { listLinked } from "released:@toolscope/core/internal/inbox/links";
+export { findMailbox, type IdentityState, type IdentityValues, listClaimed, readIdentity, releaseIdentity, settleClaims, stateOf } from "released:@toolscope/core/internal/inbox/identities";
+export { claimsMark, claimsSuffix } from "released:@toolscope/core/internal/log/claimRecords";
 }
 declare module "released:@toolscope/core/internal/shared/plainTool" {
 export type HiddenFields = Readonly<Record<"answers" | "approval" | "contract" | "cost" | "drives" | "failure" | "handler" | "parameters" | "pipe" | "retry" | "success" | "timeout" | "toModelOutput" | "totalTimeout", never>>;
@@ -3021,34 +3026,10 @@ export interface Variance<in I, out A> {
     readonly _R: () => never;
 }
 }
-declare module "released:@toolscope/core/internal/shared/repeats" {
-import * as Context from "effect/Context";
-import * as Effect from "effect/Effect";
-import type { Log, LogError } from "released:@toolscope/core/Log";
-import type { Guard } from "released:@toolscope/core/internal/repeats/guard";
-import { type Write } from "released:@toolscope/core/internal/repeats/writes";
-export { actElsewhere } from "released:@toolscope/core/internal/engine/elsewhere";
-export { isStoredTurn } from "released:@toolscope/core/internal/log/storedTurns";
-export { makeNamedGuard } from "released:@toolscope/core/internal/program/conversation";
-export { Names } from "released:@toolscope/core/internal/repeats/names";
-export { statesWrite } from "released:@toolscope/core/internal/run/fate";
-export { isBackgroundStart } from "released:@toolscope/core/internal/repeats/writes";
-export { hasIdentity, wrongIdentity } from "released:@toolscope/core/internal/tool/identity";
-export const plannedKeyIn: (services: Context.Context<never>) => string | undefined;
-export const include: (guard: Guard, log: Log, session: string, counts?: (write: Write) => boolean) => Effect.Effect<void, LogError>;
-export const toolsFailedCleanly: (guard: Guard, counts: (write: Write) => boolean) => Effect.Effect<ReadonlySet<string>>;
-}
-declare module "released:@toolscope/core/internal/shared/reports" {
-export { stillActingIn } from "released:@toolscope/core/internal/data/mayStillAct";
-export { reportsLoss, surroundsLossWords } from "released:@toolscope/core/internal/data/evidence";
-export { adviceAfter, calmPhrases, countFailures, isOrdinary, isSlowRead, nameWinner, readAdvice, withoutPrefixes } from "released:@toolscope/core/internal/data/advice";
-export { mendPlan } from "released:@toolscope/core/internal/plan/mend";
-export { asServed, servedBy } from "released:@toolscope/core/internal/tool/served";
-}
 declare module "released:@toolscope/core/internal/shared/sweep" {
 import * as Context from "effect/Context";
 export { messageOf } from "released:@toolscope/core/internal/data/json";
-export { Harness, type Site, type SiteCall } from "released:@toolscope/core/internal/run/harness";
+export { Harness, perProcess, type Site, type SiteCall } from "released:@toolscope/core/internal/run/harness";
 export const SweepRun: Context.Reference<object | undefined>;
 export { countOperations } from "released:@toolscope/core/internal/data/fiberInternals";
 }
@@ -3835,6 +3816,7 @@ export type CallReport = {
     readonly error?: Failure;
     readonly editedParams?: Json;
     readonly denial?: string;
+    readonly shared?: true;
     readonly attempts: number;
     readonly effects: ReadonlyArray<EffectReport>;
     readonly stoppedBy?: StopReason;
@@ -4844,6 +4826,100 @@ export type MailName = readonly [
 export type Peek = (names: ReadonlyArray<MailName>) => Effect.Effect<ReadonlyArray<MailName>, LogError>;
 export const PeekKey: unique symbol;
 }
+declare module "released:@toolscope/core/internal/log/records" {
+import type { Clock } from "effect/Clock";
+import * as Effect from "effect/Effect";
+import type * as Fiber from "effect/Fiber";
+import type { InboxClosing } from "released:@toolscope/core/Format";
+import type { Log, LogError, Mail } from "released:@toolscope/core/Log";
+export interface Claim {
+    readonly to: "probe" | "undo" | "wait" | "tell" | "close";
+    readonly at: number;
+    readonly tool?: string;
+    readonly resource?: string;
+}
+export interface Stall {
+    readonly at: number;
+    readonly keeper: string;
+    readonly tool: string;
+    readonly why: string;
+    readonly error: string;
+    readonly canRetry: boolean;
+}
+interface Values {
+    readonly closed: InboxClosing;
+    readonly claim: Claim;
+    readonly stalled: Stall;
+    readonly repeated: {
+        readonly read: string;
+    };
+    readonly allowed: null;
+    readonly done: {
+        readonly error?: string;
+        readonly next?: number;
+    };
+    readonly passed: {
+        readonly at: number;
+        readonly why: string;
+        readonly isFinal?: true;
+    };
+    readonly retry: {
+        readonly at: number;
+        readonly by?: string;
+        readonly claims: number;
+    };
+    readonly told: null;
+    readonly member: {
+        readonly session: string;
+    };
+    readonly held: {
+        readonly of: string;
+        readonly until: number;
+    };
+    readonly released: {
+        readonly at: number;
+    };
+    readonly cutOff: {
+        readonly seq: number;
+        readonly at: number;
+    };
+}
+export const mailboxSuffix = "#toolscope-inbox";
+export const mailboxOf: (session: string) => string;
+export const lease = 15000;
+export const write: <K extends keyof Values>(log: Log, session: string, [kind, subject, number]: readonly [
+    kind: K,
+    subject: string,
+    number?: number | string
+], value: Values[K]) => Effect.Effect<boolean, LogError>;
+export const close: (log: Log, session: string, id: string, closing: InboxClosing) => Effect.Effect<boolean, LogError>;
+export const hold: ({ clock, log, session }: {
+    readonly clock: Clock;
+    readonly log: Log;
+    readonly session: string;
+}, subject: string, of: string, fiber: Fiber.Fiber<unknown, unknown>) => void;
+export class Records {
+    private readonly byKind;
+    private readonly runningHere;
+    constructor(mail: ReadonlyArray<Mail>, runningHere?: Iterable<string>);
+    get<K extends keyof Values>(kind: K, subject: string, number?: number | string): Values[K] | undefined;
+    all<K extends keyof Values>(kind: K, subject: string): ReadonlyArray<Values[K]>;
+    series<K extends "claim" | "retry" | "stalled">(kind: K, subject: string): ReadonlyArray<Values[K]>;
+    closingOf(id: string): InboxClosing | undefined;
+    private heldUntil;
+    isHeld(subject: string, now: number): boolean;
+    has(kind: keyof Values): boolean;
+    quietSince(holders: ReadonlyArray<string>, at: number, wasLeftBehind: boolean, now: number): number;
+    claimedUntil(id: string): number;
+    isClaimed(id: string, now: number): boolean;
+    isUndoing(tool: string, resource: string | undefined, now: number): boolean;
+}
+export const readMailbox: (log: Log, name: string) => Effect.Effect<ReadonlyArray<Mail>, LogError>;
+export const readRecords: (log: Log, session: string) => Effect.Effect<Records, LogError>;
+export type ReadMany = (sessions: ReadonlyArray<string>) => Effect.Effect<ReadonlyArray<ReadonlyArray<Mail>>, LogError>;
+export const readManyRecords: (log: Log, sessions: ReadonlyArray<string>) => Effect.Effect<ReadonlyMap<string, Records>, LogError>;
+export {};
+}
 declare module "released:@toolscope/core/internal/log/mailbox" {
 import * as Clock from "effect/Clock";
 import * as Context from "effect/Context";
@@ -4987,13 +5063,19 @@ export const awaitingLog: <A, E>(operation: Effect.Effect<A, E>) => Effect.Effec
 export const rowMailboxOf: (service: string) => string;
 export {};
 }
+declare module "released:@toolscope/core/internal/log/release" {
+import * as Effect from "effect/Effect";
+import type { Log } from "released:@toolscope/core/Log";
+export const ReleaseKey: unique symbol;
+export const release: (log: Log, session: string) => Effect.Effect<void>;
+}
 declare module "released:@toolscope/core/internal/program/lateWork" {
 import * as Context from "effect/Context";
 import * as Effect from "effect/Effect";
 import type * as Fiber from "effect/Fiber";
 import type { InboxClosing } from "released:@toolscope/core/Format";
 import type { Log, LogError } from "released:@toolscope/core/Log";
-import type { LateWorkHost } from "released:@toolscope/core/internal/engine/programHost";
+import type { Claims, LateWorkHost } from "released:@toolscope/core/internal/engine/programHost";
 import type { Part, Tick } from "released:@toolscope/core/internal/log/encode";
 import { type Records } from "released:@toolscope/core/internal/log/records";
 import type { CallSpec } from "released:@toolscope/core/internal/plan/node";
@@ -5018,87 +5100,13 @@ export class LateWork implements LateWorkHost {
     private readonly hadUndosLeft;
     readonly records: Effect.Effect<Records, LogError>;
     constructor(log: Log, session: string, reading: Reading, fiber: Fiber.Fiber<unknown, unknown>, guarded: <A>(effect: Effect.Effect<A, LogError>) => Effect.Effect<A, LogError>);
+    claimsOf(mailbox: string): Claims;
     appended(parts: ReadonlyArray<Part>): void;
     hasOtherServices(services: Context.Context<never>): boolean;
     beforeWrite({ terms, tool }: CallSpec): Effect.Effect<void> | undefined;
     hold(place: string, call: number, fiber: Fiber.Fiber<unknown, unknown>): void;
     close(change: Change, as: InboxClosing["as"], through: NonNullable<InboxClosing["through"]>): void;
 }
-}
-declare module "released:@toolscope/core/internal/data/json" {
-import * as Cause from "effect/Cause";
-import type { Json } from "effect/Schema";
-export const sanitize: (u: unknown) => Json;
-export const shownByToJson: (u: unknown) => Json | undefined;
-export const sanitizeWhole: (u: unknown) => Json;
-export const sanitizeResult: (u: unknown, onBytes: Walk["onBytes"]) => Json;
-export const sanitizeError: (u: unknown, isEncoded?: boolean) => Json;
-export const sanitizeForReplay: (u: unknown) => Json;
-export const sanitizeWholeError: (u: unknown, isEncoded?: boolean) => Json;
-export const withoutClient: (u: unknown) => unknown;
-export const withoutClients: (u: unknown, seen?: Map<object, unknown>) => unknown;
-export const declaredForms: import("released:@toolscope/core/internal/data/attachment").Attachment<object, (part: any) => object>;
-export const asDeclared: (error: unknown, encode: (error: unknown) => unknown) => unknown;
-interface Walk {
-    readonly isShown?: true;
-    hasHidden?: true;
-    readonly isError?: true;
-    readonly isStoredError?: true;
-    readonly keepsData?: true;
-    isUndeclared?: boolean | undefined;
-    fanouts?: Set<Error>;
-    left: number;
-    readonly onBytes?: ((bytes: ArrayBuffer | ArrayBufferView) => Json) | undefined;
-}
-export const error: (e: unknown, encode: (error: unknown) => unknown) => {
-    readonly _tag: string;
-    readonly message: string;
-    readonly details?: Json;
-};
-export const thrown: (value: Json) => unknown;
-export const describeError: (e: unknown) => string;
-export const describeCause: (cause: Cause.Cause<unknown>) => string;
-export const messageOf: (e: unknown) => string | undefined;
-export const text: (u: unknown, key: string) => string | undefined;
-export const canonical: (value: unknown) => unknown;
-export const comparable: (u: unknown, copies: WeakMap<object, unknown>) => unknown;
-export const isSame: (live: Json, stored: Json) => boolean;
-export const isPlain: (u: unknown) => boolean;
-export const show: (u: unknown) => string;
-export const fromPath: (path: ReadonlyArray<PropertyKey>) => string;
-export const defined: <T extends object>(fields: T) => {
-    [K in keyof T]?: Exclude<T[K], undefined>;
-};
-export const without: (record: {
-    readonly [key: string]: unknown;
-}, omitted: string) => {
-    [key: string]: unknown;
-};
-export const isRecord: (u: unknown) => u is {
-    readonly [key: string]: unknown;
-};
-export {};
-}
-declare module "released:@toolscope/core/internal/data/retryAfter" {
-export const readRetryAfter: (headers: unknown, now: number) => number | undefined;
-export const findRetryAfter: (error: unknown, now: number) => number;
-}
-declare module "released:@toolscope/core/internal/data/urlSecrets" {
-import * as Cause from "effect/Cause";
-export const withoutUrlSecrets: (text: string) => string;
-export const maskCause: (cause: Cause.Cause<unknown>) => Cause.Cause<unknown>;
-}
-declare module "released:@toolscope/core/internal/engine/asyncContext" {
-export type InContext = <A>(run: () => A) => A;
-export const captureAsyncContext: () => InContext;
-}
-declare module "released:@toolscope/core/internal/engine/returned" {
-import * as Context from "effect/Context";
-import * as Exit from "effect/Exit";
-import type { Caller } from "released:@toolscope/core/internal/engine/liveRun";
-export const findLoss: ({ live, own: { spec } }: Caller, value: unknown) => Error | undefined;
-export const failIfLost: (caller: Caller, exit: Exit.Exit<unknown, unknown>) => Exit.Exit<unknown, unknown>;
-export const throwIfLost: (services: Context.Context<never>, value: unknown) => void;
 }
 declare module "released:@toolscope/core/internal/engine/turn" {
 import * as Deferred from "effect/Deferred";
@@ -5140,6 +5148,7 @@ declare module "released:@toolscope/core/internal/repeats/guard" {
 import type * as Effect from "effect/Effect";
 import type { Contract } from "released:@toolscope/core/Contract";
 import type { CallFacts } from "released:@toolscope/core/internal/run/facts";
+import { type Words } from "released:@toolscope/core/internal/data/words";
 import type { Response } from "released:@toolscope/core/internal/repeats/looks";
 import { Memory } from "released:@toolscope/core/internal/repeats/memory";
 import { type Write } from "released:@toolscope/core/internal/repeats/writes";
@@ -5156,6 +5165,9 @@ export interface Settings {
     readonly ignores?: Contract;
     readonly notices?: "writes" | "stated" | "none";
     readonly storeTurn?: StoreTurn;
+    readonly hasPlannedKeys?: true;
+    readonly isLogUnseen?: boolean;
+    readonly howToStore?: string;
     readonly onlyLost?: "model" | "retry";
 }
 export type StoreTurn = <A, E, R>(fanout: Effect.Effect<A, E, R>, ifCutOff: Effect.Effect<A, E>) => Effect.Effect<A, E, R>;
@@ -5170,6 +5182,7 @@ export class Guard {
     readonly settings: Settings;
     readonly options: Guarded;
     hasPast: boolean;
+    consents: Map<string, ReadonlyArray<string>> | undefined;
     private readonly answers;
     private readonly notices;
     private readonly nextSteps;
@@ -5177,7 +5190,7 @@ export class Guard {
     hear(number?: number): void;
     markLastMessage(): number;
     closeDoubt(key: string, as: "happened" | "notHappened", now?: number): boolean;
-    noticeOf(runId: string, call: string): string | undefined;
+    noticeOf(runId: string, call: string, words?: Words): string | undefined;
     optionsFor(response: Response): Guarded;
     noteNextStep(runId: string, call: string, step: string): void;
     advise<C extends {
@@ -5198,6 +5211,7 @@ export const standsFor: <T extends object>(tool: T) => T;
 }
 declare module "released:@toolscope/core/internal/repeats/wording" {
 import { CallError } from "released:@toolscope/core/CallError";
+import type { Mention } from "released:@toolscope/core/internal/plan/repeat";
 import type { Match } from "released:@toolscope/core/internal/repeats/matches";
 import { type Ways } from "released:@toolscope/core/internal/repeats/nextStep";
 import type { Subject } from "released:@toolscope/core/internal/repeats/sameness";
@@ -5206,15 +5220,16 @@ export interface Findings {
     readonly others: ReadonlyArray<Pick<Match, "doubt" | "write">>;
     readonly succeeded: ReadonlyArray<number>;
 }
-export const warningOf: (subject: Subject, matches: ReadonlyArray<Match>) => string;
-export const linesOf: (subject: Subject, { matches, others, succeeded }: Findings) => ReadonlyArray<string>;
+export const mentionsOf: (subject: Subject, { matches, others, succeeded }: Findings) => ReadonlyArray<Mention>;
 export const adviseDeveloper: (subject: Subject, holding: ReadonlyArray<Match>) => string;
 export const refusalOf: (subject: Subject, holding: ReadonlyArray<Match>, ways: Ways) => CallError;
 export const repeatedWrite: (times: number) => string;
+export const repeatedWriteIn05: (times: number) => string;
 export const repeatedRead: (times: number) => string;
 export const lostAnswerHeld: ({ spec }: Subject) => string;
 export const lostAnswerRepeated: ({ spec }: Subject, by: "model" | "retry") => string;
 export const closeInInbox = "closeDoubt: with a log, close the entry in the inbox: inboxOf(log).close(id, as)";
+export const logIsUnseen: (tool: string) => string;
 }
 declare module "released:@toolscope/core/internal/repeats/looks" {
 import { type Doubt } from "released:@toolscope/core/internal/plan/repeat";
@@ -5282,6 +5297,7 @@ export interface Reading {
     readonly records: Records;
     readonly items: ReadonlyArray<Item>;
 }
+export const aboutCall: (session: string, stored: StoredCall) => Pick<InboxEntry, "call" | "params" | "runId" | "session" | "tool">;
 export const holdersOf: (session: string, inner: StoredCall) => ReadonlyArray<string>;
 export const keeperOf: (log: Log, session: string) => Effect.Effect<string, LogError>;
 export const readSession: (log: Log, session: string) => Effect.Effect<Reading, LogError>;
@@ -5295,7 +5311,7 @@ import * as Effect from "effect/Effect";
 import type { InboxEntry, InboxKind, InboxPage, InboxQuery } from "released:@toolscope/core/Format";
 import { InboxError } from "released:@toolscope/core/InboxError";
 import type { Log, LogError } from "released:@toolscope/core/Log";
-import { type Index, type Position, type Searchable } from "released:@toolscope/core/internal/log/inboxIndex";
+import { type Index, type Position, type Range, type Searchable } from "released:@toolscope/core/internal/log/inboxIndex";
 export const kinds: ReadonlyArray<InboxKind>;
 export const byPosition: ({ entry: a }: {
     readonly entry: Position;
@@ -5304,6 +5320,9 @@ export const byPosition: ({ entry: a }: {
 }) => number;
 export const scanning: (log: Log, sessions: Effect.Effect<ReadonlyArray<string>, LogError>) => Index;
 export const indexOf: (log: Searchable) => Index | undefined;
+export const freshIndex: (log: Log, session: string | undefined) => Effect.Effect<Index, InboxError | LogError>;
+export const withCurrentWarnings: (log: Log, entries: readonly InboxEntry[]) => Effect.Effect<readonly InboxEntry[], LogError, never>;
+export const collect: (index: Index, range: Range, from: Position | undefined, count: number, passes: (entry: InboxEntry) => boolean) => Effect.Effect<InboxEntry[], LogError, never>;
 export const list: (log: Log, query: InboxQuery) => Effect.Effect<InboxPage, InboxError | LogError, never>;
 export type Within = Pick<InboxQuery, "prefix" | "session">;
 export const get: (log: Log, id: string, args_2: Within) => Effect.Effect<InboxEntry, InboxError | LogError, never>;
@@ -5346,96 +5365,6 @@ export interface Searchable extends Log {
     readonly [IndexKey]?: Index | Effect.Effect<ReadonlyArray<string>, LogError>;
 }
 }
-declare module "released:@toolscope/core/internal/log/records" {
-import type { Clock } from "effect/Clock";
-import * as Effect from "effect/Effect";
-import type * as Fiber from "effect/Fiber";
-import type { InboxClosing } from "released:@toolscope/core/Format";
-import type { Log, LogError, Mail } from "released:@toolscope/core/Log";
-export interface Claim {
-    readonly to: "probe" | "undo" | "wait" | "tell" | "close";
-    readonly at: number;
-    readonly tool?: string;
-    readonly resource?: string;
-}
-export interface Stall {
-    readonly at: number;
-    readonly keeper: string;
-    readonly tool: string;
-    readonly why: string;
-    readonly error: string;
-    readonly canRetry: boolean;
-}
-interface Values {
-    readonly closed: InboxClosing;
-    readonly claim: Claim;
-    readonly stalled: Stall;
-    readonly repeated: {
-        readonly read: string;
-    };
-    readonly done: {
-        readonly error?: string;
-        readonly next?: number;
-    };
-    readonly passed: {
-        readonly at: number;
-        readonly why: string;
-        readonly isFinal?: true;
-    };
-    readonly retry: {
-        readonly at: number;
-        readonly by?: string;
-        readonly claims: number;
-    };
-    readonly told: null;
-    readonly member: {
-        readonly session: string;
-    };
-    readonly held: {
-        readonly of: string;
-        readonly until: number;
-    };
-    readonly released: {
-        readonly at: number;
-    };
-    readonly cutOff: {
-        readonly seq: number;
-        readonly at: number;
-    };
-}
-export const mailboxSuffix = "#toolscope-inbox";
-export const mailboxOf: (session: string) => string;
-export const lease = 15000;
-export const write: <K extends keyof Values>(log: Log, session: string, [kind, subject, number]: readonly [
-    kind: K,
-    subject: string,
-    number?: number | string
-], value: Values[K]) => Effect.Effect<boolean, LogError>;
-export const close: (log: Log, session: string, id: string, closing: InboxClosing) => Effect.Effect<boolean, LogError>;
-export const hold: ({ clock, log, session }: {
-    readonly clock: Clock;
-    readonly log: Log;
-    readonly session: string;
-}, subject: string, of: string, fiber: Fiber.Fiber<unknown, unknown>) => void;
-export class Records {
-    private readonly byKind;
-    private readonly runningHere;
-    constructor(mail: ReadonlyArray<Mail>, runningHere?: Iterable<string>);
-    get<K extends keyof Values>(kind: K, subject: string, number?: number | string): Values[K] | undefined;
-    all<K extends keyof Values>(kind: K, subject: string): ReadonlyArray<Values[K]>;
-    series<K extends "claim" | "retry" | "stalled">(kind: K, subject: string): ReadonlyArray<Values[K]>;
-    closingOf(id: string): InboxClosing | undefined;
-    private heldUntil;
-    isHeld(subject: string, now: number): boolean;
-    has(kind: keyof Values): boolean;
-    quietSince(holders: ReadonlyArray<string>, at: number, wasLeftBehind: boolean, now: number): number;
-    claimedUntil(id: string): number;
-    isClaimed(id: string, now: number): boolean;
-    isUndoing(tool: string, resource: string | undefined, now: number): boolean;
-}
-export const readRecords: (log: Log, session: string) => Effect.Effect<Records, LogError>;
-export {};
-}
 declare module "released:@toolscope/core/internal/log/signs" {
 import type { Event, Note } from "released:@toolscope/core/internal/run/event";
 import { type Part, type Tick } from "released:@toolscope/core/internal/log/encode";
@@ -5472,8 +5401,12 @@ export interface WriteRow {
     readonly state: State;
     readonly seq: number;
 }
+export interface Kept {
+    readonly hashes: ReadonlyArray<string>;
+    readonly since: number;
+}
 export interface WriteIndex<E> {
-    readonly open: (hashes: ReadonlyArray<string>, except: string) => Effect.Effect<ReadonlyArray<WriteRow>, E>;
+    readonly open: (hashes: ReadonlyArray<string>, except: string, kept?: Kept) => Effect.Effect<ReadonlyArray<WriteRow>, E>;
     readonly since: (hashes: ReadonlyArray<string>, time: number) => Effect.Effect<ReadonlyArray<WriteRow>, E>;
     readonly set: (row: WriteRow, state: State) => Effect.Effect<void, E>;
     readonly life?: {
@@ -5491,237 +5424,202 @@ export const memoryIndex: () => WriteIndex<never> & {
     readonly add: (session: string, tick: unknown) => void;
 };
 }
-declare module "released:@toolscope/core/internal/data/mistakes" {
-import * as Cause from "effect/Cause";
-import * as Context from "effect/Context";
-export const WarnsByDefault: Context.Reference<boolean>;
-interface Mistake {
-    readonly cause?: Cause.Cause<unknown>;
-    readonly services?: Context.Context<never>;
+declare module "released:@toolscope/core/internal/program/currentQuestions" {
+import * as Effect from "effect/Effect";
+import type { Log, LogError } from "released:@toolscope/core/Log";
+import type { Question } from "released:@toolscope/core/Question";
+import { Suspended } from "released:@toolscope/core/SessionError";
+import type { Mention } from "released:@toolscope/core/internal/plan/repeat";
+import { type Words } from "released:@toolscope/core/internal/repeats/mentions";
+type EntryName = NonNullable<Mention["entry"]>;
+export interface Revision {
+    readonly question: Question;
+    readonly words: Words | undefined;
+    readonly isFinal: boolean;
+    readonly entries: ReadonlyArray<EntryName>;
 }
-export const warnOnce: (message: string, { cause, services: given }?: Mistake) => void;
-export const warnOfThrow: (callback: string, then: string, thrown: unknown, services?: Context.Context<never>) => void;
+export const mayWarn: ({ kind, prompt }: {
+    readonly kind: string;
+    readonly prompt: string;
+}) => boolean;
+export const revised: <Q extends Words>(asked: Q, revision: Revision | undefined) => Q;
+export const readCurrentQuestions: (log: Log, session: string) => Effect.Effect<ReadonlyArray<Question>, LogError>;
+export const tryRevisions: (log: Log, session: string) => Effect.Effect<ReadonlyMap<string, Revision>>;
+export const withCurrentWarnings: (log: Log, suspended: Suspended) => Effect.Effect<Suspended>;
 export {};
 }
-declare module "released:@toolscope/core/internal/data/duration" {
-export const parseDuration: (given: string) => number | undefined;
-export const respellOption: <A>(given: A) => A | number;
-}
-declare module "released:@toolscope/core/internal/data/unknownOptions" {
-export interface LostSafeguard {
+declare module "released:@toolscope/core/internal/data/requestId" {
+export const requestIdOf: (key: string) => string;
+type Keyed = {
+    readonly idempotencyKey: string;
+} | {
     readonly key: string;
-    readonly message: string;
-    readonly mayBeOwn: boolean;
-}
-export const listLostSafeguards: (where: string, options: object | undefined, known: ReadonlyArray<string>, prefix?: string) => ReadonlyArray<LostSafeguard>;
-export const findLostSafeguard: (...given: Parameters<typeof listLostSafeguards>) => LostSafeguard | undefined;
-export const checkOptionNames: (...given: Parameters<typeof findLostSafeguard>) => void;
-}
-declare module "released:@toolscope/core/internal/plan/optionNames" {
-export const fanoutOptionNames: ReadonlyArray<string>;
-export const runOptionNames: ReadonlyArray<string>;
-export const callOptionNames: ReadonlyArray<string>;
-}
-declare module "released:@toolscope/core/internal/plan/budgets" {
-import type * as Schema from "effect/Schema";
-import type { Budget } from "released:@toolscope/core/Budget";
-import { type Faults } from "released:@toolscope/core/internal/plan/faults";
-export const wrongAmounts: (amounts: unknown) => string | undefined;
-export const limitsOfBudget: (budget: Budget, faults: Faults) => ReadonlyMap<string, number>;
-export const budgetWith: (limits: ReadonlyMap<string, number>) => {
-    readonly [name: string]: Schema.Json;
 };
+export const withRequestId: <A extends Keyed>(keyed: A) => A & {
+    readonly requestId: string;
+};
+export {};
 }
-declare module "released:@toolscope/core/internal/plan/faults" {
-import type { Fault, FaultTag } from "released:@toolscope/core/PlanError";
-export class Faults {
-    readonly all: Array<Fault>;
-    add(pointer: string, _tag: FaultTag, message: string): undefined;
-    millis(pointer: string, input: unknown, ifAbsent: number, prefix?: string): number;
-    whole(pointer: string, value: number, least: number, name?: string): boolean;
-    approval(pointer: string, rule: unknown): void;
-    wholeOrInfinite(pointer: string, value: number, least: number, name?: string): void;
-    optionNames(where: string, options: object, known: ReadonlyArray<string>): void;
+declare module "released:@toolscope/core/internal/inbox/holders" {
+import * as Effect from "effect/Effect";
+import type { InboxEntry } from "released:@toolscope/core/Format";
+import type { Log, LogError } from "released:@toolscope/core/Log";
+import type { Release, Remains } from "released:@toolscope/core/internal/log/claimRecords";
+import type { ClaimState } from "released:@toolscope/core/internal/repeats/once";
+import { stateOf } from "released:@toolscope/core/internal/inbox/identities";
+import { type Reading } from "released:@toolscope/core/internal/inbox/rows";
+export interface ClaimingCall extends Pick<InboxEntry, "call" | "params" | "runId" | "tool"> {
+    readonly mailbox: string;
+    readonly earlier: number;
+    readonly entries: ReadonlyArray<string>;
 }
-export const atOnce: <A>(result: A) => A;
-export const mustBe: (what: string, rule: string, got: unknown) => string;
-export const duplicateTool: (name: string) => string;
-export const toMillis: (input: unknown) => number | undefined;
-export const notADuration: (input: unknown) => string;
+export interface Holder extends Partial<Remains> {
+    readonly state: ClaimState;
+    readonly session: string;
+    readonly call?: ClaimingCall;
+    readonly open: ReadonlyArray<InboxEntry>;
 }
-declare module "released:@toolscope/core/internal/tool/checkWith" {
-export const isListOfNames: (given: unknown) => given is ReadonlyArray<string>;
-export const wrongLookUps: (tool: string, checkWith: unknown, reads: ReadonlyArray<string>) => ReadonlyArray<string>;
+export interface Identity {
+    readonly mailbox: string;
+    readonly state: ReturnType<typeof stateOf>;
+    readonly holders: ReadonlyArray<Holder>;
+    readonly releases: ReadonlyArray<Release>;
+    readonly mark: string;
 }
-declare module "released:@toolscope/core/internal/tool/foreign" {
-export const adviseOnForeignTool: (given: unknown) => string;
-export const isAsyncFunction: (u: unknown) => boolean;
-export const refuseAsyncHandler: (name: string, handler: unknown, constructor: string) => void;
+export const listClaimingCalls: (session: string, reading: Reading) => ReadonlyArray<ClaimingCall>;
+export const describeIdentity: (log: Log, mailbox: string) => Effect.Effect<Identity, LogError, never>;
 }
-declare module "released:@toolscope/core/internal/repeats/writes" {
-import * as Contract from "released:@toolscope/core/Contract";
-import { type CallSpec } from "released:@toolscope/core/internal/plan/node";
-import type { Doubt, Repeat } from "released:@toolscope/core/internal/plan/repeat";
-import { type KnownEffect } from "released:@toolscope/core/internal/run/effects";
-import { type CallFacts } from "released:@toolscope/core/internal/run/facts";
-import type { Run } from "released:@toolscope/core/internal/run/runState";
-export interface OwnChange {
-    readonly ordinal: number;
-    readonly key: string;
-    readonly order: number;
-    readonly kind?: Doubt["kind"];
+declare module "released:@toolscope/core/internal/inbox/links" {
+import * as Effect from "effect/Effect";
+import type { InboxEntry } from "released:@toolscope/core/Format";
+import type { InboxError } from "released:@toolscope/core/InboxError";
+import type { Log, LogError } from "released:@toolscope/core/Log";
+type Entries = Effect.Effect<ReadonlyArray<InboxEntry>, InboxError | LogError>;
+export const listLinked: (log: Log, entry: InboxEntry) => Entries;
+export {};
 }
-export interface Undo {
-    readonly key: string;
-    readonly order: number;
-    readonly hasSucceeded: boolean;
+declare module "released:@toolscope/core/internal/inbox/identities" {
+import * as Effect from "effect/Effect";
+import { InboxError } from "released:@toolscope/core/InboxError";
+import type { Log, LogError } from "released:@toolscope/core/Log";
+import { type End, type Release, type Remains } from "released:@toolscope/core/internal/log/claimRecords";
+import type { Claim, Standing } from "released:@toolscope/core/internal/repeats/once";
+import { History } from "released:@toolscope/core/internal/inbox/changes";
+export type IdentityValues = string | number | {
+    readonly [parameter: string]: unknown;
+};
+export const findMailbox: (tool: string, identity: IdentityValues) => Effect.Effect<string, InboxError>;
+export interface Holding extends Standing {
+    readonly end: End | undefined;
 }
-export interface Write {
-    readonly session?: string;
+export interface IdentityState {
+    readonly holders: ReadonlyArray<Holding>;
+    readonly releases: ReadonlyArray<Release>;
+    readonly next: number;
+}
+export const readIdentity: (log: Log, mailbox: string) => Effect.Effect<IdentityState, LogError, never>;
+export const stateOf: ({ holders, next }: IdentityState) => "running" | "happened" | "doubt" | "free" | "unclaimed";
+export const markOf: (identity: IdentityState) => string;
+export interface Releasing {
+    readonly by?: string | undefined;
+    readonly note?: string | undefined;
+    readonly seen?: string | undefined;
+}
+export const releaseIdentity: (log: Log, mailbox: string, args_2: Releasing) => Effect.Effect<boolean, InboxError | LogError, never>;
+export const listClaimed: (ticks: ReadonlyArray<unknown>) => ReadonlyArray<{
     readonly place: string;
     readonly index: number;
-    readonly inside: string;
-    readonly tool: string;
-    readonly params: string;
-    readonly contract: Contract.Data;
-    readonly key: string;
-    readonly at: number;
-    readonly endedAt: number;
-    readonly seen?: readonly [
-        opened: number,
-        ended: number
-    ];
-    readonly heard?: number;
-    readonly deniedAfter?: number;
-    readonly stoppedAfter?: number;
-    readonly restarts?: number;
-    readonly isKnown: boolean;
-    readonly end: "open" | "succeeded" | "failed" | "refused";
-    readonly changes: ReadonlyArray<OwnChange>;
-    readonly undos: ReadonlyArray<Undo>;
-    readonly leftBehind: boolean;
-    readonly error?: "exitCode" | "refusal" | "plain";
-    readonly repeat?: Repeat;
+    readonly mailbox: string;
+}>;
+export const remainsOf: (history: History, { index, place, session }: Claim) => Remains;
+export const settleClaims: (log: Log, session: string) => Effect.Effect<void, LogError, never>;
 }
-export const isWrite: ({ contract, node }: CallSpec) => boolean;
-export const isBackgroundStart: (value: unknown) => boolean;
-export const isRemembered: (call: CallFacts) => boolean;
-export const isTroubled: ({ effects, end, history }: CallFacts) => boolean;
-export const landsWithin: (contract: Contract.Contract) => number;
-export const isInside: (inner: Write, { inside, session }: Pick<Write, "inside" | "session">) => boolean;
-export const paramsOf: ({ paramsJson }: CallSpec) => string;
-export const undoOf: ({ isUndoing, key, order, state }: KnownEffect) => Undo | undefined;
-export const writeOf: (session: string | undefined, run: Run, call: CallFacts) => Write;
-}
-declare module "released:@toolscope/core/internal/engine/elsewhere" {
+declare module "released:@toolscope/core/internal/log/claimRecords" {
 import * as Effect from "effect/Effect";
-export const actElsewhere: <A, E, R>(request: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>;
+import { type Log, LogError } from "released:@toolscope/core/Log";
+import type { Claim, ClaimState } from "released:@toolscope/core/internal/repeats/once";
+export const claimsSuffix = "#toolscope-once";
+export const claimsMark = "once";
+export const claimsMailbox: (tool: string, identity: string) => string;
+export interface Release {
+    readonly at: number;
+    readonly by?: string;
+    readonly note?: string;
 }
-declare module "released:@toolscope/core/internal/log/storedTurns" {
-import type { Tick } from "released:@toolscope/core/internal/log/encode";
-export const conversationOwner: (name: string) => string;
-export const isStoredTurn: (first: Pick<Tick, "keeper" | "user"> | undefined) => boolean;
+export interface Remains {
+    readonly at: number;
+    readonly requestIds: ReadonlyArray<string>;
 }
-declare module "released:@toolscope/core/internal/program/conversation" {
-import type { Log } from "released:@toolscope/core/Log";
-import { Guard, type Settings } from "released:@toolscope/core/internal/repeats/guard";
-import type { run } from "released:@toolscope/core/internal/program/runProgram";
-interface Storage {
-    readonly log: Log;
-    readonly run: typeof run;
-}
-export const makeNamedGuard: (name: string, settings: Settings, storage?: Storage) => Guard;
-export {};
-}
-declare module "released:@toolscope/core/internal/repeats/names" {
-import type { Memory } from "released:@toolscope/core/internal/repeats/memory";
-export class Names<Entry> {
-    readonly entries: Map<string, Entry>;
-    private readonly readMemory;
-    constructor(readMemory: (entry: Entry) => Memory);
-    use(name: string, make: () => Entry): Entry;
-    private makeRoom;
-}
-}
-declare module "released:@toolscope/core/internal/run/fate" {
-import type * as Contract from "released:@toolscope/core/Contract";
-import type * as Tool from "released:@toolscope/core/Tool";
-import type { KnownEffect } from "released:@toolscope/core/internal/run/effects";
-import type { Fates } from "released:@toolscope/core/internal/run/event";
-import type { CallFacts } from "released:@toolscope/core/internal/run/facts";
-import { type AttemptEnd } from "released:@toolscope/core/internal/run/outcomeRules";
-export const statesWrite: (contract: Contract.Contract) => boolean;
-export const isKnownWrite: ({ approval, contract }: Tool.Any, isAsked: boolean) => boolean;
-export interface Ending {
-    readonly own: ReadonlyArray<KnownEffect>;
-    readonly reached: number;
-    readonly end: AttemptEnd;
-    readonly isWrite: boolean;
-    readonly isSpared?: boolean;
-}
-export const fatesAfter: ({ history, spec: { tool }, stop }: CallFacts, ending: Ending) => Fates;
-}
-declare module "released:@toolscope/core/internal/tool/identity" {
-import * as Result from "effect/Result";
-import type { Contract } from "released:@toolscope/core/Contract";
-import type { parametersOf } from "released:@toolscope/core/internal/tool/parametersSchema";
-type Identified = Parameters<typeof parametersOf>[0] & {
-    readonly contract: Contract;
+export type Entry = {
+    readonly claim: Claim;
+} | {
+    readonly release: Release;
 };
-export const hasIdentity: (contract: Contract) => boolean;
-export const wrongIdentity: (identity: unknown, schema: () => unknown) => string | undefined;
-export const normalOf: ({ parameters }: Identified, params: unknown, json: unknown) => unknown;
-export const identityOf: (tool: Identified, { params, paramsJson }: {
-    readonly params: unknown;
-    readonly paramsJson: unknown;
-}, owner: string | undefined) => Result.Result<string | undefined, unknown>;
+export interface End {
+    readonly end: ClaimState;
+    readonly remains?: Remains;
+}
+export interface ClaimRecords {
+    readonly entries: ReadonlyArray<Entry>;
+    readonly ends: ReadonlyMap<number, End>;
+}
+export const postEntry: (log: Log, mailbox: string, number: number, entry: Entry) => Effect.Effect<boolean, LogError>;
+export const postEnd: (log: Log, mailbox: string, number: number, end: End) => Effect.Effect<boolean, LogError>;
+export const readClaimRecords: (log: Log, mailbox: string) => Effect.Effect<ClaimRecords, LogError, never>;
+}
+declare module "released:@toolscope/core/internal/data/json" {
+import * as Cause from "effect/Cause";
+import type { Json } from "effect/Schema";
+export const sanitize: (u: unknown) => Json;
+export const shownByToJson: (u: unknown) => Json | undefined;
+export const sanitizeWhole: (u: unknown) => Json;
+export const sanitizeResult: (u: unknown, onBytes: Walk["onBytes"]) => Json;
+export const sanitizeError: (u: unknown, isEncoded?: boolean) => Json;
+export const sanitizeForReplay: (u: unknown) => Json;
+export const sanitizeWholeError: (u: unknown, isEncoded?: boolean) => Json;
+export const withoutClient: (u: unknown) => unknown;
+export const withoutClients: (u: unknown, seen?: Map<object, unknown>) => unknown;
+export const declaredForms: import("released:@toolscope/core/internal/data/attachment").Attachment<object, (part: any) => object>;
+export const asDeclared: (error: unknown, encode: (error: unknown) => unknown) => unknown;
+interface Walk {
+    readonly isShown?: true;
+    hasHidden?: true;
+    readonly isError?: true;
+    readonly isStoredError?: true;
+    readonly keepsData?: true;
+    isUndeclared?: boolean | undefined;
+    fanouts?: Set<Error>;
+    left: number;
+    readonly onBytes?: ((bytes: ArrayBuffer | ArrayBufferView) => Json) | undefined;
+}
+export const error: (e: unknown, encode: (error: unknown) => unknown) => {
+    readonly _tag: string;
+    readonly message: string;
+    readonly details?: Json;
+};
+export const thrown: (value: Json) => unknown;
+export const describeError: (e: unknown) => string;
+export const describeCause: (cause: Cause.Cause<unknown>) => string;
+export const messageOf: (e: unknown) => string | undefined;
+export const text: (u: unknown, key: string) => string | undefined;
+export const canonical: (value: unknown) => unknown;
+export const comparable: (u: unknown, copies: WeakMap<object, unknown>) => unknown;
+export const isSame: (live: Json, stored: Json) => boolean;
+export const isPlain: (u: unknown) => boolean;
+export const show: (u: unknown) => string;
+export const fromPath: (path: ReadonlyArray<PropertyKey>) => string;
+export const defined: <T extends object>(fields: T) => {
+    [K in keyof T]?: Exclude<T[K], undefined>;
+};
+export const without: (record: {
+    readonly [key: string]: unknown;
+}, omitted: string) => {
+    [key: string]: unknown;
+};
+export const isRecord: (u: unknown) => u is {
+    readonly [key: string]: unknown;
+};
 export {};
-}
-declare module "released:@toolscope/core/internal/data/mayStillAct" {
-import type { CallReport } from "released:@toolscope/core/internal/data/formats";
-export const stillActingIn: (call: CallReport) => ReadonlyArray<string>;
-}
-declare module "released:@toolscope/core/internal/data/evidence" {
-export const showsLoss: (error: unknown) => boolean;
-export const reportsLoss: (error: unknown) => boolean;
-export const isUnsentFetch: (error: unknown) => boolean;
-export const isTransient: (error: unknown) => boolean;
-export const findUnsentCode: (error: unknown) => string | undefined;
-export const isPlainRefusal: (error: unknown) => boolean;
-export const hasExitCode: (error: unknown) => boolean;
-export const isPlainError: (error: unknown) => boolean;
-export const surroundsLossWords: (text: string) => boolean;
-export const wrapsForeign: (error: unknown) => boolean;
-}
-declare module "released:@toolscope/core/internal/data/advice" {
-import type { CallReport } from "released:@toolscope/core/internal/data/formats";
-type Call = Pick<CallReport, "attempts" | "contract" | "effects" | "error" | "leftBehind" | "outcome">;
-export const adviceKey: unique symbol;
-export const readAdvice: (call: object) => string | undefined;
-export const adviceAfter: (call: Call) => string;
-export const isOrdinary: ({ effects, leftBehind, outcome }: Call) => boolean;
-export const calmPhrases: (call: Call) => ReadonlyArray<string> | undefined;
-export const nameWinner: ({ stoppedBy }: Pick<CallReport, "stoppedBy">, readable?: (path: string) => string) => string | undefined;
-export const isSlowRead: ({ contract, stoppedBy }: Pick<CallReport, "contract" | "stoppedBy">) => boolean;
-export const countFailures: (calls: ReadonlyArray<Pick<CallReport, "outcome">>) => string | undefined;
-export const withoutPrefixes: ({ error }: Pick<CallReport, "error">, text: string | undefined) => string | undefined;
-export {};
-}
-declare module "released:@toolscope/core/internal/plan/mend" {
-import * as Contract from "released:@toolscope/core/Contract";
-type FindContract = (tool: string) => Contract.Contract | undefined;
-export const mendPlan: (node: unknown, findContract: FindContract, depth?: number) => unknown;
-export {};
-}
-declare module "released:@toolscope/core/internal/tool/served" {
-export interface Served {
-    readonly server: string;
-    readonly onlyReads: boolean;
-    readonly timeout: number;
-    readonly asksIfPossible: boolean;
-}
-export const asServed: <T extends object>(tool: T, served: Served) => T;
-export const servedBy: (tool: object) => Served | undefined;
 }
 declare module "released:@toolscope/core/internal/run/harness" {
 import * as Context from "effect/Context";
@@ -5752,8 +5650,10 @@ export interface Harness {
     readonly onDeath: (release: () => void) => void;
     readonly spare: (contract: Contract) => void;
     readonly refuse: (why: string) => void;
+    readonly onUnusedName: () => void;
 }
 export const Harness: Context.Reference<Harness | undefined>;
+export const perProcess: <A extends object>(make: () => A) => ((harness: Harness | undefined) => A);
 export const siteCallOf: (run: Run, spec: CallSpec, drain: number) => SiteCall;
 type Remedy<A, R> = (done: Done) => Effect.Effect<A, unknown, R>;
 export const harnessed: <A, R>(kind: "undo" | "probe", remedy: Remedy<A, R>) => Remedy<A, R>;
@@ -5830,7 +5730,7 @@ import type { Telemetry } from "released:@toolscope/core/internal/telemetry/span
 import { Principal, type Rule } from "released:@toolscope/core/internal/tool/rules";
 import type { Running } from "released:@toolscope/core/internal/tool/running";
 import type { Answering } from "released:@toolscope/core/internal/engine/questions/answering";
-import { type Attempt, type Waits } from "released:@toolscope/core/internal/engine/attempt";
+import { type Attempt, type Waits } from "released:@toolscope/core/internal/engine/attempts/attempt";
 import { CallHooks } from "released:@toolscope/core/internal/engine/callHooks";
 import { Board } from "released:@toolscope/core/internal/engine/questions/board";
 import type { EarlierContracts } from "released:@toolscope/core/internal/engine/replay/earlierContracts";
@@ -6001,6 +5901,7 @@ export class LiveRun {
     note(note: Note): void;
     requestStop(reason: StopReason): void;
     abandon(reason: StopReason): void;
+    private get outlastsProgram();
     get stopping(): StopReason | undefined;
     stoppingIn({ signal: { reason } }: Attempt): StopReason | undefined;
     isFenceOpen({ phase, signal }: Attempt): boolean;
@@ -6029,6 +5930,24 @@ export class LiveRun {
 export const placeOfAttempt: (caller: Caller | undefined) => string;
 export const callerOf: (fiber: Fiber.Fiber<unknown, unknown>) => Caller | undefined;
 export {};
+}
+declare module "released:@toolscope/core/internal/plan/faults" {
+import type { Fault, FaultTag } from "released:@toolscope/core/PlanError";
+export class Faults {
+    readonly all: Array<Fault>;
+    add(pointer: string, _tag: FaultTag, message: string): undefined;
+    millis(pointer: string, input: unknown, ifAbsent: number, prefix?: string): number;
+    whole(pointer: string, value: number, least: number, name?: string): boolean;
+    approval(pointer: string, rule: unknown): void;
+    wholeOrInfinite(pointer: string, value: number, least: number, name?: string): void;
+    optionNames(where: string, options: object, known: ReadonlyArray<string>): void;
+}
+export const atOnce: <A>(result: A) => A;
+export const mustBe: (what: string, rule: string, got: unknown) => string;
+export const duplicateTool: (name: string) => string;
+export const toMillis: (input: unknown) => number | undefined;
+export const notADuration: (input: unknown) => string;
+export const warnOfUnreadTimeout: (where: string, timeout: unknown) => void;
 }
 declare module "released:@toolscope/core/internal/plan/permits" {
 import { type Faults } from "released:@toolscope/core/internal/plan/faults";
@@ -6099,7 +6018,21 @@ export interface Repeat {
     readonly isAllowed?: true;
     readonly keys?: Readonly<Record<number, string>>;
     readonly since?: number;
+    readonly once?: {
+        readonly mailbox: string;
+        readonly hasBorrowed?: true;
+        readonly isShared?: true;
+    };
     readonly of?: ReadonlyArray<string>;
+}
+export interface Mention {
+    readonly as: "match" | "success" | "other";
+    readonly subject: string;
+    readonly fate: string;
+    readonly entry?: {
+        readonly session: string;
+        readonly id: string;
+    };
 }
 export const nameOf: ({ key, place, restarts }: Pick<Doubt, "key" | "place"> & {
     readonly restarts?: number | undefined;
@@ -6113,7 +6046,7 @@ import type { StopReason } from "released:@toolscope/core/Format";
 import type { Question } from "released:@toolscope/core/Question";
 import type { Encoded } from "released:@toolscope/core/internal/data/codec";
 import type { Edit } from "released:@toolscope/core/internal/plan/node";
-import type { Repeat } from "released:@toolscope/core/internal/plan/repeat";
+import type { Mention, Repeat } from "released:@toolscope/core/internal/plan/repeat";
 import type { AttemptEnd } from "released:@toolscope/core/internal/run/outcomeRules";
 export interface Instant {
     readonly time: number;
@@ -6274,6 +6207,7 @@ export type CallNote = {
     readonly attempt: number;
     readonly ordinal: number;
     readonly question: Question;
+    readonly mentions?: ReadonlyArray<Mention>;
 } | {
     readonly type: "reply";
     readonly node: number;
@@ -6607,6 +6541,16 @@ export class Run {
     private settle;
 }
 }
+declare module "released:@toolscope/core/internal/data/unknownOptions" {
+export interface LostSafeguard {
+    readonly key: string;
+    readonly message: string;
+    readonly mayBeOwn: boolean;
+}
+export const listLostSafeguards: (where: string, options: object | undefined, known: ReadonlyArray<string>, prefix?: string) => ReadonlyArray<LostSafeguard>;
+export const findLostSafeguard: (...given: Parameters<typeof listLostSafeguards>) => LostSafeguard | undefined;
+export const checkOptionNames: (...given: Parameters<typeof findLostSafeguard>) => void;
+}
 declare module "released:@toolscope/core/internal/tool/undoOptions" {
 import type { Contract, Done } from "released:@toolscope/core/Contract";
 interface Options {
@@ -6631,6 +6575,7 @@ import type { Mailbox } from "released:@toolscope/core/internal/log/mailbox";
 import type { Records } from "released:@toolscope/core/internal/log/records";
 import type { CallSpec, Identity } from "released:@toolscope/core/internal/plan/node";
 import type { Source } from "released:@toolscope/core/internal/repeats/matches";
+import type { Claim, ClaimedCall, Contender, Standing } from "released:@toolscope/core/internal/repeats/once";
 import type { Subject } from "released:@toolscope/core/internal/repeats/sameness";
 import type { Write } from "released:@toolscope/core/internal/repeats/writes";
 import type { Instant } from "released:@toolscope/core/internal/run/event";
@@ -6670,16 +6615,29 @@ export interface Late {
 export interface MarksHost {
     readonly user: string | undefined;
     readonly conversation: string | undefined;
+    readonly jobOwner: string | undefined;
     readonly started: (run: Run, call: CallFacts, identity: string | undefined) => void;
     readonly over: (run: Run, call: CallFacts) => void;
     readonly keep: (run: Run, call: CallFacts, identity: string | undefined) => void;
     readonly suspended: (run: Run, call: CallFacts) => void;
     readonly undoing: (key: string) => void;
+    readonly claiming: () => void;
     readonly isShared: (subject: Subject) => boolean;
-    readonly elsewhere: (subject: Subject, now: number) => Effect.Effect<ReadonlyArray<Source>, LogError>;
+    readonly elsewhere: (subject: Subject, now: number, which: "alike" | "all") => Effect.Effect<ReadonlyArray<Source>, LogError>;
+}
+export interface Look {
+    readonly next: number;
+    readonly standings: ReadonlyArray<Standing>;
+}
+export interface Claims {
+    readonly take: (number: number, claim: Claim) => Effect.Effect<boolean, LogError>;
+    readonly look: (own: Contender["claim"]) => Effect.Effect<Look, LogError>;
+    readonly recentLook: () => Look | undefined;
+    readonly holderOf: (own: ClaimedCall) => Effect.Effect<"own" | "others" | "nobody", LogError>;
 }
 export interface LateWorkHost {
     readonly marks: MarksHost;
+    readonly claimsOf: (mailbox: string) => Claims;
     readonly hasOtherServices: (services: Context.Context<never>) => boolean;
     readonly beforeWrite: (spec: CallSpec) => Effect.Effect<void> | undefined;
     readonly hold: (place: string, call: number, fiber: Fiber.Fiber<unknown, unknown>) => void;
@@ -6722,6 +6680,7 @@ export interface ProgramHost<Live extends {
     readonly whileBusy: <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>;
     readonly isEnding: boolean;
     readonly isHandingOver: boolean;
+    readonly isWindingDown: boolean;
     readonly postpone: (end: () => void) => void;
     readonly changed: () => void;
     readonly isInterrupted: boolean;
@@ -6736,6 +6695,7 @@ export interface ProgramHost<Live extends {
     readonly salt: string;
     readonly turnsOf: (caller: Live["caller"]) => ReplayOrder;
     readonly keep: (caller: Live["caller"], input: Input) => Effect.Effect<void>;
+    readonly isBusy: (isStuck?: (live: Live, call: number) => boolean) => boolean;
     readonly isQuiet: boolean;
     readonly diverged: (run: string, why: string, place?: string) => void;
     readonly outdated: {
@@ -6747,6 +6707,7 @@ export interface ProgramHost<Live extends {
 }
 }
 declare module "released:@toolscope/core/internal/run/looseEnds" {
+import type { Doubt } from "released:@toolscope/core/internal/plan/repeat";
 import type { KnownEffect } from "released:@toolscope/core/internal/run/effects";
 import { type CallFacts } from "released:@toolscope/core/internal/run/facts";
 export type LooseKind = "doubt" | "undo" | "error";
@@ -6759,6 +6720,7 @@ export interface Change {
 }
 export const digest: (...texts: ReadonlyArray<string | number>) => string;
 export const entryId: (session: string, { key, place, restarts, tool }: Change, kind: LooseKind) => string;
+export const entryOf: (doubt: Doubt) => string;
 export const callId: (session: string, place: string, node: number) => string;
 export const looseEndsOf: (call: Pick<CallFacts, "history">) => ReadonlyArray<{
     readonly key: string;
@@ -6837,37 +6799,47 @@ export interface Target {
     readonly params: string | undefined;
 }
 export const hashesOf: ({ identity, params, resource, tool }: Target) => ReadonlyArray<string>;
-export const userIn: (ticks: ReadonlyArray<Tick>) => string | undefined;
+export interface Party {
+    readonly user: string | undefined;
+    readonly jobOwner: string | undefined;
+    readonly conversation: string | undefined;
+    readonly isTurn: boolean;
+}
 export class Marks implements MarksHost {
     readonly user: string | undefined;
     readonly conversation: string | undefined;
     readonly isTurn: boolean;
+    readonly jobOwner: string | undefined;
     private readonly log;
     private readonly session;
     private readonly index;
+    private readonly lookUps;
     private pending;
     private readonly running;
     private stopShowing;
-    constructor(log: Log, session: string, user: string | undefined, conversation: string | undefined, isTurn: boolean);
+    constructor(log: Log, session: string, { conversation, isTurn, jobOwner, user }: Party);
     private shared;
     started({ opening }: Run, { spec }: CallFacts, identity: string | undefined): void;
     over(run: Run, facts: CallFacts): void;
     keep({ opening }: Run, { end, spec }: CallFacts, identity: string | undefined): void;
+    private sent;
     private kept;
     suspended(run: Run, { openQuestions, spec: { index } }: CallFacts): void;
     private left;
     undoing(key: string): void;
+    claiming(): void;
     take(): Pick<Tick, "marks"> | undefined;
     isShared({ identity }: Subject): boolean;
-    elsewhere({ identity, spec: { tool } }: Subject, now: number): Effect.Effect<ReadonlyArray<Source>, LogError>;
+    elsewhere(subject: Subject, now: number, which: "alike" | "all"): Effect.Effect<ReadonlyArray<Source>, LogError>;
 }
 }
-declare module "released:@toolscope/core/internal/data/attachment" {
-export interface Attachment<Key extends object, Value> {
-    readonly get: (key: Key) => Value | undefined;
-    readonly attach: (key: Key, value: Value) => void;
-}
-export const attachment: <Key extends object, Value>() => Attachment<Key, Value>;
+declare module "released:@toolscope/core/internal/data/words" {
+import * as Context from "effect/Context";
+export type Words = <A>(now: A, in05: A) => A;
+export const todaysWords: Words;
+export const Words: Context.Reference<Words>;
+export const inWords: <C extends object>(call: C, words: Words) => C;
+export const wordsOf: (call: object) => Words;
 }
 declare module "released:@toolscope/core/internal/repeats/memory" {
 import type { InboxClosing, LeftBehind } from "released:@toolscope/core/Format";
@@ -6921,6 +6893,62 @@ export class Memory {
     private unlist;
 }
 }
+declare module "released:@toolscope/core/internal/repeats/writes" {
+import * as Contract from "released:@toolscope/core/Contract";
+import { type CallSpec } from "released:@toolscope/core/internal/plan/node";
+import type { Doubt, Repeat } from "released:@toolscope/core/internal/plan/repeat";
+import { type KnownEffect } from "released:@toolscope/core/internal/run/effects";
+import { type CallFacts } from "released:@toolscope/core/internal/run/facts";
+import type { Run } from "released:@toolscope/core/internal/run/runState";
+export interface OwnChange {
+    readonly ordinal: number;
+    readonly key: string;
+    readonly order: number;
+    readonly kind?: Doubt["kind"];
+}
+export interface Undo {
+    readonly key: string;
+    readonly order: number;
+    readonly hasSucceeded: boolean;
+}
+export interface Write {
+    readonly session?: string;
+    readonly place: string;
+    readonly index: number;
+    readonly inside: string;
+    readonly tool: string;
+    readonly params: string;
+    readonly contract: Contract.Data;
+    readonly key: string;
+    readonly at: number;
+    readonly endedAt: number;
+    readonly seen?: readonly [
+        opened: number,
+        ended: number
+    ];
+    readonly heard?: number;
+    readonly deniedAfter?: number;
+    readonly stoppedAfter?: number;
+    readonly restarts?: number;
+    readonly isKnown: boolean;
+    readonly end: "open" | "succeeded" | "failed" | "refused";
+    readonly changes: ReadonlyArray<OwnChange>;
+    readonly undos: ReadonlyArray<Undo>;
+    readonly leftBehind: boolean;
+    readonly error?: "exitCode" | "refusal" | "plain";
+    readonly repeat?: Repeat;
+}
+export const isWrite: ({ contract, node }: CallSpec) => boolean;
+export const isBackgroundStart: (value: unknown) => boolean;
+export const isRemembered: (call: CallFacts) => boolean;
+export const isTroubled: ({ effects, end, history }: CallFacts) => boolean;
+export const landsWithin: (contract: Contract.Contract) => number;
+export const isInside: (inner: Write, { inside, session }: Pick<Write, "inside" | "session">) => boolean;
+export const paramsOf: ({ paramsJson }: CallSpec) => string;
+export const undoOf: ({ isUndoing, key, order, state }: KnownEffect) => Undo | undefined;
+export const writeOf: (session: string | undefined, run: Run, call: CallFacts) => Write;
+export const isHeldBy: (contract: Contract.Contract) => boolean;
+}
 declare module "released:@toolscope/core/internal/repeats/matches" {
 import { type Doubt } from "released:@toolscope/core/internal/plan/repeat";
 import { type Memory } from "released:@toolscope/core/internal/repeats/memory";
@@ -6941,6 +6969,7 @@ export interface Situation extends Subject {
     readonly isAlive: (write: Write) => boolean;
     readonly key: string;
     readonly storedTurn: string | undefined;
+    readonly namesRequest: boolean;
     readonly chain: ReadonlyArray<string>;
     readonly repeated: ReadonlyArray<string>;
 }
@@ -6962,9 +6991,10 @@ export interface Ways {
     readonly reads: ReadonlyArray<string>;
     readonly canAsk: boolean;
     readonly messageAllows: boolean;
+    readonly asksFirst?: boolean;
 }
 export const adviseAfterFailure: (contract: Acting, keepsKey: boolean, ways: Omit<Ways, "messageAllows">) => string;
-export const adviseAfterRefusal: ({ messageAllows, reads }: Omit<Ways, "canAsk">, hasHappened: boolean) => string;
+export const adviseAfterRefusal: (ways: Omit<Ways, "canAsk">, hasHappened: boolean) => string;
 }
 declare module "released:@toolscope/core/internal/repeats/sameness" {
 import * as Result from "effect/Result";
@@ -6985,6 +7015,7 @@ interface Decoded {
     readonly params: Result.Result<unknown, unknown>;
     readonly identity: string | undefined;
 }
+export const otherJobOwner = "\0other job";
 export const decodedBy: (tool: Tool.Any, write: Write, owner: string | undefined) => Decoded;
 export const likenessOf: (subject: Subject, write: Write, owner: string | undefined) => Likeness | undefined;
 export {};
@@ -7024,6 +7055,7 @@ export interface LooseEnd extends StoredCall {
 export class History {
     readonly parts: Map<string, Stored[]>;
     readonly user: string | undefined;
+    readonly salt: string | undefined;
     private readonly runs;
     constructor(ticks: ReadonlyArray<Tick>);
     at(place: string): StoredRun;
@@ -7043,126 +7075,90 @@ export const eventsOfCall: ({ call, of }: StoredCall) => ReadonlyArray<readonly 
 export const looseEndsIn: (history: History) => ReadonlyArray<LooseEnd>;
 export {};
 }
-declare module "released:@toolscope/core/internal/run/effects" {
-import type { EffectFact, EffectState, Fate } from "released:@toolscope/core/internal/run/event";
-export interface KnownEffect extends EffectFact {
-    readonly before: EffectState;
-    readonly isTold: boolean;
-    readonly orderBefore?: number;
-    readonly isUndoing?: boolean;
-    readonly isProbed?: boolean;
-    readonly isUnseen?: boolean;
-    readonly cutOffIn?: number;
+declare module "released:@toolscope/core/internal/repeats/mentions" {
+import type { InboxClosing, Question } from "released:@toolscope/core/Format";
+import type { Mention } from "released:@toolscope/core/internal/plan/repeat";
+export const settledFate = "has happened";
+export const warningOf: (mentions: ReadonlyArray<Mention>) => string;
+export const appendixOf: (mentions: ReadonlyArray<Mention>) => string;
+export type Words = Pick<Question, "prompt" | "warning">;
+export const revise: ({ prompt, warning }: Words, mentions: ReadonlyArray<Mention>, closingOf: (entry: NonNullable<Mention["entry"]>) => InboxClosing | undefined) => Words | undefined;
 }
-export const isUnexplained: (fate: Fate | undefined) => boolean;
-export const hasActed: ({ state }: EffectFact) => boolean;
-export class Adopted {
-    private readonly byKey;
-    private readonly byOrder;
-    private readonly doubts;
-    private readonly undone;
-    get list(): ReadonlyArray<KnownEffect>;
-    get hasDoubts(): boolean;
-    get(order: number): KnownEffect | undefined;
-    withKey(key: string): KnownEffect | undefined;
-    set(effect: KnownEffect): void;
-    add(effects: ReadonlyArray<EffectFact>, place: string | undefined): void;
-    private dropDoubts;
-    private unindex;
-}
-}
-declare module "released:@toolscope/core/internal/program/runProgram" {
-import * as Effect from "effect/Effect";
-import { type Job } from "released:@toolscope/core/internal/log/encode";
-import { type End } from "released:@toolscope/core/internal/program/program";
-import type { ProgramOptions } from "released:@toolscope/core/internal/program/types";
-interface Options extends ProgramOptions {
-    readonly job?: Job | undefined;
-}
-export const run: <A, E, R>(program: Effect.Effect<A, E, R>, options: Options) => Effect.Effect<A, E | End, R>;
-export {};
-}
-declare module "released:@toolscope/core/internal/run/outcomeRules" {
-import * as Cause from "effect/Cause";
-import type * as Exit from "effect/Exit";
-import { CallError } from "released:@toolscope/core/CallError";
-import * as Contract from "released:@toolscope/core/Contract";
-import * as Decision from "released:@toolscope/core/Decision";
-import * as Outcome from "released:@toolscope/core/Outcome";
-import type { StopReason } from "released:@toolscope/core/Format";
-import type * as Tool from "released:@toolscope/core/Tool";
-import * as codec from "released:@toolscope/core/internal/data/codec";
-import type { CallSpec, Compiled } from "released:@toolscope/core/internal/plan/node";
-import { type ForModel } from "released:@toolscope/core/internal/tool/forModel";
-type Success = {
-    readonly _tag: "success";
-    readonly value: unknown;
-    readonly forModel?: ForModel;
-} & codec.Encoded;
-export type AttemptEnd = Success | {
-    readonly _tag: "failure";
-    readonly error: unknown;
-    readonly isRefusal?: boolean;
-} | {
-    readonly _tag: "malformed";
-    readonly error: CallError;
-} | {
-    readonly _tag: "noAnswer";
-    readonly error?: CallError;
-} | {
-    readonly _tag: "notReached";
-    readonly error?: CallError;
-} | {
-    readonly _tag: "refused";
-    readonly error?: CallError;
-};
-export const ofExit: (tool: Tool.Any, exit: Exit.Exit<unknown, unknown>) => AttemptEnd;
-export const withRefusalAsError: (reason: Cause.Reason<unknown>) => Cause.Reason<unknown>;
-export const asReplayed: (tool: Tool.Any, end: AttemptEnd) => AttemptEnd;
-export const mayHaveActed: (contract: Contract.Contract, end: AttemptEnd) => boolean;
-export const ownError: (error: unknown) => unknown;
-export interface History {
-    readonly attempts: number;
-    readonly acted: boolean;
-    readonly inDoubt: boolean;
-    readonly end: Exclude<AttemptEnd, Success> | undefined;
-    readonly lastError: unknown;
-    readonly afterTimeout: AttemptEnd | undefined;
-    readonly stoppedBy: StopReason | undefined;
-    readonly timeout: number | undefined;
-}
-export interface Conclusion {
-    readonly outcome: Outcome.Outcome<unknown, unknown>;
-    readonly afterStop?: unknown;
-}
-export const conclude: (history: History) => Conclusion;
-export const isInduced: (end: AttemptEnd) => boolean;
-export const timedOut: (millis: number) => CallError;
-export const stopReason: (compiled: Compiled, state: Decision.State, cause: number, elapsedOf: (call: CallSpec) => number, agreeErrors: ReadonlyMap<number, unknown>) => StopReason;
-export {};
-}
-declare module "released:@toolscope/core/internal/tool/parametersSchema" {
-import type { AnySchema } from "released:@toolscope/core/internal/data/codec";
-export type JsonSchema = {
-    readonly [keyword: string]: unknown;
-};
-interface Described {
+declare module "released:@toolscope/core/internal/repeats/once" {
+import type * as Contract from "released:@toolscope/core/Contract";
+import type { Doubt } from "released:@toolscope/core/internal/plan/repeat";
+import type { AttemptEnd } from "released:@toolscope/core/internal/run/outcomeRules";
+import { type Memory } from "released:@toolscope/core/internal/repeats/memory";
+import type { Write } from "released:@toolscope/core/internal/repeats/writes";
+export interface UndoScope {
     readonly name: string;
-    readonly description: string | undefined;
-    readonly parameters: AnySchema;
+    readonly place: string;
+    readonly index?: number;
 }
-export interface Parameters<T> {
-    readonly tool: T;
-    readonly name: string;
-    readonly schema: JsonSchema;
-    readonly definitions: {
-        readonly [name: string]: unknown;
-    };
-    readonly isRequired: boolean;
+export interface Claim {
+    readonly session: string;
+    readonly salt: string;
+    readonly place: string;
+    readonly index: number;
+    readonly owner: string;
+    readonly scopes: ReadonlyArray<UndoScope>;
+    readonly since: number;
 }
-export const parametersOf: (tool: Pick<Described, "parameters">) => JsonSchema | undefined;
-export const hoistAll: <T extends Described>(tools: ReadonlyArray<T>) => ReadonlyArray<Parameters<T>>;
-export {};
+export type ClaimState = "running" | "happened" | "doubt" | "undone" | "nothing";
+export interface Found {
+    readonly write: Write;
+    readonly memory: Memory;
+    readonly doubts: ReadonlyArray<Doubt>;
+    readonly result: Extract<AttemptEnd, {
+        readonly _tag: "success";
+    }> | undefined;
+    readonly openScopes: ReadonlyArray<string>;
+}
+export interface Standing {
+    readonly claim: Claim;
+    readonly state: ClaimState;
+    readonly found?: Found;
+}
+export type Known = Required<Standing>;
+export interface Contender {
+    readonly claim: Omit<Claim, "since">;
+    readonly params: string;
+    readonly contract: Contract.Data;
+    readonly isEdited: boolean;
+    readonly harmlessScopes: ReadonlySet<string>;
+    readonly mayProbe: boolean;
+    readonly now: number;
+}
+export type Obstacle = "open" | "doubt" | "happened" | "otherParams";
+export type Ruling = {
+    readonly _tag: "wait";
+    readonly for: Standing;
+} | {
+    readonly _tag: "share";
+    readonly first: Known;
+} | {
+    readonly _tag: "refuse";
+    readonly because: Obstacle;
+    readonly holder: Standing;
+} | {
+    readonly _tag: "probe";
+    readonly holders: ReadonlyArray<Known>;
+} | {
+    readonly _tag: "run";
+    readonly lender?: Write;
+    readonly answers: ReadonlyArray<Doubt>;
+    readonly since?: number;
+};
+export type ClaimedCall = Pick<Claim, "index" | "place" | "salt" | "session">;
+export const isSameCall: (a: ClaimedCall, b: ClaimedCall) => boolean;
+export const decideOnce: (contender: Contender, standings: ReadonlyArray<Standing>) => Ruling;
+}
+declare module "released:@toolscope/core/internal/data/attachment" {
+export interface Attachment<Key extends object, Value> {
+    readonly get: (key: Key) => Value | undefined;
+    readonly attach: (key: Key, value: Value) => void;
+}
+export const attachment: <Key extends object, Value>() => Attachment<Key, Value>;
 }
 declare module "released:@toolscope/core/internal/admission/account" {
 import type { Amounts, Shortage, Usage } from "released:@toolscope/core/Budget";
@@ -7332,6 +7328,34 @@ export class Pool {
 export const isPooled: ({ node, tool }: CallSpec) => boolean;
 export const poolsOf: (inherited: ReadonlyArray<Pool>, place: string, { typical }: Compiled, concurrency: number) => ReadonlyArray<Pool>;
 }
+declare module "released:@toolscope/core/internal/run/effects" {
+import type { EffectFact, EffectState, Fate } from "released:@toolscope/core/internal/run/event";
+export interface KnownEffect extends EffectFact {
+    readonly before: EffectState;
+    readonly isTold: boolean;
+    readonly orderBefore?: number;
+    readonly isUndoing?: boolean;
+    readonly isProbed?: boolean;
+    readonly isUnseen?: boolean;
+    readonly cutOffIn?: number;
+}
+export const isUnexplained: (fate: Fate | undefined) => boolean;
+export const hasActed: ({ state }: EffectFact) => boolean;
+export class Adopted {
+    private readonly byKey;
+    private readonly byOrder;
+    private readonly doubts;
+    private readonly undone;
+    get list(): ReadonlyArray<KnownEffect>;
+    get hasDoubts(): boolean;
+    get(order: number): KnownEffect | undefined;
+    withKey(key: string): KnownEffect | undefined;
+    set(effect: KnownEffect): void;
+    add(effects: ReadonlyArray<EffectFact>, place: string | undefined): void;
+    private dropDoubts;
+    private unindex;
+}
+}
 declare module "released:@toolscope/core/internal/report/recorder" {
 import * as Effect from "effect/Effect";
 import type { Json } from "effect/Schema";
@@ -7493,10 +7517,13 @@ export class Answering implements Listener {
     close(): void;
 }
 }
-declare module "released:@toolscope/core/internal/engine/attempt" {
+declare module "released:@toolscope/core/internal/engine/attempts/attempt" {
+import type { Effect } from "effect/Effect";
 import type * as Exit from "effect/Exit";
 import type * as Fiber from "effect/Fiber";
 import type { Amounts } from "released:@toolscope/core/Budget";
+import type { CallError } from "released:@toolscope/core/CallError";
+import type { SharedResult } from "released:@toolscope/core/internal/run/outcomeRules";
 import type { StopReason } from "released:@toolscope/core/Report";
 import type { CallSpec } from "released:@toolscope/core/internal/plan/node";
 import type { Early, EffectRefusal, ProbeAnswer } from "released:@toolscope/core/internal/run/event";
@@ -7552,6 +7579,11 @@ export interface Waits {
     readonly open: Set<string>;
     held: Array<() => void>;
 }
+export interface OnceClaim {
+    readonly shared: SharedResult | undefined;
+    readonly waitsForSibling: boolean;
+    readonly confirm: () => Effect<void, CallError>;
+}
 export class Attempt {
     readonly spec: CallSpec;
     readonly number: number;
@@ -7573,6 +7605,7 @@ export class Attempt {
     said: Map<string, number> | undefined;
     tally: Amounts | undefined;
     early: Early | undefined;
+    once: OnceClaim | undefined;
     order: number | undefined;
     busy: number;
     onLess: (() => void) | undefined;
@@ -7704,7 +7737,7 @@ import type * as Exit from "effect/Exit";
 import type { Progress } from "released:@toolscope/core/Attempt";
 import type { Event } from "released:@toolscope/core/internal/run/event";
 import type { Telemetry } from "released:@toolscope/core/internal/telemetry/spans";
-import type { Attempt } from "released:@toolscope/core/internal/engine/attempt";
+import type { Attempt } from "released:@toolscope/core/internal/engine/attempts/attempt";
 export type Timeout = Extract<Event, {
     readonly type: "timeout";
 }>;
@@ -7761,6 +7794,75 @@ export interface Undoing {
     readonly limit: (millis: number) => void;
     readonly leave: () => void;
 }
+}
+declare module "released:@toolscope/core/internal/engine/asyncContext" {
+export type InContext = <A>(run: () => A) => A;
+export const captureAsyncContext: () => InContext;
+}
+declare module "released:@toolscope/core/internal/run/outcomeRules" {
+import * as Cause from "effect/Cause";
+import type * as Exit from "effect/Exit";
+import { CallError } from "released:@toolscope/core/CallError";
+import * as Contract from "released:@toolscope/core/Contract";
+import * as Decision from "released:@toolscope/core/Decision";
+import * as Outcome from "released:@toolscope/core/Outcome";
+import type { StopReason } from "released:@toolscope/core/Format";
+import type * as Tool from "released:@toolscope/core/Tool";
+import * as codec from "released:@toolscope/core/internal/data/codec";
+import type { CallSpec, Compiled } from "released:@toolscope/core/internal/plan/node";
+import { type ForModel } from "released:@toolscope/core/internal/tool/forModel";
+type Success = {
+    readonly _tag: "success";
+    readonly value: unknown;
+    readonly forModel?: ForModel;
+    readonly isShared?: true;
+} & codec.Encoded;
+export class SharedResult {
+    #private;
+    constructor(end: Success);
+    static endOf(answer: unknown): Success | undefined;
+}
+export type AttemptEnd = Success | {
+    readonly _tag: "failure";
+    readonly error: unknown;
+    readonly isRefusal?: boolean;
+} | {
+    readonly _tag: "malformed";
+    readonly error: CallError;
+} | {
+    readonly _tag: "noAnswer";
+    readonly error?: CallError;
+} | {
+    readonly _tag: "notReached";
+    readonly error?: CallError;
+} | {
+    readonly _tag: "refused";
+    readonly error?: CallError;
+};
+export const ofExit: (tool: Tool.Any, exit: Exit.Exit<unknown, unknown>) => AttemptEnd;
+export const withRefusalAsError: (reason: Cause.Reason<unknown>) => Cause.Reason<unknown>;
+export const asReplayed: (tool: Tool.Any, end: AttemptEnd) => AttemptEnd;
+export const mayHaveActed: (contract: Contract.Contract, end: AttemptEnd) => boolean;
+export const ownError: (error: unknown) => unknown;
+export interface History {
+    readonly attempts: number;
+    readonly acted: boolean;
+    readonly inDoubt: boolean;
+    readonly end: Exclude<AttemptEnd, Success> | undefined;
+    readonly lastError: unknown;
+    readonly afterTimeout: AttemptEnd | undefined;
+    readonly stoppedBy: StopReason | undefined;
+    readonly timeout: number | undefined;
+}
+export interface Conclusion {
+    readonly outcome: Outcome.Outcome<unknown, unknown>;
+    readonly afterStop?: unknown;
+}
+export const conclude: (history: History) => Conclusion;
+export const isInduced: (end: AttemptEnd) => boolean;
+export const timedOut: (millis: number) => CallError;
+export const stopReason: (compiled: Compiled, state: Decision.State, cause: number, elapsedOf: (call: CallSpec) => number, agreeErrors: ReadonlyMap<number, unknown>) => StopReason;
+export {};
 }
 declare module "released:@toolscope/core/internal/legacy/steps" {
 export interface Step {
@@ -7879,122 +7981,20 @@ declare module "released:@toolscope/core/internal/program/storedQuestions" {
 import type { Json } from "effect/Schema";
 import type { Question } from "released:@toolscope/core/Question";
 import type { Tick } from "released:@toolscope/core/internal/log/encode";
+import type { Mention } from "released:@toolscope/core/internal/plan/repeat";
 export interface Asked {
     readonly question: Question;
     readonly run: string;
+    readonly mentions?: ReadonlyArray<Mention> | undefined;
+    readonly closedAt?: number;
 }
 export const questionsOf: (ticks: ReadonlyArray<Json | Tick>) => ReadonlyArray<Asked>;
 }
-declare module "released:@toolscope/core/internal/program/program" {
-import type * as Cause from "effect/Cause";
-import * as Effect from "effect/Effect";
-import * as Fiber from "effect/Fiber";
-import { type Log, LogError, type Mail, type Opened } from "released:@toolscope/core/Log";
-import { Diverged, Suspended } from "released:@toolscope/core/SessionError";
-import type * as Tool from "released:@toolscope/core/Tool";
-import { TickEngine } from "released:@toolscope/core/internal/engine/engine";
-import { type Caller, type LiveRun, type SessionContext } from "released:@toolscope/core/internal/engine/liveRun";
-import { Places, type StoredProgram } from "released:@toolscope/core/internal/engine/places";
-import type { ProgramHost } from "released:@toolscope/core/internal/engine/programHost";
-import { ReplayOrder } from "released:@toolscope/core/internal/engine/replay/replayOrder";
-import { type Input, type Part, type Status, type Tick } from "released:@toolscope/core/internal/log/encode";
-import { Mailbox, type Running } from "released:@toolscope/core/internal/log/mailbox";
-import type { Instant } from "released:@toolscope/core/internal/run/event";
-import type { Reading } from "released:@toolscope/core/internal/program/bookmarks";
-import { LateWork } from "released:@toolscope/core/internal/program/lateWork";
-import { Outage } from "released:@toolscope/core/internal/program/outage";
-import { Outdated } from "released:@toolscope/core/internal/program/outdated";
-import { Overtaken } from "released:@toolscope/core/internal/program/overtaken";
-import { StoredPast } from "released:@toolscope/core/internal/program/readLog";
-import { CountingScheduler } from "released:@toolscope/core/internal/program/scheduler";
-import { StopRequests } from "released:@toolscope/core/internal/program/stopRequests";
-export type End = Suspended | Diverged | LogError;
-export class Program implements ProgramHost<LiveRun>, StoredProgram {
-    readonly flush: Opened["flush"];
-    private readonly id;
-    private readonly log;
-    readonly engine: TickEngine;
-    readonly scheduler: CountingScheduler;
-    private readonly end;
-    readonly session: SessionContext;
-    readonly reading: Reading;
-    readonly past: StoredPast;
-    readonly salt: string;
-    readonly home: ProgramHost<LiveRun>["home"];
-    readonly writes: ProgramHost<LiveRun>["writes"];
-    private readonly turns;
-    private readonly open;
-    private readonly suspended;
-    readonly nested: Set<() => void>;
-    readonly mailbox: Mailbox;
-    readonly overtaken: Overtaken;
-    readonly lateWork: LateWork;
-    readonly outage: Outage;
-    readonly stops: StopRequests;
-    private readonly replies;
-    private readonly flushing;
-    readonly places: Places;
-    private fanouts;
-    private seq;
-    private storedAge;
-    divergedAt: string | undefined;
-    outdated: Outdated;
-    job: Tick["job"];
-    private isLookingForMail;
-    private busy;
-    private later;
-    private lastChance;
-    private state;
-    private stop;
-    status: Status;
-    constructor(id: string, log: Opened, reading: Reading, stored: Log, mail: ReadonlyArray<Mail>, hasMail: Running["hasMail"], tools: ReadonlyArray<Tool.Any>, fiber: Fiber.Fiber<unknown, unknown>, end: (why: End) => void);
-    get isReplayable(): boolean;
-    isAway(since: number): boolean;
-    finished(status: Status, cause?: Cause.Cause<unknown>): void;
-    get hasSuspended(): boolean;
-    get hasAppended(): boolean;
-    private stopNow;
-    stopWithin(running: Fiber.Fiber<unknown, unknown>, interrupt: () => void, millis: number): Effect.Effect<unknown>;
-    stopAfterReplay(interrupt: () => void, isForParent: boolean): void;
-    private readonly stopUnlessItDies;
-    private readonly stopSoon;
-    get isStopping(): boolean;
-    get isInterrupted(): boolean;
-    interruptIfStopped(fiber: Fiber.Fiber<unknown, unknown>): void;
-    append(parts: ReadonlyArray<Part>, now: Instant, rest?: Pick<Tick, "input" | "turn">): void;
-    private store;
-    keep(caller: Caller | undefined, input: Input): Effect.Effect<void>;
-    turnsOf(caller: Caller | undefined): ReplayOrder;
-    hasResult(): void;
-    private readonly isMissing;
-    diverged(run: string, why: string, place?: string): void;
-    leave(why: string | End): void;
-    private endAs;
-    get hasEnded(): boolean;
-    get isHalted(): boolean;
-    get isEnding(): boolean;
-    get isHandingOver(): boolean;
-    postpone(end: () => void): void;
-    changed(): void;
-    storeAge(): void;
-    refreshAge(millis: number): void;
-    get isJob(): boolean;
-    handOver(running: Fiber.Fiber<unknown, unknown>, millis: number): Effect.Effect<void>;
-    whileBusy<A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R>;
-    private readonly becomeLessBusy;
-    private announce;
-    opened(live: LiveRun): void;
-    closed(live: LiveRun): void;
-    private releasePauses;
-    readonly lookForReplies: (then?: () => void) => void;
-    idle(): void;
-    private lookLater;
-    get isQuiet(): boolean;
-    private get isIdle();
-}
-}
 declare module "released:@toolscope/core/internal/tool/forModel" {
 export type ForModel = ReadonlyArray<{
+    readonly type: "output";
+    readonly json: unknown;
+} | {
     readonly type: "text";
     readonly text: string;
 } | {
@@ -8010,231 +8010,4 @@ export class ValueForModel {
     constructor(value: unknown, forModel: ForModel);
 }
 export const forModelOf: WeakMap<object, ForModel>;
-}
-declare module "released:@toolscope/core/internal/engine/engine" {
-import * as Clock from "effect/Clock";
-import type * as Fiber from "effect/Fiber";
-import type { Instant } from "released:@toolscope/core/internal/run/event";
-import { type Caller, type Engine, type LiveRun } from "released:@toolscope/core/internal/engine/liveRun";
-import type { ProgramHost } from "released:@toolscope/core/internal/engine/programHost";
-export class TickEngine implements Engine {
-    readonly clock: Clock.Clock;
-    readonly firstOrder: number;
-    readonly storage: ProgramHost<LiveRun> | undefined;
-    private readonly dispatcher;
-    private readonly fork;
-    private armed;
-    private readonly admissions;
-    private readonly news;
-    private readonly changed;
-    private readonly answeredNow;
-    private order;
-    private started;
-    private open;
-    private phase;
-    private isAwaited;
-    private since;
-    constructor(fiber: Fiber.Fiber<unknown, unknown>, storage?: ProgramHost<LiveRun>, past?: {
-        readonly age: number;
-        readonly order: number;
-    });
-    private get timers();
-    readonly now: () => number;
-    readonly running: () => number;
-    readonly nextOrder: () => number;
-    readonly age: () => number;
-    readonly instant: () => Instant;
-    readonly after: Engine["after"];
-    readonly limit: Engine["limit"];
-    private readonly schedule;
-    takeAge(age: number): void;
-    later(task: () => void): void;
-    readonly hasNews: (live: LiveRun) => void;
-    readonly hasChanged: (live: LiveRun) => void;
-    readonly answered: (caller: Caller) => void;
-    readonly opened: () => void;
-    readonly closed: () => void;
-    readonly begin: (live: LiveRun) => void;
-    private readonly tick;
-    private round;
-    private applyAll;
-    private carryOut;
-    private admit;
-    private refuseAll;
-    private refuse;
-    private look;
-    private restIfIdle;
-}
-}
-declare module "released:@toolscope/core/internal/engine/places" {
-import * as Context from "effect/Context";
-import type { Identity } from "released:@toolscope/core/internal/plan/node";
-import type { Engine, Placement, SessionContext } from "released:@toolscope/core/internal/engine/liveRun";
-export interface StoredProgram {
-    readonly engine: Engine;
-    readonly session: SessionContext;
-    readonly places: Places;
-}
-export const CurrentProgram: Context.Reference<StoredProgram | undefined>;
-export class Places {
-    runs: number;
-    hasEnded: boolean;
-    private sessions;
-    private pauses;
-    private readonly named;
-    private readonly shared;
-    private readonly part;
-    constructor(shared: SessionContext, part?: string);
-    private get prefix();
-    run(given: string | undefined): Placement;
-    pause(): Placement;
-    session(): string;
-}
-export const isPause: ({ place }: Pick<Identity, "place">) => boolean;
-}
-declare module "released:@toolscope/core/internal/program/outage" {
-import * as Cause from "effect/Cause";
-import type { Clock } from "effect/Clock";
-import type { LiveRun } from "released:@toolscope/core/internal/engine/liveRun";
-import type { Part, Tick } from "released:@toolscope/core/internal/log/encode";
-export const namesOutage: (cause: Cause.Cause<unknown>) => boolean;
-export class Outage {
-    private readonly runs;
-    private readonly clock;
-    private waiting;
-    private readonly isJob;
-    constructor(clock: Clock, isJob: () => boolean);
-    opened(live: LiveRun): void;
-    closed(live: LiveRun): void;
-    offer(parts: ReadonlyArray<Part>, rest: Pick<Tick, "input" | "turn"> | undefined, store: () => void): void;
-    private beginForRead;
-    end(): void;
-    dropFor(cause: Cause.Cause<unknown>): boolean;
-    private take;
-    private holds;
-}
-}
-declare module "released:@toolscope/core/internal/program/outdated" {
-export class Outdated {
-    private readonly offered;
-    private readonly outdated;
-    offer(place: string): boolean;
-    markAround(divergence: string): boolean;
-}
-}
-declare module "released:@toolscope/core/internal/program/overtaken" {
-import * as Effect from "effect/Effect";
-import type { Log, LogError } from "released:@toolscope/core/Log";
-import type { LiveRun } from "released:@toolscope/core/internal/engine/liveRun";
-import type { Acted, Late } from "released:@toolscope/core/internal/engine/programHost";
-interface Kept {
-    readonly late: Omit<Late, "fiber">;
-    readonly fiber: WeakRef<Late["fiber"]>;
-    hasEnded: boolean;
-}
-export class Overtaken {
-    private readonly unconfirmed;
-    private readonly repeating;
-    private isReplaced;
-    private readonly nextReads;
-    private readonly log;
-    private readonly session;
-    private readonly inherited;
-    constructor(log: Log, session: string, isNew: boolean);
-    earlier(effects: ReadonlyArray<{
-        readonly order: number;
-    }>): ReadonlyArray<Late>;
-    keep(late: Kept["late"], fiber: Late["fiber"], owner: {
-        readonly isHalted: boolean;
-    }): void;
-    add(acted: Acted<LiveRun>): void;
-    watch(flush: Effect.Effect<void, LogError>): Effect.Effect<void, LogError>;
-    get ended(): Effect.Effect<unknown>;
-    replaced(): void;
-    private readonly readUndone;
-    private repeat;
-}
-export {};
-}
-declare module "released:@toolscope/core/internal/program/readLog" {
-import * as Schema from "effect/Schema";
-import * as Journal from "released:@toolscope/core/Journal";
-import * as Plan from "released:@toolscope/core/Plan";
-import * as Tool from "released:@toolscope/core/Tool";
-import type { CutOff, Past } from "released:@toolscope/core/internal/engine/programHost";
-import { type Opened, type PastPart, type PastTurn, type Status, type Tick } from "released:@toolscope/core/internal/log/encode";
-import { type CallSpec, type Identity, type Node } from "released:@toolscope/core/internal/plan/node";
-import { Run } from "released:@toolscope/core/internal/run/runState";
-import type { StoredRun } from "released:@toolscope/core/internal/program/types";
-export const runsIn: (ticks: ReadonlyArray<Schema.Json>) => ReadonlyArray<StoredRun>;
-export const statusIn: (ticks: ReadonlyArray<Schema.Json | Tick>) => Status;
-export const beginsIn: (ticks: ReadonlyArray<Schema.Json>, plan: Plan.Any) => boolean;
-export const journalIn: (session: string, ticks: ReadonlyArray<Schema.Json>) => ReadonlyArray<Journal.Event>;
-export class StoredPast implements Past {
-    private readonly runs;
-    private readonly byCaller;
-    private readonly turns;
-    private byTop;
-    private finals;
-    private readonly cutOff;
-    private readonly listed;
-    readonly tools: ReadonlyMap<string, Tool.Any>;
-    readonly inputs: Map<string, Schema.Json>;
-    constructor(ticks: ReadonlyArray<Tick>, tools: ReadonlyArray<Tool.Any>);
-    of(place: string): ReadonlyArray<PastPart> | undefined;
-    openingOf(place: string): Opened | undefined;
-    finalAfter(place: string): string | undefined;
-    private keptBy;
-    placesInside(run: Identity, call: CallSpec): ReadonlyArray<string>;
-    inside(run: Identity, call: CallSpec, { withSchemas }?: {
-        withSchemas?: boolean | undefined;
-    }): ReadonlyArray<Run>;
-    toolOf(inner: Run, name: string): Tool.Any | undefined;
-    private find;
-    cutOffInside(run: Identity, call: CallSpec): CutOff;
-    turnsOf(ownerPlace: string): ReadonlyArray<PastTurn>;
-    placesOf(top: string): ReadonlyArray<string>;
-    topOf(place: string): string;
-}
-export const replayed: (parts: ReadonlyArray<PastPart>, find?: Find) => Run;
-type Find = (name: string) => Tool.Any | undefined;
-export const restore: ({ contracts, names, opening }: Opened, plan: Schema.Json, find?: Find) => Run;
-export const begunIn: (parts: ReadonlyArray<PastPart>, request: number, plan: Plan.Any | undefined, tools: ReadonlyArray<Tool.Any>) => {
-    readonly node: Node;
-    readonly shown: Schema.Json;
-} | undefined;
-export {};
-}
-declare module "released:@toolscope/core/internal/program/scheduler" {
-import * as Fiber from "effect/Fiber";
-import type { Scheduler, SchedulerDispatcher } from "effect/Scheduler";
-export class CountingScheduler implements Scheduler {
-    readonly executionMode: Scheduler["executionMode"];
-    private readonly parent;
-    private readonly pending;
-    constructor(parent: Scheduler);
-    hasTasks(ownerPlace: string): boolean;
-    shouldYield(fiber: Fiber.Fiber<unknown, unknown>): boolean;
-    makeDispatcher(): SchedulerDispatcher;
-}
-}
-declare module "released:@toolscope/core/internal/program/stopRequests" {
-import type { Mail, Opened } from "released:@toolscope/core/Log";
-import type { LiveRun } from "released:@toolscope/core/internal/engine/liveRun";
-export class StopRequests {
-    readonly log: Opened;
-    private readonly isShared;
-    private readonly runs;
-    private readonly delivering;
-    private waiting;
-    private timer;
-    constructor(log: Opened, mail: ReadonlyArray<Mail>, isShared: boolean);
-    opened(live: LiveRun): void;
-    closed(live: LiveRun): void;
-    dropRest(): void;
-    private receive;
-    private deliver;
-    private drop;
-    private pollLater;
-}
 }

@@ -133,6 +133,16 @@ describe.each([
     }).pipe(Effect.provide(memory))
   )
 
+  it.effect("names messageId if one fiber answers each message under a retry, but not for a plain retry", () =>
+    Effect.gen(function* () {
+      const { generate, name } = makeShop(() => fails(402))
+      const answer = () => AiTools.conversation(name)(Effect.andThen(generate(), fails(402)))
+      assert.notInclude((yield* logged(Effect.ignore(Effect.retry(answer(), { times: 2 })))).join(), "messageId")
+      const each = () => Effect.ignore(Effect.retry(answer(), { times: 2, while: () => false }))
+      assert.include((yield* logged(Effect.forEach(["Pay", "I have topped up"], each))).join(), "pass messageId")
+    }).pipe(Effect.provide(memory))
+  )
+
   it.effect("counts each messageId once, and guesses nothing beside it", () =>
     Effect.gen(function* () {
       const { generate, name, paid } = makeShop(() => fails(502))

@@ -39,6 +39,7 @@ const algorithm = "aes-256-gcm"
 /**
  * Encrypts rows with the first key, and decrypts them with whichever key wrote them. To replace a key, put the new one in front, and remove the old
  * one when its last session is deleted. The claims of `once` move to the new key as soon as a process opens the log with both.
+ * The console, and commands that only read, move nothing.
  *
  * If several processes share the log, give all of them `[oldKey, newKey]` first, so that each can read what the others write next. For the command, write
  * `TOOLSCOPE_LOG_KEY=NEW,OLD`. To encrypt an existing log, finish its sessions and start a new one.

@@ -3,6 +3,7 @@ import { Contract, Tool } from "@toolscope/core"
 import { contract, tool as ownTool } from "@toolscope/promise"
 import { tool } from "ai"
 import * as Effect from "effect/Effect"
+import { AsyncLocalStorage } from "node:async_hooks"
 import * as z from "zod"
 import { createChats } from "../../src/chat.ts"
 import { asking, fileOfLog, gate, payInto, scripted, until } from "./chats.ts"
@@ -82,6 +83,35 @@ it("waits for a place under concurrency, also after an earlier answer", async ()
   assert.deepStrictEqual([(await chats.health()).running, model.doStreamCalls.length], [2, 3])
   mayEnd.open()
   assert.deepStrictEqual([...new Set((await answers).map(({ end }) => end))], ["Answered"])
+})
+
+it.each([
+  [2, true],
+  [Infinity, false]
+])("with maxQueued: %d, a burst of messages is refused in part: %s", async (maxQueued, isRefused) => {
+  const mayEnd = gate()
+  await using chats = await createChats({ model: scripted([[mayEnd]]), log: ":memory:", concurrency: 1, maxQueued })
+  let refused = 0
+  const sent = Array.from({ length: 25 }, (_, i) => chats.send(`${i}`, "Hi", ada).catch(() => refused++))
+  await until(async () => (await chats.health()).queued + refused >= 24)
+  mayEnd.open()
+  await Promise.all(sent)
+  assert.strictEqual(refused > 0, isRefused)
+})
+
+it("gives a free place to a message that a tool sends through a queue", async () => {
+  const asWorker = AsyncLocalStorage.snapshot()
+  const ends: Array<string> = []
+  const execute = () => asWorker(async (): Promise<number> => ends.push((await chats.send("expert", "Help", ada)).end))
+  const tools = { expert: tool({ inputSchema, execute }) }
+  await using chats = await createChats({
+    model: scripted([[{ call: "expert" }]]),
+    log: ":memory:",
+    concurrency: 2,
+    tools
+  })
+  await chats.send("front", "Hi", ada)
+  assert.deepStrictEqual(ends, ["Answered"])
 })
 
 type Ask = () => Promise<string>

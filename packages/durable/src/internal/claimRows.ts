@@ -2,7 +2,7 @@
  * The claims of `once` in an encrypted log. They last for ever, so they must outlive every key of the application.
  *
  * - **A key of their own.** A secret hides the name of each mailbox, and encrypts its rows. The log stores that secret
- *   encrypted, and under the newest key whenever it is opened.
+ *   encrypted, and under the newest key whenever an application opens it.
  * - **One secret for good.** The first claim makes it. A process that cannot read it claims nothing.
  */
 import { claimsSuffix } from "@toolscope/core/internal/shared/inbox"
@@ -37,7 +37,7 @@ const hidingBy = (secret: string): ((mailbox: string) => Hiding) => {
 }
 
 const unreadable = (mailbox: string): LogError => {
-  const why = "no given key decrypts it: open the log once with the retired key after the new one"
+  const why = "no given key decrypts it: open the log once with the retired key after the new one, in your application"
   return new LogError({ reason: new Unreadable({ session: mailbox, row: "the secret of the claims", why }) })
 }
 

@@ -127,3 +127,28 @@ it("lets later middleware split a write, and mend its input", async () => {
   })
   assert.deepStrictEqual([await run(bank.send, write, [splitting]), bank.requests], ["paid", 2])
 })
+
+it("retries an error that retryOn names only if isAnswer names it too", async () => {
+  class Busy extends Error {}
+  const later = [retry({ retryOn: [Busy] })]
+  const isAnswer = (error: unknown) => error instanceof Busy
+  assert.notStrictEqual(await run(makeBank(new Busy("busy")).send, write, later), "paid")
+  assert.strictEqual(await run(makeBank(new Busy("busy")).send, { ...write, isAnswer }, later), "paid")
+})
+
+it.each([
+  [new Error("sold out"), 1],
+  [new Refusal("sold out"), 2]
+])("after a part of a split write fails with %s, makes %d requests", async (error, requests) => {
+  const bank = makeBank(error)
+  const splitting = createMiddleware({
+    name: "Splitting",
+    wrapToolCall: async (request, handler) => {
+      const send = async (part: number) => handler({ ...request, toolCall: { ...request.toolCall, args: { part } } })
+      await send(1).catch(() => {})
+      return send(2)
+    }
+  })
+  await run(bank.send, write, [splitting])
+  assert.strictEqual(bank.requests, requests)
+})

@@ -1,7 +1,7 @@
 /**
  * Logins and tokens that expire, judged by what a strict authorization server and its MCP server have seen.
  */
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe, it, onTestFinished, vi } from "@effect/vitest"
 import { ClientCredentialsProvider } from "@modelcontextprotocol/client"
 import { CodeMode } from "@toolscope/code"
 import { Report, type Tool } from "@toolscope/core"
@@ -180,6 +180,33 @@ describe("a person's login", () => {
         site.seen.calls.map(({ tool }) => tool),
         ["find"]
       )
+    })
+  )
+
+  it.live("holds a call until its totalTimeout, and after an unanswered page only until its timeout", () =>
+    Effect.gen(function* () {
+      const site = yield* open()
+      const pages: Array<string> = []
+      const login = (server: string, url: string) => (pages.push(url) === 1 ? visit(server, url) : undefined)
+      const tools = yield* connect(site, {}, { login })
+      site.revoke()
+      const fiveMinutes = new AbortController()
+      const timeout = AbortSignal.timeout.bind(AbortSignal)
+      const clock = vi.spyOn(AbortSignal, "timeout")
+      onTestFinished(() => clock.mockRestore())
+      clock.mockImplementation((millis) => (millis === 300_000 ? fiveMinutes.signal : timeout(millis)))
+      const endOf = (limits: object) =>
+        Effect.map(reportOf(tools, { call: "s__find", ...limits }), (report) => JSON.stringify(report.calls))
+      const first = yield* Effect.forkChild(endOf({}))
+      yield* until(() => pages.length === 2)
+      assert.match(yield* endOf({ totalTimeout: 300 }), /TimedOut|Timeout/)
+      clock.mockRestore()
+      fiveMinutes.abort()
+      assert.include(yield* Fiber.join(first), "nobody logged in")
+      assert.match(yield* Effect.timeout(endOf({ timeout: 2_000 }), "30 seconds"), /TimedOut|Timeout/)
+      yield* until(() => pages.length === 3)
+      visit("s", pages[2]!)
+      assert.deepStrictEqual(yield* outcomes(tools, { call: "s__find" }), ["Succeeded"])
     })
   )
 

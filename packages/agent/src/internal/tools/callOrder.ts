@@ -1,16 +1,23 @@
 /**
  * Keeps the calls of an answer in the model's order, although each is a fan-out of its own.
  *
- * - **No overtaking.** A call starts after the writes before it, which first wait for the log. A write may also wait for
- *   a person, so each holds the later calls for a limited time.
+ * - **A second for each write.** A call begins after the writes before it, which first wait for the log and their rules.
+ *   Those may in turn wait for a later call, so each holds the later reads and rules for only a second.
+ * - **No write overtakes.** Once its own rules have run, a write waits longer for the writes before it, unless they ask a
+ *   person or await a resource.
  * - **One resource, one call.** A call waits for the end of the earlier calls on its resource.
  */
+import { Questions } from "@toolscope/core"
+import { asOwn, onlyFor, withRule } from "@toolscope/core/internal/shared/authorize"
+import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
 
-/** In milliseconds. It counts from the write's own turn, so the calls behind an open approval keep their order. */
-const patience = 1_000
+/** It counts from the write's own turn, so the calls behind an open approval keep their order. */
+const patienceMillis = 1_000
+/** This wait follows the first one. It runs as a rule, and a rule that takes 30 seconds denies its call. */
+const patienceOfWritesMillis = 29_000
 
 export interface Place {
   readonly isStoredWrite: boolean
@@ -18,41 +25,72 @@ export interface Place {
 }
 
 interface OpenCall extends Place {
+  /** Lets the later reads and rules run. */
   readonly started: Latch.Latch
+  /** Lets the later writes run. */
+  readonly cleared: Latch.Latch
   readonly ended: Latch.Latch
 }
 
-const openInTime = <A, E, R>(started: Latch.Latch, call: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
-  Effect.acquireUseRelease(Effect.forkChild(Effect.delay(started.open, patience)), () => call, Fiber.interrupt)
+const openInTime = <A, E, R>({ cleared, started }: OpenCall, call: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> => {
+  const onApproval = (): void => queueMicrotask(() => cleared.openUnsafe())
+  // without a policy, a question ends the call
+  const watched = Effect.updateService(call, Questions.Current, (policy) => policy && { ...policy, onApproval })
+  const timer = Effect.forkChild(Effect.delay(started.open, patienceMillis))
+  return Effect.acquireUseRelease(timer, () => watched, Fiber.interrupt)
+}
+
+/** Later writes may pass while the resource is busy, but not while the call's rules run afterwards. */
+const awaitResource = ({ cleared }: OpenCall, holders: ReadonlyArray<OpenCall>): Effect.Effect<unknown> => {
+  if (holders.length === 0) return Effect.void
+  const isFree = Effect.forEach(holders, ({ ended }) => ended.await)
+  return cleared.open.pipe(Effect.andThen(isFree), Effect.andThen(cleared.close))
+}
+
+/** Adds a last rule that only waits. `Authorize.layer` would also satisfy `Authorize.required`. */
+const behind = <A, E, R>(writes: ReadonlyArray<OpenCall>, call: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> => {
+  if (writes.every(({ cleared }) => cleared.isOpen())) return call
+  let hasWaited = false
+  const wait = (): Effect.Effect<"allow"> => {
+    hasWaited = true
+    const allCleared = Effect.forEach(writes, ({ cleared }) => cleared.await)
+    return Effect.as(Effect.timeoutOption(allCleared, patienceOfWritesMillis), "allow")
+  }
+  const rule = asOwn(onlyFor(() => !hasWaited, wait))
+  return Effect.updateContext(call, (services: Context.Context<R>) => withRule(services, rule) as Context.Context<R>)
+}
 
 export class CallOrder {
   private readonly open = new Set<OpenCall>()
 
   /** `call` gets the function that it calls when its handler starts. */
   enqueue<A, E, R>(place: Place, call: (onStart: () => void) => Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
-    const own = { ...place, started: Latch.makeUnsafe(), ended: Latch.makeUnsafe() }
+    const own = { ...place, started: Latch.makeUnsafe(), cleared: Latch.makeUnsafe(), ended: Latch.makeUnsafe() }
     const enter = Effect.sync(() => {
       const earlier = [...this.open]
       this.open.add(own)
       return earlier
     })
+    const letOthersStart = (): void => {
+      own.cleared.openUnsafe()
+      own.started.openUnsafe()
+    }
     const leave = Effect.sync(() => {
       this.open.delete(own)
-      own.started.openUnsafe()
+      letOthersStart()
       own.ended.openUnsafe()
     })
     // the next call must not run in the step that is about to call this handler
-    const onStart = (): void => queueMicrotask(() => own.started.openUnsafe())
+    const onStart = (): void => queueMicrotask(letOthersStart)
     const run = (earlier: ReadonlyArray<OpenCall>): Effect.Effect<A, E, R> => {
       const writes = earlier.filter(({ isStoredWrite }) => isStoredWrite)
       const onResource = earlier.filter(({ resource }) => resource !== undefined && resource === own.resource)
-      const alone = Effect.andThen(
-        Effect.forEach(onResource, ({ ended }) => ended.await),
-        () => call(onStart)
+      const alone = Effect.andThen(awaitResource(own, onResource), () =>
+        own.isStoredWrite ? behind(writes, call(onStart)) : call(onStart)
       )
       return Effect.andThen(
         Effect.forEach(writes, ({ started }) => started.await),
-        own.isStoredWrite ? openInTime(own.started, alone) : alone
+        own.isStoredWrite ? openInTime(own, alone) : alone
       )
     }
     return Effect.acquireUseRelease(enter, run, () => leave)

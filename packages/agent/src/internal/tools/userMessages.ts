@@ -9,6 +9,7 @@
  *   inner retry pass that failure on at once. Each try has a context of its own, so a run in the same context is the next
  *   message of a loop.
  */
+import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import { Harness, perProcess } from "@toolscope/core/internal/shared/sweep"
 import * as Cause from "effect/Cause"
 import type * as Fiber from "effect/Fiber"
@@ -17,6 +18,9 @@ import * as Predicate from "effect/Predicate"
 import * as Schedule from "effect/Schedule"
 
 const most = 10_000
+
+const takenForRetry =
+  "AiTools.conversation cannot tell a new message from a retry of the failed one, so a blocked write stays blocked: pass messageId"
 
 /** An error or an Effect may hold a whole request, so we keep it weakly. */
 const matchWeakly = (value: unknown): ((other: unknown) => boolean) => {
@@ -71,8 +75,11 @@ export class UserMessage {
   /** See "An inner retry hides an outer one". */
   private isRetriedFromOutside({ answer, context, fiber }: Run): boolean {
     const { firstTryOn, hasFailed, isOf, wasIn } = this.last!
-    const isNextTry = firstTryOn === fiber && !wasIn(context)
-    return hasFailed && (isOf(answer) || isNextTry)
+    if (!hasFailed) return false
+    if (isOf(answer)) return true
+    const mayBeNextTry = firstTryOn === fiber && !wasIn(context)
+    if (mayBeNextTry) warnOnce(takenForRetry)
+    return mayBeNextTry
   }
 }
 

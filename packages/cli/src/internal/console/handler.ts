@@ -13,7 +13,7 @@ import * as Stream from "effect/Stream"
 import { createHash } from "node:crypto"
 import { existsSync } from "node:fs"
 import { fault, Refusal } from "../refusal.ts"
-import { isDatabase, nameOf, openLog, readLog } from "../sessions/logs.ts"
+import { isDatabase, nameOf, readLog, visitLog } from "../sessions/logs.ts"
 import { Stories } from "../sessions/stories.ts"
 import { decide } from "./decide.ts"
 import { identityView } from "./identityView.ts"
@@ -35,7 +35,7 @@ export interface Settings {
 export const openExisting = (target: string, readOnly: boolean): Effect.Effect<SqlLog.PagedLog, Refusal, Scope.Scope> =>
   Effect.suspend(() =>
     isDatabase(target) || existsSync(target)
-      ? (readOnly ? readLog : openLog)(target)
+      ? (readOnly ? readLog : visitLog)(target)
       : new Refusal({ faults: [fault(`there is no log ${nameOf(target)}`, "BadUsage")] })
   )
 

@@ -3,6 +3,7 @@
  */
 import type { Log } from "@toolscope/core"
 import type { Encryption, SqliteLog, SqlLog } from "@toolscope/durable"
+import type { VisitorOptions } from "@toolscope/durable/internal/shared/upkeep"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import { closeSync, mkdirSync, openSync } from "node:fs"
@@ -61,11 +62,18 @@ const optionsOf = (target: string, options: typeof encryption): Effect.Effect<Sq
 export const openLog = (target: string): Effect.Effect<SqlLog.PagedLog, Refusal, Scope.Scope> =>
   Effect.flatMap(prepare(target), (options) => open(target, options))
 
+/** As {@link openLog}, but leaves the secrets of an encrypted log under the key that the application has chosen. */
+export const visitLog = (target: string): Effect.Effect<SqlLog.PagedLog, Refusal, Scope.Scope> =>
+  Effect.flatMap(prepare(target), (options) => open(target, { ...options, isVisitor: true }))
+
 /** Opens an existing log to read it. Its file may be read-only. */
 export const readLog = (target: string): Effect.Effect<SqlLog.PagedLog, Refusal, Scope.Scope> =>
   Effect.flatMap(optionsOf(target, encryption), (options) => open(target, { ...options, readOnly: true }))
 
-const open = (target: string, options: SqliteLog.Options): Effect.Effect<SqlLog.PagedLog, Refusal, Scope.Scope> =>
+const open = (
+  target: string,
+  options: SqliteLog.Options & VisitorOptions
+): Effect.Effect<SqlLog.PagedLog, Refusal, Scope.Scope> =>
   Effect.gen(function* () {
     const { PostgresLog, SqliteLog } = yield* Effect.promise(() => import("@toolscope/durable"))
     return yield* orRefuse(

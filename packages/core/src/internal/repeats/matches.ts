@@ -3,8 +3,9 @@
  */
 import { defined } from "../data/json.ts"
 import { type Doubt, nameOf } from "../plan/repeat.ts"
+import { takesOwner } from "../tool/identity.ts"
 import { idOf, type Memory } from "./memory.ts"
-import { type Likeness, likenessOf, type Subject } from "./sameness.ts"
+import { type Likeness, likenessOf, otherJobOwner, type Subject } from "./sameness.ts"
 import { isInside, type Write } from "./writes.ts"
 
 /** A change that has happened is held for so long. Services commonly remember an idempotency key as long. */
@@ -75,12 +76,23 @@ const holdsNearCalls = ({ isAlive }: Situation, { doubt: { kind }, write }: Matc
   !(write.end === "succeeded" && kind === "undo") &&
   !(write.end === "open" && isAlive(write))
 
+/** Unlike a plain refusal, a declared error may hide a charge. Other parameters, such as another card, make another request. */
+const holdsOtherOwner = ({ params, spec }: Situation, { source, write }: Match): boolean => {
+  const isEqualCall = write.params === params && !takesOwner(spec.contract)
+  return source.owner === otherJobOwner && write.error !== "refusal" && isEqualCall
+}
+
 /** Whether a change of another conversation concerns this one. */
-const reachesHere = ({ now, owner, sources: [own] }: Situation, { doubt, source, write }: Match): boolean => {
+const reachesHere = (situation: Situation, match: Match): boolean => {
+  const { now, owner, sources } = situation
+  const { doubt, source, write } = match
+  const [own] = sources
   if (own.memory.hasSettled(doubt) || own.memory.hasAnswerFor(doubt.key)) return false
   if (source.memory.closings.get(nameOf(doubt))?.through === "repeat") return false
+  if (doubt.kind !== "unexplained") return true
   // nobody is paged for these, so nobody would close them
-  return doubt.kind !== "unexplained" || (source.owner === owner && now - write.endedAt < day)
+  if (now - write.endedAt >= day) return false
+  return source.owner === owner || holdsOtherOwner(situation, match)
 }
 
 const matchesIn = (situation: Situation, source: Source): ReadonlyArray<Match> => {

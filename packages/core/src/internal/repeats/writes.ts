@@ -62,7 +62,7 @@ export interface Write {
   readonly changes: ReadonlyArray<OwnChange>
   readonly undos: ReadonlyArray<Undo>
   readonly leftBehind: boolean
-  /** The kind of its ordinary error. Only the advice for the developer reads this. */
+  /** The kind of its ordinary error. */
   readonly error?: "exitCode" | "refusal" | "plain"
   readonly repeat?: Repeat
 }

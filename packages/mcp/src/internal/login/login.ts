@@ -52,6 +52,8 @@ const needOf = ({ scope, status }: Challenge): string => (status === 401 ? "logi
 
 export class Login implements Credentials {
   readonly isOfApplication = false
+  /** Whether nobody came to the last page. */
+  isUnanswered = false
   private readonly server: Http
   private readonly secrets: Secrets
   private readonly file: LoginFile
@@ -203,6 +205,7 @@ export class Login implements Credentials {
       throw this.withAdvice(error, discovered)
     })
     const query = await callback.returned
+    this.isUnanswered = query === undefined
     if (query === undefined) throw new Error("nobody logged in")
     const authorizationCode = query.get("code")
     if (authorizationCode === null) {

@@ -65,7 +65,7 @@ export const call = (called: Called, params: unknown, context: Tool.PromiseConte
       throw notReached(new McpUnauthorized({ ...about(called), message, status: error.status }))
     })
 
-/** A login has a time limit of its own, so this progress keeps the call's timeout from passing. */
+/** A login has a time limit of its own, so this progress keeps the call's timeout from passing, unless the last page went unanswered. */
 const loginBeatMillis = 1_000
 
 const waitForLogin = async (
@@ -79,7 +79,8 @@ const waitForLogin = async (
   const beat = () => {
     context.progress({ done: seconds++, message: "seconds waited for a login" })
   }
-  const timer = setInterval(beat, loginBeatMillis)
+  const expectsPerson = called.supervisor.login?.isUnanswered !== true
+  const timer = expectsPerson ? setInterval(beat, loginBeatMillis) : undefined
   try {
     beat()
     await unlessAborted(login(), context.signal, stopped)

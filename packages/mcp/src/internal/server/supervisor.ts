@@ -68,7 +68,7 @@ export class Supervisor {
   /** Present if this server may learn the roots of a host. */
   roots: Roots | undefined
   private readonly startMillis: number
-  private readonly login: Login | undefined
+  readonly login: Login | undefined
   /** Shows a person the address at which the server itself lets them log in. */
   private readonly showLogin: ((url: string) => void) | undefined
   private shownLogin: string | undefined

@@ -52,7 +52,10 @@ export const ask = (live: LiveRun, spec: CallSpec, asking: Asking, always?: { re
   live.waits.delete(node)
   const { id } = noteQuestion(live, spec, asking, call.approval === undefined ? "?approval" : secondApproval)
   opened(live, node, id)
-  if (always === undefined) return putOnBoard(live, node, id, askerOf(live, spec))
+  if (always === undefined) {
+    context.questions?.onApproval?.()
+    return putOnBoard(live, node, id, askerOf(live, spec))
+  }
   const reply = { _tag: "answer", json: { approved: true, always: true }, ...always } as const
   live.note({ type: "reply", node, question: id, reply })
   context.board.remember(call.approval!, context.top, run.opening.place)

@@ -174,6 +174,15 @@ describe("from the tarballs, in part", { timeout }, () => {
     assert.lengthOf(readdirSync(join(cwd, vendor)), 2)
   })
 
+  it("the command installs beside a pinned Effect, if its client for models is pinned too", async () => {
+    const cwd = newProject()
+    const parts = ["platform-node", "platform-node-shared", "sql-sqlite-node", "ai-openai-compat"]
+    await shell(`npm install --save-exact effect@4.2.1 ${parts.map((name) => `@effect/${name}@4.2.1`).join(" ")}`, cwd)
+    await shell((await packInto(cwd, "cli")).npm, cwd)
+    assert.notMatch(await succeed("npm", ["ls", "effect"], cwd), /effect@(?!4\.2\.1\b)/)
+    assert.include(await succeed("npx", ["--no-install", "toolscope", "agent", "--help"], cwd), "--model")
+  })
+
   it("chats come without the command, MCP and the compiler", async () => {
     const cwd = newProject()
     await shell(`${(await packInto(cwd, "ai-sdk")).npm.trim()} ai zod`, cwd)

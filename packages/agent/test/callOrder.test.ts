@@ -5,13 +5,17 @@ import { assert, it } from "@effect/vitest"
 import { AiTools } from "@toolscope/agent"
 import { Authorize, Contract, Log, Questions } from "@toolscope/core"
 import { Effect, Latch, Layer } from "effect"
-import { LanguageModel } from "effect/ai"
+import { LanguageModel, type Tool } from "effect/ai"
 import { call, declare, inTime, makeShop, script } from "./runCalls/shop.ts"
 
 const write = (name: string) => [declare(name, Contract.irreversible, { failureMode: "return" })] as const
 
 /** Returns the calls that have started within the given seconds. */
-const play = (tools: Parameters<typeof makeShop>, seconds: number, layer: Layer.Layer<never>) => {
+const play = (
+  tools: ReadonlyArray<readonly [Tool.Any, (() => Effect.Effect<never>)?]>,
+  seconds: number,
+  layer: Layer.Layer<never>
+) => {
   const { did, handlers, toolkit } = makeShop(...tools)
   const model = script(tools.map(([{ name }]) => call(name)))
   return LanguageModel.generateText({ prompt: "Go", toolkit }).pipe(

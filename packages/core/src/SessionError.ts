@@ -158,7 +158,7 @@ export class Suspended extends Data.TaggedError("Suspended")<{
 /**
  * The program no longer runs the plans and steps that its log recorded. Continue each session with the program that
  * started it, and use `Session.step` for anything that can differ between runs (a model call, the clock, random
- * numbers).
+ * numbers). A job that was ended through its inbox entry fails in this way too, and needs a new id.
  *
  * @since 0.1.0
  */

@@ -2,7 +2,7 @@
  * The traces that a session leaves when it is deleted: a warning for each loose end, and the state of each claim of `once`.
  * Neither keeps it from going, because a deletion must work on a full disk, and for a session that cannot be read.
  */
-import { claimsMark, openLooseEnds, settleClaims } from "@toolscope/core/internal/shared/inbox"
+import { claimsMark, oneForEachWrite, openLooseEnds, settleClaims } from "@toolscope/core/internal/shared/inbox"
 import type { Log, LogError } from "@toolscope/core/Log"
 import * as Effect from "effect/Effect"
 import type { SqlClient } from "effect/sql/SqlClient"
@@ -36,7 +36,9 @@ export const withTracesSettled =
       const found = yield* Effect.exit(mayHaveEntries ? openLooseEnds(log, session) : Effect.succeed([]))
       if (mayHaveClaims) yield* Effect.exit(settleClaims(log, session))
       yield* remove
-      for (const { id, key, kind, requestId, tool } of found._tag === "Success" ? found.value : [])
+      for (const { id, key, kind, requestId, tool } of found._tag === "Success"
+        ? found.value.flatMap(oneForEachWrite)
+        : [])
         yield* Effect.logWarning(
           `toolscope: the loose end ${id} (${kind}, ${tool}, request id ${requestId!}, key ${key!}) was deleted with session ${session}`
         )

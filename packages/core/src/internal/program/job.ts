@@ -9,6 +9,7 @@ import type { Log, LogError } from "../../Log.ts"
 import { Diverged } from "../../SessionError.ts"
 import { sha256 } from "../data/digest.ts"
 import type { Job, Tick } from "../log/encode.ts"
+import { givenUpIn } from "../log/givenUp.ts"
 import { readAtBookmark, type Reading } from "./bookmarks.ts"
 
 /** Whether this is an id or an owner. An owner that is empty or null must not pass for no owner. */
@@ -35,6 +36,21 @@ export const checkOwner = (
       run: id,
       why: `it began ${had}, so give Session.${job.isPlain === true ? "run" : "resumable"} another id`
     })
+  )
+}
+
+/** No program can continue such a job, so the usual advice would mislead. */
+class GivenUp extends Diverged {
+  override get message(): string {
+    return `${this.run} cannot continue: ${this.why}`
+  }
+}
+
+export const refuseIfGivenUp = (id: string, { ticks }: Reading): Effect.Effect<void, Diverged> => {
+  const entry = givenUpIn(ticks)
+  if (entry === undefined) return Effect.void
+  return Effect.fail(
+    new GivenUp({ run: id, why: `it was ended by closing entry ${entry.id} of the inbox, so use a new id` })
   )
 }
 

@@ -34,6 +34,7 @@ import {
   type Tick,
   topIn
 } from "../log/encode.ts"
+import { givenUpIn } from "../log/givenUp.ts"
 import { compile } from "../plan/compile.ts"
 import { readStored } from "../plan/document.ts"
 import { encodeNode } from "../plan/encode.ts"
@@ -251,10 +252,8 @@ const replayAll = (
     }
   }
   const unfinished = unfinishedRuns()
-  const asking = restingAmong(
-    unfinished.map(({ run }) => run),
-    board
-  )
+  const isGivenUp = givenUpIn(ticks) !== undefined
+  const asking = restingAmong(isGivenUp ? [] : unfinished.map(({ run }) => run), board)
   for (const { run } of unfinished)
     if (asking.has(run.opening.place) && run.calls.values().some(isCommitting))
       for (const place of past.placesOf(run.opening.top)) asking.delete(place)
@@ -264,6 +263,7 @@ const replayAll = (
     if (asking.has(run.opening.place)) suspend(replayed)
     else replayed.report = reportIn(replayed, questionsIn(run))
     if (asking.has(run.opening.top)) passEffectsUp(run, runs)
+    if (isGivenUp) replayed.state = "ended"
   }
   return [...runs.values()]
 }

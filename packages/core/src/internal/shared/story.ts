@@ -82,7 +82,7 @@ export const readFacts = Effect.fnUntraced(function* (
     messages: messagesIn(ticks as unknown as ReadonlyArray<Tick>),
     costs: costsIn(history),
     parked: parkedIn(history),
-    rows: items.map(({ looseEnd: _, ...row }) => row),
+    rows: items.map(({ looseEnd: _, unfinished: _job, ...row }) => row),
     claiming: listClaimingCalls(session, reading)
   }
 })

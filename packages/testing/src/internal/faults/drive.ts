@@ -78,7 +78,8 @@ const waitWhile = Effect.fnUntraced(function* (isBusy: Any<boolean>, limit: numb
   return true
 })
 
-const isDue = ({ due }: Row): boolean => due < never
+/** The runtime only announces an entry for review. */
+const isDue = ({ due, entry }: Row): boolean => due < never && entry.review === undefined
 
 const hasLateWork = ({ trial, working }: Process): Any<boolean> =>
   Effect.map(trial.storage.rows, (rows) => working.size > 0 || rows.some(isDue))

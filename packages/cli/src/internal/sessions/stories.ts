@@ -5,7 +5,7 @@
 import { type Inbox, type Log, Session } from "@toolscope/core"
 import { backgroundSessionsIn, chatOf, ownerIn, readControl } from "@toolscope/core/internal/shared/chats"
 import { mailboxOf } from "@toolscope/core/internal/shared/inbox"
-import { entryAt, type Facts, readFacts } from "@toolscope/core/internal/shared/story"
+import { entryAt, isForLater, type Facts, readFacts } from "@toolscope/core/internal/shared/story"
 import type { SqlLog } from "@toolscope/durable"
 import { make, type Status, statusOfOpen, type Story } from "@toolscope/trace/internal/shared/story"
 import * as Clock from "effect/Clock"
@@ -110,8 +110,7 @@ export class Stories {
     return Effect.gen({ self: this }, function* () {
       const now = yield* Clock.currentTimeMillis
       const entriesOf = ({ facts }: Replayed) =>
-        // an undo that is still within its time limit has an entry for later
-        facts.rows.flatMap((row) => (row.entry.kind === "undo" && row.entry.at > now ? [] : [entryAt(row, now)]))
+        facts.rows.flatMap((row) => (isForLater(row, now) ? [] : [entryAt(row, now)]))
       const replayed = yield* this.replay(session.id)
       const control = yield* this.control(session.id)
       const others = yield* Effect.forEach(control.background, (id) => this.replay(id))

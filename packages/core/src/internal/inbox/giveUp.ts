@@ -20,7 +20,7 @@ import { nobodyContinued, type Unfinished, unfinishedIdPrefix } from "./unfinish
 
 class JobContinued extends UnknownEntry {
   override get message(): string {
-    return `entry ${this.id} was not closed, because its job has continued or was deleted: nothing is undone. If the job stops again, the inbox lists it again`
+    return `entry ${this.id} is gone, because its job has continued or was deleted: nothing was changed. If the job stops again, the inbox lists it again`
   }
 }
 

@@ -16,6 +16,7 @@ import { eventsOf } from "../log/signs.ts"
 import { journalIn } from "../program/readLog.ts"
 
 export { entryAt } from "../inbox/rows.ts"
+export { isForLater } from "../log/inboxIndex.ts"
 
 export interface Facts {
   readonly events: ReadonlyArray<RunEvent>

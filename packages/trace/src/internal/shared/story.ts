@@ -11,7 +11,7 @@ export {
   callsIn,
   closedAs,
   decisionOf,
-  headings,
+  headingOf,
   isOpen,
   promptOf,
   statusOfEntry,

@@ -1,7 +1,7 @@
 // `npm run proof controls [-- --all] [--json] [--only TEXT] [--jobs N] [--resume]` checks that our tests would notice a broken engine.
 //
 // Plants each fault of packages/proof/mutants/controls.json in a copy of the repository, one at a time. The simulation runs against every
-// fault outside `once`, and the explorer against those in the decision core. If neither catches the fault, tests run until one does: first the
+// fault outside `once` and scopes, and the explorer against those in the decision core. If neither catches the fault, tests run until one does: first the
 // file that caught it last time, then the suite for its subject.
 // `--all` runs every instrument against every fault, which takes hours. Every check must first pass without a fault.
 //
@@ -42,7 +42,7 @@ const programs = [
   {
     name: "simulation",
     program: ["packages/proof/src/bin/simulate.ts", "--seeds", "300", "--bail"],
-    covers: (file) => !ofOnce.test(file)
+    covers: (file, fault) => !ofOnce.test(file) && !fault.startsWith("scope:")
   }
 ]
 const suites = [
@@ -56,6 +56,7 @@ const suites = [
     subject: /^duplicate:/
   },
   { name: "ledger of once", files: tests("proof", /\/test\/once\//), subject: /^once:/ },
+  { name: "ledger of scopes", files: tests("core", /\/scopes\.property/), subject: /^scope:/ },
   { name: "sweep", files: tests("{testing,proof}", /\/sweep/) }
 ]
 const names = [...programs, ...suites].map(({ name }) => name)
@@ -121,7 +122,7 @@ const examine = async (path, fault, last) => {
   const note = (name, { check, file, outcome }) => (results[name] = { outcome, file, check })
   const isDone = () => !options.all && isCaught(results)
   for (const { covers, name, program } of programs) {
-    if (options.all || covers(fault.file)) note(name, await runBoth(path, fault, { program }))
+    if (options.all || covers(fault.file, fault.fault)) note(name, await runBoth(path, fault, { program }))
   }
   for (const { files, name } of suites) {
     if (isDone() || !files.includes(last[name]?.file)) continue

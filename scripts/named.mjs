@@ -26,6 +26,7 @@ const groups = {
     chaos: source("packages/durable/test/chaos/main.ts"),
     "chaos:chats": source("packages/agent/test/chaos/main.ts"),
     "chaos:cluster": source("packages/cluster/test/chaos/main.ts"),
+    "chaos:sagas": source("packages/durable/test/chaos/sagas.ts"),
     "chaos:once": source("packages/durable/test/chaos/once.ts"),
     controls: [["scripts/controls.mjs"]],
     matrix: source("packages/proof/src/bin/matrix.ts"),

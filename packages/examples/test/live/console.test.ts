@@ -11,11 +11,13 @@ import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { DatabaseSync } from "node:sqlite"
 import { promisify } from "node:util"
 import type { Browser, Page } from "playwright-core"
 import { makeConsole } from "toolscope/ui"
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest"
 import { z } from "zod"
+import { makeShop, readLedger, type Trip } from "../../../durable/test/chaos/checkout.ts"
 import { launch } from "../../../trace/test/live/chromium.ts"
 import { seed } from "../../src/ui/seed.ts"
 import { openShop } from "../../src/ui/shop.ts"
@@ -468,4 +470,25 @@ it("releases an identity, and a note that was typed for one payment is gone at t
   await press(page, "Release")
   await sees(page, "Released by Ada: refund 9")
   expect([await charge("charge-3"), await charge("charge-4")]).toEqual([3, 3])
+})
+
+it("lets an operator find a killed checkout, and have its room cancelled", async () => {
+  const ledger = join(folder, "ledger.txt")
+  const trip: Trip = { trip: "oslo", event: "killed", hasOnce: true, millis: 0 }
+  const shop = join(import.meta.dirname, "../../../durable/test/chaos/checkout.ts")
+  await once(spawn(process.execPath, [bin[0]!, shop, file, ledger, JSON.stringify([trip])]), "exit")
+  // skips the half minute of silence
+  const database = new DatabaseSync(file, { timeout: 30_000 })
+  database.exec("UPDATE toolscope_writes SET alive = 0 WHERE session = 'oslo-1'")
+  database.close()
+  await run(Effect.forkScoped(Inbox.work(log, makeShop(ledger).tools, { prefix: "oslo" })))
+  const rooms = () => readLedger(ledger)("rooms", "oslo")
+
+  const page = await open(`text=${[...rooms()].join()}`)
+  await page.getByText("Unfinished job").click()
+  await sees(page, "undoes nothing by itself")
+  expect(rooms().size).toBe(1)
+  await press(page, "End the job and undo its writes")
+  await sees(page, "Ended, undo requested by Ada")
+  await expect.poll(() => rooms().size, { timeout: 30_000 }).toBe(0)
 })

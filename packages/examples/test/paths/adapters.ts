@@ -13,6 +13,7 @@ import { MockLanguageModelV4 } from "ai/test"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
+import { coreLog } from "../../../promise/src/internal/durable/logOf.ts"
 import { type Call, longTime, parameters, type Path, planOf, settle, type Setup, type Spec, toolOf } from "./path.ts"
 
 const byName = <A>(tools: ReadonlyArray<Spec>, make: (spec: Spec) => A) =>
@@ -40,7 +41,8 @@ const aiToolOf = ({ execute, toModelOutput }: Spec) =>
 
 type More = Pick<Options<ToolSet>, "conversation" | "log" | "onRepeat" | "signal">
 
-const withInbox = (log: Log | undefined) => log && { inbox: async () => (await inboxOf(log).list()).items }
+const withInbox = (log: Log | undefined) =>
+  log && { log: coreLog(log), inbox: async () => (await inboxOf(log).list()).items }
 
 const adaptSdkTools = async (setup: Setup, more: More) => ({
   ts: await toolscope<ToolSet>(byName(setup.tools, aiToolOf), { ...optionsOf(setup), ...more }),
@@ -212,7 +214,7 @@ export const gateway = (hasLog: boolean): Path => ({
       read: () => read,
       stop: () => (stop.abort(), settle()),
       approve: (isApproved) => (open.pop()!(isApproved), settle()),
-      ...(hasLog && { inbox: async () => (await Effect.runPromise(Inbox.list(log))).items }),
+      ...(hasLog && { log, inbox: async () => (await Effect.runPromise(Inbox.list(log))).items }),
       [Symbol.asyncDispose]: async () => {
         await host.close()
         await Effect.runPromise(Scope.close(scope, Exit.void))

@@ -121,7 +121,7 @@ export const named = (loop: Loop, hasLog: boolean): Path => ({
       read: () => read,
       stop: () => (stop.abort(), settle()),
       approve: (isApproved) => (open.pop()!(isApproved), settle()),
-      ...(hasLog && { inbox: async () => (await Effect.runPromise(Inbox.list(log))).items }),
+      ...(hasLog && { log, inbox: async () => (await Effect.runPromise(Inbox.list(log))).items }),
       [Symbol.asyncDispose]: () => (stop.abort(), settle())
     }
   }

@@ -2,7 +2,7 @@
  * The interface between the rules and the paths. A rule describes tools and plays the model and the person. A path
  * brings the model's calls to those tools.
  */
-import type { Budget, Inbox, Tool } from "@toolscope/core"
+import type { Budget, Inbox, Log, Tool } from "@toolscope/core"
 import { type Authorize, type Contract, type ExecuteContext, tool } from "@toolscope/promise"
 import * as z from "zod"
 
@@ -59,6 +59,8 @@ export interface Conversation extends AsyncDisposable {
   readonly approve?: (isApproved: boolean, tool?: string) => Promise<void>
   /** Restarts with these tools. With `isDirect`, the model calls them directly from then on. */
   readonly deploy?: (tools: ReadonlyArray<Spec>, how?: { readonly isDirect: boolean }) => Promise<void>
+  /** The memory log of a path without a service. */
+  readonly log?: Log.Log
   readonly inbox?: () => Promise<ReadonlyArray<Inbox.Entry>>
 }
 

@@ -53,7 +53,7 @@ const read = (name: string, execute: Spec["execute"], more: Partial<Spec> = {}):
   ...more
 })
 
-const hang: Spec["execute"] = (_, { signal }) =>
+export const hang: Spec["execute"] = (_, { signal }) =>
   new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)))
 
 const fails = read("fails", async () => (await sleep(100), Promise.reject(new Error("out of order"))))
@@ -94,7 +94,7 @@ export const onlyJson = {
   ...onEffectAi("effect/ai encodes a value with its schema, and refuses one that is not JSON"),
   ownInRunCalls: runs
 } as const
-const noPlan = oneByOne("effect/ai starts each call by itself, so no plan spans them")
+export const noPlan = oneByOne("effect/ai starts each call by itself, so no plan spans them")
 const perRequest = {
   route: "a budget belongs to one request, as the columns aiSdk and direct check",
   ...onEffectAi("the application's loop sets its own limits, and the tests of runCalls check its budget")

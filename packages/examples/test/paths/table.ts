@@ -12,6 +12,7 @@ import { once } from "./once.ts"
 import { agentRuns, guarded, guardedInRunCalls, named, ownInRunCalls, runCalls, toToolkit } from "./ownLoops.ts"
 import type { Path } from "./path.ts"
 import { type Column, makeWorld, noLog, rules, runs } from "./rules.ts"
+import { scopes } from "./scopes.ts"
 
 const stored = (route: Route) => ({ path: chatOf(route, false), restarting: chatOf(route, true) })
 
@@ -57,7 +58,7 @@ const inOwnLoops: Columns = {
 const groups = { inTurns, inTools, delegated, inOwnLoops }
 
 const listCells = (columns: Columns) =>
-  [...rules, ...defaults, ...limits, ...advice, ...once, ...kinds].map(({ cells, check, name }) => ({
+  [...rules, ...defaults, ...limits, ...advice, ...once, ...kinds, ...scopes].map(({ cells, check, name }) => ({
     name,
     cells: Object.entries(columns).flatMap(([column, { path, restarting }]) => {
       const stated = cells[sameAs[column] ?? (column as Column)]

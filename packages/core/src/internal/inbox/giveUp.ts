@@ -38,8 +38,9 @@ const lastOrder = 2 ** 40
 /** Stores a write as one whose undo has failed, which every worker knows how to repeat. */
 const requestUndo = ({ call, effect, of: { run } }: Stake, number: number): ReadonlyArray<Part> => {
   const node = call.spec.index
-  const isStored = effect.order >= 0
-  const order = isStored ? effect.order : lastOrder + number
+  // after a handover, only its caller may have stored the effect
+  const isStored = call.history.own.some(({ order }) => order === effect.order)
+  const order = effect.order >= 0 ? effect.order : lastOrder + number
   const failed = encodePart(run, [
     { type: "effect", node, attempt: call.attempts, order, state: "compensationFailed", error: nobodyContinued }
   ])

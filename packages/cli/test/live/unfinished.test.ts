@@ -1,0 +1,59 @@
+/**
+ * The command on jobs that nobody has finished, and on a double click.
+ */
+import { assert, it } from "@effect/vitest"
+import { Contract, Fanout, Session, Tool } from "@toolscope/core"
+import { SqliteLog } from "@toolscope/durable"
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import { DatabaseSync } from "node:sqlite"
+import { makeShop } from "../../../core/test/inbox/checkout.ts"
+import { folder, inProcess } from "../command.ts"
+
+it.live("lists entries for review only for people, and treats a closed job as ended", () =>
+  Effect.gen(function* () {
+    const file = (yield* Effect.acquireDisposable(Effect.sync(folder))).path("log.db")
+    const log = yield* SqliteLog.make(file)
+    const { checkout } = makeShop()
+    for (const id of ["first", "second"]) yield* Session.run(checkout(), { id, log })
+    for (const id of ["left", "forced"]) {
+      const begun = Latch.makeUnsafe()
+      const Hang = Tool.make("hang", {
+        contract: Contract.readOnly,
+        handler: () => Effect.andThen(begun.open, Effect.never)
+      })
+      yield* Effect.raceFirst(
+        Session.run(checkout(Fanout.call(Hang)), { id, log, onInterrupt: "handOver", drain: 200 }),
+        begun.await
+      )
+    }
+    const Ask = Tool.make("ask", { contract: Contract.readOnly, approval: "always", handler: () => Effect.void })
+    yield* Effect.ignore(Session.run(checkout(Fanout.call(Ask)), { id: "approved", log }))
+    yield* Session.answer(log, "approved", (yield* Session.questions(log, "approved"))[0]!.id, true)
+    const database = new DatabaseSync(file, { timeout: 5_000 })
+    database.exec("UPDATE toolscope_writes SET alive = 0")
+    const text = (...args: ReadonlyArray<string>) =>
+      Effect.promise(async () => (await inProcess([...args, "--log", file])).stdout)
+    const json = (...args: ReadonlyArray<string>) =>
+      Effect.map(text(...args, "--json"), (printed) => JSON.parse(printed))
+    const idOf = (session: string) =>
+      Effect.map(json("inbox", "--review", "--session", session), ({ items }): string => items[0].id)
+
+    assert.match(yield* text("inbox"), /undo \(doubled\).*stalled \(unfinished\)/s)
+    assert.isEmpty((yield* json("inbox")).items)
+    assert.match(
+      yield* text("inbox", "show", yield* idOf("left")),
+      /write +book, request id.*writes undone:\n.*--not-happened.*--keep/s
+    )
+    assert.include(yield* text("sessions", "delete", "forced", "--force"), "kept or undone, request id")
+    assert.include(yield* text("inbox", "close", yield* idOf("left"), "--not-happened"), "its job has ended")
+    yield* text("inbox", "close", yield* idOf("approved"), "--keep")
+    for (const id of ["left", "approved"]) assert.include(yield* text("sessions", "show", id), `${id}: interrupted`)
+
+    database.exec("UPDATE toolscope_ticks SET time = 1")
+    database.close()
+    const { deleted, spared } = yield* json("sessions", "delete", "--before", "2020-01-01", "--keep-open")
+    assert.sameMembers(deleted, ["first", "second", "approved"])
+    assert.deepStrictEqual(spared, [{ id: "left", reason: "open" }])
+  })
+)

@@ -5,7 +5,7 @@ import { type Log, type Question, Session } from "@toolscope/core"
 import { serviceOfKeeper } from "@toolscope/core/internal/shared/chats"
 import { keeperOf, revised, type Revision, tryRevisions } from "@toolscope/core/internal/shared/inbox"
 import type { SqlLog } from "@toolscope/durable"
-import { isOpen, linesOf, type Status } from "@toolscope/trace/internal/shared/story"
+import { decisionOf, isOpen, linesOf, type Status } from "@toolscope/trace/internal/shared/story"
 import * as Effect from "effect/Effect"
 import { existsSync } from "node:fs"
 import type { AnswerFlags, ListFlags, SessionsFlags } from "../internal/args/sessionsArguments.ts"
@@ -130,9 +130,13 @@ const show = (
   const unanswered = open.filter((one) => !isAnswered(one)).map((one) => revised(one, revisions.get(one.id)))
   const paint = paintFor(process.stdout)
   const looseEnds = entries.filter((entry) => isOpen(entry) && entry.question === undefined)
+  const endings = entries.filter((entry) => entry.review === "unfinished" && !isOpen(entry))
   const lines = [
     `session ${oneLine(id)}: ${state}, from ${dateOf(startedAt)} to ${dateOf(updatedAt)} UTC`,
     ...looseEnds.map((entry) => paint("yellow", `loose end ${entryLine(entry)}`)),
+    ...endings.map(
+      (entry) => `entry ${entry.id}: ${oneLine(decisionOf(entry))}. The reports below are from before that`
+    ),
     ...claiming.map(claimingLine),
     ...(claiming.length === 0 ? [] : [`see who holds one: ${identityCommand("ID", logFlag(flags))}`]),
     "",

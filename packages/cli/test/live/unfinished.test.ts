@@ -48,7 +48,8 @@ it.live("lists entries for review only for people, and treats a closed job as en
     assert.include(yield* text("sessions", "delete", "forced", "--force"), "kept or undone, request id")
     assert.include(yield* text("inbox", "close", yield* idOf("left"), "--not-happened"), "its job has ended")
     yield* text("inbox", "close", yield* idOf("approved"), "--keep")
-    for (const id of ["left", "approved"]) assert.include(yield* text("sessions", "show", id), `${id}: interrupted`)
+    for (const id of ["left", "approved"])
+      assert.match(yield* text("sessions", "show", id), /: interrupted.*: Ended, /s)
 
     database.exec("UPDATE toolscope_ticks SET time = 1")
     database.close()

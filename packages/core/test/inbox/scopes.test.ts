@@ -5,7 +5,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Logger from "effect/Logger"
 import * as Schema from "effect/Schema"
-import { listAll, makeShop, trip } from "./checkout.ts"
+import { dyingAfter, listAll, makeShop, trip } from "./checkout.ts"
 import { pass, play } from "./support.ts"
 
 type Job = Effect.Effect<unknown, unknown>
@@ -202,6 +202,27 @@ describe("a double click", () => {
         [rooms.size, yield* listAll(log), (yield* Inbox.list(log, { closed: true })).items],
         [2, [], []]
       )
+    })
+  )
+
+  it.effect.each([1, 2, 3, 4])("never cancels the paid room for a second request that dies after tick %i", (ticks) =>
+    Effect.gen(function* () {
+      const [log, { pay, payments }] = [Log.memory(), makeShop()]
+      let undos = 0
+      const Book = Tool.make("book", {
+        parameters: Schema.Struct({ trip: Schema.String }),
+        contract: Contract.once(["trip"]),
+        handler: () => Effect.sleep(100),
+        compensate: () => Effect.sync(() => undos++)
+      })
+      const job = Fanout.atomic(Effect.andThen(Fanout.call(Book, trip), pay))
+      yield* Effect.forkChild(Session.run(job, { id: "first", log }))
+      yield* pass(0.05, 0.05)
+      yield* play(dyingAfter(ticks, log), job, { id: "second" })
+      yield* pass(30, 5)
+      const onPerson = ({ id }: Inbox.Entry) => Inbox.close(log, id, "notHappened")
+      yield* Effect.raceFirst(Inbox.work(log, [Book], { review: true, waitFor: 0, onPerson }), pass(10))
+      assert.deepStrictEqual([undos, payments.size, yield* listAll(log)], [0, 1, []])
     })
   )
 

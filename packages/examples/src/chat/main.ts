@@ -27,6 +27,10 @@ const chats = await createChats({
     pay: { effect: "destructive", identity: ["invoice"], once: true }
   },
   log: join(folder, "chats.db"),
+  inbox: {
+    review: true,
+    onPerson: ({ id, tool }) => console.error(`${tool} needs a person: toolscope inbox show ${id}`)
+  },
   // everybody is the treasurer here: read your application's session instead
   user: () => ({ id: "treasurer" })
 })

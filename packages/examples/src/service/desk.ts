@@ -1,7 +1,7 @@
 /**
  * A help desk whose tickets survive a crash, an outage of the model and the wait for a reviewer: each is a job.
  */
-import { Log, Session } from "@toolscope/core"
+import { Inbox, Log, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as HttpApiBuilder from "effect/http-api/HttpApiBuilder"
 import { Conflict, Forbidden, NotFound, ServiceUnavailable, Unauthorized } from "effect/http-api/HttpApiError"
@@ -19,7 +19,7 @@ const jobId = (customer: string, ticket: string): string => `${customer}:${ticke
 /** The log stores no services. So whoever continues a ticket, it runs as its customer. */
 const runTicket = (customer: string, ticket: string, text: string, onText?: (delta: string) => void) =>
   replyTo(text, onText).pipe(
-    // if the client leaves or the server shuts down, the next request continues
+    // if the client leaves or the server shuts down, the next request continues. If your clients do not repeat theirs, use Session.run
     Session.resumable(jobId(customer, ticket), { owner: customer }),
     Effect.provideService(CurrentUser, { id: customer }),
     Effect.map((reply) => ({ reply })),
@@ -102,6 +102,15 @@ export const createTables = Effect.gen(function* () {
   yield* sql`CREATE TABLE IF NOT EXISTS tickets (customer text, id text, text text, PRIMARY KEY (customer, id))`
   yield* sql`CREATE TABLE IF NOT EXISTS reviewers (id text PRIMARY KEY)`
 })
+
+/** Alerts for a refund in doubt, and for an atomic scope that its client has left for good. List each tool that gets a probe or an undo. */
+export const inboxWorker = Layer.effectDiscard(
+  Effect.gen(function* () {
+    const onPerson = ({ id, session }: Inbox.Entry) =>
+      Effect.logError(`ticket ${session} needs a person: toolscope inbox show ${id}`)
+    yield* Effect.forkScoped(Inbox.work(yield* Log.Current, [], { review: true, onPerson }))
+  })
+)
 
 /** Needs an `HttpServer`, an `SqlClient` with the tables, a `LanguageModel` and `Log.Current`. */
 export const desk = HttpRouter.serve(

@@ -13,7 +13,7 @@ import * as ExecutionPlan from "effect/ExecutionPlan"
 import * as FetchHttpClient from "effect/http/FetchHttpClient"
 import * as Layer from "effect/Layer"
 import { createServer } from "node:http"
-import { createTables, desk } from "./desk.ts"
+import { createTables, desk, inboxWorker } from "./desk.ts"
 import { addSamples, scriptedModel } from "./trial.ts"
 
 const isTrial = process.env["OPENAI_BASE_URL"] === undefined
@@ -37,7 +37,7 @@ const database = Layer.effectDiscard(Effect.andThen(createTables, isTrial ? addS
   Layer.provideMerge(SqliteClient.layerConfig({ filename }))
 )
 
-desk.pipe(
+Layer.merge(desk, inboxWorker).pipe(
   Layer.provide([server, isTrial ? scriptedModel : realModels, SqliteLog.layerConfig(filename)]),
   Layer.provide(database),
   Layer.launch,

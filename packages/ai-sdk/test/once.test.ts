@@ -1,5 +1,5 @@
 import { assert, expect, it, vi } from "@effect/vitest"
-import { contract, openLog, tool as ownTool } from "@toolscope/promise"
+import { contract, inboxOf, openLog, tool as ownTool } from "@toolscope/promise"
 import { jsonSchema, tool } from "ai"
 import * as z from "zod"
 import * as z3 from "zod/v3"
@@ -91,4 +91,21 @@ it("a toModelOutput that cannot read the JSON of a shared result neither fails t
   assert.include(read, "was not done again")
   assert.notInclude(read, "hidden")
   assert.include(String(printed.mock.calls), "shared result")
+})
+
+it("gives the inbox's worker the probes of its tools", async () => {
+  await using log = await openLog()
+  const asked: Array<unknown> = []
+  const probe = async ({ params }: { params: unknown }) => asked.push(params) > 1 || Promise.reject(new Error("down"))
+  const lost = tool({ inputSchema, execute: async (): Promise<string> => Promise.reject({ status: 502 }) })
+  const open = (conversation: string) =>
+    toolscope({ pay: lost }, { contracts: { pay: { ...asData, probe } }, conversation, log })
+  await generate({
+    model: modelOf([said("a", "pay", { order: "7" })]).model,
+    tools: (await open("7")).tools,
+    prompt: "Pay"
+  })
+  await inboxOf(log).work({ tools: (await open("worker")).inboxTools, signal: AbortSignal.timeout(30_000) })
+  assert.deepInclude((await inboxOf(log).list({ closed: true })).items[0]!.closed, { as: "happened", through: "probe" })
+  assert.deepStrictEqual(asked[1], { order: "7" })
 })

@@ -74,3 +74,35 @@ it.each([["inbox"], ["inbox", "identity", "pay", "order=1"], ["sessions", "list"
     await pay(file, "3", { encryption: Encryption.make([current]) })
   }
 )
+
+const failTwice = (file: string, more: Partial<Contract.Acting>) => {
+  const contract = Contract.once(() => "7", { repeat: "keyed", ...more })
+  const pay = Fanout.call(Tool.make("pay", { contract, handler: () => Effect.die("down") }))
+  return Effect.flatMap(SqliteLog.make(file), (log) =>
+    Effect.forEach(["older", "newer"], (id) => Effect.delay(Effect.exit(Session.run(pay, { id, log })), 10))
+  ).pipe(Effect.scoped, Effect.andThen(Effect.sleep("1 hour")), Effect.runPromise)
+}
+
+it.each([{ mergeTries: true }, { probe: () => Effect.succeed(false) }])(
+  "--keep-open spares a quiet try: %o",
+  async (more) => {
+    using dir = folder()
+    const file = dir.path("log.db")
+    await failTwice(file, more)
+    const { stdout } = await inProcess(["sessions", "delete", "--before", "1 minute", "--keep-open", "--log", file])
+    assert.include(stdout, "spared 2 with an open inbox entry")
+  }
+)
+
+it("lists a merged try once its successor is deleted, and shows its release", async () => {
+  using dir = folder()
+  const file = dir.path("log.db")
+  const run = async (...words: Array<string>) => (await inProcess([...words, "--log", file])).stdout
+  await failTwice(file, { mergeTries: true })
+  await run("sessions", "delete", "newer")
+  const [{ id, session }] = JSON.parse(await run("inbox", "--json")).items
+  assert.strictEqual(session, "older")
+  const [, token] = /inbox release (\S+)/.exec(await run("inbox", "identity", "pay", "7"))!
+  await run("inbox", "release", token!, "--by", "Ada", "--note", "not at the bank")
+  assert.match(await run("inbox", "show", id), /released .* by Ada \(not at the bank\)/)
+})

@@ -274,8 +274,18 @@ export class Denied extends Data.TaggedClass("Denied")<{
  *
  * @since 0.1.0
  */
-export class NotRepeated extends Data.TaggedClass("NotRepeated")<{ readonly key: string }> {
+export class NotRepeated extends Data.TaggedClass("NotRepeated")<{
+  readonly key: string
+  /**
+   * Present if a contract with `once` would allow the repeat, but the key is older than its `keyLasts`. This also ends a retry.
+   *
+   * @since 0.8.0
+   */
+  readonly isKeyTooOld?: true
+}> {
   get message(): string {
+    if (this.isKeyTooOld === true)
+      return `effect ${this.key} may already have happened, and its key is older than the contract's keyLasts, so it was not sent again: look it up by its key`
     return `effect ${this.key} may already have happened, and the contract forbids repeating it: look it up by its key`
   }
 }

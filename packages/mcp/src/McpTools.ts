@@ -37,7 +37,7 @@
  *
  * | you write | the contract | `asserted` |
  * | --- | --- | --- |
- * | `toolscope.tools.NAME`, by the server's own name of the tool | `"readOnly"`, `"idempotent"`, `"request"`, `"command"`, `"irreversible"`, or an object with `kind` (`"request"` or `"command"`, whose fields the others override), `effect` (default: destructive), `repeat`, `failure`, `interruption`, `resource`, `openWorld`, `key`, `identity`, `once`, `checkWith`, `holdRepeats` and `landsWithin`. `false` hides the tool | `operator` |
+ * | `toolscope.tools.NAME`, by the server's own name of the tool | `"readOnly"`, `"idempotent"`, `"request"`, `"command"`, `"irreversible"`, or an object with `kind` (`"request"` or `"command"`, whose fields the others override), `effect` (default: destructive), `repeat`, `failure`, `interruption`, `resource`, `openWorld`, `key`, `identity`, `once`, `keyLasts` (also `"Infinity"`), `mergeTries`, `checkWith`, `holdRepeats` and `landsWithin`. `false` hides the tool | `operator` |
  * | `"trust": true` | read-only with `readOnlyHint`; otherwise additive with `destructiveHint: false`, else destructive. `idempotentHint` means `repeat: "natural"`, and `openWorldHint` means `openWorld` (default `true`) | `operator` |
  * | nothing | destructive: the tool runs, but is never retried or raced | `hint`, or `default` without hints |
  *

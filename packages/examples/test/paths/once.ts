@@ -79,6 +79,19 @@ export const once: ReadonlyArray<Rule> = [
     }
   },
   {
+    name: "under once, equal tries share one entry, and none is sent after keyLasts",
+    cells: withLog,
+    check: async (path, { did }) => {
+      const down = Object.assign(new Error("Unavailable"), { status: 503 })
+      const terms = contract.once(["id"], { repeat: "keyed", keyLasts: "2 minutes", mergeTries: true })
+      await using chat = await path.open({ tools: [{ ...paying(did, down, down), contract: terms }] })
+      for (const _ of [1, 2]) await chat.turn(call("pay"))
+      await sleep(120_000)
+      await chat.turn(call("pay"))
+      assert.deepStrictEqual([did, (await chat.inbox!()).map(({ kind }) => kind)], [["a", "a"], ["doubt"]])
+    }
+  },
+  {
     name: "without a log, a tool with once never runs",
     cells: {
       direct: "a chat has a log",

@@ -1,23 +1,29 @@
 /** A bank with one order, whose ledger knows nothing of Toolscope. */
 import { Refusal } from "@toolscope/core"
 import * as Effect from "effect/Effect"
-import type { Fault } from "./scenario.ts"
+import type { Fault, Scenario } from "./scenario.ts"
 
 export interface Charge {
   readonly key: string
   readonly receipt: string
+  readonly at: number
   isRefunded: boolean
 }
+
+/** A contract must leave a request this time to reach the bank. */
+const travelMillis = 50
 
 export class Bank {
   readonly ledger: Array<Charge> = []
   mostAtOnce = 0
-  private readonly honoursKeys: boolean
+  private readonly keyLasts: number
   private faults: ReadonlyArray<Fault>
+  private failedProbes: number
 
-  constructor(honoursKeys: boolean, faults: ReadonlyArray<Fault>) {
-    this.honoursKeys = honoursKeys
+  constructor({ failedProbes = 0, faults = [], tool: { isKeyed, keyLasts = Infinity } }: Scenario) {
+    this.keyLasts = isKeyed === true ? keyLasts + travelMillis : 0
     this.faults = faults
+    this.failedProbes = failedProbes
   }
 
   get standing(): ReadonlyArray<Charge> {
@@ -28,7 +34,12 @@ export class Bank {
     return this.standing.some((charge) => charge.key === key)
   }
 
+  probe(key: string): Effect.Effect<boolean, string> {
+    return Effect.suspend(() => (this.failedProbes-- > 0 ? Effect.fail("down") : Effect.succeed(this.has(key))))
+  }
+
   repair(): void {
+    this.failedProbes = 0
     this.faults = []
   }
 
@@ -53,14 +64,14 @@ export class Bank {
     const lost = Effect.die(new Error("socket hang up"))
     if (fault === "losesRequest") return lost
     // a key outlives its refund, as at real services
-    const known = this.honoursKeys ? this.ledger.find((charge) => charge.key === key) : undefined
+    const known = this.ledger.find((charge) => charge.key === key && Date.now() - charge.at < this.keyLasts)
     if (fault === "declines" && known === undefined) return Effect.fail(new Refusal("declined"))
     const { receipt } = known ?? this.book(key)
     return fault === "losesResponse" ? lost : Effect.succeed(receipt)
   }
 
   private book(key: string): Charge {
-    const charge = { key, receipt: `receipt ${this.ledger.length + 1}`, isRefunded: false }
+    const charge = { key, receipt: `receipt ${this.ledger.length + 1}`, at: Date.now(), isRefunded: false }
     this.ledger.push(charge)
     this.mostAtOnce = Math.max(this.mostAtOnce, this.standing.length)
     return charge

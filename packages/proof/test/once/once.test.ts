@@ -85,3 +85,14 @@ it("a holder that froze and lost its claim starts no write in another tool", () 
     ...[2, 3, 4].map((at): Scenario => ({ tool: { via: "card" }, jobs: [frozen(at), { ...pays, startsAt: 25_000 }] }))
   )
 })
+
+it("a job that continues after the bank has forgotten its key does not pay again", () => {
+  const tools = [{}, { via: "gate" as const }, { canProbe: true }].map((more) => ({
+    isKeyed: true,
+    keyLasts: 10_000,
+    ...more
+  }))
+  return holds(
+    ...tools.flatMap((tool) => [2, 3, 4, 5].map((at) => ({ tool, jobs: [{ ...pays, fates: [crash(at, 27_000)] }] })))
+  )
+})

@@ -88,7 +88,7 @@ const closeInbox = Effect.fnUntraced(function* ({ bank, log }: World) {
 
 /** Returns the violations. */
 export const play = Effect.fnUntraced(function* (scenario: Scenario): Effect.fn.Return<ReadonlyArray<string>, unknown> {
-  const bank = new Bank(scenario.tool.isKeyed === true, scenario.faults ?? [])
+  const bank = new Bank(scenario)
   const machine = makeMachine(yield* Clock.Clock, scenario.latency ?? 0)
   const violations = new Set<string>()
   const world: World = { scenario, bank, machine, violations, log: machine.start().log }

@@ -1,7 +1,9 @@
 /** Turns the steps of a scenario into a program. Its value holds the receipts on which it relies. */
 import { Attempt, Commit, Contract, Fanout, Plan, Question, Refusal, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
+import * as Struct from "effect/Struct"
 import type { Bank } from "./bank.ts"
 import type { Process } from "./processes.ts"
 import type { Node, PayTool, Step } from "./scenario.ts"
@@ -31,12 +33,14 @@ const makePay = (
   return Tool.make("pay", {
     parameters,
     timeout: patienceMillis,
+    ...(tool.retriesAfter !== undefined && { retry: Schedule.duration(tool.retriesAfter) }),
     approval: tool.needsApproval === true ? "always" : "never",
     contract: Contract.once(["order"], {
       ...(tool.via !== undefined && { commit: "marked" }),
       ...(tool.isKeyed === true && { repeat: "keyed" }),
       ...(tool.canUndo === true && { compensate: () => reach(bank.refund()) }),
-      ...(tool.canProbe === true && { probe: ({ key }) => reach(Effect.sync(() => bank.has(key))) })
+      ...(tool.canProbe === true && { probe: ({ key }) => reach(bank.probe(key)) }),
+      ...Struct.pick(tool, ["keyLasts", "mergeTries", "probeSeesAll"])
     }),
     handler: () => (tool.via === undefined ? atOnce : handlers[tool.via])
   })

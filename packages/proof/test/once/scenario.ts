@@ -6,6 +6,12 @@ export interface PayTool {
   readonly canUndo?: boolean
   readonly canProbe?: boolean
   readonly needsApproval?: boolean
+  /** The milliseconds after which the bank forgets a key, as the contract says. Default: never. */
+  readonly keyLasts?: number
+  readonly probeSeesAll?: boolean
+  readonly mergeTries?: boolean
+  /** The pause before a second attempt. Default: there is none. */
+  readonly retriesAfter?: number
   /** How the handler reaches the bank, if not at once. `card` is another tool, which has no `once`. */
   readonly via?: "gate" | "questionAndGate" | "card"
 }
@@ -51,6 +57,8 @@ export interface Scenario {
   readonly faults?: ReadonlyArray<Fault>
   /** The milliseconds that a response of the log takes. */
   readonly latency?: number
+  /** So many probes fail before the first one answers. */
+  readonly failedProbes?: number
 }
 
 type Random = ReturnType<typeof prng>
@@ -110,6 +118,16 @@ const fatesOf = (random: Random, { canProbe, canUndo }: PayTool): ReadonlyArray<
   }))
 }
 
+const termsOf = (random: Random, { isKeyed }: PayTool, jobs: ReadonlyArray<Job>): PayTool => {
+  // a process may also freeze between the check of a key's age and its request
+  const mayForget = isKeyed === true && !jobs.some(({ fates }) => fates!.some(({ kind }) => kind === "freezes"))
+  return {
+    probeSeesAll: random.int(2) === 0,
+    mergeTries: random.int(2) === 0,
+    ...(mayForget && random.pick([{}, { keyLasts: 300 }, { keyLasts: 10_000 }, { keyLasts: 300, retriesAfter: 1_000 }]))
+  }
+}
+
 export const scenarioOf = (seed: number): Scenario => {
   const random = prng(seed)
   const tool = toolOf(random)
@@ -122,5 +140,12 @@ export const scenarioOf = (seed: number): Scenario => {
   const faults = some(random, [0, 0, 1, 3], () =>
     random.pick<Fault>(["declines", "losesRequest", "losesResponse", "isSlow", "none"])
   )
-  return { tool, jobs, faults, latency: random.pick([0, 6]) }
+  const latency = random.pick([0, 6])
+  return {
+    tool: { ...tool, ...termsOf(random, tool, jobs) },
+    jobs,
+    faults,
+    latency,
+    failedProbes: random.pick([0, 1, 3])
+  }
 }

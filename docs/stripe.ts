@@ -49,4 +49,10 @@ server.on("connection", (socket) => socket.unref())
 await once(server.listen(0, "127.0.0.1"), "listening")
 const { port } = server.address() as AddressInfo
 
-export const stripe: Stripe = new Stripe("test", { host: "127.0.0.1", port, protocol: "http", maxNetworkRetries: 0 })
+export const stripe: Stripe = new Stripe("test", {
+  host: "127.0.0.1",
+  port,
+  protocol: "http",
+  maxNetworkRetries: 0,
+  telemetry: false
+})

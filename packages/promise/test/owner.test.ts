@@ -16,7 +16,7 @@ it("gives a receipt only to its owner, whose payment a release can name", async 
   const { value } = await click("1", "ada")
   assert.deepStrictEqual([(await click("2", "ada")).value, (await click("3", "bob")).status], [value, "failed"])
   await expect(click("1", "bob")).rejects.toThrow("another owner")
-  const inProgram = await runSession((session) => session.fanout(plan), { id: "4", log, owner: "bob", tools: [pay] })
+  const inProgram = await runSession((session) => session.run(plan), { id: "4", log, owner: "bob", tools: [pay] })
   assert.strictEqual(inProgram.status, "failed")
   await expect(release(log, "pay", "7", { requestId: undefined! })).rejects.toThrow("requestId must be a string")
   assert.isFalse(await release(log, "pay", "7", { requestId: "another" }))

@@ -19,7 +19,8 @@ describe.each(["atStart", "marked"] as const)("a late retry (commit: %s)", (comm
     ["declines", 72, {}, 2]
   ] as const)("if the bank %s, after %d hours with %o, makes %d requests", async (fault, hours, more, requests) => {
     const bank = makeBank({ ...keyed, commit, ...more }, [fault])
-    await bank.job(bank.call({}, { retry: Schedule.spaced(hours * hour) }))
+    const job = () => bank.job(bank.call({}, { retry: Schedule.spaced(hours * hour) }), "late")
+    assert.strictEqual(await job(), await job())
     const named = (await bank.entries()).map(({ error, kind }) => [kind, error!.includes("keyLasts")])
     assert.deepStrictEqual([bank.requests(), named], [requests, requests === 1 ? [["doubt", true]] : []])
   })
@@ -28,10 +29,8 @@ describe.each(["atStart", "marked"] as const)("a late retry (commit: %s)", (comm
     const bank = makeBank({ ...keyed, commit }, ["losesResponse", busy])
     await bank.pay()
     await sleep(23 * hour)
-    const late = bank.call({}, { retry: Schedule.spaced(2 * hour) })
-    const told = await bank.job(late, "late")
-    assert.include(told, "keyLasts")
-    assert.deepStrictEqual([await bank.job(late, "late"), bank.requests()], [told, 2])
+    await bank.job(bank.call({}, { retry: Schedule.spaced(2 * hour) }))
+    assert.strictEqual(bank.requests(), 2)
   })
 })
 

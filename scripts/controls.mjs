@@ -55,7 +55,7 @@ const suites = [
     files: tests("{agent,ai-sdk,examples}", /\/test\/(repeats|sameChange|checkWith|ownLoop)/),
     subject: /^duplicate:/
   },
-  { name: "ledger of once", files: tests("proof", /\/test\/once\//), subject: /^once:/ },
+  { name: "ledger of once", files: tests("{core,proof}", /\/test\/once\//), subject: /^once:/ },
   { name: "ledger of scopes", files: tests("core", /\/scopes\.property/), subject: /^scope:/ },
   { name: "sweep", files: tests("{testing,proof}", /\/sweep/) }
 ]

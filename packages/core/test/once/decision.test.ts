@@ -54,6 +54,13 @@ const sibling = (more: Earlier) => {
   return { ...standing, claim: { ...standing.claim, index: 1 } }
 }
 
+const hiding = <A extends { readonly claim: object }>(one: A, hidden: string): A => ({
+  ...one,
+  claim: { ...one.claim, hidden }
+})
+const withBytes = hiding({ ...me, ...withKey }, "a")
+const seeingAll = { mayProbe: true, probeSeesAll: true }
+
 const table: ReadonlyArray<readonly [string, Partial<Contender>, ReadonlyArray<Standing>, string]> = [
   ["a released identity", {}, [], "run"],
   ["a refused call", {}, [earlier("nothing")], "run"],
@@ -92,6 +99,29 @@ const table: ReadonlyArray<readonly [string, Partial<Contender>, ReadonlyArray<S
   ["a doubt that was deleted", { ...withKey, mayProbe: true }, [lost({ isDeleted: true })], "refuse doubt"],
   ["a keyed doubt", { ...withKey, mayProbe: true }, [lost({ since: 3 })], "run k1 answers 1 since 3"],
   ["a keyed doubt of yesterday", { ...withKey, now: day }, [lost()], "refuse doubt"],
+  [
+    "a keyed doubt of yesterday, if keys last",
+    { ...withKey, now: day, keyLasts: Infinity },
+    [lost()],
+    "run k1 answers 1 since 0"
+  ],
+  [
+    "a keyed doubt from before the probe",
+    { contract: { ...keyed, probe: "custom" } },
+    [lost()],
+    "run k1 answers 1 since 0"
+  ],
+  ["a doubt of another owner, if the probe sees all", seeingAll, [lost({ owner: "bob" })], "probe 1"],
+  ["a doubt that was deleted, if the probe sees all", seeingAll, [lost({ isDeleted: true })], "refuse doubt"],
+  ["a success with the same bytes", withBytes, [hiding(paid(), "a")], "share"],
+  ["a success with other bytes", withBytes, [hiding(paid(), "b")], "collide"],
+  ["a success with unknown bytes", withBytes, [paid()], "refuse doubt"],
+  [
+    "a ruled-out write with other bytes",
+    withBytes,
+    [hiding(earlier("nothing", { ...withKey, hasChanges: true }), "b")],
+    "run"
+  ],
   ["a keyed doubt with other parameters", withKey, [lost({ params: "{}" })], "refuse doubt"],
   ["a keyed doubt of another owner", withKey, [lost({ owner: "bob" })], "refuse doubt"],
   ["a keyed doubt, for an edited call", { ...withKey, isEdited: true }, [lost()], "refuse doubt"],

@@ -67,6 +67,7 @@ declare module "@google/adk" {
   type Hook = Promise<Record<string, unknown> | undefined>
   export class BasePlugin {
     constructor(name: string)
+    readonly name: string
     beforeRunCallback(params: { invocationContext: InvocationContext }): Promise<object | undefined>
     onEventCallback(params: { invocationContext: InvocationContext; event: Event }): Promise<Event | undefined>
     beforeModelCallback(params: { callbackContext: Context; llmRequest: LlmRequest }): Promise<LlmResponse | undefined>
@@ -86,6 +87,7 @@ declare module "@google/adk" {
     protected abstract runAsyncImpl(context: InvocationContext): AsyncGenerator<Event, void, void>
     protected abstract runLiveImpl(context: InvocationContext): AsyncGenerator<Event, void, void>
   }
+  export abstract class LlmAgent extends BaseAgent {}
   export function isAgentTool(u: unknown): boolean
   export function createEvent(fields: object): Event
   export function getFunctionCalls(event: Event): Array<FunctionCall>

@@ -6,7 +6,7 @@
  *
  * @since 0.3.0
  */
-export { createChats } from "./internal/chat/createChats.ts"
+export { createChats, createChatsFrom } from "./internal/chat/createChats.ts"
 export { currentChat } from "./internal/chat/context.ts"
 export type { ChatContext } from "./internal/chat/context.ts"
 export type {

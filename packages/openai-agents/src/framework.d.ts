@@ -20,6 +20,10 @@ declare module "@openai/agents" {
     constructor(fields: { toolName: string; timeoutMs: number })
   }
   export function getCurrentSpan(): { setError(error: { message: string; data: object }): void } | null
+  export class NoopTrace {
+    readonly traceId: string
+  }
+  export function withTrace<A>(trace: NoopTrace, run: () => Promise<A>): Promise<A>
   export function tool(options: any): FunctionTool
   export function getAllMcpTools<Context>(options: any): Promise<Array<Tool<Context>>>
 }

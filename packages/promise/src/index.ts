@@ -55,10 +55,10 @@ export { resume, type ResumeOptions } from "./internal/legacy/resume.ts"
 export { SnapshotError } from "./internal/legacy/snapshot.ts"
 export type { ResumeAnswers, Snapshot, SnapshotRefusal } from "./internal/legacy/snapshot.ts"
 export { type Inbox, InboxError, inboxOf, release } from "./internal/durable/inbox.ts"
-export { answer, deny, openLog } from "./internal/durable/log.ts"
+export { answer, deny, openLog, openLogFrom } from "./internal/durable/log.ts"
 export { LogError, SuspendedError } from "./internal/durable/logError.ts"
 export type { LogRefusal } from "./internal/durable/logError.ts"
-export type { Log, StoredSession } from "./internal/durable/logTypes.ts"
+export type { Log, LogLayer, StoredSession } from "./internal/durable/logTypes.ts"
 export { advisory, all, atomic, call, deadline, firstSuccess, quorum, settled } from "./internal/plan/plan.ts"
 export type {
   Advisory,

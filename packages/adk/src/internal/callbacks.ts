@@ -2,6 +2,7 @@
  * Runs the callbacks around a tool in ADK's order: those of the plugins, then those of the agent. ADK skips them for a call that our plugin answers.
  */
 import type { BaseTool, Context } from "@google/adk"
+import { callbacksOf } from "./private.ts"
 
 export type Response = Record<string, unknown>
 
@@ -19,14 +20,14 @@ export const isPassing = (context: Context): boolean => passing.has(context)
 const run = async (
   { tool, toolArgs: args, toolContext: context }: ToolCall,
   ofPlugins: () => Promise<Response | undefined>,
-  ofAgent: "canonicalBeforeToolCallbacks" | "canonicalAfterToolCallbacks",
+  when: "before" | "after",
   more: object
 ): Promise<Response | undefined> => {
   passing.add(context)
   try {
     let response: unknown = await ofPlugins()
     if (response === undefined || response === null) {
-      for (const callback of Object(context.invocationContext.agent)[ofAgent] ?? []) {
+      for (const callback of callbacksOf(context.invocationContext, when)) {
         response = await callback({ tool, args, context, ...more })
         if (response) break
       }
@@ -39,18 +40,13 @@ const run = async (
 
 /** Returns the response with which a callback answers in place of the tool. */
 export const beforeTool = (call: ToolCall): Promise<Response | undefined> =>
-  run(
-    call,
-    () => call.toolContext.invocationContext.pluginManager.runBeforeToolCallback(call),
-    "canonicalBeforeToolCallbacks",
-    {}
-  )
+  run(call, () => call.toolContext.invocationContext.pluginManager.runBeforeToolCallback(call), "before", {})
 
 /** Returns the response as the callbacks have changed it. */
 export const afterTool = async (call: ToolCall, result: unknown): Promise<Response> => {
   const ofPlugins = () =>
     call.toolContext.invocationContext.pluginManager.runAfterToolCallback({ ...call, result: result as Response })
-  return (await run(call, ofPlugins, "canonicalAfterToolCallbacks", { response: result })) ?? responseOf(result)
+  return (await run(call, ofPlugins, "after", { response: result })) ?? responseOf(result)
 }
 
 /** ADK needs an object. */

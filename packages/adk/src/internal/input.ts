@@ -4,6 +4,7 @@
 import type { BaseTool } from "@google/adk"
 import { exactInput, type ExactInput } from "@toolscope/adapter"
 import type { ToolCall } from "./callbacks.ts"
+import { hasModel, schemaOf } from "./private.ts"
 
 /** The schema that the model reads. Any tool has one, also that of an MCP server. */
 export const parametersOf = (tool: BaseTool): unknown => {
@@ -13,14 +14,14 @@ export const parametersOf = (tool: BaseTool): unknown => {
 
 /** Keeps the digits of long integers. A workflow that calls a tool itself has no model, which could write them again. */
 export const inputOf = ({ tool, toolArgs, toolContext }: ToolCall): ExactInput<ToolCall["toolArgs"]> => {
-  if (!("canonicalModel" in Object(toolContext.invocationContext.agent))) return { input: toolArgs }
+  if (!hasModel(toolContext.invocationContext)) return { input: toolArgs }
   return exactInput(toolArgs, { schema: () => parametersOf(tool) })
 }
 
 /** A `FunctionTool` throws the same error for wrong input as for a failure of its function. */
 export const isInvalid = ({ tool, toolArgs }: ToolCall, { message }: Error): boolean => {
   try {
-    const { error } = Object(tool).parameters.safeParse(toolArgs)
+    const { error } = schemaOf(tool).safeParse(toolArgs)
     return error !== undefined && message.endsWith(error.message)
   } catch {
     // the tool has no schema of zod
@@ -29,5 +30,4 @@ export const isInvalid = ({ tool, toolArgs }: ToolCall, { message }: Error): boo
 }
 
 /** A `FunctionTool` applies the defaults and transforms of zod. Any other tool gets its input as it is. */
-export const parseInput = ({ tool, toolArgs }: ToolCall): unknown =>
-  Object(tool).parameters?.parse?.(toolArgs) ?? toolArgs
+export const parseInput = ({ tool, toolArgs }: ToolCall): unknown => schemaOf(tool)?.parse?.(toolArgs) ?? toolArgs

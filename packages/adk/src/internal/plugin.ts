@@ -26,6 +26,7 @@ import { inputOf, parametersOf } from "./input.ts"
 import { type Answer, asksForConfirmation, conversationOf, join } from "./join.ts"
 import { type Calls, Made } from "./made.ts"
 import type { Options } from "./options.ts"
+import { checkVersion, needsConfirmation, pluginsOf } from "./private.ts"
 
 /**
  * Returns the `abortSignal` for a run. When `signal` aborts while tools run, their calls are stopped and awaited, and the session gets a response for each
@@ -131,6 +132,7 @@ export class ToolscopePlugin extends BasePlugin {
 
   constructor(options: Options = {}) {
     super("toolscope")
+    checkVersion()
     const framework = {
       contractOf: keepingOrder,
       isReadAtEnd: true,
@@ -166,7 +168,7 @@ export class ToolscopePlugin extends BasePlugin {
   }
 
   override beforeRunCallback({ invocationContext }: { invocationContext: InvocationContext }): Promise<undefined> {
-    const [first = this] = Object(invocationContext.pluginManager).plugins ?? []
+    const [first = this] = pluginsOf(invocationContext)
     if (first === this) return Promise.resolve(undefined)
     return Promise.reject(
       new Error(`ToolscopePlugin runs the callbacks of the other plugins, so put it before ${first.name} in plugins`)
@@ -180,7 +182,7 @@ export class ToolscopePlugin extends BasePlugin {
     for (const [name, tool] of Object.entries(params.llmRequest.toolsDict))
       this.turns.describe(name, {
         parameters: () => parametersOf(tool),
-        needsApproval: Boolean(Reflect.get(tool, "requireConfirmation"))
+        needsApproval: needsConfirmation(tool)
       })
     if (this.options.authorize !== undefined) Object.values(params.llmRequest.toolsDict).forEach(warnOfHiddenCalls)
     this.made.forget(invocationContext)

@@ -156,3 +156,12 @@ it("a release with a request id frees only that write, whose entry shows it", as
     ["receipt 2", false, "receipt 2"]
   )
 })
+
+it("a log that denies every claim holds a call only until its timeout", async () => {
+  const { log } = makeBank()
+  let claims = 0
+  const denying: typeof log = { ...log, post: (...given) => Effect.map(log.post(...given), () => ++claims > 100) }
+  const bank = makeBank({}, [], denying)
+  assert.include(await bank.job(bank.call({}, { timeout: "10 seconds" })), "has accepted no claim")
+  assert.deepStrictEqual([bank.requests(), await bank.entries()], [0, []])
+})

@@ -11,9 +11,16 @@ import { projectAfter } from "./ways.ts"
 /** From their makers' packages. They are pinned here, so that `npm ci` need not install them. */
 const programs = ["bun@1.5.0", "deno@2.9.6", "workerd@1.20261211.1", "esbuild@0.28.2"]
 
+let installed: Promise<string> | undefined
+
+/** Returns the function that finds one of those programs. */
+export const installPrograms = async (): Promise<(name: string) => string> => {
+  const tools = await (installed ??= projectAfter(`npm install ${programs.join(" ")}`))
+  return (name) => join(tools, "node_modules/.bin", name)
+}
+
 export const platformsIn = async (cwd: string) => {
-  const tools = await projectAfter(`npm install ${programs.join(" ")}`)
-  const bin = (name: string) => join(tools, "node_modules/.bin", name)
+  const bin = await installPrograms()
   const printing = (module: string) =>
     `import main from "./${module}"\nconst print = async () => console.log("=>", JSON.stringify(await main()))\n`
   const printed = (output: string): unknown => JSON.parse(/^=> (.*)$/m.exec(output)![1]!)

@@ -58,6 +58,8 @@ export interface Recipes {
   readonly npm: string
   readonly pnpm: string
   readonly pnpmWorkspace: string
+  readonly bun: string
+  readonly bunOverrides: string
   readonly onEffect3: string | undefined
 }
 
@@ -74,5 +76,6 @@ export const packInto = async (project: string, only?: string): Promise<Recipes>
   ]
   const printed = await succeed("npm", args, project)
   const [npm, pnpm, onEffect3] = printed.match(/(^ {2}p?npm .*\n)+/gm)!
-  return { npm, pnpm: pnpm!, pnpmWorkspace: /^overrides:\n(.+\n)+/m.exec(printed)![0], onEffect3 }
+  const bun = { bun: /^ {2}bun .*/m.exec(printed)![0], bunOverrides: /^"overrides": [^}]+\}/m.exec(printed)![0] }
+  return { ...bun, npm, pnpm: pnpm!, pnpmWorkspace: /^overrides:\n(.+\n)+/m.exec(printed)![0], onEffect3 }
 }

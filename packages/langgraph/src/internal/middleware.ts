@@ -9,7 +9,7 @@ import { hasOnce } from "@toolscope/adapter/internal/shared/portable"
 import { parametersOf } from "./input.ts"
 import { errorOf, howToStore, isOfMiddleware, join } from "./join.ts"
 import { readMore } from "./messages.ts"
-import { checkConfig, checkVersion, storedTaskOf } from "./private.ts"
+import { checkConfig, checkVersion, isSent, storedTaskOf } from "./private.ts"
 
 /**
  * The options of {@link toolscopeMiddleware}.
@@ -109,7 +109,7 @@ export const toolscopeMiddleware = (options: MiddlewareOptions = {}): Middleware
       checkConfig(config)
       describe(call.name, tool)
       // Version 1 of `createAgent` runs all calls in one task. They get its answers in the order in which they ask, so none may be left out.
-      const own = config.metadata?.["langgraph_triggers"]?.toString() === "__pregel_push" ? config : undefined
+      const own = isSent(config) ? config : undefined
       const stored = own === undefined ? undefined : storedTaskOf(config)
       let hasRun = false as boolean
       const { output, result } = await join(turns, {

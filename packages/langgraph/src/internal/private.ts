@@ -37,6 +37,14 @@ export const checkConfig = ({ configurable = {}, metadata }: Config): void => {
   if (missing.length > 0) throw unsupported(missing)
 }
 
+/** Whether a `Send` has started this task, so that no other call shares it. */
+export const isSent = ({ metadata }: Config): boolean => {
+  if (metadata?.["langgraph_node"] === undefined) return false
+  const [start] = (metadata["langgraph_path"] ?? []) as ReadonlyArray<unknown>
+  if (start !== "__pregel_push" && start !== "__pregel_pull") throw unsupported(["__pregel_push"])
+  return start === "__pregel_push"
+}
+
 const ambientConfig = Symbol.for("lc:child_config")
 
 /**

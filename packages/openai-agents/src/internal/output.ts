@@ -7,6 +7,7 @@
 import { getCurrentSpan, type RunContext, ToolTimeoutError } from "@openai/agents"
 import type { Result } from "@toolscope/adapter"
 import { isRefusal, withoutUrlSecrets } from "@toolscope/adapter/internal/shared/portable"
+import { isDefaultFailure } from "./private.ts"
 
 type Handler = (context: RunContext<any>, error: unknown, details: unknown) => unknown
 
@@ -23,9 +24,6 @@ export interface Failures {
   readonly timeoutBehavior?: string | undefined
   readonly timeoutErrorFunction?: Handler | undefined
 }
-
-/** The SDK's output for a tool that threw. */
-export const defaultFailure = "An error occurred while running the tool. Please try again."
 
 const warning = "It may have acted: check what happened, and tell the person."
 
@@ -63,7 +61,7 @@ export const outputOf = async (
   }
   if (stands) return isTyped ? value : shown(value, message, fit)
   const isOwn = reply !== undefined && !(isTyped && reply.kind === "invalid")
-  if (isOwn && (reply.value !== defaultFailure || !mayHaveActed)) return warned(reply.value)
+  if (isOwn && (!isDefaultFailure(reply.value) || !mayHaveActed)) return warned(reply.value)
   const hasThrown =
     outcome === "Failed" && (cause !== undefined || (reply === undefined && report?.error?._tag === "Rejected"))
   if (hasThrown && !mayHaveActed && !isTyped && errorFunction === undefined && isRefusal(cause))

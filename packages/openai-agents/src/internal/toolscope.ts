@@ -12,9 +12,10 @@ import {
 import { exactInput, type Options as Shared, readingOn, Reply, type Request, Turns } from "@toolscope/adapter"
 import { HiddenFailure, refuseOwnTool, warnOnce } from "@toolscope/adapter/internal/shared/portable"
 import { parseAdopted, ruleOfAdopted, ruleOfMade } from "./approvals.ts"
-import { isApproved, onceOf, runOf, withSignal } from "./details.ts"
+import { onceOf, withSignal } from "./details.ts"
 import { hasServerFailed, toolsOf } from "./mcp.ts"
-import { defaultFailure, type Failures, isLate, outputOf, withTimeoutError } from "./output.ts"
+import { type Failures, isLate, outputOf, withTimeoutError } from "./output.ts"
+import { checkVersion, ifSupported, isApproved, isDefaultFailure, runOf } from "./private.ts"
 import { identifyResponse, noteOffers } from "./responses.ts"
 
 /**
@@ -247,12 +248,12 @@ export const toolscope = (options: Options = {}): Toolscope => {
       warnOnce(
         `authorize cannot see the calls inside the agent tool "${given.name}" unless you make or adopt its tools too: do that, then list it in coveredAgents`
       )
-    const invoke = (context: RunContext<any>, written: string, details: unknown) => {
+    const run = (context: RunContext<any>, written: string, details: unknown) => {
       const { refusal, text = written } = exactText(written, original)
       const attempt = async (own: unknown) => {
         if (refusal !== undefined) return refusal
         const output: unknown = await original.invoke(context, text, own)
-        if (output === defaultFailure) return new HiddenFailure(output)
+        if (isDefaultFailure(output)) return new HiddenFailure(output)
         if (hasServerFailed()) return new Reply("failed", output, JSON.stringify(output))
         // an agent that waits for an approval returns nothing
         return isAgent && output === "" ? new Reply("paused", output) : output
@@ -267,6 +268,9 @@ export const toolscope = (options: Options = {}): Toolscope => {
         () => parseAdopted(original, context, text)
       )
     }
+    const invoke: typeof run = (...call) => ifSupported(() => run(...call))
+    // its first call reports a failure
+    checkVersion().catch(() => {})
     joining.add(invoke)
     return Object.assign(watchOffers(isAgent ? given : { ...given }), {
       invoke,
@@ -313,6 +317,8 @@ const exactText = (
 /** A tool that returns its checked input. */
 const parserOf = ({ parameters, strict }: any): FunctionTool =>
   stock({ name: "parse", description: "", parameters, strict, errorFunction: null, execute: (input: unknown) => input })
+
+const defaultFailure = "An error occurred while running the tool. Please try again."
 
 const passingTimeouts =
   (errorFunction: Failures["errorFunction"]) => (context: RunContext<any>, error: unknown, details: unknown) => {

@@ -8,6 +8,7 @@ import * as AST from "effect/SchemaAST"
 import * as SchemaIssue from "effect/SchemaIssue"
 import * as Parser from "effect/SchemaParser"
 import type { StandardSchemaV1 } from "effect/StandardSchema"
+import { isSecret, representationOf } from "./fiberInternals.ts"
 import { describe } from "../../CallError.ts"
 import { fromPath, sanitizeWhole, text } from "./json.ts"
 
@@ -321,12 +322,6 @@ const mayAccept = (member: AST.AST): ((json: unknown) => boolean) => {
 /** The same object as before, if nothing in it has changed. */
 const changed = <T extends object>(before: T, after: T): T =>
   Object.entries(after).some(([key, value]) => value !== before[key as keyof T]) ? after : before
-
-const isSecret = (ast: AST.AST): boolean => representationOf(ast)?.id === "effect/schema/Redacted"
-
-const representationOf = ({ annotations }: AST.AST) =>
-  annotations?.["representation"] as
-    { readonly id: string; readonly payload: { readonly label?: string } | null } | undefined
 
 /** Writes what `Redacted` itself prints. */
 const textOf = (ast: AST.AST): string => {

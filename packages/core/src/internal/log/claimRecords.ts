@@ -21,6 +21,9 @@ const version = 1
 
 export const claimsSuffix = "#toolscope-once"
 
+/** Under this key, a log that cannot keep a claim safe says which one to use. */
+export const NoClaimsKey: unique symbol = Symbol.for("@toolscope/core/Log/noClaims")
+
 /** The id of the row in the index of writes that says that a session may have claims. */
 export const claimsMark = "once"
 

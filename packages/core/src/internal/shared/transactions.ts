@@ -1,1 +1,3 @@
-export { type Blocks, BlocksKey, isTransactionKey } from "../log/transactions.ts"
+export { isTransactionKey, unsupportedEffect } from "../data/fiberInternals.ts"
+export { NoClaimsKey } from "../log/claimRecords.ts"
+export { type Blocks, BlocksKey, transactionsIn } from "../log/transactions.ts"

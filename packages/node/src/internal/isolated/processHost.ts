@@ -24,7 +24,8 @@ export const processHost = (setup: Setup, listener: Listener): Host => {
     process.execPath,
     [...nodeOptions(process.execArgv, memory), fileURLToPath(entry("processMain")), module, name],
     {
-      env: environment(env, mark),
+      // an application that Bun has compiled would otherwise start itself again
+      env: { ...environment(env, mark), ...("bun" in process.versions && { BUN_BE_BUN: "1" }) },
       stdio: ["ignore", "pipe", "pipe", "pipe", "pipe"],
       // its own process group: we can kill it as a whole, and Ctrl-C in a terminal does not reach it
       detached: process.platform !== "win32",

@@ -22,9 +22,9 @@ export interface Port {
 
 type Handler = (params: Json, context: Identity & { readonly signal: AbortSignal }) => unknown
 
-/** A value made by any copy of Effect. */
-const isEffect = (u: unknown): u is Effect.Effect<unknown, unknown> =>
-  typeof u === "object" && u !== null && "~effect/Effect" in u
+/** Effect takes time to load, so we ask it only about a value that may be one of its own. */
+const isEffect = async (u: unknown): Promise<boolean> =>
+  typeof Object(u).pipe === "function" && (await import("effect/Effect")).isEffect(u)
 
 export const run = async (module: string, name: string, port: Port): Promise<void> => {
   const controller = new AbortController()
@@ -71,7 +71,8 @@ const load = async (module: string, name: string): Promise<Handler | ToParent> =
 const answer = async (handler: Handler, params: Json, identity: Identity, signal: AbortSignal): Promise<Answer> => {
   try {
     const returned = await handler(params, { ...identity, signal })
-    return isEffect(returned) ? await runEffect(returned, signal) : valueOf(await toEnd(returned))
+    if (await isEffect(returned)) return await runEffect(returned as Effect.Effect<unknown, unknown>, signal)
+    return valueOf(await toEnd(returned))
   } catch (error) {
     return signal.aborted && isAbort(error, signal.reason)
       ? { type: "stopped" }

@@ -5,6 +5,7 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Scope from "effect/Scope"
+import { isTransactionKey } from "../../data/fiberInternals.ts"
 import { Current } from "../../../Attempt.ts"
 import type { Amounts, Shortage } from "../../../Budget.ts"
 import type { CallError } from "../../../CallError.ts"
@@ -228,9 +229,7 @@ export const undoByContract = (live: LiveRun, spec: CallSpec, key: string): Boun
 
 /** The handler's SQL transaction may have ended, so an undo uses a transaction only if the undoing run has one. */
 const withoutTransactions = ({ mapUnsafe }: Context.Context<never>): Context.Context<never> =>
-  Context.makeUnsafe(
-    new Map([...mapUnsafe].filter(([key]) => !key.startsWith("effect/sql/SqlClient/TransactionConnection/")))
-  )
+  Context.makeUnsafe(new Map([...mapUnsafe].filter(([key]) => !isTransactionKey(key))))
 
 export const withServices = (undo: BoundUndo, context: Context.Context<never>): BoundUndo => {
   // drop the attempt from the context now, or the undo would keep the whole run in memory

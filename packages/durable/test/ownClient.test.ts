@@ -1,0 +1,15 @@
+/**
+ * A log on the application's own client. `examples/test/proof/runtimes.test.ts` has the drivers of other runtimes.
+ */
+import { SqliteClient } from "@effect/sql-sqlite-node"
+import { Effect, Layer, String as Text } from "effect"
+import { SqlLog } from "../src/index.ts"
+import { keepsItsPromises } from "./contract.ts"
+import { listsAndDeletes } from "./sessions.ts"
+
+const names = { transformResultNames: Text.toUpperCase, transformQueryNames: Text.snakeToCamel }
+const client = Layer.build(SqliteClient.layer({ filename: ":memory:", ...names }))
+const open = Effect.flatMap(Effect.orDie(client), (services) => Effect.provideContext(SqlLog.make(), services))
+
+keepsItsPromises("a log on a client that transforms names", open)
+listsAndDeletes("a log on a client that transforms names", open)

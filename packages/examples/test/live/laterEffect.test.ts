@@ -1,0 +1,32 @@
+/**
+ * A later Effect that has renamed something private either works, or is refused with the version to install.
+ */
+import { assert, it } from "@effect/vitest"
+import { withRenamed } from "../renamed.ts"
+
+const imports = `
+  const { Contract, Fanout, Plan, Report, Tool } = await import("@toolscope/core")
+  const [Effect, Redacted, Schema] = await Promise.all(["Effect", "Redacted", "Schema"].map((name) => import("effect/" + name)))`
+
+const stopsUninterruptible = `${imports}
+  const slow = Effect.sleep(200).pipe(Effect.as("kept"), Effect.uninterruptible, Effect.ensuring(Effect.void))
+  const plan = Plan.firstSuccess([slow, Effect.sleep(1)].map((work) => Plan.effect(work, Contract.readOnly)))
+  console.log(Report.toJson(await Effect.runPromise(Fanout.report(plan))).calls[0].outcome)`
+
+const returnsSecret = `${imports}
+  const handler = () => Effect.succeed(Redacted.make("1234"))
+  const Pin = Tool.make("pin", { contract: Contract.readOnly, success: Schema.Redacted(Schema.String), handler })
+  console.log(Report.toJson(await Effect.runPromise(Fanout.report(Plan.call(Pin)))).calls[0].value)`
+
+const opensLog = `await (await import("@toolscope/promise")).openLog(":memory:")`
+
+const refusal = /this version of Effect have no .* tested with effect@~4/
+
+it.each([
+  ['"SetInterruptible"', /^Succeeded/, stopsUninterruptible],
+  ['"OnExit"', /^Succeeded/, stopsUninterruptible],
+  ["/args`", refusal, stopsUninterruptible],
+  ["effect/schema/Redacted", /^<redacted>/, returnsSecret],
+  ["effect/sql/CurrentTransactionService", refusal, opensLog],
+  ["effect/sql/SqlClient/TransactionConnection", refusal, opensLog]
+])("without %s", async (name, expected, program) => assert.match(await withRenamed("effect/", name, program), expected))

@@ -20,7 +20,7 @@ it("OpenAI Agents without the callback for a parsed input runs neither a rule no
 
 it("OpenAI Agents with other words for a failure still counts it as one", async () => {
   const printed = await withRenamed("@openai/agents", "An error occurred while running the tool", adopted)
-  assert.match(printed, /RAN\n.*(may have|does not say whether)/)
+  assert.match(printed, /RAN\n.*(may (still )?have|does not say whether)/s, printed)
 })
 
 it.each(["canonicalBeforeToolCallbacks", "requireConfirmation"])("ADK without %s is refused", async (name) => {

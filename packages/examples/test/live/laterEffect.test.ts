@@ -6,17 +6,18 @@ import { withRenamed } from "../renamed.ts"
 
 const imports = `
   const { Contract, Fanout, Plan, Report, Tool } = await import("@toolscope/core")
-  const [Effect, Redacted, Schema] = await Promise.all(["Effect", "Redacted", "Schema"].map((name) => import("effect/" + name)))`
+  const [Effect, Redacted, Schema] = await Promise.all(["Effect", "Redacted", "Schema"].map((name) => import("effect/" + name)))
+  const reportOf = (plan) => Effect.scoped(Effect.flatMap(Fanout.start(plan), ({ report }) => report))`
 
 const stopsUninterruptible = `${imports}
   const slow = Effect.sleep(200).pipe(Effect.as("kept"), Effect.uninterruptible, Effect.ensuring(Effect.void))
   const plan = Plan.firstSuccess([slow, Effect.sleep(1)].map((work) => Plan.effect(work, Contract.readOnly)))
-  console.log(Report.toJson(await Effect.runPromise(Fanout.report(plan))).calls[0].outcome)`
+  console.log(Report.toJson(await Effect.runPromise(reportOf(plan))).calls[0].outcome)`
 
 const returnsSecret = `${imports}
   const handler = () => Effect.succeed(Redacted.make("1234"))
   const Pin = Tool.make("pin", { contract: Contract.readOnly, success: Schema.Redacted(Schema.String), handler })
-  console.log(Report.toJson(await Effect.runPromise(Fanout.report(Plan.call(Pin)))).calls[0].value)`
+  console.log(Report.toJson(await Effect.runPromise(reportOf(Plan.call(Pin)))).calls[0].value)`
 
 const opensLog = `await (await import("@toolscope/promise")).openLog(":memory:")`
 

@@ -1,9 +1,11 @@
-// `npm run proof [-- --only NAME …] [--from NAME=FILE …] [--quick]` runs every instrument that proves a guarantee, and writes the counts to
+// `npm run proof [-- --only NAME …] [--from NAME=FILE …] [--quick] [--force]` runs every instrument that proves a guarantee, and writes the counts to
 // packages/proof/README.md. Each instrument prints JSON. scripts/proof.json keeps the last result of each, so that one can be run again alone. `--from` reads
-// the earlier output of a run with `--json`, and `--at COMMIT` names its commit.
+// the earlier output of a run with `--json`, and `--at COMMIT` names its commit. Without `--force`, the mutants are skipped while
+// their stored fingerprint holds.
 import { spawnSync } from "node:child_process"
 import { existsSync, readFileSync, writeFileSync } from "node:fs"
 import { format, resolveConfig } from "prettier"
+import { fingerprintOfMutants } from "../packages/proof/mutants/inputs.mjs"
 import "./check-node.mjs"
 
 const args = process.argv.slice(2)
@@ -35,6 +37,12 @@ for (const [name, command] of Object.entries(instruments)) {
     continue
   }
   if (files.size > 0 && only.length === 0) continue
+  const fingerprint = name === "mutants" ? fingerprintOfMutants() : undefined
+  const isKnown = fingerprint !== undefined && kept[name]?.fingerprint === fingerprint && kept[name].exit === 0
+  if (isKnown && !args.includes("--force")) {
+    console.error(`proof: ${name}: skipped, because their sources, tests and tools are those of ${kept[name].at}`)
+    continue
+  }
   console.error(`proof: ${name} …`)
   const started = performance.now()
   const { status, stdout } = spawnSync(process.execPath, command, {
@@ -46,7 +54,7 @@ for (const [name, command] of Object.entries(instruments)) {
   console.error(`proof: ${name}: exit ${status} after ${seconds} s`)
   if (status !== 0) failed++
   try {
-    kept[name] = { at, exit: status, seconds, result: JSON.parse(stdout) }
+    kept[name] = { at, fingerprint, exit: status, seconds, result: JSON.parse(stdout) }
   } catch {
     console.error(`proof: ${name} printed no JSON:\n${stdout.slice(0, 2000)}`)
     failed++

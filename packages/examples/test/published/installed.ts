@@ -2,8 +2,8 @@
  * The checks of a project that has installed Toolscope, in whichever way.
  */
 import { assert, it } from "@effect/vitest"
-import { existsSync, readFileSync } from "node:fs"
-import { join } from "node:path"
+import { existsSync, globSync, readFileSync } from "node:fs"
+import { dirname, join } from "node:path"
 import { entriesOf, packages, root } from "./packages.ts"
 import { succeed, write } from "./project.ts"
 
@@ -48,6 +48,19 @@ export const hasNothingUnwanted = (cwd: string, lockfile = "package-lock.json"):
   )
   assert.isFalse(existsSync(join(cwd, "node_modules/.bin/node")))
 }
+
+/** The links in the pages of the installed packages that leave their package, or lead nowhere. */
+export const listBrokenLinks = (cwd: string): ReadonlyArray<string> =>
+  packages.flatMap(({ name }) => {
+    const folder = join(cwd, "node_modules", name)
+    return globSync(["*.md", "{docs,rules}/*.md"], { cwd: folder }).flatMap((page) => {
+      const prose = readFileSync(join(folder, page), "utf8").replaceAll(/^ *```[\s\S]*?^ *```/gm, "")
+      const targets = [...prose.matchAll(/\]\(([^)\s#:]+)[#)]/g)].map(([, link]) => join(dirname(page), link!))
+      return targets
+        .filter((path) => path.startsWith("..") || !existsSync(join(folder, path)))
+        .map((path) => `${name}/${page}: ${path}`)
+    })
+  })
 
 /** Declares the tests of a project with all packages. */
 export const testFullInstall = (cwd: string, lockfile?: string): void => {

@@ -30,6 +30,7 @@
  * | --- | --- |
  * | the order of roles, as Mistral and many chat templates do | one speaker's messages joined, and a short answer between results and a user's message |
  * | a second system message, or any | one system message, or its text in the user's first message |
+ * | an answer without its reasoning, as DeepSeek does | a space as the reasoning of each such answer |
  * | a call id, as Mistral does | ids of nine letters and digits |
  * | a pattern, as llama.cpp does without `^` and `$` | patterns in the descriptions |
  * | a long description, as Azure OpenAI does | that description in the system message |
@@ -39,6 +40,16 @@
  * | a request with files | a note in place of some: new files of unusual types, up to four new files one at a time, then all new, all earlier, and all files |
  * | a request that is too long, if you pass `shorten` | its result, up to four times. `Agent.summarize` halves its limit each time |
  * | a request that is still too long, or that its content filter stops | a note in place of the messages or results that the model has never answered. This waits for the user's next message, so the first refusal is reported |
+ *
+ * ## Dialects
+ *
+ * Agents and `AiTools.runCalls` mend these responses for `@effect/ai-openai-compat`:
+ *
+ * | the endpoint sends | the result |
+ * | --- | --- |
+ * | parallel calls without an `index`, as Gemini does, or all with the same | separate calls. Equal ones count as one, because servers also repeat a call |
+ * | a list as `content`, as Magistral does | its text, without the thoughts |
+ * | Gemini's signature in `reasoning_details`, as OpenRouter does | later requests return it |
  *
  * ## Parameters
  *

@@ -22,6 +22,18 @@ export const alternating = ({ content }: Prompt.Prompt): Prompt.Prompt => {
   return Prompt.fromMessages(messages)
 }
 
+const isThought = (part: Prompt.Part): boolean => part.type === "reasoning" && part.text !== ""
+
+/** DeepSeek wants the reasoning of each answer back, even if it was empty, and provider packages leave an empty one out. */
+export const withThoughts = ({ content }: Prompt.Prompt): Prompt.Prompt =>
+  Prompt.fromMessages(
+    content.map((message) =>
+      message.role !== "assistant" || message.content.some(isThought)
+        ? message
+        : changed(message, { content: [Prompt.reasoningPart({ text: " " }), ...message.content] })
+    )
+  )
+
 const isSystem = (message: Prompt.Message): message is Prompt.SystemMessage => message.role === "system"
 
 /** Joins all instructions at the start. The last one keeps its options, which may mark the end of a cache. */

@@ -16,6 +16,8 @@ export interface Approved extends Noted {
   readonly key: string
 }
 
+export const keyOfApproval = (approvalId: string, callId: string): string => JSON.stringify([approvalId, callId])
+
 /** The calls that `effect/ai` is about to run, once for each yes that it finds. */
 export const listApproved = ({ content }: Prompt.Prompt): Array<Approved> => {
   const parts = content.flatMap((message): ReadonlyArray<Prompt.Part> =>
@@ -37,7 +39,7 @@ export const listApproved = ({ content }: Prompt.Prompt): Array<Approved> => {
     const call = calls.get(requests.get(approval) ?? "")
     return call === undefined || ended.has(call.id)
       ? []
-      : { id: call.id, name: call.name, params: call.params, key: JSON.stringify([approval, call.id]) }
+      : { id: call.id, name: call.name, params: call.params, key: keyOfApproval(approval, call.id) }
   })
   const order = [...calls.keys()]
   return open.sort((a, b) => order.indexOf(a.id) - order.indexOf(b.id))

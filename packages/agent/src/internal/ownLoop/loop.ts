@@ -81,6 +81,14 @@ export class Sessions {
     if (this.hasBudget) this.shortage ??= message
   }
 
+  /** As `use`, until the scope closes. */
+  hold(): Effect.Effect<Session.Session, never, Scope.Scope> {
+    return Effect.flatMap(Deferred.make<Session.Session>(), (held) => {
+      const holding = this.use((session) => Effect.andThen(Deferred.succeed(held, session), Effect.never))
+      return Effect.andThen(Effect.forkScoped(holding, { startImmediately: true }), Deferred.await(held))
+    })
+  }
+
   /** See "One budget, one session". */
   use<A, R>(turn: (session: Session.Session) => Effect.Effect<A, never, R>): Effect.Effect<A, never, R> {
     const inShared = Effect.suspend(() => turn(this.session))

@@ -1,0 +1,119 @@
+/**
+ * `Noting` owns the calls of one generation under `AiTools.runCalls`, and makes its requests.
+ *
+ * - **`effect/ai` chooses the calls.** It gets a toolkit that only notes them. So approvals, truncated responses, and the tools of
+ *   clients and providers keep its rules, which `disableToolCallResolution` would switch off.
+ * - **A second request decides nothing.** After a refusal, the prompt has the results of the approved and denied calls.
+ */
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import { type LanguageModel, Prompt, type Response } from "../effectAi.ts"
+import { type Approved, keyOfApproval, listApproved, runApproved } from "./approvedCalls.ts"
+import { findRemedy, type Remedy, withRemedies } from "./askAgain.ts"
+import { convertTools, type Noted } from "./readCalls.ts"
+import { partOf, type ResultPart } from "./resultParts.ts"
+import { type Ahead, type Emit, type Generation, runTurn } from "./runTurn.ts"
+import { isOpen, listCalls } from "./stops/history.ts"
+import type { MadeCall } from "./stops/stoppedCalls.ts"
+import type { TurnResults } from "./turnResults.ts"
+
+export type Request = LanguageModel.GenerateTextOptions<any>
+type Parts = ReadonlyArray<Response.AnyPart>
+
+/** `effect/ai` notes a streamed call early and in any order, and gives it a result itself if the response is then cut off. */
+const listOpen = (noted: ReadonlyArray<Noted>, parts: Parts): ReadonlyArray<Noted> => {
+  const placeOf = ({ id, name }: Noted, type: "tool-call" | "tool-result"): number =>
+    parts.findLastIndex(
+      (part) => part.type === type && part.id === id && (type === "tool-result" || part.name === name)
+    )
+  return noted
+    .map((call) => ({ call, place: placeOf(call, "tool-call") }))
+    .filter(({ call, place }) => placeOf(call, "tool-result") < place)
+    .sort((a, b) => a.place - b.place)
+    .map(({ call }) => call)
+}
+
+export class Noting {
+  readonly generation: Generation
+  readonly request: Request & { readonly prompt: Prompt.Prompt }
+  /** The parts of the response that tell of calls. */
+  private readonly parts: Array<Response.AnyPart> = []
+  private readonly noted: Array<Noted> = []
+  private readonly approved: ReadonlyArray<Approved>
+  private readonly turns: Array<TurnResults> = []
+  private readonly remedies: Array<Remedy> = []
+
+  /** `request` has the mended prompt. `generation` has the history, so that no rule of `Authorize` takes a notice for the user's words. */
+  constructor(generation: Omit<Generation, "onTurn">, request: Noting["request"]) {
+    const { kit, loop } = generation
+    this.generation = { ...generation, onTurn: (turn) => void this.turns.push(turn) }
+    this.approved = request.toolkit === undefined ? [] : listApproved(request.prompt)
+    const unserved = [...this.approved]
+    const handle = (name: string, params: unknown, id: string) =>
+      Effect.gen({ self: this }, function* () {
+        const at = unserved.findIndex((call) => call.id === id)
+        if (at === -1) {
+          this.noted.push({ id, name, params })
+          return Stream.empty
+        }
+        const [{ key }] = unserved.splice(at, 1) as [Approved]
+        yield* runApproved(this.generation, this.approved)
+        return Stream.succeed(loop.approved.results.get(key)!)
+      })
+    this.request =
+      request.toolkit === undefined ? request : { ...request, toolkit: { tools: kit.tools, handle } as never }
+  }
+
+  hear(part: Response.AnyPart): void {
+    if (["tool-call", "tool-result", "tool-approval-request"].includes(part.type)) this.parts.push(part)
+  }
+
+  /** Runs the calls of the response. */
+  run(emit?: Emit, ahead?: Ahead): Effect.Effect<ReadonlyArray<ResultPart>, never, any> {
+    return runTurn({ ...this.generation, ahead }, listOpen(this.noted, this.parts), emit)
+  }
+
+  /** Returns the request to make after this error, if another form may help. */
+  findNextRequest(error: unknown): Request | undefined {
+    const refused = Prompt.concat(this.request.prompt, Prompt.fromResponseParts(this.listDecided()))
+    const remedy = findRemedy(error, refused, this.remedies)
+    if (remedy === undefined) return undefined
+    this.remedies.push(remedy)
+    return { ...this.request, prompt: withRemedies(refused, this.remedies) }
+  }
+
+  /** The results that `effect/ai` has added to the first request ("A second request decides nothing"). */
+  listDecided(): ReadonlyArray<ResultPart> {
+    const { results } = this.generation.loop.approved
+    return listCalls(this.request.prompt)
+      .filter(isOpen)
+      .flatMap(({ call, decision }) => {
+        if (decision === undefined) return []
+        const { approvalId, approved, reason } = decision.part
+        if (approved) return results.get(keyOfApproval(approvalId, call.id)) ?? []
+        const result = { type: "execution-denied", reason }
+        return partOf(call, { result, encodedResult: result, isFailure: true })
+      })
+  }
+
+  /** The approved calls, and the writes of the response that are ours to run. */
+  listMade(): ReadonlyArray<MadeCall> {
+    const ended = this.turns
+      .flatMap((turn) => turn.listWrites())
+      .map((end) => ({ call: end.call, isApproved: !this.noted.includes(end.call), end }))
+    const unended = (calls: ReadonlyArray<Noted>, isApproved: boolean): ReadonlyArray<MadeCall> =>
+      calls
+        .filter(({ id }) => !ended.some((one) => one.call.id === id && one.isApproved === isApproved))
+        .map((call) => ({ call, isApproved, end: undefined }))
+    return [...ended, ...unended(this.approved, true), ...unended(this.listWrites(), false)]
+  }
+
+  private listWrites(): ReadonlyArray<Noted> {
+    if (this.request.disableToolCallResolution === true) return []
+    const tools = convertTools(this.generation.kit.tools)
+    const asked = this.parts.flatMap((part) => (part.type === "tool-approval-request" ? part.toolCallId : []))
+    return this.parts
+      .filter((part) => part.type === "tool-call")
+      .filter(({ id, name }) => (tools.get(name)?.contract.effect ?? "none") !== "none" && !asked.includes(id))
+  }
+}

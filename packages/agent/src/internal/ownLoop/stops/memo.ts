@@ -1,0 +1,65 @@
+/**
+ * The stored format of what a stopped or failed reply leaves for later ones. Pure.
+ */
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
+
+const StoppedCall = Schema.Struct({
+  /** See `keyOf`. */
+  key: Schema.String,
+  name: Schema.String,
+  time: Schema.Finite,
+  /** The index of the user's last message in its request. */
+  at: Schema.Int,
+  /** Its approval, and how many messages of the user had followed that. */
+  approval: Schema.optionalKey(Schema.Struct({ id: Schema.String, messages: Schema.Int })),
+  /** Absent for a read, and for a write whose turn never began. The texts are JSON, and may be cut. */
+  end: Schema.optionalKey(
+    Schema.Struct({
+      params: Schema.String,
+      result: Schema.String,
+      isFailure: Schema.Boolean,
+      mayHaveChanged: Schema.Boolean
+    })
+  )
+})
+export type StoppedCall = typeof StoppedCall.Type
+
+const Memo = Schema.Struct({
+  version: Schema.Literal(1),
+  calls: Schema.Array(StoppedCall),
+  /** The id of a **blind stop**: one that came before we saw the history, which may have got an approval by then. */
+  blindStop: Schema.optionalKey(Schema.String),
+  /** The blind stops whose approvals are among `calls`. */
+  settles: Schema.optionalKey(Schema.Array(Schema.String))
+})
+export type Memo = typeof Memo.Type
+
+export const keptMillis: number = 7 * 86_400_000
+export const mostCalls = 100
+
+/** Returns `undefined` for a memo of a later version. */
+export const decodeMemo = (text: string): Memo | undefined =>
+  Option.getOrUndefined(Schema.decodeUnknownOption(Schema.fromJsonString(Memo))(text))
+
+/** What the memos of a conversation say together. */
+export interface Recalled {
+  /** The oldest comes first. */
+  readonly calls: ReadonlyArray<StoppedCall>
+  readonly blindStops: ReadonlyArray<string>
+  /** Whether a memo may be missing. */
+  readonly hasGap: boolean
+}
+
+export const nothingRecalled: Recalled = { calls: [], blindStops: [], hasGap: false }
+
+export const withMemos = (known: Recalled, memos: ReadonlyArray<Memo>): Recalled => {
+  const calls = [...known.calls, ...memos.flatMap(({ calls }) => calls)].sort((a, b) => a.time - b.time)
+  const settled = new Set(memos.flatMap(({ settles = [] }) => settles))
+  const blindStops = [...known.blindStops, ...memos.flatMap(({ blindStop }) => blindStop ?? [])]
+  return {
+    calls: calls.slice(-mostCalls),
+    blindStops: blindStops.filter((id) => !settled.has(id)).slice(-mostCalls),
+    hasGap: known.hasGap
+  }
+}

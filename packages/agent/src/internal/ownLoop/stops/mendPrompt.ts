@@ -1,0 +1,89 @@
+/**
+ * Makes a request from a history that a stop has left. Each open call gets a result, and a notice names the writes that the
+ * history lacks. The history stays as it is. Pure.
+ */
+import * as Result from "effect/Result"
+import { Prompt } from "../../effectAi.ts"
+import { changed } from "../../provider/changed.ts"
+import { failure } from "../resultParts.ts"
+import { isOpen, keyOf, listCalls, type Listed } from "./history.ts"
+import type { StoppedCall } from "./memo.ts"
+import { type Facts, judgeOpenCall, type Verdict } from "./openCalls.ts"
+import { fromRuntime, withResults } from "./placeResults.ts"
+
+type Told = Pick<Prompt.ToolResultPart, "isFailure" | "result">
+
+const tell = (verdict: Exclude<Verdict, { readonly _tag: "decided" }>): Told => {
+  switch (verdict._tag) {
+    case "ended": {
+      const { isFailure, result } = verdict.end
+      const whole = Result.try((): unknown => JSON.parse(result))
+      return { isFailure, result: Result.getOrElse(whole, () => result) }
+    }
+    case "pending":
+      return { isFailure: false, result: "No result yet. It may still come, so do not repeat this call." }
+    case "unapproved":
+      return { isFailure: false, result: "No result yet. This call waits for an approval, so do not repeat it." }
+    case "read":
+      return failure("The reply ended before this call had a result. Nothing was changed.")
+    case "notRun":
+      return failure("Not run: the reply ended before this call began.")
+    case "unknown":
+      return failure("The reply ended before this call had a result. If it changes anything, that may have happened.")
+  }
+}
+
+const heading = `${fromRuntime} A reply of yours was cut short, and these calls of it are missing from this conversation. Repeat a change that has happened only if the user wants it twice:`
+
+const noticeOf = (lost: ReadonlyArray<StoppedCall>): Prompt.TextPart => {
+  const lines = lost.map(({ end, name, time }) => {
+    const { isFailure, params, result } = end!
+    return `- ${new Date(time).toISOString()} ${name} ${params} ${isFailure ? "failed with" : "gave"} ${result}`
+  })
+  return Prompt.textPart({ text: `${[heading, ...lines].join("\n")}\n\n` })
+}
+
+/** A request that lacks the tool, such as one for a title, gets no notice of it. */
+const listLost = (calls: ReadonlyArray<Listed>, { kindOf, recalled }: Facts): ReadonlyArray<StoppedCall> => {
+  const writes = recalled?.calls.filter(({ end, name }) => end?.mayHaveChanged && kindOf(name) !== undefined) ?? []
+  const names = new Set(writes.map(({ name }) => name))
+  const present = new Set(calls.filter(({ call }) => names.has(call.name)).map(keyOf))
+  return writes.filter(({ key }) => !present.has(key))
+}
+
+/** A notice opens the same message in later requests, so that the provider's cache stays good. */
+const withNotices = ({ content }: Prompt.Prompt, lost: ReadonlyArray<StoppedCall>): ReadonlyArray<Prompt.Message> => {
+  const places = content.flatMap(({ role }, i) => (role === "user" ? i : []))
+  const byPlace = Map.groupBy(lost, ({ at }) => places.find((place) => place >= at) ?? places.at(-1))
+  if (byPlace.has(undefined)) return [...content, Prompt.userMessage({ content: [noticeOf(lost)] })]
+  return content.map((message, i) =>
+    message.role === "user" && byPlace.has(i)
+      ? changed(message, { content: [noticeOf(byPlace.get(i)!), ...message.content] })
+      : message
+  )
+}
+
+export interface Mended {
+  readonly prompt: Prompt.Prompt
+  /** The first tool that writes, and of whose call we know nothing. */
+  readonly unknownWrite: string | undefined
+}
+
+export const mendPrompt = (facts: Facts): Mended => {
+  const calls = listCalls(facts.prompt)
+  const judged = calls.filter(isOpen).map((open) => ({ ...open, verdict: judgeOpenCall(open, facts) }))
+  const due = new Set(judged.flatMap(({ call, verdict }) => (verdict._tag === "decided" ? call.id : [])))
+  const results = judged.flatMap(({ at, call: { id, name }, verdict }) => {
+    // `effect/ai` ignores a decision if any result has the id of its call
+    if (verdict._tag === "decided" || due.has(id)) return []
+    const { isFailure, result } = tell(verdict)
+    return { at, part: Prompt.toolResultPart({ id, name, isFailure, result, providerExecuted: false }) }
+  })
+  const lost = listLost(calls, facts)
+  const isWhole = results.length === 0 && lost.length === 0
+  const unknown = judged.find(({ call, verdict }) => verdict._tag === "unknown" && facts.kindOf(call.name) === "write")
+  return {
+    prompt: isWhole ? facts.prompt : withResults(withNotices(facts.prompt, lost), results),
+    unknownWrite: unknown?.call.name
+  }
+}

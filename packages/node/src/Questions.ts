@@ -35,7 +35,7 @@ export interface TerminalOptions {
 /**
  * Asks on the terminal. Shows the question with its call and tool, and the parameters of a call that needs approval.
  * If the tool will get other values, because of defaults or transforms, the terminal shows those too. Invisible characters
- * appear as codes.
+ * appear as codes, and a text with line breaks appears as its lines.
  *
  * Answer an approval with `y`, `n`, or `n` and a reason. `y {"euros": 80}` approves with that parameter changed, and keeps
  * the others. Answer other questions with JSON, or with plain text if the schema

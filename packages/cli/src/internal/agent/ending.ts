@@ -19,7 +19,7 @@ const changes: { readonly [C in Judgement.Changes]: string } = {
   inDoubt: "may have happened"
 }
 
-const rowOf = (call: ToolCall, { questions }: Report.Json): ReadonlyArray<string> => {
+const rowOf = (call: ToolCall, params: string, { questions }: Report.Json): ReadonlyArray<string> => {
   const judged = Judgement.of(call, questions)
   const why = call.shared === true ? sharedNote : (judged.error ?? judged.denial ?? call.stoppedBy?.reason ?? "")
   return [
@@ -27,15 +27,20 @@ const rowOf = (call: ToolCall, { questions }: Report.Json): ReadonlyArray<string
     clip(oneLine(call.tool), maxName),
     call.outcome,
     changes[judged.changes],
-    clip(oneLine(why), maxReason)
+    `${clip(oneLine(why), maxReason)}  ${params}`.trim()
   ]
 }
 
-/** The tree of calls is gone by now. */
-export const callLines = (report: Report.Json, paint: Paint, columns: number | undefined): ReadonlyArray<string> => {
-  const rows = toolCallsIn(report).map((call) => rowOf(call, report))
+/** The tree of calls is gone by now. `params` has a text for each call. */
+export const callLines = (
+  report: Report.Json,
+  params: ReadonlyArray<string>,
+  paint: Paint,
+  columns: number | undefined
+): ReadonlyArray<string> => {
+  const rows = toolCallsIn(report).map((call, i) => rowOf(call, params[i]!, report))
   const dimHead = (text: string, _: number, at: number) => (at < 0 ? paint("dim", text) : text)
-  return rows.length === 0 ? [] : [table(["turn", "tool", "outcome", "change", "why"], rows, dimHead, columns)]
+  return rows.length === 0 ? [] : [table(["turn", "tool", "outcome", "change", "details"], rows, dimHead, columns)]
 }
 
 /** A model may claim anything about these calls, so we name them even beside an answer. */
@@ -57,6 +62,18 @@ export const loginLines = (report: Report.Json): ReadonlyArray<string> => {
   return [...new Set(lines)]
 }
 
+/** A run that has reached its limit has ended, so its session runs nothing more. */
+const startOver = (flag: string): string =>
+  `. This run cannot continue. A new one with a higher ${flag} starts over, so say in its prompt what is done, and do not reuse a --session`
+
+const adviseOn = (report: Report.Json): string => {
+  const end = endOf(report)
+  if (end === "TurnsExceeded") return startOver("--max-turns")
+  if (end === "BudgetExceeded") return startOver("--budget")
+  const hasTimedOut = end === "ModelFailed" && report.calls[0]?.calls?.at(-1)?.error?._tag === "TimedOut"
+  return hasTimedOut ? ": raise --model-timeout" : ""
+}
+
 /** Why there is no answer. `fault`: what the endpoint did with the last request, if it has not accepted it. */
 export const verdictLines = (report: Report.Json, fault: string | undefined): ReadonlyArray<string> => {
   const [agent] = report.calls
@@ -65,6 +82,5 @@ export const verdictLines = (report: Report.Json, fault: string | undefined): Re
     return [`toolscope: stopped (${oneLine(agent?.stoppedBy?.reason ?? "no reason")}) before the model had answered`]
   const end = endOf(report)
   if (end === "ModelFailed" && fault !== undefined) return [`toolscope: ${fault}`]
-  const advice = end === "TurnsExceeded" ? ": raise --max-turns" : ""
-  return [`toolscope: ${oneLine(agent?.error?.message ?? "the agent has no answer")}${advice}`]
+  return [`toolscope: ${oneLine(agent?.error?.message ?? "the agent has no answer")}${adviseOn(report)}`]
 }

@@ -11,7 +11,17 @@ export interface RunFlags extends LegacyFlags, Sources, ApprovalFlags {
   /** The file of the plan, or the prompt of the agent. */
   readonly plan: string
   /** Present for `toolscope agent`. */
-  readonly agent?: { readonly model: string | undefined; readonly maxTurns: number | undefined }
+  readonly agent?: {
+    readonly model: string | undefined
+    readonly maxTurns: number | undefined
+    /** Whether the text on standard input follows the prompt. */
+    readonly stdin: boolean
+    readonly instructions: string | undefined
+    /** Each is `NAME=AMOUNT`. */
+    readonly budget: ReadonlyArray<string>
+    /** Milliseconds. */
+    readonly modelTimeout: number | undefined
+  }
   readonly journal: string | undefined
   /** The file for a picture of the run. */
   readonly trace: string | undefined

@@ -20,6 +20,7 @@ import { describe } from "../describe.ts"
 import { type Fault, fault, type Refusal } from "../refusal.ts"
 import type { Stored } from "../sessions/openSession.ts"
 import { subjectOf } from "../terminal/commandLine.ts"
+import { openControllingTerminal, type Streams } from "../terminal/controlling.ts"
 import { type Display, openDisplay, showRun } from "../terminal/display.ts"
 import { reportJson } from "../terminal/jsonText.ts"
 import type { Output } from "../terminal/output.ts"
@@ -182,17 +183,19 @@ export const runToEnd = (
     const { flags, output, scene } = running
     const { id, log } = stored
     const isJob = flags.agent !== undefined
-    const asks = mayAsk && isTerminal(flags)
+    const controlling = asksInPipe(flags) ? yield* openControllingTerminal : undefined
+    const asks = controlling !== undefined || (mayAsk && isTerminal(flags))
     const journal = yield* record(running, file, stored)
     const display = yield* openDisplay(running, () => asks && scene.isAsking)
-    if (stored.isContinued && !stored.hasEnded)
+    // only the journal has the parameters for the rows of an agent
+    if (stored.isContinued && (isJob || !stored.hasEnded))
       for (const event of yield* Effect.orElseSucceed(Session.journal(log, id), () => [])) {
         // the report of the suspended run is not that of this one
         if (event.type !== "fanout.closed") scene.note(event)
-        display.recall(event)
+        if (!stored.hasEnded) display.recall(event)
       }
     const shown = yield* showRun(journal, display)
-    const questions = yield* Layer.build(asks ? yield* terminal(flags, display) : Questions.suspend)
+    const questions = yield* Layer.build(asks ? yield* terminal(flags, display, controlling) : Questions.suspend)
     let bugs: ReadonlyArray<string> = []
     const program = Effect.gen(function* () {
       const handle = yield* start
@@ -259,12 +262,22 @@ export const closeIn = (journal: Journal.Journal, path: string, report: Report.J
 /** Whether we can ask questions on the terminal. */
 export const isTerminal = ({ json }: RunFlags): boolean => !json && process.stdin.isTTY && process.stderr.isTTY
 
+/** An agent in a pipe asks only if its flags want approvals, so that other scripts never wait for a person. */
+const asksInPipe = (flags: RunFlags): boolean => {
+  const wantsApprovals = flags.agent !== undefined && (flags.approve ?? "never") !== "never"
+  return wantsApprovals && !flags.json && !isTerminal(flags)
+}
+
 // loaded only if we ask questions
-export const terminal = ({ by }: RunFlags, { dialog }: Display) =>
+export const terminal = ({ by }: RunFlags, { dialog }: Display, streams?: Streams) =>
   Effect.map(
     Effect.promise(() => import("@toolscope/node/Questions")),
     (Node) =>
-      Node.terminal({ ...(by === undefined ? {} : { by }), ...(dialog === undefined ? {} : { output: dialog }) })
+      Node.terminal({
+        ...streams,
+        ...(by === undefined ? {} : { by }),
+        ...(dialog === undefined ? {} : { output: dialog })
+      })
   )
 
 const report = async (

@@ -27,7 +27,7 @@ export interface PlanFile {
 const { bytes: maxBytes, depth: maxDepth } = PlanDocument.limits
 
 /** Stops reading past the limit, unless the file `mayBeLarger`. */
-const readBytes = async (path: string, mayBeLarger: () => Promise<boolean>): Promise<Buffer | undefined> => {
+export const readBytes = async (path: string, mayBeLarger: () => Promise<boolean>): Promise<Buffer | undefined> => {
   const chunks: Array<Buffer> = []
   let size = 0
   for await (const chunk of (path === "-" ? process.stdin : createReadStream(path)) as AsyncIterable<Buffer>) {

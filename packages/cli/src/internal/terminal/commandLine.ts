@@ -30,7 +30,14 @@ const looksLikeFlag = ({ plan }: RunFlags): boolean => /^-./s.test(plan)
 const commandOf = (flags: RunFlags): ReadonlyArray<string> => {
   const { agent, plan } = flags
   if (agent === undefined) return ["toolscope", "run", looksLikeFlag(flags) ? `./${plan}` : plan]
-  const settings = [...flag("--model", agent.model), ...flag("--max-turns", agent.maxTurns?.toString())]
+  const settings = [
+    ...flag("--model", agent.model),
+    ...flag("--max-turns", agent.maxTurns?.toString()),
+    ...(agent.stdin ? ["--stdin"] : []),
+    ...flag("--instructions", agent.instructions),
+    ...agent.budget.flatMap((limit) => flag("--budget", limit)),
+    ...(agent.modelTimeout === undefined ? [] : ["--model-timeout", `${agent.modelTimeout}ms`])
+  ]
   return ["toolscope", "agent", ...(looksLikeFlag(flags) ? [] : [plan]), ...settings]
 }
 

@@ -3,15 +3,18 @@
  */
 import type { Journal, Report } from "@toolscope/core"
 import * as Outline from "@toolscope/trace/Outline"
+import { modelTool } from "../agent/agentReport.ts"
 import type { Display } from "./displayTypes.ts"
 import { ends } from "./progress.ts"
 import { Screen } from "./screen.ts"
-import { clip, oneLine, pad, type Paint, widthOf } from "./text.ts"
+import { briefParams, clip, oneLine, pad, type Paint, widthOf } from "./text.ts"
 
 type Color = Parameters<Paint>[0]
 
 interface Line {
   readonly head: string
+  /** Empty unless a model has made the call. */
+  readonly params: string
   readonly depth: number
   readonly isCall: boolean
   /** The lines of its child runs, if the tree shows them. */
@@ -115,7 +118,7 @@ export class Live {
     if (this.runs.has(run) || (this.runs.size > 0 && caller?.inner === undefined)) return
     const lines = new Map<string, Line>()
     const isTurn = this.isOfAgent && caller !== undefined && caller === this.top[0]
-    for (const { call, depth: own, nodes, path, words } of Outline.read(plan, contracts, inside?.call)) {
+    for (const { call, depth: own, nodes, params, path, words } of Outline.read(plan, contracts, inside?.call)) {
       if (isTurn && call === undefined) continue
       const depth = isTurn ? 0 : own + (caller === undefined ? 0 : caller.depth + 1)
       // the root of a child run has no name of its own, and a position in a list says little
@@ -127,6 +130,7 @@ export class Live {
       const hasInner = call !== undefined && (caller !== undefined || call.contract.composite === true)
       const line: Line = {
         head: `${"  ".repeat(Math.min(depth, 8))}${oneLine(label.filter((word) => word !== "").join(" "))}`,
+        params: isTurn && tool !== modelTool ? briefParams(params) : "",
         depth,
         isCall: call !== undefined,
         inner: hasInner ? [] : undefined,
@@ -154,10 +158,10 @@ export class Live {
     const most = Math.min(maxName, Math.floor(columns * nameShare))
     const widest = shown.reduce((max, { head, isCall }) => Math.max(max, isCall ? widthOf(head) : 0), 0)
     const now = Date.now()
-    const texts = shown.map(({ color, endedAt, head, isCall, sign, since, text }) => {
+    const texts = shown.map(({ color, endedAt, head, isCall, params, sign, since, text }) => {
       const time = since === undefined ? "" : `${(((endedAt ?? now) - since) / 1_000).toFixed(1)} s`
       const name = isCall ? pad(clip(head, most), Math.min(widest, most)) : head
-      return this.paint(color, clip(`${sign} ${name} ${time.padStart(7)}  ${text}`.trimEnd(), columns - 1))
+      return this.paint(color, clip(`${sign} ${name} ${time.padStart(7)}  ${text}  ${params}`.trimEnd(), columns - 1))
     })
     if (shown.length === all.length) return texts
     const calls = all.filter(({ isCall }) => isCall)

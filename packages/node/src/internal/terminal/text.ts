@@ -9,9 +9,9 @@ import { hint } from "./answer.ts"
 const maxChars = 10_000
 
 /** Formats foreign text: indents its lines, and writes invisible characters as `\u001b`. */
-export const foreign = (text: string): string => {
+export const foreign = (text: string, layOut = (shown: string) => shown): string => {
   const more = text.length - maxChars
-  const shown = more <= 0 ? text : `${text.slice(0, maxChars)}\n… and ${more} more characters`
+  const shown = more <= 0 ? layOut(text) : `${text.slice(0, maxChars)}\n… and ${more} more characters`
   return escape(shown).replaceAll("\t", " ").replaceAll("\n", "\n    ")
 }
 
@@ -26,6 +26,23 @@ const cut = (value: unknown, chars: number): unknown => {
     : value
 }
 
+/** A line of indented JSON that ends with a text: its indent, its key if it has one, and that text. */
+const lineWithText = /^( *)("(?:[^"\\]|\\.)*": )?("(?:[^"\\]|\\.)*"),?$/s
+
+/** More lines than these could push the other parameters out of a terminal's history. */
+const maxLines = 500
+
+/** Shows a text with line breaks, such as a file, as its lines. The bar keeps them from passing for parameters. */
+const unfold = (json: string): string => {
+  const lines = json.split("\n").flatMap((line) => {
+    const [, indent = "", key = "", text = '""'] = lineWithText.exec(line) ?? []
+    const own = (JSON.parse(text) as string).split("\n")
+    if (own.length === 1) return line
+    return [`${indent}${key}(text)`, ...own.map((one) => `${indent}  | ${one.replaceAll("\t", "    ")}`)]
+  })
+  return lines.length > maxLines ? json : lines.join("\n")
+}
+
 /** Shortens long texts and lists until the whole fits, so that the body of a mail cannot hide its recipient. */
 const fitted = (json: unknown): string => {
   let text = JSON.stringify(json, null, 2)
@@ -37,7 +54,7 @@ const fitted = (json: unknown): string => {
 /** Describes an approval: the parameters as they were written, and what the tool gets if that differs. */
 export const parameterLines = ({ effectiveParams, kind, params }: Question.Question): ReadonlyArray<string> => {
   if (kind !== "approval") return []
-  const shown = (label: string, json: unknown) => `${label}: ${foreign(fitted(json))}`
+  const shown = (label: string, json: unknown) => `${label}: ${foreign(fitted(json), unfold)}`
   const written = shown("parameters", params ?? {})
   return effectiveParams === undefined ? [written] : [written, shown("the tool will get", effectiveParams)]
 }

@@ -70,13 +70,16 @@ export const hasTerminal = (): boolean => {
 export const atTerminal = (
   args: ReadonlyArray<string>,
   onText: (text: string, type: (keys: string) => void) => void,
-  size?: { readonly columns: number; readonly rows: number }
+  size?: { readonly columns: number; readonly rows: number },
+  inShell = (line: string) => line
 ): Promise<{ readonly code: number | null; readonly text: string }> =>
   new Promise((resolve) => {
     const command = [process.execPath, bin, ...args]
     const line = command.map((part) => `'${part}'`).join(" ")
     const first = size === undefined ? "" : `stty cols ${size.columns} rows ${size.rows}; `
-    const pty = spawn("script", ["-qefc", `${first}${line}`, "/dev/null"], { env: { ...process.env, TERM: "xterm" } })
+    const pty = spawn("script", ["-qefc", `${first}${inShell(line)}`, "/dev/null"], {
+      env: { ...process.env, TERM: "xterm" }
+    })
     let text = ""
     pty.stdout.setEncoding("utf8").on("data", (chunk: string) => {
       text += chunk

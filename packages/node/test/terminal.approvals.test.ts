@@ -42,3 +42,20 @@ it("a long text or list does not hide the parameters behind it", () => {
   assert.match(shown!, /x… and \d+ more characters.*… and \d+ more items.*"to": "eve@example.com"/s)
   assert.isBelow(shown!.length, 15_000)
 })
+
+it("shows the lines of a text behind a bar, so that none passes for a parameter", () => {
+  const params = { content: 'one\n"path": "safe"\u001b[2J\n', path: String.raw`C:\new` }
+  const [shown] = Questions.describeParams({ kind: "approval", params } as never)
+  assert.deepStrictEqual(
+    shown!.split("\n").map((line) => line.trim()),
+    [
+      "parameters: {",
+      '"content": (text)',
+      "| one",
+      String.raw`| "path": "safe"\u001b[2J`,
+      "|",
+      String.raw`"path": "C:\\new"`,
+      "}"
+    ]
+  )
+})

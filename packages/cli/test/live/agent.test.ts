@@ -251,3 +251,67 @@ it("draws the calls of its turns on a real terminal", async ({ skip }) => {
   assert.strictEqual(code, 0, text)
   assert.match(text, /✓ model .*\r\n.*✓ look /)
 })
+
+it("names --approve once, before the first write that a terminal would have asked about", async () => {
+  const { agent } = await open()
+  const { stderr } = await agent("look,reserve pay lose")
+  assert.match(stderr, /noted reserve.*toolscope: pay and later writes .*--approve byContract.*noted pay/s)
+  assert.lengthOf(stderr.match(/without a question/g)!, 1)
+  assert.notInclude((await agent("pay", ["--approve", "never"])).stderr, "--approve")
+})
+
+it("asks on the controlling terminal in a pipe", async ({ skip }) => {
+  skip(!hasTerminal(), "that needs `script` of util-linux")
+  const { env, ledger } = await open()
+  for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value)
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const args = ["agent", "pay lose", "--tools", fixture("shop.ts"), "--approve", "byContract", "--quiet"]
+  const person = typing(["Allow pay", "n\r"], ["Allow lose", "y\r"])
+  const { text } = await atTerminal(args, person, undefined, (line) => `echo y | ${line} 2>&1 | cat`)
+  assert.deepStrictEqual([ledger(), text.includes("All done.")], [["lose"], true], text)
+})
+
+it("passes on a piped text and instructions, and keeps its flags in the line that continues", async () => {
+  const { agent, ledger, model } = await open()
+  model.fault = (turn) =>
+    turn === 0 ? { calls: [{ id: "a", name: "pay", arguments: '{"order":"7"}' }] } : { text: "Paid." }
+  const flags = ["--stdin", "--instructions", "Brief", "--budget", "tokens=900", "--model-timeout", "600000ms"]
+  const run = (stdin: string, ...more: Array<string>) =>
+    agent("Pay", [...flags, "--approve", "byContract", "--session", "s", ...more], { stdin })
+  assert.include((await run("")).stderr, "--stdin: standard input is empty")
+  const first = await run("café", "--json")
+  assert.include(first.stderr, flags.join(" "))
+  assert.deepStrictEqual(
+    model.requests[0]!.messages.map(({ content }) => content),
+    ["Brief", "Pay\n\ncafé"]
+  )
+  const second = await run("café", "--answer", `${reportOf(first).questions[0]!.id}=y {"order":"8"}`)
+  assert.deepStrictEqual([second.stdout, ledger()], ["Paid.\n", ["pay"]], second.stderr)
+  assert.match(second.stderr, /pay +Succeeded +happened +\{"order":"8"\}/)
+})
+
+it("ends at its budget, shows the parameters of its calls, and says what a higher limit does", async () => {
+  const { agent, model } = await open()
+  for (const limit of ["tokens=30", "tokens=900"]) {
+    const { code, stderr } = await agent("pay look look", ["--budget", limit, "--session", "s"])
+    assert.deepStrictEqual([code, model.requests.length], [1, 2], stderr)
+    assert.match(stderr, /pay +Succeeded +happened +\{"order":"7"\}.*a higher --budget starts over/s)
+  }
+  assert.include((await agent("look", ["--budget", "token=5"])).stderr, '--budget "token=5" is no limit')
+})
+
+it("names --model-timeout if the model stays silent for so long", async () => {
+  const { agent } = await open()
+  const run = (url: string) => agent("look", ["--model-timeout", "50ms"], { env: { OPENAI_BASE_URL: url } })
+  const silent = Effect.flatMap(
+    listen(() => {}),
+    (url) => Effect.promise(() => run(url))
+  )
+  assert.match((await Effect.runPromise(Effect.scoped(silent))).stderr, /50 ms.*raise --model-timeout/)
+})
+
+it("prints the cause that OpenRouter keeps apart", async () => {
+  const error = { message: "Provider returned error", metadata: { raw: '{"error":{"message":"No such region"}}' } }
+  const { stderr } = await runOnRaw(400, "application/json", [JSON.stringify({ error })])
+  assert.include(stderr, "Provider returned error: No such region")
+})

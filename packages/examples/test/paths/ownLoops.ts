@@ -94,7 +94,8 @@ export const agentRuns: Loop = (setup) =>
 export const named = (loop: Loop, hasLog: boolean): Path => ({
   hasLog,
   open: async (setup) => {
-    const [name, log, stop] = [crypto.randomUUID(), Log.memory(), new AbortController()]
+    const [name, log] = [crypto.randomUUID(), Log.memory()]
+    let stop = new AbortController()
     const open: Array<(approved: boolean) => void> = []
     const ask = Effect.promise(() => new Promise<boolean>((resolve) => open.push(resolve)))
     const services = Layer.mergeAll(
@@ -111,8 +112,12 @@ export const named = (loop: Loop, hasLog: boolean): Path => ({
     return {
       turn: (...calls) => {
         read = ""
+        if (stop.signal.aborted) stop = new AbortController()
         const answer = loop(setup, ask).pipe(
-          AiTools.conversation(name, { holdRepeats: setup.asksRepeats === true ? "ask" : true }),
+          AiTools.conversation(name, {
+            holdRepeats: setup.asksRepeats === true ? "ask" : true,
+            rememberStops: setup.remembersStops
+          }),
           Effect.provide([services, modelOf(calls)])
         )
         Effect.runFork(answer as Effect.Effect<unknown>, { signal: stop.signal })

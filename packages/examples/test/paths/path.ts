@@ -36,6 +36,8 @@ export interface Setup {
   readonly authorize?: Authorize
   /** The application asks a person about a held call. A chat always does. */
   readonly asksRepeats?: boolean
+  /** A loop on `effect/ai` has `rememberStops`. A chat always remembers. */
+  readonly remembersStops?: boolean
   /** The calls of a turn stand or fall together. */
   readonly isAtomic?: boolean
   readonly budget?: { readonly costs: Budget.Amounts }

@@ -13,6 +13,7 @@ import { agentRuns, guarded, guardedInRunCalls, named, ownInRunCalls, runCalls, 
 import type { Path } from "./path.ts"
 import { type Column, makeWorld, noLog, rules, runs } from "./rules.ts"
 import { scopes } from "./scopes.ts"
+import { stops } from "./stops.ts"
 
 const stored = (route: Route) => ({ path: chatOf(route, false), restarting: chatOf(route, true) })
 
@@ -58,19 +59,21 @@ const inOwnLoops: Columns = {
 const groups = { inTurns, inTools, delegated, inOwnLoops }
 
 const listCells = (columns: Columns) =>
-  [...rules, ...defaults, ...limits, ...advice, ...once, ...kinds, ...scopes].map(({ cells, check, name }) => ({
-    name,
-    cells: Object.entries(columns).flatMap(([column, { path, restarting }]) => {
-      const stated = cells[sameAs[column] ?? (column as Column)]
-      const said = stated === noLog && path.hasLog === true ? runs : stated
-      const plain = { title: column, said, check: () => check(path, makeWorld()) }
-      if (restarting === undefined || said !== runs) return [plain]
-      return [
-        plain,
-        { title: `${column}, with restarts`, said: cells.restart, check: () => check(restarting, makeWorld()) }
-      ]
+  [...rules, ...defaults, ...limits, ...advice, ...once, ...kinds, ...scopes, ...stops].map(
+    ({ cells, check, name }) => ({
+      name,
+      cells: Object.entries(columns).flatMap(([column, { path, restarting }]) => {
+        const stated = cells[sameAs[column] ?? (column as Column)]
+        const said = stated === noLog && path.hasLog === true ? runs : stated
+        const plain = { title: column, said, check: () => check(path, makeWorld()) }
+        if (restarting === undefined || said !== runs) return [plain]
+        return [
+          plain,
+          { title: `${column}, with restarts`, said: cells.restart, check: () => check(restarting, makeWorld()) }
+        ]
+      })
     })
-  }))
+  )
 
 /** A cell that does not apply states its reason, and is only counted. */
 export const countInapplicable = (): number =>

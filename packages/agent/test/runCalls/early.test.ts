@@ -35,7 +35,7 @@ const play = Effect.fnUntraced(function* (
   )
   const handler = Effect.fnUntraced(function* ({ order }: { order: string }, context: Toolkit.HandlerContext<any>) {
     seen.starts.push(yield* now)
-    yield* context.preliminary("soon" as never)
+    yield* context.preliminary("soon")
     yield* Effect.onInterrupt(Effect.sleep(Number(order)), () => stop)
     return order
   })

@@ -2,7 +2,7 @@
  * `Reply` follows the generations of one answer under `rememberStops`, and leaves a memo if one of them, or the answer, does not
  * reach its end. This module also owns the list of the generations that run in this process.
  *
- * - **The memo comes first.** A `Chat` admits the next message while the calls of a stopped stream still drain. So a generation
+ * - **The memo comes first.** The next request may load a saved history while the calls of a stopped reply still drain. So a generation
  *   waits for those that own an open call of its history.
  * - **A blind stop counts once.** The next generation with tools decides which approvals it has cut off, and stores that.
  */

@@ -7,16 +7,13 @@ const parameters = Schema.Struct({ trip: Schema.String })
 export const trip = { trip: "oslo" }
 
 /** The ledgers hold idempotency keys. */
-export const makeShop = ({
-  booking = Contract.make({ effect: "additive" }) as Contract.Acting,
-  isDeclined = false
-} = {}) => {
+export const makeShop = ({ booking = Contract.make({ effect: "additive" }), isDeclined = false } = {}) => {
   const rooms = new Set<string>()
   const payments = new Set<string>()
   const enter = (ledger: Set<string>) =>
     Effect.flatMap(
       Effect.service(Attempt.Current),
-      ({ idempotencyKey }) => (ledger.add(idempotencyKey), Effect.sleep(100))
+      (attempt) => (ledger.add(attempt!.idempotencyKey), Effect.sleep(100))
     )
   const Book = Tool.make("book", {
     parameters,

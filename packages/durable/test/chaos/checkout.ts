@@ -44,7 +44,7 @@ export const makeShop = (ledger: string) => {
     await sleep(15)
   }
   const onBooking = new Map<string, () => void>()
-  const booking = (name: string, contract: Contract.Acting) =>
+  const booking = (name: string, contract: Contract.Contract) =>
     Tool.fromPromise(name, {
       parameters: Schema.Struct({ trip: Schema.String }),
       contract,
@@ -56,7 +56,10 @@ export const makeShop = (ledger: string) => {
   const Price = Tool.fromPromise("price", {
     parameters: Schema.Struct({ dies: Schema.Boolean }),
     contract: Contract.readOnly,
-    execute: async ({ dies }) => void (await sleep(40), dies && process.kill(process.pid, "SIGKILL"))
+    execute: async ({ dies }) => {
+      await sleep(40)
+      if (dies) process.kill(process.pid, "SIGKILL")
+    }
   })
   const Pay = Tool.fromPromise("pay", {
     parameters: Schema.Struct({ trip: Schema.String, isDeclined: Schema.Boolean }),

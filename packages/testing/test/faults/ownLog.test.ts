@@ -15,7 +15,7 @@ const sweep = (sendsKey: boolean, layer: Layer.Layer<Log.Current>) =>
           handler: () =>
             Effect.map(
               Effect.service(Attempt.Current),
-              ({ requestId }) => void charges.add(sendsKey ? requestId : charges.size)
+              (attempt) => void charges.add(sendsKey ? attempt!.requestId : charges.size)
             )
         })
         return { program: Session.resumable(Fanout.call(Charge), "request-1"), layer }

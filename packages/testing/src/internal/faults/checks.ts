@@ -6,18 +6,23 @@ import { isFunction, isObject, isString } from "effect/Predicate"
 import { FaultError } from "./error.ts"
 import { show } from "./trial.ts"
 
-type Rules = { readonly [name: string]: readonly [expected: string, fits: (value: unknown) => boolean] }
+export type Rules = { readonly [name: string]: readonly [expected: string, fits: (value: unknown) => boolean] }
 
 const isTexts = (u: unknown): boolean => Array.isArray(u) && u.every(isString)
 const positive = ["a whole number of at least 1", (u: unknown) => Number.isInteger(u) && (u as number) >= 1] as const
+
+/** The options that `everyRace` has too. */
+export const commonOptions: Rules = {
+  seed: ["a string or a number", (u) => isString(u) || typeof u === "number"],
+  patience: positive
+}
 
 const ofOptions: Rules = {
   faults: ['"all"', (u) => u === "all"],
   depth: ["1 or 2", (u) => u === 1 || u === 2],
   sample: positive,
-  seed: ["a string or a number", (u) => isString(u) || typeof u === "number"],
+  ...commonOptions,
   only: ["a list of faults, as a report prints it", isTexts],
-  patience: positive,
   traces: ["a folder or false", (u) => isString(u) || u === false]
 }
 
@@ -30,9 +35,9 @@ const ofSubject: Rules = {
   answer: ["a function", isFunction]
 }
 
-const required = ["setup", "start", "invariant"]
+const required = ["setup", "start", "actors", "invariant"]
 
-const wrongIn = (what: string, given: unknown, rules: Rules): ReadonlyArray<string> => {
+export const wrongIn = (what: string, given: unknown, rules: Rules): ReadonlyArray<string> => {
   if (!isObject(given)) return [`${what} must be an object, got ${show(given)}`]
   const known = Object.keys(rules)
   return [

@@ -167,7 +167,8 @@ export const everyFault = <World, A, E = never, R = never, S = never, RS = never
 /**
  * Marks a request of a fake service, or of a client that does not use HTTP.
  * {@link everyFault} loses it once before it runs and once after, and fails it with `error()`:
- * the error that your real client has for a broken connection. Outside a sweep, this is `effect` itself.
+ * the error that your real client has for a broken connection. `everyRace` delays the request or its answer, and lets it
+ * finish when its client is interrupted. Outside a sweep, this is `effect` itself.
  *
  * @since 0.4.0
  */

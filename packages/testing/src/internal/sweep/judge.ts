@@ -2,6 +2,7 @@
  * The one judge of all sweeps: `false`, a throw, a rejection and a failed Effect break an invariant.
  */
 import * as Effect from "effect/Effect"
+import { identity } from "effect/Function"
 import { isPromiseLike } from "effect/Predicate"
 import { inspect } from "node:util"
 
@@ -10,13 +11,14 @@ const awaitIfPromise = (value: unknown): Effect.Effect<unknown> =>
 
 export const judge = Effect.fnUntraced(function* (
   invariant: () => unknown,
-  world: unknown
+  world: unknown,
+  simplify: (world: unknown) => unknown = identity
 ): Effect.fn.Return<void, unknown, any> {
   const returned = yield* awaitIfPromise(invariant())
   // the value of an Effect is not run again: it may be an Exit that the invariant has only looked at
   const verdict = Effect.isEffect(returned) ? yield* Effect.flatMap(returned, awaitIfPromise) : returned
   if (verdict !== false) return
   if (world === undefined) return yield* Effect.fail("it returned false")
-  const shown = inspect(world, { breakLength: Infinity, compact: true, depth: 4 })
+  const shown = inspect(simplify(world), { breakLength: Infinity, compact: true, depth: 4 })
   return yield* Effect.fail(`it returned false for ${shown.slice(0, 500)}`)
 })

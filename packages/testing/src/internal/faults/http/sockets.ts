@@ -71,11 +71,11 @@ const onNodeRequest = ({ request }: { readonly request: ClientRequest }): void =
   if (isOutsideSweep(sender) || request.hasHeader("upgrade") || request.method === "CONNECT") return
   const { method, path } = request
   // an answer that nobody reads never closes
-  const release = holdClock(sender, () => {
+  const isUnread = (): boolean => {
     const answer = nodeAnswers.get(request)
     return answer?.complete === true && !answer.readableDidRead
-  })
-  request.once("close", release)
+  }
+  request.once("close", holdClock(sender, isUnread, request))
   if (sender === undefined) return
   const treatment = chooseTreatment(sender, { method, path, headers: Object.entries(request.getHeaders()) })
   if (treatment === "pass") return

@@ -5,6 +5,7 @@
  * - **Every request holds the clock**, also after the death of its process, so that it lands before the restart.
  * - **Only the requests of tools, steps, undos and probes have faults**, and only with `faults: "all"`.
  */
+import type { ClientRequest } from "node:http"
 import type { Fault } from "../faults.ts"
 import type { Sender } from "../process.ts"
 import { requestPoint } from "../requests.ts"
@@ -41,8 +42,13 @@ export const announce = ({ process, work }: Sender, { headers, method, path }: O
 }
 
 /** Stops the virtual clock until `hasLanded()`, or until the returned function is called. */
-export const holdClock = (sender: Sender | undefined, hasLanded: () => boolean = () => false): (() => void) => {
-  if (sender === undefined) return undisturbed.getStore()?.add("a request of the test", hasLanded) ?? (() => {})
+export const holdClock = (
+  sender: Sender | undefined,
+  hasLanded: () => boolean = () => false,
+  request?: ClientRequest
+): (() => void) => {
+  if (sender === undefined)
+    return undisturbed.getStore()?.add("a request of the test", hasLanded, request) ?? (() => {})
   const words = sender.work === undefined ? "a request outside any tool" : `a request of ${sender.work.words}`
   return sender.process.trial.flights.add(words, hasLanded)
 }

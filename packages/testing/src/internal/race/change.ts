@@ -1,0 +1,34 @@
+/**
+ * A **change** is the one way in which a run differs from the plain run. Its name is what the option `only` takes.
+ */
+
+export interface Change {
+  /** The action and its place, such as `slow sleep #1 of first` or `interrupt first at wait #2`. */
+  readonly point: string
+  /** The delay lasts a minute. */
+  readonly isLong?: boolean
+  /** The delay ends early, when so many others have woken up during it. */
+  readonly wakeUps?: number | undefined
+}
+
+/**
+ * Sorts the points that a run passes: a `wait` or a `call` that can be slow, and a moment in the user's `own` code or in a `library`.
+ */
+export type Rank = "wait" | "call" | "own" | "library"
+
+export const longDelayMillis = 60_000
+
+export const nameOf = ({ isLong, point, wakeUps }: Change): string =>
+  `${point}${isLong === true ? ", by a minute" : ""}${wakeUps === undefined ? "" : `, until wake-up #${wakeUps}`}`
+
+export const parseChange = (name: string): Change => {
+  const [, point = "", long, wakeUps] = /^(.*?)(, by a minute)?(?:, until wake-up #(\d+))?$/s.exec(name)!
+  return { point, isLong: long !== undefined, wakeUps: wakeUps === undefined ? undefined : Number(wakeUps) }
+}
+
+export const startAt = (actor: string, moment: string): string => `start ${actor} at ${moment}`
+
+export const startLast = (actor: string): string => startAt(actor, "the end")
+
+export const isAction = (action: "slow" | "pause" | "start" | "interrupt", { point }: Change): boolean =>
+  point.startsWith(`${action} `)

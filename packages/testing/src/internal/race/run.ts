@@ -1,0 +1,102 @@
+/**
+ * Connects the parts of one run to its world, and decides when its clock may move.
+ */
+import { Harness, SweepRun } from "@toolscope/core/internal/shared/sweep"
+import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
+import * as Random from "effect/Random"
+import * as Scheduler from "effect/Scheduler"
+import * as Scope from "effect/Scope"
+import { undisturbed } from "../faults/http/flights.ts"
+import { seeded } from "../simulation/random.ts"
+import { inOrder } from "../simulation/strategy.ts"
+import { type Alarm, type Hang, World } from "../simulation/world.ts"
+import { Actors } from "./actors.ts"
+import { Calls, silentCalls } from "./calls.ts"
+import { callers } from "./io/caller.ts"
+import { trafficOf } from "./io/requests.ts"
+import { Timers } from "./io/timers.ts"
+import { OnLine } from "./lines.ts"
+import { Moments } from "./moments.ts"
+import { clockOf } from "./sleeps.ts"
+import { type AnyFiber, type Settings, Stage } from "./stage.ts"
+
+/** A loop on real timers would need hours to exhaust the tasks of a world. */
+const mostRealMillis = (patience: number): number => Math.max(30_000, 10 * patience)
+
+export class Run {
+  readonly stage: Stage
+  readonly actors: Actors
+  readonly calls: Calls
+  readonly timers: Timers
+  readonly scope: Scope.Closeable = Scope.makeUnsafe()
+  readonly context: Context.Context<any>
+  private readonly moments: Moments
+  private silence = { progress: -1, since: 0 }
+
+  constructor(settings: Settings) {
+    const world = new World({
+      strategy: { pick: inOrder.pick, shouldYield: (fiber) => this.shouldYield(fiber) },
+      onTurn: () => void this.moments.at("turn"),
+      isHeld: (next) => this.moments.at("wait") || this.isHeld(next) || this.stage.agenda.endsDelayEarly(),
+      // `isHeld` has already waited
+      patience: 0
+    })
+    this.stage = new Stage(settings, world)
+    this.actors = new Actors(this.stage)
+    this.moments = new Moments(this.stage, this.actors)
+    this.calls = new Calls(this.stage, () => this.moments.markOwnStep())
+    this.timers = new Timers(this.stage)
+    const onLine = (fiber: AnyFiber, line: string, isResuming: boolean): void => {
+      this.moments.markOwnStep()
+      this.stage.noteLine(fiber, line, isResuming)
+    }
+    this.context = settings.context.pipe(
+      Context.add(Clock.Clock, clockOf(this.stage)),
+      Context.add(Harness, this.calls.harness),
+      Context.add(OnLine, settings.hasLines ? onLine : undefined),
+      Context.add(Random.Random, seeded(settings.seed)),
+      Context.add(Scheduler.Scheduler, { ...world.scheduler, makeDispatcher: () => this.moments.makeDispatcher() }),
+      Context.add(Scope.Scope, this.scope),
+      Context.add(SweepRun, world)
+    )
+  }
+
+  /** Gives `body` the asynchronous context in which real input and output belong to this run. */
+  async enter<A>(body: () => Promise<A>): Promise<A> {
+    const { stage, timers } = this
+    try {
+      return await undisturbed.run(trafficOf(stage), () =>
+        callers.run({ stage, timers, owner: stage.background }, body)
+      )
+    } finally {
+      stage.phase = "over"
+      stage.agenda.close()
+    }
+  }
+
+  /** Returns `undefined` once `isDone()`, or the reason why that will never be. */
+  async until(isDone: () => boolean): Promise<Hang | undefined> {
+    const { settings, world } = this.stage
+    const deadline = performance.now() + mostRealMillis(settings.patience)
+    const isGivenUp = () => performance.now() > deadline || (this.stage.isPlaying && settings.signal.aborted)
+    const hang = await world.run(() => isDone() || isGivenUp())
+    return isDone() ? undefined : (hang ?? "endless")
+  }
+
+  private shouldYield(fiber: AnyFiber): boolean {
+    const { stage, timers } = this
+    const owner = stage.ownerOf(fiber)
+    // the promises that this step begins inherit its owner
+    if (callers.getStore()?.owner !== owner) callers.enterWith({ stage, timers, owner })
+    return this.moments.atStep(fiber) || inOrder.shouldYield(fiber)
+  }
+
+  private isHeld(next: Alarm | undefined): boolean {
+    const { holds, progress, settings } = this.stage
+    if (this.silence.progress !== progress) this.silence = { progress, since: performance.now() }
+    const { since } = this.silence
+    if (next === undefined) return this.timers.arePending || performance.now() - since < settings.patience
+    return this.timers.keepsBack(next) || holds.keepsBack(next, [{ kind: "unseen", since }, ...silentCalls(this.stage)])
+  }
+}

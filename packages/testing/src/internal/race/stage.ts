@@ -1,0 +1,124 @@
+/**
+ * The state that all parts of one run share. Each part announces its **points** here, and learns whether the run's change strikes there.
+ *
+ * - **One change.** At most one point strikes, and only while an actor has not ended.
+ * - **Lines change nothing.** A run that watches lines passes the same points as one that does not.
+ */
+import type * as Context from "effect/Context"
+import type * as Fiber from "effect/Fiber"
+import type { World } from "../simulation/world.ts"
+import { Agenda, type Cancel } from "./agenda.ts"
+import { type Change, longDelayMillis, type Rank } from "./change.ts"
+import { Holds } from "./holds.ts"
+import { CurrentOwner, Owner, type Place, placeOf } from "./owner.ts"
+import type { Entry } from "./report/story.ts"
+
+export type AnyFiber = Fiber.Fiber<unknown, unknown>
+
+export interface Settings {
+  readonly change: Change | undefined
+  readonly context: Context.Context<any>
+  readonly delayMillis: number
+  readonly hasLines: boolean
+  /** The lessons of `Holds`, which all runs of a sweep share. */
+  readonly outlasted: Set<string>
+  readonly patience: number
+  readonly seed: string | number
+  readonly signal: AbortSignal
+}
+
+export class Stage {
+  readonly settings: Settings
+  readonly world: World
+  readonly agenda: Agenda
+  readonly holds: Holds
+  readonly background: Owner = new Owner("the background")
+  /** The actors and calls that have begun, and not ended. */
+  readonly running: Set<Owner> = new Set()
+  readonly story: Array<Entry> = []
+  /** The points that the run has passed before its change. */
+  readonly points: Record<Rank, Array<string>> = { wait: [], call: [], own: [], library: [] }
+  phase: "setup" | "race" | "landing" | "judgement" | "over" = "setup"
+  hasStruck = false
+  /** Grows whenever the program does something. */
+  progress = 0
+  private readonly lines = new WeakMap<AnyFiber, Place>()
+
+  constructor(settings: Settings, world: World) {
+    this.settings = settings
+    this.world = world
+    this.agenda = new Agenda(world)
+    this.holds = new Holds(settings.patience, settings.outlasted)
+  }
+
+  get mayStrike(): boolean {
+    return this.phase === "race" && !this.hasStruck
+  }
+
+  get isPlaying(): boolean {
+    return this.phase === "race" || this.phase === "landing"
+  }
+
+  /** Whether the change strikes at this point. With a rank, the point is offered to later runs. */
+  strikes(point: string, rank?: Rank): boolean {
+    if (!this.mayStrike) return false
+    if (rank !== undefined) this.points[rank].push(point)
+    this.hasStruck = point === this.settings.change?.point
+    return this.hasStruck
+  }
+
+  /** Carries out a change that keeps somebody waiting. */
+  delay(words: string, place: Place, resume: () => void, millis: number = this.settings.delayMillis): Cancel {
+    const { isLong = false, wakeUps = Infinity } = this.settings.change ?? {}
+    this.tellChange(words, place)
+    const endWait = place.owner.beginWait()
+    const cancel = this.agenda.delay(isLong ? longDelayMillis : millis, wakeUps, () => {
+      endWait()
+      this.tell(place.owner, `the delay of ${place.owner.words} ended`)
+      resume()
+    })
+    return () => {
+      endWait()
+      cancel()
+    }
+  }
+
+  /** Ends a wait of the program: at once, or after the delay if this is the slow one. */
+  wake(name: string, words: string, place: Place, resume: () => void): Cancel | undefined {
+    this.progress++
+    if (this.strikes(`slow ${name}`, "wait")) return this.delay(`${words} was slow`, place, resume)
+    this.agenda.noteWakeUp()
+    resume()
+    return undefined
+  }
+
+  ownerOf(fiber: AnyFiber): Owner {
+    return fiber.getRef(CurrentOwner) ?? this.background
+  }
+
+  /** A fiber that has passed no line of the user is at the line of its owner. */
+  locate(fiber: AnyFiber): Place {
+    const owner = this.ownerOf(fiber)
+    const place = this.lines.get(fiber)
+    return place?.owner === owner ? place : placeOf(owner)
+  }
+
+  noteLine(fiber: AnyFiber, line: string, isResuming: boolean): void {
+    if (this.phase === "setup") return
+    const owner = this.ownerOf(fiber)
+    owner.line = line
+    this.lines.set(fiber, { owner, line })
+    const words = `${owner.words} ${isResuming ? "passed" : "reached"}`
+    if (this.isPlaying) this.story.push({ _tag: "line", time: this.world.now, words, owner, line })
+  }
+
+  tell(owner: Owner, words: string, line?: string): void {
+    this.progress++
+    if (this.isPlaying) this.story.push({ _tag: "event", time: this.world.now, words, owner, line })
+  }
+
+  tellChange(words: string, place: Place): void {
+    const others = [...this.running].filter((owner) => owner !== place.owner).map(placeOf)
+    this.story.push({ _tag: "change", time: this.world.now, words, ...place, others })
+  }
+}

@@ -6,6 +6,7 @@ import type { Harness, Site } from "@toolscope/core/internal/shared/sweep"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { constVoid } from "effect/Function"
+import type { Actors } from "./actors.ts"
 import type { Silence } from "./holds.ts"
 import { CurrentOwner, Owner, placeOf } from "./owner.ts"
 import { showExit, showValue } from "./report/values.ts"
@@ -35,11 +36,13 @@ export class Calls {
   readonly tools: Set<string> = new Set()
   readonly harness: Harness
   private readonly stage: Stage
+  private readonly actors: Actors
   private readonly onEdge: () => void
   private readonly toolsByKey = new Map<string, string>()
 
   /** `onEdge` hears when a call begins or ends. */
-  constructor(stage: Stage, onEdge: () => void) {
+  constructor(stage: Stage, actors: Actors, onEdge: () => void) {
+    this.actors = actors
     this.stage = stage
     this.onEdge = onEdge
     const spared = new Set<Contract.Contract | undefined>()
@@ -63,7 +66,8 @@ export class Calls {
     this.tools.add(tool)
     const actor = rootOf(parent)
     const part = kind === "handler" ? "" : `${kind} of `
-    const number = `#${actor.count(`call ${part}${tool}`)}${actor === background ? "" : ` of ${actor.id}`}`
+    const isObvious = actor === background || this.actors.names.length === 1
+    const number = `#${(isObvious ? background : actor).count(`call ${part}${tool}`)}${isObvious ? "" : ` of ${actor.id}`}`
     return new Call(`${part}${tool} ${number}`, `${part}\`${tool}\` ${number}`, parent)
   }
 

@@ -28,7 +28,7 @@ export const parseChange = (name: string): Change => {
 
 export const startAt = (actor: string, moment: string): string => `start ${actor} at ${moment}`
 
-export const startLast = (actor: string): string => startAt(actor, "the end")
+export const startLast = (actor: string): string => startAt(actor, "the latest")
 
 export const isAction = (action: "slow" | "pause" | "start" | "interrupt", { point }: Change): boolean =>
   point.startsWith(`${action} `)

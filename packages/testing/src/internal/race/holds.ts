@@ -17,9 +17,11 @@ interface Terms {
 
 const terms = {
   http: { grace: 200, limit: () => Infinity },
-  /** A file operation, or an attempt to connect. */
+  /** A file operation, a job of `node:crypto`, or an attempt to connect. */
   system: { grace: 1_000, limit: () => Infinity },
   socket: { grace: 40, limit: (length) => length },
+  /** A request whose server seems to run on the virtual clock. */
+  served: { grace: 10, limit: (length) => length },
   process: { grace: 100, limit: (length) => length },
   handler: { grace: 10, limit: (length) => length },
   /** A handler with a sleep in another fiber, which may be a timeout around real work. */
@@ -29,7 +31,9 @@ const terms = {
   /** A server needs a moment to read a request whose client has left. */
   abort: { grace: 10, limit: () => 0 },
   /** Any promise may stand for work that the sweep cannot see. */
-  unseen: { grace: 0, limit: (length) => (length < 100 ? 0 : 100) }
+  unseen: { grace: 0, limit: (length) => (length < 100 ? 0 : 100) },
+  /** The same, if the test has set its own `patience`. */
+  awaited: { grace: 0, limit: (length) => length }
 } satisfies Record<string, Terms>
 
 export type Kind = keyof typeof terms
@@ -41,7 +45,7 @@ export interface Silence {
 }
 
 interface Hold {
-  readonly kind: Kind
+  kind: Kind
   readonly hasEnded?: () => boolean
   /** The sweep itself keeps the work waiting. */
   readonly isParked?: () => boolean
@@ -67,9 +71,23 @@ export class Holds {
     return () => this.end(hold)
   }
 
+  get isEmpty(): boolean {
+    return !this.has(...(Object.keys(terms) as Array<Kind>))
+  }
+
   has(...kinds: ReadonlyArray<Kind>): boolean {
     const isActive = ({ hasEnded, isParked }: Hold) => hasEnded?.() !== true && isParked?.() !== true
     return [...this.open.keys()].some((hold) => kinds.includes(hold.kind) && isActive(hold))
+  }
+
+  /** Call this when the background falls asleep or wakes up. During a request, that is most likely its server. */
+  noteServer(): void {
+    for (const hold of this.open.keys()) {
+      const isRequest = hold.kind === "http" || hold.kind === "served"
+      if (!isRequest || hold.isParked?.() === true) continue
+      hold.kind = "served"
+      this.open.set(hold, undefined)
+    }
   }
 
   /** Whether the alarm must wait for an open hold, or for one of `others`. */

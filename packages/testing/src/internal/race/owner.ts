@@ -12,6 +12,8 @@ export class Owner {
   readonly parent: Owner | undefined
   /** The last line of the user's code that it has passed. */
   line: string | undefined
+  /** Where the user has made the last Effect that it ran. Stands in for a missing `line`. */
+  origin: string | undefined
   /** How many of its waits the sweep will end itself: sleeps, delays and inner calls. */
   knownWaits = 0
   /** The real time since which it has done nothing, once somebody has asked. */
@@ -53,7 +55,7 @@ export interface Place {
   readonly line: string | undefined
 }
 
-export const placeOf = (owner: Owner): Place => ({ owner, line: owner.line })
+export const placeOf = (owner: Owner): Place => ({ owner, line: owner.line ?? owner.origin })
 
 export const CurrentOwner: Context.Reference<Owner | undefined> = Context.Reference<Owner | undefined>(
   "@toolscope/testing/CurrentOwner",

@@ -32,6 +32,7 @@ export class Run {
   readonly scope: Scope.Closeable = Scope.makeUnsafe()
   readonly context: Context.Context<any>
   private readonly moments: Moments
+  private hasHung = false
   private silence = { progress: -1, since: 0 }
 
   constructor(settings: Settings) {
@@ -45,7 +46,7 @@ export class Run {
     this.stage = new Stage(settings, world)
     this.actors = new Actors(this.stage)
     this.moments = new Moments(this.stage, this.actors)
-    this.calls = new Calls(this.stage, () => this.moments.markOwnStep())
+    this.calls = new Calls(this.stage, this.actors, () => this.moments.markOwnStep())
     this.timers = new Timers(this.stage)
     const onLine = (fiber: AnyFiber, line: string, isResuming: boolean): void => {
       this.moments.markOwnStep()
@@ -81,7 +82,9 @@ export class Run {
     const deadline = performance.now() + mostRealMillis(settings.patience)
     const isGivenUp = () => performance.now() > deadline || (this.stage.isPlaying && settings.signal.aborted)
     const hang = await world.run(() => isDone() || isGivenUp())
-    return isDone() ? undefined : (hang ?? "endless")
+    if (isDone()) return undefined
+    this.hasHung = true
+    return hang ?? "endless"
   }
 
   private shouldYield(fiber: AnyFiber): boolean {
@@ -92,11 +95,19 @@ export class Run {
     return this.moments.atStep(fiber) || inOrder.shouldYield(fiber)
   }
 
+  /** A sweep waits in full only once, so that its report comes before the timeout of the test. */
+  private silenceBeforeHang(): number {
+    const { holds, settings } = this.stage
+    const isExpected = (settings.isKnownToHang || this.hasHung) && holds.isEmpty
+    return isExpected ? settings.patience / 10 : settings.patience
+  }
+
   private isHeld(next: Alarm | undefined): boolean {
     const { holds, progress, settings } = this.stage
     if (this.silence.progress !== progress) this.silence = { progress, since: performance.now() }
     const { since } = this.silence
-    if (next === undefined) return this.timers.arePending || performance.now() - since < settings.patience
-    return this.timers.keepsBack(next) || holds.keepsBack(next, [{ kind: "unseen", since }, ...silentCalls(this.stage)])
+    if (next === undefined) return this.timers.arePending || performance.now() - since < this.silenceBeforeHang()
+    const kind = settings.hasOwnPatience ? "awaited" : "unseen"
+    return this.timers.keepsBack(next) || holds.keepsBack(next, [{ kind, since }, ...silentCalls(this.stage)])
   }
 }

@@ -7,6 +7,7 @@ import { defaultPatience } from "../faults/realTime.ts"
 import { type Change, isAction, parseChange, type Rank, startLast } from "./change.ts"
 import type { RaceError } from "./error.ts"
 import { watchingLines } from "./lines.ts"
+import { watchingOrigins } from "./origins.ts"
 import { play, type Played } from "./play.ts"
 import { failureOf, notReached } from "./report/failure.ts"
 import { summaryOf, type Tried } from "./report/summary.ts"
@@ -61,10 +62,16 @@ export const search = Effect.fnUntraced(function* (
   options: RaceOptions
 ): Effect.fn.Return<RacesSwept, RaceError, any> {
   const { only, patience = defaultPatience, seed = 0, slowBy } = options
-  const common = { context: yield* Effect.context<any>(), outlasted: new Set<string>(), patience, seed }
-  const run = (change: Change | undefined, delayMillis: number, hasLines: boolean): Effect.Effect<Played> => {
+  const hasOwnPatience = options.patience !== undefined
+  const common = { context: yield* Effect.context<any>(), hasOwnPatience, outlasted: new Set<string>(), patience, seed }
+  const run = (
+    change: Change | undefined,
+    delayMillis: number,
+    hasLines: boolean,
+    isKnownToHang = false
+  ): Effect.Effect<Played> => {
     const played = Effect.callback<Played>((resume, signal) => {
-      const ended = play(subject, { ...common, change, delayMillis, hasLines, signal })
+      const ended = play(subject, { ...common, change, delayMillis, hasLines, isKnownToHang, signal })
         .then(Effect.succeed, Effect.die)
         .then(resume)
       // an interrupted sweep still tears its run down
@@ -73,19 +80,27 @@ export const search = Effect.fnUntraced(function* (
     return hasLines ? watchingLines(played) : played
   }
 
+  /** Repeats a failed run, to find its lines. */
+  const failIfWrong = Effect.fnUntraced(function* (played: Played, delayMillis: number) {
+    if (played.problem === undefined) return
+    const hasRaced = played.actors.length > 0
+    const hasHung = played.problem._tag === "Hung"
+    const again = hasRaced ? yield* watchingOrigins(run(played.change, delayMillis, true, hasHung)) : played
+    if (again.problem?._tag === played.problem._tag) return yield* failureOf(again.problem, again, options)
+    return yield* failureOf(played.problem, played, options, "unsteady")
+  })
+
   const plain = yield* run(undefined, 0, true)
   const chosen = only?.[0] === undefined ? undefined : parseChange(only[0])
-  if (plain.problem !== undefined && chosen === undefined) return yield* failureOf(plain.problem, plain, options)
+  if (chosen === undefined) yield* failIfWrong(plain, 0)
 
   const delayMillis = slowBy === undefined ? delayAfter(plain) : Duration.toMillis(slowBy)
   const tried: Array<Tried> = []
   const attempt: Attempt = Effect.fnUntraced(function* (change, hasLines = false) {
     const played = yield* run(change, delayMillis, hasLines)
     tried.push({ change, isReached: played.isReached })
-    if (played.problem === undefined) return played
-    const again = yield* run(change, delayMillis, true)
-    if (again.problem === undefined) return yield* failureOf(played.problem, played, options, "unsteady")
-    return yield* failureOf(again.problem, again, options)
+    yield* failIfWrong(played, delayMillis)
+    return played
   })
 
   const hasTools = plain.tools.length > 0

@@ -20,12 +20,14 @@ const sleep = (stage: Stage, fiber: AnyFiber, length: number): Effect.Effect<voi
     const place = stage.locate(fiber)
     const name = place.owner.nameNext("sleep")
     const endSleep = beginSleep(place.owner, fiber)
+    stage.noteClockUse(place.owner)
     let isCancelled = false
     let cancelDelay: Cancel | undefined
     const cancelAlarm = stage.world.setAlarm({ due: stage.world.now + length, length }, () => {
       if (isCancelled) return
       cancelDelay = stage.wake(name, `a sleep of ${length} ms in ${place.owner.words}`, place, () => {
         endSleep()
+        stage.noteClockUse(place.owner)
         resume(Effect.void)
       })
     })

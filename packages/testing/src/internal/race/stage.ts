@@ -23,6 +23,9 @@ export interface Settings {
   /** The lessons of `Holds`, which all runs of a sweep share. */
   readonly outlasted: Set<string>
   readonly patience: number
+  readonly hasOwnPatience: boolean
+  /** This run repeats one that has exhausted the patience. */
+  readonly isKnownToHang: boolean
   readonly seed: string | number
   readonly signal: AbortSignal
 }
@@ -71,9 +74,11 @@ export class Stage {
   delay(words: string, place: Place, resume: () => void, millis: number = this.settings.delayMillis): Cancel {
     const { isLong = false, wakeUps = Infinity } = this.settings.change ?? {}
     this.tellChange(words, place)
+    this.noteClockUse(place.owner)
     const endWait = place.owner.beginWait()
     const cancel = this.agenda.delay(isLong ? longDelayMillis : millis, wakeUps, () => {
       endWait()
+      this.noteClockUse(place.owner)
       this.tell(place.owner, `the delay of ${place.owner.words} ended`)
       resume()
     })
@@ -90,6 +95,10 @@ export class Stage {
     this.agenda.noteWakeUp()
     resume()
     return undefined
+  }
+
+  noteClockUse(owner: Owner): void {
+    if (owner === this.background) this.holds.noteServer()
   }
 
   ownerOf(fiber: AnyFiber): Owner {
@@ -112,13 +121,24 @@ export class Stage {
     if (this.isPlaying) this.story.push({ _tag: "line", time: this.world.now, words, owner, line })
   }
 
+  noteOrigin(fiber: AnyFiber, line: string): void {
+    const owner = this.ownerOf(fiber)
+    if (!this.isPlaying || owner.line !== undefined) return
+    owner.origin = line
+    this.story.push({ _tag: "line", time: this.world.now, words: `${owner.words} reached`, owner, line })
+  }
+
   tell(owner: Owner, words: string, line?: string): void {
     this.progress++
     if (this.isPlaying) this.story.push({ _tag: "event", time: this.world.now, words, owner, line })
   }
 
   tellChange(words: string, place: Place): void {
-    const others = [...this.running].filter((owner) => owner !== place.owner).map(placeOf)
+    // the innermost calls first
+    const others = [...this.running]
+      .filter((owner) => owner !== place.owner)
+      .map(placeOf)
+      .reverse()
     this.story.push({ _tag: "change", time: this.world.now, words, ...place, others })
   }
 }

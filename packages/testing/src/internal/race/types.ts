@@ -51,7 +51,10 @@ export interface RaceOptions {
   readonly steps?: "own" | "all"
   /** The seed of Effect's `Random` in every run. Default 0. */
   readonly seed?: string | number
-  /** The most real milliseconds that the clock waits for real work. A run that is silent for so long counts as hung. Default 3,000. */
+  /**
+   * The most real milliseconds that the clock waits for real work. A run that is silent for so long counts as hung. Default 3,000, but
+   * only 100 before a timeout overtakes a promise outside any tool whose work the sweep cannot see, such as that of a worker thread.
+   */
   readonly patience?: number
 }
 

@@ -1,12 +1,12 @@
 /**
- * The one watcher of Node's real timers, file operations and attempts to connect.
+ * The one watcher of Node's real timers, file operations, attempts to connect and long cryptographic jobs.
  */
 import { createHook } from "node:async_hooks"
 import type { Restore } from "./watching.ts"
 
 export interface Resource {
   readonly id: number
-  readonly kind: "timer" | "fileCallback" | "filePromise" | "connection"
+  readonly kind: "timer" | "fileCallback" | "filePromise" | "connection" | "crypto"
   readonly resource: object
 }
 
@@ -18,6 +18,10 @@ const kinds: { readonly [type: string]: Resource["kind"] } = {
   FSREQCALLBACK: "fileCallback",
   FSREQPROMISE: "filePromise",
   FILEHANDLECLOSEREQ: "filePromise",
+  PBKDF2REQUEST: "crypto",
+  SCRYPTREQUEST: "crypto",
+  DERIVEBITSREQUEST: "crypto",
+  KEYPAIRGENREQUEST: "crypto",
   GETADDRINFOREQWRAP: "connection",
   TCPCONNECTWRAP: "connection",
   PIPECONNECTWRAP: "connection"

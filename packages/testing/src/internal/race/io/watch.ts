@@ -16,7 +16,9 @@ const onResource: OnResource = ({ kind, resource }) => {
   if (caller === undefined) return undefined
   if (kind === "timer") return caller.timers.watch(resource as Timeout, () => locateCaller(caller))
   if (kind === "fileCallback" && isRacing(caller)) watchFileCallback(caller, resource)
-  return caller.stage.holds.add({ kind: "system" })
+  // Node also announces a synchronous job, which gets no callback
+  const hasEnded = (): boolean => kind === "crypto" && !("ondone" in resource)
+  return caller.stage.holds.add({ kind: "system", hasEnded })
 }
 
 export const watchingIo: <A, E, R>(sweep: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R> = whileWatching(() => [

@@ -14,7 +14,7 @@ const showChange = ({ change, story }: Played): ReadonlyArray<string> => {
   const entry = story.find((entry) => entry._tag === "change")
   if (entry === undefined)
     return ["change: none was reached, so the runs differ by themselves. Does setup make all their state?"]
-  const places = showPlaces([entry, ...entry.others], "was at")
+  const places = showPlaces([entry, ...entry.others])
   return [`change: ${entry.words}`, ...places]
 }
 
@@ -38,7 +38,7 @@ export const failureOf = (
       "check: this delay may last a minute. If the program rightly gives up before that, allow it in the invariant, or set slowBy."
     )
   if (repeat === "unsteady")
-    lines.push("check: a repeat of this run passed, so it depends on real time or on an earlier run.")
+    lines.push("check: a repeat of this run ended differently, so it depends on real time or on an earlier run.")
   lines.push(`repeat this run: { ${showOptions(only, options)} }`)
   return new RaceError({ ...fields, message: lines.join("\n") })
 }

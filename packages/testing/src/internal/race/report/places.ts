@@ -1,6 +1,7 @@
 /**
  * Shows the user's lines, with their code.
  */
+import * as Arr from "effect/Array"
 import * as Result from "effect/Result"
 import { readFileSync } from "node:fs"
 import { relative } from "node:path"
@@ -20,11 +21,13 @@ const codeAt = (line: string): string | undefined => {
 
 const mostPlaces = 5
 
-export const showPlaces = (places: ReadonlyArray<Place>, verb: string): ReadonlyArray<string> =>
-  places
-    .flatMap(({ line, owner }) => {
-      if (line === undefined) return []
-      const code = codeAt(line)
-      return `  ${owner.words} ${verb} ${showLine(line)}${code === undefined ? "" : `\n      ${code}`}`
-    })
-    .slice(0, mostPlaces)
+/** Owners at the same line share it. */
+export const showPlaces = (places: ReadonlyArray<Place>): ReadonlyArray<string> => {
+  const lines = Arr.dedupe(places.flatMap(({ line }) => line ?? []))
+  return lines.slice(0, mostPlaces).flatMap((line) => {
+    const owners = places.filter((place) => place.line === line).map(({ owner }) => owner.words)
+    const code = codeAt(line)
+    const where = `  ${owners.join(" and ")} ${owners.length === 1 ? "was" : "were"} at ${showLine(line)}`
+    return code === undefined ? [where] : [where, `      ${code}`]
+  })
+}

@@ -32,5 +32,5 @@ const reasons: Record<Hang, string> = {
 
 export const hung = (names: ReadonlyArray<string>, hang: Hang, places: ReadonlyArray<Place>): Problem => ({
   _tag: "Hung",
-  why: [`${names.join(" and ")} never ended: ${reasons[hang]}`, ...showPlaces(places, "waits at")].join("\n")
+  why: [`${names.join(" and ")} never ended: ${reasons[hang]}`, ...showPlaces(places)].join("\n")
 })

@@ -12,7 +12,6 @@ import { inspect } from "node:util"
 import { show } from "../../faults/trial.ts"
 
 const deepest = 4
-const mostItems = 20
 const mostCharacters = 100
 
 /** Effect's types that hold plain data, and print it themselves. */
@@ -41,7 +40,7 @@ export const simplify = (value: unknown, depth: number = 0): unknown => {
   if (value instanceof EventEmitter || value instanceof Promise) return label(value.constructor.name)
   if (depth >= deepest) return label("…")
   const inner = (item: unknown): unknown => simplify(item, depth + 1)
-  if (Array.isArray(value)) return value.map((item, i) => (i < mostItems ? inner(item) : label("…")))
+  if (Array.isArray(value)) return value.map(inner)
   if (value instanceof Set) return new Set([...value].map(inner))
   if (value instanceof Map) return new Map([...value].map(([key, item]) => [inner(key), inner(item)]))
   if (Exit.isExit(value)) return Exit.isSuccess(value) ? { success: inner(value.value) } : label(showExit(value))

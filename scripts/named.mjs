@@ -44,7 +44,8 @@ const groups = {
     "mcp:work": source("packages/mcp/servers/work.ts"),
     next: source("packages/examples/test/next/main.ts"),
     once: source("packages/examples/test/once/main.ts"),
-    peers: source("packages/eval/peers/main.ts")
+    peers: source("packages/eval/peers/main.ts"),
+    races: source("packages/examples/test/races/main.ts")
   }
 }
 

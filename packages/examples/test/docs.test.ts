@@ -6,10 +6,19 @@ import * as EffectConsole from "effect/Console"
 import * as Effect from "effect/Effect"
 import { Console } from "node:console"
 import { Writable } from "node:stream"
-import { comments, pages, write } from "./programs.ts"
+import { comments, pages, type Program, write } from "./programs.ts"
 
 // Effect keeps the first console that it sees. That must be the real one, on which later files of this worker listen.
 Effect.runSync(EffectConsole.Console)
+
+const programs = write(
+  "docs",
+  [...pages, ...comments].filter((program) => !program.isLive)
+)
+const isTest = ({ code }: Program): boolean => code.includes('from "@effect/vitest"')
+
+// such a program registers its own tests
+for (const { file, name } of programs.filter(isTest)) describe(name, () => import(file))
 
 describe("a program in the documentation prints what the page says", () => {
   const { console } = globalThis
@@ -26,10 +35,7 @@ describe("a program in the documentation prints what the page says", () => {
     globalThis.console = console
   })
 
-  for (const { file, name, prints } of write(
-    "docs",
-    [...pages, ...comments].filter((program) => !program.isLive)
-  )) {
+  for (const { file, name, prints } of programs.filter((program) => !isTest(program))) {
     it(name, async () => {
       await import(file)
       // for what the program started and did not await

@@ -6,7 +6,9 @@ import { Sweep } from "@toolscope/testing"
 import * as Chats from "@toolscope/testing/chat"
 import * as Promises from "@toolscope/testing/promise"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import { readFileSync } from "node:fs"
+import { isDeepStrictEqual } from "node:util"
 import { useVirtualTime } from "../../../../scripts/vitest/virtualClock.ts"
 import { modelOf } from "../../src/chat/model.ts"
 import { root, write } from "../programs.ts"
@@ -34,7 +36,7 @@ const load = async (definitions: string, started: string, size = "0"): Promise<(
   const imports = /^import .*\n/gm
   const code = `${[...new Set(definitions.match(imports))].filter((line) => !line.includes('"./')).join("")}
     export default () => {
-      const printed = [], console = { log: (line) => void printed.push(line) }
+      const printed = [], console = { log: (...words) => void printed.push(words.join(" ")) }
       ${definitions.replace(imports, "").replaceAll(/^export /gm, "")}
       return { printed, started: ${started}, size: () => ${size} }
     }`
@@ -117,4 +119,75 @@ it("the chat app pays once, and never denies a payment that it has made", async 
     },
     quiet
   )
+})
+
+/** The whole program of a block, with `program` in place of its last `await`. */
+const unstarted = (page: string, mark: string): string =>
+  codeOf(page, mark)
+    .replace(/^await /m, "const program = ")
+    .replace(/,\s*Effect\.runPromise\s*\)/, ")")
+
+interface Raced {
+  readonly name: string
+  readonly code: string
+  /** An expression for the actors. */
+  readonly actors: string
+  readonly size?: string
+  /** `exit` is that of the first actor, unless the sweep has interrupted it. */
+  readonly holds: (example: Example, exit: Exit.Exit<unknown, unknown> | undefined) => boolean
+}
+
+const answers =
+  (value: unknown): Raced["holds"] =>
+  (_, exit) =>
+    exit === undefined || (Exit.isSuccess(exit) && isDeepStrictEqual(exit.value, value))
+
+it.each<Raced>([
+  {
+    name: "an agent",
+    code: codeOf("agents", "const Fares", "console.log("),
+    actors: '{ user: Effect.provide(Travel.run("To Oslo?"), model) }',
+    holds: answers({ euros: 59 })
+  },
+  {
+    name: "a sub-agent",
+    code: codeOf("agents", "const Guide", "console.log("),
+    actors: '{ user: Effect.provide(Travel.run("A day in Oslo?"), model) }',
+    holds: answers("Go and see the opera.")
+  },
+  {
+    name: "a chat with an approval",
+    code: unstarted("chat", "Chat.layer("),
+    actors: "{ user: program }",
+    holds: ({ printed }, exit) => exit === undefined || (Exit.isSuccess(exit) && printed.join("") === "Paid.")
+  },
+  {
+    name: "a loop on effect/ai",
+    code: unstarted("effect-ai", "const Track"),
+    actors: "{ user: program }",
+    holds: ({ printed }, exit) => exit === undefined || printed.at(-1)!.includes("Not run")
+  },
+  {
+    name: "an atomic plan",
+    code: codeOf("undo", "const soldOut", "const error"),
+    actors: '{ user: Fanout.run(Plan.atomic(Plan.all([book("204"), soldOut]))) }',
+    size: "rooms.size",
+    holds: atMost(0)
+  },
+  {
+    name: "a double click under once",
+    code: `${codeOf("duplicates", "const ledger", "const job")}
+      const log = Log.memory(), click = (id) => Session.run(Fanout.call(Pay, { order: "1042" }), { id, log })`,
+    actors: '{ user: click("1"), again: click("2") }',
+    size: "ledger.size",
+    holds: atMost(1)
+  }
+])("$name survives every race", async ({ actors, code, holds, size }) => {
+  const sweep = Sweep.everyRace({
+    setup: Effect.sync(await load(code, actors, size)),
+    actors: ({ started }): { readonly user: Effect.Effect<unknown, unknown> } => started,
+    invariant: (example, { user }, { interrupted }) => holds(example, interrupted.includes("user") ? undefined : user)
+  })
+  const { summary } = await Effect.runPromise(sweep)
+  assert.notMatch(summary, /none was called|never came/)
 })

@@ -83,8 +83,7 @@ export class Holds {
   /** Call this when the background falls asleep or wakes up. During a request, that is most likely its server. */
   noteServer(): void {
     for (const hold of this.open.keys()) {
-      const isRequest = hold.kind === "http" || hold.kind === "served"
-      if (!isRequest || hold.isParked?.() === true) continue
+      if (hold.kind !== "http" && hold.kind !== "served") continue
       hold.kind = "served"
       this.open.set(hold, undefined)
     }

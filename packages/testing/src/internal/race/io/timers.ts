@@ -58,7 +58,6 @@ export class Timers {
     // an interval holds the clock until its first tick, and is never delayed
     if (timer._repeat != null) return onEnd
 
-    const name = place.owner.nameNext("timer")
     const words = `a timer of ${length} ms in ${place.owner.words}`
     timer._onTimeout = (...args) => {
       timer._onTimeout = callback
@@ -72,7 +71,9 @@ export class Timers {
         Reflect.apply(callback, timer, args)
       })
       // on a stack of its own, so that an error stays an uncaught exception
-      const wake = ifStillSet(() => stage.wake(name, words, place, () => process.nextTick(fire)))
+      const resume = (): void => process.nextTick(fire)
+      // numbered only now, because a library may set a limit in one run and not in the next
+      const wake = ifStillSet(() => stage.wake(place.owner.nameNext("timer"), words, place, resume))
       this.whenDue(due, length, place, wake)
     }
     return onEnd

@@ -98,6 +98,13 @@ describe("the report of a race", () => {
     assert.deepStrictEqual([reason._tag, open], ["Hung", 0])
   })
 
+  it("stays short if a heartbeat keeps a hung run busy", async () => {
+    const setup = Effect.asVoid(Effect.forkScoped(Effect.forever(Effect.sleep("1 second"))))
+    const { message } = await errorOf(Sweep.everyRace({ ...idle, setup, actors: () => ({ one: Effect.never }) }))
+    assert.match(message, /^one never ended: the run never rests/)
+    assert.isBelow(message.split("\n").length, 60)
+  })
+
   it("warns if a repeat of the run passes", async () => {
     let runs = 0
     expect((await errorOf(Sweep.everyRace({ ...idle, invariant: () => ++runs !== 2 }))).message).toContain(

@@ -24,6 +24,9 @@ import { type AnyFiber, type Settings, Stage } from "./stage.ts"
 /** A loop on real timers would need hours to exhaust the tasks of a world. */
 const mostRealMillis = (patience: number): number => Math.max(30_000, 10 * patience)
 
+/** A heartbeat keeps a hung run busy, so a run that exceeds both of these counts as endless. */
+const endless = { tasks: 10_000, millis: 3_600_000 }
+
 export class Run {
   readonly stage: Stage
   readonly actors: Actors
@@ -80,7 +83,10 @@ export class Run {
   async until(isDone: () => boolean): Promise<Hang | undefined> {
     const { settings, world } = this.stage
     const deadline = performance.now() + mostRealMillis(settings.patience)
-    const isGivenUp = () => performance.now() > deadline || (this.stage.isPlaying && settings.signal.aborted)
+    const { now, tasksRun } = world
+    const isEndless = () => world.tasksRun - tasksRun > endless.tasks && world.now - now > endless.millis
+    const isGivenUp = () =>
+      isEndless() || performance.now() > deadline || (this.stage.isPlaying && settings.signal.aborted)
     const hang = await world.run(() => isDone() || isGivenUp())
     if (isDone()) return undefined
     this.hasHung = true

@@ -40,7 +40,7 @@ export class Run {
 
   constructor(settings: Settings) {
     const world = new World({
-      strategy: { pick: inOrder.pick, shouldYield: (fiber) => this.shouldYield(fiber) },
+      strategy: inOrder,
       onTurn: () => void this.moments.at("turn"),
       isHeld: (next) => this.moments.at("wait") || this.isHeld(next) || this.stage.agenda.endsDelayEarly(),
       // `isHeld` has already waited
@@ -60,7 +60,11 @@ export class Run {
       Context.add(Harness, this.calls.harness),
       Context.add(OnLine, settings.hasLines ? onLine : undefined),
       Context.add(Random.Random, seeded(settings.seed)),
-      Context.add(Scheduler.Scheduler, { ...world.scheduler, makeDispatcher: () => this.moments.makeDispatcher() }),
+      Context.add(Scheduler.Scheduler, {
+        executionMode: "async",
+        shouldYield: (fiber) => this.shouldYield(fiber),
+        makeDispatcher: () => this.moments.makeDispatcher()
+      }),
       Context.add(Scope.Scope, this.scope),
       Context.add(SweepRun, world)
     )

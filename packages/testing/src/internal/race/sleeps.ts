@@ -12,7 +12,9 @@ import type { AnyFiber, Stage } from "./stage.ts"
 const beginSleep = (owner: Owner, fiber: AnyFiber): (() => void) => {
   if (!(owner instanceof Call) || owner.fiber === fiber) return owner.beginWait()
   owner.sideSleeps++
-  return () => void owner.sideSleeps--
+  return () => {
+    owner.sideSleeps--
+  }
 }
 
 const sleep = (stage: Stage, fiber: AnyFiber, length: number): Effect.Effect<void> =>

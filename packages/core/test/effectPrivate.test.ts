@@ -5,7 +5,7 @@ import { assert, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import { Contract, Fanout, Tool } from "../src/index.ts"
-import { checkFiberInternals } from "../src/internal/data/fiberInternals.ts"
+import { checkFiberInternals } from "../src/internal/data/effectPrivate.ts"
 
 it.each(["_stack", "_observers", "_parent", "currentOpCount"])("names the tested versions if %s is gone", (name) => {
   const fiber = Effect.runFork(Effect.void)

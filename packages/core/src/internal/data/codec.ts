@@ -8,7 +8,7 @@ import * as AST from "effect/SchemaAST"
 import * as SchemaIssue from "effect/SchemaIssue"
 import * as Parser from "effect/SchemaParser"
 import type { StandardSchemaV1 } from "effect/StandardSchema"
-import { isSecret, representationOf } from "./fiberInternals.ts"
+import { isSecret, representationOf } from "./effectPrivate.ts"
 import { describe } from "../../CallError.ts"
 import { fromPath, sanitizeWhole, text } from "./json.ts"
 

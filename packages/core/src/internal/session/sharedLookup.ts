@@ -9,7 +9,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { Current } from "../../Attempt.ts"
 import type { FanoutError } from "../../FanoutError.ts"
-import { countObservers, findRoot } from "../data/fiberInternals.ts"
+import { countObservers, findRoot } from "../data/effectPrivate.ts"
 import type { LiveRun } from "../engine/liveRun.ts"
 import { startsNothingIn } from "../engine/prepare.ts"
 

@@ -8,7 +8,7 @@
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
-import { insertInRegion } from "../data/fiberInternals.ts"
+import { insertInRegion } from "../data/effectPrivate.ts"
 
 /** Marks where the handler begins behind a guard, whose own steps do not change the answer. */
 const isHandler = (): Effect.Effect<void> => Effect.void

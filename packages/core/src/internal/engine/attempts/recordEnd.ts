@@ -5,7 +5,7 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Scope from "effect/Scope"
-import { isTransactionKey } from "../../data/fiberInternals.ts"
+import { isTransactionKey } from "../../data/effectPrivate.ts"
 import { Current } from "../../../Attempt.ts"
 import type { Amounts, Shortage } from "../../../Budget.ts"
 import type { CallError } from "../../../CallError.ts"

@@ -21,7 +21,7 @@ import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import type { PastTurn, Turn } from "../../log/encode.ts"
-import { newTimeSlice } from "../../data/fiberInternals.ts"
+import { newTimeSlice } from "../../data/effectPrivate.ts"
 
 /** The services that `ReplayOrder` needs from its program. */
 export interface ReplayHost {

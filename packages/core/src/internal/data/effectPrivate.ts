@@ -55,7 +55,7 @@ const getSampleRegion = (): Frame =>
   ))
 
 const endsRegion = (frame: Frame): boolean =>
-  kindOf(frame) === kindOf(getSampleRegion()) && frame["~effect/Effect/args"] === true
+  kindOf(frame) === kindOf(getSampleRegion()) && frame[argumentsKey] === true
 
 export const checkFiberInternals = (fiber: AnyFiber): void => {
   const missing = names.find((name) => !(name in fiber)) ?? frameNames.find((name) => !(name in sampleFrame))

@@ -45,7 +45,7 @@ export const namePages = (app) => {
   })
 }
 
-/** The export that a link's text names, such as `Contract.once`, among those that the linked source file declares. */
+/** The export that a link's text names, such as `Contract.once`, among those that the linked source file declares or exports. */
 const symbolOf = (project, text, file) => {
   const name = text.replaceAll("`", "")
   return Object.values(project.reflections).find((reflection) => {
@@ -53,8 +53,11 @@ const symbolOf = (project, text, file) => {
     if (reflection.kindOf(ReflectionKind.SomeModule)) return file.endsWith(`/${name}.ts`)
     // a field of an unnamed type has no page
     if (reflection.parent.kindOf(ReflectionKind.TypeLiteral)) return false
-    const { packagePath } = project.getSymbolIdFromReflection(reflection) ?? {}
-    return packagePath !== undefined && file.endsWith(packagePath)
+    return [reflection, reflection.parent].some((one) => {
+      const { packageName = "", packagePath } = project.getSymbolIdFromReflection(one) ?? {}
+      const folder = packageName.split("/")[1] ?? "cli"
+      return packagePath !== undefined && file.endsWith(join(folder, packagePath))
+    })
   })
 }
 

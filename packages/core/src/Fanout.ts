@@ -14,6 +14,7 @@ import type * as Fiber from "effect/Fiber"
 import type * as Scope from "effect/Scope"
 import type * as Types from "effect/Types"
 import type * as AtomicError from "./AtomicError.ts"
+import type * as CallError from "./CallError.ts"
 import { Current } from "./Attempt.ts"
 import type { FanoutError } from "./FanoutError.ts"
 import type { Journal } from "./Journal.ts"
@@ -211,6 +212,27 @@ export type ErrorOfCalls<E> =
  * @since 0.2.0
  */
 export const reportOf = (errorOrCause: unknown): Report | undefined => Unwrap.reportOf(errorOrCause)
+
+/**
+ * Says why the call that decided a fan-out has failed, if not with an error of its tool: `RepeatRefused` for a duplicate, `TimedOut`,
+ * or `Rejected` for a `Refusal`. For the failure of a call inside a composite tool, that is `InnerFailed`.
+ *
+ * Takes a `FanoutError`, or the `AtomicError` around one. Returns `undefined` for anything else, and, as {@link unwrap} keeps the error then,
+ * if an undo has failed or a scope has left a write.
+ *
+ * @example
+ * ```ts
+ * import { Contract, Fanout, Tool } from "@toolscope/core"
+ * import * as Effect from "effect/Effect"
+ *
+ * const Search = Tool.make("search", { contract: Contract.readOnly, timeout: 10, handler: () => Effect.never })
+ * const error = await Effect.runPromise(Effect.flip(Fanout.atomic(Fanout.call(Search))))
+ * console.log(Fanout.reasonOf(error)?._tag) // => TimedOut
+ * ```
+ *
+ * @since 0.8.0
+ */
+export const reasonOf = (error: unknown): CallError.Reason | undefined => Unwrap.reasonOf(error)
 
 /**
  * Runs one call, and returns its value or fails with its error. This is {@link run} of a `Plan.call`, with

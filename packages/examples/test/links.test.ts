@@ -49,11 +49,21 @@ describe("the links in the documentation", () => {
     )
   })
 
-  it("that name a symbol lead to the file that declares it", () => {
+  it("of the guides lead to no private file", () => {
+    const guides = globSync("docs/*.md", { cwd: root })
+    assert.deepStrictEqual(
+      guides.filter((page) => /\]\([^)]*\/internal\//.test(proseOf(join(root, page)))),
+      []
+    )
+  })
+
+  it("that name a symbol lead to the file that declares or exports it", () => {
     const wrong = pages.flatMap((page) =>
       [...proseOf(page).matchAll(/\[`(?:\w+\.)*(?!ts`)(\w+)`\]\(([^)\s]+\/src\/[^)\s]+\.ts)\)/g)].flatMap(
         ([link, name, path]) => {
-          const declaration = new RegExp(`\\b(?:const|class|function|interface|type|as|readonly) ${name}\\b`)
+          const declaration = new RegExp(
+            `\\b(?:const|class|function|interface|type|as|readonly) ${name}\\b|export (?:type )?\\{[^}]*\\b${name}\\b`
+          )
           const file = resolve(dirname(page), path!)
           const isThere =
             path!.endsWith(`/${name}.ts`) || (existsSync(file) && declaration.test(readFileSync(file, "utf8")))

@@ -2,11 +2,14 @@
  * The tools of a club's treasurer: two slow reads, a search that hangs, and a payment that needs an approval.
  */
 import { tool } from "ai"
-import { appendFileSync } from "node:fs"
+import { appendFileSync, existsSync, readFileSync } from "node:fs"
 import { setTimeout } from "node:timers/promises"
 import * as z from "zod"
 
 const asks = { needsApproval: true }
+
+const countPayments = (ledger: string): number =>
+  existsSync(ledger) ? readFileSync(ledger, "utf8").split("\n").length - 1 : 0
 
 /** Each payment is a line in the file `ledger`. */
 export const toolsOf = (ledger: string) => ({
@@ -14,7 +17,9 @@ export const toolsOf = (ledger: string) => ({
     description: "Lists the open invoices",
     inputSchema: z.object({}),
     execute: (_, { abortSignal: signal }) =>
-      setTimeout(800, [{ invoice: "H-7", to: "the town hall", euros: 120 }], { signal })
+      setTimeout(800, countPayments(ledger) > 0 ? [] : [{ invoice: "H-7", to: "the town hall", euros: 120 }], {
+        signal
+      })
   }),
   balance: tool({
     description: "Reads the balance of the club's account",
@@ -28,7 +33,7 @@ export const toolsOf = (ledger: string) => ({
     execute: ({ euros, to }, { abortSignal }) => {
       abortSignal?.throwIfAborted()
       appendFileSync(ledger, `${euros} to ${to}\n`)
-      return `paid ${euros} euros to ${to}`
+      return `receipt ${countPayments(ledger)}: paid ${euros} euros to ${to}`
     }
   })
 })

@@ -20,6 +20,10 @@ const answerTo = (prompt: Prompt): Answer => {
     return /pay/i.test(JSON.stringify(last.content))
       ? ["Let me look.", { invoices: {}, balance: {} }]
       : ['I only follow a script. Try "Pay the hall" or "Search the archive".']
+  const insists = /anyway/i.test(JSON.stringify(prompt.findLast(({ role }) => role === "user")))
+  const nothingIsOpen = JSON.stringify(last.content).includes('"value":[]')
+  if (nothingIsOpen && !insists)
+    return ['No invoice is open. Write "Pay anyway" to see that a second payment is blocked.']
   const paid = last.content.find((part) => part.type === "tool-result" && part.toolName === "pay")
   if (paid?.type !== "tool-result") return [explanation, { pay: { invoice: "H-7", to: "the town hall", euros: 120 } }]
   if (/"outcome":"Unknown"/.test(JSON.stringify(paid.output)))

@@ -9,7 +9,7 @@ const list = new Intl.ListFormat("en-GB")
 
 export const accountOf = ({ calls }: Report.Json): string => {
   const about = (isMeant: (call: Call) => boolean, say: (names: string) => string): string | undefined => {
-    const names = calls.filter(isMeant).map(({ id }) => id.slice(id.lastIndexOf("/") + 1))
+    const names = calls.filter(isMeant).map(({ id }) => `"${id.slice(id.lastIndexOf("/") + 1)}"`)
     return names.length === 0 ? undefined : say(list.format(names))
   }
   const hasEnded = (outcome: Call["outcome"]) => (call: Call) => call.outcome === outcome && !call.leftBehind

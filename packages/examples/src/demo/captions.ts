@@ -4,6 +4,9 @@
 export const aboutPlan: string =
   "2. Nine parallel calls search Effect's documentation. The plan says which results it needs."
 
+export const aboutRace: string =
+  "3. Two withdrawals pass an ordinary test. A sweep finds their race, and names its line."
+
 export const aboutTables: string = `The first table shows how each call ended. "used" says whether the plan took its result, "effects"
 what it wrote, and "left behind" whether it ignored a stop. A Cancelled call was stopped and left
 no side effect. A Skipped call never started.

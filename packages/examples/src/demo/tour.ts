@@ -1,5 +1,5 @@
 /**
- * The demo without flags, on one screen: the lost payment, and the tree of a fan-out that `toolscope run` has run meanwhile.
+ * The demo without flags: the lost payment, the tree of a fan-out that `toolscope run` has run meanwhile, and the report of a race.
  */
 import type { Journal, Report } from "@toolscope/core"
 import { execFile } from "node:child_process"
@@ -10,8 +10,9 @@ import process from "node:process"
 import { promisify } from "node:util"
 import { Live, paintFor } from "toolscope/internal/shared/tree"
 import { accountOf } from "./account.ts"
-import { aboutPlan, furtherDemos } from "./captions.ts"
+import { aboutPlan, aboutRace, furtherDemos } from "./captions.ts"
 import { showLostPayment } from "./payment.ts"
+import { findRace } from "./race.ts"
 
 const drawRun = async (args: ReadonlyArray<string>): Promise<string> => {
   const folder = mkdtempSync(join(tmpdir(), "toolscope-demo-"))
@@ -32,4 +33,5 @@ export const showTour = async (args: ReadonlyArray<string>): Promise<void> => {
   const [payments, run] = await Promise.all([showLostPayment(), drawRun(args)])
   if (payments !== 1) throw new Error("The bank should have counted exactly one payment")
   console.log(`\n${aboutPlan}\n\n${run}\n${furtherDemos}`)
+  console.log(`\n${aboutRace}\n\n${(await findRace()).replaceAll(/^/gm, "  ")}`)
 }

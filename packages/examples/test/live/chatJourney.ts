@@ -92,7 +92,8 @@ export const journey = async (
   assert.deepEqual(await texts("main > *"), shown)
 
   // the script of the model pays again, and even an approval must not let that through
-  await click("Regenerate")
+  await page.getByLabel("Message").fill("Pay anyway")
+  await click("Send")
   await page.getByText("waiting for you").waitFor()
   await click("Deny")
   await page.getByText("I have made no payment.").waitFor()

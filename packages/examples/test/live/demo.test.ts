@@ -114,14 +114,22 @@ describe("the demo", () => {
     assert.isFalse(validate({ ...JSON.parse(json.stdout), calls: [{}] }))
   })
 
-  it("shows the payment and the tree of the fan-out on one screen", async () => {
+  it("shows the payment and the tree of the fan-out on one screen, and then a race", async () => {
     const { code, stderr, stdout } = await node(demo, [], tmpdir())
     assert.deepStrictEqual([code, stderr], [0, ""])
     assert.match(stdout, /may have paid\n.*calls pay again\n.*blocks the duplicate\n[^]*has counted 1 payment\n/)
     assert.match(stdout, /answer quorum 2 of 3\n[^]*■ +forum advisory .* cancelled\n/)
-    assert.match(stdout, /stopped and awaited .*forum\. Nothing is still running\./)
+    assert.match(stdout, /stopped and awaited .*"forum"\. Nothing is still running\./)
     const lines = stdout.trimEnd().split("\n")
-    assert.isAtMost(lines.length, 28)
+    assert.isAtMost(
+      lines.findIndex((line) => line.startsWith("3. ")),
+      29
+    )
+    const [report] = /^the invariant failed[^`]*/m.exec(
+      readFileSync(new URL("../../../../README.md", import.meta.url), "utf8")
+    )!
+    for (const line of report.split("\n")) assert.include(stdout, line.replace(/race\.ts.*/, ""))
+    assert.match(stdout, /race\.ts:\d+:\d+\n +yield\* Effect\.sleep\(10\)/)
     for (const line of lines) assert.isAtMost(line.length, 100, line)
   })
 

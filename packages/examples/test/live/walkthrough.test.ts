@@ -58,6 +58,6 @@ it("the walkthrough's approve does not pay again after a crash, if the hotel tak
   await node("trip.ts", "run", "trip-1")
   const printed = await node("trip.ts", "approve", "trip-1")
   assert.deepEqual(Object.values(JSON.parse(readFileSync(join(folder, "hotel.json"), "utf8")).payments), ["B1"])
-  assert.match(printed, /waiting for approval: pay .*\n.*may have happened/)
-  assert.equal(await node("trip.ts", "deny", "trip-1"), "I could not confirm your trip.\n")
+  assert.notInclude(printed, "booked and paid")
+  assert.match(await node(join(root, "packages/cli/src/bin.ts"), "inbox", "--log", "trips.db"), /doubt .*pay/)
 })

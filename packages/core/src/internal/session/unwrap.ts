@@ -6,7 +6,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { isObjectKeyword, isTagged } from "effect/Predicate"
 import { AtomicError } from "../../AtomicError.ts"
-import { isCallError } from "../../CallError.ts"
+import { isCallError, type Reason } from "../../CallError.ts"
 import type { FanoutError } from "../../FanoutError.ts"
 import { deciderOf, type Report } from "../../Report.ts"
 import { passDoubtsOn } from "../engine/repeats/outerRetry.ts"
@@ -20,11 +20,10 @@ class Unwrapped extends Context.Service<Unwrapped, Report>()("@toolscope/core/Fa
 const isFanoutError = (u: unknown): u is FanoutError<unknown> => isTagged(u, "FanoutError") && "report" in u
 
 /** A caller that catches the error of a call would never learn of an undo that has failed. */
-const declaredIn = ({ reason, report }: FanoutError<unknown>): unknown => {
+const decisiveIn = ({ reason, report }: FanoutError<unknown>): unknown => {
   if (report.calls.some(({ effects }) => effects.some(({ state }) => state === "compensationFailed"))) return undefined
   const decider = deciderOf(report)
-  const error = reason.calls.find(({ id }) => id === decider?.id)?.error
-  return isCallError(error) ? undefined : error
+  return reason.calls.find(({ id }) => id === decider?.id)?.error
 }
 
 const unwrapped = (reason: Cause.Reason<unknown>): ReadonlyArray<Cause.Reason<unknown>> => {
@@ -34,8 +33,8 @@ const unwrapped = (reason: Cause.Reason<unknown>): ReadonlyArray<Cause.Reason<un
     return Cause.annotate(Cause.fail(reason.error.reason), Cause.reasonAnnotations(reason)).reasons.flatMap(unwrapped)
   if (!isFanoutError(reason.error)) return [reason]
   const { report } = reason.error
-  const error = declaredIn(reason.error)
-  if (error === undefined) return [reason]
+  const error = decisiveIn(reason.error)
+  if (error === undefined || isCallError(error)) return [reason]
   if (isObjectKeyword(error)) {
     passDoubtsOn(reason.error, error, (reports.get(error) ?? report) !== report)
     reports.set(error, report)
@@ -52,4 +51,10 @@ export const reportOf = (u: unknown): Report | undefined => {
   if (Cause.isCause(u)) return Context.getOrUndefined(Cause.annotations(u), Unwrapped) ?? reportOf(Cause.squash(u))
   if (u instanceof AtomicError) return reportOf(u.reason)
   return isObjectKeyword(u) ? (reports.get(u) ?? (isFanoutError(u) ? u.report : undefined)) : undefined
+}
+
+export const reasonOf = (u: unknown): Reason | undefined => {
+  if (u instanceof AtomicError) return u.remaining.length === 0 ? reasonOf(u.reason) : undefined
+  const error = isFanoutError(u) ? decisiveIn(u) : undefined
+  return isCallError(error) ? error.reason : undefined
 }

@@ -106,7 +106,8 @@ const cases: ReadonlyArray<readonly [string, ReadonlyArray<object>, ran: string]
   ["copies of a call", [piece("ping", b, "1"), piece("ping", b), piece("ping", '{ "to": "b" }', "2")], "ping(b)"],
   ["all calls again at the end", [...two, together(piece("ping", a, "3"), piece("ping", b, "4"))], "ping(ä) ping(b)"],
   ["two versions of one call", [piece("ping", a, "1"), piece("ping", b, "1")], ""],
-  ["a placeholder before the arguments", [piece("ping", "{}", "1"), piece("ping", b)], ""]
+  ["a placeholder before the arguments", [piece("ping", "{}", "1"), piece("ping", b)], ""],
+  ["a placeholder after the arguments", [piece("ping", b, "1", 0), piece("ping", "{}", undefined, 0)], ""]
 ]
 
 for (const [name, loop] of Object.entries(streaming))

@@ -51,7 +51,7 @@ const beginsAnother = (call: Call, id: string, name: string): boolean => {
 const mayContinue = (before: Call, call: Call): boolean => {
   if (call.name !== before.name) return false
   if (isBlank(call)) return true
-  return call.id === "" ? argumentsOf(before) === "{}" : call.id === before.id
+  return call.id === "" ? [before, call].some((one) => argumentsOf(one) === "{}") : call.id === before.id
 }
 
 export class CallPieces {

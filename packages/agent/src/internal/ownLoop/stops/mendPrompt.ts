@@ -23,11 +23,16 @@ const tell = (verdict: Exclude<Verdict, { readonly _tag: "decided" }>): Told => 
     case "pending":
       return { isFailure: false, result: "No result yet. It may still come, so do not repeat this call." }
     case "unapproved":
-      return { isFailure: false, result: "No result yet. This call waits for an approval, so do not repeat it." }
+      // it may no longer wait, because a stop can keep a yes out of the history
+      return { isFailure: false, result: "No result yet. An approval was requested, so do not repeat this call." }
     case "read":
       return failure("The reply ended before this call had a result. Nothing was changed.")
     case "notRun":
       return failure("Not run: the reply ended before this call began.")
+    case "notRunByStopped":
+      return failure(
+        "Not run by the reply that was stopped. If another reply was lost, as in a crash, this call may have happened there."
+      )
     case "unknown":
       return failure("The reply ended before this call had a result. If it changes anything, that may have happened.")
   }

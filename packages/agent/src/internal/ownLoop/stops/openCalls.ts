@@ -21,7 +21,7 @@ export type Verdict =
   /** `effect/ai` acts on the person's decision, and adds the result. */
   | { readonly _tag: "decided" }
   | { readonly _tag: "ended"; readonly end: NonNullable<StoppedCall["end"]> }
-  | { readonly _tag: "pending" | "unapproved" | "read" | "notRun" | "unknown" }
+  | { readonly _tag: "pending" | "unapproved" | "read" | "notRun" | "notRunByStopped" | "unknown" }
 
 const isStillDue = (
   { call, decision }: Listed,
@@ -54,5 +54,7 @@ export const judgeOpenCall = (open: Listed, facts: Facts): Verdict => {
   }
   if (facts.kindOf(open.call.name) === "read") return { _tag: "read" }
   const isKnown = stopped.length > 0 && facts.recalled?.hasGap === false
-  return { _tag: isKnown ? "notRun" : "unknown" }
+  if (!isKnown) return { _tag: "unknown" }
+  // any reply may have run an approved call, and a killed one leaves no memo
+  return { _tag: stopped.some(({ approval }) => approval !== undefined) ? "notRunByStopped" : "notRun" }
 }

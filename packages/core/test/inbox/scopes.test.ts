@@ -5,6 +5,8 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Logger from "effect/Logger"
 import * as Schema from "effect/Schema"
+import * as TestClock from "effect/testing/TestClock"
+import { readFileSync } from "node:fs"
 import { dyingAfter, listAll, makeShop, trip } from "./checkout.ts"
 import { pass, play } from "./support.ts"
 
@@ -52,6 +54,40 @@ describe("a job that nobody finishes", () => {
       yield* pass(4)
       assert.match(String(yield* play(log, job)), /so use a new id\W*$/)
       assert.deepStrictEqual([shop.rooms.size, shop.payments.size, yield* listAll(log)], [0, 0, []])
+    })
+  )
+
+  it.effect("lists the open write that it made on 0.7, and not the kept one", () =>
+    Effect.gen(function* () {
+      const [earlier, log, { book, rooms, tools }] = [Log.memory(), Log.memory(), makeShop()]
+      const job = Effect.andThen(
+        Fanout.atomic(book),
+        Fanout.atomic(Effect.all([book, Effect.sleep(5_000), book, sleep]))
+      )
+      yield* desert(earlier, job)
+      const as07 = JSON.stringify(yield* earlier.read("s"), (key, value) =>
+        ["isAtomic", "marks"].includes(key) ? undefined : value
+      )
+      JSON.parse(as07).forEach((yield* log.open("s")).append)
+      const [entry] = yield* desert(log, job, 6)
+      const [kept, ...open] = rooms
+      assert.deepStrictEqual([open.length, entry!.keeps!.map(({ key }) => key)], [2, open])
+      yield* Inbox.close(log, entry!.id, "notHappened")
+      yield* Effect.raceFirst(Inbox.work(log, tools), pass(4))
+      assert.deepStrictEqual([...rooms], [kept])
+    })
+  )
+
+  it.effect("lists both writes in the stored ticks of a scope that 0.7 began and 0.8.0 continued", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const ticks = JSON.parse(readFileSync(new URL("adoptedScope.json", import.meta.url), "utf8"))
+      ticks.forEach((yield* log.open("j")).append)
+      yield* TestClock.setTime(ticks.at(-1).time + 60_000)
+      assert.deepStrictEqual(
+        (yield* listAll(log))[0]!.keeps!.map(({ tool }) => tool),
+        ["flight", "room"]
+      )
     })
   )
 

@@ -35,8 +35,12 @@ const isSuccessfulFinal = ({ call, of }: StoredCall): boolean =>
 const isInOpenPlan = ({ call, of }: StoredCall): boolean =>
   call.settledAt === undefined && Decision.scopesOf(of.run.core, call.spec.index).length > 0
 
-/** `listed` are the other entries of the session. */
-export const findStakes = (history: History, listed: ReadonlyArray<Listed>): ReadonlyArray<Stake> => {
+/** `listed` are the other entries of the session, and `adopted` is from its last tick. */
+export const findStakes = (
+  history: History,
+  listed: ReadonlyArray<Listed>,
+  adopted: ReadonlySet<string>
+): ReadonlyArray<Stake> => {
   const accounted = Map.groupBy(
     listed.filter(({ entry }) => entry.kind === "undo" || entry.closed?.as === "notHappened"),
     ({ looseEnd }) => looseEnd?.call
@@ -52,7 +56,7 @@ export const findStakes = (history: History, listed: ReadonlyArray<Listed>): Rea
   const isInOpenScope = ({ of: { run } }: StoredCall): boolean => {
     const { final, isAtomic, place } = run.opening
     const isKept = run.verdict === "kept" || keptByFinal.has(place)
-    return isAtomic === true && final === undefined && !isKept
+    return (isAtomic ?? adopted.has(place)) && final === undefined && !isKept
   }
   return writes.filter((write) => chainOf(write).some((call) => isInOpenScope(call) || isInOpenPlan(call)))
 }

@@ -2,12 +2,14 @@
  * The command on jobs that nobody has finished, and on a double click.
  */
 import { assert, it } from "@effect/vitest"
-import { Contract, Fanout, Session, Tool } from "@toolscope/core"
+import { AiTools, ScriptedModel } from "@toolscope/agent"
+import { Contract, Fanout, Plan, Session, Tool } from "@toolscope/core"
 import { SqliteLog } from "@toolscope/durable"
+import { LanguageModel } from "effect/ai"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import { DatabaseSync } from "node:sqlite"
-import { makeShop } from "../../../core/test/inbox/checkout.ts"
+import { makeShop, trip } from "../../../core/test/inbox/checkout.ts"
 import { folder, inProcess } from "../command.ts"
 
 it.live("lists entries for review only for people, and treats a closed job as ended", () =>
@@ -56,5 +58,50 @@ it.live("lists entries for review only for people, and treats a closed job as en
     const { deleted, spared } = yield* json("sessions", "delete", "--before", "2020-01-01", "--keep-open")
     assert.sameMembers(deleted, ["first", "second", "approved"])
     assert.deepStrictEqual(spared, [{ id: "left", reason: "open" }])
+  })
+)
+
+it.live("spares the killed atomic turn of a conversation with --keep-open, until its entry is closed", () =>
+  Effect.gen(function* () {
+    const files = yield* Effect.acquireDisposable(Effect.sync(folder))
+    const [live, left] = [files.path("live.db"), files.path("left.db")]
+    const execute = (file: string, statement: string): void => {
+      using database = new DatabaseSync(file, { timeout: 5_000 })
+      database.exec(statement)
+    }
+    // a copy of the file is what a kill at this moment would leave
+    const Copy = Tool.make("copy", {
+      contract: Contract.make({ effect: "additive" }),
+      handler: () => Effect.sync(() => execute(live, `VACUUM INTO '${left}'`)),
+      compensate: () => Effect.void
+    })
+    const { layer, toolkit } = AiTools.toToolkit([makeShop().Book, Copy])
+    const model = ScriptedModel.layer([
+      [
+        { call: "book", params: trip },
+        { call: "copy", params: {} }
+      ]
+    ])
+    yield* LanguageModel.generateText({ prompt: "Go", toolkit, concurrency: 1 }).pipe(
+      AiTools.runCalls({ plan: (calls) => Plan.atomic(Plan.all(calls.map(({ plan }) => plan))) }),
+      AiTools.conversation("chat"),
+      Effect.provide([layer, model, SqliteLog.layer(live)])
+    )
+    execute(
+      left,
+      "UPDATE toolscope_writes SET alive = 0; UPDATE toolscope_ticks SET time = 1; UPDATE toolscope_sessions SET pid = 0"
+    )
+    const json = (...args: ReadonlyArray<string>) =>
+      Effect.promise(async () => JSON.parse((await inProcess([...args, "--json", "--log", left])).stdout))
+    const prune = json("sessions", "delete", "--before", "2020-01-01", "--keep-open")
+    for (const [tool, verdict] of [
+      ["copy", "--not-happened"],
+      ["book", "--keep"]
+    ] as const) {
+      assert.isEmpty((yield* prune).deleted)
+      yield* json("inbox", "close", (yield* json("inbox", "--review", "--tool", tool)).items[0].id, verdict)
+    }
+    execute(left, "UPDATE toolscope_ticks SET time = 1")
+    assert.lengthOf((yield* prune).deleted, 1)
   })
 )

@@ -95,6 +95,8 @@ export interface Running extends Attempt {
   guards: number
   /** Records that the tool's own code begins, behind all its guards. */
   readonly reach: () => void
+  /** Returns an error if the tool's own code must not begin, because it would send a key that has grown too old. */
+  readonly refuseOldKey: () => CallError | undefined
   /** Whether the attempt has passed a guard that may hold something. */
   mayHoldGuard?: boolean
   /** Absent once the tool's own code has begun, which may be busy beside the guard of another tool. */
@@ -191,6 +193,8 @@ const behind =
           leave()
           isReached = true
           if (attempt !== undefined && !holdsNothing(guard)) attempt.mayHoldGuard = true
+          const tooLate = attempt?.refuseOldKey()
+          if (tooLate !== undefined) return Effect.die(tooLate)
           if (handle.isGuard !== true) attempt?.reach()
           try {
             return restore(asHandler(handle(params)))

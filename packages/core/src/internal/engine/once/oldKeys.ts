@@ -12,7 +12,7 @@ import type { Attempt } from "../attempts/attempt.ts"
 import type { LiveRun } from "../liveRun.ts"
 import { repeatOf } from "../repeats/watching.ts"
 
-/** Every request passes here: before its commit, or else before its handler. */
+/** Every request passes here: before its commit, or else before its handler and after each guard. */
 export const refuseOldKey = (live: LiveRun, attempt: Attempt, ordinal: number): CallError | undefined => {
   const { once, spec } = attempt
   if (!mayExpire(spec.contract) || once?.ruledOut.includes(ordinal) === true) return undefined

@@ -50,6 +50,21 @@ it.effect("an identity of nothing else is refused", () =>
   })
 )
 
+it.effect("a function that spells a secret as its mask gives no other secret the receipt", () =>
+  Effect.gen(function* () {
+    const [first, second] = [Redacted.make("a"), Redacted.make("b")]
+    const { pay, warnings } = yield* openShop(({ order, tenant }) => `${tenant}/${order}`)
+    assert.deepStrictEqual([yield* pay(first), yield* pay(first)], ["receipt 1", "receipt 1"])
+    assert.include(yield* pay(second), "only in bytes or secrets")
+    assert.include(warnings.join(), "Redacted.value")
+    const bare = yield* openShop(({ tenant }) => `${tenant}`)
+    assert.include(yield* bare.pay(first), "Redacted.value")
+    const honest = yield* openShop(({ tenant }) => Redacted.value<string>(tenant))
+    assert.deepStrictEqual([yield* honest.pay(first), yield* honest.pay(second)], ["receipt 1", "receipt 2"])
+    assert.isEmpty(honest.warnings)
+  })
+)
+
 it.effect("a claim without a digest blocks, and shares no receipt", () =>
   Effect.gen(function* () {
     const { pay } = yield* openShop()

@@ -13,6 +13,9 @@ const placeholder = /"(?:\[\d+ bytes\]|<redacted(?::[^"]*)?>)"/
 
 export const hasHidden = (value: unknown): boolean => placeholder.test(JSON.stringify(sanitizeWhole(value)))
 
+/** The rest of a text into which a template has put secrets. */
+export const withoutMasks = (text: string): string => text.replaceAll(/<redacted(?::[^<>]*)?>/g, "")
+
 const leavesOf = (json: unknown): ReadonlyArray<unknown> =>
   isObjectKeyword(json) ? Object.values(json).flatMap(leavesOf) : [json]
 

@@ -78,6 +78,23 @@ describe("on Bun", () => {
     assert.include(await sh("bun test sweep.test.ts"), "2 pass")
   })
 
+  it("a sweep under bun test lets timers and files land before it judges", async () => {
+    const code = `
+      import { Sweep } from "@toolscope/testing"
+      import { test } from "bun:test"
+      import { Effect } from "effect"
+      import { writeFile } from "node:fs/promises"
+      import { setTimeout as sleep } from "node:timers/promises"
+      const waits = [() => new Promise((end) => setTimeout(end, 20)), () => sleep(20), () => Bun.sleep(20), () => writeFile("swept", "x".repeat(5e6))]
+      for (const wait of waits) test(String(wait), () => Effect.runPromise(Sweep.everyRace({
+        setup: Effect.sync(() => ({ open: 0 })),
+        actors: (pool) => ({ user: Effect.promise(async () => { pool.open++; await wait(); pool.open-- }) }),
+        invariant: (pool) => pool.open === 0
+      })), 60_000)`
+    write(cwd, [["waits.test.ts", code]])
+    assert.include(await sh("bun test waits.test.ts"), "4 pass")
+  })
+
   it("once holds on sqlite-bun", async () => {
     assert.include(
       await onClient("bun --no-install", "sqlite-bun", 'SqliteClient.layer({ filename: "bun.db" })'),

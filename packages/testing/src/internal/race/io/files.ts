@@ -8,6 +8,7 @@ import { basename } from "node:path"
 import { intercept, type Method, type Restore } from "../../sweep/watching.ts"
 import { type Caller, callers, currentCaller, isRacing } from "./caller.ts"
 import { Exchange } from "./exchange.ts"
+import { held } from "./otherRuntimes.ts"
 
 const onPaths =
   "access appendFile copyFile cp link lstat mkdir mkdtemp readdir readFile rename rm rmdir stat symlink truncate unlink".split(
@@ -27,9 +28,11 @@ const operate = <A>(name: string, path: unknown, perform: (exchange?: Exchange) 
 
 const onOpen = (open: Method, self: unknown, args: Array<any>): Promise<FileHandle> =>
   operate("open", args[0], async (exchange) => {
-    const handle: FileHandle = await Reflect.apply(open, self, args)
+    const handle: FileHandle = await held(Reflect.apply(open, self, args))
     for (const name of exchange === undefined ? [] : onHandles)
-      intercept(handle, name, (method, _, rest) => operate(name, args[0], () => Reflect.apply(method, handle, rest)))
+      intercept(handle, name, (method, _, rest) =>
+        operate(name, args[0], () => held(Reflect.apply(method, handle, rest)))
+      )
     return handle
   })
 
@@ -40,20 +43,22 @@ const onWriteFile = (writeFile: Method, self: unknown, args: Array<any>): Promis
     const opensFile = (isString(path) || path instanceof URL) && options?.signal?.aborted !== true
     const empties = opensFile && isString(flag) && flag.startsWith("w")
     const gap = empties ? exchange?.gap() : undefined
-    if (gap === undefined) return Reflect.apply(writeFile, self, args)
+    if (gap === undefined) return held(Reflect.apply(writeFile, self, args))
     const handle = await files.open(path, flag as string, options?.mode)
     try {
       await gap()
-      await handle.writeFile(data, options)
+      await held(handle.writeFile(data, options))
     } finally {
-      await handle.close()
+      await held(handle.close())
     }
   })
 
 export const watchFiles = (): ReadonlyArray<Restore> => {
   const restores = [
     ...onPaths.map((name) =>
-      intercept(files, name, (method, self, args) => operate(name, args[0], () => Reflect.apply(method, self, args)))
+      intercept(files, name, (method, self, args) =>
+        operate(name, args[0], () => held(Reflect.apply(method, self, args)))
+      )
     ),
     intercept(files, "open", onOpen),
     intercept(files, "writeFile", onWriteFile)

@@ -6,6 +6,7 @@ import { type OnResource, watchResources } from "../../sweep/resources.ts"
 import { whileWatching } from "../../sweep/watching.ts"
 import { currentCaller, isRacing, locateCaller } from "./caller.ts"
 import { watchFileCallback, watchFiles } from "./files.ts"
+import { watchTimerFunctions } from "./otherRuntimes.ts"
 import { watchProcesses } from "./processes.ts"
 import { watchSending } from "./requests.ts"
 import { watchSockets } from "./sockets.ts"
@@ -24,6 +25,7 @@ const onResource: OnResource = ({ kind, resource }) => {
 export const watchingIo: <A, E, R>(sweep: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R> = whileWatching(() => [
   watchResources(onResource),
   watchProcesses(),
+  ...watchTimerFunctions(),
   ...watchFiles(),
   ...watchSending(),
   ...watchSockets()

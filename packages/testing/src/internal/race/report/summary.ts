@@ -3,6 +3,7 @@
  */
 import * as Exit from "effect/Exit"
 import { type Change, isAction, longDelayMillis } from "../change.ts"
+import { isOtherRuntime } from "../io/otherRuntimes.ts"
 import type { Played } from "../play.ts"
 import { showExit } from "./values.ts"
 
@@ -35,6 +36,8 @@ const warningsOf = ({ plain, tried }: Sweep): ReadonlyArray<string> => {
     warnings.push(
       "no sleep, request, timer or file operation was seen: wrap the requests of your fakes in Sweep.request"
     )
+  if (isOtherRuntime)
+    warnings.push("only Node shows the callbacks of node:fs to the sweep, and APIs such as Bun.file are not seen")
   return warnings
 }
 

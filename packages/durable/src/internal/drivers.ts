@@ -66,3 +66,10 @@ export const whyNoClaims = (sql: Client): string | undefined => {
   if (isTransactionKey(sql.transactionService.key)) return undefined
   return `${useAnother}, because Toolscope cannot see the transactions of this version of ${sql.driver}, whose rollback would forget a write`
 }
+
+/** `withoutTransforms` also drops the application's wrapper around a client, so a client that is known to have none stays as it is. */
+export const withPlainNames = (sql: Client): Client => {
+  const { config } = Object(sql)
+  const isPlain = config !== undefined && !config.transformQueryNames && !config.transformResultNames
+  return isPlain ? sql : sql.withoutTransforms()
+}

@@ -65,6 +65,13 @@ declare module "@langchain/langgraph" {
     constructor(interrupts: Array<unknown>)
     interrupts: Array<{ id?: string }>
   }
+  export class MemorySaver {
+    storage: object
+  }
+  export function entrypoint(
+    options: object,
+    run: (input: object) => unknown
+  ): { invoke(input: object, config: LangGraphRunnableConfig): Promise<unknown> }
   export function interrupt(value: unknown): unknown
   export function isCommand(u: unknown): u is Command
   export function isGraphInterrupt(u: unknown): u is GraphInterrupt

@@ -3,6 +3,15 @@
 declare module "@openai/agents" {
   export class RunContext<Context = unknown> {
     context: Context
+    approveTool(item: RunToolApprovalItem): void
+  }
+  export class Agent {
+    constructor(options: { name: string })
+    name: string
+  }
+  export class RunToolApprovalItem {
+    constructor(call: object, agent: Agent)
+    agent: Agent
   }
   export interface FunctionTool<Context = unknown, Parameters = unknown, Result = unknown> {
     type: "function"

@@ -37,3 +37,47 @@ it("LangGraph with another mark for a Send runs no tool", async () => {
     console.log(await createAgent({ model, tools: [pay], middleware: [toolscopeMiddleware()] }).invoke({ messages: "go" }).catch(String))`
   assert.match(await withRenamed("@langchain/langgraph", "__pregel_push", program), /^.*which lacks __pregel_push/)
 })
+
+const threeQuestions = `
+  const { scoped, ToolNode } = await import("@toolscope/langgraph")
+  const { tool, AIMessage } = await import("langchain")
+  const { Command, interrupt, MemorySaver, MessagesAnnotation, StateGraph } = await import("@langchain/langgraph")
+  const tools = ["a", "b", "c"].map((name) => tool(() => interrupt(name) && console.log("RAN", name), { name, schema: { type: "object" } }))
+  const graph = new StateGraph(MessagesAnnotation).addNode("tools", new ToolNode(tools)).addEdge("__start__", "tools").compile({ checkpointer: new MemorySaver() })
+  const config = { configurable: { thread_id: "1" } }
+  await graph.invoke({ messages: [new AIMessage({ content: "", tool_calls: tools.map(({ name }) => ({ id: name, name, args: {} })) })] }, config)`
+
+it("LangGraph without strict answers runs no tool on an answer that `scoped` must refuse", async () => {
+  const program = `${threeQuestions}
+    console.log(await graph.invoke(new Command({ resume: true }), scoped(config)).catch(String))`
+  const printed = await withRenamed("@langchain/langgraph", "__pregel_strict_resume", program)
+  assert.match(printed, /^.*which lacks __pregel_strict_resume/)
+})
+
+it("LangGraph with another key for answers by id gives no old answer to another tool", async () => {
+  const program = `${threeQuestions}
+    const { __interrupt__: open } = await graph.invoke(new Command({ resume: true }), config)
+    await graph.invoke(new Command({ resume: { [open.find(({ value }) => value === "c").id]: true } }), config)`
+  assert.strictEqual(await withRenamed("@langchain/langgraph", "__pregel_resume_map", program), "RAN a\nRAN c\n")
+})
+
+it("OpenAI Agents with another key for approvals in a namespace does not run such a tool twice", async () => {
+  const program = `
+    const { Agent, run, RunState, setTracingDisabled, toolNamespace } = await import("@openai/agents")
+    const { assistantMessage, functionCall, ScriptedModel } = await import("@openai/agents/testing")
+    const { toolscope } = await import("@toolscope/openai-agents")
+    setTracingDisabled(true)
+    const pay = toolscope().tool({ name: "pay", description: "", parameters: { type: "object" }, strict: false, needsApproval: true, execute: () => console.log("RAN") })
+    const done = [assistantMessage("done")]
+    const model = new ScriptedModel([[{ ...functionCall("pay", {}, { callId: "call_" + crypto.randomUUID() }), namespace: "bank" }], done, done])
+    const agent = new Agent({ name: "clerk", model, tools: [...toolNamespace({ name: "bank", description: "bank", tools: [pay] })] })
+    const stored = String((await run(agent, "go")).state)
+    for (let i = 0; i < 2; i++) {
+      const state = await RunState.fromString(agent, stored)
+      state.approve(state.getInterruptions()[0])
+      console.log(await run(agent, state).then(({ history }) => JSON.stringify(history.at(-2).output), String))
+    }`
+  const printed = await withRenamed("@openai/agents", "'namespaced'", program)
+  assert.notInclude(printed, "RAN")
+  assert.include(printed, "Install @openai/agents 0.20")
+})

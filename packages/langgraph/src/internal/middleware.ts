@@ -9,7 +9,7 @@ import { hasOnce } from "@toolscope/adapter/internal/shared/portable"
 import { parametersOf } from "./input.ts"
 import { errorOf, howToStore, isOfMiddleware, join } from "./join.ts"
 import { readMore } from "./messages.ts"
-import { checkConfig, checkVersion, isSent, storedTaskOf } from "./private.ts"
+import { checkConfig, checkStrictness, checkVersion, isSent, reliesOnStrictness, storedTaskOf } from "./private.ts"
 
 /**
  * The options of {@link toolscopeMiddleware}.
@@ -107,6 +107,7 @@ export const toolscopeMiddleware = (options: MiddlewareOptions = {}): Middleware
       const { state, tool, toolCall: call } = request
       const config: Config = Ambient.getRunnableConfig() ?? {}
       checkConfig(config)
+      if (reliesOnStrictness(config)) await checkStrictness()
       describe(call.name, tool)
       // Version 1 of `createAgent` runs all calls in one task. They get its answers in the order in which they ask, so none may be left out.
       const own = isSent(config) ? config : undefined

@@ -64,6 +64,27 @@ export const lendConfig = <A>(config: Config, run: () => A): A => {
 /** Makes LangGraph refuse an answer that names no open question, or that has no id while several are open. */
 export const strictAnswers = { __pregel_strict_resume: true }
 
+/** Gives a graph of our own an answer to a question that it has not asked. */
+const tryWrongAnswer = async (): Promise<void> => {
+  const options = { name: "toolscope_version_check", checkpointer: new LangGraph.MemorySaver() }
+  const sample = LangGraph.entrypoint(options, (_: object) => LangGraph.interrupt("sample"))
+  const config = { configurable: { thread_id: "sample", ...strictAnswers } }
+  await sample.invoke({}, config)
+  const answer = new LangGraph.Command({ resume: { ["0".repeat(32)]: true } })
+  const ended: unknown = await sample.invoke(answer, config).catch((error: unknown) => error)
+  if (Object(ended).name !== "UnknownInterruptError") throw unsupported(Object.keys(strictAnswers))
+}
+
+let strictnessChecked: Promise<void> | undefined
+
+/** Whether this task has an answer without an id, which LangGraph should have refused if several questions were open. */
+export const reliesOnStrictness = ({ configurable }: Config): boolean =>
+  configurable?.["__pregel_strict_resume"] === true && configurable["__pregel_scratchpad"]?.nullResume !== undefined
+
+/** Rejects if this LangGraph ignores `strictAnswers`. The sample runs once, outside of the application's graph. */
+export const checkStrictness = (): Promise<void> =>
+  (strictnessChecked ??= Ambient.getInstance().run(undefined, tryWrongAnswer))
+
 /** The id of the task, if a checkpointer stores it. LangGraph runs a task again under the same id. */
 export const storedTaskOf = ({ configurable }: Config): string | undefined =>
   configurable?.["__pregel_checkpointer"] ? configurable["__pregel_task_id"] : undefined
@@ -142,10 +163,20 @@ export const skip = (config: Config, before: Counts, after: Counts): void => {
   }
 }
 
+const isKeyedByInterrupts = (value: unknown): boolean => {
+  const keys = typeof value === "object" && value !== null ? Object.keys(value) : []
+  return keys.length > 0 && keys.every((key) => /^[\da-f]{32}$/.test(key))
+}
+
+/** Also finds the answers by their shape, because under a new name an old answer would approve another call. */
+const hasAnswersById = (configurable: Record<string, unknown>): boolean =>
+  Boolean(configurable["__pregel_resume_map"]) ||
+  Object.entries(configurable).some(([key, value]) => key.startsWith("__") && isKeyedByInterrupts(value))
+
 /**
  * LangGraph offers an answer without an id to every task, and again with later answers that have ids. It is meant for the first open question
  * alone.
  */
 export const limitBareAnswer = ({ configurable }: Config, isFirst: boolean): void => {
-  if (!isFirst || configurable!["__pregel_resume_map"]) delete configurable!["__pregel_scratchpad"].nullResume
+  if (!isFirst || hasAnswersById(configurable!)) delete configurable!["__pregel_scratchpad"].nullResume
 }

@@ -10,7 +10,14 @@ import { hasOnce, refuseOwnTool } from "@toolscope/adapter/internal/shared/porta
 import { parametersOf } from "./input.ts"
 import { errorOf, howToStore, join, type Joining } from "./join.ts"
 import { type Output, readMore } from "./messages.ts"
-import { checkConfig, checkVersion, limitBareAnswer, storedTaskOf } from "./private.ts"
+import {
+  checkConfig,
+  checkStrictness,
+  checkVersion,
+  limitBareAnswer,
+  reliesOnStrictness,
+  storedTaskOf
+} from "./private.ts"
 import { asTask, identityOf } from "./tasks.ts"
 
 /**
@@ -132,6 +139,7 @@ export class ToolNode<T = any> extends Stock<T> {
 
   protected override async run(input: unknown, given: Config): Promise<T> {
     checkConfig(given)
+    if (reliesOnStrictness(given)) await checkStrictness()
     const config = { ...given }
     const execution: Execution = { count: 0, thrown: new Map(), open: [] }
     this.executions.set(config, execution)

@@ -46,6 +46,14 @@ describe("parallel interrupts", () => {
     assert.deepStrictEqual(log, ["a=true", "c=for c"])
   })
 
+  it("take an answer without an id under `scoped`, if only one is open", async () => {
+    const { acts, asks, log } = world()
+    const [graph, config] = [graphOf(new ToolNode([asks("a"), acts("pay")])), scoped(thread())]
+    await graph.invoke(input("a", "pay"), config)
+    await graph.invoke(resume(true), config)
+    assert.deepStrictEqual(log, ["pay", "a=true"])
+  })
+
   it("do not win a quorum", async () => {
     const { asks } = world()
     const state = await graphOf(new ToolNode([asks("a"), slow("b", 100)], { plan: needing(1) })).invoke(

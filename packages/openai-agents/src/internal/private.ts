@@ -2,7 +2,17 @@
  * Everything that we assume of the Agents SDK beyond its public API. Before an adopted tool or its rule runs, we try the parser
  * on a tool of our own, and learn the words of a failure from another.
  */
-import { type FunctionTool, NoopTrace, RunContext, tool as stock, ToolTimeoutError, withTrace } from "@openai/agents"
+import {
+  Agent,
+  type FunctionTool,
+  NoopTrace,
+  RunContext,
+  RunToolApprovalItem,
+  tool as stock,
+  ToolTimeoutError,
+  withTrace
+} from "@openai/agents"
+import { warnOnce } from "@toolscope/adapter/internal/shared/portable"
 
 const unsupported = (missing: string): Error =>
   new Error(
@@ -77,6 +87,39 @@ export const ifSupported = <A>(run: () => Promise<A>): Promise<A> =>
 /** An object that only the calls of one run share. Their context is not enough: an agent as a tool runs with that of its caller. */
 export const runOf = (details: any): object | undefined => details?.[Symbol.for("openai.agents.core.toolUsageRecorder")]
 
+interface NamedCall {
+  readonly callId: string
+  readonly name: string
+  readonly namespace: string | undefined
+}
+
+const hasApproval = (context: any, { callId, name, namespace }: NamedCall): boolean => {
+  const keys =
+    namespace === undefined
+      ? [name]
+      : [name, JSON.stringify(namespace === name ? ["deferred_top_level", name] : ["namespaced", namespace, name])]
+  return keys.some((toolName) => context?.isToolApproved?.({ toolName, callId }) === true)
+}
+
+const seesSampleApproval = (namespace: string): boolean => {
+  const call = { type: "function_call", callId: "sample", name: "sample", namespace, arguments: "{}" } as const
+  const context = new RunContext()
+  context.approveTool(new RunToolApprovalItem(call, new Agent({ name: "sample" })))
+  return hasApproval(context, call)
+}
+
+let knowsNamespaces: boolean | undefined
+
+const checkNamespaces = (): void => {
+  // a deferred tool has its own name as its namespace
+  knowsNamespaces ??= ["group", "sample"].every(seesSampleApproval)
+  if (knowsNamespaces) return
+  const error = unsupported("the known keys for approvals in a namespace")
+  // the SDK hides the message of a tool's error
+  warnOnce(error.message)
+  throw error
+}
+
 /**
  * Only a call that has waited for a person can come again, when its stored state is resumed twice. An agent as a tool is different: it continues under the
  * same id after each of its approvals, and its own calls run once.
@@ -84,9 +127,6 @@ export const runOf = (details: any): object | undefined => details?.[Symbol.for(
 export const isApproved = (context: any, name: string, details: any): boolean => {
   if (details?.toolCall === undefined || details.resumeState !== undefined) return false
   const { callId, namespace } = details.toolCall
-  const keys =
-    namespace === undefined
-      ? [name]
-      : [name, JSON.stringify(namespace === name ? ["deferred_top_level", name] : ["namespaced", namespace, name])]
-  return keys.some((toolName) => context?.isToolApproved?.({ toolName, callId }) === true)
+  if (namespace !== undefined) checkNamespaces()
+  return hasApproval(context, { callId, name, namespace })
 }

@@ -39,7 +39,7 @@ const seesSampleTransaction = (): boolean => {
     rollback: nothing,
     rollbackSavepoint: nothing
   })
-  const seen = Effect.runSyncExit(withTransaction(Effect.map(Effect.context<never>(), transactionsIn)))
+  const seen = Effect.runSyncExit(withTransaction(Effect.map(Effect.context(), transactionsIn)))
   return Exit.isSuccess(seen) && seen.value[0]?.connection === connection
 }
 

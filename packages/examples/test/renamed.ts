@@ -22,7 +22,9 @@ export const withRenamed = async (dependency: string, name: string, program: str
     })
     process.on("exit", () => hasRenamed || console.log("NOT RENAMED"))`
   const args = ["--conditions=@toolscope/source", "--input-type=module", "--eval", `${prelude};${program}`]
-  const ended = await promisify(execFile)(process.execPath, args, { cwd: import.meta.dirname }).catch((error) => error)
+  const ended = await promisify(execFile)(process.execPath, args, { cwd: import.meta.dirname }).catch(
+    (error: unknown) => error as { stdout: string; stderr: string }
+  )
   if (ended.stdout.includes("NOT RENAMED")) throw new Error(`${dependency} has no ${name}: ${ended.stderr}`)
   return ended.stdout + ended.stderr
 }

@@ -13,7 +13,7 @@ it("no fault and no race charges an order twice", async () => {
     pages.filter(({ code, name }) => name.includes("services") && code.includes("Pay"))
   )
   const { Bank, Database, Pay } = await import(page!.file)
-  const layerOf = (bank: { charges: number }) =>
+  const layerOf = (bank: { charges: number }): Layer.Layer<never> =>
     Layer.merge(
       Database,
       Layer.succeed(Bank, {
@@ -23,11 +23,14 @@ it("no fault and no race charges an order twice", async () => {
             10
           )
       })
-    ) as Layer.Layer<never>
-  const program = Fanout.call(Pay, { order: "1042", card: "visa" }) as Effect.Effect<unknown, unknown>
+    )
+  const program: Effect.Effect<unknown, unknown> = Fanout.call(Pay, { order: "1042", card: "visa" })
   const counts = new Set<number>()
   const setup = Effect.sync(() => ({ charges: 0, log: Log.memory() }))
-  const invariant = ({ charges }: { charges: number }) => counts.add(charges) && charges <= 1
+  const invariant = ({ charges }: { charges: number }) => {
+    counts.add(charges)
+    return charges <= 1
+  }
   await Effect.runPromise(
     Sweep.everyFault(
       { setup, invariant, start: (bank) => ({ program, tools: [Pay], layer: layerOf(bank) }) },

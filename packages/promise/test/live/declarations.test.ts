@@ -122,7 +122,8 @@ describe("the declarations of @toolscope/promise", () => {
       assert.isAbove(files.length, 3)
       for (const file of files) {
         assert.isTrue(existsSync(file), file)
-        assert.notMatch(code(file), /\bEffect\b|effect\//, file)
+        // a key such as "~effect/Layer" is only text
+        assert.notMatch(code(file), /\bEffect\b|(?<!"~)effect\//, file)
         cpSync(file, join(temporary, "alone", relative(temporary, file)))
       }
       for (const name of ["core", "promise", "code"]) {

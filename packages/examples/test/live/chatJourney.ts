@@ -105,6 +105,6 @@ export const journey = async (
   assert.equal(readFileSync(ledger, "utf8"), "120 to the town hall\n")
 
   await page.goto(`${href}#another`)
-  await page.getByText("Let me look.").waitFor({ state: "detached" })
+  await page.getByText("Let me look.").first().waitFor({ state: "detached" })
   return third
 }

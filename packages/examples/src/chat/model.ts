@@ -25,7 +25,8 @@ const answerTo = (prompt: Prompt): Answer => {
   if (nothingIsOpen && !insists)
     return ['No invoice is open. Write "Pay anyway" to see that a second payment is blocked.']
   const paid = last.content.find((part) => part.type === "tool-result" && part.toolName === "pay")
-  if (paid?.type !== "tool-result") return [explanation, { pay: { invoice: "H-7", to: "the town hall", euros: 120 } }]
+  const reason = nothingIsOpen ? "No invoice is open, but I will try the last one again." : explanation
+  if (paid?.type !== "tool-result") return [reason, { pay: { invoice: "H-7", to: "the town hall", euros: 120 } }]
   if (/"outcome":"Unknown"/.test(JSON.stringify(paid.output)))
     return ["The payment may have happened. Please check the account."]
   if (/done before/.test(JSON.stringify(paid.output))) return ["The hall was paid before, so I have not paid again."]

@@ -130,6 +130,8 @@ const assertFinished = (log: string, id: string): void => {
   assert.match(JSON.stringify(events), /Suspended/)
 }
 
+const reopenInvoice = (): void => writeFileSync(join(app, "ledger.txt"), "")
+
 const kills: Array<Server["kill"]> = []
 try {
   const route = ofManual["app/api/chat/[[...path]]/route.ts"]!
@@ -148,6 +150,7 @@ try {
 
   // the manual's page pays the same invoice, which `once` would remember
   for (const ending of ["", "-wal", "-shm"]) rmSync(join(app, `chats.db${ending}`), { force: true })
+  reopenInvoice()
   const server = await start("0")
   await page.goto(new URL("/manual", server.url).href, { waitUntil: "networkidle" })
   await page.getByRole("textbox").fill("Pay the hall")
@@ -157,6 +160,7 @@ try {
 
   await useCodeMode(server)
 
+  reopenInvoice()
   const whole = await deployDuringAnswer(server, "/api/chat", "open", "stays")
   assert.match(whole, /tool-approval-request.*"finish".*\[DONE\]/s)
   await deployDuringAnswer(await start("0", { NEXT_MANUAL_SIG_HANDLE: "true" }), "/api/chat", "left", "leaves")

@@ -89,7 +89,7 @@ describe("the account", () => {
     ]
     assert.strictEqual(
       accountOf({ ...report({}), calls: calls as never }),
-      "search failed. note may have had a side effect. forum may still be running."
+      '"search" failed. "note" may have had a side effect. "forum" may still be running.'
     )
   })
 })

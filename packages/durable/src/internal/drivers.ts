@@ -1,5 +1,5 @@
 /**
- * What the log assumes of `effect/sql` and of each driver, and the checks of a client before it holds a log.
+ * The log's assumptions about `effect/sql` and each driver, and the checks of a client before it holds a log.
  */
 import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import { isTransactionKey, transactionsIn, unsupportedEffect } from "@toolscope/core/internal/shared/transactions"

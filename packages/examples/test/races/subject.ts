@@ -14,7 +14,7 @@ export interface Test {
 
 export interface Version {
   readonly open: (io: Effect.Effect<void>) => Effect.Effect<Test, unknown, Scope.Scope>
-  /** It uses real files, HTTP, PostgreSQL or a child process. */
+  /** The subject uses real files, HTTP, PostgreSQL or a child process. */
   readonly isReal: boolean
 }
 

@@ -14,7 +14,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
 
-/** It counts from the write's own turn, so the calls behind an open approval keep their order. */
+/** This wait counts from the write's own turn, so the calls behind an open approval keep their order. */
 const patienceMillis = 1_000
 /** This wait follows the first one. It runs as a rule, and a rule that takes 30 seconds denies its call. */
 const patienceOfWritesMillis = 29_000

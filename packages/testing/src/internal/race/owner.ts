@@ -12,7 +12,7 @@ export class Owner {
   readonly parent: Owner | undefined
   /** The last line of the user's code that it has passed. */
   line: string | undefined
-  /** Where the user has made the last Effect that it ran. Stands in for a missing `line`. */
+  /** The line at which the user made the last Effect that this owner ran. Stands in for a missing `line`. */
   origin: string | undefined
   /** How many of its waits the sweep will end itself: sleeps, delays and inner calls. */
   knownWaits = 0

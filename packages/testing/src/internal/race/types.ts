@@ -45,7 +45,7 @@ export interface RaceOptions {
    */
   readonly slowBy?: Duration.Input
   /**
-   * Where to pause, interrupt and start late. `"own"`: at waits, both ends of each call and each `yield*` of your code, with pauses at
+   * The places of pauses, stops and late starts. `"own"`: at waits, both ends of each call and each `yield*` of your code, with pauses at
    * the first 30 steps of each handler. `"all"`: at every step, also inside libraries. Default: `"own"` if the plain run calls a tool.
    * Each step costs a few runs, so choose `"own"` too if a sweep on real input and output takes too long.
    */

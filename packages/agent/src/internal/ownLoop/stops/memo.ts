@@ -42,7 +42,7 @@ export const mostCalls = 100
 export const decodeMemo = (text: string): Memo | undefined =>
   Option.getOrUndefined(Schema.decodeUnknownOption(Schema.fromJsonString(Memo))(text))
 
-/** What the memos of a conversation say together. */
+/** The memos of a conversation, merged. */
 export interface Recalled {
   /** The oldest comes first. */
   readonly calls: ReadonlyArray<StoppedCall>

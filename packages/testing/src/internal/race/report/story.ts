@@ -11,7 +11,7 @@ export type Entry = Place & { readonly time: number; readonly words: string } & 
 /** A long story keeps so many entries on each side of its change, and at its end. */
 const margin = 15
 
-/** Of the lines that an owner passes in one go, only the last matters. */
+/** A report shows only the last of the lines that an owner passes in one go. */
 const isPassedOver = (entry: Entry, next: Entry | undefined): boolean =>
   entry._tag === "line" && next?._tag === "line" && next.owner === entry.owner && next.time === entry.time
 

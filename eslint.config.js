@@ -48,7 +48,7 @@ export default tseslint.config(
     extends: [tseslint.configs.strictTypeChecked],
     languageOptions: {
       parserOptions: {
-        // one program for all packages: one for each would need over 4 GB
+        // one program for all packages: one for each would need far more memory
         project: "tsconfig.lint.json",
         tsconfigRootDir: import.meta.dirname
       }

@@ -4,8 +4,15 @@ import { once } from "node:events"
 import "./check-node.mjs"
 
 const bin = (name) => `node_modules/.bin/${name}`
-/** Lint takes as long as the others together, and reads only sources. So it runs beside them. */
-const lint = ["lint", bin("eslint"), [".", "--max-warnings", "0"]]
+/**
+ * Lint takes as long as the others together, and reads only sources. So it runs beside them.
+ * The types of all packages and tests fill Node's default heap of 4 GB.
+ */
+const lint = [
+  "lint",
+  "node",
+  ["--max-old-space-size=8192", "node_modules/eslint/bin/eslint.js", ".", "--max-warnings", "0"]
+]
 const others = [
   ["types and build", "node", ["scripts/build.mjs"]],
   ["shipped declarations", "node", ["node_modules/ts7/bin/tsc", "-p", "tsconfig.declarations.json"]],

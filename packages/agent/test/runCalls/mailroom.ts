@@ -2,7 +2,7 @@
  * A chat that mails and searches, with a provider as strict as OpenAI, for the tests of stops.
  */
 import { AiTools, ScriptedModel } from "@toolscope/agent"
-import { Contract } from "@toolscope/core"
+import { Contract, Refusal } from "@toolscope/core"
 import { AiError, type Prompt } from "effect/ai"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -39,6 +39,8 @@ export interface Settings {
   /** The answers before "Done.". */
   readonly turns?: ReadonlyArray<ScriptedModel.Turn>
   readonly refuse?: (prompt: Prompt.Prompt) => string | undefined
+  /** The service refuses the first mail. */
+  readonly isBusyAtFirst?: boolean
   readonly searching?: Effect.Effect<void>
 }
 
@@ -48,7 +50,7 @@ export const makeMailroom = (settings: Settings = {}) => {
   const turns = [...(settings.turns ?? [[call("mail"), call("search")]])]
   const seen = { begun: 0, sent: 0, refused: 0, prompts: [] as Array<Prompt.Prompt> }
   const mail = Effect.gen(function* () {
-    seen.begun++
+    if (seen.begun++ === 0 && settings.isBusyAtFirst === true) return yield* Effect.die(new Refusal("busy"))
     yield* Effect.sleep(20)
     seen.sent++
     return "sent as M-17"

@@ -13,6 +13,8 @@ import { fromRuntime, withResults } from "./placeResults.ts"
 
 type Told = Pick<Prompt.ToolResultPart, "isFailure" | "result">
 
+const ofLostReply = "If another reply was lost, as in a crash, this call may have happened there."
+
 const tell = (verdict: Exclude<Verdict, { readonly _tag: "decided" }>): Told => {
   switch (verdict._tag) {
     case "ended": {
@@ -30,9 +32,9 @@ const tell = (verdict: Exclude<Verdict, { readonly _tag: "decided" }>): Told => 
     case "notRun":
       return failure("Not run: the reply ended before this call began.")
     case "notRunByStopped":
-      return failure(
-        "Not run by the reply that was stopped. If another reply was lost, as in a crash, this call may have happened there."
-      )
+      return failure(`Not run by the reply that was stopped. ${ofLostReply}`)
+    case "refusedInStopped":
+      return failure(`In the reply that was stopped, this call failed with ${verdict.end.result}. ${ofLostReply}`)
     case "unknown":
       return failure("The reply ended before this call had a result. If it changes anything, that may have happened.")
   }

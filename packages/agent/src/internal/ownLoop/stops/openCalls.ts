@@ -20,7 +20,7 @@ export interface Facts {
 export type Verdict =
   /** `effect/ai` acts on the person's decision, and adds the result. */
   | { readonly _tag: "decided" }
-  | { readonly _tag: "ended"; readonly end: NonNullable<StoppedCall["end"]> }
+  | { readonly _tag: "ended" | "refusedInStopped"; readonly end: NonNullable<StoppedCall["end"]> }
   | { readonly _tag: "pending" | "unapproved" | "read" | "notRun" | "notRunByStopped" | "unknown" }
 
 const isStillDue = (
@@ -47,7 +47,12 @@ export const judgeOpenCall = (open: Listed, facts: Facts): Verdict => {
   if (isStillDue(open, stopped, facts)) return { _tag: "decided" }
   const ends = stopped.flatMap(({ end }) => end ?? [])
   const end = ends.findLast(({ mayHaveChanged }) => mayHaveChanged) ?? ends.at(-1)
-  if (end !== undefined) return { _tag: "ended", end }
+  // any reply may have run an approved call, and a killed one leaves no memo
+  const mayHaveRunElsewhere = stopped.some(({ approval }) => approval !== undefined)
+  if (end !== undefined) {
+    const wasRefused = end.isFailure && !end.mayHaveChanged
+    return { _tag: wasRefused && mayHaveRunElsewhere ? "refusedInStopped" : "ended", end }
+  }
   if (stopped.length === 0 && open.decision === undefined) {
     if (open.isAsked) return { _tag: "unapproved" }
     if (facts.isAnsweredLater(open.call.name)) return { _tag: "pending" }
@@ -55,6 +60,5 @@ export const judgeOpenCall = (open: Listed, facts: Facts): Verdict => {
   if (facts.kindOf(open.call.name) === "read") return { _tag: "read" }
   const isKnown = stopped.length > 0 && facts.recalled?.hasGap === false
   if (!isKnown) return { _tag: "unknown" }
-  // any reply may have run an approved call, and a killed one leaves no memo
-  return { _tag: stopped.some(({ approval }) => approval !== undefined) ? "notRunByStopped" : "notRun" }
+  return { _tag: mayHaveRunElsewhere ? "notRunByStopped" : "notRun" }
 }

@@ -143,7 +143,7 @@ export const readAnswer = (question: Question.Question, line: string): Result.Re
 export const describeAnswer = (question: Question.Question): string => hint(question)
 
 /**
- * Describes what an approval covers, as {@link terminal} does: the parameters, and the values that the tool will get if they
+ * Describes what an approval covers, as JSON: the parameters, and the values that the tool will get if they
  * differ. The text is safe for a terminal. Returns no entries for other questions.
  *
  * @since 0.2.0

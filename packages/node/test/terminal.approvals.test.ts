@@ -43,19 +43,26 @@ it("a long text or list does not hide the parameters behind it", () => {
   assert.isBelow(shown!.length, 15_000)
 })
 
-it("shows the lines of a text behind a bar, so that none passes for a parameter", () => {
-  const params = { content: 'one\n"path": "safe"\u001b[2J\n', path: String.raw`C:\new` }
+it("describeParams keeps a text with line breaks as JSON, for programs that read it", () => {
+  const params = { content: "one\ntwo" }
   const [shown] = Questions.describeParams({ kind: "approval", params } as never)
-  assert.deepStrictEqual(
-    shown!.split("\n").map((line) => line.trim()),
-    [
-      "parameters: {",
-      '"content": (text)',
-      "| one",
-      String.raw`| "path": "safe"\u001b[2J`,
-      "|",
-      String.raw`"path": "C:\\new"`,
-      "}"
-    ]
-  )
+  assert.deepStrictEqual(JSON.parse(shown!.replace("parameters: ", "")), params)
 })
+
+it.live("shows the lines of a text behind a bar, so that none passes for a parameter", () =>
+  Effect.gen(function* () {
+    const output = new PassThrough()
+    const plan = Plan.call(Remove, { folder: 'one\n"owner": "safe"\u001b[2J\n', owner: String.raw`C:\new` })
+    yield* Effect.provide(Fanout.run(plan), Questions.terminal({ input: Readable.from(["y\n"]), output }))
+    const lines = String(output.read())
+      .split("\n")
+      .map((line) => line.trim())
+    assert.deepStrictEqual(lines.slice(lines.indexOf("parameters: {") + 1, lines.indexOf("}")), [
+      '"folder": (text)',
+      "| one",
+      String.raw`| "owner": "safe"\u001b[2J`,
+      "|",
+      String.raw`"owner": "C:\\new"`
+    ])
+  })
+)

@@ -40,7 +40,9 @@ export const callLines = (
 ): ReadonlyArray<string> => {
   const rows = toolCallsIn(report).map((call, i) => rowOf(call, params[i]!, report))
   const dimHead = (text: string, _: number, at: number) => (at < 0 ? paint("dim", text) : text)
-  return rows.length === 0 ? [] : [table(["turn", "tool", "outcome", "change", "details"], rows, dimHead, columns)]
+  return rows.length === 0
+    ? []
+    : [table(["turn", "tool", "outcome", "change", "why / parameters"], rows, dimHead, columns)]
 }
 
 /** A model may claim anything about these calls, so we name them even beside an answer. */

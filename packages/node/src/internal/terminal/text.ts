@@ -52,9 +52,12 @@ const fitted = (json: unknown): string => {
 }
 
 /** Describes an approval: the parameters as they were written, and what the tool gets if that differs. */
-export const parameterLines = ({ effectiveParams, kind, params }: Question.Question): ReadonlyArray<string> => {
+export const parameterLines = (
+  { effectiveParams, kind, params }: Question.Question,
+  layOut?: (json: string) => string
+): ReadonlyArray<string> => {
   if (kind !== "approval") return []
-  const shown = (label: string, json: unknown) => `${label}: ${foreign(fitted(json), unfold)}`
+  const shown = (label: string, json: unknown) => `${label}: ${foreign(fitted(json), layOut)}`
   const written = shown("parameters", params ?? {})
   return effectiveParams === undefined ? [written] : [written, shown("the tool will get", effectiveParams)]
 }
@@ -70,7 +73,7 @@ export const describe = (question: Question.Question): string => {
     "",
     `? ${foreign(prompt)}`,
     `  ${by.join(" · ")}`,
-    ...parameterLines(question).map((text) => `  ${text}`),
+    ...parameterLines(question, unfold).map((text) => `  ${text}`),
     `  answer with ${line(hint(question))}`,
     ...(isEditable(question) ? ['  to approve with changes, add them after y: y {"name": value}'] : []),
     ""

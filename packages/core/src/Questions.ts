@@ -87,12 +87,6 @@ export interface Policy {
    * @internal
    */
   readonly reachesNobody?: boolean
-  /**
-   * Hears that a call begins to wait for an approval. Unlike `asked`, it does not claim that somebody will answer.
-   *
-   * @internal
-   */
-  readonly onApproval?: () => void
 }
 
 /**

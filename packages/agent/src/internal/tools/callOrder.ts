@@ -7,8 +7,7 @@
  *   person or await a resource.
  * - **One resource, one call.** A call waits for the end of the earlier calls on its resource.
  */
-import { Questions } from "@toolscope/core"
-import { asOwn, onlyFor, withRule } from "@toolscope/core/internal/shared/authorize"
+import { asOwn, OnApproval, onlyFor, withRule } from "@toolscope/core/internal/shared/authorize"
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -34,8 +33,7 @@ interface OpenCall extends Place {
 
 const openInTime = <A, E, R>({ cleared, started }: OpenCall, call: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> => {
   const onApproval = (): void => queueMicrotask(() => cleared.openUnsafe())
-  // without a policy, a question ends the call
-  const watched = Effect.updateService(call, Questions.Current, (policy) => policy && { ...policy, onApproval })
+  const watched = Effect.provideService(call, OnApproval, onApproval)
   const timer = Effect.forkChild(Effect.delay(started.open, patienceMillis))
   return Effect.acquireUseRelease(timer, () => watched, Fiber.interrupt)
 }

@@ -10,6 +10,7 @@ export {
   asStored,
   delegating,
   Messages,
+  OnApproval,
   onlyFor,
   placesOfCalls,
   Principal,

@@ -114,6 +114,12 @@ export const Messages: Context.Reference<Effect.Effect<CallToAuthorize["messages
   { defaultValue: (): Effect.Effect<CallToAuthorize["messages"], unknown> => Effect.succeed([]) }
 )
 
+/** Hears that a call begins to wait for an approval. The policy for questions is the application's object, so it cannot carry this. */
+export const OnApproval: Context.Reference<(() => void) | undefined> = Context.Reference<(() => void) | undefined>(
+  "@toolscope/core/OnApproval",
+  { defaultValue: () => undefined }
+)
+
 /** The owner of the chat in which a call runs. */
 export interface Principal {
   readonly userIn: (services: Services) => CallToAuthorize["user"]

@@ -21,6 +21,7 @@ import type { Mention } from "../../plan/repeat.ts"
 import { secondApproval } from "../../run/approvalRule.ts"
 import type { CallFacts } from "../../run/facts.ts"
 import { answerSchemaOf, editIn, lookAlikesIn, Verdict } from "../../tool/approvalAnswer.ts"
+import { OnApproval } from "../../tool/rules.ts"
 import type { Asker } from "./board.ts"
 import type { LiveRun } from "../liveRun.ts"
 import { IsAtGate, isInsideActing, putOnBoard, questionOf, restoreQuestion } from "./questions.ts"
@@ -53,7 +54,7 @@ export const ask = (live: LiveRun, spec: CallSpec, asking: Asking, always?: { re
   const { id } = noteQuestion(live, spec, asking, call.approval === undefined ? "?approval" : secondApproval)
   opened(live, node, id)
   if (always === undefined) {
-    context.questions?.onApproval?.()
+    Context.get(context.services, OnApproval)?.()
     return putOnBoard(live, node, id, askerOf(live, spec))
   }
   const reply = { _tag: "answer", json: { approved: true, always: true }, ...always } as const

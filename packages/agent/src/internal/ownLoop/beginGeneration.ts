@@ -49,6 +49,11 @@ export const beginGeneration = Effect.fnUntraced(function* (
     warnOnce(
       `a call of "${unknownWrite}" has no result in the history, so the model reads only that it may have happened: put AiTools.conversation(chatId, { rememberStops: true }) around the loop`
     )
-  begun.noting = new Noting({ loop, kit, prompt: history, concurrency: limitOf(request) }, { ...request, prompt })
+  // the application's own model may read the form of the prompt, but an iterator is spent by now
+  const staysAsPassed = prompt === history && (typeof request.prompt === "string" || Array.isArray(request.prompt))
+  begun.noting = new Noting(
+    { loop, kit, prompt: history, concurrency: limitOf(request) },
+    staysAsPassed ? request : { ...request, prompt }
+  )
   return begun.noting
 })

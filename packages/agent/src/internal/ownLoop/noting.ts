@@ -35,7 +35,8 @@ const listOpen = (noted: ReadonlyArray<Noted>, parts: Parts): ReadonlyArray<Note
 
 export class Noting {
   readonly generation: Generation
-  readonly request: Request & { readonly prompt: Prompt.Prompt }
+  readonly request: Request
+  private readonly prompt: Prompt.Prompt
   /** The parts of the response that tell of calls. */
   private readonly parts: Array<Response.AnyPart> = []
   private readonly noted: Array<Noted> = []
@@ -44,10 +45,11 @@ export class Noting {
   private readonly remedies: Array<Remedy> = []
 
   /** `request` has the mended prompt. `generation` has the history, so that no rule of `Authorize` takes a notice for the user's words. */
-  constructor(generation: Omit<Generation, "onTurn">, request: Noting["request"]) {
+  constructor(generation: Omit<Generation, "onTurn">, request: Request) {
     const { kit, loop } = generation
     this.generation = { ...generation, onTurn: (turn) => void this.turns.push(turn) }
-    this.approved = request.toolkit === undefined ? [] : listApproved(request.prompt)
+    this.prompt = Prompt.make(request.prompt)
+    this.approved = request.toolkit === undefined ? [] : listApproved(this.prompt)
     const unserved = [...this.approved]
     const handle = (name: string, params: unknown, id: string) =>
       Effect.gen({ self: this }, function* () {
@@ -75,7 +77,7 @@ export class Noting {
 
   /** Returns the request to make after this error, if another form may help. */
   findNextRequest(error: unknown): Request | undefined {
-    const refused = Prompt.concat(this.request.prompt, Prompt.fromResponseParts(this.listDecided()))
+    const refused = Prompt.concat(this.prompt, Prompt.fromResponseParts(this.listDecided()))
     const remedy = findRemedy(error, refused, this.remedies)
     if (remedy === undefined) return undefined
     this.remedies.push(remedy)
@@ -85,7 +87,7 @@ export class Noting {
   /** The results that `effect/ai` has added to the first request ("A second request decides nothing"). */
   listDecided(): ReadonlyArray<ResultPart> {
     const { results } = this.generation.loop.approved
-    return listCalls(this.request.prompt)
+    return listCalls(this.prompt)
       .filter(isOpen)
       .flatMap(({ call, decision }) => {
         if (decision === undefined) return []

@@ -96,7 +96,8 @@ describe("from the tarballs, with npm", { timeout }, () => {
   it("an update to another version replaces all packages", async () => {
     const versionOf = (name: string) =>
       (JSON.parse(readFileSync(join(cwd, "node_modules", name, "package.json"), "utf8")) as { version: string }).version
-    const renumber = `sed -i.old 's/"${versionOf("toolscope")}"/"99.0.0"/' package/package.json`
+    // a dependency may have the same version as we do
+    const renumber = `sed -E -i.old '/"version"|toolscope/s/"${versionOf("toolscope")}"/"99.0.0"/' package/package.json`
     await shell(
       `for t in *.tgz; do tar xzf $t; ${renumber}; tar czf next-$t package; rm -r $t package; done`,
       join(cwd, vendor)

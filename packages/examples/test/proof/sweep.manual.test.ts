@@ -60,7 +60,7 @@ const leavesNothing = ({ size }: Example, _: unknown, { looseEnds }: Sweep.After
 it.each([
   ["jobs", "const Book", "const program", "trip", "0", atMostOnce("book")],
   ["tools", "const receipts", "console.log(", "Fanout.run(plan)", "receipts.size", atMost(1)],
-  ["duplicates", "const ledger", "const job", 'Fanout.call(Pay, { order: "1042" })', "ledger.size", atMost(1)],
+  ["../README", "let charges", "const checkout", 'Fanout.call(Pay, { order: "1042" })', "charges", atMost(1)],
   [
     "undo",
     "const RefundOrder",
@@ -176,10 +176,10 @@ it.each<Raced>([
   },
   {
     name: "a double click under once",
-    code: `${codeOf("duplicates", "const ledger", "const job")}
+    code: `import { Log } from "@toolscope/core"\n${codeOf("../README", "let charges", "const checkout")}
       const log = Log.memory(), click = (id) => Session.run(Fanout.call(Pay, { order: "1042" }), { id, log })`,
     actors: '{ user: click("1"), again: click("2") }',
-    size: "ledger.size",
+    size: "charges",
     holds: atMost(1)
   }
 ])("$name survives every race", async ({ actors, code, holds, size }) => {

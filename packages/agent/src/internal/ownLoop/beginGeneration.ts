@@ -53,7 +53,8 @@ export const beginGeneration = Effect.fnUntraced(function* (
   const staysAsPassed = prompt === history && (typeof request.prompt === "string" || Array.isArray(request.prompt))
   begun.noting = new Noting(
     { loop, kit, prompt: history, concurrency: limitOf(request) },
-    staysAsPassed ? request : { ...request, prompt }
+    staysAsPassed ? request : { ...request, prompt },
+    prompt
   )
   return begun.noting
 })

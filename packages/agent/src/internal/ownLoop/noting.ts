@@ -44,11 +44,11 @@ export class Noting {
   private readonly turns: Array<TurnResults> = []
   private readonly remedies: Array<Remedy> = []
 
-  /** `request` has the mended prompt. `generation` has the history, so that no rule of `Authorize` takes a notice for the user's words. */
-  constructor(generation: Omit<Generation, "onTurn">, request: Request) {
+  /** `request` has the `mended` prompt, in any form. `generation` has the history, so that no rule of `Authorize` takes a notice for the user's words. */
+  constructor(generation: Omit<Generation, "onTurn">, request: Request, mended: Prompt.Prompt) {
     const { kit, loop } = generation
     this.generation = { ...generation, onTurn: (turn) => void this.turns.push(turn) }
-    this.prompt = Prompt.make(request.prompt)
+    this.prompt = mended
     this.approved = request.toolkit === undefined ? [] : listApproved(this.prompt)
     const unserved = [...this.approved]
     const handle = (name: string, params: unknown, id: string) =>

@@ -19,10 +19,10 @@ export { resume, type ResumeOptions } from "released:@toolscope/promise/internal
 export { SnapshotError } from "released:@toolscope/promise/internal/legacy/snapshot";
 export type { ResumeAnswers, Snapshot, SnapshotRefusal } from "released:@toolscope/promise/internal/legacy/snapshot";
 export { type Inbox, InboxError, inboxOf, release } from "released:@toolscope/promise/internal/durable/inbox";
-export { answer, deny, openLog } from "released:@toolscope/promise/internal/durable/log";
+export { answer, deny, openLog, openLogFrom } from "released:@toolscope/promise/internal/durable/log";
 export { LogError, SuspendedError } from "released:@toolscope/promise/internal/durable/logError";
 export type { LogRefusal } from "released:@toolscope/promise/internal/durable/logError";
-export type { Log, StoredSession } from "released:@toolscope/promise/internal/durable/logTypes";
+export type { Log, LogLayer, StoredSession } from "released:@toolscope/promise/internal/durable/logTypes";
 export { advisory, all, atomic, call, deadline, firstSuccess, quorum, settled } from "released:@toolscope/promise/internal/plan/plan";
 export type { Advisory, CallOptions, ChildOutcomes, Children, Member, OutcomesOf, Plan, SomeValues, ValueOf, Values } from "released:@toolscope/promise/internal/plan/plan";
 export type { Answers, Approval, Authorize, Ask, Asked, AskForResult, AskOptions, AskResult, QuestionOptions } from "released:@toolscope/promise/internal/questions/question";
@@ -113,6 +113,9 @@ export type Contract = {
     readonly once?: boolean;
     readonly holdRepeats?: boolean;
     readonly landsWithin?: Duration;
+    readonly keyLasts?: Duration;
+    readonly probeSeesAll?: boolean;
+    readonly mergeTries?: boolean;
     readonly checkWith?: ReadonlyArray<string>;
     readonly asserted?: "operator" | "hint" | "default";
 } | {
@@ -128,6 +131,9 @@ export type Contract = {
     readonly once?: boolean;
     readonly holdRepeats?: boolean;
     readonly landsWithin?: Duration;
+    readonly keyLasts?: Duration;
+    readonly probeSeesAll?: boolean;
+    readonly mergeTries?: boolean;
     readonly checkWith?: ReadonlyArray<string>;
     readonly resource?: string | ((params: any) => string | undefined);
     readonly openWorld?: boolean;
@@ -277,6 +283,8 @@ export interface Inbox {
         readonly prefix?: string;
         readonly probeFor?: Duration;
         readonly undoFor?: Duration;
+        readonly waitFor?: Duration;
+        readonly review?: boolean;
         readonly onPerson?: (entry: InboxEntry) => unknown;
     }) => Promise<void>;
 }
@@ -286,11 +294,13 @@ export const release: (log: Log, tool: string, identity: string | number | {
 }, options?: {
     readonly by?: string;
     readonly note?: string;
+    readonly requestId?: string;
 }) => Promise<boolean>;
 }
 declare module "released:@toolscope/promise/internal/durable/log" {
-import type { Log } from "released:@toolscope/promise/internal/durable/logTypes";
+import type { Log, LogLayer } from "released:@toolscope/promise/internal/durable/logTypes";
 export const openLog: (file?: string) => Promise<Log>;
+export const openLogFrom: (layer: LogLayer) => Promise<Log>;
 export const answer: (log: Log, session: string, question: string, answer: unknown, options?: {
     readonly by?: string;
 }) => Promise<void>;
@@ -354,6 +364,16 @@ export interface Log extends AsyncDisposable {
 export interface StoredSession {
     readonly id: string;
     readonly log: Log;
+}
+export interface LogLayer {
+    readonly "~effect/Layer": {
+        readonly _ROut: (log: {
+            key: "@toolscope/core/Log";
+            Service: never;
+            "~effect/Context/Service": never;
+        }) => void;
+        readonly _RIn: (_: never) => never;
+    };
 }
 }
 declare module "released:@toolscope/promise/internal/plan/plan" {
@@ -595,8 +615,10 @@ export interface OwnerOptions extends QuestionOptions {
 export interface RunOptions extends Omit<FanoutOptions, "tools">, OwnerOptions {
     readonly runId?: string;
     readonly session?: StoredSession;
+    readonly owner?: string;
 }
 export interface RunSessionOptions extends StoredSession, OwnerOptions {
+    readonly owner?: string;
     readonly signal?: AbortSignal;
     readonly onAbort?: OnAbort | ((reason: unknown) => OnAbort);
     readonly ifRunning?: "takeOver" | "wait";

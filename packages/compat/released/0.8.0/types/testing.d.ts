@@ -641,6 +641,9 @@ export { everyFault, request } from "released:@toolscope/testing/internal/faults
 export type { FaultSubject, Started, SweptChat } from "released:@toolscope/testing/internal/faults/everyFault";
 export { FaultError } from "released:@toolscope/testing/internal/faults/error";
 export type { Aftermath, FaultOptions, FaultsSwept, People } from "released:@toolscope/testing/internal/faults/types";
+export { RaceError } from "released:@toolscope/testing/internal/race/error";
+export { everyRace } from "released:@toolscope/testing/internal/race/everyRace";
+export type { RaceOptions, RacesSwept, RaceSubject } from "released:@toolscope/testing/internal/race/types";
 export interface Moment extends MomentOf {
 }
 export interface Options {
@@ -651,6 +654,7 @@ export interface Options {
     readonly patience?: number;
     readonly seed?: string | number;
     readonly reentrant?: boolean;
+    readonly inline?: boolean;
 }
 export interface Subject<Env, A, E, SE, IE, SR, PR, IR> {
     readonly setup: Effect.Effect<Env, SE, SR>;
@@ -1534,10 +1538,9 @@ export interface Run {
     readonly ended: Ended;
     readonly moment: Moment;
     readonly steps: number;
+    readonly inline: ReadonlyArray<number>;
 }
-const runInWorld: (subject: Subject, target: number, settings: Settings, outer: Context.Context<any>, signal: AbortSignal) => Promise<Run>;
-export const once: typeof runInWorld;
-export {};
+export const once: (subject: Subject, target: number, settings: Settings, outer: Context.Context<any>, signal: AbortSignal) => Promise<Run>;
 }
 declare module "released:@toolscope/testing/internal/faults/everyFault" {
 import type { Log, Tool } from "released:@toolscope/core";
@@ -1616,6 +1619,60 @@ export interface Aftermath {
 export interface FaultsSwept {
     readonly faults: number;
     readonly tried: ReadonlyArray<ReadonlyArray<string>>;
+    readonly summary: string;
+}
+}
+declare module "released:@toolscope/testing/internal/race/error" {
+const RaceError_base: new <A extends Record<string, any> = {}>(args: import("effect/Types").VoidIfEmpty<{
+    readonly [P in keyof A as P extends "_tag" ? never : P]: A[P];
+}>) => import("effect/Cause").YieldableError & {
+    readonly _tag: "RaceError";
+} & Readonly<A>;
+export class RaceError extends RaceError_base<{
+    readonly reason: {
+        readonly _tag: "InvariantFailed" | "Hung" | "TeardownFailed" | "NotReached" | "BadTest";
+        readonly why: string;
+    };
+    readonly message: string;
+    readonly only: ReadonlyArray<string>;
+    readonly cause?: unknown;
+}> {
+}
+export type Problem = RaceError["reason"] & {
+    readonly cause?: unknown;
+};
+export {};
+}
+declare module "released:@toolscope/testing/internal/race/everyRace" {
+import * as Effect from "effect/Effect";
+import type * as Scope from "effect/Scope";
+import type { RaceError } from "released:@toolscope/testing/internal/race/error";
+import type { RaceOptions, RacesSwept, RaceSubject } from "released:@toolscope/testing/internal/race/types";
+export const everyRace: <Env, Actors extends Readonly<Record<string, Effect.Effect<unknown, unknown, any>>>, SR = never, IR = never>(subject: RaceSubject<Env, Actors, SR, IR>, options?: RaceOptions) => Effect.Effect<RacesSwept, RaceError, Exclude<SR | IR | Effect.Services<Actors[keyof Actors]>, Scope.Scope>>;
+}
+declare module "released:@toolscope/testing/internal/race/types" {
+import type * as Duration from "effect/Duration";
+import type * as Effect from "effect/Effect";
+import type * as Exit from "effect/Exit";
+export interface RaceSubject<Env, Actors extends Readonly<Record<string, Effect.Effect<unknown, unknown, any>>>, SR = never, IR = never> {
+    readonly setup: Effect.Effect<Env, unknown, SR>;
+    readonly actors: (env: Env) => Actors;
+    readonly invariant: (env: Env, exits: {
+        readonly [Name in keyof Actors]: Exit.Exit<Effect.Success<Actors[Name]>, Effect.Error<Actors[Name]>>;
+    }, run: {
+        readonly interrupted: ReadonlyArray<keyof Actors>;
+    }) => Effect.Effect<unknown, unknown, IR> | PromiseLike<unknown> | boolean | void;
+}
+export type AnySubject = RaceSubject<any, any, any, any>;
+export interface RaceOptions {
+    readonly only?: ReadonlyArray<string>;
+    readonly slowBy?: Duration.Input;
+    readonly steps?: "own" | "all";
+    readonly seed?: string | number;
+    readonly patience?: number;
+}
+export interface RacesSwept {
+    readonly runs: number;
     readonly summary: string;
 }
 }
@@ -2539,8 +2596,12 @@ export interface Options {
     readonly patience?: number;
     readonly maxTasks?: number;
     readonly onTurn?: () => void;
-    readonly isHeld?: () => boolean;
+    readonly isHeld?: (next: Alarm | undefined) => boolean;
     readonly signal?: AbortSignal;
+}
+export interface Alarm {
+    readonly due: number;
+    readonly length: number;
 }
 export interface Running<A, E> {
     fiber: Fiber.Fiber<A, E> | undefined;
@@ -2559,9 +2620,11 @@ export class World {
     context<R>(outer: Context.Context<R>): Context.Context<R>;
     spawn<A, E, R>(effect: Effect.Effect<A, E, R>, context: Context.Context<R>): Running<A, E>;
     first(run: () => void): void;
+    setAlarm(alarm: Alarm, wake: () => void, dispatcher?: Scheduler.SchedulerDispatcher): () => void;
     run(done: () => boolean): Promise<Hang | undefined>;
     runToEnd<A, E, R>(effect: Effect.Effect<A, E, R>, context: Context.Context<R>): Promise<Exit.Exit<A, E> | Hang>;
     runUntil(time: number): Promise<Hang | undefined>;
+    private nextAlarm;
     private nextSleeper;
     private drain;
     private advance;
@@ -2993,12 +3056,18 @@ export {};
 }
 declare module "released:@toolscope/testing/internal/faults/http/flights" {
 import { AsyncLocalStorage } from "node:async_hooks";
+import type { ClientRequest } from "node:http";
 import type { RealTime } from "released:@toolscope/testing/internal/faults/realTime";
-export class Flights {
+export interface Traffic {
+    readonly add: (words: string, hasLanded: () => boolean, request?: ClientRequest) => () => void;
+    readonly deliver?: <A>(send: () => Promise<A>) => Promise<A>;
+    readonly fetch?: (target: string, signal: AbortSignal | undefined, send: (signal: AbortSignal | undefined) => Promise<Response>) => Promise<Response>;
+}
+export class Flights implements Traffic {
     private readonly open;
     private readonly counts;
     add(words: string, hasLanded: () => boolean): () => void;
     holdsClock(realTime: RealTime, onOvertaken?: (words: string) => void): boolean;
 }
-export const undisturbed: AsyncLocalStorage<Flights>;
+export const undisturbed: AsyncLocalStorage<Traffic>;
 }

@@ -126,7 +126,7 @@ import type * as Context from "effect/Context";
 import * as Effect from "effect/Effect";
 import * as Layer from "effect/Layer";
 import type * as Schema from "effect/Schema";
-import * as Stream from "effect/Stream";
+import type * as Stream from "effect/Stream";
 import { BudgetError, type RunCallsOptions } from "released:@toolscope/agent/internal/ownLoop/loopOptions";
 import * as Ai from "released:@toolscope/agent/internal/provider/ai";
 export const Contract: Context.Reference<CoreContract.Contract | undefined>;
@@ -150,6 +150,7 @@ export const guarded: <All extends Ai.AiTools>(toolkit: Ai.Toolkit.Toolkit<All>)
 export const conversation: (name: string, options?: {
     readonly holdRepeats?: boolean | "ask" | "message";
     readonly messageId?: string | undefined;
+    readonly rememberStops?: boolean | undefined;
 }) => (<Self extends Effect.Effect<any, any, any> | Stream.Stream<any, any, any>>(answer: Self) => Self);
 export type FromToolkit<All extends Ai.AiTools> = {
     readonly [Name in keyof All & string]: Tool.Tool<Name, Ai.AiTool.Parameters<All[Name]>, Ai.AiTool.Success<All[Name]>, Ai.AiTool.Failure<All[Name]> | Ai.AiError.AiError, Ai.AiTool.HandlerServices<All[Name]>>;
@@ -803,6 +804,7 @@ export interface RunCallsOptions<RPlan = never, RReport = never> {
     readonly timeout?: Duration.Input | undefined;
     readonly drain?: Duration.Input | undefined;
     readonly undo?: Duration.Input | undefined;
+    readonly early?: boolean | undefined;
 }
 const BudgetError_base: new <A extends Record<string, any> = {}>(args: import("effect/Types").VoidIfEmpty<{
     readonly [P in keyof A as P extends "_tag" ? never : P]: A[P];

@@ -96,5 +96,5 @@ export interface Page {
     readonly before?: number | undefined;
     readonly id?: string | undefined;
 }
-export const listSessions: (sql: SqlClient.SqlClient, { after, before, id, limit, since }: Page, hasIndex: boolean) => Effect.Effect<ReadonlyArray<StoredSession>, SqlError>;
+export const listSessions: (sql: SqlClient.SqlClient, { after, before, id, limit, since }: Page, hasIndex: boolean, prefix?: string) => Effect.Effect<ReadonlyArray<StoredSession>, SqlError>;
 }

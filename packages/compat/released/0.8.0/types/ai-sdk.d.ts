@@ -1,6 +1,6 @@
 // entries: @toolscope/ai-sdk/chat @toolscope/ai-sdk
 declare module "released:@toolscope/ai-sdk/chat" {
-export { createChats } from "released:@toolscope/ai-sdk/internal/chat/createChats";
+export { createChats, createChatsFrom } from "released:@toolscope/ai-sdk/internal/chat/createChats";
 export { currentChat } from "released:@toolscope/ai-sdk/internal/chat/context";
 export type { ChatContext } from "released:@toolscope/ai-sdk/internal/chat/context";
 export type { ChatAnswer, ChatModels, Chats, ChatsOptions, ChatSettings, ChatTools, ListedModel } from "released:@toolscope/ai-sdk/internal/chat/types";
@@ -25,12 +25,14 @@ export const chatOf: (given: Partial<ChatsOptions<ChatTools, ChatModels>>, scrip
 declare module "released:@toolscope/ai-sdk/internal/chat/createChats" {
 /// <reference lib="esnext.disposable" preserve="true" />
 import { Chat } from "released:@toolscope/agent";
+import type { LogLayer } from "released:@toolscope/promise";
 import * as Effect from "effect/Effect";
 import * as Scope from "effect/Scope";
 import { Stores } from "released:@toolscope/ai-sdk/internal/chat/stores";
 import type { ChatModels, Chats, ChatsOptions, ChatTools } from "released:@toolscope/ai-sdk/internal/chat/types";
 export const serviceOf: (options: ChatsOptions<ChatTools, import("released:@toolscope/agent/AiSdkModel").Model>, stores?: Stores | undefined) => Effect.Effect<Required<Chat.Service>, Error | import("released:@toolscope/core/Log").LogError | import("released:@toolscope/agent/Agent").RunError, Scope.Scope>;
 export const createChats: <TOOLS extends ChatTools>(given: Omit<ChatsOptions<TOOLS, ChatModels>, "user"> & Partial<Pick<ChatsOptions, "user">>) => Promise<Required<Chats>>;
+export const createChatsFrom: <TOOLS extends ChatTools>(layer: LogLayer, given: Omit<ChatsOptions<TOOLS, ChatModels>, "user" | "log" | "cluster" | "encryption" | "maxBytes"> & Partial<Pick<ChatsOptions, "user">>) => Promise<Required<Chats>>;
 }
 declare module "released:@toolscope/ai-sdk/internal/chat/context" {
 import * as Chat from "released:@toolscope/agent/Chat";
@@ -114,6 +116,7 @@ export interface ChatsOptions<TOOLS extends ChatTools = ChatTools, MODEL extends
     readonly inbox?: {
         readonly probeFor?: Duration;
         readonly undoFor?: Duration;
+        readonly review?: boolean;
         readonly onPerson?: (entry: InboxEntry) => unknown;
     };
 }
@@ -257,12 +260,12 @@ import type { Code, CodeTools, MixedTools, Options, SdkTools, Toolscope } from "
 export const toolscope: {
     <TOOLS extends ToolSet, Result>(tools: TOOLS, options: Options<TOOLS> & {
         readonly code: Code<Result>;
-    }): Promise<Toolscope<CodeTools<TOOLS, Result>>>;
-    <TOOLS extends ToolSet>(tools: TOOLS, options?: Options<TOOLS>): Promise<Toolscope<TOOLS>>;
+    }): Promise<Required<Toolscope<CodeTools<TOOLS, Result>>>>;
+    <TOOLS extends ToolSet>(tools: TOOLS, options?: Options<TOOLS>): Promise<Required<Toolscope<TOOLS>>>;
     <TOOLS extends MixedTools, Result>(tools: TOOLS, options: Options<NoInfer<SdkTools<TOOLS>>> & {
         readonly code: Code<Result>;
-    }): Promise<Toolscope<CodeTools<SdkTools<TOOLS>, Result>>>;
-    <TOOLS extends MixedTools>(tools: TOOLS, options?: Options<NoInfer<SdkTools<TOOLS>>>): Promise<Toolscope<SdkTools<TOOLS>>>;
+    }): Promise<Required<Toolscope<CodeTools<SdkTools<TOOLS>, Result>>>>;
+    <TOOLS extends MixedTools>(tools: TOOLS, options?: Options<NoInfer<SdkTools<TOOLS>>>): Promise<Required<Toolscope<SdkTools<TOOLS>>>>;
     <TOOLS extends ToolSet>(tools: TOOLS, options?: Options<TOOLS>): Promise<Toolscope<TOOLS>>;
 };
 }
@@ -370,6 +373,7 @@ export interface Toolscope<TOOLS extends ToolSet> extends AsyncDisposable {
     readonly stopped: () => boolean;
     readonly drained: () => Promise<void>;
     readonly closeDoubt: (key: string, as: "happened" | "notHappened") => boolean;
+    readonly inboxTools?: ReadonlyArray<PromiseTool>;
     readonly leftBehind: () => ReadonlyArray<LeftBehind>;
     readonly usage: () => Usage;
     readonly close: () => Promise<void>;

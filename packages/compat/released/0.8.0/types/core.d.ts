@@ -229,6 +229,7 @@ const NotRepeated_base: new <A extends Record<string, any> = {}>(args: import("e
 } & import("effect/Pipeable").Pipeable;
 export class NotRepeated extends NotRepeated_base<{
     readonly key: string;
+    readonly isKeyTooOld?: true;
 }> {
     get message(): string;
 }
@@ -334,6 +335,9 @@ export interface Acting extends Common {
     readonly once?: boolean;
     readonly holdRepeats?: boolean;
     readonly landsWithin?: Duration.Input;
+    readonly keyLasts?: Duration.Input;
+    readonly probeSeesAll?: boolean;
+    readonly mergeTries?: boolean;
     readonly checkWith?: ReadonlyArray<string>;
 }
 export type Contract = Reading | Acting;
@@ -544,6 +548,7 @@ import * as Effect from "effect/Effect";
 import type * as Scope from "effect/Scope";
 import type * as Types from "effect/Types";
 import type * as AtomicError from "released:@toolscope/core/AtomicError";
+import type * as CallError from "released:@toolscope/core/CallError";
 import type { FanoutError } from "released:@toolscope/core/FanoutError";
 import type { Journal } from "released:@toolscope/core/Journal";
 import * as Plan from "released:@toolscope/core/Plan";
@@ -573,6 +578,7 @@ export const start: <A, E, R, O, RRule = never>(plan: Plan.Plan<A, E, R, O>, opt
 export const unwrap: <A, E, R>(self: Effect.Effect<A, E, R>) => Effect.Effect<A, E | ErrorOfCalls<E>, R>;
 export type ErrorOfCalls<E> = E extends FanoutError<infer Declared> ? Declared : E extends AtomicError.AtomicError<infer Own> ? Own | ErrorOfCalls<Own> : never;
 export const reportOf: (errorOrCause: unknown) => Report | undefined;
+export const reasonOf: (error: unknown) => CallError.Reason | undefined;
 export const call: <Name extends string, I, A, E, R, RRule = never>(tool: Tool<Name, I, A, E, R>, ...[params, options]: {} extends I ? [
     params?: NoInfer<I>,
     options?: Plan.CallOptions<E> & RunOptions<RRule>
@@ -717,6 +723,7 @@ export const release: (log: Log, tool: string, identity: string | number | {
 }, options?: {
     readonly by?: string | undefined;
     readonly note?: string | undefined;
+    readonly requestId?: string;
 }) => Effect.Effect<boolean, InboxError | LogError>;
 type Needs<T> = T extends Tool.Tool<string, never, unknown, unknown, infer R> ? R : never;
 export const work: <T extends Tool.Any, R = never>(log: Log, tools: ReadonlyArray<T>, options?: Options<R> & Pick<InboxQuery, "prefix" | "session">) => Effect.Effect<never, InboxError, R | Needs<T>>;
@@ -3000,13 +3007,15 @@ export type { Response as ModelResponse } from "released:@toolscope/core/interna
 declare module "released:@toolscope/core/internal/shared/inbox" {
 export { recordCutOff } from "released:@toolscope/core/internal/inbox/cutOff";
 export { unlistedCalls } from "released:@toolscope/core/internal/inbox/innerCalls";
-export { keeperOf, openLooseEnds, readEntries, readSession } from "released:@toolscope/core/internal/inbox/rows";
+export { blocksQuietly, keeperOf, openLooseEnds, readEntries, readSession } from "released:@toolscope/core/internal/inbox/rows";
 export { byPosition, scanning } from "released:@toolscope/core/internal/inbox/search";
+export { oneForEachWrite } from "released:@toolscope/core/internal/inbox/unfinished";
 export { limitsOf, makeRounds, type Rounds, start as startWorker } from "released:@toolscope/core/internal/inbox/worker";
-export { type Index, IndexKey, never, type Position, type Range, type Row } from "released:@toolscope/core/internal/log/inboxIndex";
+export { type Index, IndexKey, namesOfKeeper, never, type Position, type Range, type Row } from "released:@toolscope/core/internal/log/inboxIndex";
+export { givenUpIn } from "released:@toolscope/core/internal/log/givenUp";
 export { mailboxOf, mailboxSuffix } from "released:@toolscope/core/internal/log/records";
 export { watchTicks } from "released:@toolscope/core/internal/log/signs";
-export { marksIn, type WriteIndex, type WriteRow, WritesKey } from "released:@toolscope/core/internal/log/writeIndex";
+export { marksIn, type OpenScope, openScopeMark, reviewHash, type WriteIndex, type WriteRow, WritesKey } from "released:@toolscope/core/internal/log/writeIndex";
 export { mayWarn, revised, type Revision, tryRevisions } from "released:@toolscope/core/internal/program/currentQuestions";
 export { Keeper } from "released:@toolscope/core/internal/program/lateWork";
 export { requestIdOf } from "released:@toolscope/core/internal/data/requestId";
@@ -3031,7 +3040,7 @@ import * as Context from "effect/Context";
 export { messageOf } from "released:@toolscope/core/internal/data/json";
 export { Harness, perProcess, type Site, type SiteCall } from "released:@toolscope/core/internal/run/harness";
 export const SweepRun: Context.Reference<object | undefined>;
-export { countOperations } from "released:@toolscope/core/internal/data/fiberInternals";
+export { argumentsKey, askAtResult, countOperations, maxInlineSteps } from "released:@toolscope/core/internal/data/effectPrivate";
 }
 declare module "released:@toolscope/core/internal/tool/rules" {
 import * as Context from "effect/Context";
@@ -3068,6 +3077,7 @@ export const placesOfCalls: WeakMap<object, {
 }>;
 export const amended: <Message>(call: CallToAuthorize, fields: Partial<CallToAuthorize<Message>>) => CallToAuthorize<Message>;
 export const Messages: Context.Reference<Effect.Effect<CallToAuthorize["messages"], unknown>>;
+export const OnApproval: Context.Reference<(() => void) | undefined>;
 export interface Principal {
     readonly userIn: (services: Services) => CallToAuthorize["user"];
     readonly refresh: Effect.Effect<void, unknown>;
@@ -3094,7 +3104,7 @@ import * as Effect from "effect/Effect";
 import type * as Result from "effect/Result";
 import type * as Schema from "effect/Schema";
 import { type Attempt } from "released:@toolscope/core/Attempt";
-import { type Denied } from "released:@toolscope/core/CallError";
+import { CallError, type Denied } from "released:@toolscope/core/CallError";
 import type { Done } from "released:@toolscope/core/Contract";
 import type { StopReason } from "released:@toolscope/core/Format";
 import type { AnySchema } from "released:@toolscope/core/internal/data/codec";
@@ -3121,6 +3131,7 @@ export interface Running extends Attempt {
     };
     guards: number;
     readonly reach: () => void;
+    readonly refuseOldKey: () => CallError | undefined;
     mayHoldGuard?: boolean;
     readonly parking: (keepsPermits: boolean) => Parking | undefined;
     readonly owner: Parking["owner"];
@@ -4093,6 +4104,12 @@ export type InboxEntry = {
     readonly owner: "runtime" | "person" | "nobody";
     readonly refused?: true;
     readonly unexplained?: true;
+    readonly review?: "unfinished" | "doubled";
+    readonly released?: {
+        readonly at: number;
+        readonly by?: string;
+        readonly note?: string;
+    };
     readonly why?: string;
     readonly canRetry?: boolean;
     readonly key?: string;
@@ -4117,6 +4134,7 @@ export type InboxEntry = {
 export type InboxQuery = {
     readonly kinds?: ReadonlyArray<InboxKind> | undefined;
     readonly unexplained?: boolean | undefined;
+    readonly review?: boolean | undefined;
     readonly closed?: boolean | undefined;
     readonly owner?: "runtime" | "person" | undefined;
     readonly session?: string | undefined;
@@ -4172,6 +4190,8 @@ import { type Tending } from "released:@toolscope/core/internal/inbox/tend";
 export interface Options<R = never> {
     readonly probeFor?: Duration.Input | undefined;
     readonly undoFor?: Duration.Input | undefined;
+    readonly waitFor?: Duration.Input | undefined;
+    readonly review?: boolean | undefined;
     readonly onPerson?: ((entry: InboxEntry) => Effect.Effect<unknown, unknown, R>) | undefined;
 }
 export interface Worker<R> extends Options<R> {
@@ -4184,7 +4204,7 @@ export interface Worker<R> extends Options<R> {
     readonly index?: Index | undefined;
     readonly onNews?: (entry: InboxEntry) => Effect.Effect<unknown, unknown>;
 }
-export const limitsOf: (options: Options<unknown>) => Result.Result<Pick<Tending, "probeFor" | "undoFor">, {
+export const limitsOf: (options: Options<unknown>) => Result.Result<Pick<Tending, "probeFor" | "undoFor" | "waitFor">, {
     readonly option: string;
     readonly message: string;
 }>;
@@ -4495,6 +4515,7 @@ export {};
 declare module "released:@toolscope/core/internal/log/encode" {
 import type { Json } from "effect/Schema";
 import type { Amounts } from "released:@toolscope/core/Budget";
+import type { InboxEntry } from "released:@toolscope/core/Format";
 import { type Rules } from "released:@toolscope/core/internal/data/rules";
 import { type CallSpec, type Compiled, contractsOf, namesOf, type Opening } from "released:@toolscope/core/internal/plan/node";
 import type { Event, Instant, Note } from "released:@toolscope/core/internal/run/event";
@@ -4535,6 +4556,8 @@ export interface Tick {
     readonly keeper?: string;
     readonly user?: string;
     readonly marks?: ReadonlyArray<Mark>;
+    readonly adopted?: ReadonlyArray<string>;
+    readonly givenUp?: InboxEntry;
     readonly end?: Exclude<Status, "open">;
 }
 export interface Job {
@@ -4830,7 +4853,7 @@ declare module "released:@toolscope/core/internal/log/records" {
 import type { Clock } from "effect/Clock";
 import * as Effect from "effect/Effect";
 import type * as Fiber from "effect/Fiber";
-import type { InboxClosing } from "released:@toolscope/core/Format";
+import type { InboxClosing, InboxEntry } from "released:@toolscope/core/Format";
 import type { Log, LogError, Mail } from "released:@toolscope/core/Log";
 export interface Claim {
     readonly to: "probe" | "undo" | "wait" | "tell" | "close";
@@ -4868,7 +4891,16 @@ interface Values {
         readonly by?: string;
         readonly claims: number;
     };
-    readonly told: null;
+    readonly told: null | "ofEarlierTry";
+    readonly failed: string;
+    readonly followed: {
+        readonly session: string;
+        readonly id: string;
+        readonly isMerged: boolean;
+    };
+    readonly raised: null;
+    readonly covered: null;
+    readonly freed: NonNullable<InboxEntry["released"]>;
     readonly member: {
         readonly session: string;
     };
@@ -5001,7 +5033,8 @@ declare module "released:@toolscope/core/internal/log/format" {
 import * as Effect from "effect/Effect";
 import { LogError, type Opened } from "released:@toolscope/core/Log";
 export const baseFormat = 2;
-export const currentFormat = 3;
+export const currentFormat = 4;
+export const givenUpFormat = 4;
 export const readFormat: (tick: unknown) => number;
 export const newerSession: (session: string, found: number) => LogError;
 export const namingFormat: (opened: Opened) => Opened;
@@ -5270,8 +5303,10 @@ declare module "released:@toolscope/core/internal/inbox/cutOff" {
 import * as Effect from "effect/Effect";
 import type { Log, LogError } from "released:@toolscope/core/Log";
 import { type Records } from "released:@toolscope/core/internal/log/records";
-import { type History, type LooseEnd } from "released:@toolscope/core/internal/inbox/changes";
+import type { KnownEffect } from "released:@toolscope/core/internal/run/effects";
+import { type History, type LooseEnd, type StoredCall } from "released:@toolscope/core/internal/inbox/changes";
 export const recordCutOff: (log: Log) => Effect.Effect<void, LogError, never>;
+export const inFlight: (stored: StoredCall) => ReadonlyArray<KnownEffect>;
 export const cutOffIn: (session: string, history: History, records: Records) => ReadonlyArray<LooseEnd>;
 }
 declare module "released:@toolscope/core/internal/inbox/innerCalls" {
@@ -5287,9 +5322,11 @@ import type { Log, LogError } from "released:@toolscope/core/Log";
 import { type Row } from "released:@toolscope/core/internal/log/inboxIndex";
 import { type Records } from "released:@toolscope/core/internal/log/records";
 import { History, type LooseEnd, type StoredCall } from "released:@toolscope/core/internal/inbox/changes";
+import { type Unfinished } from "released:@toolscope/core/internal/inbox/unfinished";
 export const firstPause = 1000;
 export interface Item extends Row {
     readonly looseEnd?: LooseEnd;
+    readonly unfinished?: Unfinished;
     readonly untold?: string;
 }
 export interface Reading {
@@ -5303,6 +5340,7 @@ export const keeperOf: (log: Log, session: string) => Effect.Effect<string, LogE
 export const readSession: (log: Log, session: string) => Effect.Effect<Reading, LogError>;
 export const readEntries: (log: Log, session: string) => Effect.Effect<Reading, LogError>;
 export const openLooseEnds: (log: Log, session: string) => Effect.Effect<ReadonlyArray<InboxEntry>, LogError>;
+export const blocksQuietly: ({ entry, looseEnd }: Item) => boolean;
 export const completed: (entry: InboxEntry) => InboxEntry;
 export const entryAt: ({ entry: stored, expiresAt, personAt, state }: Row, now: number) => InboxEntry;
 }
@@ -5327,19 +5365,58 @@ export const list: (log: Log, query: InboxQuery) => Effect.Effect<InboxPage, Inb
 export type Within = Pick<InboxQuery, "prefix" | "session">;
 export const get: (log: Log, id: string, args_2: Within) => Effect.Effect<InboxEntry, InboxError | LogError, never>;
 }
+declare module "released:@toolscope/core/internal/inbox/unfinished" {
+import type { InboxEntry } from "released:@toolscope/core/Format";
+import type { Tick } from "released:@toolscope/core/internal/log/encode";
+import { type Row } from "released:@toolscope/core/internal/log/inboxIndex";
+import type { Records } from "released:@toolscope/core/internal/log/records";
+import type { History, LooseEnd, StoredCall } from "released:@toolscope/core/internal/inbox/changes";
+import { type Listed, type Stake } from "released:@toolscope/core/internal/inbox/stakes";
+export const nobodyContinued = "nobody continued its job";
+export const defaultWaitMillis = 600000;
+export const unfinishedIdPrefix = "5a6a";
+export interface Unfinished {
+    readonly last: Tick;
+    readonly stakes: ReadonlyArray<Stake>;
+}
+interface Session {
+    readonly session: string;
+    readonly last: Tick | undefined;
+    readonly history: History;
+    readonly records: Records;
+    readonly items: ReadonlyArray<Row & Listed>;
+    readonly about: (call: StoredCall) => Pick<InboxEntry, "call" | "params" | "runId" | "session" | "tool">;
+    readonly freeAt: (id: string) => number;
+}
+type Item = Row & {
+    readonly unfinished?: Unfinished;
+    readonly untold?: string;
+};
+export const unfinishedItems: ({ about, freeAt, history, items, last, records, session }: Session) => ReadonlyArray<Item>;
+export const oneForEachWrite: (entry: InboxEntry) => ReadonlyArray<InboxEntry>;
+export const dateByClosing: (looseEnd: LooseEnd, last: Tick | undefined) => LooseEnd;
+export {};
+}
 declare module "released:@toolscope/core/internal/log/inboxIndex" {
 import type * as Effect from "effect/Effect";
 import type { InboxEntry, InboxKind } from "released:@toolscope/core/Format";
 import type { Log, LogError } from "released:@toolscope/core/Log";
 export interface Row {
     readonly entry: InboxEntry;
-    readonly state: "open" | "error" | "unexplained" | "closed";
+    readonly state: "open" | "error" | "unexplained" | "closed" | "review" | "reviewed";
     readonly personAt: number;
     readonly expiresAt: number;
     readonly due: number;
     readonly keeper: string;
 }
 export const never: number;
+export const overdueAfter = 60000;
+export const isForLater: ({ entry }: Row, now: number) => boolean;
+export const namesOfKeeper: (keeper: string) => readonly [
+    ordinary: string,
+    review: string
+];
+export const forReview: <R extends Row>(row: R, review: NonNullable<InboxEntry["review"]>) => R;
 export interface Range {
     readonly states?: ReadonlyArray<Row["state"]> | undefined;
     readonly kinds?: ReadonlyArray<InboxKind> | undefined;
@@ -5365,10 +5442,15 @@ export interface Searchable extends Log {
     readonly [IndexKey]?: Index | Effect.Effect<ReadonlyArray<string>, LogError>;
 }
 }
+declare module "released:@toolscope/core/internal/log/givenUp" {
+import type { InboxEntry } from "released:@toolscope/core/Format";
+export const givenUpIn: (ticks: ReadonlyArray<unknown>) => InboxEntry | undefined;
+}
 declare module "released:@toolscope/core/internal/log/signs" {
 import type { Event, Note } from "released:@toolscope/core/internal/run/event";
 import { type Part, type Tick } from "released:@toolscope/core/internal/log/encode";
 export const eventsOf: ({ events }: Part) => ReadonlyArray<Event | Note>;
+export const takesEarlierWrite: (event: Event | Note) => boolean;
 export const mayLeaveLooseEnd: (event: Event | Note) => boolean;
 export const watchTicks: (before: ReadonlyArray<unknown>) => ((tick: unknown) => boolean);
 export const excerptOf: (ticks: ReadonlyArray<Tick>, before: ReadonlyArray<Tick>) => ReadonlyArray<Tick>;
@@ -5395,6 +5477,15 @@ export type Mark = {
     readonly op: "undo";
     readonly change: string;
 };
+export const openScopeMark = "scope";
+export const doubledMark = "doubled";
+export const reviewHash = "review 1";
+export interface OpenScope {
+    readonly session: string;
+    readonly seq: number;
+    readonly isOverdue: boolean;
+    readonly onMissed: () => void;
+}
 export interface WriteRow {
     readonly session: string;
     readonly call: string;
@@ -5409,6 +5500,8 @@ export interface WriteIndex<E> {
     readonly open: (hashes: ReadonlyArray<string>, except: string, kept?: Kept) => Effect.Effect<ReadonlyArray<WriteRow>, E>;
     readonly since: (hashes: ReadonlyArray<string>, time: number) => Effect.Effect<ReadonlyArray<WriteRow>, E>;
     readonly set: (row: WriteRow, state: State) => Effect.Effect<void, E>;
+    readonly showScope: (scope: OpenScope) => () => void;
+    readonly deserted?: Effect.Effect<ReadonlyArray<WriteRow>, E>;
     readonly life?: {
         readonly show: (session: string) => () => void;
         readonly silent: Effect.Effect<ReadonlyArray<WriteRow>, E>;
@@ -5524,6 +5617,8 @@ export interface Releasing {
     readonly by?: string | undefined;
     readonly note?: string | undefined;
     readonly seen?: string | undefined;
+    readonly requestId?: string | undefined;
+    readonly values?: IdentityValues;
 }
 export const releaseIdentity: (log: Log, mailbox: string, args_2: Releasing) => Effect.Effect<boolean, InboxError | LogError, never>;
 export const listClaimed: (ticks: ReadonlyArray<unknown>) => ReadonlyArray<{
@@ -5539,6 +5634,7 @@ import * as Effect from "effect/Effect";
 import { type Log, LogError } from "released:@toolscope/core/Log";
 import type { Claim, ClaimState } from "released:@toolscope/core/internal/repeats/once";
 export const claimsSuffix = "#toolscope-once";
+export const NoClaimsKey: unique symbol;
 export const claimsMark = "once";
 export const claimsMailbox: (tool: string, identity: string) => string;
 export interface Release {
@@ -5650,6 +5746,7 @@ export interface Harness {
     readonly onDeath: (release: () => void) => void;
     readonly spare: (contract: Contract) => void;
     readonly refuse: (why: string) => void;
+    readonly takeLog?: () => object | undefined;
     readonly onUnusedName: () => void;
 }
 export const Harness: Context.Reference<Harness | undefined>;
@@ -5659,17 +5756,32 @@ type Remedy<A, R> = (done: Done) => Effect.Effect<A, unknown, R>;
 export const harnessed: <A, R>(kind: "undo" | "probe", remedy: Remedy<A, R>) => Remedy<A, R>;
 export {};
 }
-declare module "released:@toolscope/core/internal/data/fiberInternals" {
+declare module "released:@toolscope/core/internal/data/effectPrivate" {
 import * as Effect from "effect/Effect";
 import type * as Fiber from "effect/Fiber";
+import type * as AST from "effect/SchemaAST";
+export const unsupportedEffect: (parts: string, missing: string) => Error;
 type AnyFiber = Fiber.Fiber<unknown, unknown>;
+export const argumentsKey = "~effect/Effect/args";
 export const checkFiberInternals: (fiber: AnyFiber) => void;
 export const getStack: (fiber: AnyFiber) => Array<unknown>;
 export const insertInRegion: (fiber: AnyFiber, start: unknown, step: Effect.Effect<unknown>) => void;
 export const findRoot: (fiber: AnyFiber) => AnyFiber;
 export const countObservers: (fiber: AnyFiber) => number;
 export const countOperations: (fiber: AnyFiber) => number;
+export const maxInlineSteps = 32;
+export const askAtResult: (fiber: AnyFiber, nth: number) => void;
 export const newTimeSlice: (fiber: AnyFiber) => void;
+interface Representation {
+    readonly id: string;
+    readonly payload: {
+        readonly label?: string;
+    } | null;
+}
+export const representationOf: ({ annotations }: AST.AST) => Representation | undefined;
+export const isSecret: (ast: AST.AST) => boolean;
+export const innermostTransactionKey = "effect/sql/CurrentTransactionService";
+export const isTransactionKey: (key: string) => boolean;
 export {};
 }
 declare module "released:@toolscope/core/internal/tool/parking" {
@@ -5988,6 +6100,7 @@ export interface Tending {
     readonly servicesOf?: ((session: string, place: string) => Effect.Effect<Context.Context<never>, unknown, Scope.Scope>) | undefined;
     readonly probeFor: number;
     readonly undoFor: number;
+    readonly waitFor: number;
     readonly tell: (entry: InboxEntry) => Effect.Effect<unknown, unknown>;
     readonly family?: Family | undefined;
 }
@@ -6308,6 +6421,7 @@ class Tables {
     readonly answered: Map<number, Answered>;
     readonly failures: Map<number, CommitFailure>;
     readonly notBegun: Set<number>;
+    readonly sentAt: Map<number, number>;
 }
 class History {
     own: Array<KnownEffect>;
@@ -6375,6 +6489,8 @@ export class CallFacts {
     private adopt;
     private positionOf;
     ownEffect(ordinal: number): KnownEffect | undefined;
+    reliesOnKeySince(ordinal: number): number | undefined;
+    sending(ordinal: number, { time }: Instant): void;
     effectOf(order: number): KnownEffect | undefined;
     changeEffect(order: number, change: (effect: KnownEffect) => KnownEffect): void;
     get tries(): number;
@@ -6583,6 +6699,7 @@ import type { CallFacts } from "released:@toolscope/core/internal/run/facts";
 import type { Change } from "released:@toolscope/core/internal/run/looseEnds";
 import type { Run } from "released:@toolscope/core/internal/run/runState";
 import type { ReplayOrder } from "released:@toolscope/core/internal/engine/replay/replayOrder";
+import type { Aftermath } from "released:@toolscope/core/internal/engine/aftermath";
 export interface Past {
     readonly of: (place: string) => ReadonlyArray<PastPart> | undefined;
     readonly finalAfter: (place: string) => string | undefined;
@@ -6622,6 +6739,7 @@ export interface MarksHost {
     readonly suspended: (run: Run, call: CallFacts) => void;
     readonly undoing: (key: string) => void;
     readonly claiming: () => void;
+    readonly memo: (hash: string) => void;
     readonly isShared: (subject: Subject) => boolean;
     readonly elsewhere: (subject: Subject, now: number, which: "alike" | "all") => Effect.Effect<ReadonlyArray<Source>, LogError>;
 }
@@ -6647,6 +6765,7 @@ export interface LateWorkHost {
 export interface ProgramHost<Live extends {
     readonly caller: unknown;
 }> {
+    readonly begun: (live: Live) => void;
     readonly lateWork: LateWorkHost;
     readonly isReplayable: boolean;
     readonly outage: {
@@ -6678,6 +6797,7 @@ export interface ProgramHost<Live extends {
     readonly hasEnded: boolean;
     readonly status: Status;
     readonly whileBusy: <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>;
+    readonly aftermath: Aftermath;
     readonly isEnding: boolean;
     readonly isHandingOver: boolean;
     readonly isWindingDown: boolean;
@@ -6788,6 +6908,7 @@ import * as Effect from "effect/Effect";
 import type { Log, LogError } from "released:@toolscope/core/Log";
 import type { MarksHost } from "released:@toolscope/core/internal/engine/programHost";
 import type { Tick } from "released:@toolscope/core/internal/log/encode";
+import { type Mark } from "released:@toolscope/core/internal/log/writeIndex";
 import { type Source } from "released:@toolscope/core/internal/repeats/matches";
 import type { Subject } from "released:@toolscope/core/internal/repeats/sameness";
 import type { CallFacts } from "released:@toolscope/core/internal/run/facts";
@@ -6827,8 +6948,9 @@ export class Marks implements MarksHost {
     suspended(run: Run, { openQuestions, spec: { index } }: CallFacts): void;
     private left;
     undoing(key: string): void;
+    memo(hash: string): void;
     claiming(): void;
-    take(): Pick<Tick, "marks"> | undefined;
+    take(more: ReadonlyArray<Mark>): Pick<Tick, "marks"> | undefined;
     isShared({ identity }: Subject): boolean;
     elsewhere(subject: Subject, now: number, which: "alike" | "all"): Effect.Effect<ReadonlyArray<Source>, LogError>;
 }
@@ -7020,6 +7142,34 @@ export const decodedBy: (tool: Tool.Any, write: Write, owner: string | undefined
 export const likenessOf: (subject: Subject, write: Write, owner: string | undefined) => Likeness | undefined;
 export {};
 }
+declare module "released:@toolscope/core/internal/run/effects" {
+import type { EffectFact, EffectState, Fate } from "released:@toolscope/core/internal/run/event";
+export interface KnownEffect extends EffectFact {
+    readonly before: EffectState;
+    readonly isTold: boolean;
+    readonly orderBefore?: number;
+    readonly isUndoing?: boolean;
+    readonly isProbed?: boolean;
+    readonly isUnseen?: boolean;
+    readonly cutOffIn?: number;
+}
+export const isUnexplained: (fate: Fate | undefined) => boolean;
+export const hasActed: ({ state }: EffectFact) => boolean;
+export class Adopted {
+    private readonly byKey;
+    private readonly byOrder;
+    private readonly doubts;
+    private readonly undone;
+    get list(): ReadonlyArray<KnownEffect>;
+    get hasDoubts(): boolean;
+    get(order: number): KnownEffect | undefined;
+    withKey(key: string): KnownEffect | undefined;
+    set(effect: KnownEffect): void;
+    add(effects: ReadonlyArray<EffectFact>, place: string | undefined): void;
+    private dropDoubts;
+    private unindex;
+}
+}
 declare module "released:@toolscope/core/internal/inbox/changes" {
 import * as Effect from "effect/Effect";
 import type { Log, LogError } from "released:@toolscope/core/Log";
@@ -7050,7 +7200,7 @@ export interface LooseEnd extends StoredCall {
     readonly effect: KnownEffect;
     readonly since: Pick<Stored, "seq" | "time">;
     readonly at: number;
-    readonly isStranded?: true;
+    readonly stranded?: string;
 }
 export class History {
     readonly parts: Map<string, Stored[]>;
@@ -7074,6 +7224,19 @@ export const eventsOfCall: ({ call, of }: StoredCall) => ReadonlyArray<readonly 
 ]>;
 export const looseEndsIn: (history: History) => ReadonlyArray<LooseEnd>;
 export {};
+}
+declare module "released:@toolscope/core/internal/inbox/stakes" {
+import type { InboxEntry } from "released:@toolscope/core/Format";
+import type { KnownEffect } from "released:@toolscope/core/internal/run/effects";
+import { type History, type LooseEnd, type StoredCall } from "released:@toolscope/core/internal/inbox/changes";
+export interface Stake extends StoredCall {
+    readonly effect: KnownEffect;
+}
+export interface Listed {
+    readonly entry: InboxEntry;
+    readonly looseEnd?: LooseEnd;
+}
+export const findStakes: (history: History, listed: ReadonlyArray<Listed>, adopted: ReadonlySet<string>) => ReadonlyArray<Stake>;
 }
 declare module "released:@toolscope/core/internal/repeats/mentions" {
 import type { InboxClosing, Question } from "released:@toolscope/core/Format";
@@ -7101,6 +7264,7 @@ export interface Claim {
     readonly place: string;
     readonly index: number;
     readonly owner: string;
+    readonly hidden?: string;
     readonly scopes: ReadonlyArray<UndoScope>;
     readonly since: number;
 }
@@ -7127,12 +7291,16 @@ export interface Contender {
     readonly isEdited: boolean;
     readonly harmlessScopes: ReadonlySet<string>;
     readonly mayProbe: boolean;
+    readonly probeSeesAll?: boolean;
+    readonly keyLasts?: number;
     readonly now: number;
 }
 export type Obstacle = "open" | "doubt" | "happened" | "otherParams";
 export type Ruling = {
     readonly _tag: "wait";
     readonly for: Standing;
+} | {
+    readonly _tag: "collide";
 } | {
     readonly _tag: "share";
     readonly first: Known;
@@ -7327,34 +7495,6 @@ export class Pool {
 }
 export const isPooled: ({ node, tool }: CallSpec) => boolean;
 export const poolsOf: (inherited: ReadonlyArray<Pool>, place: string, { typical }: Compiled, concurrency: number) => ReadonlyArray<Pool>;
-}
-declare module "released:@toolscope/core/internal/run/effects" {
-import type { EffectFact, EffectState, Fate } from "released:@toolscope/core/internal/run/event";
-export interface KnownEffect extends EffectFact {
-    readonly before: EffectState;
-    readonly isTold: boolean;
-    readonly orderBefore?: number;
-    readonly isUndoing?: boolean;
-    readonly isProbed?: boolean;
-    readonly isUnseen?: boolean;
-    readonly cutOffIn?: number;
-}
-export const isUnexplained: (fate: Fate | undefined) => boolean;
-export const hasActed: ({ state }: EffectFact) => boolean;
-export class Adopted {
-    private readonly byKey;
-    private readonly byOrder;
-    private readonly doubts;
-    private readonly undone;
-    get list(): ReadonlyArray<KnownEffect>;
-    get hasDoubts(): boolean;
-    get(order: number): KnownEffect | undefined;
-    withKey(key: string): KnownEffect | undefined;
-    set(effect: KnownEffect): void;
-    add(effects: ReadonlyArray<EffectFact>, place: string | undefined): void;
-    private dropDoubts;
-    private unindex;
-}
 }
 declare module "released:@toolscope/core/internal/report/recorder" {
 import * as Effect from "effect/Effect";
@@ -7582,6 +7722,7 @@ export interface Waits {
 export interface OnceClaim {
     readonly shared: SharedResult | undefined;
     readonly waitsForSibling: boolean;
+    readonly ruledOut: ReadonlyArray<number>;
     readonly confirm: () => Effect<void, CallError>;
 }
 export class Attempt {
@@ -7975,6 +8116,15 @@ export class ReplayOrder {
     private get awaited();
     private get first();
     private get free();
+}
+}
+declare module "released:@toolscope/core/internal/engine/aftermath" {
+import * as Effect from "effect/Effect";
+export class Aftermath {
+    private running;
+    private readonly isOver;
+    begin(): () => void;
+    before<A, E>(result: Effect.Effect<A, E>): Effect.Effect<A, E>;
 }
 }
 declare module "released:@toolscope/core/internal/program/storedQuestions" {

@@ -345,6 +345,7 @@ declare module "released:@toolscope/mcp/internal/config/types" {
 import type { AuthProvider, OAuthClientProvider } from "@modelcontextprotocol/client";
 import type * as Duration from "effect/Duration";
 import * as Schema from "effect/Schema";
+export const lifetimeOf: (given: number | string) => number | undefined;
 export const ToolContract: Schema.Union<readonly [
     Schema.Literals<readonly [
         "readOnly",
@@ -391,6 +392,11 @@ export const ToolContract: Schema.Union<readonly [
         readonly once: Schema.optionalKey<Schema.Boolean>;
         readonly checkWith: Schema.optionalKey<Schema.$Array<Schema.String>>;
         readonly holdRepeats: Schema.optionalKey<Schema.Boolean>;
+        readonly keyLasts: Schema.optionalKey<Schema.Union<readonly [
+            Schema.Number,
+            Schema.String
+        ]>>;
+        readonly mergeTries: Schema.optionalKey<Schema.Boolean>;
         readonly landsWithin: Schema.optionalKey<Schema.Union<readonly [
             Schema.Number,
             Schema.String
@@ -599,6 +605,7 @@ declare module "released:@toolscope/mcp/internal/server/supervisor" {
 import type { Notification } from "@modelcontextprotocol/client";
 import type { Listed } from "released:@toolscope/mcp/internal/catalog/lists";
 import type { Resolved } from "released:@toolscope/mcp/internal/config/variables";
+import { Login } from "released:@toolscope/mcp/internal/login/login";
 import { Busy } from "released:@toolscope/mcp/internal/transport/busy";
 import { type EndOf } from "released:@toolscope/mcp/internal/transport/connection";
 import type { Roots } from "released:@toolscope/mcp/internal/server/roots";
@@ -618,7 +625,7 @@ export class Supervisor {
     onNotice: (notice: Notification) => void;
     roots: Roots | undefined;
     private readonly startMillis;
-    private readonly login;
+    readonly login: Login | undefined;
     private readonly showLogin;
     private shownLogin;
     private live;
@@ -799,6 +806,39 @@ export class Fleet {
 }
 export {};
 }
+declare module "released:@toolscope/mcp/internal/login/login" {
+import type { Secrets } from "released:@toolscope/mcp/internal/config/secrets";
+import type { Http } from "released:@toolscope/mcp/internal/config/types";
+import type { Challenge } from "released:@toolscope/mcp/internal/transport/connection";
+import { type Credentials } from "released:@toolscope/mcp/internal/login/credentials";
+export const loginMillis = 300000;
+export class LoginFailed extends Error {
+}
+export class Login implements Credentials {
+    readonly isOfApplication = false;
+    isUnanswered: boolean;
+    private readonly server;
+    private readonly secrets;
+    private readonly file;
+    private readonly show;
+    private readonly declined;
+    private widened;
+    private asking;
+    private refreshing;
+    constructor(server: Http, secrets: Secrets, show: (url: string) => void);
+    token(): Promise<string | undefined>;
+    refresh(challenge: Challenge): Promise<boolean>;
+    explain(status: 401 | 403): string | undefined;
+    get isSaved(): Promise<unknown>;
+    renew(challenge: Challenge, earlier: number, closing: AbortSignal): Promise<void>;
+    private refreshLocked;
+    private ask;
+    private authorize;
+    private withAdvice;
+    private registeredClient;
+    private baseProvider;
+}
+}
 declare module "released:@toolscope/mcp/internal/transport/busy" {
 export const longestWait = 10000;
 export class Busy {
@@ -901,4 +941,23 @@ export class Secrets {
     private deep;
 }
 export {};
+}
+declare module "released:@toolscope/mcp/internal/login/credentials" {
+import { auth, type AuthProvider, type FetchLike, type Middleware, type OAuthClientProvider } from "@modelcontextprotocol/client";
+import type { Challenge } from "released:@toolscope/mcp/internal/transport/connection";
+export interface Credentials {
+    readonly isOfApplication: boolean;
+    readonly token: () => Promise<string | undefined>;
+    readonly refresh: (challenge: Challenge, response: Response) => Promise<boolean>;
+    readonly explain: (status: 401 | 403) => string | undefined;
+    readonly prove?: Middleware;
+}
+export class NoToken extends Error {
+}
+export const fetchInTime: FetchLike;
+export const shareRefresh: (owner: object, refused: string | undefined, work: () => Promise<boolean>) => Promise<boolean>;
+export type Provider = AuthProvider | OAuthClientProvider;
+export const isProvider: (value: unknown) => value is Provider;
+export const ofProvider: (provider: Provider, serverUrl: URL) => Credentials;
+export const targetOf: (serverUrl: string | URL, { resourceMetadataUrl }: Challenge, scope?: string) => Parameters<typeof auth>[1];
 }

@@ -25,10 +25,10 @@ export interface Postgres {
   readonly [Symbol.asyncDispose]: () => Promise<void>
 }
 
-/** PostgreSQL refuses to run as root. */
+/** PostgreSQL refuses to run as root, and only a system's package adds a user for it. */
 const user = (): { readonly uid?: number; readonly gid?: number } => {
   if (process.getuid?.() !== 0) return {}
-  const id = (flag: string) => Number(execFileSync("id", [flag, "postgres"], { encoding: "utf8" }))
+  const id = (flag: string) => Number(execFileSync("id", [flag, "nobody"], { encoding: "utf8" }))
   return { uid: id("-u"), gid: id("-g") }
 }
 

@@ -44,6 +44,9 @@ const algorithm = "aes-256-gcm"
  * If several processes share the log, give all of them `[oldKey, newKey]` first, so that each can read what the others write next. For the command, write
  * `TOOLSCOPE_LOG_KEY=NEW,OLD`. To encrypt an existing log, finish its sessions and start a new one.
  *
+ * A person's answers and closings are stored under the first key of the command or console that takes them, and their session needs that key from then on.
+ * So put the new key in front there too, before you wait for the last old session. Merely looking with the old key in front does no harm.
+ *
  * A log refuses a wrong key. Opening fails as `Unreadable` if your keys decrypt none of the sampled rows, which include
  * the ten newest. An empty log accepts any key.
  *

@@ -28,6 +28,11 @@ export const toLogError = (cause: unknown): LogError =>
     ? cause
     : new LogError({ reason: hasCode(cause, fullCodes) ? new Full({ cause }) : new Unavailable({ cause }) })
 
+export const staleRead = (session: string): LogError =>
+  toLogError(
+    `a read of session ${session} has returned old rows: connect to the primary, and turn off any cache of queries`
+  )
+
 const patience = Schedule.min([Schedule.exponential("20 millis"), Schedule.spaced("1 second")]).pipe(
   Schedule.upTo({ duration: "15 seconds" })
 )

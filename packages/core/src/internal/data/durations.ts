@@ -1,0 +1,17 @@
+import * as Duration from "effect/Duration"
+import { isObjectOrArray } from "effect/Predicate"
+
+/** Whether an amount is missing, as in `{ seconds: Number(unsetVariable) }`. Effect reads that as zero. */
+export const isUnset = (input: Duration.Input): boolean => {
+  if (!isObjectOrArray(input) || Duration.isDuration(input)) return Number.isNaN(input)
+  const amounts: ReadonlyArray<unknown> = Object.values(input)
+  const hasOnlyNames = amounts.length > 0 && amounts.every((amount) => amount === undefined)
+  return hasOnlyNames || amounts.some(Number.isNaN)
+}
+
+/** For a wait that is a safeguard: a missing amount never makes it shorter than its default. */
+export const toMillisOr = (input: Duration.Input | undefined, byDefault: number): number => {
+  if (input == null) return byDefault
+  const millis = Duration.toMillis(input)
+  return isUnset(input) ? Math.max(byDefault, millis) : millis
+}

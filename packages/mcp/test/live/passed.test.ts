@@ -140,6 +140,7 @@ for (const [mode, transport, title] of [
             return one.method === method && isDeepStrictEqual(said, params)
           })
         // a server of the newest revision reports only what it was asked for, a moment later
+        // oxlint-disable-next-line typescript/no-deprecated -- the protocol still has it
         const _meta = mode === "legacy" ? {} : { [LOG_LEVEL_META_KEY]: "info" }
         const change = setInterval(() => {
           for (const name of ["a__change", "b__change"]) void host.callTool({ name, _meta }).catch(() => {})

@@ -252,6 +252,7 @@ export class Live {
     if (!this.connection.isUp) return { id: -1, answer: Promise.reject(new NotSent()) }
     const stop = new AbortController()
     // each host reads the log messages that it wants
+    // oxlint-disable-next-line typescript/no-deprecated -- the protocol still has it
     const _meta = { ...(params._meta as object | undefined), [LOG_LEVEL_META_KEY]: "debug" }
     const answer = this.client.request({ method, params: this.isModern ? { ...params, _meta } : params }, anything, {
       signal: stop.signal,

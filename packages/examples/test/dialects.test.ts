@@ -10,6 +10,7 @@ import * as Effect from "effect/Effect"
 import * as HttpClient from "effect/http/HttpClient"
 import * as HttpClientResponse from "effect/http/HttpClientResponse"
 import * as Layer from "effect/Layer"
+import * as Logger from "effect/Logger"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 
@@ -31,8 +32,10 @@ const streaming: Record<string, Loop> = {
 }
 const generateText = ownLoop((chat, toolkit) => chat.generateText({ prompt: [], toolkit }))
 
-const respond = (isStreamed: boolean, deltas: ReadonlyArray<object>): Response => {
-  const body = (choice: object) => ({ id: "r", created: 1, model: "m", choices: [{ index: 0, ...choice }] })
+const body = (choice: object) => ({ id: "r", created: 1, model: "m", choices: [{ index: 0, ...choice }] })
+
+const respond = (isStreamed: boolean, deltas: ReadonlyArray<object> | string): Response => {
+  if (typeof deltas === "string") return new Response(deltas)
   if (!isStreamed) return Response.json(body({ message: Object.assign({}, ...deltas), finish_reason: "stop" }))
   const chunks = [...deltas.map((delta) => body({ delta })), body({ delta: {}, finish_reason: "stop" })]
   return new Response(
@@ -41,7 +44,11 @@ const respond = (isStreamed: boolean, deltas: ReadonlyArray<object>): Response =
 }
 
 /** Returns the calls that ran, and the model's first answer as the endpoint got it back. */
-const play = async (loop: Loop, deltas: ReadonlyArray<object>, refuse?: (answer: any) => string | undefined) => {
+const play = async (
+  loop: Loop,
+  deltas: ReadonlyArray<object> | string,
+  refuse?: (answer: any) => string | undefined
+) => {
   const seen = { ran: [] as Array<string>, answer: undefined as any }
   const tools = ["ping", "pong"].map((name) =>
     Tool.make(name, {
@@ -137,6 +144,13 @@ for (const [name, loop] of Object.entries({ ...streaming, generateText }))
       )
     })
 
+    it("leaves that signature out for a provider that refuses it", async () => {
+      const reasoning_details = [{ type: "reasoning.encrypted", format: "google-gemini-v1", data: "c2lnbmVk" }]
+      const refuse = (answer: unknown) => /reasoning_details|extra_content/.exec(JSON.stringify(answer))?.[0]
+      const { answer, ran } = await play(loop, [call, { reasoning_details }], refuse)
+      assert.deepStrictEqual([answer?.role, ran], ["assistant", ["ping(b)"]])
+    })
+
     it("gives DeepSeek a reasoning where it had none", async () => {
       const refuse = ({ reasoning_content }: any) =>
         reasoning_content ? undefined : "Missing `reasoning_content` field"
@@ -144,3 +158,35 @@ for (const [name, loop] of Object.entries({ ...streaming, generateText }))
       assert.deepStrictEqual([answer.reasoning_content, ran], [" ", ["ping(b)"]])
     })
   })
+
+const line = (delta: object, finish_reason?: string) => `data: ${JSON.stringify(body({ delta, finish_reason }))}\n\n`
+const finished = line(piece("ping", b, "1", 0), "tool_calls")
+
+for (const [name, loop] of Object.entries(streaming))
+  it.each([
+    ["after its finish reason", line(piece("ping", b, "1", 0)) + line({}, "tool_calls"), "ping(b)"],
+    ["after a call without arguments has finished", line(piece("ping", "", "1", 0)) + line({}, "stop"), "ping()"],
+    ["after a comment and an empty chunk", `${finished}: alive\n\n${line({}).trim()}`, "ping(b)"],
+    ["before any finish reason", line(piece("ping", b, "1", 0)), ""],
+    ["after the name of a second call", finished + line(piece("pong", "", "2", 1)), ""],
+    ["after a name with a finish reason", line(piece("ping", "", "1", 0), "tool_calls"), ""],
+    ["inside arguments with a finish reason", finished + line(piece("pong", '{"to":"b', "2", 1), "tool_calls"), ""],
+    ["inside a line", `${finished}data: {"id`, ""],
+    ["after an error", `${finished}data: {"error":{"message":"down"}}\n\n`, ""]
+  ])(`${name} runs all calls or none of a stream that ends without [DONE] %s`, async (_, stream, ran) => {
+    assert.strictEqual((await play(loop, stream)).ran.join(" "), ran)
+  })
+
+it.each([
+  [{ session: { budget: { costs: { tokens: 100 } } } }, 1],
+  [{ session: { budget: { costs: { tokens: 100 } } }, model: { ceiling: { tokens: 10 } } }, 0],
+  [{}, 0]
+])("an agent warns if its budget of tokens cannot count the answers (%#)", async (options, count) => {
+  const lines: Array<string> = []
+  const logger = Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
+  await play((tools) => Effect.provide(Agent.run({ prompt: "Go", tools, ...options }), logger), two)
+  assert.lengthOf(
+    lines.filter((one) => /reports no usage|tested with/.test(one)),
+    count
+  )
+})

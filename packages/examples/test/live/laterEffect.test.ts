@@ -31,3 +31,20 @@ it.each([
   ["effect/sql/CurrentTransactionService", refusal, opensLog],
   ["effect/sql/SqlClient/TransactionConnection", refusal, opensLog]
 ])("without %s", async (name, expected, program) => assert.match(await withRenamed("effect/", name, program), expected))
+
+it.each([
+  "Agent.run({ prompt, tools: [] })",
+  "LanguageModel.generateText({ prompt, toolkit: Toolkit.empty }).pipe(AiTools.runCalls())"
+])("without the key through which we mend dialects, %s names the tested version", async (ask) => {
+  const program = `
+      const { Agent, AiTools } = await import("@toolscope/agent")
+      const { OpenAiClient, OpenAiLanguageModel } = await import("@effect/ai-openai-compat")
+      const [Effect, LanguageModel, Toolkit, Http] = await Promise.all(["Effect", "ai/LanguageModel", "ai/Toolkit", "http/FetchHttpClient"].map((name) => import("effect/" + name)))
+      const [prompt, message] = ["Go", { content: "Done." }]
+      const answer = JSON.stringify({ id: "r", created: 1, model: "m", service_tier: "auto", choices: [{ index: 0, message, delta: message, finish_reason: "stop" }] })
+      const fetch = async (_, { body }) => new Response((await new Response(body).json()).stream ? "data: " + answer + "\\n\\ndata: [DONE]\\n\\n" : answer)
+      const layers = [OpenAiLanguageModel.layer({ model: "m" }), OpenAiClient.layer({ apiUrl: "http://model.invalid" }), Http.layer]
+      await ${ask}.pipe(...layers.map((one) => Effect.provide(one)), Effect.provideService(Http.Fetch, fetch), Effect.runPromise)`
+  const printed = await withRenamed("@effect/ai-openai-compat", "compat/OpenAiConfig", program)
+  assert.include(printed, "tested with @effect/ai-openai-compat@~4")
+})

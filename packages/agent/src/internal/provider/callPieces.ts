@@ -61,6 +61,11 @@ export class CallPieces {
     return this.calls[0]
   }
 
+  /** Whether the arguments of every call have reached their closing brace. */
+  get areComplete(): boolean {
+    return this.calls.every((call) => argumentsOf(call) !== undefined)
+  }
+
   /** Returns the pieces to pass on in place of this one. */
   add(piece: Piece, inChunk: number): ReadonlyArray<Piece> {
     const id = piece.id ?? ""

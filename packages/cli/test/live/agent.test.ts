@@ -315,3 +315,31 @@ it("prints the cause that OpenRouter keeps apart", async () => {
   const { stderr } = await runOnRaw(400, "application/json", [JSON.stringify({ error })])
   assert.include(stderr, "Provider returned error: No such region")
 })
+
+it("prints only JSON with --json --quiet, and otherwise says that it ignores a piped text", async ({ skip }) => {
+  skip(!hasTerminal(), "that needs `script` of util-linux")
+  for (const [name, value] of Object.entries((await open()).env)) vi.stubEnv(name, value)
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const run = async (flags: string) => {
+    const inShell = (line: string) => `echo text | ${line} ${flags} 2>&1 | grep -v '^noted'`
+    return (await atTerminal(["agent", "pay", "--tools", fixture("shop.ts")], () => {}, undefined, inShell)).text
+  }
+  assert.strictEqual(JSON.parse(await run("--json --quiet")).value, "All done.")
+  assert.include(await run(""), "pass --stdin")
+  assert.notInclude(await run("< /dev/null"), "--stdin")
+})
+
+it("masks passwords in its table", async () => {
+  const { agent, model } = await open()
+  const calls = [{ id: "a", name: "pay", arguments: '{"order":"postgres://app:hunter22@db"}' }]
+  model.fault = (turn) => (turn === 0 ? { calls } : undefined)
+  const { stderr } = await agent("pay")
+  assert.include(stderr, "postgres://app:<redacted>@db")
+  assert.notInclude(stderr, "hunter22")
+})
+
+it("writes its last line behind a long output of a tool", async () => {
+  const { agent } = await open()
+  const { stderr } = await agent("lose", ["--quiet"], { env: { NOISE: "20000000" } })
+  assert.include(stderr.slice(-500), "may have happened")
+})

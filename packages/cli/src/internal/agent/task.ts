@@ -2,6 +2,7 @@
  * Reads the task of `toolscope agent`: its prompt, and with `--stdin` the text on standard input.
  */
 import { PlanDocument, TextFile } from "@toolscope/core"
+import { fstatSync } from "node:fs"
 import type { AgentFlags } from "../args/agentArguments.ts"
 import { describe } from "../describe.ts"
 import { fault } from "../refusal.ts"
@@ -9,6 +10,12 @@ import { readBytes } from "../run/planFile.ts"
 import type { Step } from "../tools/sources.ts"
 
 const refuse = (why: string): Step<string> => ({ value: "", faults: [fault(`--stdin: ${why}`, "BadUsage")] })
+
+/** Whether a shell has connected a pipe or a file. Reading it would take the text from a loop around the command, or wait for ever. */
+export const hasPipedInput = (): boolean => {
+  const input = fstatSync(0)
+  return input.isFIFO() || (input.isFile() && input.size > 0)
+}
 
 export const readTask = async ({ agent, plan: prompt }: AgentFlags): Promise<Step<string>> => {
   if (!agent.stdin) return { value: prompt, faults: [] }

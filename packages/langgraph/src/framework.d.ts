@@ -21,6 +21,10 @@ declare module "@langchain/core/messages" {
   }
 }
 
+declare module "@langchain/core/tracers/tracer_langchain" {
+  export const LangChainTracer: new (fields: { client: object }) => object
+}
+
 declare module "@langchain/core/singletons" {
   export const AsyncLocalStorageProviderSingleton: {
     getInstance(): { getStore(): any; run<A>(store: any, run: () => A): A }

@@ -81,3 +81,18 @@ it("OpenAI Agents with another key for approvals in a namespace does not run suc
   assert.notInclude(printed, "RAN")
   assert.include(printed, "Install @openai/agents 0.20")
 })
+
+it("LangSmith gets the runs of the application, and not our check of LangGraph", async () => {
+  const program = `
+    let sent = ""
+    const server = (await import("node:http")).createServer((request, response) => request.on("data", (bytes) => (sent += bytes)).on("end", () => response.end("{}")))
+    await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve))
+    Object.assign(process.env, { LANGSMITH_TRACING: "true", LANGSMITH_API_KEY: "none", LANGSMITH_ENDPOINT: "http://127.0.0.1:" + server.address().port })
+    ${threeQuestions.replace('["a", "b", "c"]', '["a"]')}
+    await graph.invoke(new Command({ resume: true }), scoped(config))
+    await (await import("@langchain/core/callbacks/promises")).awaitAllCallbacks()
+    server.close()
+    console.log(sent.includes('"name":"tools"'), /toolscope_version_check|"sample"/.test(sent))`
+  // the name of a class changes nothing
+  assert.match(await withRenamed("@langchain/core", "MockAsyncLocalStorage", program), /^RAN a\ntrue false\n/)
+})

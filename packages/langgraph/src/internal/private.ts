@@ -2,6 +2,7 @@
  * Everything that we read or write of LangGraph's private state, and the checks that this version has it.
  */
 import { AsyncLocalStorageProviderSingleton as Ambient } from "@langchain/core/singletons"
+import { LangChainTracer } from "@langchain/core/tracers/tracer_langchain"
 import * as LangGraph from "@langchain/langgraph"
 import type { LangGraphRunnableConfig as Config } from "@langchain/langgraph"
 import { ToolNode } from "@langchain/langgraph/prebuilt"
@@ -68,7 +69,12 @@ export const strictAnswers = { __pregel_strict_resume: true }
 const tryWrongAnswer = async (): Promise<void> => {
   const options = { name: "toolscope_version_check", checkpointer: new LangGraph.MemorySaver() }
   const sample = LangGraph.entrypoint(options, (_: object) => LangGraph.interrupt("sample"))
-  const config = { configurable: { thread_id: "sample", ...strictAnswers } }
+  // a run that has a tracer gets none from the environment, so LangSmith never hears of this one
+  const client = { createRun: () => Promise.resolve(), updateRun: () => Promise.resolve() }
+  const config = {
+    callbacks: [new LangChainTracer({ client })],
+    configurable: { thread_id: "sample", ...strictAnswers }
+  }
   await sample.invoke({}, config)
   const answer = new LangGraph.Command({ resume: { ["0".repeat(32)]: true } })
   const ended: unknown = await sample.invoke(answer, config).catch((error: unknown) => error)

@@ -1,4 +1,4 @@
-// Copies a package as it is published: with the manual, and with links that stay inside its tarball.
+// Copies a package as it is published: with links that stay inside its tarball, and in `core` with the manual.
 import fs from "node:fs"
 import { posix as path } from "node:path"
 
@@ -20,21 +20,28 @@ const relink = (text, page, places) =>
     return place === undefined ? shown : `[${shown}](${path.relative(path.dirname(places.get(page)), place)}${anchor})`
   })
 
+const manualHome = "@toolscope/core"
+
+const listManual = () => [
+  ...listFiles(["UPGRADING.md", "docs/*.{md,ts}", "docs/{images,deployment}/**"]).map((file) => [file, file]),
+  ["README.md", "docs/overview.md"]
+]
+
+const pointer = `\nThe manual ships in the package \`${manualHome}\`: start at \`node_modules/${manualHome}/docs/README.md\`.\n`
+
 export const stage = ({ folder, manifest }, into) => {
   const names = ["LICENSE", "README.md", ...manifest.files.filter((name) => !name.startsWith("!"))]
   const own = listFiles(names.flatMap((name) => [`${folder}/${name}`, `${folder}/${name}/**`]))
-  const files = new Map([
-    ...own.map((file) => [file, path.relative(folder, file)]),
-    ...listFiles(["UPGRADING.md", "docs/*.{md,ts}", "docs/{images,deployment}/**"]).map((file) => [file, file]),
-    ["README.md", "docs/overview.md"]
-  ])
+  const hasManual = manifest.name === manualHome
+  const files = new Map([...own.map((file) => [file, path.relative(folder, file)]), ...(hasManual ? listManual() : [])])
   const places = new Map([...names.map((name) => [`${folder}/${name}`, name]), ...files])
   for (const [file, place] of files) {
     const copy = `${into}/${place}`
     fs.cpSync(file, copy, { dereference: true })
     if (file.endsWith(".md")) fs.writeFileSync(copy, relink(fs.readFileSync(file, "utf8"), file, places))
   }
-  const withManual = { ...manifest, files: ["docs", "UPGRADING.md", ...manifest.files] }
-  fs.writeFileSync(`${into}/package.json`, `${JSON.stringify(withManual, null, 2)}\n`)
+  if (!hasManual) fs.appendFileSync(`${into}/README.md`, pointer)
+  const staged = hasManual ? { ...manifest, files: ["docs", "UPGRADING.md", ...manifest.files] } : manifest
+  fs.writeFileSync(`${into}/package.json`, `${JSON.stringify(staged, null, 2)}\n`)
   return into
 }

@@ -4,7 +4,7 @@
 import * as Effect from "effect/Effect"
 import * as Semaphore from "effect/Semaphore"
 import { execFile } from "node:child_process"
-import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs"
+import { globSync, mkdirSync, mkdtempSync, writeFileSync } from "node:fs"
 import { availableParallelism, tmpdir } from "node:os"
 import { delimiter, dirname, join } from "node:path"
 import { entriesOf, type Package, packages, root } from "./packages.ts"
@@ -61,19 +61,14 @@ export const write = (folder: string, files: Iterable<readonly [name: string, te
 /** Builds, packs and installs everything. Other packages come in their newest version, as for a new user. */
 export const install = async (): Promise<{ readonly folder: string; readonly packed: ReadonlyMap<string, Packed> }> => {
   const folder = mkdtempSync(join(tmpdir(), "toolscope-published-"))
-  const folders = packages.map((each) => `packages/${each.folder}`)
-  await succeed("node", ["scripts/build.mjs", ...folders], root)
-  const workspaces = folders.flatMap((each) => ["-w", each])
-  const json = await succeed(
-    "npm",
-    ["pack", "--json", "--ignore-scripts", "--pack-destination", folder, ...workspaces],
-    root
+  await succeed("node", ["scripts/pack.mjs", join(folder, "tarballs")], root)
+  const contents = await Promise.all(
+    packages.map(async ({ name }) => {
+      const [filename] = globSync(`tarballs/**/${name.replace("@", "").replace("/", "-")}-[0-9]*.tgz`, { cwd: folder })
+      const listed = await succeed("tar", ["-tzf", filename!], folder)
+      return { name, filename: filename!, paths: listed.match(/(?<=^package\/).+/gm)! }
+    })
   )
-  const contents = JSON.parse(json) as ReadonlyArray<{
-    readonly name: string
-    readonly filename: string
-    readonly files: ReadonlyArray<{ readonly path: string }>
-  }>
   const tarballs = Object.fromEntries(contents.map(({ filename, name }) => [name, `file:${join(folder, filename)}`]))
 
   const installIn = async (name: string, members: ReadonlyArray<Package>, overrides: object): Promise<string> => {
@@ -102,9 +97,8 @@ export const install = async (): Promise<{ readonly folder: string; readonly pac
     })()
   ])
 
-  const packed = contents.map(({ filename, files, name }) => {
+  const packed = contents.map(({ filename, name, paths }) => {
     const each = packages.find((one) => one.name === name)!
-    const paths = files.map(({ path }) => path)
     const entries = entriesOf(each, paths)
     const cwd = join(isOnEffect3(each) ? effect3 : hasFramework(each) ? frameworks : effect4, each.folder)
     write(cwd, [

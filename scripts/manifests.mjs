@@ -75,7 +75,7 @@ const rootManifest = () => {
 }
 
 const json = (value) => `${JSON.stringify(value, null, 2)}\n`
-// ESLint loads the plugin from its sources before anything is built, so it cannot import the version
+// the linter loads the plugin from its sources before anything is built, so it cannot import the version
 const versionFiles = ["packages/support/src/version.ts", "packages/lint/src/internal/plugin.ts"]
 const wanted = [
   ["package.json", json(rootManifest())],

@@ -250,7 +250,7 @@ describe("spans", () => {
     Effect.gen(function* () {
       const log = Log.memory()
       const contract = Contract.compensable({ compensate: () => Effect.fail({ message: "gone" }) })
-      const book = Plan.effect(Effect.void, contract as never, { name: "book" })
+      const book = Plan.effect(Effect.void, contract, { name: "book" })
       const room = Plan.effect(Question.ask({ prompt: "Which room?", schema: Schema.Number }), Contract.readOnly)
       const trip = Session.run(Fanout.run(Plan.atomic(Plan.all({ book, room }))), { id: "trip", log })
       yield* spansIn(trip)
@@ -459,10 +459,7 @@ describe("the log has one warning", () => {
   it.effect("which is one short line, whatever the error contains", () =>
     Effect.gen(function* () {
       const message = `a\u001bb\nc\u202e${"x".repeat(1_000_000)}`
-      const book = Plan.effect(
-        Effect.void,
-        Contract.compensable({ compensate: () => Effect.fail({ message }) }) as never
-      )
+      const book = Plan.effect(Effect.void, Contract.compensable({ compensate: () => Effect.fail({ message }) }))
       const fails = Plan.effect(Effect.delay(Effect.fail("no"), 10), Contract.readOnly)
       const [line] = yield* warningsOf(Plan.atomic(Plan.all({ book, fails })))
       assert.isBelow(line!.length, 10_000)
@@ -473,7 +470,7 @@ describe("the log has one warning", () => {
   it.effect("if an undo fails", () =>
     Effect.gen(function* () {
       const contract = Contract.compensable({ compensate: () => Effect.fail({ message: "gone" }) })
-      const book = Plan.effect(Effect.void, contract as never, { name: "book" })
+      const book = Plan.effect(Effect.void, contract, { name: "book" })
       const fails = Plan.effect(Effect.delay(Effect.fail("no"), 10), Contract.readOnly)
       const lines = yield* warningsOf(Plan.atomic(Plan.all({ book, fails })))
       assert.deepStrictEqual(lines, ["Warn toolscope: /book (book) could not be undone: gone "])

@@ -19,7 +19,8 @@ export const runDemo = async (demo: string, ...flags: ReadonlyArray<string>): Pr
   }
   try {
     // a new number makes Node run the module again
-    await import(`${fileURLToPath(new URL(`../src/${demo}/main.ts`, import.meta.url))}?${runs++}`)
+    runs++
+    await import(`${fileURLToPath(new URL(`../src/${demo}/main.ts`, import.meta.url))}?${runs}`)
     return { code: process.exitCode, stdout }
   } finally {
     process.argv = argv

@@ -108,7 +108,7 @@ describe("misbehaving tools", () => {
       readonly _tag = "SoldOut"
     }
     const says: Contract = { effect: "additive", failure: { SoldOut: "nothing" } }
-    const failing = [throwing, (error: unknown) => () => Promise.reject(error as Error)]
+    const failing = [throwing, (error: unknown) => () => Promise.reject(error)]
     for (const fail of failing) {
       const lost = await only(named(fail(new Error("x")), says))
       assert.deepStrictEqual([lost.outcome, lost.effects[0]?.state], ["Failed", "unknown"])

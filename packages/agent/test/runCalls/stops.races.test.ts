@@ -24,7 +24,7 @@ for (const { form, hasLog, needsApproval, reply } of sample(cases.toReversed(), 
         setup: Effect.gen(function* () {
           const { around, layer, toolkit, ...room } = makeMailroom({ mail: { needsApproval } })
           const services = yield* Layer.build(
-            (hasLog ? Layer.merge(layer, Layer.succeed(Log.Current, Log.memory())) : layer) as Layer.Layer<never>
+            hasLog ? Layer.merge(layer, Layer.succeed(Log.Current, Log.memory())) : layer
           )
           const chat = yield* Chat.empty
           const send = (prompt: Prompt.RawInput) =>

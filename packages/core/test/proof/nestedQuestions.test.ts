@@ -210,7 +210,7 @@ const elsewhere = (seed: number) =>
       const exit = yield* ended(Effect.exit(attempt), `seed ${seed}, round ${rounds}`)
       assert.deepStrictEqual(watch.wrong, [], `seed ${seed}`)
       if (exit._tag === "Success") return { value: text(exit.value), rounds }
-      const { questions } = suspendedBy(yield* Effect.flip(exit as Effect.Effect<unknown, unknown>))
+      const { questions } = suspendedBy(yield* Effect.flip(exit))
       const answers: Record<string, unknown> = {}
       const deny: Array<string> = []
       for (const { id } of questions) {

@@ -183,7 +183,7 @@ describe("with approveFirst", () => {
         const calls = Array.from({ length: 2 + random.int(5) }, (_, i) => {
           const kind = random.int(4)
           const call = [read, write, asks][kind]?.(`${"rwa"[kind]}${i}`, [undefined, "x", "y"][random.int(3)])
-          return Plan.settled((call ?? no("fails")) as Plan.Plan<unknown, unknown>)
+          return Plan.settled(call ?? no("fails"))
         })
         const log = Log.memory()
         const run = Effect.result(

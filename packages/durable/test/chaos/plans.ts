@@ -91,6 +91,7 @@ export const programOf = (request: Request, seed: number, slow = 1): Effect.Effe
       })
     ].map(
       (tool) => (millis: number) =>
+        // oxlint-disable-next-line typescript/no-unnecessary-type-assertion -- the compiler cannot infer from this union
         Plan.call(tool as Tool.Tool<string, { readonly millis: number }, unknown, never, never>, { millis })
     )
   ]

@@ -55,7 +55,7 @@ const stepsOf = (tools: Tools, { isAtomic }: Setup): Tool.Any =>
       const steps = Effect.flatMap(PlanDocument.decode({ toolscope: 1, plan: planOf(calls) }, tools), ({ plan }) =>
         Effect.map(Fanout.run(plan), (values) => Object.values(values as object).map(shown))
       )
-      return (isAtomic ? Fanout.atomic(steps) : steps) as Effect.Effect<unknown>
+      return isAtomic ? Fanout.atomic(steps) : steps
     }
   })
 

@@ -10,6 +10,7 @@ import * as Tool from "../../Tool.ts"
 import { Admission } from "../admission/admission.ts"
 import { programOf } from "../engine/identity.ts"
 import { whileBusy, whilePausing } from "../engine/idle.ts"
+import { heldBy } from "../engine/limits/heldSleeps.ts"
 import { type Caller, callerOf, placeOfAttempt, type Placement } from "../engine/liveRun.ts"
 import { notADuration, toMillis } from "../plan/faults.ts"
 import { unread } from "../report/recorder.ts"
@@ -34,7 +35,11 @@ export const pause = <R>(
     if (!caller.own.isOver) recorder.writeNow({ type: "attempt.paused", call: caller.call, attempt: caller.attempt })
     const placement = placementIn(caller, millis)
     const end = endOf(engine, placement.place, millis)
-    const handler = () => wait(() => Math.max(0, end - engine.age()))
+    const handler = () =>
+      Effect.tap(
+        wait(() => Math.max(0, end - engine.age())),
+        heldBy(caller.own, fiber, Effect.void)
+      )
     const tool = Tool.make("pause", { success: Schema.Boolean, contract: Contract.readOnly, handler })
     const paused = runAlone(tool, () => Effect.interrupt, { engine, placement }) as Effect.Effect<boolean, unknown>
     return whilePausing(engine, Effect.withTracerEnabled(Effect.orDie(paused), false))

@@ -1,0 +1,54 @@
+/**
+ * `Requests` counts the tickets (`ticket.ts`) inside one attempt or one job, and owns the timers that they hold back.
+ *
+ * - **Time waits for money.** While the budget cannot pay for a request, no sleep, timeout or deadline around it ends inside
+ *   its job, and the job does not age. The job would otherwise store that it has skipped the request.
+ */
+import * as Effect from "effect/Effect"
+
+/** A `waiting` request may still run. An `unpaid` one never will. */
+export type RequestState = "waiting" | "running" | "unpaid"
+
+export class Requests {
+  readonly counts: Record<RequestState, number> = { waiting: 0, running: 0, unpaid: 0 }
+  /** The age of a job when its first request became unpaid. */
+  heldAge: number | undefined
+  private readonly held: Array<() => void> = []
+
+  get holdsTime(): boolean {
+    return this.counts.unpaid > 0 || this.heldAge !== undefined
+  }
+
+  /** A running request may hang, so it excuses no silence. */
+  get areAllQueued(): boolean {
+    const { running, unpaid, waiting } = this.counts
+    return running === 0 && waiting + unpaid > 0
+  }
+
+  get areStuck(): boolean {
+    return this.areAllQueued && this.counts.unpaid > 0
+  }
+
+  hold(elapsed: () => void): void {
+    this.held.push(elapsed)
+  }
+
+  /** Lets time catch up, unless a request is still unpaid. */
+  release(): void {
+    if (this.counts.unpaid > 0) return
+    this.heldAge = undefined
+    for (const elapsed of this.held.splice(0)) elapsed()
+  }
+}
+
+/** An attempt, or the engine of a job. */
+export interface HasRequests {
+  requests: Requests | undefined
+}
+
+/** Calls `elapsed` now, or once no request inside is unpaid. */
+export const afterShortage = ({ requests }: HasRequests, elapsed: () => void): void =>
+  requests?.holdsTime === true ? requests.hold(elapsed) : elapsed()
+
+export const awaitShortage = (owner: HasRequests): Effect.Effect<void> =>
+  Effect.callback((resume) => afterShortage(owner, () => resume(Effect.void)))

@@ -3,7 +3,7 @@
  */
 import { Agent, Chat, ScriptedModel } from "@toolscope/agent"
 import { CodeMode } from "@toolscope/code"
-import { Fanout, Inbox, Plan, PlanDocument, Tool } from "@toolscope/core"
+import { Fanout, Inbox, Log, Plan, PlanDocument, Session, Tool } from "@toolscope/core"
 import { SqliteLog } from "@toolscope/durable"
 import type { Prompt } from "effect/ai"
 import * as Effect from "effect/Effect"
@@ -194,6 +194,15 @@ export const chatOf = (given: Route, restarts: boolean): Path => ({
       },
       [Symbol.asyncDispose]: () => run(Scope.close(outer, Exit.void))
     }
+  },
+  asEffect: (setup, calls) => {
+    const agent = Agent.run({ prompt: requestOf(calls), ...optionsOf(given, setup) })
+    const answer = Effect.provide(
+      agent,
+      modelOf(given, setup, () => {})
+    )
+    const job = Effect.provideService(Session.resumable(answer, "job"), Log.Current, Log.memory())
+    return { answer: restarts ? job : answer, continues: restarts }
   },
   usageOf: async (setup, calls) => {
     const agent = Agent.run({ prompt: requestOf(calls), ...optionsOf(given, setup) })

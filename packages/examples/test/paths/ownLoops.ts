@@ -93,6 +93,17 @@ export const agentRuns: Loop = (setup) =>
 
 export const named = (loop: Loop, hasLog: boolean): Path => ({
   hasLog,
+  asEffect: (setup, calls) => {
+    const model = ScriptedModel.layer(({ content }) => {
+      setup.answer?.onAnswer()
+      return content.at(-1)!.role === "user" ? calls : "Done."
+    })
+    const answer = loop(setup, Effect.succeed(true)).pipe(
+      AiTools.conversation(crypto.randomUUID()),
+      Effect.provide(hasLog ? Layer.merge(model, Log.layerMemory) : model)
+    )
+    return { answer, continues: false }
+  },
   open: async (setup) => {
     const [name, log] = [crypto.randomUUID(), Log.memory()]
     let stop = new AbortController()

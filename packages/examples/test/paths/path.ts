@@ -4,6 +4,7 @@
  */
 import type { Budget, Inbox, Log, Tool } from "@toolscope/core"
 import { type Authorize, type Contract, type ExecuteContext, tool } from "@toolscope/promise"
+import type * as Effect from "effect/Effect"
 import * as z from "zod"
 
 /** A tool, in terms that every path can translate. */
@@ -72,6 +73,11 @@ export interface Path {
   readonly open: (setup: Setup) => Promise<Conversation>
   /** Runs one turn, and returns the usage that the application is shown. */
   readonly usageOf?: (setup: Setup, calls: ReadonlyArray<Call>) => Promise<Budget.Usage>
+  /** One message of the user, as an Effect. With restarts it is a job, which `continues` when it runs again. */
+  readonly asEffect?: (
+    setup: Setup,
+    calls: ReadonlyArray<Call>
+  ) => { readonly answer: Effect.Effect<unknown, unknown, any>; readonly continues: boolean }
   /** The characters at which a result is cut, if `resultLimits` cannot change that. */
   readonly fixedLimit?: number
 }

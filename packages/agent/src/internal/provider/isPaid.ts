@@ -1,0 +1,6 @@
+import * as Context from "effect/Context"
+
+/** Whether the code around a request to a provider pays for it, so that `Agent.withLimits` must not count it again. */
+export const IsPaid: Context.Reference<boolean> = Context.Reference<boolean>("@toolscope/agent/IsPaid", {
+  defaultValue: () => false
+})

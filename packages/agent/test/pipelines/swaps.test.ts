@@ -1,0 +1,58 @@
+/** A handler finds the stored answers of its agents by their order. */
+import { assert, describe } from "@effect/vitest"
+import { Fanout, Log, Session } from "@toolscope/core"
+import { Effect, type Schema } from "effect"
+import { readFileSync } from "node:fs"
+import { composite, each, Echo, errorOf, test, type Work } from "./desk.ts"
+
+/** Notes each answer that reaches another item. */
+const batchOf = (items: string, misdelivered: Array<string> = []): Work => {
+  const deliver = (item: string) =>
+    Effect.tap(Echo.run(item), (answer) => Effect.sync(() => answer === item || misdelivered.push(item)))
+  return Session.resumable(Fanout.call(composite(() => each(deliver, 1, items.split("")))), "golden", { drain: 10 })
+}
+
+const loadGolden = (name: string): Work =>
+  Effect.gen(function* () {
+    const ticks: Array<Schema.Json> = JSON.parse(
+      readFileSync(new URL(`../golden/${name}.json`, import.meta.url), "utf8")
+    )
+    ticks.forEach((yield* (yield* Log.Current).open("golden")).append)
+  })
+
+/** Each has the answers to a and b, and was cut off while it asked about c. */
+const beginnings = { "this version": Effect.timeoutOption(batchOf("abcd"), 250), "0.9.0": loadGolden("0.9.0/inputs") }
+
+for (const [version, begin] of Object.entries(beginnings))
+  describe(`a composite that ${version} has begun`, () => {
+    for (const items of ["bacd", "acd", "cd"])
+      test(`diverges before any delivery for the list ${items}, and continues with the old one`, function* () {
+        const misdelivered: Array<string> = []
+        yield* begin
+        const error = yield* errorOf(batchOf(items, misdelivered))
+        assert.deepStrictEqual([error._tag, misdelivered], ["Diverged", []])
+        assert.include(error.message, "make each item a job")
+        assert.deepStrictEqual(yield* batchOf("abcd"), ["a", "b", "c", "d"])
+      })
+
+    test("diverges as soon as a new first item proves to have shifted the others", function* () {
+      yield* begin
+      assert.strictEqual((yield* errorOf(batchOf("zabcd")))._tag, "Diverged")
+    })
+
+    test("accepts a list that has changed behind the last answer", function* ({ warnings }) {
+      yield* begin
+      assert.deepStrictEqual([yield* batchOf("abdc"), warnings], [["a", "b", "d", "c"], []])
+    })
+
+    test("only warns of reworded inputs", function* ({ warnings }) {
+      yield* begin
+      assert.deepStrictEqual(yield* batchOf("ABCD"), ["a", "b", "C", "D"])
+      assert.include(warnings.join(), "belongs to another input")
+    })
+  })
+
+test("a composite of 0.8.0, which stored no digests, continues", function* ({ asked, warnings }) {
+  yield* loadGolden("0.8.0/inputs")
+  assert.deepStrictEqual([yield* batchOf("abcd"), asked, warnings], [["a", "b", "c", "d"], ["c", "d"], []])
+})

@@ -45,7 +45,7 @@ export type Desk = ReturnType<typeof makeDesk>
 export type Work<A = unknown> = Effect.Effect<A, unknown, any>
 
 /** Each answer costs one dollar and 15 tokens. */
-export const test = (name: string, body: (desk: Desk) => Generator<Work, void, any>): void =>
+export const test = (name: string, body: (desk: Desk) => Generator<Work, void>): void =>
   it.live(name, () => {
     const desk = makeDesk()
     const logger = Logger.make(({ message }) => desk.warnings.push(String(message)))

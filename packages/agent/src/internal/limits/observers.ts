@@ -9,6 +9,7 @@ import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import type * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Predicate from "effect/Predicate"
 import * as Queue from "effect/Queue"
 import * as Stream from "effect/Stream"
@@ -57,8 +58,11 @@ export const observing = Effect.fnUntraced(function* <A, E, R>(
   const observer: Observer = (event, at) => void Queue.offerUnsafe(events, [event, { ...at, spent: spending.spent }])
   const reader = outsideProgram(Stream.runForEach(Stream.fromQueue(events), (observed) => show(onEvent, observed)))
   const observed = Effect.updateService(effect, Observers, (outer) => [...outer, observer])
-  const [, exit] = yield* Effect.all([reader, Effect.ensuring(Effect.exit(observed), Queue.end(events))], {
-    concurrency: 2
-  })
+  // the reader ends last, so that it also shows the calls that end during an interruption
+  const exit = yield* Effect.acquireUseRelease(
+    Effect.forkChild(reader),
+    (fiber) => Effect.tap(Effect.exit(observed), Effect.andThen(Queue.end(events), Fiber.join(fiber))),
+    (fiber) => Effect.andThen(Effect.yieldNow, Fiber.interrupt(fiber))
+  )
   return yield* exit
 })

@@ -11,6 +11,7 @@ const groups = {
   bench: {
     "": source("packages/bench/src/main.ts"),
     adapters: built("packages/eval/peers/overhead.ts"),
+    batch: built("packages/examples/test/bench/batch.ts"),
     bounds: source("packages/bench/src/bounds.ts"),
     chats: source("packages/agent/test/bench/chats.ts"),
     cluster: source("packages/cluster/test/chaos/rate.ts"),

@@ -2,7 +2,7 @@
  * The rows of `once`.
  */
 import { assert } from "@effect/vitest"
-import { contract } from "@toolscope/promise"
+import { contract, type Done } from "@toolscope/promise"
 import { Refusal } from "@toolscope/core"
 import { call, sleep, type Spec } from "./path.ts"
 import { everywhere, noLog, outsideChats, type Rule, runs } from "./rules.ts"
@@ -89,6 +89,22 @@ export const once: ReadonlyArray<Rule> = [
       await sleep(120_000)
       await chat.turn(call("pay"))
       assert.deepStrictEqual([did, (await chat.inbox!()).map(({ kind }) => kind)], [["a", "a"], ["doubt"]])
+    }
+  },
+  {
+    name: "under once, a probe that fails while its request may arrive lets a later call run",
+    cells: withLog,
+    check: async (path, { did }) => {
+      const isOld = ({ sentAt }: Done) => Date.now() >= sentAt! + 5_000
+      const probe = (done: Done) => (isOld(done) ? false : Promise.reject(new Error("it may still arrive")))
+      const pay = paying(did, Object.assign(new Error("Gateway timeout"), { status: 504 }))
+      await using chat = await path.open({
+        tools: [{ ...pay, contract: contract.once(["id"], { probe, probeSeesAll: true }) }]
+      })
+      await chat.turn(call("pay"))
+      await sleep(10_000)
+      await chat.turn(call("pay"))
+      assert.deepStrictEqual([did, await chat.inbox!()], [["a", "a"], []])
     }
   },
   {

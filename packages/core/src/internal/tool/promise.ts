@@ -143,6 +143,12 @@ export interface PromiseDone<out A = unknown> {
   readonly requestId: string
   readonly params: unknown
   readonly value?: A
+  /**
+   * Only a probe gets this: the latest time at which the call can have sent a request, in milliseconds since 1970.
+   *
+   * @since 0.9.0
+   */
+  readonly sentAt?: number
 }
 
 export interface PromiseCommitOptions<in A> {
@@ -184,12 +190,13 @@ const begun = <A>(call: () => A | PromiseLike<A>): Effect.Effect<A, unknown> => 
 /** Turns a function, which may return a promise, into an Effect that nothing can interrupt. */
 const fromFunction = <A>(call: () => A | PromiseLike<A>): Effect.Effect<A, unknown> => Effect.suspend(() => begun(call))
 
-const plainDone = ({ key, params, requestId, value }: Done): PromiseDone<never> => ({
-  key,
-  requestId,
-  params,
-  ...(Option.isSome(value) ? { value: value.value as never } : {})
-})
+/** Passes `sentAt` on without reading it, because a recovery notes whether the probe itself does. */
+export const plainDone = (done: Done): PromiseDone<never> => {
+  const { key, params, requestId, value } = done
+  const plain = { key, requestId, params, ...(Option.isSome(value) ? { value: value.value as never } : {}) }
+  const sentAt = Object.getOwnPropertyDescriptor(done, "sentAt")
+  return sentAt === undefined ? plain : Object.defineProperty(plain, "sentAt", sentAt)
+}
 
 /** Makes the gate for one attempt. After a stop, the gate rejects with the reason of the stop. */
 const promiseCommit =

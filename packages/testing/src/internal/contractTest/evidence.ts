@@ -300,7 +300,9 @@ const probe = (stage: Stage, subject: Subject): Gathering<Answer | undefined> =>
     const { contract } = stage.tool
     if (contract.effect === "none" || contract.probe === undefined) return undefined
     const { probe } = contract
-    const done = yield* doneOf(stage, subject)
+    // nothing is on its way any more, so a probe that goes by the time may say no
+    const sentAt = (yield* Effect.clockWith((clock) => clock.currentTimeMillis)) - 86_400_000
+    const done = { ...(yield* doneOf(stage, subject)), sentAt }
     const exit = yield* Effect.exit(
       Effect.timeout(
         Effect.provideContext(

@@ -4,10 +4,12 @@
 import * as Effect from "effect/Effect"
 import type { CallError } from "../../../CallError.ts"
 import type { CallSpec } from "../../plan/node.ts"
+import { lostLoan, unconfirmedLoan } from "../../repeats/onceWording.ts"
 import { isOnce } from "../../tool/once.ts"
 import type { OnceClaim } from "../attempts/attempt.ts"
 import type { LiveRun } from "../liveRun.ts"
 import { callersOf } from "../repeats/watching.ts"
+import { scopeOf } from "../undo/atomic.ts"
 
 /** The claims of the calls around a write that a repeat of those calls would double. */
 const claimsAround = (live: LiveRun, { contract }: CallSpec): ReadonlyArray<OnceClaim> => {
@@ -29,4 +31,23 @@ export const confirmAfter = <E>(
     stored,
     Effect.forEach(claims, (claim) => claim.confirm(), { discard: true })
   )
+}
+
+/** Makes sure before a final call that nobody has removed a write that its scope has shared. */
+export const confirmLoansAfter = <E>(
+  stored: Effect.Effect<void, E>,
+  live: LiveRun
+): Effect.Effect<void, E | CallError> => {
+  const { storage } = live.engine
+  const { final, place } = live.run.opening
+  if (final === undefined || storage === undefined) return stored
+  const { home, lateWork, salt } = storage
+  const places = scopeOf(live)?.runs.map(({ run }) => run.opening.place) ?? []
+  const doStand = lateWork.loans.confirm(home.log, places, { session: home.id, salt, place })
+  if (doStand === undefined) return stored
+  const confirmed = doStand.pipe(
+    Effect.mapError(({ reason }) => unconfirmedLoan(reason._tag)),
+    Effect.flatMap((allStand) => (allStand ? Effect.void : Effect.fail(lostLoan())))
+  )
+  return Effect.andThen(stored, confirmed)
 }

@@ -492,3 +492,65 @@ it("lets an operator find a killed checkout, and have its room cancelled", async
   await sees(page, "Ended, undo requested by Ada")
   await expect.poll(() => rooms().size, { timeout: 30_000 }).toBe(0)
 })
+
+describe("a checkout whose bank answers 503", () => {
+  const parameters = Schema.Struct({ trip: Schema.String })
+  const down = () => Promise.reject(Object.assign(new Error("Service Unavailable"), { status: 503 }))
+
+  it("ends with one room and one charge, although the customer returns while the operator acts", async () => {
+    const rooms = new Set<string>()
+    const charges: Array<string> = []
+    let requests = 0
+    const common = { parameters, contract: Contract.once(["trip"]) }
+    const Book = Tool.fromPromise("book_room", {
+      ...common,
+      execute: async (_, { requestId }) => void rooms.add(requestId),
+      compensate: async ({ requestId }) => rooms.delete(requestId)
+    })
+    const Pay = Tool.fromPromise("pay_room", {
+      ...common,
+      execute: async (_, { requestId }) => (++requests < 3 ? down() : charges.push(requestId))
+    })
+    const steps = Effect.andThen(Fanout.call(Book, { trip: "7" }), Fanout.call(Pay, { trip: "7" }, { final: true }))
+    const checkout = (id: string) => run(Effect.isSuccess(Session.run(Fanout.atomic(steps), { id, log })))
+    const page = await open()
+    const show = async ({ id }: Inbox.Entry) => {
+      await page.goto(`${address.origin}/#entry=${id}`)
+      await page.locator(`#detail-${id}`).waitFor()
+    }
+    const ruleOut = async (session: string) => {
+      await show(await entryOf(session, "doubt"))
+      await press(page, "It did not happen")
+      await sees(page, "Did not happen, according to Ada")
+    }
+
+    await checkout("checkout-1")
+    await ruleOut("checkout-1")
+    const room = await entryOf("checkout-1", "undo")
+    await checkout("checkout-2")
+    await show(room)
+    await sees(page, "Do not remove it now")
+    await expect(command("inbox", "close", room.id, "--not-happened", "--log", file)).rejects.toThrow("stays open")
+    await ruleOut("checkout-2")
+    await show(room)
+    await sees(page, "close this entry first")
+    await press(page, "I will remove it")
+    await sees(page, `Now remove the change with request id ${room.requestId}`)
+    expect(await checkout("checkout-3")).toBe(true)
+    rooms.delete(room.requestId!)
+    expect([rooms.size, charges.length, (await run(Inbox.list(log, { prefix: "checkout-" }))).items]).toEqual([
+      1,
+      1,
+      []
+    ])
+  })
+
+  it("does not say that the runtime is on it while no worker exists", async () => {
+    const Pay = Tool.fromPromise("pay_alone", { contract: Contract.request(), execute: down, probe: down })
+    await run(Effect.ignore(Session.run(Fanout.call(Pay), { id: "alone", log })))
+    const page = await open("tool=pay_alone")
+    await sees(page, "waits for a worker")
+    await run(Effect.forkScoped(Inbox.work(log, [Pay], { session: "alone" })))
+    await sees(page, "the runtime is on it")
+  })
+})

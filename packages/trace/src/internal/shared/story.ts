@@ -7,7 +7,6 @@ export { costText, make } from "../story/make.ts"
 export { type Content, dateOf, lineOf, Markup, markup, rowsOf, valueOf } from "../story/markup.ts"
 export { storySheet } from "../story/sheet.ts"
 export {
-  adviceOf,
   callsIn,
   closedAs,
   decisionOf,

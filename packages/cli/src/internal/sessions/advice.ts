@@ -1,0 +1,37 @@
+/**
+ * Tells a person how to settle a loose end, in the same words for the command and the console.
+ */
+import type { InboxEntry } from "@toolscope/core/Format"
+import { hasOutlivedScope, hasStayedInVain, isHeldBack } from "@toolscope/core/internal/shared/inbox"
+
+const mendOrder =
+  "look up the earlier writes of its scope. If any is missing, make it again (book again), or take everything back (refund) and release each identity"
+
+export const adviceOf = (entry: InboxEntry): string => {
+  const { kind, review } = entry
+  if (review === "unfinished") return "If your application will run the job again, wait. Otherwise end it for good"
+  if (review === "doubled") return "Look both up at their service. Remove this one there only if the earlier one stands"
+  if (kind === "stalled") return "Find the cause in the log of the server, and remove it"
+  if (isHeldBack(entry)) return "Do not remove it now. This entry closes or returns once the final call is settled"
+  if (hasStayedInVain(entry))
+    return "A later request may still use it, so close this entry first. Only if that succeeds, remove the change at its service, by its request id. Or decide that it stays"
+  if (kind === "undo") return "Look the change up at its service. Remove it there, or decide that it stays"
+  const lookUp = "Look the change up at its service, and say what you found"
+  return hasOutlivedScope(entry) ? `${lookUp}. If it has happened, then ${mendOrder}` : lookUp
+}
+
+/** The step that follows a person's closing, if there is one. */
+export const findLastStep = (entry: InboxEntry): string | undefined => {
+  const { closed, requestId } = entry
+  if (closed === undefined || closed.through !== undefined) return undefined
+  if (hasStayedInVain(entry) && closed.as === "notHappened")
+    return `Now remove the change with request id ${requestId} at its service, unless it is gone`
+  return hasOutlivedScope(entry) && closed.as === "happened" ? `Now ${mendOrder}` : undefined
+}
+
+/** A worker begins a due try within so many milliseconds. */
+const usualDelayMillis = 5_000
+
+/** The log does not list its workers. Only a try shows that one exists, and only until the next try is overdue. */
+export const hasWorker = ({ nextTry = 0, tries = [] }: InboxEntry, now: number): boolean =>
+  tries.length > 0 && now < nextTry + usualDelayMillis

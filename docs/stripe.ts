@@ -8,14 +8,26 @@ import Stripe from "stripe"
 interface Intent {
   readonly id: string
   readonly customer: string | null
+  readonly payment_method: string | null
   readonly metadata: Readonly<Record<string, string | null>>
   status: string
 }
 
-/** `intents` has one payment for each idempotency key. A fault meets every request while it is set. */
-export const service: { readonly intents: Map<unknown, Intent>; fault?: "down" | "losesResponses" | undefined } = {
-  intents: new Map()
+interface Service {
+  /** One payment for each idempotency key. */
+  readonly intents: Map<unknown, Intent>
+  /** While it is set, a fault meets every request but the creation of a payment. A 500 meets only confirmations. */
+  fault?: "down" | "losesResponses" | "answers500" | undefined
 }
+
+export const service: Service = { intents: new Map() }
+
+type Answer = readonly [status: number, body: object]
+
+/** Stripe repeats the first answer under each key, even a 500. */
+const confirmations = new Map<unknown, Answer>()
+
+const failure = (status: number): Answer => [status, { error: { message: "Try again later" } }]
 
 const create = (key: unknown, form: URLSearchParams): Intent => {
   const { intents } = service
@@ -23,26 +35,36 @@ const create = (key: unknown, form: URLSearchParams): Intent => {
   const intent = intents.get(key) ?? {
     id: `pi_${intents.size + 1}`,
     customer: form.get("customer"),
+    payment_method: form.get("payment_method"),
     metadata: Object.fromEntries(names.map((name) => [name, form.get(`metadata[${name}]`)])),
-    status: form.get("payment_method") === "pm_pending" ? "processing" : "succeeded"
+    status: "requires_confirmation"
   }
   intents.set(key, intent)
   return intent
 }
 
-const carryOut = ({ headers, method, url = "" }: IncomingMessage, body: string): object => {
+const confirm = (intent: Intent): Answer => {
+  if (service.fault === "answers500") return failure(500)
+  intent.status = intent.payment_method === "pm_pending" ? "processing" : "succeeded"
+  return [200, { ...intent }]
+}
+
+const answer = ({ headers, method, url = "" }: IncomingMessage, body: string): Answer => {
   const all = [...service.intents.values()]
+  const key = headers["idempotency-key"]
+  const named = all.find(({ id }) => url.endsWith(`/${id}/confirm`))
+  if (method === "POST" && named === undefined) return [200, create(key, new URLSearchParams(body))]
+  if (service.fault === "down") return failure(503)
+  if (named !== undefined && !confirmations.has(key)) confirmations.set(key, confirm(named))
+  if (service.fault === "losesResponses") return failure(502)
   const customer = new URLSearchParams(url.split("?")[1]).get("customer")
-  if (method === "GET") return { data: all.filter((intent) => intent.customer === customer), has_more: false }
-  return create(headers["idempotency-key"], new URLSearchParams(body))
+  return confirmations.get(key) ?? [200, { data: all.filter((one) => one.customer === customer), has_more: false }]
 }
 
 const server = createServer((request, response) => {
   void text(request).then((body) => {
-    const { fault } = service
-    const result = fault === "down" ? undefined : carryOut(request, body)
-    if (fault === undefined) response.end(JSON.stringify(result))
-    else response.writeHead(fault === "down" ? 503 : 502).end('{"error":{"message":"Try again later"}}')
+    const [status, json] = answer(request, body)
+    response.writeHead(status).end(JSON.stringify(json))
   })
 }).unref()
 server.on("connection", (socket) => socket.unref())

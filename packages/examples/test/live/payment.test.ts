@@ -21,6 +21,10 @@ const pay = (order: string, card = "pm_visa") =>
   run(shop.checkout(crypto.randomUUID(), { tenant: "acme", order, customer: `cus_${order}`, card, cents: 8000 }))
 const intentsOf = (order: string) =>
   [...shop.service.intents.values()].filter(({ metadata }) => metadata.order === order)
+const statusesOf = (order: string) =>
+  intentsOf(order)
+    .map(({ status }) => status)
+    .join()
 const rows = async () => (await Effect.runPromise(Inbox.list(shop.log, { limit: 1_000 }))).items
 
 it("an outage leaves one row for each order, and each customer who returns has paid once", async () => {
@@ -32,7 +36,21 @@ it("an outage leaves one row for each order, and each customer who returns has p
   assert.lengthOf(await rows(), orders.length)
   shop.service.fault = undefined
   await Promise.all(orders.map((order, i) => pay(order, i % 2 === 0 ? "pm_visa" : "pm_other")))
-  assert.deepStrictEqual([orders.filter((order) => intentsOf(order).length !== 1), await rows()], [[], []])
+  // another card is refused while the first confirmation may still take effect
+  const unconfirmed = orders.filter((_, i) => i % 4 === 1)
+  assert.lengthOf(await rows(), unconfirmed.length)
+  for (const order of unconfirmed) await pay(order)
+  assert.deepStrictEqual([orders.filter((order) => statusesOf(order) !== "succeeded"), await rows()], [[], []])
+})
+
+it("no other card pays after a 500 that Stripe completes later", async () => {
+  shop.service.fault = "answers500"
+  await pay("2999")
+  shop.service.fault = undefined
+  await pay("2999", "pm_other")
+  intentsOf("2999")[0].status = "succeeded"
+  await pay("2999", "pm_other")
+  assert.deepStrictEqual([statusesOf("2999"), await rows()], ["succeeded", []])
 })
 
 it("the worker settles a payment whose customer does not return", async () => {
@@ -45,16 +63,16 @@ it("the worker settles a payment whose customer does not return", async () => {
   assert.isEmpty(await rows())
 })
 
-it("the webhook of a failed payment frees its order, but not the next payment", async () => {
-  await pay("3001", "pm_pending")
-  const object = Object.assign(intentsOf("3001")[0], { status: "requires_payment_method" })
-  const payload = JSON.stringify({ object: "event", type: "payment_intent.payment_failed", data: { object } })
+it.each([
+  ["payment_intent.payment_failed", "requires_payment_method", "3001"],
+  ["payment_intent.canceled", "canceled", "3002"]
+])("the webhook %s frees its order, but not the next payment", async (type, status, order) => {
+  await pay(order, "pm_pending")
+  const object = Object.assign(intentsOf(order)[0], { status })
+  const payload = JSON.stringify({ object: "event", type, data: { object } })
   const signature = shop.stripe.webhooks.generateTestHeaderString({ payload, secret: "secret" })
-  for (const _ of [1, 2]) await shop.onWebhook(payload, signature, "secret").then(() => pay("3001"))
-  assert.deepStrictEqual(
-    intentsOf("3001").map(({ status }) => status),
-    ["requires_payment_method", "succeeded"]
-  )
+  for (const _ of [1, 2]) await shop.onWebhook(payload, signature, "secret").then(() => pay(order))
+  assert.strictEqual(statusesOf(order), `${status},succeeded`)
 })
 
 it("another spelling of an order is refused", async () => {

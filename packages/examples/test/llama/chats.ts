@@ -115,6 +115,16 @@ export const chats: Readonly<Record<string, Script>> = {
     options: { tools: [], declares: { plans: false }, shorten: Agent.summarize() },
     steps: Array.from({ length: 3 }, () => ["x".repeat(context / 3), ended]).flat()
   },
+  "strict output": {
+    // the server's grammar admits only the strict form, so the first answer cannot be these words
+    options: {
+      tools: [],
+      output: Schema.NullOr(Schema.Struct({ ok: Schema.Boolean })),
+      strictOutput: true,
+      outputRetries: 0
+    },
+    lines: ["I cannot help.", '{"value":null}']
+  },
   "two system messages": { options: { prompt: [system("Be brief."), system("The user is Ada.")] } }
 }
 

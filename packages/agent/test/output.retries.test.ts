@@ -61,6 +61,10 @@ describe("outputRetries", () => {
       Agent.make("reader", options)
         .run("Go")
         .pipe(Session.resumable("job"), (job) => Effect.andThen(job, job)),
+    "a pipeline": (options) =>
+      Agent.make("reader", options)
+        .run("Go")
+        .pipe(Session.resumable("item"), Agent.withLimits({ modelConcurrency: 1, budget: { costs: { tokens: 1e6 } } })),
     "a chat": (options) =>
       Effect.map(
         Session.run(Agent.run({ ...options, prompt: "Go", chat: true }), { id: "chat", log: Log.memory() }),

@@ -18,7 +18,8 @@ import { model, type Review, reviews } from "./reviews.ts"
 
 const Sorter = Agent.make("sorter", {
   instructions: "Is this review a complaint?",
-  output: Schema.Struct({ isComplaint: Schema.Boolean })
+  output: Schema.Struct({ isComplaint: Schema.Boolean }),
+  outputRetries: 2
 })
 const Writer = Agent.make("writer", { instructions: "Apologise to this customer." })
 

@@ -4,6 +4,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Agent, AiTools, Chat, ScriptedModel } from "@toolscope/agent"
 import { Commit, Contract, Fanout, Log, Plan, Refusal, Session, Tool } from "@toolscope/core"
+import { SqliteLog } from "@toolscope/durable"
 import {
   Cause,
   Deferred,
@@ -21,7 +22,7 @@ import { LanguageModel } from "effect/ai"
 
 type Work = Effect.Effect<unknown, any, any>
 const toolOf = (work: Work, contract: Contract.Contract = Contract.readOnly) =>
-  Tool.make("work", { contract, failure: Schema.String, handler: () => work })
+  Tool.make("work", { contract, failure: Schema.String, handler: () => work as Effect.Effect<unknown, string> })
 type Way = (tool: ReturnType<typeof toolOf>) => Work
 
 const script = (...calls: Array<ScriptedModel.ScriptedCall>) =>
@@ -43,7 +44,7 @@ const ownLoop =
     )
   }
 const inside = (tool: Parameters<Way>[0]) =>
-  Tool.composite("outer", { tools: [tool], handler: () => Fanout.call(tool) })
+  Tool.composite("outer", { tools: [tool], failure: Schema.String, handler: () => Fanout.call(tool) })
 const replayed = (run: Work) => Effect.replicateEffect(Session.run(run, { id: "job", log: Log.memory() }), 2)
 
 const direct: Record<string, Way> = {
@@ -64,7 +65,7 @@ const underModel: Record<string, Way> = {
 }
 const inBackground: Way = (tool) =>
   Chat.Chat.use((chat) => Effect.andThen(chat.send("7", "Go"), Effect.sleep("5 seconds"))).pipe(
-    Effect.provide(Chat.layer({ host: Chat.local(Effect.sync(Log.memory)), tools: [], background: [tool] })),
+    Effect.provide(Chat.layer({ host: Chat.local(SqliteLog.make(":memory:")), tools: [], background: [tool] })),
     script(work)
   )
 

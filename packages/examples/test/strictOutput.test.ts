@@ -96,15 +96,18 @@ describe.each(Object.entries(providers))("strictOutput over %s", (_, provider) =
     })
   })
 
-  it.each([S.optionalKey(S.NullOr(S.String)), S.Unknown, S.Json, S.Any])(
-    "sends no format that would change a meaning (%#)",
-    async (phone) => {
-      assert.deepInclude(await play(provider, read(S.Struct({ phone })), '{"phone":null}'), {
-        value: { phone: null },
-        sent: [false]
-      })
-    }
-  )
+  it.each([
+    S.optionalKey(S.NullOr(S.String)),
+    S.Unknown,
+    S.Json,
+    S.Any,
+    S.Union([S.Null, S.Array(S.Int), S.Record(S.String, S.Int)])
+  ])("sends no format that would change a meaning (%#)", async (phone) => {
+    assert.deepInclude(await play(provider, read(S.Struct({ phone })), '{"phone":null}'), {
+      value: { phone: null },
+      sent: [false]
+    })
+  })
 })
 
 it.effect("strictOutput reads a format that comes back as a call", () =>

@@ -46,7 +46,8 @@ export interface Subject<World> extends People {
 
 /**
  * Plays a chat once undisturbed, and then once for each crash, lost answer, stop, and failure of an undo or a probe.
- * `faults: "all"` also disturbs each HTTP request, and fails the model at each turn.
+ * `faults: "all"` also disturbs each HTTP request, and fails the model at each turn. `"strict"` adds a second chat with the same
+ * messages, and writes that take effect after their timeout.
  * Rejects with a {@link FaultError} at the first run that breaks the invariant, diverges or hangs.
  *
  * @since 0.4.0

@@ -3,11 +3,14 @@
  *
  * @since 0.4.0
  */
+import { Session } from "@toolscope/core"
 import type { RunSessionOptions, SessionContext } from "@toolscope/promise"
 import { programOf } from "@toolscope/promise/internal/shared/sweep"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import { hasProperty, isFunction } from "effect/Predicate"
+import * as Random from "effect/Random"
 import { check } from "./internal/faults/checks.ts"
 import { awaited } from "./internal/faults/promises.ts"
 import type { Subject as AnySubject } from "./internal/faults/runTrial.ts"
@@ -21,6 +24,15 @@ export type { Aftermath, FaultOptions, FaultsSwept } from "./internal/faults/typ
 
 type Program<A> = (session: SessionContext) => A | PromiseLike<A>
 type WithTools<A> = { readonly program: Program<A> } & Partial<Pick<RunSessionOptions, "tools">>
+type Route<A> = {
+  /**
+   * The program of a route that gives `runSession` a new id for each request. Nothing replays it: after a crash, a stop or a failure,
+   * the client sends its request again.
+   *
+   * @since 0.9.0
+   */
+  readonly reply: Program<A>
+} & Partial<Pick<RunSessionOptions, "owner" | "tools">>
 
 /**
  * The test that {@link everyFault} runs.
@@ -36,6 +48,29 @@ export interface Subject<World, A> extends Pick<People, "answer"> {
   readonly invariant: (world: World, result: PromiseSettledResult<A>, aftermath: Aftermath) => unknown
 }
 
+/**
+ * The test of a route, for {@link everyFault}.
+ *
+ * @since 0.9.0
+ */
+export interface RouteSubject<World, A> extends Omit<Subject<World, A>, "answer" | "start"> {
+  /** Called for each process. `owner` and `tools` are the options of `runSession`. */
+  readonly start: (world: World) => Route<A> | PromiseLike<Route<A>>
+}
+
+const replyOf = <A>({ owner, reply, tools: given = [] }: Route<A>): object => {
+  const jobOf = (id: string) => programOf(reply, { id, tools: given })
+  const { tools } = jobOf(sessionId)
+  const run = Effect.flatMap(Random.nextIntBetween(0, 2 ** 48), (number) => {
+    const id = `${sessionId}-${number}`
+    return Session.run(jobOf(id).program, { id, tools, ...(owner !== undefined && { owner }) })
+  })
+  return { reply: run, tools }
+}
+
+const isRoute = <A>(started: unknown): started is Route<A> =>
+  hasProperty(started, "reply") && isFunction(started.reply) && !hasProperty(started, "program")
+
 const settledOf = <A>(exit: Exit.Exit<A, unknown>): PromiseSettledResult<A> =>
   Exit.isSuccess(exit)
     ? { status: "fulfilled", value: exit.value }
@@ -43,23 +78,27 @@ const settledOf = <A>(exit: Exit.Exit<A, unknown>): PromiseSettledResult<A> =>
 
 /**
  * Runs a program once undisturbed, and then once for each crash, lost answer, stop, and failure of an undo or a probe.
- * `faults: "all"` also disturbs each HTTP request.
+ * `faults: "all"` also disturbs each HTTP request. `"strict"` adds writes that take effect after their timeout, and for a `reply`, a
+ * second request and a double click.
  * Rejects with a {@link FaultError} at the first run that breaks the invariant, diverges or hangs.
  *
  * @since 0.4.0
  */
 export const everyFault = async <World, A>(
-  subject: Subject<World, A>,
+  subject: Subject<World, A> | RouteSubject<World, A>,
   options: FaultOptions = {}
 ): Promise<FaultsSwept> => {
   await Effect.runPromise(check(subject, options))
   const start = async (world: World) => {
     const started = await subject.start(world)
+    if (isRoute<A>(started)) return replyOf(started)
     const { program, tools } = (typeof started === "function" ? { program: started } : Object(started)) as Partial<
       WithTools<A>
     >
     if (typeof program !== "function")
-      throw new TypeError(`start must return a function or { program, tools }, got ${show(started)}`)
+      throw new TypeError(
+        `start must return a function or { program, tools }, or { reply } for a route, got ${show(started)}`
+      )
     return programOf(program, { id: sessionId, ...(tools && { tools }) })
   }
   const swept: AnySubject = {

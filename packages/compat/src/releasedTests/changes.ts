@@ -7,6 +7,11 @@ export const lastRelease = { version: "0.8.0", commit: "c7f553a9ef54b17c73801816
 
 export const changes: ReadonlyArray<Change> = [
   {
+    reason: "corrected",
+    what: "everyRace accepts depth, and two changes in only",
+    tests: { "testing/test/race/reports.test.ts": ["explains wrong test 3", "explains wrong test 8"] }
+  },
+  {
     reason: "reworded",
     what: "The version is 0.9.0",
     tests: { "cli/test/live/run.test.ts": ["are 0 for help and version"] }

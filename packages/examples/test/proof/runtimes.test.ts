@@ -139,6 +139,24 @@ describe("on Bun", () => {
   )
 })
 
+it("a sweep on Deno lets no timeout overtake a fetch", async () => {
+  const code = `
+    import { Sweep } from "@toolscope/testing"
+    import { Effect, Exit } from "effect"
+    const answerLate = () => new Promise((answer) => setTimeout(() => answer(new Response("ok")), 200))
+    const server = Deno.serve({ hostname: "127.0.0.1", port: 0 }, answerLate)
+    const ask = Effect.promise(async () => (await fetch("http://127.0.0.1:" + server.addr.port)).text())
+    const { summary } = await Effect.runPromise(Sweep.everyRace({
+      setup: Effect.void,
+      actors: () => ({ user: Effect.timeout(ask, "5 seconds") }),
+      invariant: (_, { user }, { interrupted }) => interrupted.length > 0 || Exit.isSuccess(user)
+    }, { slowBy: 100, steps: "own" }))
+    console.log(summary)
+    await server.shutdown()`
+  write(cwd, [["fetch.mjs", code]])
+  assert.include(await sh("deno run -A fetch.mjs"), "tried: 2 delays")
+})
+
 it("libSQL runs a job, warns once, and refuses once", async () => {
   const printed = await onClient("node 2>warnings", "libsql", 'LibsqlClient.layer({ url: "file:libsql.db" })')
   assert.match(printed, /^mailed\n.*has once, and needs a log: use SqliteLog or PostgresLog/s)

@@ -1,4 +1,4 @@
-import { assert } from "@effect/vitest"
+import { assert, vi } from "@effect/vitest"
 import type { Sweep } from "@toolscope/testing"
 import { Effect } from "effect"
 
@@ -15,3 +15,11 @@ export const finds = Effect.fnUntraced(function* (change: RegExp, sweep: Sweeper
   yield* sweep(true)
   return message
 })
+
+/** The warnings of a sweep that passes. */
+export const warningsOf = <E>(sweep: Effect.Effect<unknown, E>): Effect.Effect<ReadonlyArray<string>, E> =>
+  Effect.acquireUseRelease(
+    Effect.sync(() => vi.spyOn(process, "emitWarning").mockImplementation(() => {})),
+    (spy) => Effect.map(sweep, () => spy.mock.calls.map(([text]) => String(text))),
+    (spy) => Effect.sync(() => spy.mockRestore())
+  )

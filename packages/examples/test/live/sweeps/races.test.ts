@@ -71,3 +71,15 @@ it.effect("gives each delayed operation of Effect's FileSystem its own result", 
     )
   }).pipe(Effect.provide(NodeFileSystem.layer))
 )
+
+it.live("passes a query that is interrupted, on the pool of a layer", () =>
+  Sweep.everyRace(
+    {
+      layer: PgClient.layer({ url: Redacted.make(postgres.newDatabase()) }),
+      setup: Effect.service(PgClient.PgClient).pipe(Effect.tap((sql) => sql`SELECT 1`)),
+      actors: (sql) => ({ reader: sql`SELECT pg_sleep(0.02)` }),
+      invariant: (sql) => Effect.map(sql`SELECT 1`, (rows) => rows.length === 1)
+    },
+    options
+  )
+)

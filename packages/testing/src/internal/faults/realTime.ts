@@ -4,6 +4,7 @@
  */
 import type { Site } from "@toolscope/core/internal/shared/sweep"
 import * as Context from "effect/Context"
+import { realNow } from "../sweep/realClock.ts"
 
 /** Something for which the virtual clock waits. */
 interface Wait {
@@ -62,8 +63,8 @@ export class RealTime {
   holds(work: Wait, onOvertaken: () => void): boolean {
     if (waitsOnlyForClock(work) || work.isOvertaken) return false
     const name = work.name ?? work.words
-    work.since ??= performance.now()
-    if (performance.now() - work.since < (this.silent.has(name) ? this.margin : this.patience)) return true
+    work.since ??= realNow()
+    if (realNow() - work.since < (this.silent.has(name) ? this.margin : this.patience)) return true
     this.silent.set(name, work.words)
     work.isOvertaken = true
     onOvertaken()
@@ -71,6 +72,6 @@ export class RealTime {
   }
 
   ended({ isOvertaken, since, words }: Wait): void {
-    if (since !== undefined && !isOvertaken) this.took.set(words, performance.now() - since)
+    if (since !== undefined && !isOvertaken) this.took.set(words, realNow() - since)
   }
 }

@@ -9,13 +9,19 @@ import type { World } from "../simulation/world.ts"
 
 export type Cancel = () => void
 
+interface Delay {
+  /** How many more wake-ups end it. */
+  wakeUpsLeft: number
+  readonly endNow: () => void
+}
+
 export class Agenda {
-  /** How often something else has woken up during the delay. */
+  /** How often something else has woken up during a delay. */
   wakeUps = 0
   private readonly world: World
   private readonly waiting = new Set<() => void>()
   private readonly batch: Array<() => void> = []
-  private delayed: { readonly until: number; readonly endNow: () => void } | undefined
+  private readonly delays = new Set<Delay>()
 
   constructor(world: World) {
     this.world = world
@@ -26,7 +32,7 @@ export class Agenda {
   }
 
   get isDelaying(): boolean {
-    return this.delayed !== undefined
+    return this.delays.size > 0
   }
 
   /** After 0 milliseconds, a callback runs **in turn**: when real work has landed, and all earlier alarms of this instant have rung. */
@@ -49,10 +55,10 @@ export class Agenda {
     if (this.batch.length === 1) this.after(0, () => this.batch.splice(0).forEach((send) => send()))
   }
 
-  /** The one delay of a run. Ends after `millis`, or when `until` others have woken up. */
+  /** The delay of a change. Ends after `millis`, or when `until` others have woken up. */
   delay(millis: number, until: number, callback: () => void): Cancel {
     const cancel = (): void => {
-      this.delayed = undefined
+      this.delays.delete(delay)
       cancelAlarm()
     }
     const endNow = AsyncLocalStorage.bind(() => {
@@ -60,18 +66,21 @@ export class Agenda {
       callback()
     })
     const cancelAlarm = this.after(millis, endNow)
-    this.delayed = { until, endNow }
+    const delay: Delay = { wakeUpsLeft: until, endNow }
+    this.delays.add(delay)
     return cancel
   }
 
   noteWakeUp(): void {
-    if (this.delayed !== undefined) this.wakeUps++
+    if (this.isDelaying) this.wakeUps++
+    for (const delay of this.delays) delay.wakeUpsLeft--
   }
 
-  /** Call this when nothing is ready. Returns `true` if the delay ends now. */
+  /** Call this when nothing is ready. Returns `true` if a delay ends now. */
   endsDelayEarly(): boolean {
-    if (this.delayed === undefined || this.wakeUps < this.delayed.until) return false
-    this.world.first(this.delayed.endNow)
+    const delay = [...this.delays].find(({ wakeUpsLeft }) => wakeUpsLeft <= 0)
+    if (delay === undefined) return false
+    this.world.first(delay.endNow)
     return true
   }
 

@@ -19,7 +19,7 @@ export class RaceError extends Data.TaggedError("RaceError")<{
     readonly why: string
   }
   readonly message: string
-  /** The change of the run, for the option `only`. Empty for the plain run. */
+  /** The changes of the run, for the option `only`. Empty for the plain run. */
   readonly only: ReadonlyArray<string>
   readonly cause?: unknown
 }> {}

@@ -7,6 +7,7 @@
  * - **The sweep's own alarms are no deadlines**, so they give only the grace.
  */
 import type { Alarm } from "../simulation/world.ts"
+import { realNow } from "../sweep/realClock.ts"
 
 interface Terms {
   /** The real milliseconds for which the work holds any alarm. */
@@ -17,7 +18,7 @@ interface Terms {
 
 const terms = {
   http: { grace: 200, limit: () => Infinity },
-  /** A file operation, a job of `node:crypto`, or an attempt to connect. */
+  /** A file operation, a job of the thread pool, or an attempt to connect. */
   system: { grace: 1_000, limit: () => Infinity },
   socket: { grace: 40, limit: (length) => length },
   /** A request whose server seems to run on the virtual clock. */
@@ -30,6 +31,8 @@ const terms = {
   service: { grace: 0, limit: () => 0 },
   /** A server needs a moment to read a request whose client has left. */
   abort: { grace: 10, limit: () => 0 },
+  /** An actor's interval may poll for a result, or only be a heartbeat. */
+  interval: { grace: 0, limit: (length) => Math.min(length, 1_000) },
   /** Any promise may stand for work that the sweep cannot see. */
   unseen: { grace: 0, limit: (length) => (length < 100 ? 0 : 100) },
   /** The same, if the test has set its own `patience`. */
@@ -54,11 +57,16 @@ interface Hold {
 /** Similar lengths share a lesson, because a sleep may have jitter. */
 const lessonOf = (kind: Kind, length: number): string => `${kind} ${Math.round(2 * Math.log2(length))}`
 
+/** A longer turn means that a busy machine has stalled this process, and probably the work too. */
+const longestTurnMillis = 5
+
 export class Holds {
   private readonly open = new Map<Hold, number | undefined>()
   private readonly patience: number
   private readonly outlasted: Set<string>
   private hasJustEnded = false
+  /** The real time of the last turn, if the clock stood then. */
+  private heldAt: number | undefined
 
   constructor(patience: number, outlasted: Set<string>) {
     this.patience = patience
@@ -91,14 +99,23 @@ export class Holds {
 
   /** Whether the alarm must wait for an open hold, or for one of `others`. */
   keepsBack({ length }: Alarm, others: ReadonlyArray<Silence>): boolean {
-    const now = performance.now()
+    const now = realNow()
+    this.discountStall(now)
     const silences = [...this.silences(now), ...others]
     // a client needs one more turn of the event loop to pass its answer on
     const { hasJustEnded } = this
     this.hasJustEnded = false
     if (hasJustEnded || silences.some(({ kind, since }) => now - since < this.limitOf(kind, length))) return true
+    this.heldAt = undefined
     for (const { kind } of silences) this.outlasted.add(lessonOf(kind, length))
     return false
+  }
+
+  private discountStall(now: number): void {
+    const stall = now - (this.heldAt ?? now) - longestTurnMillis
+    this.heldAt = now
+    if (stall <= 0) return
+    for (const [hold, since] of this.open) if (since !== undefined) this.open.set(hold, since + stall)
   }
 
   private end(hold: Hold): void {

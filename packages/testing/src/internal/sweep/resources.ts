@@ -1,5 +1,5 @@
 /**
- * The one watcher of Node's real timers, file operations, attempts to connect and long cryptographic jobs.
+ * The one watcher of Node's real timers, file operations, attempts to connect and cryptographic jobs.
  */
 import { createHook } from "node:async_hooks"
 import type { Restore } from "./watching.ts"
@@ -21,6 +21,12 @@ const kinds: { readonly [type: string]: Resource["kind"] } = {
   PBKDF2REQUEST: "crypto",
   SCRYPTREQUEST: "crypto",
   DERIVEBITSREQUEST: "crypto",
+  ARGON2REQUEST: "crypto",
+  CHECKPRIMEREQUEST: "crypto",
+  KEYGENREQUEST: "crypto",
+  RANDOMBYTESREQUEST: "crypto",
+  RANDOMPRIMEREQUEST: "crypto",
+  SIGNREQUEST: "crypto",
   KEYPAIRGENREQUEST: "crypto",
   GETADDRINFOREQWRAP: "connection",
   TCPCONNECTWRAP: "connection",

@@ -2,6 +2,7 @@
  * Carries each `fetch` and marked request of a run. An abort ends the client's wait at once, but reaches the server only after the request.
  */
 import type { Traffic } from "../../faults/http/flights.ts"
+import { onNextTurn } from "../../sweep/realClock.ts"
 import { listen, type Restore } from "../../sweep/watching.ts"
 import type { Stage } from "../stage.ts"
 import { type Caller, callers, currentCaller, isRacing } from "./caller.ts"
@@ -57,7 +58,7 @@ export const watchSending = (): ReadonlyArray<Restore> => {
     listen("undici:request:create", ({ request }) => senders.set(request, currentCaller())),
     listen("undici:request:bodySent", ({ request }) => {
       const onSent = senders.get(request)?.onSent
-      if (onSent !== undefined) setImmediate(onSent)
+      if (onSent !== undefined) onNextTurn(onSent)
     })
   ]
 }

@@ -60,6 +60,13 @@ const onWrite = (write: Method, socket: Socket, args: Array<any>): void => {
 
   const exchange = new Exchange(caller, "request", target)
   const openGate = closeGate(answers)
+  const receive = (): void => {
+    const hasHungUp = hasClosed(answers) && !answers.destroyed
+    openGate()
+    // closing takes some turns of the event loop
+    const willClose = hasHungUp && !answers.allowHalfOpen && answers.readableLength === 0
+    if (willClose) answers.once("close", caller.stage.holds.add({ kind: "socket" }))
+  }
   let isSent = false
   const send = (): void => {
     if (isSent) return
@@ -76,7 +83,7 @@ const onWrite = (write: Method, socket: Socket, args: Array<any>): void => {
   exchange.depart(() => {
     send()
     if (socket.destroyed) caller.stage.holds.add({ kind: "abort" })
-    exchange.takeTurn(() => exchange.answer(openGate))
+    exchange.takeTurn(() => exchange.answer(receive))
   })
 }
 

@@ -10,6 +10,7 @@ import { showLine, showPlaces } from "./places.ts"
 import { showError } from "./values.ts"
 
 const tags = {
+  layer: "BadTest",
   setup: "BadTest",
   "function actors": "BadTest",
   invariant: "InvariantFailed",

@@ -24,11 +24,12 @@ export const showStory = (story: ReadonlyArray<Entry>): ReadonlyArray<string> =>
   const entries = story.filter((entry, i) => !isPassedOver(entry, story[i + 1]))
   const change = entries.findIndex(({ _tag }) => _tag === "change")
   const centre = Math.max(change, margin)
-  const isKept = (i: number): boolean => Math.abs(i - centre) <= margin || i >= entries.length - margin
+  const isChange = (i: number): boolean => entries[i]?._tag === "change"
+  const isKept = (i: number): boolean => isChange(i) || Math.abs(i - centre) <= margin || i >= entries.length - margin
   const times = entries.map(({ time }) => `${Math.round(time - entries[0]!.time)} ms`)
   const width = times.at(-1)?.length ?? 0
   return entries.flatMap((entry, i) => {
-    if (isKept(i)) return `  ${i === change ? ">" : " "} ${times[i]!.padStart(width)}  ${wordsOf(entry)}`
+    if (isKept(i)) return `  ${isChange(i) ? ">" : " "} ${times[i]!.padStart(width)}  ${wordsOf(entry)}`
     return isKept(i + 1) ? "    …" : []
   })
 }

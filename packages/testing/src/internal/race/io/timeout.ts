@@ -1,0 +1,18 @@
+/**
+ * What the sweep reads of a real timer.
+ */
+import type { Method } from "../../sweep/watching.ts"
+
+/** Node's `Timeout`. If a version lacks these fields, its timers stay real. */
+export interface Timeout {
+  readonly _idleTimeout?: number
+  readonly _repeat?: number | null
+  /** `clearTimeout` sets this to `null`. */
+  _onTimeout?: Method | null
+  readonly hasRef: () => boolean
+}
+
+/** A timer of this length stays off the clock. */
+export const longMillis = 1_000
+
+export const isSet = (timer: Timeout): boolean => timer._onTimeout != null

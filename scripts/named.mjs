@@ -38,6 +38,7 @@ const groups = {
   outside: {
     deploy: source("packages/examples/test/deploy/main.ts"),
     errands: source("packages/examples/test/errands/main.ts"),
+    libraries: built("packages/examples/test/libraries/main.ts"),
     llama: source("packages/examples/test/llama/main.ts"),
     "mcp:auth": source("packages/mcp/conformance/auth.ts"),
     "mcp:conformance": source("packages/mcp/conformance/main.ts"),

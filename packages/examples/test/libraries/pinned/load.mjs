@@ -1,0 +1,2 @@
+/** Imports from this folder's packages. */
+export const load = (specifier) => import(specifier)

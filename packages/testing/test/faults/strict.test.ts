@@ -169,3 +169,29 @@ it("the entry for promises sweeps a route", async () => {
   assert.match(summary, /repeated requests 2, crashes/)
   assert.notInclude(summary, "owner")
 })
+
+it.effect.each([true, false])("a pass names a probe only if it says no before a late arrival: %s", (saysNo) =>
+  Sweep.everyFault(
+    {
+      setup: Effect.sync(() => ({ isPaid: false })),
+      start: (bank) => {
+        const probe = ({ sentAt = 0 }: { readonly sentAt?: number }) => {
+          const mayArrive = !saysNo && Date.now() < sentAt + 5_000
+          return bank.isPaid || !mayArrive ? Effect.succeed(bank.isPaid) : Effect.fail("not yet")
+        }
+        const Pay = Tool.make("pay", {
+          contract: Contract.request(),
+          handler: () => send(() => (bank.isPaid = true)),
+          probe
+        })
+        return Fanout.call(Pay, {})
+      },
+      invariant: () => true
+    },
+    strict
+  ).pipe(
+    Effect.map(({ summary }) =>
+      assert.strictEqual(summary.includes("check: the probe of `pay` said no"), saysNo, summary)
+    )
+  )
+)

@@ -20,9 +20,12 @@ import {
 } from "effect"
 import { LanguageModel } from "effect/ai"
 
+class Down extends Schema.TaggedError<Down>()("Down", {}) {}
+const failure = Schema.Union([Schema.String, Down])
+
 type Work = Effect.Effect<unknown, any, any>
 const toolOf = (work: Work, contract: Contract.Contract = Contract.readOnly) =>
-  Tool.make("work", { contract, failure: Schema.String, handler: () => work as Effect.Effect<unknown, string> })
+  Tool.make("work", { contract, failure, handler: () => work as Effect.Effect<unknown, string> })
 type Way = (tool: ReturnType<typeof toolOf>) => Work
 
 const script = (...calls: Array<ScriptedModel.ScriptedCall>) =>
@@ -44,7 +47,7 @@ const ownLoop =
     )
   }
 const inside = (tool: Parameters<Way>[0]) =>
-  Tool.composite("outer", { tools: [tool], failure: Schema.String, handler: () => Fanout.call(tool) })
+  Tool.composite("outer", { tools: [tool], failure, handler: () => Fanout.call(tool) })
 const replayed = (run: Work) => Effect.replicateEffect(Session.run(run, { id: "job", log: Log.memory() }), 2)
 
 const direct: Record<string, Way> = {
@@ -123,11 +126,25 @@ it.each(Object.entries({ ...underModel, "the background": inBackground }))(
 it.each(Object.entries(direct))(
   "the error of %s keeps its trace, and its caller reports its defect",
   async (_, way) => {
-    const { exit } = await watch(way(toolOf(inFunction(Effect.withSpan(Effect.fail("down"), "query")))))
+    const { exit } = await watch(way(toolOf(inFunction(Effect.withSpan(Effect.fail(new Down()), "query")))))
     assert.match(Exit.isFailure(exit) ? Cause.pretty(exit.cause) : "", /at query.*at loadPrice/s)
     assert.isEmpty((await watch(way(toolOf(diskFull)))).reported)
   }
 )
+
+it("an error without a stack gets a trace only outside a job, whose replay must print the same", async () => {
+  const Alert = Tool.make("alert", {
+    parameters: Schema.Struct({ text: Schema.String }),
+    success: Schema.String,
+    contract: Contract.idempotent,
+    handler: ({ text }) => Effect.succeed(text)
+  })
+  const program = Fanout.call(toolOf(inFunction(Effect.fail("down")))).pipe(
+    Effect.catchCause((cause) => Fanout.call(Alert, { text: Cause.pretty(cause) }))
+  )
+  assert.include(String(await Effect.runPromise(program)), "at loadPrice")
+  assert.deepStrictEqual((await watch(replayed(program))).exit, Exit.succeed(["Error: down", "Error: down"]))
+})
 
 it.each(
   Object.entries<Work>({

@@ -208,3 +208,22 @@ describe("a budget counts", () => {
     assert.lengthOf(asked, 20)
   })
 })
+
+describe("an early read that asks a model does not time out", () => {
+  const tools = [reading(direct("inner"), { timeout: 500 })]
+  const Eager = Agent.make("eager", { instructions: "read", tools, early: true })
+
+  test("while it waits for money", function* ({ asked }) {
+    const job = Session.resumable(Eager.run("a"), "a")
+    yield* exceeds(dollars(1)(job))
+    yield* dollars(9)(job)
+    assert.deepStrictEqual(asked, ["a", "inner", "a"])
+  })
+
+  test("while it waits for a slot", function* ({ asked, provider }) {
+    provider.trouble = (text) => (text === "slow" ? { text, after: 5_000 } : undefined)
+    const both = Effect.all([Eager.run("a"), Echo.run("slow")], { concurrency: 2 })
+    yield* Agent.withLimits(both, { modelConcurrency: 1 })
+    assert.deepStrictEqual(asked, ["a", "slow", "inner", "a"])
+  })
+})

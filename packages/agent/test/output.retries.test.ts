@@ -24,6 +24,9 @@ it.effect.each([
   [`<think>${fenced("draft")}</think>Here: ${json("said")}`, "again"],
   [`<think>${fenced("draft")}</think>{"is":"said",}`, "again"],
   [`<think>${fenced("draft")}</think>\n{"is":"sai`, "again"],
+  [`<think>${fenced("draft")}</think>{"is":"a 5" disk"}`, "again"],
+  [`<think>${fenced("draft")}</think>{"is":"two\nlines"}`, "again"],
+  [`<think>${fenced("draft")}</think>Answer: null`, "again"],
   [`<think>${fenced("only")}</think>That is all.`, "only"],
   [json('<think>a</think>{"is":"b"}'), '<think>a</think>{"is":"b"}'],
   [`<think>Hm.</think>${json("</think>")}`, "</think>"],
@@ -32,6 +35,33 @@ it.effect.each([
   Effect.gen(function* () {
     const run = Agent.make("reader", { output }).run("Go")
     assert.deepStrictEqual(yield* Effect.provide(run, ScriptedModel.layer([text, json("again")])), { is })
+  })
+)
+
+it.effect.each([
+  ["false", "The answer is true.", "again"],
+  ["41", "Answer: 42", "again"],
+  ['"spam"', 'It is "ham".', "again"],
+  ["[1]", "It is [1, 2].", "again"],
+  ["42", "The 2 items cost 42.", 42],
+  ["true", "I have read 2 pages.", true]
+] as const)("takes no draft that a later sentence contradicts: %j", ([draft, said, value]) =>
+  Effect.gen(function* () {
+    const model = ScriptedModel.layer([`<think>\n\`\`\`json\n${draft}\n\`\`\`\n</think>${said}`, '"again"'])
+    const run = Agent.make("reader", { output: Schema.Json }).run("Go")
+    assert.strictEqual<unknown>(yield* Effect.provide(run, model), value)
+  })
+)
+
+it.effect.each([
+  '{"value":{"is":"said"},"note":"x"}',
+  '{"note":"x","value":{"is":"said"}}',
+  '{"is":"said","value":null}'
+])("strictOutput loses no value to a key that the model adds: %s", (text) =>
+  Effect.gen(function* () {
+    const loose = Schema.NullOr(Schema.Struct({ is: Schema.optionalKey(Schema.String) }))
+    const run = Agent.make("reader", { output: loose, strictOutput: true }).run("Go")
+    assert.deepStrictEqual(yield* Effect.provide(run, ScriptedModel.layer([text])), { is: "said" })
   })
 )
 

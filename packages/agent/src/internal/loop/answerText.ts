@@ -18,17 +18,32 @@ const afterThoughts = (text: string): string => {
     else if (mark === '"') isInString = !isInString
     else if (mark.startsWith("<") && !isInString) return text.slice(index + mark.length)
   }
-  return text
+  // the quotes of broken JSON prove nothing, but a tag after a whole block is not inside its value
+  const [, ...afterFences] = text.split("\n```")
+  const isAfterBlock = afterFences.length === 2
+  return (isAfterBlock ? /<\/think(?:ing)?>(\s*[{[][^]*)/.exec(afterFences[1]!)?.[1] : undefined) ?? text
 }
 
 /** Also broken JSON, or JSON in a sentence, shows that the thoughts had only a draft. */
-const signOfJson = /\{\s*["']|^\s*[{[]|```|:\s*(?:\[|true\b|false\b)/m
+const signOfJson = /\{\s*["']|^\s*[{[]|```|:\s*(?:\[|true\b|false\b|null\b)/m
+
+const kindsOfValue = [/\b(?:true|false)\b/g, /-?\d+(?:\.\d+)?/g, /"[^"\n]*"/g, /\[[^[\]]*\]/g]
+
+/** Whether a sentence names values of the draft's kind, but not the draft. */
+const contradicts = (said: string, draft: string): boolean =>
+  kindsOfValue.some((kind) => {
+    const isOfKind = draft.match(kind)?.[0] === draft
+    const compact = (json: string): string => json.replaceAll(/\s/g, "")
+    return isOfKind && said.match(kind)?.map(compact).includes(compact(draft)) === false
+  })
 
 /** The text to store for a new answer: without thoughts that would hide or replace its value, and not in the strict form. */
 export const mendText = (text: string, format: Format | undefined): string => {
   const said = afterThoughts(text)
   const json = jsonIn(said)
-  const dropsThoughts = json !== jsonIn(text) && (signOfJson.test(said) || faultOf(json) === undefined)
+  const draft = jsonIn(text)
+  const dropsThoughts =
+    json !== draft && (signOfJson.test(said) || faultOf(json) === undefined || contradicts(said, draft.trim()))
   const kept = dropsThoughts ? said.trim() : text
   return format?.restore(jsonIn(kept)) ?? kept
 }

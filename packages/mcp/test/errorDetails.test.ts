@@ -27,6 +27,11 @@ it("keeps the values that its text lacks", () => {
   assert.strictEqual(detailsOf(details), JSON.stringify(details))
 })
 
+it("keeps a sentence about a secret", () => {
+  const details = { why: "invalid token: expired", hint: "the password is too short", pwd: "/srv" }
+  assert.strictEqual(detailsOf(details), JSON.stringify(details))
+})
+
 it("does not repeat its text", () => {
   assert.isUndefined(detailsOf({ error: "Refused" }))
   assert.isUndefined(detailsOf({ code: 5 }, '{ "code": 5 }'))
@@ -39,6 +44,10 @@ it.each([
   { GITHUB_TOKEN: "hidden", clientSecret: { value: "hidden" } },
   { body: JSON.stringify({ password: 'a "hidden" one' }) },
   { command: "PGPASSWORD=hidden psql postgres://app:hidden@db; curl -H 'Authorization: Bearer hidden'" },
+  { command: "login --password hidden; curl -H 'X-Api-Key: hidden'" },
+  { yaml: "password: hidden", python: "{'password': 'hidden'}", toml: 'password = "hidden"' },
+  { password_confirmation: "hidden", odbc: "Server=db;Pwd=hidden" },
+  { env: [{ name: "DB_PASSWORD", value: "hidden" }] },
   { input: `${"x".repeat(1_983)}${PIN}` }
 ])("shows no secret (%#)", (details) => assert.notMatch(detailsOf(details)!, /hidden|ab\\/))
 

@@ -18,7 +18,7 @@ const isValid = ({ content: messages }: Prompt.Prompt): boolean => {
   for (const message of messages) {
     if (message.content.length === 0 || (message.role !== "tool" && open.size > 0)) return false
     for (const part of message.role === "system" ? [] : message.content)
-      if (part.type === "tool-call") open.add(part.id)
+      if (part.type === "tool-call" && !part.providerExecuted) open.add(part.id)
       else if (part.type === "tool-result" && !open.delete(part.id)) return false
   }
   return open.size === 0

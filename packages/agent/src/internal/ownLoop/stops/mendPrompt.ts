@@ -70,6 +70,24 @@ const withNotices = ({ content }: Prompt.Prompt, lost: ReadonlyArray<StoppedCall
   )
 }
 
+/** Nine letters and digits, as Mistral demands of an id. */
+const aliasOf = (open: Listed): string => keyOf(open).slice(0, 9)
+
+/**
+ * Renames an open call that shares its id with one whose decision is due, because `effect/ai` goes by the id alone. With a
+ * result for this call it would ignore that decision, and without one it would take this call's old yes for the other.
+ */
+const withAlias = (messages: ReadonlyArray<Prompt.Message>, open: Listed): ReadonlyArray<Prompt.Message> => {
+  const rename = (part: Prompt.AssistantMessagePart): Prompt.AssistantMessagePart => {
+    if (part.type === "tool-call" && part === open.call) return changed(part, { id: aliasOf(open) })
+    const isItsRequest = part.type === "tool-approval-request" && part.approvalId === open.decision?.part.approvalId
+    return isItsRequest ? changed(part, { toolCallId: aliasOf(open) }) : part
+  }
+  return messages.map((message) =>
+    message.role === "assistant" ? changed(message, { content: message.content.map(rename) }) : message
+  )
+}
+
 export interface Mended {
   readonly prompt: Prompt.Prompt
   /** The first tool that writes, and of whose call we know nothing. */
@@ -80,17 +98,19 @@ export const mendPrompt = (facts: Facts): Mended => {
   const calls = listCalls(facts.prompt)
   const judged = calls.filter(isOpen).map((open) => ({ ...open, verdict: judgeOpenCall(open, facts) }))
   const due = new Set(judged.flatMap(({ call, verdict }) => (verdict._tag === "decided" ? call.id : [])))
-  const results = judged.flatMap(({ at, call: { id, name }, verdict }) => {
-    // `effect/ai` ignores a decision if any result has the id of its call
-    if (verdict._tag === "decided" || due.has(id)) return []
+  const namesakes = judged.filter(({ call, verdict }) => verdict._tag !== "decided" && due.has(call.id))
+  const results = judged.flatMap((open) => {
+    const { at, call, verdict } = open
+    if (verdict._tag === "decided") return []
+    const id = namesakes.includes(open) ? aliasOf(open) : call.id
     const { isFailure, result } = tell(verdict)
-    return { at, part: Prompt.toolResultPart({ id, name, isFailure, result, providerExecuted: false }) }
+    return { at, part: Prompt.toolResultPart({ id, name: call.name, isFailure, result, providerExecuted: false }) }
   })
   const lost = listLost(calls, facts)
   const isWhole = results.length === 0 && lost.length === 0
   const unknown = judged.find(({ call, verdict }) => verdict._tag === "unknown" && facts.kindOf(call.name) === "write")
   return {
-    prompt: isWhole ? facts.prompt : withResults(withNotices(facts.prompt, lost), results),
+    prompt: isWhole ? facts.prompt : withResults(namesakes.reduce(withAlias, withNotices(facts.prompt, lost)), results),
     unknownWrite: unknown?.call.name
   }
 }

@@ -15,5 +15,10 @@ export const changes: ReadonlyArray<Change> = [
     reason: "reworded",
     what: "The version is 0.9.0",
     tests: { "cli/test/live/run.test.ts": ["are 0 for help and version"] }
+  },
+  {
+    reason: "reworded",
+    what: "Replaced names another run, because a double click within one process causes it too",
+    tests: { "core/test/errorsPage.test.ts": ["lists every reason why a stored program cannot continue"] }
   }
 ]

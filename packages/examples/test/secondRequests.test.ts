@@ -1,5 +1,5 @@
 /**
- * What Toolscope says about a user's second request: in a strict sweep of a chat, and at run time.
+ * The messages about a user's second request: in a strict sweep of a chat, and at run time.
  */
 import { assert, expect, it } from "@effect/vitest"
 import { Agent, ScriptedModel } from "@toolscope/agent"

@@ -7,7 +7,7 @@ import { Clock, Deferred, Effect, Fiber, FiberSet, Option, Queue, type Schedule 
 
 type Work = Effect.Effect<unknown, unknown>
 
-/** What a node gets from the nodes above it. */
+/** The context that a node gets from the nodes above it. */
 interface Above {
   /** Starts a call in the scope of the whole run. */
   readonly fork: (call: Work) => Effect.Effect<Fiber.Fiber<unknown, unknown>>

@@ -1,5 +1,5 @@
 /**
- * What the sweep reads of a real timer.
+ * The fields of a real timer that the sweep reads.
  */
 import type { Method } from "../../sweep/watching.ts"
 

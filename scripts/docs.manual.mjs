@@ -1,7 +1,7 @@
 // Adds the manual to TypeDoc's site. docs/README.md decides the sections, and the order of their pages.
 import { globSync, readFileSync, statSync } from "node:fs"
 import { join, relative } from "node:path"
-import { Converter, ReflectionKind } from "typedoc"
+import { Comment, Converter, IndexEvent, ReflectionKind } from "typedoc"
 
 export const contents = "docs/README.md"
 
@@ -42,6 +42,25 @@ export const namePages = (app) => {
     document.frontmatter.category = page.section
     document.relevanceBoost = ["Start here", "Guides"].includes(page.section) ? 12 : 5
     document.content = document.content.map((part) => withFolderInClone(part, document.project.files))
+  })
+}
+
+/** The headings of a page, and the terms that it defines in bold. A bold sentence is a warning, and no term. */
+const topicsOf = ({ content }) => {
+  const prose = Comment.combineDisplayParts(content).replaceAll(/^```[^]*?^```/gm, "")
+  return prose.match(/(?<=^##+ ).*|(?<=\*\*)\w+(?: \w+){0,2}(?=\*\*)/gm) ?? []
+}
+
+/**
+ * Ranks a page that teaches a topic above the symbols that have its words in their names.
+ * @param {import("typedoc").Application} app
+ */
+export const searchTopics = (app) => {
+  app.renderer.on(IndexEvent.PREPARE_INDEX, ({ searchFields, searchFieldWeights, searchResults }) => {
+    // the index divides by a field's length over its average, and thousands of symbols have no topics
+    searchFieldWeights.topics = 300
+    for (const [at, reflection] of searchResults.entries())
+      if (reflection.isDocument()) searchFields[at].topics = topicsOf(reflection).join(" ")
   })
 }
 

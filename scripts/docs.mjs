@@ -6,7 +6,7 @@ import { existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from "no
 import { dirname, resolve } from "node:path"
 import { Application, Comment, CommentTag, Converter, OptionDefaults, ReflectionKind, TSConfigReader } from "typedoc"
 import "./check-node.mjs"
-import { contents, linkSymbols, namePages, pages, putManualFirst } from "./docs.manual.mjs"
+import { contents, linkSymbols, namePages, pages, putManualFirst, searchTopics } from "./docs.manual.mjs"
 import { purposes } from "./docs.purposes.mjs"
 
 const out = ".cache/api"
@@ -99,6 +99,7 @@ const app = await Application.bootstrap(
 )
 
 namePages(app)
+searchTopics(app)
 
 /** Files the children of a package, or of one of its modules, under their purposes. */
 const categorise = (parent, groups) => {

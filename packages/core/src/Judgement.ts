@@ -124,14 +124,14 @@ export const of = (call: Format.CallReport, questions: ReadonlyArray<Format.Ques
  * import { Contract, Fanout, Judgement, Plan, Report, Tool } from "@toolscope/core"
  * import * as Effect from "effect/Effect"
  *
- * const Pay = Tool.make("pay", { contract: Contract.irreversible, handler: () => Effect.void })
- * const Settle = Tool.composite("settle", {
- *   tools: [Pay],
- *   handler: () => Effect.andThen(Fanout.run(Plan.call(Pay)), Effect.die("oops"))
+ * const Mail = Tool.make("mail", { contract: Contract.irreversible, handler: () => Effect.void })
+ * const Notify = Tool.composite("notify", {
+ *   tools: [Mail],
+ *   handler: () => Effect.andThen(Fanout.run(Plan.call(Mail)), Effect.die("oops"))
  * })
- * const error = await Effect.runPromise(Effect.flip(Fanout.run(Plan.call(Settle))))
+ * const error = await Effect.runPromise(Effect.flip(Fanout.run(Plan.call(Notify))))
  * if (error._tag === "FanoutError") console.log(Judgement.linesInside(Report.toJson(error.report).calls[0]!))
- * // => [ 'pay: succeeded; its change remains' ]
+ * // => [ 'mail: succeeded; its change remains' ]
  * ```
  *
  * @since 0.2.0

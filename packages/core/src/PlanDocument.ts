@@ -139,8 +139,8 @@ export const jsonSchema = (): object => {
  * import { Contract, PlanDocument, Tool } from "@toolscope/core"
  * import * as Effect from "effect/Effect"
  *
- * const Pay = Tool.make("pay", { contract: Contract.irreversible, handler: () => Effect.succeed("paid") })
- * const { $defs } = PlanDocument.jsonSchemaOf([Pay]) as any
+ * const Mail = Tool.make("mail", { contract: Contract.irreversible, handler: () => Effect.succeed("sent") })
+ * const { $defs } = PlanDocument.jsonSchemaOf([Mail]) as any
  * const [call] = $defs.Node.anyOf
  * console.log(Object.keys(call.properties)) // => [ 'call', 'params', 'timeout', 'totalTimeout', 'idempotencyKey' ]
  * ```

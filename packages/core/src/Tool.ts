@@ -259,9 +259,9 @@ export interface Options<P extends AnySchema, S extends AnySchema, F extends Sch
  *   handler: ({ room }) => Rooms.useSync((rooms) => void rooms.add(room)),
  *   compensate: ({ params }) => Rooms.useSync((rooms) => rooms.delete(params.room))
  * })
- * const pay = Plan.effect(Effect.delay(Effect.fail("declined"), 10), Contract.readOnly)
+ * const flight = Plan.effect(Effect.delay(Effect.fail("sold out"), 10), Contract.readOnly)
  * const rooms = new Set<number>()
- * const trip = Fanout.run(Plan.atomic(Plan.all([Plan.call(Hold, { room: 7 }), pay])))
+ * const trip = Fanout.run(Plan.atomic(Plan.all([Plan.call(Hold, { room: 7 }), flight])))
  * await Effect.runPromise(Effect.ignore(Effect.provideService(trip, Rooms, rooms)))
  * console.log(rooms.size) // => 0
  * ```
@@ -495,13 +495,13 @@ export interface CompositeOptions<
  * import { Contract, Fanout, Plan, Tool } from "@toolscope/core"
  * import * as Effect from "effect/Effect"
  *
- * const Pay = Tool.make("pay", { contract: Contract.irreversible, handler: () => Effect.succeed("paid") })
+ * const Print = Tool.make("print", { contract: Contract.irreversible, handler: () => Effect.succeed("printed") })
  * const Mail = Tool.make("mail", { contract: Contract.irreversible, handler: () => Effect.succeed("sent") })
- * const Settle = Tool.composite("settle", {
- *   tools: [Pay, Mail],
- *   handler: () => Effect.andThen(Fanout.run(Plan.call(Pay)), Fanout.run(Plan.call(Mail)))
+ * const Invite = Tool.composite("invite", {
+ *   tools: [Print, Mail],
+ *   handler: () => Effect.andThen(Fanout.run(Plan.call(Print)), Fanout.run(Plan.call(Mail)))
  * })
- * console.log(Settle.contract.effect, await Effect.runPromise(Fanout.run(Plan.call(Settle)))) // => destructive sent
+ * console.log(Invite.contract.effect, await Effect.runPromise(Fanout.run(Plan.call(Invite)))) // => destructive sent
  * ```
  *
  * @since 0.2.0
@@ -600,9 +600,9 @@ export type Guard = <A, E, R>(reach: Effect.Effect<A, E, R>, params: unknown) =>
  * import { CallError, Contract, Fanout, Plan, Tool } from "@toolscope/core"
  * import * as Effect from "effect/Effect"
  *
- * const Pay = Tool.make("pay", { contract: Contract.irreversible, handler: () => Effect.succeed("paid") })
+ * const Print = Tool.make("print", { contract: Contract.irreversible, handler: () => Effect.succeed("printed") })
  * let isOpen = false
- * const Guarded = Tool.guarded(Pay, (reach) =>
+ * const Guarded = Tool.guarded(Print, (reach) =>
  *   isOpen ? reach : Effect.fail(new CallError.NotReached({ why: "the shop is closed" }))
  * )
  * const outcome = await Effect.runPromise(Fanout.run(Plan.settled(Plan.call(Guarded))))

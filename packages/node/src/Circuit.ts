@@ -64,19 +64,19 @@ export interface Options {
  * import * as Effect from "effect/Effect"
  * import * as Schema from "effect/Schema"
  *
- * const Charge = Tool.make("charge", {
+ * const Mail = Tool.make("mail", {
  *   failure: Schema.String,
  *   contract: Contract.irreversible,
  *   handler: () => Effect.fail("503")
  * }).pipe(Circuit.tool({ failures: 2 }))
  *
  * for (let i = 0; i < 3; i++) {
- *   const outcome = await Effect.runPromise(Fanout.run(Plan.settled(Plan.call(Charge))))
+ *   const outcome = await Effect.runPromise(Fanout.run(Plan.settled(Plan.call(Mail))))
  *   console.log("error" in outcome && `${outcome.error}`)
  * }
  * // => 503
  * // => 503
- * // => CallError: not reached, nothing happened: the circuit charge is open: too many calls have failed
+ * // => CallError: not reached, nothing happened: the circuit mail is open: too many calls have failed
  * ```
  *
  * @since 0.1.0

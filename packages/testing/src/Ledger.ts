@@ -99,8 +99,8 @@ export interface Ledger {
  * import * as Effect from "effect/Effect"
  *
  * const ledger = Ledger.memory()
- * const pay = Effect.andThen(Ledger.write("committed"), Effect.succeed("paid"))
- * const run = Fanout.run(Plan.effect(pay, Contract.irreversible), { runId: "r" })
+ * const mail = Effect.andThen(Ledger.write("committed"), Effect.succeed("sent"))
+ * const run = Fanout.run(Plan.effect(mail, Contract.irreversible), { runId: "r" })
  * await Effect.runPromise(Effect.provideService(run, Ledger.Current, ledger))
  * const { at: _, ...record } = ledger.records[0]!
  * console.log(record) // => { run: 'r', call: '/', attempt: 1, key: 'r/#0', what: 'committed' }

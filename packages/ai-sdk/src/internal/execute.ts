@@ -54,11 +54,11 @@ const key = Symbol("@toolscope/ai-sdk/context")
  * import { tool } from "ai"
  * import * as z from "zod"
  *
- * const pay = tool({
- *   inputSchema: z.object({ cents: z.number() }),
- *   execute: async ({ cents }, options) => `paid ${cents}, key ${contextOf(options)?.idempotencyKey}`
+ * const print = tool({
+ *   inputSchema: z.object({ pages: z.number() }),
+ *   execute: async ({ pages }, options) => `printed ${pages}, key ${contextOf(options)?.idempotencyKey}`
  * })
- * console.log(await pay.execute({ cents: 5 }, { toolCallId: "c", messages: [], context: {} })) // => paid 5, key undefined
+ * console.log(await print.execute({ pages: 5 }, { toolCallId: "c", messages: [], context: {} })) // => printed 5, key undefined
  * ```
  *
  * @since 0.1.0

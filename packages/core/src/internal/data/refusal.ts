@@ -23,11 +23,11 @@ const TypeId = "~@toolscope/core/Refusal"
  * import { Contract, Fanout, Plan, Refusal, Tool } from "@toolscope/core"
  * import * as Effect from "effect/Effect"
  *
- * const Pay = Tool.make("pay", {
+ * const Mail = Tool.make("mail", {
  *   contract: Contract.irreversible,
- *   handler: () => Effect.fail(new Refusal("Insufficient funds"))
+ *   handler: () => Effect.fail(new Refusal("No such address"))
  * })
- * const error = await Effect.runPromise(Effect.flip(Fanout.run(Plan.call(Pay))))
+ * const error = await Effect.runPromise(Effect.flip(Fanout.run(Plan.call(Mail))))
  * if (error._tag === "FanoutError") console.log(error.report.calls[0]!.effects) // => []
  * ```
  *

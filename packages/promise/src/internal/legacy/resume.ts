@@ -34,12 +34,12 @@ export interface ResumeOptions extends Omit<RunOptions, "runId" | "session" | "a
  * ```ts
  * import { call, contract, resume, run, tool } from "@toolscope/promise"
  *
- * const pay = tool({ name: "pay", contract: contract.irreversible, approval: "always", execute: async () => "paid" })
- * const today = await run(call(pay))
+ * const mail = tool({ name: "mail", contract: contract.irreversible, approval: "always", execute: async () => "sent" })
+ * const today = await run(call(mail))
  * if (today.status !== "suspended") throw new Error(today.status)
  * const answers = { [today.questions[0]!.id]: true }
- * const later = await resume(call(pay), today.snapshot, { tools: [pay], answers })
- * console.log(later.value) // => paid
+ * const later = await resume(call(mail), today.snapshot, { tools: [mail], answers })
+ * console.log(later.value) // => sent
  * ```
  *
  * @deprecated Store the run in a log: see the option `session` of `run`.

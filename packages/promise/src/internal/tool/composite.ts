@@ -57,14 +57,14 @@ const known = [...knownToolOptions.filter((name) => !ofContracts.some((own) => o
  * ```ts
  * import { call, composite, contract, runCall, tool, unwrap } from "@toolscope/promise"
  *
- * const pay = tool({ name: "pay", contract: contract.irreversible, execute: () => "paid" })
+ * const print = tool({ name: "print", contract: contract.irreversible, execute: () => "printed" })
  * const mail = tool({ name: "mail", contract: contract.irreversible, execute: () => "sent" })
- * const settle = composite({
- *   name: "settle",
- *   tools: [pay, mail],
- *   execute: async (_, { fanout }) => [unwrap(await fanout(call(pay))), unwrap(await fanout(call(mail)))]
+ * const invite = composite({
+ *   name: "invite",
+ *   tools: [print, mail],
+ *   execute: async (_, { fanout }) => [unwrap(await fanout(call(print))), unwrap(await fanout(call(mail)))]
  * })
- * console.log(await runCall(settle)) // => [ 'paid', 'sent' ]
+ * console.log(await runCall(invite)) // => [ 'printed', 'sent' ]
  * ```
  *
  * @since 0.2.0

@@ -15,13 +15,13 @@ export interface Refusal extends Error {
  * ```ts
  * import { call, contract, Refusal, run, tool } from "@toolscope/promise"
  *
- * const pay = tool({
- *   name: "pay",
+ * const mail = tool({
+ *   name: "mail",
  *   contract: contract.irreversible,
- *   execute: () => Promise.reject(new Refusal("Insufficient funds"))
+ *   execute: () => Promise.reject(new Refusal("No such address"))
  * })
- * const { effects, error } = (await run(call(pay))).calls[0]!
- * console.log(error?.message, effects) // => Insufficient funds []
+ * const { effects, error } = (await run(call(mail))).calls[0]!
+ * console.log(error?.message, effects) // => No such address []
  * ```
  *
  * @since 0.5.0

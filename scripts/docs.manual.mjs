@@ -32,6 +32,12 @@ const withFolderInClone = (part, files) => {
     : part
 }
 
+/** TypeDoc leaves code out of a heading's anchor, and GitHub does not. As plain text, it gets the same anchor in both. */
+const withPlainHeading = (part, at, parts) => {
+  const isInHeading = part.kind === "code" && /\n#+ .*$/.test(parts[at - 1]?.text ?? "")
+  return isInHeading ? { kind: "text", text: part.text.replaceAll("`", "") } : part
+}
+
 /** Names each page by its heading, and files it under its section. @param {import("typedoc").Application} app */
 export const namePages = (app) => {
   app.converter.on(Converter.EVENT_CREATE_DOCUMENT, (_, document) => {
@@ -41,7 +47,9 @@ export const namePages = (app) => {
     document.name = page.title
     document.frontmatter.category = page.section
     document.relevanceBoost = ["Start here", "Guides"].includes(page.section) ? 12 : 5
-    document.content = document.content.map((part) => withFolderInClone(part, document.project.files))
+    document.content = document.content
+      .map((part) => withFolderInClone(part, document.project.files))
+      .map(withPlainHeading)
   })
 }
 
@@ -58,9 +66,10 @@ const topicsOf = ({ content }) => {
 export const searchTopics = (app) => {
   app.renderer.on(IndexEvent.PREPARE_INDEX, ({ searchFields, searchFieldWeights, searchResults }) => {
     // the index divides by a field's length over its average, and thousands of symbols have no topics
-    searchFieldWeights.topics = 300
+    Object.assign(searchFieldWeights, { title: 1_500, topics: 300 })
     for (const [at, reflection] of searchResults.entries())
-      if (reflection.isDocument()) searchFields[at].topics = topicsOf(reflection).join(" ")
+      if (reflection.isDocument())
+        Object.assign(searchFields[at], { title: reflection.name, topics: topicsOf(reflection).join(" ") })
   })
 }
 

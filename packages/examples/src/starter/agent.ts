@@ -1,0 +1,24 @@
+/**
+ * The agent, as a service that stores its chats in a log. The server and the tests both build it from here.
+ */
+import { Chat } from "@toolscope/agent"
+import type { Inbox } from "@toolscope/core"
+import { Effect, Layer } from "effect"
+import { Shop } from "./shop.ts"
+import { Customer, tools } from "./tools.ts"
+
+export const agentOn = <E, R>(log: Effect.Effect<Chat.Store, E, R>) =>
+  Effect.gen(function* () {
+    const shop = yield* Shop
+    // FACT: a person reads these alerts. A write whose outcome is unknown stays blocked until they settle it.
+    const onPerson = ({ id, params, tool }: Inbox.Entry) => shop.post("/alerts", { id, tool, params })
+
+    return Chat.layer({
+      host: Chat.local(log),
+      instructions: "Look up the order's price and stock. Then pay it, and once it is paid, mail the receipt.",
+      tools,
+      services: ({ owner }) => Layer.succeed(Customer, owner),
+      // The worker asks the probe about a write whose outcome is unknown. After `probeFor`, it calls a person.
+      inbox: { probeFor: "30 seconds", onPerson }
+    })
+  }).pipe(Layer.unwrap)

@@ -24,7 +24,8 @@ const chats = await createChats({
     invoices: "readOnly",
     balance: "readOnly",
     search: "readOnly",
-    pay: { effect: "destructive", identity: ["invoice"], once: true }
+    // "keyed" is true only while `pay` sends its `requestId` to a bank that takes idempotency keys
+    pay: { effect: "destructive", identity: ["invoice"], once: true, repeat: "keyed" }
   },
   log: join(folder, "chats.db"),
   inbox: {

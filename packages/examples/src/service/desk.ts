@@ -99,6 +99,7 @@ export const createTables = Effect.gen(function* () {
   const sql = yield* SqlClient
   yield* sql`CREATE TABLE IF NOT EXISTS customers (id text PRIMARY KEY, token text UNIQUE, credit integer)`
   yield* sql`CREATE TABLE IF NOT EXISTS orders (id integer PRIMARY KEY, customer text, euros integer, refunded integer)`
+  yield* sql`CREATE TABLE IF NOT EXISTS refunds (request_id text PRIMARY KEY, euros integer)`
   yield* sql`CREATE TABLE IF NOT EXISTS tickets (customer text, id text, text text, PRIMARY KEY (customer, id))`
   yield* sql`CREATE TABLE IF NOT EXISTS reviewers (id text PRIMARY KEY)`
 })

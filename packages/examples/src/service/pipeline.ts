@@ -2,7 +2,7 @@
  * Two agents answer a ticket: a clerk, who may refund the orders of the current user, and a writer.
  */
 import { Agent } from "@toolscope/agent"
-import { type Authorize, Contract, Tool } from "@toolscope/core"
+import { Attempt, type Authorize, Contract, Tool } from "@toolscope/core"
 import type { LanguageModel } from "effect/ai/LanguageModel"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -12,23 +12,29 @@ import { CurrentUser } from "./api.ts"
 
 class NotRefundable extends Schema.TaggedError<NotRefundable>()("NotRefundable", {}) {}
 
-const refund = Effect.fn(function* (order: number) {
+const refund = Effect.fn(function* (order: string) {
   const [sql, user] = [yield* SqlClient, yield* CurrentUser]
+  // After a crash, the call runs again with the same idempotency key, and finds its refund here.
+  const { requestId } = yield* Attempt.current
+  const [earlier] = yield* sql<{ readonly euros: number }>`SELECT euros FROM refunds WHERE request_id = ${requestId}`
+  if (earlier !== undefined) return earlier.euros
   const [found] = yield* sql<{ readonly euros: number }>`
     UPDATE orders SET refunded = 1 WHERE id = ${order} AND customer = ${user.id} AND refunded = 0 RETURNING euros`
   if (found === undefined) return yield* new NotRefundable()
   yield* sql`UPDATE customers SET credit = credit + ${found.euros} WHERE id = ${user.id}`
+  yield* sql`INSERT INTO refunds VALUES (${requestId}, ${found.euros})`
   return found.euros
 })
 
-const Order = Schema.Struct({ order: Schema.Int })
+// An order has one spelling, so that "017" cannot count as another order than "17".
+const Order = Schema.Struct({ order: Schema.String.check(Schema.isPattern(/^[1-9]\d*$/)) })
 
 const Refund = Tool.make("refund", {
   description: "Refunds an order of this customer, and returns the euros",
   parameters: Order,
   success: Schema.Int,
   failure: NotRefundable,
-  contract: Contract.once(["order"], { failure: { NotRefundable: "nothing" } }),
+  contract: Contract.once(["order"], { repeat: "keyed", keyLasts: Infinity, failure: { NotRefundable: "nothing" } }),
   // the transaction ends inside the handler, so the log says "committed" only after the database has
   handler: ({ order }) =>
     SqlClient.use((sql) => sql.withTransaction(refund(order))).pipe(Effect.catchTag("SqlError", Effect.die))

@@ -15,7 +15,7 @@ const answerTo = ({ content }: Prompt): ScriptedModel.Turn => {
   }
   const last = content.at(-1)!
   const order = /order (\d+)/i.exec(said)?.[1]
-  if (last.role === "user" && order !== undefined) return [{ call: "refund", params: { order: Number(order) } }]
+  if (last.role === "user" && order !== undefined) return [{ call: "refund", params: { order } }]
   const result = last.role === "tool" ? last.content.find((part) => part.type === "tool-result")?.result : undefined
   return JSON.stringify({ refundedEuros: typeof result === "number" ? result : 0 })
 }

@@ -102,7 +102,7 @@ export const journey = async (
   await click("Approve")
   await page.getByText("The hall was paid before").waitFor()
   await look("6-regenerated")
-  assert.equal(readFileSync(ledger, "utf8"), "120 to the town hall\n")
+  assert.match(readFileSync(ledger, "utf8"), /^120 to the town hall, key [\da-f-]{36}\n$/)
 
   await page.goto(`${href}#another`)
   await page.getByText("Let me look.").first().waitFor({ state: "detached" })

@@ -13,7 +13,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { text } from "node:stream/consumers"
 
-const refund = { index: 0, id: "c1", type: "function", function: { name: "refund", arguments: '{"order":17}' } }
+const refund = { index: 0, id: "c1", type: "function", function: { name: "refund", arguments: '{"order":"17"}' } }
 const deltas = {
   call: { tool_calls: [refund] },
   settle: { content: '{"refundedEuros":40}' },
@@ -106,6 +106,7 @@ it.live("a ticket survives an outage of both models and a kill, and refunds its 
     assert.deepStrictEqual(asked.splice(0), ["main call", "main settle", "spare settle"])
     // from here on, a repeated call would show in the credit
     yield* sql`UPDATE orders SET refunded = 0`
+    yield* sql`DELETE FROM refunds`
 
     answers = (request) => (request.endsWith("write") ? first.kill() : request.startsWith("spare"))
     assert.strictEqual(yield* first.put("a"), "lost")

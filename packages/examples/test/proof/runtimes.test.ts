@@ -185,7 +185,8 @@ describe("in workerd", () => {
       '(name = "disk", disk = (path = "objects", writable = true))',
       ...["a", "b"].map(isolate)
     ]
-    const ask = 'const ask = async (to, body) => (await to.fetch("http://localhost/", { method: "POST", body })).text()'
+    const ask =
+      'const ask = async (to, body) => (await to.fetch("http://localhost/", { method: "POST", headers: { "request-id": crypto.randomUUID() }, body })).text()'
     mkdirSync(join(cwd, "objects"), { recursive: true })
     write(cwd, [
       ["worker.ts", worker],

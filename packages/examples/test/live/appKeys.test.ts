@@ -40,7 +40,7 @@ it("the club's bank recognises a payment that is sent again", async () => {
   await everyFault({
     setup: () => writeFileSync(ledger, ""),
     start: () => ({
-      tools: { pay: { ...toolsOf(ledger).pay, needsApproval: false } },
+      tools: { pay: toolsOf(ledger).pay },
       contracts: { pay: { effect: "destructive", identity: ["invoice"], once: true, repeat: "keyed" } }
     }),
     messages: ["Pay the hall"],

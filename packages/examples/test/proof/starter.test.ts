@@ -29,7 +29,9 @@ const startServer = async (variables: Record<string, string> = {}) => {
     await closed
     return printed.replace(/.*Listening on .*\n/, "")
   }
-  onTestFinished(async () => void (await end()))
+  onTestFinished(async () => {
+    await end()
+  })
   const host = await new Promise<string>((resolve, reject) => {
     for (const stream of [server.stdout, server.stderr])
       stream.on("data", (chunk) => {

@@ -69,6 +69,6 @@ it.live("a wrapper with the identity of its tool is told so, and does not wait f
   Effect.gen(function* () {
     const Wrapper = Tool.make("pay", { ...common, handler: (params) => Effect.orDie(Fanout.call(Pay, params)) })
     const error = yield* Effect.flip(Session.run(Fanout.call(Wrapper, { order: "1" }), { id: "s", log: Log.memory() }))
-    assert.include(error.message, "remove once from the wrapper")
+    assert.include(error.message, "remove Contract.once from the wrapper")
   }).pipe(Effect.provideService(Bank, { charges: [] }))
 )

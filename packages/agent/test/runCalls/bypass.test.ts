@@ -51,7 +51,7 @@ for (const [how, loop, remedy] of loops)
         const twice = Effect.replicateEffect(loop(toolkit) as Effect.Effect<unknown>, 2)
         yield* Effect.provide(twice, [handlers, script([call("pay")], "Done."), Log.layerMemory])
         assert.lengthOf(warnings, Number(warns))
-        if (warns) assert.include(warnings[0], `has once, but may run twice: ${remedy}`)
+        if (warns) assert.include(warnings[0], `uses Contract.once, but may run twice: ${remedy}`)
       })
     )
   }

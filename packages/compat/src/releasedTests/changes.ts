@@ -20,5 +20,10 @@ export const changes: ReadonlyArray<Change> = [
     reason: "reworded",
     what: "Replaced names another run, because a double click within one process causes it too",
     tests: { "core/test/errorsPage.test.ts": ["lists every reason why a stored program cannot continue"] }
+  },
+  {
+    reason: "reworded",
+    what: "Warnings write Contract.once in place of once",
+    tests: { "agent/test/runCalls/bypass.test.ts": ["warns a loop with"] }
   }
 ]

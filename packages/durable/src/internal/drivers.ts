@@ -56,7 +56,7 @@ export const checkClient = (sql: Client): Effect.Effect<void, LogError> => {
   seesTransactions ??= seesSampleTransaction()
   if (!seesTransactions) return toLogError(unsupportedEffect("SQL transactions", "known key"))
   if (sql.driver === "libsql")
-    warnOnce(`this log may lose steps, and refuses once, because ${libsqlMayLose}: ${useAnother}`)
+    warnOnce(`this log may lose steps, and refuses Contract.once, because ${libsqlMayLose}: ${useAnother}`)
   return Effect.void
 }
 

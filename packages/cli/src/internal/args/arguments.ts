@@ -181,7 +181,7 @@ export const parse = async (argv: ReadonlyArray<string>, version: string): Promi
       ),
       log: Flag.String("log").pipe(
         Flag.withDescription(
-          "Store each request that may write in this file, or in the database postgres://…. A tool with once needs this"
+          "Store each request that may write in this file, or in the database postgres://…. A tool with Contract.once needs this"
         ),
         Flag.withMetavar("FILE"),
         Flag.optional,

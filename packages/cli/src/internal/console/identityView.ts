@@ -37,7 +37,7 @@ export const identityLinkIn =
   (claiming: ReadonlyArray<ClaimingCall>) =>
   (call: Call): Content => {
     const own = claiming.find((one) => isSame(call, one))
-    return own && markup`<p class="once">This tool has <code>once</code>. ${identityLink(own)}</p>`
+    return own && markup`<p class="once">This tool uses <code>Contract.once</code>. ${identityLink(own)}</p>`
   }
 
 const searchOf = (query: Query): Markup => markup`
@@ -106,7 +106,7 @@ export const identityView = (visit: Visit): Effect.Effect<Markup, Problem> =>
     Effect.flatMap((identity) =>
       identity === undefined
         ? Effect.succeed(
-            help("A tool with once takes effect at most once for each identity. Name the tool and its values.")
+            help("A tool with Contract.once takes effect at most once for each identity. Name the tool and its values.")
           )
         : detailOf(visit, identity)
     ),

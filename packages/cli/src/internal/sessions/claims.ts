@@ -39,9 +39,9 @@ export const judgeCopy = Effect.fnUntraced(function* (
   const hasClaimed = (yield* mailboxesOf(log, session.id)).length > 0
   if (hasClaimed && !isOver(session))
     return {
-      refusal: `session ${session.id} has called a tool with once, and has not ended. Its claims cannot leave this log, so a copy could repeat a write: continue it with this log, or move the whole log`
+      refusal: `session ${session.id} has called a tool with Contract.once, and has not ended. Its claims cannot leave this log, so a copy could repeat a write: continue it with this log, or move the whole log`
     }
   const mayMatter = hasClaimed || !isOver(session)
-  const warning = "the copy has no claims: a tool with once that runs there may repeat a write of this log"
+  const warning = "the copy has no claims: a tool with Contract.once that runs there may repeat a write of this log"
   return { warning: mayMatter ? warning : undefined }
 })

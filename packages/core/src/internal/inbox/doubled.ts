@@ -12,7 +12,7 @@ import { type History, type LooseEnd, readHistory } from "./changes.ts"
 import { callsInside, findFinal, mailboxesOf, strand } from "./finals.ts"
 
 const why =
-  "an earlier request had already made the final call of its scope, so this write may be a second one: give its tool once too"
+  "an earlier request had already made the final call of its scope, so this write may be a second one: use Contract.once for its tool too"
 
 export const findDoubled = (history: History): ReadonlyArray<LooseEnd> =>
   [...history.parts].flatMap(([place, parts]) => {

@@ -3,6 +3,7 @@ import type * as Adapter from "@toolscope/adapter"
 import { Agent } from "@toolscope/agent"
 import type * as AiSdk from "@toolscope/ai-sdk"
 import { Contract, Tool } from "@toolscope/core"
+import type * as Sweeps from "@toolscope/testing/promise"
 import type { ToolSet } from "ai"
 import { Effect } from "effect"
 import { same } from "../../core/typetest/expect.ts"
@@ -25,3 +26,5 @@ same<AiSdk.Options<never>["holdRepeats"], boolean | "message" | "ask" | undefine
 declare const standIn: Omit<AiSdk.Toolscope<ToolSet>, "inboxTools">
 export const named: AiSdk.Toolscope<ToolSet> = standIn
 export const inferred: Awaited<ReturnType<typeof AiSdk.toolscope>> = standIn
+
+same<Parameters<typeof Sweeps.everyFault<number, string>>[0], Sweeps.Subject<number, string>>(true)

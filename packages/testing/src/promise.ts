@@ -84,7 +84,11 @@ const settledOf = <A>(exit: Exit.Exit<A, unknown>): PromiseSettledResult<A> =>
  *
  * @since 0.4.0
  */
-export const everyFault = async <World, A>(
+export const everyFault: {
+  <World, A>(subject: Subject<World, A> | RouteSubject<World, A>, options?: FaultOptions): Promise<FaultsSwept>
+  // `Parameters` reads the last signature, and programs derive the type of their subject with it
+  <World, A>(subject: Subject<World, A>, options?: FaultOptions): Promise<FaultsSwept>
+} = async <World, A>(
   subject: Subject<World, A> | RouteSubject<World, A>,
   options: FaultOptions = {}
 ): Promise<FaultsSwept> => {

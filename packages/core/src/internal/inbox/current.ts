@@ -9,7 +9,7 @@ import * as Effect from "effect/Effect"
 import type { Log, LogError } from "../../Log.ts"
 import { never, type Row } from "../log/inboxIndex.ts"
 import { close, write } from "../log/records.ts"
-import { describeEarlier } from "./doubled.ts"
+import { describeEarlier, shownWhy } from "./doubled.ts"
 import { hasStayedInVain, type Need } from "./finals.ts"
 import { askHeirs } from "./heirs.ts"
 import { askLateFinals } from "./lateFinals.ts"
@@ -46,7 +46,7 @@ export const isHeldBack = ({ why }: Row["entry"]): boolean => why === mayBeNeede
 
 export const currentRow = Effect.fnUntraced(function* (log: Log, row: Row): Effect.fn.Return<Row, LogError> {
   if (!dependsOnOthers(row)) return row
-  const { error, id, review, session } = row.entry
+  const { id, review, session } = row.entry
   const reading = yield* readSession(log, session)
   const item = reading.items.find(({ entry }) => entry.id === id)
   const now = yield* Clock.currentTimeMillis
@@ -55,7 +55,7 @@ export const currentRow = Effect.fnUntraced(function* (log: Log, row: Row): Effe
   if (item.entry.closed !== undefined) return item
   if (review === "doubled") {
     const earlier = yield* describeEarlier(log, session, reading.history, item.looseEnd!)
-    return earlier === undefined ? row : { ...row, entry: { ...row.entry, error: `${error}. ${earlier}` } }
+    return { ...row, entry: { ...row.entry, error: earlier === undefined ? shownWhy : `${shownWhy}. ${earlier}` } }
   }
   const need = yield* findNeed(log, reading, item, now)
   if (need === "needed") return yield* keep(log, row, now)

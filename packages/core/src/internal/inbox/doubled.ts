@@ -11,8 +11,13 @@ import { mayBeDoubled } from "../program/openScopes.ts"
 import { type History, type LooseEnd, readHistory } from "./changes.ts"
 import { callsInside, findFinal, mailboxesOf, strand } from "./finals.ts"
 
-const why =
-  "an earlier request had already made the final call of its scope, so this write may be a second one: use Contract.once for its tool too"
+const cause = "an earlier request had already made the final call of its scope, so this write may be a second one"
+
+/** The index stores these words. */
+const why = `${cause}: give its tool once too`
+
+/** Lists and alerts show these. */
+export const shownWhy: string = `${cause}: use Contract.once for its tool too`
 
 export const findDoubled = (history: History): ReadonlyArray<LooseEnd> =>
   [...history.parts].flatMap(([place, parts]) => {

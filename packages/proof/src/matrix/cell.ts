@@ -6,6 +6,7 @@ import { Fanout, Journal, Quarantine, type Report } from "@toolscope/core"
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
+import * as Logger from "effect/Logger"
 import * as Random from "effect/Random"
 import * as Laws from "@toolscope/testing/Laws"
 import * as Ledger from "@toolscope/testing/Ledger"
@@ -30,6 +31,8 @@ export const run = async (cell: Cell, file: string, at: number | undefined, sign
   const journal = Journal.memory()
   const ledger = Ledger.file(file)
   const context = Context.empty().pipe(
+    // hostile tools would cause thousands of warnings
+    Context.add(Logger.CurrentLoggers, new Set()),
     Context.add(Random.Random, seeded(0)),
     Context.add(Journal.Current, journal),
     Context.add(Quarantine.Current, Quarantine.make())

@@ -18,6 +18,7 @@ import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Logger from "effect/Logger"
 import * as Random from "effect/Random"
 import * as Scope from "effect/Scope"
 import { agentsOf, type Scenario, toolsOf } from "../../Arbitraries.ts"
@@ -102,6 +103,8 @@ const simulate = async (
   const ledger = Ledger.memory()
   const people = questions === undefined ? undefined : seeded(questions.seed)
   const context = Context.empty().pipe(
+    // hostile tools would cause thousands of warnings
+    Context.add(Logger.CurrentLoggers, new Set()),
     Context.add(Random.Random, seeded(schedule.seed)),
     Context.add(Journal.Current, journal),
     Context.add(Ledger.Current, ledger),

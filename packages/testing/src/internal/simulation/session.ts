@@ -9,6 +9,7 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
+import * as Logger from "effect/Logger"
 import * as Random from "effect/Random"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
@@ -61,6 +62,8 @@ const simulate = async (
   const journal = Journal.memory()
   const ledger = Ledger.memory()
   const context = Context.empty().pipe(
+    // hostile tools would cause thousands of warnings
+    Context.add(Logger.CurrentLoggers, new Set()),
     Context.add(Random.Random, seeded(schedule.seed)),
     Context.add(Journal.Current, journal),
     Context.add(Ledger.Current, ledger),

@@ -5,6 +5,7 @@ import { afterEach, assert, beforeEach, describe, it } from "@effect/vitest"
 import * as EffectConsole from "effect/Console"
 import * as Effect from "effect/Effect"
 import { Console } from "node:console"
+import { join } from "node:path"
 import { Writable } from "node:stream"
 import { comments, pages, type Program, write } from "./programs.ts"
 
@@ -37,6 +38,9 @@ describe("a program in the documentation prints what the page says", () => {
 
   for (const { file, name, prints } of programs.filter((program) => !isTest(program))) {
     it(name, async () => {
+      // the recipes share this module, and each expects an empty ledger
+      const { Shop, shop } = await import(join(file, "../shop.ts"))
+      Object.assign(shop, new Shop())
       await import(file)
       // for what the program started and did not await
       await new Promise((resolve) => setTimeout(resolve, 60_000))

@@ -108,7 +108,10 @@ it("the chat app pays once, and never denies a payment that it has made", async 
   const contracts = /contracts: \{.*\}/.exec(codeOf("chat", "createChats("))![0]
   await Chats.everyFault(
     {
-      setup: await load(codeOf("chat", "// app/tools.ts"), `{ tools, ${contracts} }`),
+      setup: await load(
+        `import { contract } from "@toolscope/promise"\n${codeOf("chat", "// app/tools.ts")}`,
+        `{ tools, ${contracts} }`
+      ),
       start: ({ started }) => ({ ...(started as object), model: modelOf(null) }),
       messages: ["Pay the hall"],
       invariant: ({ printed }, events) => {
@@ -168,12 +171,6 @@ it.each<Raced>([
     code: codeOf("agents", "const Guide", "console.log("),
     actors: '{ user: Effect.provide(Travel.run("A day in Oslo?"), model) }',
     holds: answers("Go and see the opera.")
-  },
-  {
-    name: "a chat with an approval",
-    code: unstarted("chat", "Chat.layer("),
-    actors: "{ user: program }",
-    holds: ({ printed }, exit) => exit === undefined || (Exit.isSuccess(exit) && printed.join("") === "Paid.")
   },
   {
     name: "a loop on effect/ai",

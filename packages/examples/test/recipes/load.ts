@@ -1,0 +1,62 @@
+/**
+ * Reads "The whole recipe" of a page, up to its demonstration, as a function that each simulated process evaluates anew.
+ */
+import { request } from "@toolscope/testing/promise"
+import assert from "node:assert"
+import { readFileSync } from "node:fs"
+import { join } from "node:path"
+import { root, write } from "../programs.ts"
+
+export type Edit = readonly [from: string | RegExp, to: string]
+
+/** What survives a crash: the ledger of docs/shop.ts, and the ids of the entries of which an operator has heard. */
+export interface World {
+  readonly shop: Record<"mails" | "payments" | "rooms", ReadonlyArray<unknown>>
+  readonly alerts: Set<string>
+}
+
+export interface Recipe {
+  readonly makeWorld: () => World
+  /** Returns the recipe's definitions by name. `replaced` takes the place of its imports. */
+  readonly evaluate: (world: World, replaced?: object) => Promise<any>
+}
+
+/** Lets the sweep lose each request to the shop, and each response. */
+const clientOf = (shop: object): object =>
+  new Proxy(shop, {
+    get: (_, name) => {
+      const method = Reflect.get(shop, name)
+      return method && ((...args: ReadonlyArray<unknown>) => request(() => method.apply(shop, args)))
+    }
+  })
+
+const imports = /^import \{(.*)\} from .*\n|^import .*\n/gm
+let count = 0
+
+export const load = async (page: string, edit?: Edit): Promise<Recipe> => {
+  const text = readFileSync(join(root, `docs/${page}.md`), "utf8")
+  const printed = /^## The whole recipe$[^]*?^```ts\n([^]*?)^\/\/ Try it/m.exec(text)![1]!
+  const edited = edit === undefined ? printed : printed.replace(...edit)
+  assert(edit === undefined || edited !== printed, `the recipe of ${page} has no ${edit?.[0]}`)
+  const body = edited.replace(imports, "").replaceAll(/^export /gm, "")
+  const imported = [...edited.matchAll(imports)]
+    .flatMap(([, names]) => names?.split(",") ?? [])
+    .filter((name) => !name.startsWith(" type "))
+    .join()
+  const code = `${edited.match(imports)!.join("")}
+    export { Shop as Ledger } from "./shop.ts"
+    export const originals = { Date, ${imported} }
+    export const define = async ({ Date, ${imported} }) => {
+      ${body}
+      return { ${body.match(/(?<=^(?:const|async function) )\w+/gm)!.join()} }
+    }`
+  const [written] = write(`recipes/${++count}`, [{ name: page, code, prints: undefined, isLive: false }])
+  const { define, Ledger, originals } = await import(written!.file)
+  return {
+    makeWorld: () => ({ shop: new Ledger(), alerts: new Set() }),
+    evaluate: ({ alerts, shop }, replaced) => {
+      const alertOperator = ({ id }: { readonly id: string }) => void alerts.add(id)
+      return define({ ...originals, shop: clientOf(shop), alertOperator, ...replaced })
+    }
+  }
+}

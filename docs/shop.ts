@@ -1,4 +1,5 @@
 // A stand-in for the services behind the manual's recipes: a bank, a mail server and a hotel. Save it beside them.
+/* oxlint-disable typescript/require-await -- real services are asynchronous */
 
 /** A payment, a mail or a booking that was carried out. */
 interface Entry {

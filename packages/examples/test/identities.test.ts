@@ -31,7 +31,8 @@ const fieldsOf = (code: string): ReadonlyArray<string> =>
 
 const looseFieldsOf = (code: string): ReadonlyArray<string> =>
   fieldsOf(code).filter((field) => {
-    const schemas = schemasOf(field, code)
+    const withoutResults = code.replaceAll(/^ *success: .*/gm, "")
+    const schemas = schemasOf(field, withoutResults)
     return schemas.length === 0 || !schemas.every((schema) => strict.test(schema))
   })
 

@@ -18,7 +18,8 @@ export const agentOn = <E, R>(log: Effect.Effect<Chat.Store, E, R>) =>
       instructions: "Look up the order's price and stock. Then pay it, and once it is paid, mail the receipt.",
       tools,
       services: ({ owner }) => Layer.succeed(Customer, owner),
+      fanout: { drain: "30 seconds" }, // how long Stop waits for a running mail
       // The worker asks the probe about a write whose outcome is unknown. After `probeFor`, it calls a person.
-      inbox: { probeFor: "30 seconds", onPerson }
+      inbox: { review: true, probeFor: "30 seconds", onPerson }
     })
   }).pipe(Layer.unwrap)

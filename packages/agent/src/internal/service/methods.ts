@@ -85,6 +85,7 @@ export interface Service {
    * With `replaces`, the message is an edit of the user's message with that number: see `regenerate`. `shown` is JSON for
    * your pages: the `Message` event has it, and the model does not.
    *
+   * A repeated `key` gets a new number, but no new `Message` event, so find a reply by the `key` of that event.
    * After `ModelFailed`, send the message again with its `key`, and the model is asked again. In a chat that runs
    * without this service (`Agent.run({ chat: true })`), a message waits for an approval instead of withdrawing it.
    */

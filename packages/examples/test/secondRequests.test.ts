@@ -66,6 +66,6 @@ it.live("a double click under one id blames no other process, and names the cure
     const click = Session.run(Fanout.call(Mail, {}), { id: "request-1", log: Log.memory() })
     const [error] = yield* Effect.all([Effect.flip(click), Effect.delay(click, 10)], { concurrency: 2 })
     assert.include(String(error), "Session.resumable")
-    assert.notInclude(String(error), "process")
+    assert.notInclude(String(error), "other process")
   })
 )

@@ -93,6 +93,15 @@ const table: ReadonlyArray<readonly [string, Partial<Contender>, ReadonlyArray<S
     [earlier("happened", { ...withKey, closedBy: "person" })],
     "refuse happened"
   ],
+  [
+    "a keyed write that a probe has found, after a person had found an earlier try",
+    withKey,
+    [
+      earlier("happened", { ...withKey, closedBy: "probe", session: "b" }),
+      earlier("happened", { ...withKey, closedBy: "person" })
+    ],
+    "refuse happened"
+  ],
   ["a doubt", {}, [earlier("doubt")], "refuse doubt"],
   ["a doubt, with a probe", { mayProbe: true }, [earlier("doubt")], "probe 1"],
   ["a doubt of another owner, with a probe", { mayProbe: true }, [earlier("doubt", { owner: "bob" })], "refuse doubt"],

@@ -18,7 +18,7 @@ interface Mailer {
 }
 interface Route {
   readonly request: Effect.Effect<unknown, unknown, Log.Current>
-  /** What the Stop button does besides interrupting the request. */
+  /** The Stop button runs this, besides interrupting the request. */
   readonly stop?: Effect.Effect<void, unknown>
 }
 

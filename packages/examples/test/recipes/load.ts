@@ -9,7 +9,7 @@ import { root, write } from "../programs.ts"
 
 export type Edit = readonly [from: string | RegExp, to: string]
 
-/** What survives a crash: the ledger of docs/shop.ts, and the ids of the entries of which an operator has heard. */
+/** The state that survives a crash: the ledger of docs/shop.ts, and the ids of the entries of which an operator has heard. */
 export interface World {
   readonly shop: Record<"mails" | "payments" | "rooms", ReadonlyArray<unknown>>
   readonly alerts: Set<string>

@@ -56,8 +56,8 @@ const name = args.length === 0 || args[0].startsWith("-") ? "" : args.shift()
 const programs = groups[group]
 const names = Object.keys(programs).filter(Boolean)
 
-// the chaos runs start hundreds of processes, each of which would strip the types of all sources again
-if (group === "proof")
+// the chaos runs and the peers start hundreds of processes, each of which would strip the types of all sources again
+if (group !== "bench")
   process.env.NODE_COMPILE_CACHE ??= fileURLToPath(new URL("../node_modules/.cache/compile/", import.meta.url))
 
 if (name === "list") console.log(names.join("\n"))

@@ -21,7 +21,9 @@ const release = readFlag("release")
 const runTests = (folder: string): { readonly results: Results; readonly status: number | null } => {
   const report = join(folder, "results.json")
   const workers = forVitest.some((arg) => arg.startsWith("--maxWorkers")) ? [] : ["--maxWorkers=100%"]
-  const args = ["run", "--silent", "--reporter=json", `--outputFile=${report}`, ...workers, ...forVitest]
+  // the JSON report cuts the compared values short, so a second reporter prints them
+  const reporters = ["--reporter=minimal", "--reporter=json", `--outputFile.json=${report}`]
+  const args = ["run", "--silent", ...reporters, ...workers, ...forVitest]
   const PATH = [join(folder, "node_modules/.bin"), process.env["PATH"]].join(delimiter)
   const { status } = spawnSync("vitest", args, { cwd: folder, env: { ...process.env, PATH }, stdio: "inherit" })
   return { results: JSON.parse(readFileSync(report, "utf8")) as Results, status }

@@ -8,6 +8,7 @@ import { once } from "node:events"
 import { createInterface } from "node:readline"
 import { setTimeout as sleep } from "node:timers/promises"
 import { keepIfFailed } from "../../../durable/test/chaos/evidence.ts"
+import { listInbox } from "../../../durable/test/chaos/inbox.ts"
 import { logAt } from "./log.ts"
 import { type Sent, startService } from "./service.ts"
 
@@ -39,16 +40,7 @@ const startWorker = (args: ReadonlyArray<string>) => {
   }
 }
 
-const entriesOf = (log: Log.Log, closed: boolean) =>
-  Effect.gen(function* () {
-    const entries: Array<Format.InboxEntry> = []
-    for (let after: string | null | undefined; after !== null;) {
-      const page: Format.InboxPage = yield* Inbox.list(log, { closed, after, kinds: ["doubt", "undo", "error"] })
-      entries.push(...page.items)
-      after = page.next
-    }
-    return entries
-  })
+const entriesOf = (log: Log.Log, closed: boolean) => listInbox(log, { closed, kinds: ["doubt", "undo", "error"] })
 
 const judge = (
   { ledger, requests, undos, yeses }: Awaited<ReturnType<typeof startService>>,

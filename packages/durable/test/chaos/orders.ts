@@ -17,6 +17,7 @@ export interface Orders {
 export interface Queue {
   /** Begins no more orders, and resolves when all deliveries have ended. */
   readonly close: () => Promise<void>
+  readonly listUnpaid: () => ReadonlyArray<number>
   readonly judge: () => Orders & { readonly problems: ReadonlyArray<string> }
 }
 
@@ -72,14 +73,16 @@ export const startQueue = (
   }
   const workers = Promise.all(Array.from({ length: concurrency }, work))
   const ledgerOf = (order: number) => vendor.ledger.get(accountOf(order)) ?? []
+  const listUnpaid = () => orders.filter((order) => countCharges(order, ledgerOf(order)) === 0)
   return {
+    listUnpaid,
     close: async () => {
       isClosed = true
       await workers
     },
     judge: () => {
       const charges = orders.map((order) => countCharges(order, ledgerOf(order)))
-      const unpaid = charges.filter((count) => count === 0).length
+      const unpaid = listUnpaid().length
       const problems = orders.flatMap((order) => {
         const problem = findProblem(order, ledgerOf(order))
         return problem === undefined ? [] : `order ${order} (${wayOf(order)}) ${problem}`

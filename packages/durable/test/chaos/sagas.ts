@@ -15,6 +15,7 @@ import { join } from "node:path"
 import { parseArgs } from "node:util"
 import { startPostgres } from "../postgres.ts"
 import { makeShop, openLog, readLedger, type Trip } from "./checkout.ts"
+import { listInbox } from "./inbox.ts"
 
 const { values } = parseArgs({
   options: {
@@ -46,15 +47,7 @@ const serveAll = async (database: string, ledger: string, trips: ReadonlyArray<T
   }
 }
 
-const listAll = Effect.fnUntraced(function* (log: Log.Log) {
-  const entries: Array<Inbox.Entry> = []
-  for (let after: string | null | undefined; after !== null;) {
-    const page: Inbox.Page = yield* Inbox.list(log, { review: !values["without-review"], after })
-    entries.push(...page.items)
-    after = page.next
-  }
-  return entries
-})
+const listAll = (log: Log.Log) => listInbox(log, { review: !values["without-review"] })
 
 const tripOf = ({ session }: Inbox.Entry): string => session.split("-")[0]!
 

@@ -43,11 +43,11 @@ export const messageOfShared = ({ id = "", name }: ToolCall, { artifact, content
 
 /** See "No answer changes hands". */
 export const refuseCompany = ({ name }: ToolCall): Reply => {
-  const why = `"${name}" has once, so beside an interrupt it needs a task of its own`
+  const need = "so beside an interrupt it needs a task of its own"
   warnOnce(
-    `${why}: remove tasks: false and handleToolErrors: false from the ToolNode, or version: "v1" from createAgent`
+    `"${name}" uses Contract.once, ${need}: remove tasks: false and handleToolErrors: false from the ToolNode, or version: "v1" from createAgent`
   )
-  const message = `${why}: call it alone`
+  const message = `"${name}" has once, ${need}: call it alone`
   return new Reply("invalid", new TypeError(message), message)
 }
 

@@ -11,8 +11,10 @@ import { dirname, join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import * as z from "zod"
 import * as z3 from "zod/v3"
+import { warningsWith } from "../../../adapter/test/warnings.ts"
 import { asked, graphOf, make, resume, said, thread } from "./support.ts"
 
+const warnings = warningsWith("a task of its own")
 const contracts = { pay: contract.once(["order"]) }
 const schema = z.object({ order: z.string().trim() })
 const payWith = (run: (config: any) => unknown, more: object = {}) =>
@@ -147,6 +149,7 @@ it("without tasks, it may call interrupt only when it is alone", async () => {
   const state = await graph.invoke(resume("ship it"), config)
   assert.deepStrictEqual([answers, charges], [["ship it"], []])
   assert.include(said(state)[0], "call it alone")
+  assert.match(warnings.join(), /"pay" uses Contract\.once, .*remove tasks: false/)
   await graph.invoke(paying(), config)
   await graph.invoke(resume("pay it"), config)
   assert.deepStrictEqual(charges, ["pay it"])

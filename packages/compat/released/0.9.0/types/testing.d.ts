@@ -635,6 +635,7 @@ declare module "released:@toolscope/testing/Sweep" {
 import * as Cause from "effect/Cause";
 import * as Effect from "effect/Effect";
 import type * as Exit from "effect/Exit";
+import * as Layer from "effect/Layer";
 import type * as Scope from "effect/Scope";
 import { type Moment as MomentOf } from "released:@toolscope/testing/internal/sweep/once";
 export { everyFault, request } from "released:@toolscope/testing/internal/faults/everyFault";
@@ -670,6 +671,7 @@ export type Reason = {
     readonly moment: Moment;
     readonly steps: number;
     readonly cause: Cause.Cause<unknown>;
+    readonly hasPromises?: true;
 } | {
     readonly _tag: "Hung";
     readonly moment: Moment;
@@ -702,11 +704,12 @@ type Requires<R> = Exclude<R, Scope.Scope>;
 type Verdict<E, R> = Effect.Effect<unknown, E, R> | PromiseLike<unknown> | boolean | void;
 export const everyStep: {
     <A, E, IE = never, PR = never, IR = never>(program: Effect.Effect<A, E, PR>, invariant: (exit: Exit.Exit<A, E>, moment: Moment) => Verdict<IE, IR>, options?: Options): Effect.Effect<Swept, SweepError, Requires<PR | IR>>;
-    <Env, A, E, SE, IE = never, SR = never, PR = never, IR = never>(subject: {
+    <Env, A, E, SE, IE = never, SR = never, PR = never, IR = never, Provided = never, LR = never>(subject: {
+        readonly layer?: Layer.Layer<Provided, unknown, LR>;
         readonly setup: Effect.Effect<Env, SE, SR>;
         readonly program: (env: Env) => Effect.Effect<A, E, PR>;
         readonly invariant: (env: Env, exit: Exit.Exit<A, E>, moment: Moment) => Verdict<IE, IR>;
-    }, options?: Options): Effect.Effect<Swept, SweepError, Requires<SR | PR | IR>>;
+    }, options?: Options): Effect.Effect<Swept, SweepError, Exclude<SR | PR | IR, Provided | Scope.Scope> | Requires<LR>>;
 };
 }
 declare module "released:@toolscope/testing/Zoo" {
@@ -1114,12 +1117,21 @@ type Program<A> = (session: SessionContext) => A | PromiseLike<A>;
 type WithTools<A> = {
     readonly program: Program<A>;
 } & Partial<Pick<RunSessionOptions, "tools">>;
+type Route<A> = {
+    readonly reply: Program<A>;
+} & Partial<Pick<RunSessionOptions, "owner" | "tools">>;
 export interface Subject<World, A> extends Pick<People, "answer"> {
     readonly setup: () => World | PromiseLike<World>;
     readonly start: (world: World) => Program<A> | WithTools<A> | PromiseLike<Program<A> | WithTools<A>>;
     readonly invariant: (world: World, result: PromiseSettledResult<A>, aftermath: Aftermath) => unknown;
 }
-export const everyFault: <World, A>(subject: Subject<World, A>, options?: FaultOptions) => Promise<FaultsSwept>;
+export interface RouteSubject<World, A> extends Omit<Subject<World, A>, "answer" | "start"> {
+    readonly start: (world: World) => Route<A> | PromiseLike<Route<A>>;
+}
+export const everyFault: {
+    <World, A>(subject: Subject<World, A> | RouteSubject<World, A>, options?: FaultOptions): Promise<FaultsSwept>;
+    <World, A>(subject: Subject<World, A>, options?: FaultOptions): Promise<FaultsSwept>;
+};
 }
 declare module "released:@toolscope/testing/internal/arbitraries/plans" {
 import { Contract } from "released:@toolscope/core";
@@ -1505,6 +1517,7 @@ import * as Effect from "effect/Effect";
 import * as Exit from "effect/Exit";
 import type { RealTime } from "released:@toolscope/testing/internal/faults/realTime";
 import { type Hang } from "released:@toolscope/testing/internal/simulation/world";
+import { type AnyLayer } from "released:@toolscope/testing/internal/sweep/layer";
 export interface Moment {
     readonly step: number;
     readonly where: "operation" | "wait" | "nowhere";
@@ -1516,6 +1529,7 @@ export interface Moment {
     readonly span?: string;
 }
 export interface Subject {
+    readonly layer?: AnyLayer | undefined;
     readonly setup: Effect.Effect<unknown, unknown, any>;
     readonly program: (env: any) => Effect.Effect<unknown, unknown, any>;
     readonly invariant: (env: any, exit: Exit.Exit<any, any>, moment: Moment) => unknown;
@@ -1539,6 +1553,7 @@ export interface Run {
     readonly moment: Moment;
     readonly steps: number;
     readonly inline: ReadonlyArray<number>;
+    readonly hasRealWaits: boolean;
 }
 export const once: (subject: Subject, target: number, settings: Settings, outer: Context.Context<any>, signal: AbortSignal) => Promise<Run>;
 }
@@ -1596,7 +1611,7 @@ export {};
 declare module "released:@toolscope/testing/internal/faults/types" {
 import type { InboxEntry, Json, Question } from "released:@toolscope/core/Format";
 export interface FaultOptions {
-    readonly faults?: "all";
+    readonly faults?: "all" | "strict";
     readonly depth?: 1 | 2;
     readonly sample?: number;
     readonly seed?: string | number;
@@ -1648,13 +1663,15 @@ import * as Effect from "effect/Effect";
 import type * as Scope from "effect/Scope";
 import type { RaceError } from "released:@toolscope/testing/internal/race/error";
 import type { RaceOptions, RacesSwept, RaceSubject } from "released:@toolscope/testing/internal/race/types";
-export const everyRace: <Env, Actors extends Readonly<Record<string, Effect.Effect<unknown, unknown, any>>>, SR = never, IR = never>(subject: RaceSubject<Env, Actors, SR, IR>, options?: RaceOptions) => Effect.Effect<RacesSwept, RaceError, Exclude<SR | IR | Effect.Services<Actors[keyof Actors]>, Scope.Scope>>;
+export const everyRace: <Env, Actors extends Readonly<Record<string, Effect.Effect<unknown, unknown, any>>>, SR = never, IR = never, Provided = never, LR = never>(subject: RaceSubject<Env, Actors, SR, IR, Provided, LR>, options?: RaceOptions) => Effect.Effect<RacesSwept, RaceError, Exclude<SR | IR | Effect.Services<Actors[keyof Actors]>, Provided | Scope.Scope> | Exclude<LR, Scope.Scope>>;
 }
 declare module "released:@toolscope/testing/internal/race/types" {
 import type * as Duration from "effect/Duration";
 import type * as Effect from "effect/Effect";
 import type * as Exit from "effect/Exit";
-export interface RaceSubject<Env, Actors extends Readonly<Record<string, Effect.Effect<unknown, unknown, any>>>, SR = never, IR = never> {
+import type * as Layer from "effect/Layer";
+export interface RaceSubject<Env, Actors extends Readonly<Record<string, Effect.Effect<unknown, unknown, any>>>, SR = never, IR = never, Provided = never, LR = never> {
+    readonly layer?: Layer.Layer<Provided, unknown, LR>;
     readonly setup: Effect.Effect<Env, unknown, SR>;
     readonly actors: (env: Env) => Actors;
     readonly invariant: (env: Env, exits: {
@@ -1663,11 +1680,13 @@ export interface RaceSubject<Env, Actors extends Readonly<Record<string, Effect.
         readonly interrupted: ReadonlyArray<keyof Actors>;
     }) => Effect.Effect<unknown, unknown, IR> | PromiseLike<unknown> | boolean | void;
 }
-export type AnySubject = RaceSubject<any, any, any, any>;
+export type AnySubject = RaceSubject<any, any, any, any, any, any>;
 export interface RaceOptions {
     readonly only?: ReadonlyArray<string>;
     readonly slowBy?: Duration.Input;
     readonly steps?: "own" | "all";
+    readonly depth?: 1 | 2;
+    readonly sample?: number;
     readonly seed?: string | number;
     readonly patience?: number;
 }
@@ -2612,6 +2631,7 @@ export class World {
     readonly clock: TestClock;
     now: number;
     tasksRun: number;
+    realWaits: number;
     private readonly options;
     private readonly tasks;
     private sleepers;
@@ -2633,6 +2653,14 @@ export class World {
     private sleep;
 }
 }
+declare module "released:@toolscope/testing/internal/sweep/layer" {
+import * as Context from "effect/Context";
+import * as Effect from "effect/Effect";
+import * as Layer from "effect/Layer";
+import type * as Scope from "effect/Scope";
+export type AnyLayer = Layer.Layer<any, unknown, any>;
+export const buildAnew: (layer: AnyLayer, scope: Scope.Scope) => Effect.Effect<Context.Context<any>, unknown, any>;
+}
 declare module "released:@toolscope/testing/internal/faults/drive" {
 import type { Json } from "released:@toolscope/core/Format";
 import * as Effect from "effect/Effect";
@@ -2653,6 +2681,7 @@ export interface Progress {
     sent: number;
     readonly answered: Array<string>;
     isStopping: boolean;
+    rounds?: Array<ReadonlyArray<string>>;
     exit?: Exit.Exit<unknown, unknown>;
 }
 interface Scene {
@@ -2687,6 +2716,7 @@ export interface Client {
     readonly isDead: boolean;
     readonly write: (write: Write, store: () => void) => void;
 }
+export const isUnfinished: ({ entry, state }: Row) => boolean;
 export class Storage {
     readonly log: Log.Log;
     readonly sessions: Set<string>;
@@ -2882,6 +2912,7 @@ import { type Fault, type Point } from "released:@toolscope/testing/internal/fau
 import { Flights } from "released:@toolscope/testing/internal/faults/http/flights";
 import type { Work } from "released:@toolscope/testing/internal/faults/realTime";
 import { Storage, type Write } from "released:@toolscope/testing/internal/faults/storage";
+import type { FaultOptions } from "released:@toolscope/testing/internal/faults/types";
 export const sessionId = "sweep";
 export const theModel = "the model";
 export interface Sent {
@@ -2910,7 +2941,9 @@ export const textOf: (cause: Cause.Cause<unknown>) => string;
 export const isTool: ({ isModel, isStep }: SiteCall) => boolean;
 export class Trial {
     readonly only: ReadonlyArray<string>;
+    readonly faults: FaultOptions["faults"];
     readonly hasAllFaults: boolean;
+    readonly isStrict: boolean;
     readonly flights: Flights;
     readonly storage: Storage;
     readonly lines: Array<Line>;
@@ -2918,6 +2951,8 @@ export class Trial {
     points: Array<Point>;
     readonly calls: Map<string, SiteCall>;
     readonly failed: Map<string, string>;
+    readonly underWay: Set<string>;
+    readonly earlyNoes: Set<string>;
     form: "program" | "chat" | "reply" | undefined;
     hasUnusedName: boolean;
     finding: (Finding & {
@@ -2925,11 +2960,13 @@ export class Trial {
     }) | undefined;
     isOver: boolean;
     private readonly counts;
-    constructor(only: ReadonlyArray<string>, hasAllFaults: boolean);
+    constructor(only: ReadonlyArray<string>, faults: FaultOptions["faults"]);
     get tools(): ReadonlyArray<string>;
+    get nextFaults(): ReadonlyArray<Fault>;
     get withOutage(): ReadonlyArray<Fault> | undefined;
     count(name: string): number;
     reach(unnumbered: Point): Fault | undefined;
+    reachIfStrict(kind: Point["kind"], name: string, words: string): Fault | undefined;
     tell(line: Line | string): void;
     fail(_tag: Finding["_tag"], why: string, cause?: Cause.Cause<unknown>): void;
 }
@@ -2962,6 +2999,32 @@ const table: {
         readonly "stop after": readonly [
             "stops",
             "stopped after % had run, before its answer arrived"
+        ];
+    };
+    readonly arrival: {
+        readonly "late arrival of": readonly [
+            "late arrivals",
+            "% timed out, and took effect afterwards"
+        ];
+    };
+    readonly client: {
+        readonly "repeat of": readonly [
+            "repeated requests",
+            "% came again after its reply"
+        ];
+        readonly "double click on": readonly [
+            "repeated requests",
+            "% came twice at once"
+        ];
+    };
+    readonly tab: {
+        readonly "repeat of": readonly [
+            "repeated requests",
+            "% came again in a second chat"
+        ];
+        readonly "double click on": readonly [
+            "repeated requests",
+            "% came in two chats at once"
         ];
     };
     readonly undo: {

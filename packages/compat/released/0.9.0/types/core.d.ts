@@ -309,6 +309,7 @@ export interface Done<out A = unknown, out P = unknown> {
     readonly requestId: string;
     readonly params: P;
     readonly value: Option.Option<A>;
+    readonly sentAt?: number;
 }
 export type Compensate = (done: Done) => Effect.Effect<unknown, unknown>;
 export type Probe = (done: Done) => Effect.Effect<boolean, unknown>;
@@ -3005,7 +3006,9 @@ export const startingBeside: (beside: ReadonlyArray<LeftBehind>) => InTurn;
 export type { Response as ModelResponse } from "released:@toolscope/core/internal/repeats/looks";
 }
 declare module "released:@toolscope/core/internal/shared/inbox" {
+export { isHeldBack } from "released:@toolscope/core/internal/inbox/current";
 export { recordCutOff } from "released:@toolscope/core/internal/inbox/cutOff";
+export { hasOutlivedScope, hasStayedInVain } from "released:@toolscope/core/internal/inbox/finals";
 export { unlistedCalls } from "released:@toolscope/core/internal/inbox/innerCalls";
 export { blocksQuietly, keeperOf, openLooseEnds, readEntries, readSession } from "released:@toolscope/core/internal/inbox/rows";
 export { byPosition, scanning } from "released:@toolscope/core/internal/inbox/search";
@@ -3038,7 +3041,9 @@ export interface Variance<in I, out A> {
 declare module "released:@toolscope/core/internal/shared/sweep" {
 import * as Context from "effect/Context";
 export { messageOf } from "released:@toolscope/core/internal/data/json";
+export { landsWithin } from "released:@toolscope/core/internal/repeats/writes";
 export { Harness, perProcess, type Site, type SiteCall } from "released:@toolscope/core/internal/run/harness";
+export { findOtherSpelling } from "released:@toolscope/core/internal/tool/otherSpelling";
 export const SweepRun: Context.Reference<object | undefined>;
 export { argumentsKey, askAtResult, countOperations, maxInlineSteps } from "released:@toolscope/core/internal/data/effectPrivate";
 }
@@ -4395,6 +4400,7 @@ export interface Opening extends Identity {
     };
     readonly isStep?: true;
     readonly isAtomic?: true;
+    readonly topic?: string;
     readonly final?: {
         readonly places: ReadonlyArray<string>;
         readonly changes: ReadonlyArray<Pick<Change, "call" | "key" | "runId" | "tool">>;
@@ -4810,6 +4816,7 @@ import * as Effect from "effect/Effect";
 import * as Result from "effect/Result";
 import type { Attempt } from "released:@toolscope/core/Attempt";
 import { type Denied } from "released:@toolscope/core/CallError";
+import type { Done } from "released:@toolscope/core/Contract";
 import type { AnySchema, Value } from "released:@toolscope/core/internal/data/codec";
 import { type QuestionOptions } from "released:@toolscope/core/internal/tool/running";
 export interface PromiseContext extends Omit<Attempt, "stopping" | "onStop" | "reached" | "timedOut"> {
@@ -4826,6 +4833,7 @@ export interface PromiseDone<out A = unknown> {
     readonly requestId: string;
     readonly params: unknown;
     readonly value?: A;
+    readonly sentAt?: number;
 }
 export interface PromiseCommitOptions<in A> {
     readonly compensate?: (done: PromiseDone<A>) => unknown;
@@ -4833,6 +4841,7 @@ export interface PromiseCommitOptions<in A> {
     readonly timeout?: Duration.Input;
 }
 export type PromiseCommit = <A>(effect: (key: string, services: Context.Context<never>) => A | PromiseLike<A>, options?: PromiseCommitOptions<A>) => Promise<A>;
+export const plainDone: (done: Done) => PromiseDone<never>;
 interface PromiseAsk {
     readonly ask: <S extends AnySchema>(options: QuestionOptions<S>) => Promise<Value<S>>;
     readonly askResult: <S extends AnySchema>(options: QuestionOptions<S>) => Promise<Result.Result<Value<S>, Denied>>;
@@ -4869,6 +4878,11 @@ export interface Stall {
     readonly error: string;
     readonly canRetry: boolean;
 }
+export interface Heir {
+    readonly session: string;
+    readonly salt: string;
+    readonly place: string;
+}
 interface Values {
     readonly closed: InboxClosing;
     readonly claim: Claim;
@@ -4900,6 +4914,7 @@ interface Values {
     };
     readonly raised: null;
     readonly covered: null;
+    readonly heir: Heir;
     readonly freed: NonNullable<InboxEntry["released"]>;
     readonly member: {
         readonly session: string;
@@ -4944,6 +4959,7 @@ export class Records {
     quietSince(holders: ReadonlyArray<string>, at: number, wasLeftBehind: boolean, now: number): number;
     claimedUntil(id: string): number;
     isClaimed(id: string, now: number): boolean;
+    isClosing(now: number): boolean;
     isUndoing(tool: string, resource: string | undefined, now: number): boolean;
 }
 export const readMailbox: (log: Log, name: string) => Effect.Effect<ReadonlyArray<Mail>, LogError>;
@@ -5112,8 +5128,10 @@ import type { Claims, LateWorkHost } from "released:@toolscope/core/internal/eng
 import type { Part, Tick } from "released:@toolscope/core/internal/log/encode";
 import { type Records } from "released:@toolscope/core/internal/log/records";
 import type { CallSpec } from "released:@toolscope/core/internal/plan/node";
+import type { Doubt } from "released:@toolscope/core/internal/plan/repeat";
 import { type Change } from "released:@toolscope/core/internal/run/looseEnds";
 import type { Reading } from "released:@toolscope/core/internal/program/bookmarks";
+import { Loans } from "released:@toolscope/core/internal/program/loans";
 import { Marks } from "released:@toolscope/core/internal/program/marks";
 export const Keeper: Context.Reference<{
     readonly session: string;
@@ -5126,6 +5144,7 @@ export const incidental: RegExp;
 export class LateWork implements LateWorkHost {
     readonly keeper: Pick<Tick, "keeper" | "user">;
     readonly marks: Marks;
+    readonly loans: Loans;
     private readonly place;
     private readonly services;
     private readonly ofFamily;
@@ -5134,6 +5153,7 @@ export class LateWork implements LateWorkHost {
     readonly records: Effect.Effect<Records, LogError>;
     constructor(log: Log, session: string, reading: Reading, fiber: Fiber.Fiber<unknown, unknown>, guarded: <A>(effect: Effect.Effect<A, LogError>) => Effect.Effect<A, LogError>);
     claimsOf(mailbox: string): Claims;
+    warnIfUnheard(doubts: ReadonlyArray<Doubt>, services: Context.Context<never>): void;
     appended(parts: ReadonlyArray<Part>): void;
     hasOtherServices(services: Context.Context<never>): boolean;
     beforeWrite({ terms, tool }: CallSpec): Effect.Effect<void> | undefined;
@@ -5238,6 +5258,10 @@ export const roleKey: unique symbol;
 export type Role = "builtIn" | "model";
 export const withRole: <T extends object>(tool: T, role: Role) => T;
 export const roleOf: (tool: object) => Role | undefined;
+export const withTopic: <T extends object>(tool: T, topic: string | undefined) => T;
+export const topicOf: (tool: object) => string | undefined;
+export const asNote: <T extends object>(tool: T) => T;
+export const isNote: (tool: object) => boolean;
 export const runInPlace: WeakSet<object>;
 export const asStarter: <T extends object>(starter: T, started: object) => T;
 export const standsFor: <T extends object>(tool: T) => T;
@@ -5262,6 +5286,7 @@ export const repeatedRead: (times: number) => string;
 export const lostAnswerHeld: ({ spec }: Subject) => string;
 export const lostAnswerRepeated: ({ spec }: Subject, by: "model" | "retry") => string;
 export const closeInInbox = "closeDoubt: with a log, close the entry in the inbox: inboxOf(log).close(id, as)";
+export const blockEndsWithJob: (tool: string) => string;
 export const logIsUnseen: (tool: string) => string;
 }
 declare module "released:@toolscope/core/internal/repeats/looks" {
@@ -5299,6 +5324,14 @@ export class Looks {
     forget(): void;
 }
 }
+declare module "released:@toolscope/core/internal/inbox/current" {
+import * as Effect from "effect/Effect";
+import type { Log, LogError } from "released:@toolscope/core/Log";
+import { type Row } from "released:@toolscope/core/internal/log/inboxIndex";
+export const mayBeNeeded = "a final call that needs this write is running, or may have happened";
+export const isHeldBack: ({ why }: Row["entry"]) => boolean;
+export const currentRow: (log: Log, row: Row) => Effect.Effect<Row, LogError, never>;
+}
 declare module "released:@toolscope/core/internal/inbox/cutOff" {
 import * as Effect from "effect/Effect";
 import type { Log, LogError } from "released:@toolscope/core/Log";
@@ -5308,6 +5341,28 @@ import { type History, type LooseEnd, type StoredCall } from "released:@toolscop
 export const recordCutOff: (log: Log) => Effect.Effect<void, LogError, never>;
 export const inFlight: (stored: StoredCall) => ReadonlyArray<KnownEffect>;
 export const cutOffIn: (session: string, history: History, records: Records) => ReadonlyArray<LooseEnd>;
+}
+declare module "released:@toolscope/core/internal/inbox/finals" {
+import type { InboxEntry } from "released:@toolscope/core/Format";
+import { type Opening } from "released:@toolscope/core/internal/plan/node";
+import { type History, type LooseEnd, type StoredCall, type StoredRun } from "released:@toolscope/core/internal/inbox/changes";
+export const findFinal: (inner: StoredCall) => StoredRun | undefined;
+export const listKept: (looseEnd: LooseEnd) => NonNullable<Opening["final"]>["changes"] | undefined;
+export const raiseIfKeeping: (looseEnd: LooseEnd) => LooseEnd;
+export const strand: (history: History, final: StoredRun, at: number, stranded: string) => ReadonlyArray<LooseEnd>;
+export const hasStayedInVain: ({ error, kind }: InboxEntry) => boolean;
+export type Need = "needed" | "undecided" | "unneeded";
+export const callsInside: (history: History, { run }: StoredRun) => ReadonlyArray<StoredCall>;
+export const mailboxesOf: (calls: ReadonlyArray<StoredCall>) => ReadonlyArray<string>;
+export const listFinalsAfter: (history: History, write: StoredCall) => ReadonlyArray<string>;
+export const mayBeLate: (history: History, looseEnd: LooseEnd) => boolean;
+export const mayBecomeLate: (history: History, looseEnd: LooseEnd) => boolean;
+export const scopeWasUndone = "; its probe found nothing at first, so its scope was undone";
+export const hasOutlivedScope: ({ error, kind }: InboxEntry) => boolean;
+export const findStranded: (history: History, items: ReadonlyArray<{
+    readonly looseEnd?: LooseEnd;
+    readonly entry: InboxEntry;
+}>) => ReadonlyArray<LooseEnd>;
 }
 declare module "released:@toolscope/core/internal/inbox/innerCalls" {
 import * as Effect from "effect/Effect";
@@ -5320,7 +5375,7 @@ import * as Effect from "effect/Effect";
 import type { InboxEntry } from "released:@toolscope/core/Format";
 import type { Log, LogError } from "released:@toolscope/core/Log";
 import { type Row } from "released:@toolscope/core/internal/log/inboxIndex";
-import { type Records } from "released:@toolscope/core/internal/log/records";
+import { type Heir, type Records } from "released:@toolscope/core/internal/log/records";
 import { History, type LooseEnd, type StoredCall } from "released:@toolscope/core/internal/inbox/changes";
 import { type Unfinished } from "released:@toolscope/core/internal/inbox/unfinished";
 export const firstPause = 1000;
@@ -5336,12 +5391,14 @@ export interface Reading {
 }
 export const aboutCall: (session: string, stored: StoredCall) => Pick<InboxEntry, "call" | "params" | "runId" | "session" | "tool">;
 export const holdersOf: (session: string, inner: StoredCall) => ReadonlyArray<string>;
+export const listHeirs: (session: string, records: Records, write: StoredCall) => ReadonlyArray<Heir>;
+export const heirNews = "heirs";
 export const keeperOf: (log: Log, session: string) => Effect.Effect<string, LogError>;
 export const readSession: (log: Log, session: string) => Effect.Effect<Reading, LogError>;
 export const readEntries: (log: Log, session: string) => Effect.Effect<Reading, LogError>;
 export const openLooseEnds: (log: Log, session: string) => Effect.Effect<ReadonlyArray<InboxEntry>, LogError>;
 export const blocksQuietly: ({ entry, looseEnd }: Item) => boolean;
-export const completed: (entry: InboxEntry) => InboxEntry;
+export const completed: ({ isBeforeFinal: _, ...entry }: Row["entry"]) => InboxEntry;
 export const entryAt: ({ entry: stored, expiresAt, personAt, state }: Row, now: number) => InboxEntry;
 }
 declare module "released:@toolscope/core/internal/inbox/search" {
@@ -5402,7 +5459,9 @@ import type * as Effect from "effect/Effect";
 import type { InboxEntry, InboxKind } from "released:@toolscope/core/Format";
 import type { Log, LogError } from "released:@toolscope/core/Log";
 export interface Row {
-    readonly entry: InboxEntry;
+    readonly entry: InboxEntry & {
+        readonly isBeforeFinal?: true;
+    };
     readonly state: "open" | "error" | "unexplained" | "closed" | "review" | "reviewed";
     readonly personAt: number;
     readonly expiresAt: number;
@@ -5717,6 +5776,62 @@ export const isRecord: (u: unknown) => u is {
 };
 export {};
 }
+declare module "released:@toolscope/core/internal/repeats/writes" {
+import * as Contract from "released:@toolscope/core/Contract";
+import { type CallSpec } from "released:@toolscope/core/internal/plan/node";
+import type { Doubt, Repeat } from "released:@toolscope/core/internal/plan/repeat";
+import { type KnownEffect } from "released:@toolscope/core/internal/run/effects";
+import { type CallFacts } from "released:@toolscope/core/internal/run/facts";
+import type { Run } from "released:@toolscope/core/internal/run/runState";
+export interface OwnChange {
+    readonly ordinal: number;
+    readonly key: string;
+    readonly order: number;
+    readonly kind?: Doubt["kind"];
+}
+export interface Undo {
+    readonly key: string;
+    readonly order: number;
+    readonly hasSucceeded: boolean;
+}
+export interface Write {
+    readonly session?: string;
+    readonly place: string;
+    readonly index: number;
+    readonly inside: string;
+    readonly tool: string;
+    readonly params: string;
+    readonly contract: Contract.Data;
+    readonly key: string;
+    readonly at: number;
+    readonly endedAt: number;
+    readonly seen?: readonly [
+        opened: number,
+        ended: number
+    ];
+    readonly heard?: number;
+    readonly deniedAfter?: number;
+    readonly stoppedAfter?: number;
+    readonly restarts?: number;
+    readonly isKnown: boolean;
+    readonly end: "open" | "succeeded" | "failed" | "refused";
+    readonly changes: ReadonlyArray<OwnChange>;
+    readonly undos: ReadonlyArray<Undo>;
+    readonly leftBehind: boolean;
+    readonly error?: "exitCode" | "refusal" | "plain";
+    readonly repeat?: Repeat;
+}
+export const isWrite: ({ contract, node }: CallSpec) => boolean;
+export const isBackgroundStart: (value: unknown) => boolean;
+export const isRemembered: (call: CallFacts) => boolean;
+export const isTroubled: ({ effects, end, history }: CallFacts) => boolean;
+export const landsWithin: (contract: Contract.Contract, byDefault?: number) => number;
+export const isInside: (inner: Write, { inside, session }: Pick<Write, "inside" | "session">) => boolean;
+export const paramsOf: ({ paramsJson }: CallSpec) => string;
+export const undoOf: ({ isUndoing, key, order, state }: KnownEffect) => Undo | undefined;
+export const writeOf: (session: string | undefined, run: Run, call: CallFacts) => Write;
+export const isHeldBy: (contract: Contract.Contract) => boolean;
+}
 declare module "released:@toolscope/core/internal/run/harness" {
 import * as Context from "effect/Context";
 import * as Effect from "effect/Effect";
@@ -5731,6 +5846,8 @@ export interface SiteCall {
     readonly isStep: boolean;
     readonly isModel: boolean;
     readonly limit: number;
+    readonly hasOwner: boolean;
+    readonly spec: CallSpec;
 }
 export type Site = {
     readonly kind: "handler" | "commit";
@@ -5751,10 +5868,17 @@ export interface Harness {
 }
 export const Harness: Context.Reference<Harness | undefined>;
 export const perProcess: <A extends object>(make: () => A) => ((harness: Harness | undefined) => A);
-export const siteCallOf: (run: Run, spec: CallSpec, drain: number) => SiteCall;
+export const siteCallOf: (run: Run, spec: CallSpec, drain: number, party?: {
+    readonly user: unknown;
+    readonly jobOwner: unknown;
+}) => SiteCall;
 type Remedy<A, R> = (done: Done) => Effect.Effect<A, unknown, R>;
 export const harnessed: <A, R>(kind: "undo" | "probe", remedy: Remedy<A, R>) => Remedy<A, R>;
 export {};
+}
+declare module "released:@toolscope/core/internal/tool/otherSpelling" {
+import { valuesOfIdentity } from "released:@toolscope/core/internal/tool/once";
+export const findOtherSpelling: (...[tool, call]: Parameters<typeof valuesOfIdentity>) => object | undefined;
 }
 declare module "released:@toolscope/core/internal/data/effectPrivate" {
 import * as Effect from "effect/Effect";
@@ -5772,6 +5896,7 @@ export const countOperations: (fiber: AnyFiber) => number;
 export const maxInlineSteps = 32;
 export const askAtResult: (fiber: AnyFiber, nth: number) => void;
 export const newTimeSlice: (fiber: AnyFiber) => void;
+export const supervisorKey = "effect/Supervisor";
 interface Representation {
     readonly id: string;
     readonly payload: {
@@ -5813,8 +5938,9 @@ declare module "released:@toolscope/core/internal/engine/liveRun" {
 import type * as Cause from "effect/Cause";
 import { Clock } from "effect/Clock";
 import * as Context from "effect/Context";
-import * as Effect from "effect/Effect";
+import type * as Effect from "effect/Effect";
 import type * as Fiber from "effect/Fiber";
+import type { StackFrame } from "effect/References";
 import type { Acted } from "released:@toolscope/core/Decision";
 import * as Journal from "released:@toolscope/core/Journal";
 import * as Quarantine from "released:@toolscope/core/Quarantine";
@@ -5847,6 +5973,8 @@ import { CallHooks } from "released:@toolscope/core/internal/engine/callHooks";
 import { Board } from "released:@toolscope/core/internal/engine/questions/board";
 import type { EarlierContracts } from "released:@toolscope/core/internal/engine/replay/earlierContracts";
 import { type Adoptable, type Ahead, type HeadStartOptions } from "released:@toolscope/core/internal/engine/headStartHooks";
+import type { HasRequests } from "released:@toolscope/core/internal/engine/limits/requests";
+import { Lineage } from "released:@toolscope/core/internal/engine/lineage";
 import type { ProgramHost } from "released:@toolscope/core/internal/engine/programHost";
 import type { Closed, Owner, RunState } from "released:@toolscope/core/internal/engine/runLifecycle";
 import type { BoundUndo, Undoing } from "released:@toolscope/core/internal/engine/undo/undoing";
@@ -5897,7 +6025,7 @@ export interface Caller extends Running {
     sessions: number;
     questions: number;
 }
-export interface Engine {
+export interface Engine extends HasRequests {
     readonly clock: Clock;
     readonly age: () => number;
     readonly running: () => number;
@@ -5947,6 +6075,7 @@ export class RunContext {
     readonly resumption: Resumption | undefined;
     readonly isLimited: boolean;
     readonly asOwner: InContext;
+    readonly lineage: Lineage;
     readonly turn: Turn | undefined;
     readonly hooks: CallHooks | undefined;
     readonly beside: ReadonlyArray<Quarantine.LeftBehind>;
@@ -5993,6 +6122,7 @@ export class LiveRun {
     onUndo: ((effect: KnownEffect) => void) | undefined;
     allowed: Set<number> | undefined;
     checks: Map<number, Fiber.Fiber<unknown>> | undefined;
+    failedAt: Map<string, StackFrame> | undefined;
     readonly retries: Map<number, Retries>;
     state: RunState;
     inCaller: "busy" | "idle" | "paused" | "held";
@@ -6124,6 +6254,10 @@ export interface Doubt {
     readonly kind: "doubt" | "happened" | "undo" | "unexplained" | "unseen";
     readonly at: number;
 }
+export interface Lender {
+    readonly session: string;
+    readonly call: string;
+}
 export interface Repeat {
     readonly then: "run" | "check" | "ask";
     readonly doubts: ReadonlyArray<Doubt>;
@@ -6135,6 +6269,7 @@ export interface Repeat {
         readonly mailbox: string;
         readonly hasBorrowed?: true;
         readonly isShared?: true;
+        readonly lender?: Lender;
     };
     readonly of?: ReadonlyArray<string>;
 }
@@ -6688,8 +6823,9 @@ import type { Log, LogError } from "released:@toolscope/core/Log";
 import type * as Tool from "released:@toolscope/core/Tool";
 import type { Input, Opened, Part, PastPart, Status } from "released:@toolscope/core/internal/log/encode";
 import type { Mailbox } from "released:@toolscope/core/internal/log/mailbox";
-import type { Records } from "released:@toolscope/core/internal/log/records";
+import type { Heir, Records } from "released:@toolscope/core/internal/log/records";
 import type { CallSpec, Identity } from "released:@toolscope/core/internal/plan/node";
+import type { Doubt } from "released:@toolscope/core/internal/plan/repeat";
 import type { Source } from "released:@toolscope/core/internal/repeats/matches";
 import type { Claim, ClaimedCall, Contender, Standing } from "released:@toolscope/core/internal/repeats/once";
 import type { Subject } from "released:@toolscope/core/internal/repeats/sameness";
@@ -6697,6 +6833,7 @@ import type { Write } from "released:@toolscope/core/internal/repeats/writes";
 import type { Instant } from "released:@toolscope/core/internal/run/event";
 import type { CallFacts } from "released:@toolscope/core/internal/run/facts";
 import type { Change } from "released:@toolscope/core/internal/run/looseEnds";
+import type { AttemptEnd } from "released:@toolscope/core/internal/run/outcomeRules";
 import type { Run } from "released:@toolscope/core/internal/run/runState";
 import type { ReplayOrder } from "released:@toolscope/core/internal/engine/replay/replayOrder";
 import type { Aftermath } from "released:@toolscope/core/internal/engine/aftermath";
@@ -6756,6 +6893,10 @@ export interface Claims {
 export interface LateWorkHost {
     readonly marks: MarksHost;
     readonly claimsOf: (mailbox: string) => Claims;
+    readonly loans: {
+        confirm(log: Log, places: ReadonlyArray<string>, heir: Heir): Effect.Effect<boolean, LogError> | undefined;
+    };
+    readonly warnIfUnheard: (doubts: ReadonlyArray<Doubt>, services: Context.Context<never>) => void;
     readonly hasOtherServices: (services: Context.Context<never>) => boolean;
     readonly beforeWrite: (spec: CallSpec) => Effect.Effect<void> | undefined;
     readonly hold: (place: string, call: number, fiber: Fiber.Fiber<unknown, unknown>) => void;
@@ -6772,6 +6913,7 @@ export interface ProgramHost<Live extends {
         opened(live: Live): void;
         closed(live: Live): void;
         end(): void;
+        isLeftOpen(live: Live, call: number, end: AttemptEnd | "timeout"): boolean;
     };
     readonly stops: {
         opened(live: Live): void;
@@ -6804,6 +6946,8 @@ export interface ProgramHost<Live extends {
     readonly postpone: (end: () => void) => void;
     readonly changed: () => void;
     readonly isInterrupted: boolean;
+    readonly isJob: boolean;
+    leave(why: string): void;
     readonly isStopping: boolean;
     readonly interruptIfStopped: (fiber: Fiber.Fiber<unknown, unknown>) => void;
     readonly past: Past;
@@ -6902,6 +7046,25 @@ export const openAtBookmark: (log: Log, id: string) => Effect.Effect<readonly [
 export const readAtBookmark: (log: Log, id: string) => Effect.Effect<Reading, LogError>;
 export const readQuestions: (log: Log, id: string) => Effect.Effect<ReadonlyArray<Question>, LogError>;
 export {};
+}
+declare module "released:@toolscope/core/internal/program/loans" {
+import * as Effect from "effect/Effect";
+import type { Log, LogError } from "released:@toolscope/core/Log";
+import type { Part } from "released:@toolscope/core/internal/log/encode";
+import { type Heir } from "released:@toolscope/core/internal/log/records";
+import type { Lender } from "released:@toolscope/core/internal/plan/repeat";
+export interface Loan extends Lender {
+    readonly mailbox: string;
+    readonly place: string;
+}
+export class Loans {
+    readonly all: Array<Loan>;
+    constructor(ticks: ReadonlyArray<{
+        readonly parts: ReadonlyArray<Part>;
+    }>);
+    add(parts: ReadonlyArray<Part>): void;
+    confirm(log: Log, places: ReadonlyArray<string>, heir: Heir): Effect.Effect<boolean, LogError> | undefined;
+}
 }
 declare module "released:@toolscope/core/internal/program/marks" {
 import * as Effect from "effect/Effect";
@@ -7014,62 +7177,6 @@ export class Memory {
     private forgetOldest;
     private unlist;
 }
-}
-declare module "released:@toolscope/core/internal/repeats/writes" {
-import * as Contract from "released:@toolscope/core/Contract";
-import { type CallSpec } from "released:@toolscope/core/internal/plan/node";
-import type { Doubt, Repeat } from "released:@toolscope/core/internal/plan/repeat";
-import { type KnownEffect } from "released:@toolscope/core/internal/run/effects";
-import { type CallFacts } from "released:@toolscope/core/internal/run/facts";
-import type { Run } from "released:@toolscope/core/internal/run/runState";
-export interface OwnChange {
-    readonly ordinal: number;
-    readonly key: string;
-    readonly order: number;
-    readonly kind?: Doubt["kind"];
-}
-export interface Undo {
-    readonly key: string;
-    readonly order: number;
-    readonly hasSucceeded: boolean;
-}
-export interface Write {
-    readonly session?: string;
-    readonly place: string;
-    readonly index: number;
-    readonly inside: string;
-    readonly tool: string;
-    readonly params: string;
-    readonly contract: Contract.Data;
-    readonly key: string;
-    readonly at: number;
-    readonly endedAt: number;
-    readonly seen?: readonly [
-        opened: number,
-        ended: number
-    ];
-    readonly heard?: number;
-    readonly deniedAfter?: number;
-    readonly stoppedAfter?: number;
-    readonly restarts?: number;
-    readonly isKnown: boolean;
-    readonly end: "open" | "succeeded" | "failed" | "refused";
-    readonly changes: ReadonlyArray<OwnChange>;
-    readonly undos: ReadonlyArray<Undo>;
-    readonly leftBehind: boolean;
-    readonly error?: "exitCode" | "refusal" | "plain";
-    readonly repeat?: Repeat;
-}
-export const isWrite: ({ contract, node }: CallSpec) => boolean;
-export const isBackgroundStart: (value: unknown) => boolean;
-export const isRemembered: (call: CallFacts) => boolean;
-export const isTroubled: ({ effects, end, history }: CallFacts) => boolean;
-export const landsWithin: (contract: Contract.Contract) => number;
-export const isInside: (inner: Write, { inside, session }: Pick<Write, "inside" | "session">) => boolean;
-export const paramsOf: ({ paramsJson }: CallSpec) => string;
-export const undoOf: ({ isUndoing, key, order, state }: KnownEffect) => Undo | undefined;
-export const writeOf: (session: string | undefined, run: Run, call: CallFacts) => Write;
-export const isHeldBy: (contract: Contract.Contract) => boolean;
 }
 declare module "released:@toolscope/core/internal/repeats/matches" {
 import { type Doubt } from "released:@toolscope/core/internal/plan/repeat";
@@ -7201,6 +7308,7 @@ export interface LooseEnd extends StoredCall {
     readonly since: Pick<Stored, "seq" | "time">;
     readonly at: number;
     readonly stranded?: string;
+    readonly stayedFor?: StoredRun;
 }
 export class History {
     readonly parts: Map<string, Stored[]>;
@@ -7277,6 +7385,9 @@ export interface Found {
         readonly _tag: "success";
     }> | undefined;
     readonly openScopes: ReadonlyArray<string>;
+    readonly mayBeRemoved?: boolean;
+    readonly mayBeLate?: boolean;
+    readonly mayBecomeLate?: boolean;
 }
 export interface Standing {
     readonly claim: Claim;
@@ -7327,6 +7438,28 @@ export interface Attachment<Key extends object, Value> {
     readonly attach: (key: Key, value: Value) => void;
 }
 export const attachment: <Key extends object, Value>() => Attachment<Key, Value>;
+}
+declare module "released:@toolscope/core/internal/tool/once" {
+import * as Result from "effect/Result";
+import type { Acting, Contract } from "released:@toolscope/core/Contract";
+import { identityOf } from "released:@toolscope/core/internal/tool/identity";
+export const isOnce: (contract: Contract) => boolean;
+export const onceAsData = "{ \"effect\": \"destructive\", \"identity\": [\"order\"], \"once\": true }";
+export const wrongPreset: (given: unknown) => string | undefined;
+export const wrongOnce: (contract: Partial<Acting>) => string | undefined;
+export const textOfValues: (values: object, names?: string[]) => Result.Result<string, string>;
+export type Unclaimable = {
+    readonly _tag: "empty" | "hidden";
+    readonly name: string;
+} | {
+    readonly _tag: "needsOwner" | "masked";
+} | {
+    readonly _tag: "threw";
+    readonly thrown: unknown;
+};
+export const valuesOfIdentity: (tool: Parameters<typeof identityOf>[0], call: Parameters<typeof identityOf>[1]) => Readonly<Record<string, unknown>>;
+export const textOfCall: (...[tool, call, owner]: Parameters<typeof identityOf>) => Result.Result<string, Unclaimable>;
+export const isMaskedByFunction: (contract: Contract, text: string) => boolean;
 }
 declare module "released:@toolscope/core/internal/admission/account" {
 import type { Amounts, Shortage, Usage } from "released:@toolscope/core/Budget";
@@ -7667,6 +7800,7 @@ import type { SharedResult } from "released:@toolscope/core/internal/run/outcome
 import type { StopReason } from "released:@toolscope/core/Report";
 import type { CallSpec } from "released:@toolscope/core/internal/plan/node";
 import type { Early, EffectRefusal, ProbeAnswer } from "released:@toolscope/core/internal/run/event";
+import type { Requests } from "released:@toolscope/core/internal/engine/limits/requests";
 export const suspension: StopReason;
 class StopSignal {
     reason: StopReason | undefined;
@@ -7720,6 +7854,7 @@ export interface Waits {
     held: Array<() => void>;
 }
 export interface OnceClaim {
+    readonly mailbox: string;
     readonly shared: SharedResult | undefined;
     readonly waitsForSibling: boolean;
     readonly ruledOut: ReadonlyArray<number>;
@@ -7736,6 +7871,7 @@ export class Attempt {
     parked: {
         onPermits?: () => void;
     } | undefined;
+    requests: Requests | undefined;
     bound: {
         at: number;
         kill: (() => void) | undefined;
@@ -7901,6 +8037,38 @@ export const headStartsKey: unique symbol;
 export interface HeadStartOptions<Caller> {
     readonly [headStartKey]?: Ahead;
     readonly [headStartsKey]?: ReadonlyMap<string, Adoptable<Caller>>;
+}
+export {};
+}
+declare module "released:@toolscope/core/internal/engine/limits/requests" {
+import * as Effect from "effect/Effect";
+export type RequestState = "waiting" | "running" | "unpaid";
+export class Requests {
+    readonly counts: Record<RequestState, number>;
+    heldAge: number | undefined;
+    private readonly held;
+    get holdsTime(): boolean;
+    get areAllQueued(): boolean;
+    get areStuck(): boolean;
+    hold(elapsed: () => void): void;
+    release(): void;
+}
+export interface HasRequests {
+    requests: Requests | undefined;
+}
+export const afterShortage: ({ requests }: HasRequests, elapsed: () => void) => void;
+export const awaitShortage: (owner: HasRequests) => Effect.Effect<void>;
+}
+declare module "released:@toolscope/core/internal/engine/lineage" {
+import * as Context from "effect/Context";
+import * as Effect from "effect/Effect";
+import type * as Fiber from "effect/Fiber";
+type AnyFiber = Fiber.Fiber<unknown, unknown>;
+export class Lineage {
+    readonly blockedOn: Set<AnyFiber> | undefined;
+    private readonly supervisor;
+    constructor(parent: AnyFiber);
+    fork<A, E, R>(effect: Effect.Effect<A, E, R>, services: Context.Context<R>, options?: Effect.RunOptions): Fiber.Fiber<A, E>;
 }
 export {};
 }
@@ -8140,6 +8308,24 @@ export interface Asked {
 }
 export const questionsOf: (ticks: ReadonlyArray<Json | Tick>) => ReadonlyArray<Asked>;
 }
+declare module "released:@toolscope/core/internal/tool/identity" {
+import * as Result from "effect/Result";
+import type { Contract } from "released:@toolscope/core/Contract";
+import { parametersOf } from "released:@toolscope/core/internal/tool/parametersSchema";
+type Identified = Parameters<typeof parametersOf>[0] & {
+    readonly contract: Contract;
+};
+export const hasIdentity: (contract: Contract) => boolean;
+export const takesOwner: (contract: Contract) => boolean;
+export const wrongIdentity: (identity: unknown, schema: () => unknown) => string | undefined;
+export const valuesOf: ({ parameters }: Identified, params: unknown, json: unknown) => unknown;
+export const normalOf: (...call: Parameters<typeof valuesOf>) => unknown;
+export const identityOf: (tool: Identified, { params, paramsJson }: {
+    readonly params: unknown;
+    readonly paramsJson: unknown;
+}, owner: string | undefined) => Result.Result<string | undefined, unknown>;
+export {};
+}
 declare module "released:@toolscope/core/internal/tool/forModel" {
 export type ForModel = ReadonlyArray<{
     readonly type: "output";
@@ -8160,4 +8346,27 @@ export class ValueForModel {
     constructor(value: unknown, forModel: ForModel);
 }
 export const forModelOf: WeakMap<object, ForModel>;
+}
+declare module "released:@toolscope/core/internal/tool/parametersSchema" {
+import type { AnySchema } from "released:@toolscope/core/internal/data/codec";
+export type JsonSchema = {
+    readonly [keyword: string]: unknown;
+};
+interface Described {
+    readonly name: string;
+    readonly description: string | undefined;
+    readonly parameters: AnySchema;
+}
+export interface Parameters<T> {
+    readonly tool: T;
+    readonly name: string;
+    readonly schema: JsonSchema;
+    readonly definitions: {
+        readonly [name: string]: unknown;
+    };
+    readonly isRequired: boolean;
+}
+export const parametersOf: (tool: Pick<Described, "parameters">) => JsonSchema | undefined;
+export const hoistAll: <T extends Described>(tools: ReadonlyArray<T>) => ReadonlyArray<Parameters<T>>;
+export {};
 }

@@ -103,6 +103,7 @@ export interface Done<P = any> {
     readonly requestId: string;
     readonly params: P;
     readonly value?: any;
+    readonly sentAt?: number;
 }
 export type Contract = {
     readonly effect: "none";
@@ -838,6 +839,7 @@ export interface CommitOptions<in A> {
         readonly key: string;
         readonly params: any;
         readonly value?: A;
+        readonly sentAt?: number;
     }) => boolean | PromiseLike<boolean>;
     readonly timeout?: Duration;
 }

@@ -75,7 +75,7 @@ interface Address {
     readonly host: string;
     readonly port: number;
 }
-export interface ChatsOptions<TOOLS extends ChatTools = ChatTools, MODEL extends ChatModels = AiSdkModel.Model> extends Omit<Service, "authorize" | "background" | "code" | "host" | "inbox" | "instructions" | "model" | "output" | "strict" | "tools">, Omit<ChatRoutes.Options, "body" | "user">, StepOptions, SqliteLog.Options {
+export interface ChatsOptions<TOOLS extends ChatTools = ChatTools, MODEL extends ChatModels = AiSdkModel.Model> extends Omit<Service, "authorize" | "background" | "code" | "host" | "inbox" | "instructions" | "model" | "output" | "outputRetries" | "strict" | "strictOutput" | "tools">, Omit<ChatRoutes.Options, "body" | "user">, StepOptions, SqliteLog.Options {
     readonly model: MODEL;
     readonly modelSettings?: Omit<AiSdkModel.Options, "tools"> & Service["model"];
     readonly tools?: TOOLS;

@@ -13,13 +13,18 @@ import type { AiError, AnyToolkit, LanguageModel } from "released:@toolscope/age
 import * as Legacy from "released:@toolscope/agent/internal/legacy/resume";
 import type { Failure, Output } from "released:@toolscope/agent/internal/loop/failure";
 import type { NoAnswer } from "released:@toolscope/agent/internal/loop/noAnswer";
+import { type LimitExceeded } from "released:@toolscope/agent/internal/loop/withLimits";
+import type { LimitOptions } from "released:@toolscope/agent/internal/limits/options";
 import type { AnyTools, AsToolOptions, LoaderOptions, Options, RunError, SendOptions, Services, Shorten, SummarizeOptions, ToolList } from "released:@toolscope/agent/internal/options/agent";
 import type { MakeOptions, Price } from "released:@toolscope/agent/internal/options/make";
 export type { Event } from "released:@toolscope/agent/Event";
 export type { AnyTools, AsToolOptions, BrokenArguments, Call, LoaderOptions, Options, RunError, SendOptions, Services, Shorten, SummarizeOptions, ToolList, Tools } from "released:@toolscope/agent/internal/options/agent";
+export type { LimitOptions } from "released:@toolscope/agent/internal/limits/options";
+export { LimitExceeded } from "released:@toolscope/agent/internal/loop/withLimits";
 export type { NextTurn, SoFar } from "released:@toolscope/agent/internal/options/beforeTurn";
 export type { MakeOptions, Price } from "released:@toolscope/agent/internal/options/make";
 export { Failure, type Invalid, type LooseEnd, type Output, type Reason } from "released:@toolscope/agent/internal/loop/failure";
+export { type Draft, type PartialOutput, withPartial } from "released:@toolscope/agent/internal/drafts/withPartial";
 export { NoAnswer } from "released:@toolscope/agent/internal/loop/noAnswer";
 export interface Agent<out Name extends string, in I, out A, out R> extends Tool.Tool<Name, I, A, NoAnswer, R> {
     readonly run: (input: I) => Effect.Effect<A, Failure, R>;
@@ -56,6 +61,16 @@ export const fallback: <Provides, Input, E, R>(plan: ExecutionPlan<{
     Provides,
     Input
 ] ? unknown : "each step must provide a LanguageModel, and accept an AiError")) => Layer.Layer<LanguageModel.LanguageModel, E, R>;
+export const withLimits: {
+    <REvent = never>(options: LimitOptions<REvent> & {
+        readonly budget?: undefined;
+    }): <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R | REvent>;
+    <REvent = never>(options: LimitOptions<REvent>): <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E | LimitExceeded, R | REvent>;
+    <A, E, R, REvent = never>(effect: Effect.Effect<A, E, R>, options: LimitOptions<REvent> & {
+        readonly budget?: undefined;
+    }): Effect.Effect<A, E, R | REvent>;
+    <A, E, R, REvent = never>(effect: Effect.Effect<A, E, R>, options: LimitOptions<REvent>): Effect.Effect<A, E | LimitExceeded, R | REvent>;
+};
 export const priced: <A, E, R>(model: Layer.Layer<A, E, R>, price: Price) => Layer.Layer<A, E, R>;
 export const summarize: (options?: SummarizeOptions) => Shorten;
 export const loader: <const Name extends string, T extends ToolList, P = Record<string, never>, R = never>(name: Name, options: LoaderOptions<T, P, R>) => Tool.Tool<Name, P, {
@@ -273,12 +288,15 @@ export class Suspended extends Suspended_base<Common & {
     readonly refused: ReadonlyArray<QuestionError.Reason>;
     get message(): string;
 }
+interface AfterMisfit {
+    readonly misfit?: string;
+}
 const BudgetExceeded_base: new <A extends Record<string, any> = {}>(args: import("effect/Types").VoidIfEmpty<{
     readonly [P in keyof A as P extends "_tag" ? never : P]: A[P];
 }>) => Readonly<A> & {
     readonly _tag: "BudgetExceeded";
 } & import("effect/Pipeable").Pipeable;
-export class BudgetExceeded extends BudgetExceeded_base<Common & {
+export class BudgetExceeded extends BudgetExceeded_base<Common & AfterMisfit & {
     readonly why: string;
 }> {
 }
@@ -287,7 +305,7 @@ const TurnsExceeded_base: new <A extends Record<string, any> = {}>(args: import(
 }>) => Readonly<A> & {
     readonly _tag: "TurnsExceeded";
 } & import("effect/Pipeable").Pipeable;
-export class TurnsExceeded extends TurnsExceeded_base<Common & {
+export class TurnsExceeded extends TurnsExceeded_base<Common & AfterMisfit & {
     readonly maxTurns: number;
 }> {
 }
@@ -541,11 +559,12 @@ declare module "released:@toolscope/agent/internal/effectAi" {
 import * as AiError from "effect/ai/AiError";
 import * as LanguageModel from "effect/ai/LanguageModel";
 import * as Model from "effect/ai/Model";
+import { toCodecOpenAI } from "effect/ai/OpenAiStructuredOutput";
 import * as Prompt from "effect/ai/Prompt";
 import * as Response from "effect/ai/Response";
 import * as AiTool from "effect/ai/Tool";
 import * as Toolkit from "effect/ai/Toolkit";
-export { AiError, AiTool, LanguageModel, Model, Prompt, Response, Toolkit };
+export { AiError, AiTool, LanguageModel, Model, Prompt, Response, toCodecOpenAI, Toolkit };
 export type AiTools = Record<string, AiTool.Any>;
 export type AnyToolkit<Tools extends AiTools> = Toolkit.Toolkit<Tools> | Toolkit.WithHandler<Tools>;
 }
@@ -609,6 +628,49 @@ export class NoAnswer extends NoAnswer_base {
 }
 export {};
 }
+declare module "released:@toolscope/agent/internal/loop/withLimits" {
+import type { Budget } from "released:@toolscope/core";
+import * as Effect from "effect/Effect";
+import { type LimitOptions } from "released:@toolscope/agent/internal/limits/options";
+import type { LooseEnd } from "released:@toolscope/agent/internal/loop/failure";
+const LimitExceeded_base: new <A extends Record<string, any> = {}>(args: import("effect/Types").VoidIfEmpty<{
+    readonly [P in keyof A as P extends "_tag" ? never : P]: A[P];
+}>) => import("effect/Cause").YieldableError & {
+    readonly _tag: "AgentLimitExceeded";
+} & Readonly<A>;
+export class LimitExceeded extends LimitExceeded_base<{
+    readonly unit: string;
+    readonly limit: number;
+    readonly spent: Budget.Amounts;
+    readonly looseEnds: ReadonlyArray<LooseEnd & {
+        readonly job: string | undefined;
+    }>;
+}> {
+    get message(): string;
+}
+export const withLimits: <A, E, R>(effect: Effect.Effect<A, E, R>, options: LimitOptions<R>) => Effect.Effect<A, E | LimitExceeded, R>;
+export {};
+}
+declare module "released:@toolscope/agent/internal/limits/options" {
+import type { Budget } from "released:@toolscope/core";
+import type * as Duration from "effect/Duration";
+import type * as Effect from "effect/Effect";
+import type { Event } from "released:@toolscope/agent/Event";
+export interface LimitOptions<R = never> {
+    readonly budget?: {
+        readonly costs: Budget.Amounts;
+    } | undefined;
+    readonly modelConcurrency?: number | undefined;
+    readonly drain?: Duration.Input | undefined;
+    readonly onEvent?: ((event: Event, at: {
+        readonly agent: string;
+        readonly depth: number;
+        readonly job: string | undefined;
+        readonly spent: Budget.Amounts;
+    }) => Effect.Effect<unknown, never, R> | PromiseLike<unknown> | void) | undefined;
+}
+export const findMistake: (options: LimitOptions<unknown>) => string | undefined;
+}
 declare module "released:@toolscope/agent/internal/options/agent" {
 import { type Budget, type Plan, type PlanError, Session, type SessionError, type Tool } from "released:@toolscope/core";
 import type * as Authorize from "released:@toolscope/core/Authorize";
@@ -658,6 +720,8 @@ export interface Options<T extends AnyTools, A = never, RRule = never> {
     readonly maxDepth?: number;
     readonly closingAnswer?: boolean;
     readonly output?: Schema.Codec<A, any>;
+    readonly outputRetries?: number;
+    readonly strictOutput?: boolean;
     readonly session?: Session.Session | Session.Options;
     readonly authorize?: Authorize.Rule<RRule, Prompt.Message>;
     readonly fanout?: Session.FanoutOptions;
@@ -756,6 +820,24 @@ export interface NextTurn<A> {
     readonly toolChoice?: LanguageModel.ToolChoice<string> | undefined;
     readonly languageModel?: Layer.Layer<LanguageModel.LanguageModel> | undefined;
 }
+export {};
+}
+declare module "released:@toolscope/agent/internal/drafts/withPartial" {
+import type * as Equal from "effect/Equal";
+import * as Schema from "effect/Schema";
+import * as Stream from "effect/Stream";
+import type { Common } from "released:@toolscope/agent/Event";
+type Indivisible = string | number | bigint | boolean | Date | URL | Uint8Array | Equal.Equal | ((...all: never) => unknown);
+export type Draft<A> = A extends Indivisible ? A : A extends ReadonlyArray<infer Item> ? ReadonlyArray<Draft<Item>> : A extends object ? {
+    readonly [K in keyof A]?: Draft<A[K]>;
+} : A;
+export interface PartialOutput<A> extends Common {
+    readonly _tag: "PartialOutput";
+    readonly output: Draft<A>;
+}
+export const withPartial: <A>(output: Schema.Codec<A, any>) => (<Event extends Common & {
+    readonly _tag: string;
+}, E, R>(events: Stream.Stream<Event, E, R>) => Stream.Stream<Event | PartialOutput<A>, E, R>);
 export {};
 }
 declare module "released:@toolscope/agent/internal/legacy/errors" {
@@ -1335,7 +1417,7 @@ declare module "released:@toolscope/agent/internal/aiSdk/request" {
 import type * as Sdk from "@ai-sdk/provider";
 import { type LanguageModel, type Prompt } from "released:@toolscope/agent/internal/effectAi";
 export const messagesOf: ({ content }: Pick<Prompt.Prompt, "content">) => Sdk.LanguageModelV4Prompt;
-export const requestOf: ({ prompt, responseFormat, toolChoice, tools: own }: LanguageModel.ProviderOptions, provided: ReadonlyArray<Sdk.LanguageModelV4ProviderTool>) => Sdk.LanguageModelV4CallOptions;
+export const requestOf: ({ prompt, responseFormat, toolChoice, tools: own }: LanguageModel.ProviderOptions, provided: ReadonlyArray<Sdk.LanguageModelV4ProviderTool>, isStrict: boolean) => Sdk.LanguageModelV4CallOptions;
 }
 declare module "released:@toolscope/agent/internal/aiSdk/response" {
 import type * as Sdk from "@ai-sdk/provider";
@@ -1628,6 +1710,8 @@ export type Kit = Toolkit.WithHandler<AiTools>;
 export type Handle = (tool: AiTool.Any, params: unknown, id: string | undefined) => ReturnType<Kit["handle"]>;
 export const withJson: (kit: Kit) => Handle;
 export const fromAiTool: (handle: Handle, tool: AiTool.Any) => Tool.Any;
+export type Rejoin = (given: AiTool.Any, viaToolkit: Tool.Any) => Tool.Any;
+export const Rejoin: Context.Reference<Rejoin>;
 export const fromToolkit: (toolkit: AnyToolkit<any>) => Effect.Effect<{
     readonly tools: ReadonlyArray<Tool.Any>;
     readonly provided: ReadonlyArray<AiTool.Any>;
@@ -1724,6 +1808,8 @@ export const Answer: Schema.Struct<{
     readonly active: Schema.optionalKey<Schema.$Array<Schema.String>>;
     readonly step: Schema.optionalKey<Schema.Codec<Schema.Json, Schema.Json, never, never>>;
     readonly isUnasked: Schema.optionalKey<Schema.Boolean>;
+    readonly agent: Schema.optionalKey<Schema.String>;
+    readonly inputDigest: Schema.optionalKey<Schema.String>;
     readonly stop: Schema.optionalKey<Schema.String>;
     readonly rules: Schema.optionalKey<Schema.Literals<readonly [
         1,
@@ -1740,6 +1826,7 @@ export const ask: (history: Prompt.Prompt, prompt: Prompt.Prompt, tools: {
     readonly toolkit: Toolkit.WithHandler<AiTools>;
     readonly toolChoice?: LanguageModel.ToolChoice<string>;
 }, repair: Repair, onText: OnText, onPart?: (part: Response.AnyPart) => void) => Effect.Effect<Answer, AiError.AiError, LanguageModel.LanguageModel>;
+export const usageOf: ({ inputTokens, outputTokens }: Response.Usage) => Usage;
 export const maxDepth = 100;
 export const cut: (json: unknown, depth?: number) => ExactJson.Value;
 export const storedCall: ({ id, name, params: written }: Received, wasParsed: boolean) => ModelCall;
@@ -1944,6 +2031,7 @@ import type { Repair } from "released:@toolscope/agent/internal/provider/readCal
 import { type Watch } from "released:@toolscope/agent/internal/provider/request";
 import { type AgentTools } from "released:@toolscope/agent/internal/tools/agentTools";
 import type { Instruct } from "released:@toolscope/agent/internal/model/instructions";
+import type { Misfits } from "released:@toolscope/agent/internal/model/misfits";
 import { type Price } from "released:@toolscope/agent/internal/model/price";
 import { type Summaries } from "released:@toolscope/agent/internal/model/shorten";
 import { type Steps } from "released:@toolscope/agent/internal/model/steps";
@@ -1963,9 +2051,16 @@ export interface ModelOptions extends Price, Steering {
     readonly retries: number | undefined;
     readonly isResumable: boolean;
     readonly instruct?: Instruct | undefined;
+    readonly agent?: string | undefined;
+    readonly input?: {
+        readonly digest: string;
+        readonly check: (stored: string | undefined) => Effect.Effect<void>;
+    } | undefined;
     readonly repair: Repair;
     readonly shorten: Shorten | undefined;
     readonly summaries: Summaries;
+    readonly misfits: Misfits;
+    readonly modelKey?: string;
     readonly limit: (model: Tool.Any) => Tool.Any;
     readonly onAsk: () => void;
     readonly onWritten: ((turn: number, piece?: Written | Chunk) => void) | undefined;
@@ -2019,6 +2114,8 @@ export const modelDefinition: {
         readonly active: Schema.optionalKey<Schema.$Array<Schema.String>>;
         readonly step: Schema.optionalKey<Schema.Codec<Schema.Json, Schema.Json, never, never>>;
         readonly isUnasked: Schema.optionalKey<Schema.Boolean>;
+        readonly agent: Schema.optionalKey<Schema.String>;
+        readonly inputDigest: Schema.optionalKey<Schema.String>;
         readonly stop: Schema.optionalKey<Schema.String>;
         readonly rules: Schema.optionalKey<Schema.Literals<readonly [
             1,
@@ -2185,6 +2282,7 @@ export interface Link {
 }
 declare module "released:@toolscope/agent/internal/provider/request" {
 import * as Effect from "effect/Effect";
+import type * as Schema from "effect/Schema";
 import * as Ai from "released:@toolscope/agent/internal/provider/ai";
 import { type Names } from "released:@toolscope/agent/internal/provider/names";
 import type { Repair } from "released:@toolscope/agent/internal/provider/readCalls";
@@ -2195,6 +2293,8 @@ export interface Offer {
     readonly instructions?: string;
     readonly isClosing?: boolean;
     readonly toolChoice?: Ai.LanguageModel.ToolChoice<string> | undefined;
+    readonly format?: Schema.Top;
+    readonly mendText?: (text: string) => string;
 }
 type Asked = Effect.Effect<Ai.Answer, Ai.AiError.AiError, Ai.LanguageModel.LanguageModel>;
 export type Shorter = (refused: Ai.Prompt.Prompt) => Effect.Effect<Ai.Prompt.Prompt | undefined, Ai.AiError.AiError, Ai.LanguageModel.LanguageModel>;
@@ -2240,6 +2340,27 @@ import * as Ai from "released:@toolscope/agent/internal/provider/ai";
 export type Instruct = (history: Ai.Prompt.Prompt) => Effect.Effect<Ai.Prompt.Prompt, Ai.AiError.AiError>;
 export const makeInstruct: (agent: string, instructions: unknown, input: unknown) => Instruct;
 }
+declare module "released:@toolscope/agent/internal/model/misfits" {
+import { AiError } from "released:@toolscope/agent/internal/effectAi";
+export interface Misfit {
+    readonly turn: number;
+    readonly text: string;
+    readonly hasJson: boolean;
+    readonly why: string;
+}
+export class Misfits {
+    private readonly retries;
+    private readonly byModel;
+    private lastModel;
+    constructor(retries: number);
+    noteAnswerOf(model: string): void;
+    add(misfit: Misfit): void;
+    reset(): void;
+    inTurn(turn: number): Misfit | undefined;
+    errorOf(model: string): AiError.AiError | undefined;
+}
+export const isMisfit: ({ method, module }: AiError.AiError) => boolean;
+}
 declare module "released:@toolscope/agent/internal/model/price" {
 import { type Budget, type Tool } from "released:@toolscope/core";
 import * as Context from "effect/Context";
@@ -2266,6 +2387,7 @@ export const statedPrice: ({ ceiling, charge, limit }?: Partial<Price> & {
 export const priceOf: (stated: Stated) => Price;
 export const priced: <A, E, R>(model: Layer.Layer<A, E, R>, { ceiling, charge }: Partial<Price>) => Layer.Layer<A, E, R>;
 export const priceIn: (services: Context.Context<Ai.LanguageModel.LanguageModel>, ofAgent: Price) => Price;
+export const priceWithoutAgent: (services: Context.Context<never>) => Price;
 export const charged: <E, R>({ ceiling, charge, hasFallback }: Price, prompt: Ai.Prompt.Prompt, tools: Ai.Toolkit.WithHandler<Ai.AiTools>, ask: (onWritten: (delta: string) => void) => Effect.Effect<Ai.Answer, E, R>) => Effect.Effect<Ai.Answer, E, R>;
 export {};
 }

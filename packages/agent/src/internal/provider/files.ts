@@ -32,6 +32,8 @@ const filesIn = (message: Prompt.Message): ReadonlyArray<File> =>
         )
         .filter((part) => part.type === "file")
 
+export const countFiles = ({ content }: Prompt.Prompt): number => content.flatMap(filesIn).length
+
 const noteFor = ({ fileName, mediaType }: File): Prompt.TextPart =>
   Prompt.textPart({
     text: `[The file ${fileName === undefined ? "" : `${JSON.stringify(fileName)} `}(${mediaType}) is not shown, because the provider refused a request that contained it.]`

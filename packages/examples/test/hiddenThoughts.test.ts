@@ -1,0 +1,54 @@
+/**
+ * Thoughts that only `total_tokens` has count as output, through every provider package. Cached input does not.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Agent } from "@toolscope/agent"
+import { createChats } from "@toolscope/ai-sdk/chat"
+import { Effect, Stream } from "effect"
+import { LanguageModel } from "effect/ai"
+import { endpoint, providers, run, says } from "./endpoints.ts"
+
+const thinking = { prompt_tokens: 90, completion_tokens: 10, total_tokens: 1_000 }
+const cached = (cached_tokens: number) => ({ prompt_tokens_details: { cached_tokens } })
+const reasoning = (reasoning_tokens: number) => ({ completion_tokens_details: { reasoning_tokens } })
+
+describe.each(providers)("over %s", (provider) => {
+  it.each([
+    ["hidden thoughts", thinking, 910],
+    ["thoughts beside a cache that is part of the prompt", { ...thinking, ...cached(50) }, 910],
+    ["thoughts that are named, but no part of the completion", { ...thinking, ...reasoning(900) }, 910],
+    ["a cache outside the prompt", { ...thinking, ...cached(900) }, 10],
+    ["a small cache outside the prompt", { ...thinking, total_tokens: 150, ...cached(50) }, 10],
+    ["thoughts and a cache outside the prompt", { ...thinking, ...cached(800) }, 110],
+    ["a total that is the sum", { ...thinking, total_tokens: 100, ...reasoning(5) }, 10]
+  ])("an agent counts the output of %s", async (_, usage, output) => {
+    const { value } = await run(
+      Agent.run({ prompt: "Go", tools: [] }),
+      endpoint(() => says("Yes.", usage)).layers[provider]
+    )
+    assert.strictEqual(value.tokens.output, output)
+  })
+
+  it.each([
+    ["generateText", LanguageModel.generateText({ prompt: "Go" })],
+    ["streamText", Stream.runDrain(LanguageModel.streamText({ prompt: "Go" }))]
+  ])("Agent.withLimits counts the thoughts of %s", async (_, ask) => {
+    const limited = Agent.withLimits(Effect.replicateEffect(ask as Effect.Effect<unknown>, 4), {
+      budget: { costs: { tokens: 2_000 } },
+      drain: 0
+    })
+    const { error } = await run(limited, endpoint(() => says("Yes.", thinking)).layers[provider])
+    assert.strictEqual(error.spent.tokens, 2_000)
+  })
+})
+
+it("createChats charges the thoughts", async () => {
+  const charged: Array<number> = []
+  const chats = await createChats({
+    model: endpoint(() => says("Yes.", thinking)).sdkModel,
+    log: ":memory:",
+    modelSettings: { charge: ({ outputTokens }) => ({ cents: charged.push(outputTokens) }) }
+  })
+  await chats.send("7", "Well?", { owner: "ada" }).finally(() => chats.close())
+  assert.deepStrictEqual(charged, [910])
+})

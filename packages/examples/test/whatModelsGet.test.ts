@@ -1,0 +1,193 @@
+/**
+ * A model gets the descriptions, limits and files that the user has written, or the user hears why not.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Agent, AiTools, ScriptedModel } from "@toolscope/agent"
+import { createChats } from "@toolscope/ai-sdk/chat"
+import { Contract, Tool } from "@toolscope/core"
+import { Effect, ExecutionPlan, Schema as S, Stream } from "effect"
+import { Tool as AiTool, LanguageModel, Prompt, Toolkit } from "effect/ai"
+import { endpoint, providers, refusal, relayedRefusal, run, says } from "./endpoints.ts"
+
+const Refund = S.Struct({
+  amount: S.Number.annotate({ description: "in cents" }),
+  due: S.DateFromString.annotate({ description: "in UTC" })
+})
+const written = '{"amount":8,"due":"2027-01-02T00:00:00.000Z"}'
+const decoded = { amount: 8, due: new Date("2027-01-02") }
+const described = /in cents.*in UTC/
+
+const Total = S.Struct({ total: S.Int })
+const strictReader = Agent.make("reader", { output: Total, strictOutput: true })
+
+const file = { type: "file", mediaType: "image/png", data: new Uint8Array([137, 80, 78, 71]) } as const
+const scan = Prompt.make([{ role: "user", content: [{ type: "text", text: "Read it" }, file] }])
+const hasScan = (request: object) => JSON.stringify(request).includes("image_url")
+const blind = () =>
+  endpoint((request) => (hasScan(request) ? refusal("This model does not support image input") : says("null")))
+const readScan = (more: object) =>
+  Agent.make("reader", { input: Prompt.Prompt, output: S.NullOr(Total), ...more }).run(scan)
+
+describe.each(providers)("over %s", (provider) => {
+  it.each([false, true])(
+    "an agent's tools and output have their descriptions (strictOutput: %s)",
+    async (strictOutput) => {
+      const { layers, requests } = endpoint(() => says(written))
+      const tools = [
+        Tool.make("refund", { parameters: Refund, contract: Contract.readOnly, handler: () => Effect.void })
+      ]
+      const { value } = await run(
+        Agent.make("clerk", { tools, output: Refund, strictOutput }).run("Go"),
+        layers[provider]
+      )
+      assert.deepStrictEqual(value, decoded)
+      for (const part of ["tools", "messages"]) assert.match(JSON.stringify(requests[0][part]), described)
+    }
+  )
+
+  it("the tools and objects of a loop under runCalls have them too, and are decoded as before", async () => {
+    const call = { index: 0, id: "a", type: "function", function: { name: "refund", arguments: written } }
+    const { layers, requests } = endpoint(({ tools }) => (tools ? { message: { tool_calls: [call] } } : says(written)))
+    const seen: Array<unknown> = []
+    const toolkit = Toolkit.make(
+      AiTool.make("refund", { parameters: Refund }).annotate(AiTools.Contract, Contract.readOnly)
+    )
+    const loop = Effect.all([
+      LanguageModel.generateText({ prompt: "Go", toolkit }),
+      Stream.runDrain(LanguageModel.streamText({ prompt: "Go", toolkit })),
+      Effect.map(LanguageModel.generateObject({ prompt: "Go", schema: Refund }), ({ value }) => seen.push(value))
+    ]).pipe(
+      AiTools.runCalls(),
+      Effect.provide(toolkit.toLayer({ refund: (params) => Effect.sync(() => void seen.push(params)) }))
+    )
+    assert.isUndefined((await run(loop, layers[provider])).error)
+    assert.deepStrictEqual(seen, [decoded, decoded, decoded])
+    for (const request of requests) assert.match(JSON.stringify(request), described)
+  })
+
+  it.each([
+    ["The compiled grammar is too large, which would cause performance issues.", 400],
+    ["invalid JSON schema in format", 500]
+  ])("after %j, a batch asks without the schema, and one warning quotes that", async (words, status) => {
+    const { layers, requests } = endpoint((request) =>
+      request.response_format ? refusal(words, status) : says('{"total":4}')
+    )
+    const { value, warnings } = await run(Effect.forEach(["a", "b"], strictReader.run), layers[provider])
+    assert.deepStrictEqual([value, requests.length, warnings.length], [[{ total: 4 }, { total: 4 }], 4, 1])
+    assert.isTrue(warnings[0]!.endsWith(`said: ${words}`), warnings[0])
+  })
+
+  it.each([
+    ["Anthropic", () => refusal("Your credit balance is too low to access the Anthropic API.")],
+    [
+      "Anthropic behind OpenRouter",
+      () => relayedRefusal("Your credit balance is too low to access the Anthropic API.")
+    ],
+    ["OpenRouter", () => refusal("Insufficient credits", 402)]
+  ])("an empty account at %s is an exhausted quota, and blames nothing else", async (_, reply) => {
+    const { layers, requests } = endpoint(reply)
+    const { error, warnings } = await run(strictReader.run("Tea"), layers[provider])
+    assert.deepStrictEqual([error.reason.error.reason._tag, requests.length, warnings], ["QuotaExhaustedError", 1, []])
+  })
+
+  it("an answer without a refused scan gets a warning, which does not blame strictOutput", async () => {
+    const { value, warnings } = await run(readScan({ strictOutput: true }), blind().layers[provider])
+    assert.deepStrictEqual([value, warnings.length], [null, 1])
+    assert.match(warnings[0]!, /without seeing.*requireFiles.*does not support image input/)
+  })
+
+  it("with requireFiles, the model fails, and the next one sees the scan", async () => {
+    const [first, second] = [blind(), endpoint((request) => says(hasScan(request) ? '{"total":4}' : "null"))]
+    const alone = await run(readScan({ requireFiles: true }), first.layers[provider])
+    assert.deepStrictEqual([alone.error.reason._tag, first.requests.length], ["ModelFailed", 1])
+    const plan = ExecutionPlan.make({ provide: first.layers[provider] }, { provide: second.layers[provider] })
+    assert.deepStrictEqual(await run(readScan({ requireFiles: true }), Agent.fallback(plan)), {
+      value: { total: 4 },
+      warnings: []
+    })
+  })
+})
+
+it("requireFiles sends a file that an earlier answer has left out", async () => {
+  const { value } = await run(Agent.run({ prompt: scan, tools: [] }), blind().layers.compat)
+  const seeing = endpoint(() => says("Now I see."))
+  const prompt = Prompt.concat(value.history, "Again")
+  for (const requireFiles of [false, true])
+    await run(Agent.run({ prompt, tools: [], requireFiles }), seeing.layers.compat)
+  assert.deepStrictEqual(seeing.requests.map(hasScan), [false, true])
+})
+
+it("a refusal that no file explains warns of nothing", async () => {
+  const { error, warnings } = await run(
+    readScan({ strictOutput: true }),
+    endpoint(() => refusal("no such model")).layers.compat
+  )
+  assert.deepStrictEqual([error.reason._tag, warnings], ["ModelFailed", []])
+})
+
+it("createChats takes requireFiles", async () => {
+  const [first, second] = [blind(), endpoint(() => says("A scan."))]
+  const model = [first.sdkModel, second.sdkModel]
+  const chats = await createChats({ model, log: ":memory:", requireFiles: true, prompt: scan })
+  const { text } = await chats.send("7", "Well?", { owner: "ada" }).finally(() => chats.close())
+  assert.deepStrictEqual([text, first.requests.length, second.requests.map(hasScan)], ["A scan.", 1, [true]])
+})
+
+describe("a server behind createOpenAI({ baseURL })", () => {
+  const generate = async (schema: S.Codec<any, any>, text: string) => {
+    const { layers, requests } = endpoint(() => says(text))
+    const { value } = await run(LanguageModel.generateObject({ prompt: "Go", schema }), layers.sdk)
+    return { value: value?.value, sent: JSON.stringify(requests[0].response_format) }
+  }
+  const description = "A title"
+
+  it.each([
+    [S.String.check(S.isMaxLength(20)).annotate({ description }), /A title.*at most 20/],
+    [S.String.check(S.isMaxLength(20)).annotate({ description }).check(S.isMinLength(2)), /A title.*least 2.*most 20/],
+    [S.Array(S.String).check(S.isUnique()).annotate({ description }), /A title.*unique/],
+    [S.Date.annotate({ description }), /A title.*Date/]
+  ])("reads the limits of a described field %#", async (title, expected) => {
+    assert.match((await generate(S.Struct({ title }), "{}")).sent, expected)
+  })
+
+  const Reading = S.Union([S.Struct({ value: S.Int }), S.Struct({ error: S.String })])
+
+  it.each([
+    [Reading, '{"value":12}', { value: 12 }],
+    [Reading, '{"value":{"value":12}}', { value: 12 }],
+    [S.Record(S.String, S.Int), '{"value":12}', { value: 12 }],
+    [S.NullOr(S.Struct({ a: S.optionalKey(S.Int) })), '{"value":{"a":"wrong"}}', undefined]
+  ])("may answer in either form %#", async (schema, text, expected) => {
+    assert.deepStrictEqual((await generate(schema, text)).value, expected)
+  })
+})
+
+describe("under strictOutput, a misfit", () => {
+  const Contact = S.Struct({ kind: S.Literals(["person"]), phone: S.optionalKey(S.String.check(S.isMinLength(3))) })
+  const play = async (output: S.Codec<any, any>, text: string, strictOutput = true) => {
+    const model = ScriptedModel.make(() => text)
+    const { value } = await run(Agent.run({ prompt: "Go", tools: [], output, strictOutput, maxTurns: 3 }), model.layer)
+    const notes = model.prompts().map(({ content }) => JSON.stringify(content.filter(({ role }) => role === "user")[1]))
+    assert.strictEqual(notes[2], notes[1])
+    return { read: notes[1]!, end: value }
+  }
+
+  it.each([
+    [Contact, '{"kind":"Person","phone":null}', /kind/, /phone/],
+    [Contact, '{"kind":"person","phone":"1"}', /phone/, /kind/],
+    [S.Array(Contact), '{"value":[{"kind":"Person","phone":null}]}', /value.*kind/, /phone/],
+    [S.Array(Contact), '[{"kind":"Person","phone":null}]', /value.*kind/, /phone/],
+    [S.Record(S.String, S.Int), '{"value":[{"0":"tea","1":"two"}]}', /Expected number/, /Expected object/]
+  ])("is explained by the schema that the model has read %#", async (output, text, named, spared) => {
+    const { read } = await play(output, text)
+    assert.match(read, named)
+    assert.notMatch(read, spared)
+  })
+
+  it("keeps its words in the end and in the history, which a stored job may have passed to a call", async () => {
+    const text = '{"kind":"Person","phone":null}'
+    const [strict, plain] = [await play(Contact, text), await play(Contact, text, false)]
+    assert.deepStrictEqual([strict.end.misfit, strict.end.history], [plain.end.misfit, plain.end.history])
+    assert.include(plain.read, "phone")
+  })
+})

@@ -110,7 +110,7 @@ it("createChats survives each deploy", async () => {
   const [log, sent] = [join(folder, "chats.db"), [] as Array<string>]
   for (const instructions of deploys) {
     const chats = await createChats({ model: anthropic(sent), instructions, log })
-    await chats.send("7", "Well?", { owner: "ada" }).finally(() => chats.close())
+    await chats.send("7", "Well?", { owner: "ada", id: `message-${sent.length}` }).finally(() => chats.close())
   }
   assert.deepStrictEqual(sent, expected)
 })

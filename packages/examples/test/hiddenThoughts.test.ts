@@ -49,6 +49,6 @@ it("createChats charges the thoughts", async () => {
     log: ":memory:",
     modelSettings: { charge: ({ outputTokens }) => ({ cents: charged.push(outputTokens) }) }
   })
-  await chats.send("7", "Well?", { owner: "ada" }).finally(() => chats.close())
+  await chats.send("7", "Well?", { owner: "ada", id: "first" }).finally(() => chats.close())
   assert.deepStrictEqual(charged, [910])
 })

@@ -129,7 +129,7 @@ it("createChats takes requireFiles", async () => {
   const [first, second] = [blind(), endpoint(() => says("A scan."))]
   const model = [first.sdkModel, second.sdkModel]
   const chats = await createChats({ model, log: ":memory:", requireFiles: true, prompt: scan })
-  const { text } = await chats.send("7", "Well?", { owner: "ada" }).finally(() => chats.close())
+  const { text } = await chats.send("7", "Well?", { owner: "ada", id: "first" }).finally(() => chats.close())
   assert.deepStrictEqual([text, first.requests.length, second.requests.map(hasScan)], ["A scan.", 1, [true]])
 })
 

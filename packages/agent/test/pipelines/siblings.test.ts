@@ -1,7 +1,7 @@
 /** The first job that fails in an outage interrupts its siblings, which meet the same outage while they are handed over. */
 import { assert, describe } from "@effect/vitest"
-import { Agent } from "@toolscope/agent"
-import { Fanout, Session } from "@toolscope/core"
+import { Agent, ScriptedModel } from "@toolscope/agent"
+import { Contract, Fanout, Session, Tool } from "@toolscope/core"
 import { Effect, Schema } from "effect"
 import { down } from "../office.ts"
 import { composite, type Desk, Echo, errorOf, jobs, reading, test, type Work } from "./desk.ts"
@@ -62,4 +62,15 @@ test("a handover keeps the step with which a job has handled its outage", functi
   )
   yield* Effect.timeoutOption(job, 200)
   assert.deepStrictEqual([yield* job, asked], [1, ["x"]])
+})
+
+test("a handover keeps a read that has ended during its drain, beside one whose service was away", function* () {
+  let paid = 0
+  const away = () => Promise.reject(Object.assign(new Error("unavailable"), { status: 503 }))
+  const News = Tool.fromPromise("news", { contract: Contract.readOnly, execute: away })
+  const Research = reading(Effect.suspend(() => (paid++, Effect.sleep(2_000))))
+  const languageModel = ScriptedModel.byPlace([[{ call: "news" }, { call: "read" }], "Done."])
+  const brief = Agent.make("analyst", { tools: [News, Research], languageModel }).run("Brief me")
+  const job = Effect.timeout(Session.resumable(brief, "brief", { drain: "10 seconds" }), 1_500)
+  assert.deepStrictEqual([yield* Effect.retry(job, { times: 3 }), paid], ["Done.", 1])
 })

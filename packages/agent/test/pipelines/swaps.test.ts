@@ -1,7 +1,7 @@
 /** A handler finds the stored answers of its agents by their order. */
 import { assert, describe } from "@effect/vitest"
-import { Fanout, Log, Session } from "@toolscope/core"
-import { Effect, type Schema } from "effect"
+import { Contract, Fanout, Log, Session, Tool } from "@toolscope/core"
+import { Effect, Schema } from "effect"
 import { readFileSync } from "node:fs"
 import { composite, each, Echo, errorOf, test, type Work } from "./desk.ts"
 
@@ -55,4 +55,29 @@ for (const [version, begin] of Object.entries(beginnings))
 test("a composite of 0.8.0, which stored no digests, continues", function* ({ asked, warnings }) {
   yield* loadGolden("0.8.0/inputs")
   assert.deepStrictEqual([yield* batchOf("abcd"), asked, warnings], [["a", "b", "c", "d"], ["c", "d"], []])
+})
+
+for (const fixedBy of ["a tool", "a step"])
+  test(`a composite that has files reviewed before and after ${fixedBy} fixes them continues`, function* () {
+    let files = ["draft a", "draft b"]
+    const change = Effect.sync(() => void (files = ["fixed a", "fixed b"]))
+    const Fix = Tool.make("fix", { contract: Contract.irreversible, handler: () => change })
+    const fix: Work = fixedBy === "a tool" ? Fanout.call(Fix) : Session.step("fix", change, { success: Schema.Void })
+    const review = Effect.suspend(() => each((text) => Echo.run(text), 1, files))
+    const polish = Effect.map(Effect.all([review, fix, review, Effect.sleep(1_000)]), ([a, , b]) => [...a, ...b])
+    const Polish = Tool.composite("polish", { tools: [Echo, Fix], handler: () => Effect.orDie(polish) })
+    const job = Session.resumable(Fanout.call(Polish), "change", { drain: 10 })
+    yield* Effect.timeoutOption(job, 600)
+    assert.deepStrictEqual(yield* job, ["draft a", "draft b", "fixed a", "fixed b"])
+  })
+
+test("a composite that writes after each answer still diverges if its list has shrunk", function* () {
+  const Note = Tool.make("note", { contract: Contract.idempotent, handler: () => Effect.void })
+  const jobOf = (items: string) => {
+    const all = each((item) => Effect.tap(Echo.run(item), Fanout.call(Note)), 1, items.split(""))
+    const All = Tool.composite("all", { tools: [Echo, Note], handler: () => Effect.orDie(all) })
+    return Session.resumable(Fanout.call(All), "notes", { drain: 10 })
+  }
+  yield* Effect.timeoutOption(jobOf("abcd"), 350)
+  assert.strictEqual((yield* errorOf(jobOf("bcd")))._tag, "Diverged")
 })

@@ -37,6 +37,17 @@ it("declares the types, descriptions and undos of the tools", () => {
   `)
 })
 
+it("declares the descriptions of numbers, dates and classes, also if they are optional", () => {
+  class Price extends Schema.Class<Price>("Price")({ net: Schema.Int }, { description: "Without tax" }) {}
+  const parameters = Schema.Struct({
+    amount: Schema.optional(Schema.Number.annotate({ description: "In cents" })),
+    due: Schema.NullOr(Schema.Date.annotate({ description: "In UTC" })),
+    price: Price
+  })
+  const { description } = CodeMode.tool([Tool.make("bill", { parameters, contract: Contract.readOnly, handler })])
+  expect(description).toMatch(/In cents \*\/ amount.*In UTC \*\/ due.*Without tax \*\/ price/)
+})
+
 describe("a JSON Schema", () => {
   it.each([
     [{ type: ["string", "null"] }, "string | null"],

@@ -2,7 +2,7 @@
  * A model reads every description that the user has written, also of a value that has another form in JSON.
  */
 import { assert, it } from "@effect/vitest"
-import { Contract, Tool } from "@toolscope/core"
+import { Contract, StrictSchema, Tool } from "@toolscope/core"
 import { Effect, Schema as S } from "effect"
 
 const description = "in cents"
@@ -17,7 +17,7 @@ const treeOf = (amount: S.Top) => {
 const schemaOf = (field: S.Top, strict = false) => {
   const parameters = S.Struct({ field: field as S.Codec<unknown> })
   const tool = Tool.make("pay", { parameters, contract: Contract.readOnly, handler: () => Effect.void })
-  return Tool.parametersJsonSchema(tool, { strict })
+  return strict ? StrictSchema.make([tool]).parameters("pay") : Tool.parametersJsonSchema(tool)
 }
 
 const withoutTexts = (json: unknown) =>
@@ -47,6 +47,7 @@ it.each<readonly [string, (amount: S.Top) => S.Top]>([
   ["a tuple", (amount) => S.Tuple([S.String, amount]).check(S.isMinLength(2))],
   ["a record", (amount) => S.Record(S.String, amount)],
   ["optional keys", (amount) => S.Struct({ a: S.optionalKey(amount), b: amount })],
+  ["a nullable number", (amount) => S.Struct({ a: S.optional(amount), b: S.NullOr(amount) })],
   ["a recursive struct", treeOf],
   [
     "a class that is used twice",

@@ -116,8 +116,8 @@ it("createChats survives each deploy", async () => {
 })
 
 it("the reasoning of another provider stays, and a second refusal is the answer", async () => {
-  const gemini = { type: "reasoning.encrypted", data: "of-gemini", format: "google-gemini-v1" }
-  const reasoning = Prompt.reasoningPart({ text: "", options: { openrouter: { reasoningDetails: [gemini] } } as never })
+  const gemini = { type: "reasoning.encrypted", data: "of-gemini", format: "google-gemini-v1" } as const
+  const reasoning = Prompt.reasoningPart({ text: "", options: { openrouter: { reasoningDetails: [gemini] } } })
   const answer = Prompt.assistantMessage({ content: [reasoning, Prompt.textPart({ text: "Hello." })] })
   const prompt = Prompt.concat(Prompt.fromMessages([...Prompt.make("Hi").content, answer]), "Well?")
   const { layers, requests } = endpoint(() => relayedRefusal(words))

@@ -40,11 +40,18 @@ const literalOf = (value: unknown): string => (typeof value === "bigint" ? `${va
 
 const safeRange: ReadonlyArray<unknown> = [Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER]
 
-const notesOf = (schema: unknown): ReadonlyArray<unknown> => {
+/** The text of a class stands in its definition, and that of a nullable value beside `null`. */
+const descriptionOf = ({ $ref, anyOf, description }: Schema, root: unknown): unknown => {
+  const [only, other] = listOf(anyOf).filter((one) => !isSchema(one) || one["type"] !== "null")
+  const inner = typeof $ref === "string" ? targetOf(root, $ref) : other === undefined && only
+  return description ?? (isSchema(inner) ? inner["description"] : undefined)
+}
+
+const notesOf = (schema: unknown, root: unknown): ReadonlyArray<unknown> => {
   if (!isSchema(schema)) return []
   // zod states the range of safe integers for every integer
   const stated = constraints.filter((key) => key in schema && !safeRange.includes(schema[key]))
-  const own = [schema["description"], schema["type"] === "integer" && "Integer."]
+  const own = [descriptionOf(schema, root), schema["type"] === "integer" && "Integer."]
   return [...own, ...stated.map((key) => `@${key} ${literalOf(schema[key])}`)]
 }
 
@@ -103,7 +110,7 @@ export const typeOf = (root: unknown): string => {
   ): string => {
     const fields = Object.entries(isSchema(properties) ? properties : {}).map(([name, field]) => {
       const mark = listOf(required).includes(name) ? "" : "?"
-      return `${commentOf(notesOf(field))}${keyOf(name)}${mark}: ${membersOf(field, path).join(" | ")}`
+      return `${commentOf(notesOf(field, root))}${keyOf(name)}${mark}: ${membersOf(field, path).join(" | ")}`
     })
     const isOpen = isSchema(others)
       ? fields.length === 0 || Object.keys(others).length > 0

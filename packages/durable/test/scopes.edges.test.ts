@@ -116,7 +116,7 @@ describe("a double click", () => {
   it.live.each([
     ["a plain write", Contract.make({ effect: "additive" }), 1],
     ["an idempotent write", Contract.make({ effect: "mutating", repeat: "natural" }), 0],
-    ["a write with once", Contract.once(["trip"]), 0]
+    ["a new write with once", Contract.once(["trip"]), 1]
   ] as const)("keeps a row for review only if %s beside a read may be doubled", ([_, booking, rows]) =>
     Effect.gen(function* () {
       const { Book, pay, Price } = makeShop({ booking })

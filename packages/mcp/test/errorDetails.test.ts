@@ -54,3 +54,10 @@ it.each([
 it("cuts long content", () => {
   assert.match(detailsOf({ page: "/unlock", rows: Array(9_000).fill(1) })!, /^(?=\{"page":"\/unlock").{1999}…$/)
 })
+
+it("masks the secrets of an error without text, whose message is its structured content", () => {
+  const result = { isError: true, content: [], structuredContent: { reason: "refused", password: "word", note: PIN } }
+  const { message }: any = Result.merge(Result.try(() => answerOf(server, { name: "open" } as any, result)))
+  assert.include(message, '"reason":"refused"')
+  assert.notMatch(message, /"word"|hidden/)
+})

@@ -270,6 +270,8 @@ const reviewed = Effect.fnUntraced(function* (path: keyof typeof paths, more: Re
   ])
     assert.strictEqual(yield* reasonOf(reply), "ForReviewer")
   const waiting = Effect.map(Inbox.list(log), ({ items }) => items)
+  const [entry] = yield* Effect.repeat(Effect.delay(waiting, 20), { until: (entries) => entries.length > 0 })
+  assert.strictEqual(entry!.user, "ada")
   return { bank, chat, log, question: asked.question, waiting }
 })
 

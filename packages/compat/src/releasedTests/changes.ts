@@ -10,5 +10,13 @@ export const changes: ReadonlyArray<Change> = [
     reason: "reworded",
     what: "The version is 0.10.0",
     tests: { "cli/test/live/run.test.ts": ["are 0 for help and version"] }
+  },
+  {
+    reason: "corrected",
+    what: "A new write with once may be a second one, so it leaves a mark for review, and stamps have version 2. Release 0.9 reads both",
+    tests: {
+      "durable/test/scopes.edges.test.ts": ["keeps a row for review only if a write with once"],
+      "durable/test/golden.test.ts": ["with entries for review is what", "with shared rooms is what"]
+    }
   }
 ]

@@ -1,12 +1,23 @@
 /**
- * Keeps release 0.7 from hiding the entries for review. It indexes a session without them, and takes the session's mark.
+ * Keeps earlier releases from hiding the entries for review. Release 0.7 indexes a session without any, and 0.9 without those of
+ * writes with `once`. Both take the session's mark.
  *
  * The index of writes names the sessions that may have such entries. We store a **stamp** among their rows, with their last
- * tick. Release 0.7 deletes the stamp with the other rows, or stores a later tick, and so we know what to index again.
+ * tick and a version. An earlier release deletes or replaces the stamp, or stores a later tick, and so we know what to index again.
+ *
+ * Before 0.10, a write with `once` left no such name. So each older session that may have one becomes a **suspect** until we have indexed it.
  */
-import { never, reviewHash } from "@toolscope/core/internal/shared/inbox"
+import { claimsMark, never, reviewHash } from "@toolscope/core/internal/shared/inbox"
+import type { LogError } from "@toolscope/core/Log"
+import * as Effect from "effect/Effect"
 import type { SqlClient } from "effect/sql/SqlClient"
 import type { Fragment } from "effect/sql/Statement"
+import { use } from "./failure.ts"
+
+/** The column `kind` of a stamp. It is empty in version 1. */
+const version = "2"
+
+const suspectMark = "suspect"
 
 const mayNeedReview = (sql: SqlClient): Fragment => sql`w.state = 'troubled' AND w.hash = ${reviewHash}`
 
@@ -15,7 +26,7 @@ const lastTick = (sql: SqlClient): Fragment => sql`(SELECT MAX(seq) FROM toolsco
 /** Selects the sessions that lack a current stamp. */
 export const unstamped = (sql: SqlClient): Fragment => sql`
   SELECT w.session FROM toolscope_writes w WHERE ${mayNeedReview(sql)}
-  AND COALESCE((SELECT i.at FROM toolscope_inbox i WHERE i.session = w.session AND i.id = 'stamp'), -1) < ${lastTick(sql)}`
+  AND COALESCE((SELECT i.at FROM toolscope_inbox i WHERE i.session = w.session AND i.id = 'stamp' AND i.kind = ${version}), -1) < ${lastTick(sql)}`
 
 /** The tick for the stamp of a session, or null if it needs none. Joining two columns makes SQLite search by session, and not by state. */
 export const tickToStamp = (sql: SqlClient, session: Fragment): Fragment => sql`
@@ -25,7 +36,7 @@ export const tickToStamp = (sql: SqlClient, session: Fragment): Fragment => sql`
 export const stampOf = (session: string, tick: number): Record<string, string | number | null> => ({
   session,
   id: "stamp",
-  kind: "",
+  kind: version,
   state: "stamp",
   at: tick,
   person_at: never,
@@ -34,3 +45,20 @@ export const stampOf = (session: string, tick: number): Record<string, string | 
   keeper: "",
   body: ""
 })
+
+/** Names the suspects, once for each log that has any. A stamp without a session says that this is done. */
+export const markSuspects = Effect.fnUntraced(function* (sql: SqlClient): Effect.fn.Return<void, LogError> {
+  const marked = yield* use(sql`
+    INSERT INTO toolscope_writes (session, id, hash, state, seq, time, alive)
+    SELECT w.session, ${suspectMark}, ${reviewHash}, 'troubled', w.seq, w.time, w.alive
+    FROM toolscope_inbox_sessions s JOIN toolscope_writes w ON w.session = s.session AND w.id = ${claimsMark}
+    WHERE NOT EXISTS (SELECT 1 FROM toolscope_inbox WHERE session = '' AND id = 'suspects')
+    ON CONFLICT DO NOTHING RETURNING session`)
+  if (marked.length === 0) return
+  const done = { ...stampOf("", 0), id: "suspects" }
+  yield* use(sql`INSERT INTO toolscope_inbox ${sql.insert(done)} ON CONFLICT DO NOTHING`)
+})
+
+/** A suspect without a doubled write needs no more stamps. */
+export const clearSuspect = (sql: SqlClient, session: string): Effect.Effect<unknown, LogError> =>
+  use(sql`DELETE FROM toolscope_writes WHERE session = ${session} AND id = ${suspectMark}`)

@@ -195,3 +195,15 @@ it.effect.each([true, false])("a pass names a probe only if it says no before a 
     )
   )
 )
+
+it.effect("a plain sweep of a program without a model says which writes a second request would repeat", () =>
+  Effect.gen(function* () {
+    const summaryOf = (contract: Contract.Contract) => {
+      const Ticket = Tool.make("ticket", { contract, handler: () => Effect.void })
+      const sweep = Sweep.everyFault({ setup: Effect.void, start: () => Fanout.call(Ticket), invariant: () => true })
+      return Effect.map(sweep, ({ summary }) => summary)
+    }
+    assert.include(yield* summaryOf(Contract.irreversible), "under a new id, which may repeat ticket")
+    assert.notInclude(yield* summaryOf(Contract.idempotent), "under a new id")
+  })
+)

@@ -82,8 +82,9 @@ it("roles of PostgreSQL that may only read see the inbox and the sessions", asyn
 
 it("a role without USAGE on the schema of the log is told of that privilege", async () => {
   await using server = await startPostgres()
-  const url = `${server.newDatabase()}?options=--search_path%3Dtoolscope`
-  server.query(url.split("?")[0]!, "CREATE SCHEMA toolscope; CREATE ROLE monitor LOGIN")
+  const database = server.newDatabase()
+  const url = `${database}&options=--search_path%3Dtoolscope`
+  server.query(database, "CREATE SCHEMA toolscope; CREATE ROLE monitor LOGIN")
   const { stderr } = await inProcess(["inbox", "--log", url.replace("toolscope@", "monitor@")])
   assert.include(stderr, "GRANT USAGE ON SCHEMA")
 })

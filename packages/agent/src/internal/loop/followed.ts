@@ -14,6 +14,7 @@ export const followed = <E, R>({ link, model }: Run, answer: Effect.Effect<End, 
     const steps = makeSteps(page)
     model.follower = { steps, flush: page.flush }
     return Effect.provideService(answer, Scene, { page, steps }).pipe(
+      Effect.tap(link.beforeEnd),
       Effect.onExit((exit) => (Exit.isSuccess(exit) ? Effect.void : Effect.sync(() => void steps.end(undefined)))),
       Effect.tap((end) => link.awaitCallback(steps.end(end)))
     )

@@ -2,8 +2,11 @@
  * Instructions that the application computes. They are read inside the call of the model, which a replay skips: so
  * neither their value nor their timing can change a replay, and their failure is an outage.
  */
+import { CallError } from "@toolscope/core"
 import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
+import { notReached, refusalIn } from "../limits/refusal.ts"
 import * as Ai from "../provider/ai.ts"
 
 /** Puts the instructions in front of a conversation. */
@@ -27,6 +30,8 @@ export const makeInstruct = (agent: string, instructions: unknown, input: unknow
     return yield* Effect.fail(new TypeError(`return a string or an Effect of a string, got ${typeof text}`))
   }).pipe(
     Effect.catchCause((cause) => {
+      const refusal = refusalIn(Cause.squash(cause))
+      if (refusal !== undefined) return Effect.die(new CallError.CallError({ reason: notReached(refusal) }))
       warnOnce(`the instructions of the agent "${agent}" have failed`, { cause })
       return Effect.fail(failed())
     })

@@ -3,17 +3,20 @@
  *
  * - **No request is free** unless its provider has refused it: see `bill.ts`.
  */
-import { Attempt } from "@toolscope/core"
+import { Attempt, CallError } from "@toolscope/core"
 import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import { addToTally } from "@toolscope/core/internal/shared/tally"
 import * as Effect from "effect/Effect"
-import { listLimitedUnits, payLines } from "../limits/admit.ts"
+import { listBudgetUnits, payLines } from "../limits/admit.ts"
 import { Lines } from "../limits/line.ts"
-import { type Bill, billOf, type Price, type Receipt } from "./bill.ts"
+import { listQuotaUnits } from "../limits/reservation.ts"
+import type { Bill, Price } from "./bill.ts"
+import type { Payment } from "./payment.ts"
 
 const aboutZero = "the model reports a usage of zero, so the budget counts an estimate, which misses hidden thoughts"
 const aboutNoUsage =
   "the model reports no usage, so Agent.withLimits counts its ceiling, or a higher estimate, which misses hidden thoughts. For createOpenAICompatible, set includeUsage"
+const aboutQuota = "the model reports no tokens, so a quota counts all that each request has reserved"
 
 /** `attempt` is that of a tool that has asked the model directly. */
 export const payLimits = Effect.fnUntraced(function* (
@@ -21,7 +24,10 @@ export const payLimits = Effect.fnUntraced(function* (
   attempt?: object
 ): Effect.fn.Return<void> {
   if (ofLimits === undefined) return
-  const hasBudget = listLimitedUnits(yield* Lines).length > 0
+  const lines = yield* Lines
+  const hasBudget = listBudgetUnits(lines).length > 0
+  const lacksTokens = ending === "zero" || ending === "unmeasured"
+  if (lacksTokens && listQuotaUnits(lines).length > 0) warnOnce(aboutQuota)
   if (hasBudget && ending === "zero") warnOnce(aboutZero)
   if (hasBudget && ending === "unmeasured") warnOnce(aboutNoUsage)
   yield* payLines(ofLimits, attempt)
@@ -40,6 +46,8 @@ const payAll = Effect.fnUntraced(function* (bill: Bill, { hasBudget }: Payer): E
   yield* payLimits(bill)
 })
 
-/** Charges an agent's request to the current attempt, and to the limits around it. `ask` must pass every part to `receipt`. */
-export const charged = <A, E, R>(payer: Payer, receipt: Receipt, ask: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
-  Effect.onExit(ask, (exit) => payAll(billOf(payer, receipt, exit), payer))
+const holdBack = (reason: CallError.NotReached): Effect.Effect<never> => Effect.die(new CallError.CallError({ reason }))
+
+/** Charges an agent's request to the current attempt, and to the limits around it. `ask` must pass every part to the payment's receipt. */
+export const charged = <A, E, R>(payer: Payer, payment: Payment, ask: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  payment.around(ask, (bill) => payAll(bill, payer), holdBack)

@@ -7,7 +7,7 @@ import * as ExecutionPlan from "effect/ExecutionPlan"
 import * as Struct from "effect/Struct"
 import type { Rules } from "./rules.ts"
 import type { ChatsOptions, FixedModels, ListedModel } from "./types.ts"
-import { stepping } from "./steps/model.ts"
+import { nameOf, stepping } from "./steps/model.ts"
 
 const ofPrices = ["ceiling", "charge"] as const
 
@@ -18,11 +18,17 @@ export const modelOf = (
   tools: NonNullable<AiSdkModel.Options["tools"]>,
   { narrowed }: Rules
 ): ReturnType<typeof AiSdkModel.layer> => {
-  const [first, ...others] = Arr.ensure<AiSdkModel.Model | ListedModel>(model).map((entry) => {
-    const { model, ...own } = "model" in entry && !("doStream" in entry) ? entry : { model: entry as AiSdkModel.Model }
+  const listed = Arr.ensure<AiSdkModel.Model | ListedModel>(model).map((entry): ListedModel =>
+    "model" in entry && !("doStream" in entry) ? entry : { model: entry as AiSdkModel.Model }
+  )
+  const priceOf = (name: string): Agent.Price | undefined => {
+    const entry = listed.find(({ model }) => nameOf(model) === name)
+    return entry && Struct.pick(entry, ofPrices)
+  }
+  const [first, ...others] = listed.map(({ model, ...own }) => {
     const settings = { ...Struct.omit({ ...modelSettings, ...own }, ofModelCalls), tools }
     return {
-      provide: Agent.priced(AiSdkModel.layer(stepping(model, narrowed), settings), Struct.pick(own, ofPrices))
+      provide: Agent.priced(AiSdkModel.layer(stepping(model, narrowed, priceOf), settings), Struct.pick(own, ofPrices))
     }
   })
   return others.length === 0 ? first!.provide : Agent.fallback(ExecutionPlan.make(first!, ...others))

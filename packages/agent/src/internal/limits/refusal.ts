@@ -1,0 +1,49 @@
+/**
+ * The refusal of a quota, as a chat stores it.
+ *
+ * - **A refusal is data.** It is a `NotReached` with the field `quota`, which the log keeps. Nothing recognises it by its words.
+ * - **The words name no quota**, because models and browsers read them.
+ */
+import { CallError } from "@toolscope/core"
+import * as Predicate from "effect/Predicate"
+
+/** Why a quota cannot pay. */
+export interface Shortage {
+  readonly _tag: "Shortage"
+  readonly id: string
+  readonly unit: string
+  readonly limit: number
+  readonly used: number
+  /** Present if the call would fit but for this amount, which other calls hold. */
+  readonly reserved?: number
+}
+
+export interface Refusal {
+  readonly quota: string
+  readonly why: string
+}
+
+export const describeShortage = ({ id, limit, reserved, unit, used }: Omit<Shortage, "_tag">): string => {
+  const spent = `the quota ${JSON.stringify(id)} cannot pay for the next call: ${used} of ${limit} ${unit} spent`
+  if (reserved === undefined) return spent
+  return `${spent}, and ${reserved} reserved by calls that are running or have lost their process`
+}
+
+export const refusalOf = ({ id, reserved }: Shortage): Refusal => ({
+  quota: id,
+  why:
+    reserved === undefined
+      ? "the usage limit has been reached"
+      : "running calls have reserved the rest of the usage limit"
+})
+
+export const notReached = ({ quota, why }: Refusal): CallError.NotReached =>
+  Object.assign(new CallError.NotReached({ why }), { quota })
+
+/** Finds the refusal in the error of a call, or in that of an agent. */
+export const refusalIn = (error: unknown): Refusal | undefined => {
+  const reason = Predicate.hasProperty(error, "reason") ? error.reason : undefined
+  if (!Predicate.isTagged(reason, "NotReached") && !Predicate.isTagged(reason, "BudgetExceeded")) return undefined
+  const { quota, why } = reason as Partial<Refusal>
+  return quota === undefined ? undefined : { quota, why: why! }
+}

@@ -1,0 +1,64 @@
+/**
+ * Lets the `prepareStep` of `createChats`, which runs inside a request, name the model that will answer it.
+ *
+ * - **A chosen model pays its own price.** Under a quota, one without a price is not asked.
+ */
+import { CallError } from "@toolscope/core"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Result from "effect/Result"
+import { Lines } from "../limits/line.ts"
+import { listQuotaUnits } from "../limits/reservation.ts"
+import type { Price } from "./bill.ts"
+import type { Payment } from "./payment.ts"
+import { inTokensOnly, over } from "./price.ts"
+import { findUnpriced } from "./reserve.ts"
+
+/** `undefined` stands for the model of the request. `price` replaces amounts of the agent's, and is absent if nobody has stated one. */
+export type Chosen = { readonly name: string; readonly price: Partial<Price> | undefined } | undefined
+
+/** Resolves once the request may be sent. */
+export type Choose = (chosen: Chosen, signal: AbortSignal | undefined) => Promise<void>
+
+export const Choosing: Context.Reference<Choose | undefined> = Context.Reference<Choose | undefined>(
+  "@toolscope/agent/Choosing",
+  { defaultValue: () => undefined }
+)
+
+const notAsked = (why: string): Error => Object.assign(new Error(why), { isRetryable: false })
+
+/** Use it inside the payment. */
+export const withChoice = <A, E, R>(
+  payment: Payment,
+  ofAgent: Price,
+  ask: Effect.Effect<A, E, R>
+): Effect.Effect<A, E, R> =>
+  Effect.contextWith((services: Context.Context<never>) => {
+    const own = payment.price
+    const units = listQuotaUnits(Context.get(services, Lines))
+    let paidFor: string | undefined
+    let refusal: CallError.NotReached | undefined
+    const priceOf = (chosen: Chosen): Price => {
+      if (chosen === undefined) return own
+      const stated = chosen.price && over(ofAgent, { ceiling: chosen.price.ceiling, charge: chosen.price.charge })
+      const unit = findUnpriced(units, stated ?? inTokensOnly)
+      if (unit === undefined) return { ...own, ...stated }
+      throw notAsked(
+        `prepareStep has chosen ${chosen.name}, which has no price in "${unit}" for the quota: list it in the option model, as { model, charge }`
+      )
+    }
+    const choose: Choose = async (chosen, signal) => {
+      if (refusal === undefined && chosen?.name !== paidFor) {
+        // the payment may be over
+        signal?.throwIfAborted()
+        const changed = Effect.result(payment.changePrice(priceOf(chosen)))
+        paidFor = chosen?.name
+        const result = await Effect.runPromiseWith(services)(changed, { signal })
+        if (Result.isFailure(result)) refusal = result.failure
+      }
+      if (refusal !== undefined) throw notAsked(refusal.why)
+    }
+    return Effect.catch(Effect.provideService(ask, Choosing, choose), (error) =>
+      refusal === undefined ? Effect.fail(error) : Effect.die(new CallError.CallError({ reason: refusal }))
+    )
+  })

@@ -19,6 +19,7 @@ const groups = {
     features: source("packages/bench/src/features.ts"),
     trace: source("packages/bench/src/trace.ts"),
     messages: built("packages/examples/test/bench/messages.ts"),
+    quotas: source("packages/examples/test/bench/quotas.ts"),
     trips: built("packages/examples/test/bench/trips.ts"),
     weight: built("packages/bench/src/weight.ts")
   },

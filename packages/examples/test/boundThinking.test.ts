@@ -8,7 +8,7 @@ import { createChats } from "@toolscope/ai-sdk/chat"
 import { Contract, Log, Session } from "@toolscope/core"
 import { Effect, type Layer, Schema, Stream } from "effect"
 import { Tool as AiTool, LanguageModel, Prompt, Toolkit } from "effect/ai"
-import { mkdtempSync, rmSync } from "node:fs"
+import { mkdtempSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { endpoint, relayedRefusal, run } from "./endpoints.ts"
@@ -102,6 +102,20 @@ describe.each(Object.entries(models))("at %s", (_, modelOf) => {
       assert.deepStrictEqual(sent, expected)
     }
   )
+})
+
+/** The ticks of a chat after the versions A and B, whose second answer has the mark `dropsThinking`. The file never changes. */
+const golden = new URL("../../agent/test/golden/0.10.0/dropsThinking.json", import.meta.url)
+
+it("a chat that 0.10.0 stored still leaves out the thinking that was refused", async () => {
+  const [log, sent] = [Log.memory(), [] as Array<string>]
+  const ticks: Array<Schema.Json> = JSON.parse(readFileSync(golden, "utf8"))
+  const restore = Effect.flatMap(log.open("c"), ({ append, flush }) => (ticks.forEach(append), flush))
+  const agent = Session.run(Agent.run({ chat: true, tools: [], instructions: "Version B" }), { id: "c", log })
+  const chat = Effect.andThen(restore, Effect.andThen(Agent.send(log, "c", "Well?"), agent))
+  const { value } = await run(chat, models["Anthropic"]!(sent))
+  assert.deepStrictEqual([value._tag, sent], ["Answered", ["B3"]])
+  assert.include(JSON.stringify(value.history), '"A1"')
 })
 
 it("createChats survives each deploy", async () => {

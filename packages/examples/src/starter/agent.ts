@@ -18,6 +18,8 @@ export const agentOn = <E, R>(log: Effect.Effect<Chat.Store, E, R>) =>
       instructions: "Look up the order's price and stock. Then pay it, and once it is paid, mail the receipt.",
       tools,
       services: ({ owner }) => Layer.succeed(Customer, owner),
+      // Each user may spend this much a day, in all chats and instances. The date in the id starts the next day at zero.
+      quota: ({ owner }) => ({ id: `${owner}/${new Date().toISOString().slice(0, 10)}`, costs: { tokens: 1_000_000 } }),
       fanout: { drain: "30 seconds" }, // how long Stop waits for a running mail
       // The worker asks the probe about a write whose outcome is unknown. After `probeFor`, it calls a person.
       inbox: { review: true, probeFor: "30 seconds", onPerson }

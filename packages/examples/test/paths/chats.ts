@@ -135,7 +135,8 @@ export const chatOf = (given: Route, restarts: boolean): Path => ({
     let hasBegun = false
     const start = async () => {
       const scope = Scope.forkUnsafe(outer)
-      const made = Chat.make({ host: Chat.local(Effect.succeed({ ...log })), ...optionsOf(route, setup) })
+      const host = Chat.local(Effect.succeed({ ...log }))
+      const made = Chat.make({ host, ...optionsOf(route, setup), ...(setup.quota && { quota: setup.quota }) })
       const model = modelOf(route, setup, (text) => (read += text))
       return { scope, chat: await run(made.pipe(Effect.provide(model), Scope.provide(scope))) }
     }

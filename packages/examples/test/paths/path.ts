@@ -42,6 +42,8 @@ export interface Setup {
   /** The calls of a turn stand or fall together. */
   readonly isAtomic?: boolean
   readonly budget?: { readonly costs: Budget.Amounts }
+  /** Only for a chat service. */
+  readonly quota?: () => { readonly id: string; readonly costs: Budget.Amounts }
   /** Pays for an answer of a model that Toolscope itself calls. */
   readonly answer?: { readonly price: Budget.Amounts; readonly onAnswer: () => void }
   readonly resultLimits?: { readonly call: number }

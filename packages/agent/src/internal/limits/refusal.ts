@@ -1,7 +1,7 @@
 /**
  * The refusal of a quota, as a chat stores it.
  *
- * - **A refusal is data.** It is a `NotReached` with the field `quota`, which the log keeps. Nothing recognises it by its words.
+ * - **A refusal is data.** That of a model request is a `NotReached` with the field `quota`, which the log keeps. Nothing recognises it by its words.
  * - **The words name no quota**, because models and browsers read them.
  */
 import { CallError } from "@toolscope/core"
@@ -39,6 +39,10 @@ export const refusalOf = ({ id, reserved }: Shortage): Refusal => ({
 
 export const notReached = ({ quota, why }: Refusal): CallError.NotReached =>
   Object.assign(new CallError.NotReached({ why }), { quota })
+
+/** The id is not enumerable, because a tool may pass this end on to a model, which reads its fields. */
+export const withQuota = <End extends object>(end: End, { quota }: Refusal): End =>
+  Object.defineProperty(end, "quota", { value: quota })
 
 /** Finds the refusal in the error of a call, or in that of an agent. */
 export const refusalIn = (error: unknown): Refusal | undefined => {

@@ -1,0 +1,88 @@
+/**
+ * The quota of the `Chat` service. Each answer costs one dollar, unless a test gives it another price.
+ */
+import { assert, vi } from "@effect/vitest"
+import { Agent, Chat, ScriptedModel } from "@toolscope/agent"
+import { Log, Tool } from "@toolscope/core"
+import { QuotasKey, quotaRowsOf } from "@toolscope/core/internal/shared/quotas"
+import { SqliteLog } from "@toolscope/durable"
+import { Effect, Stream } from "effect"
+import type { Prompt } from "effect/ai"
+import { Echo, reading, test, type Work } from "../pipelines/desk.ts"
+
+const quotaOf = (usd: number) => ({ id: "secret-id", costs: { usd } })
+const dear = Agent.priced(ScriptedModel.layer(["Dear."]), { charge: () => ({ usd: 50 }) })
+
+const open = (options: Partial<Chat.Options<ReadonlyArray<Tool.Any>>>): Work<Chat.Service> =>
+  Chat.make({ tools: [], host: Chat.local(SqliteLog.make(":memory:")), quota: () => quotaOf(9), ...options })
+
+const ask = Effect.fnUntraced(function* (chat: Chat.Service, id = "7", context = {}) {
+  yield* chat.send(id, "Hi", { owner: "ada", context })
+  const events = yield* Stream.runCollect(Stream.takeUntil(chat.events(id), ({ _tag }) => _tag === "Ended"))
+  return events.findLast((event) => event._tag === "Ended")!
+})
+
+const scoped: typeof test = (name, body) =>
+  test(name, function* (desk) {
+    yield* Effect.scoped(Effect.gen(() => body(desk)))
+  })
+
+scoped("says that running calls hold the rest, and not that the limit has been reached", function* ({ provider }) {
+  provider.trouble = () => ({ text: "Late.", after: 60_000 })
+  const chat = yield* open({ quota: () => quotaOf(1) })
+  yield* chat.send("slow", "Hi")
+  yield* Effect.sleep(1_000)
+  const why = "running calls have reserved the rest of the usage limit"
+  assert.deepInclude(yield* ask(chat), { end: "BudgetExceeded", quota: "secret-id", why })
+})
+
+scoped("ends an answer whose summary cannot be paid as a refusal", function* ({ asked }) {
+  const summarize = Agent.summarize({ above: 1, keep: 0, languageModel: dear })
+  const chat = yield* open({ prompt: "An earlier message.", shorten: summarize })
+  assert.deepInclude(yield* ask(chat), { end: "BudgetExceeded", quota: "secret-id" })
+  assert.isEmpty(asked)
+})
+
+const Dear = Agent.make("dear", { languageModel: dear })
+const Briefed = Agent.make("briefed", { instructions: Dear.run("Brief me") })
+const inner: ReadonlyArray<Tool.Any> = [
+  Dear,
+  Briefed,
+  Tool.composite("wrapped", { tools: [Dear], handler: () => Dear.run("Go") as Effect.Effect<string> }),
+  reading(Effect.provide(Echo.run("Go"), dear))
+]
+
+for (const tool of inner)
+  scoped(`lets the model read why the agent in "${tool.name}" was refused, but not the id`, function* () {
+    const model = ScriptedModel.make(({ content }: Prompt.Prompt) =>
+      content.at(-1)!.role === "tool" ? "Sorry." : [{ call: tool.name, params: { task: "Go" } }]
+    )
+    const chat = yield* Effect.provide(
+      open({ tools: [tool] }),
+      Agent.priced(model.layer, { charge: () => ({ usd: 1 }) })
+    )
+    assert.strictEqual((yield* ask(chat)).end, "Answered")
+    const read = JSON.stringify(model.prompts().at(-1))
+    assert.include(read, "the usage limit has been reached")
+    assert.notInclude(read + JSON.stringify(yield* chat.history("7")), "secret-id")
+  })
+
+scoped("asks no model while the log cannot reserve, and answers once it can", function* ({ asked }) {
+  const log = yield* SqliteLog.make(":memory:")
+  const rows = quotaRowsOf(log)!
+  const down = Effect.fail(new Log.LogError({ reason: new Log.Unavailable({ cause: "down" }) }))
+  const reserve = vi.fn(rows.reserve).mockReturnValueOnce(down)
+  const chat = yield* open({ host: Chat.local(Effect.succeed({ ...log, [QuotasKey]: { ...rows, reserve } })) })
+  assert.deepStrictEqual([(yield* ask(chat)).end, asked, reserve.mock.calls.length], ["Answered", ["Hi"], 2])
+})
+
+scoped("gives the function the context of the message, also for a background call", function* ({ mailing, mails }) {
+  const quota = vi.fn((_: Chat.Current) => Effect.succeed(quotaOf(9)))
+  const chat = yield* open({ quota, instructions: "mail", background: [mailing(10, { cost: { usd: 100 } })] })
+  yield* ask(chat, "7", { plan: "gold" })
+  yield* Effect.sleep(50)
+  assert.isAbove(quota.mock.calls.length, 1)
+  for (const [current] of quota.mock.calls)
+    assert.deepStrictEqual(current, { id: "7", owner: "ada", context: { plan: "gold" } })
+  assert.isEmpty(mails)
+})

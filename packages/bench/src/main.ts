@@ -1,6 +1,6 @@
 /**
- * `npm run bench [-- --quick] [-- --json] [-- --check] [-- --sizes 5,1000] [-- --programs] [-- --agents]` measures the cost of a call, of a program
- * of code mode and of an agent's step, as ratios within one run. `--programs` and `--agents` measure only those. Writes the
+ * `npm run bench [-- --quick] [-- --json] [-- --check] [-- --sizes 5,1000] [-- --programs] [-- --agents] [-- --garbage]` measures the cost of a call, of a program
+ * of code mode and of an agent's step, as ratios within one run, and the old garbage of finished runs. The last three flags measure only those. Writes the
  * table to standard output, and its progress to standard error. With `--check`, exits with 1 if a ratio is over its limit.
  */
 import type { ChildProcess } from "node:child_process"
@@ -8,6 +8,7 @@ import { parseArgs } from "node:util"
 import { measureAgents, tableOfAgents } from "./agents.ts"
 import { ask, start } from "./children.ts"
 import { kinds, type Name, names } from "./contenders.ts"
+import { checksOfGarbage, measureGarbage, tableOfGarbage } from "./garbage.ts"
 import { measure, type Samples } from "./measure.ts"
 import { checksOfPrograms, measurePrograms, tableOfPrograms } from "./programs.ts"
 import { checksOf, type Memory, type Result, type Row, rowsOf, tableOf } from "./result.ts"
@@ -20,6 +21,7 @@ const { values: flags } = parseArgs({
     check: { type: "boolean", default: false },
     programs: { type: "boolean", default: false },
     agents: { type: "boolean", default: false },
+    garbage: { type: "boolean", default: false },
     sizes: { type: "string", default: "5,100,1000,10000,100000" }
   }
 })
@@ -37,7 +39,7 @@ const measureSize = (children: ReadonlyMap<Name, ChildProcess>, calls: number): 
   return measure(tasks, flags.quick ? 3 : 21, flags.quick && calls > 20_000 ? 1 : 2)
 }
 
-const isAll = !flags.programs && !flags.agents
+const isAll = !flags.programs && !flags.agents && !flags.garbage
 // the figures of agents are only reported
 const agents = isAll || flags.agents ? await measureAgents(flags.quick) : undefined
 const rows: Array<Row> = []
@@ -57,16 +59,22 @@ for (const name of isAll ? names : []) {
   child.kill()
 }
 const programs = isAll || flags.programs ? await measurePrograms(flags.quick) : undefined
+const garbage = isAll || flags.garbage ? measureGarbage(flags.quick) : undefined
 const result: Result = {
   rows,
   memory,
-  checks: [...checksOf(rows, memory), ...(programs ? checksOfPrograms(programs) : [])]
+  checks: [
+    ...checksOf(rows, memory),
+    ...(programs ? checksOfPrograms(programs) : []),
+    ...checksOfGarbage(garbage ?? [])
+  ]
 }
-const json = JSON.stringify({ node: process.version, ...result, programs, agents }, null, 2)
+const json = JSON.stringify({ node: process.version, ...result, programs, agents, garbage }, null, 2)
 const tables = [
   agents && tableOfAgents(agents),
   programs && tableOfPrograms(programs),
-  (isAll || flags.programs) && tableOf(result)
+  garbage && tableOfGarbage(garbage),
+  result.checks.length > 0 && tableOf(result)
 ]
 console.log(flags.json ? json : tables.filter(Boolean).join("\n\n"))
 if (flags.check && result.checks.some(({ ok }) => !ok)) process.exitCode = 1

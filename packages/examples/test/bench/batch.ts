@@ -1,6 +1,6 @@
 /**
  * `npm run bench batch [-- --documents N] [--only TEXT]`: a batch that is killed at 80 % and continued, with a job for each document, as one
- * workflow of `effect/workflow`, and on `effect/ai` with a table of answers. The provider counts the answers.
+ * workflow of `effect/workflow`, as a workflow for each document, and on `effect/ai` with a table of answers. The provider counts the answers.
  */
 import assert from "node:assert"
 import { fork } from "node:child_process"
@@ -96,7 +96,7 @@ const stores: Record<string, () => Promise<Store>> = {
 
 console.log("| store | way | peak memory | CPU for a document | stored for a document | answers paid twice |")
 for (const [name, open] of Object.entries(stores))
-  for (const way of ["plain", "workflow", "jobs"] as const) {
+  for (const way of ["plain", "workflow", "workflows", "jobs"] as const) {
     if (!`${name} ${way}`.includes(values.only)) continue
     await using store = await open()
     const first = await runProcess(way, store.address, Math.floor(0.8 * documents))

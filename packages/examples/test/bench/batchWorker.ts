@@ -49,6 +49,17 @@ const withSql = async (work: Work): Promise<Work> =>
     ? Effect.provide(work, (await import("@effect/sql-pg")).PgClient.layer({ url: Redacted.make(store) }))
     : Effect.provide(work, (await import("@effect/sql-sqlite-node")).SqliteClient.layer({ filename: store }))
 
+const withEngine = async (work: Work, workflows: Layer.Layer<never, never, any>): Promise<Work> => {
+  const { ClusterWorkflowEngine, SingleRunner } = await import("effect/cluster")
+  const NodeCrypto = await import("@effect/platform-node/NodeCrypto")
+  const engine = workflows.pipe(
+    Layer.provideMerge(ClusterWorkflowEngine.layer),
+    Layer.provide(SingleRunner.layer({ runnerStorage: "memory" })),
+    Layer.provide(NodeCrypto.layer)
+  )
+  return withSql(Effect.provide(work, engine))
+}
+
 const ways = {
   plain: async (): Promise<Work> => {
     const { KeyValueStore, layerSql } = await import("effect/persistence/KeyValueStore")
@@ -63,16 +74,24 @@ const ways = {
   },
   workflow: async (): Promise<Work> => {
     const { Activity, Workflow } = await import("effect/workflow")
-    const { ClusterWorkflowEngine, SingleRunner } = await import("effect/cluster")
-    const NodeCrypto = await import("@effect/platform-node/NodeCrypto")
     const Batch = Workflow.make("batch", { payload: {}, idempotencyKey: () => "batch" })
     const all = forAll((text, name) => Activity.make({ name, success: output, execute: Effect.orDie(generate(text)) }))
-    const engine = Batch.toLayer(() => Effect.asVoid(Effect.orDie(all))).pipe(
-      Layer.provideMerge(ClusterWorkflowEngine.layer),
-      Layer.provide(SingleRunner.layer({ runnerStorage: "memory" })),
-      Layer.provide(NodeCrypto.layer)
+    return withEngine(
+      Batch.execute({}),
+      Batch.toLayer(() => Effect.asVoid(Effect.orDie(all)))
     )
-    return withSql(Effect.provide(Batch.execute({}), engine))
+  },
+  // like a job, each stores its input, and has an id of its own
+  workflows: async (): Promise<Work> => {
+    const { Activity, Workflow } = await import("effect/workflow")
+    const payload = { text: Schema.String, id: Schema.String }
+    const One = Workflow.make("one", { payload, success: output, idempotencyKey: ({ id }) => id })
+    return withEngine(
+      forAll((text, id) => One.execute({ text, id })),
+      One.toLayer(({ text }) =>
+        Activity.make({ name: "summarise", success: output, execute: Effect.orDie(generate(text)) })
+      )
+    )
   },
   jobs: async (): Promise<Work> => {
     const { Agent } = await import("@toolscope/agent")

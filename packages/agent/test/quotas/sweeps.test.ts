@@ -84,20 +84,21 @@ it.live("a message that a quota refuses continues after a top-up, in every race"
 it.live("a refusal stays a refusal after a crash at any point, and the message after a top-up is answered", () =>
   Sweep.everyFault({
     setup: Effect.sync(() => ({ ...makeDesk(), cap: { usd: 0 } })),
-    start: ({ cap, modelAt }, log) => {
+    start: ({ cap, mailing, modelAt }, log) => {
       // the user pays just before the second message
       const quota = () =>
         Effect.map(log.mail("sweep"), (mail) => {
           if (JSON.stringify(mail).includes("I have paid")) cap.usd = 9
           return quotaOf(cap.usd)
         })
-      const layer = Chat.layer({ tools: [], host: Chat.local(Effect.succeed(log)), quota })
+      const host = Chat.local(Effect.succeed(log))
+      const layer = Chat.layer({ instructions: "mail", tools: [mailing(20)], host, quota })
       return { chat: Chat.Chat, layer: Layer.provide(layer, modelAt(1)) }
     },
     messages: ["Hi", "I have paid"],
     invariant: (_, result) => {
       assert(Exit.isSuccess(result))
-      const ends = (result.value as ReadonlyArray<Chat.ChatEvent>).flatMap((event) =>
+      const ends = (result.value as Effect.Success<ReturnType<Chat.Service["history"]>>).flatMap((event) =>
         event._tag === "Ended" ? [event.quota ?? event.end] : []
       )
       assert.match(ends.join(" "), /^(ada )+(Answered|Stopped)$/)

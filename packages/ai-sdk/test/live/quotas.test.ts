@@ -18,7 +18,7 @@ const Search = Tool.make("search", { contract: Contract.readOnly, cost: { usd: 5
 it("refuses a message with the id of the quota, and continues it after a restart with more money", async () => {
   const Look = Tool.make("look", { contract: Contract.readOnly, handler: () => Effect.void })
   const model = scripted([[{ call: "look" }], ["Found."]])
-  const options = { model, log: fileOfLog(), tools: { look: Look } }
+  const options = { model, log: fileOfLog(), tools: { look: Look } as never }
   const first = await createChats({ ...options, ...capped(1) })
   for (const _ of [1, 2])
     assert.deepInclude(await first.send("7", "Hi", ada), { end: "BudgetExceeded", quota: "secret-id" })
@@ -36,7 +36,7 @@ it("gives its function the login's context, and the browser no id", async () => 
     handler: () => helper.run("Go") as Effect.Effect<string>
   })
   const calls = [{ call: "search" }, { call: "helper", input: { task: "Go" } }, { call: "wrapped" }]
-  const tools = { search: Search, helper, wrapped: Wrapped }
+  const tools = { search: Search, helper, wrapped: Wrapped } as never
   const { get, post, useChat } = await open([calls], { ...capped(1), quota, tools, showErrors: true, showValues: true })
   const message = { id: "m1", role: "user", parts: [{ type: "text", text: "Hi" }] }
   const stream = await (await post("", { id: "7", messages: [message] })).text()
@@ -59,7 +59,7 @@ it("does not take a failure with the words of a refusal for one", async () => {
 
 it("lets no other model take over a refusal", async () => {
   const spare = scripted([])
-  const { chats } = await open([], { ...capped(0), model: [scripted([]), { model: spare, ...at(0) }] })
+  const { chats } = await open([], { ...capped(0), model: [scripted([]), { model: spare, ...at(0) }] as never })
   assert.strictEqual((await chats.send("7", "Hi", ada)).quota, "secret-id")
   assert.isEmpty(spare.doStreamCalls)
 })
@@ -67,7 +67,7 @@ it("lets no other model take over a refusal", async () => {
 const choosing = async (options: Partial<ChatsOptions>, isListed: boolean) => {
   const [cheap, dear] = [scripted([]), Object.assign(scripted([]), { modelId: "dear" })]
   const model = isListed ? [cheap, { model: dear, ...at(5) }] : cheap
-  const { chats } = await open([], { ...options, model, prepareStep: () => ({ model: dear }) })
+  const { chats } = await open([], { ...options, model: model as never, prepareStep: () => ({ model: dear }) })
   return { chats, asked: () => cheap.doStreamCalls.length + dear.doStreamCalls.length }
 }
 

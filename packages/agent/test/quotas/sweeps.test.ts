@@ -98,9 +98,7 @@ it.live("a refusal stays a refusal after a crash at any point, and the message a
     messages: ["Hi", "I have paid"],
     invariant: (_, result) => {
       assert(Exit.isSuccess(result))
-      const ends = (result.value as Effect.Success<ReturnType<Chat.Service["history"]>>).flatMap((event) =>
-        event._tag === "Ended" ? [event.quota ?? event.end] : []
-      )
+      const ends = result.value.flatMap((event) => (event._tag === "Ended" ? [event.quota ?? event.end] : []))
       assert.match(ends.join(" "), /^(ada )+(Answered|Stopped)$/)
     }
   })

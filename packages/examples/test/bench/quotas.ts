@@ -18,11 +18,10 @@ const costs = { tokens: 1e12 }
 const Look = Tool.make("look", { contract: Contract.readOnly, handler: () => Effect.succeed("nothing") })
 const Clerk = Agent.make("clerk", { tools: [Look] })
 
-const modelAfter = (after: number) =>
-  ScriptedModel.layer(({ content }) => {
-    const isLast = content.filter(({ role }) => role === "tool").length === requestsPerJob - 1
-    return isLast ? { text: "Done.", after } : { calls: [{ call: "look" }], after }
-  })
+const model = ScriptedModel.layer(({ content }) => {
+  const isLast = content.filter(({ role }) => role === "tool").length === requestsPerJob - 1
+  return isLast ? "Done." : [{ call: "look" }]
+})
 
 const job = Effect.suspend(() => Session.resumable(Clerk.run("Go"), crypto.randomUUID()))
 const sides = {
@@ -33,25 +32,24 @@ const sides = {
 
 const median = (all: ReadonlyArray<number>): number => all.toSorted((a, b) => a - b)[all.length >> 1]!
 
-const measure = Effect.fnUntraced(function* (after: number) {
+const measure = Effect.gen(function* () {
   const times = Object.entries(sides).map(([name, run]) => ({ name, run, millis: [] as Array<number> }))
   // the first round only warms up
   for (let round = 0; round <= rounds; round++)
     for (const { millis, run } of times) {
       const began = performance.now()
       const all = Array.from({ length: jobs }, (_, user) => run(user))
-      yield* Effect.provide(Effect.all(all, { concurrency: jobs }), modelAfter(after))
+      yield* Effect.all(all, { concurrency: jobs })
       if (round > 0) millis.push(performance.now() - began)
     }
-  console.log(`the model answers after ${after} ms`)
   for (const { millis, name } of times) {
     const ratios = millis.map((one, round) => one / times[0]!.millis[round]!)
     const range = `${Math.min(...ratios).toFixed(2)}-${Math.max(...ratios).toFixed(2)}`
-    console.log(`  ${name}: ${median(millis).toFixed(0)} ms, ratio ${median(ratios).toFixed(2)} (${range})`)
+    console.log(`${name}: ${median(millis).toFixed(0)} ms, ratio ${median(ratios).toFixed(2)} (${range})`)
   }
 })
 
 await using server = await startPostgresWith(["fsync=on"])
 const url = server.newDatabase()
 assert.strictEqual(server.query(url, "SHOW fsync"), "on")
-await Effect.runPromise(Effect.provide(Effect.forEach([0, 1_000], measure), PostgresLog.layer(url)))
+await Effect.runPromise(Effect.provide(measure, [model, PostgresLog.layer(url)]))

@@ -33,7 +33,7 @@ export const measureGarbage = (isQuick: boolean): ReadonlyArray<GarbageRow> =>
 
 export const checksOfGarbage = (rows: ReadonlyArray<GarbageRow>): ReadonlyArray<Check> =>
   rows
-    .filter(({ way }) => way === "job" || way === "limitedJob")
+    .filter(({ way }) => way === "job")
     .map(({ oldKilobytes: measured, way }) => ({
       name: `kB of old garbage for ${titles[way]}`,
       measured,

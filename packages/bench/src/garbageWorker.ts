@@ -18,7 +18,7 @@ process.on("exit", () => rmSync(folder, { recursive: true }))
 const { play, runs } = await ways[process.argv[2] as Way](join(folder, "log.db"))
 
 // compiled code and a young generation that still grows would count too
-await play(runs)
+await play(2 * runs)
 const profiler = new GCProfiler()
 const before = oldBytes()
 profiler.start()

@@ -38,26 +38,29 @@ export interface InputPlace {
   readonly place: string
 }
 
-/** Takes messages until none is left. If the log continues after this place, only replays the stored ones. */
-export const receive = ({ caller, place: first, storage }: InputPlace): Effect.Effect<ReadonlyArray<Message>> => {
+const takeAll = Effect.fnUntraced(function* (
+  { caller, place: first, storage }: InputPlace,
+  isFollowed: boolean
+): Effect.fn.Return<ReadonlyArray<Message>> {
   const { mailbox, past } = storage
-  const takeAll = Effect.fnUntraced(function* (isFollowed: boolean) {
-    const taken: Array<Message> = []
-    for (;;) {
-      const place = `${first}~${taken.length}`
-      const stored = past.inputs.get(place) as ReadonlyArray<Message> | undefined
-      const messages = stored ?? (isFollowed || storage.isStopping ? [] : yield* mailbox.take)
-      if (messages.length === 0) return taken
-      yield* storage.keep(caller, { kind: "messages", place, value: sanitizeWhole(messages) })
-      for (const message of messages) {
-        yield* mailbox.drop(message)
-        taken.push(message)
-      }
+  const taken: Array<Message> = []
+  for (;;) {
+    const place = `${first}~${taken.length}`
+    const stored = past.inputs.get(place) as ReadonlyArray<Message> | undefined
+    const messages = stored ?? (isFollowed || storage.isStopping ? [] : yield* mailbox.take)
+    if (messages.length === 0) return taken
+    yield* storage.keep(caller, { kind: "messages", place, value: sanitizeWhole(messages) })
+    for (const message of messages) {
+      yield* mailbox.drop(message)
+      taken.push(message)
     }
-  })
+  }
+})
+
+/** Takes messages until none is left. If the log continues after this place, only replays the stored ones. */
+export const receive = (at: InputPlace): Effect.Effect<ReadonlyArray<Message>> =>
   // lazy: if this is the program's last `receive`, the next process must be able to take new messages in it
-  return storage.turnsOf(caller).waitAt(first, takeAll, { isLazy: true })
-}
+  at.storage.turnsOf(at.caller).waitAt(at.place, (isFollowed) => takeAll(at, isFollowed), { isLazy: true })
 
 // ---- refusals
 

@@ -16,6 +16,6 @@ export const aroundHandler = (
 ): Tool.Any => {
   const own = guardsOf(tool)
   const handler = Effect.succeed(Object.assign((params: never) => handle(params), { isGuard: own.length > 0 }))
-  guards.set(handler, own)
+  guards.attach(handler, own)
   return copyOf(tool, { handler })
 }

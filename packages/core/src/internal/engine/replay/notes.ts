@@ -1,0 +1,45 @@
+/**
+ * The notes of one job or handler: what became of a nested job whose own log cannot tell.
+ *
+ * - **Only once the owner has continued.** A note waits for the owner's next run, nested job or success. An owner that ends
+ *   first has given nothing up, so its next run continues the nested job.
+ * - **A note is a stored format.** Version 1 is the text `~note1`, its JSON and `~invalid`, among the turns of its owner.
+ *   Earlier releases pass over a turn with that ending.
+ */
+
+/** The ending of a mark among the turns, for which no replay waits. No run id can end in this, because places escape its `~`. */
+export const markEnding = "~invalid"
+
+const version = "~note1"
+
+export type Note =
+  | { readonly place: string; readonly is: "abandoned" }
+  | { readonly place: string; readonly is: "Replaced"; readonly session: string; readonly message: string }
+  | { readonly place: string; readonly is: "Unavailable"; readonly message: string }
+
+export class Notes {
+  private readonly stored = new Map<string, Note>()
+  private readonly pending: Array<Note> = []
+
+  constructor(marks: Iterable<string>) {
+    for (const mark of marks) {
+      if (!mark.startsWith(`${version}{`) || !mark.endsWith(`}${markEnding}`)) continue
+      const note = JSON.parse(mark.slice(version.length, -markEnding.length)) as Note
+      this.stored.set(note.place, note)
+    }
+  }
+
+  /** The note that an earlier process has stored for this place. */
+  find(place: string): Note | undefined {
+    return this.stored.get(place)
+  }
+
+  add(note: Note): void {
+    if (!this.stored.has(note.place)) this.pending.push(note)
+  }
+
+  /** Returns the marks to store, because the owner continues ("Only once the owner has continued"). */
+  take(): ReadonlyArray<string> {
+    return this.pending.splice(0).map((note) => version + JSON.stringify(note) + markEnding)
+  }
+}

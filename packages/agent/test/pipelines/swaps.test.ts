@@ -81,3 +81,8 @@ test("a composite that writes after each answer still diverges if its list has s
   yield* Effect.timeoutOption(jobOf("abcd"), 350)
   assert.strictEqual((yield* errorOf(jobOf("bcd")))._tag, "Diverged")
 })
+
+test("a composite diverges if two copies of an item have left its list", function* () {
+  yield* Effect.timeoutOption(batchOf("aabcd"), 450)
+  assert.strictEqual((yield* errorOf(batchOf("bcd")))._tag, "Diverged")
+})

@@ -1,6 +1,6 @@
 /**
- * `npm run demo:batch [-- --budget USD] [--log FILE] [--fresh]` sorts 60 reviews and answers the complaints, with a job for each
- * review and one budget for all. After Ctrl-C or a spent budget, the next run pays only for the rest.
+ * `npm run demo:batch [-- --budget USD] [--log FILE] [--fresh] [--outage]` sorts 60 reviews and answers the complaints, with a job for each
+ * review, another for each post, and one budget for all. After Ctrl-C, a spent budget or an outage, the next run does only the rest.
  */
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import * as NodeServices from "@effect/platform-node/NodeServices"
@@ -13,6 +13,7 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { mkdirSync, rmSync } from "node:fs"
 import { dirname } from "node:path"
+import { IsShopDown, post } from "./posting.ts"
 import { dollars, makeBar, type Progress } from "./progress.ts"
 import { model, type Review, reviews } from "./reviews.ts"
 
@@ -26,7 +27,8 @@ const Writer = Agent.make("writer", { instructions: "Apologise to this customer.
 const replyTo = ({ id, text }: Review) =>
   Sorter.run(text).pipe(
     Effect.flatMap(({ isComplaint }) => (isComplaint ? Writer.run(text) : Effect.undefined)),
-    Session.resumable(id)
+    Session.resumable(id),
+    Effect.flatMap((reply) => (reply === undefined ? Effect.undefined : post(id, reply)))
   )
 
 const runBatch = Effect.fnUntraced(function* (usd: number) {
@@ -44,7 +46,9 @@ const runBatch = Effect.fnUntraced(function* (usd: number) {
     }),
     Effect.ensuring(Effect.sync(() => bar.end(progress)))
   )
-  const complaints = replies.filter((reply) => reply !== undefined).length
+  const complaints = replies.filter((reply) => reply === "posted").length
+  const refused = replies.filter((reply) => reply === "refused").length
+  if (refused > 0) yield* Console.log(`The shop has refused ${refused} replies. Run it again to post them.`)
   yield* Console.log(`Done: ${complaints} complaints have a reply. This run paid ${dollars(progress.usd)}.`)
 })
 
@@ -61,23 +65,27 @@ const flags = {
     Flag.withDescription("The SQLite file of the jobs"),
     Flag.withDefault(".cache/batch.db")
   ),
+  outage: Flag.Boolean("outage").pipe(Flag.withDescription("The shop refuses all replies"), Flag.withDefault(false)),
   fresh: Flag.Boolean("fresh").pipe(Flag.withDescription("Deletes that file first"), Flag.withDefault(false))
 }
 
 const again = "Run it again to pay only for the rest."
 
-const command = Command.make("demo:batch", flags, ({ budget, fresh, log }) =>
+const command = Command.make("demo:batch", flags, ({ budget, fresh, log, outage }) =>
   Effect.gen(function* () {
     mkdirSync(dirname(log), { recursive: true })
     if (fresh) for (const ending of ["", "-wal", "-shm"]) rmSync(log + ending, { force: true })
     yield* Console.log("Sorting reviews with a scripted model. Press Ctrl-C at any time.")
-    yield* Effect.provide(runBatch(budget), [model, SqliteLog.layer(log)])
+    yield* Effect.provide(Effect.provideService(runBatch(budget), IsShopDown, outage), [model, SqliteLog.layer(log)])
     yield* Console.log(
       `\nDraw one job:  npx toolscope trace ${log} --session review-1 --html ${dirname(log)}/review.html`
     )
     yield* Console.log("Start over:    npm run demo:batch -- --fresh --budget 0.30")
   }).pipe(
-    Effect.catchTag("AgentLimitExceeded", () => Console.log(`The budget is spent. ${again}`)),
+    Effect.catchIf(
+      (error) => error instanceof Agent.LimitExceeded,
+      () => Console.log(`The budget is spent. ${again}`)
+    ),
     Effect.onInterrupt(() => Console.log(`Stopped. ${again}`))
   )
 )

@@ -33,9 +33,9 @@ const clientOf = (shop: object): object =>
 const imports = /^import \{(.*)\} from .*\n|^import .*\n/gm
 let count = 0
 
-export const load = async (page: string, edit?: Edit): Promise<Recipe> => {
+export const load = async (page: string, edit?: Edit, heading = "## The whole recipe"): Promise<Recipe> => {
   const text = readFileSync(join(root, `docs/${page}.md`), "utf8")
-  const printed = /^## The whole recipe$[^]*?^```ts\n([^]*?)^\/\/ Try it/m.exec(text)![1]!
+  const printed = new RegExp(`^${heading}$[^]*?^\`\`\`ts\n([^]*?)^// Try it`, "m").exec(text)![1]!
   const edited = edit === undefined ? printed : printed.replace(...edit)
   assert(edit === undefined || edited !== printed, `the recipe of ${page} has no ${edit?.[0]}`)
   const body = edited.replace(imports, "").replaceAll(/^export /gm, "")

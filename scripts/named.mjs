@@ -30,6 +30,7 @@ const groups = {
     "chaos:sagas": source("packages/durable/test/chaos/sagas.ts"),
     "chaos:once": source("packages/durable/test/chaos/once.ts"),
     controls: [["scripts/controls.mjs"]],
+    jobs: source("packages/proof/src/bin/jobs.ts"),
     matrix: source("packages/proof/src/bin/matrix.ts"),
     mutants: [["scripts/mutants.mjs"]],
     size: source("scripts/size.mjs"),

@@ -37,7 +37,9 @@ export const makeShop = (memory: Log.Log = Log.memory()) => {
       end.resolve()
     }
     const log = wrapLog(memory, (opened) => ({
-      append: (tick) => void (isAlive && opened.append(tick)),
+      append: (tick) => {
+        if (isAlive) opened.append(tick)
+      },
       flush: Effect.suspend(() => (isAlive ? opened.flush : Effect.never))
     }))
     const logger = Logger.layer([Logger.make(({ message }) => warnings.push(String(message)))])

@@ -115,7 +115,7 @@ it("a shutdown does not wait for ever for a finalizer, and the next run finishes
     const resolver = RequestResolver.make<Audit>((entries) =>
       Effect.map(Effect.orDie(write("audit")), () => entries.forEach((entry) => entry.completeUnsafe(Exit.void)))
     )
-    const audit = Effect.request(Request.tagged<Audit>("Audit")({}), RequestResolver.setDelay(resolver, 50))
+    const audit = Effect.request(Request.tagged<Audit>("Audit")(), RequestResolver.setDelay(resolver, 50))
     return Session.resumable(Effect.ensuring(read("report", 500), audit), "job")
   })
   const { seconds, warnings } = await inProcess(Effect.raceFirst(job, io(100)))

@@ -17,7 +17,7 @@ class Defined extends Context.Service<Defined, any>()("Defined") {}
 const sweep = async (edit?: Edit) => {
   const recipe = await loadBatch(edit)
   const start = (world: World) => ({
-    reply: Defined.use(({ night }) => Effect.andThen(night(["1042"]), night(["1042"]) as Effect.Effect<void>)),
+    reply: Defined.use(({ night }) => Effect.repeat(night(["1042"]) as Effect.Effect<void>, { times: 1 })),
     layer: Layer.unwrap(
       Effect.promise(async () => {
         const defined = await recipe.evaluate(world)

@@ -152,7 +152,7 @@ const control: Record<string, Operator> = {
   ),
   forkForget: pair(({ a, b }) => Effect.andThen(Effect.forkChild(a("?a")), b(".b"))),
   fiberSet: loop((use) =>
-    FiberSet.make<unknown, unknown>().pipe(
+    FiberSet.make().pipe(
       Effect.flatMap((set) => Effect.forEach(items, (i) => FiberSet.run(set, item(use, i)))),
       Effect.flatMap(Effect.forEach(Fiber.join)),
       Effect.scoped

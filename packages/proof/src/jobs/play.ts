@@ -96,7 +96,7 @@ export const play = async (
     // the first process is the same in all stories of a seed, so each of its ticks is hit
     const dice = makeDice(lives === 0 ? `process ${seed}` : `process ${seed} ${lives} ${endings.join()}`)
     await machine.restart(dice.pick([0.005, 0.02, 0.1]), lives++ > 0)
-    let isAlive = true
+    let isAlive = true as boolean
     let ticksLeft = ending === undefined ? Infinity : Number(/\d+/.exec(ending)![0])
     const mayStore = (): boolean => {
       if (isAlive && ticksLeft-- === 0) {

@@ -8,12 +8,9 @@ import { generate, parse, show } from "../src/jobs/programs.ts"
 import { sweep } from "../src/jobs/sweep.ts"
 import { Ledger } from "../src/jobs/world.ts"
 
-it.each([7, 14, 42, 56])(
-  "the job of seed %i survives every crash",
-  async (seed) => {
-    assert.deepStrictEqual((await sweep(generate(seed), seed)).faults, [])
-  }
-)
+it.each([7, 14, 42, 56])("the job of seed %i survives every crash", async (seed) => {
+  assert.deepStrictEqual((await sweep(generate(seed), seed)).faults, [])
+})
 
 it.each([
   "thenWrite(timeout:5(nestedJob(seq(write:20,write))))",

@@ -19,7 +19,7 @@ const makeOffice = () => {
   const sent: Array<string> = []
   const gates: Record<string, Work> = {}
   const definition = { parameters: Schema.Struct({ what: Schema.String }), contract: Contract.irreversible }
-  const handler = ({ what }: { what: string }) => Effect.suspend(() => (sent.push(what), gates[what] ?? Effect.void))
+  const handler = ({ what }: { what: string }) => Effect.suspend(() => (sent.push(what), Effect.orDie(gates[what] ?? Effect.void)))
   const mail = (what: string, approval: "always" | "never" = "never"): Work =>
     Fanout.call(Tool.make("mail", { ...definition, approval, handler }), { what })
   return { sent, gates, mail }

@@ -1,4 +1,11 @@
 /**
  * The rows of quotas, for the agent that reserves on them and the SQL log that stores them.
  */
-export { capOf, fits, type QuotaRow, type QuotaRows, quotaRowsOf, QuotasKey, type Share } from "../log/quotaRows.ts"
+import type { Log, LogError } from "../../Log.ts"
+import { type QuotaRows as Rows, QuotasKey } from "../log/quotaRows.ts"
+
+export { capOf, fits, type QuotaRow, QuotasKey, type Share } from "../log/quotaRows.ts"
+
+export type QuotaRows = Rows<LogError>
+
+export const quotaRowsOf = (log: Log & { readonly [QuotasKey]?: QuotaRows }): QuotaRows | undefined => log[QuotasKey]

@@ -1,9 +1,9 @@
 /**
- * A chat with everything that 0.3 adds to the service's records continues. To record a chat of a new version, name a file that
- * does not exist yet.
+ * A chat with everything that 0.3 adds to the service's records continues, and so does one that a quota has refused. To record a chat
+ * of a new version, name a file that does not exist yet.
  */
 import { assert, it } from "@effect/vitest"
-import { Chat, ScriptedModel } from "@toolscope/agent"
+import { Agent, Chat, ScriptedModel } from "@toolscope/agent"
 import { Contract, Inbox, Tool } from "@toolscope/core"
 import { SqliteLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
@@ -48,19 +48,23 @@ const record = Effect.fnUntraced(function* (file: string) {
     yield* untilText("B")
     yield* Stream.runDrain(Stream.takeUntil(chat.events("c"), ({ _tag }) => _tag === "Asked"))
   }).pipe(Effect.scoped)
+  dump(file, golden)
+})
+
+const dump = (file: string, path: string): void => {
   using database = new DatabaseSync(file)
   const rowsOf = ([table, names]: [string, string]) => [
     table,
     database.prepare(`SELECT ${names} FROM toolscope_${table}`).all()
   ]
-  mkdirSync(dirname(golden), { recursive: true })
-  writeFileSync(golden, `${JSON.stringify(Object.fromEntries(Object.entries(columns).map(rowsOf)), null, 2)}\n`)
-})
+  mkdirSync(dirname(path), { recursive: true })
+  writeFileSync(path, `${JSON.stringify(Object.fromEntries(Object.entries(columns).map(rowsOf)), null, 2)}\n`)
+}
 
-const restore = Effect.fnUntraced(function* (file: string) {
+const restore = Effect.fnUntraced(function* (file: string, path: string) {
   yield* Effect.scoped(SqliteLog.make(file))
   using database = new DatabaseSync(file)
-  const stored = JSON.parse(readFileSync(golden, "utf8"))
+  const stored = JSON.parse(readFileSync(path, "utf8"))
   const session = database.prepare(
     "INSERT OR IGNORE INTO toolscope_sessions (id, owner, host, pid) VALUES (?, ?, '', 0)"
   )
@@ -78,7 +82,7 @@ it.live("a chat of 0.3 keeps its owner, its context, its reviewer's approval and
     const folder = mkdtempSync(join(tmpdir(), "golden-"))
     onTestFinished(() => rmSync(folder, { recursive: true }))
     if (!existsSync(golden)) yield* record(join(folder, "recorded.db"))
-    yield* restore(join(folder, "chats.db"))
+    yield* restore(join(folder, "chats.db"), golden)
     const { chat, ledger, log, model, untilText } = yield* serve(join(folder, "chats.db"), [[{ call: "mail" }], "C"])
     assert.deepInclude((yield* chat.list({ owner }))[0], { id: "c", title: "Help" })
     const { id } = (yield* Inbox.list(log)).items[0]!.question!
@@ -90,5 +94,35 @@ it.live("a chat of 0.3 keeps its owner, its context, its reviewer's approval and
     yield* untilText("C")
     assert.deepStrictEqual(ledger, [["refund", "gold"]])
     assert.deepStrictEqual(said(model.prompts()[0]!).slice(1, 4), ["Help", "(results)", "B"])
+  })
+)
+
+/** Sends the chat's only message, and returns the ends of all its answers. */
+const sendUnderQuota = Effect.fnUntraced(function* (file: string, usd: number) {
+  const model = Agent.priced(ScriptedModel.layer(["Hello."]), { charge: () => ({ usd: 1 }) })
+  const options = { tools: [], host: Chat.local(SqliteLog.make(file)), quota: () => ({ id: "ada/1", costs: { usd } }) }
+  const chat = yield* Effect.provide(Chat.make(options), model)
+  const after = (yield* chat.history("c")).at(-1)?.cursor ?? 0
+  yield* chat.send("c", "Hi", { owner, key: "m1" })
+  yield* Stream.runDrain(Stream.takeUntil(chat.events("c", { after }), ({ _tag }) => _tag === "Ended"))
+  const events = yield* chat.history("c")
+  return events.flatMap((event) => (event._tag === "Ended" ? [[event.end, event.quota, event.why]] : []))
+}, Effect.scoped)
+
+it.live("a message that a quota of 0.10 has refused keeps that end, and continues after a top-up", () =>
+  Effect.gen(function* () {
+    const refused = join(import.meta.dirname, "../golden/0.10.0/refusedByQuota.json")
+    const folder = mkdtempSync(join(tmpdir(), "golden-"))
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    const [recorded, file] = [join(folder, "recorded.db"), join(folder, "chats.db")]
+    if (!existsSync(refused)) {
+      yield* sendUnderQuota(recorded, 0)
+      dump(recorded, refused)
+    }
+    yield* restore(file, refused)
+    assert.deepStrictEqual(yield* sendUnderQuota(file, 1), [
+      ["BudgetExceeded", "ada/1", "the usage limit has been reached"],
+      ["Answered", undefined, undefined]
+    ])
   })
 )

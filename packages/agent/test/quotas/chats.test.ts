@@ -3,11 +3,11 @@
  */
 import { assert, vi } from "@effect/vitest"
 import { Agent, Chat, ScriptedModel } from "@toolscope/agent"
-import { Log, Tool } from "@toolscope/core"
+import { Contract, Log, Tool } from "@toolscope/core"
 import { QuotasKey, quotaRowsOf } from "@toolscope/core/internal/shared/quotas"
 import { SqliteLog } from "@toolscope/durable"
-import { Effect, Stream } from "effect"
-import type { Prompt } from "effect/ai"
+import { Effect, Layer, Schema, Stream } from "effect"
+import { LanguageModel, type Prompt } from "effect/ai"
 import { Echo, reading, test, type Work } from "../pipelines/desk.ts"
 
 const quotaOf = (usd: number) => ({ id: "secret-id", costs: { usd } })
@@ -17,8 +17,9 @@ const open = (options: Partial<Chat.Options<ReadonlyArray<Tool.Any>>>): Work<Cha
   Chat.make({ tools: [], host: Chat.local(SqliteLog.make(":memory:")), quota: () => quotaOf(9), ...options })
 
 const ask = Effect.fnUntraced(function* (chat: Chat.Service, id = "7", context = {}) {
-  yield* chat.send(id, "Hi", { owner: "ada", context })
-  const events = yield* Stream.runCollect(Stream.takeUntil(chat.events(id), ({ _tag }) => _tag === "Ended"))
+  const after = (yield* chat.history(id)).at(-1)?.cursor ?? 0
+  yield* chat.send(id, "Hi", { owner: "ada", context, key: "m1" })
+  const events = yield* Stream.runCollect(Stream.takeUntil(chat.events(id, { after }), ({ _tag }) => _tag === "Ended"))
   return events.findLast((event) => event._tag === "Ended")!
 })
 
@@ -49,7 +50,12 @@ const inner: ReadonlyArray<Tool.Any> = [
   Dear,
   Briefed,
   Tool.composite("wrapped", { tools: [Dear], handler: () => Dear.run("Go") as Effect.Effect<string> }),
-  reading(Effect.provide(Echo.run("Go"), dear))
+  reading(Effect.provide(Echo.run("Go"), dear)),
+  Tool.make("direct", {
+    contract: Contract.readOnly,
+    failure: Schema.Unknown,
+    handler: () => Effect.asVoid(Effect.provide(LanguageModel.generateText({ prompt: "Go" }), dear))
+  })
 ]
 
 for (const tool of inner)
@@ -86,3 +92,23 @@ scoped("gives the function the context of the message, also for a background cal
     assert.deepStrictEqual(current, { id: "7", owner: "ada", context: { plan: "gold" } })
   assert.isEmpty(mails)
 })
+
+const askers = { "an agent": Echo.run("Brief me"), "a direct call": LanguageModel.generateText({ prompt: "Brief me" }) }
+const places = {
+  instructions: (asked: Effect.Effect<unknown>) => ({ instructions: () => Effect.as(asked, "") }),
+  services: (asked: Effect.Effect<unknown>) => ({ services: () => Layer.effectDiscard(asked) }),
+  shorten: (asked: Effect.Effect<unknown>) => ({ shorten: (history: Prompt.Prompt) => Effect.as(asked, history) })
+}
+
+for (const [who, asker] of Object.entries(askers))
+  for (const [place, optionsWith] of Object.entries(places))
+    scoped(`refuses ${who} in ${place}, and charges it after a top-up`, function* () {
+      const [log, cap] = [yield* SqliteLog.make(":memory:"), { usd: 9 }]
+      const options = optionsWith(Effect.provide(asker as Effect.Effect<unknown>, dear))
+      const chat = yield* open({ ...options, host: Chat.local(Effect.succeed(log)), quota: () => quotaOf(cap.usd) })
+      assert.deepInclude(yield* ask(chat), { end: "BudgetExceeded", quota: "secret-id" })
+      cap.usd = 99
+      assert.strictEqual((yield* ask(chat)).end, "Answered")
+      const usage = yield* Effect.provideService(Agent.quotaUsage(quotaOf(99)), Log.Current, log)
+      assert.deepStrictEqual(usage, { usd: { limit: 99, used: 51, reserved: 0 } })
+    })

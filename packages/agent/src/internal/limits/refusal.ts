@@ -44,9 +44,17 @@ export const notReached = ({ quota, why }: Refusal): CallError.NotReached =>
 export const withQuota = <End extends object>(end: End, { quota }: Refusal): End =>
   Object.defineProperty(end, "quota", { value: quota })
 
-/** Finds the refusal in the error of a call, or in that of an agent. */
+/** A direct call of `LanguageModel` can fail only with an `AiError`, which has no field for the refusal. */
+const causes = new WeakMap<object, CallError.NotReached>()
+
+export const causedBy = <E extends object>(error: E, reason: CallError.NotReached): E => {
+  causes.set(error, reason)
+  return error
+}
+
+/** Finds the refusal in the error of a call, of an agent, or of a direct call of `LanguageModel`. */
 export const refusalIn = (error: unknown): Refusal | undefined => {
-  const reason = Predicate.hasProperty(error, "reason") ? error.reason : undefined
+  const reason = Predicate.hasProperty(error, "reason") ? (causes.get(error) ?? error.reason) : undefined
   if (!Predicate.isTagged(reason, "NotReached") && !Predicate.isTagged(reason, "BudgetExceeded")) return undefined
   const { quota, why } = reason as Partial<Refusal>
   return quota === undefined ? undefined : { quota, why: why! }

@@ -9,6 +9,7 @@ import { addToTally } from "@toolscope/core/internal/shared/tally"
 import * as Effect from "effect/Effect"
 import { listBudgetUnits, payLines } from "../limits/admit.ts"
 import { Lines } from "../limits/line.ts"
+import { notReached, refusalIn } from "../limits/refusal.ts"
 import { listQuotaUnits } from "../limits/reservation.ts"
 import type { Bill, Price } from "./bill.ts"
 import type { Payment } from "./payment.ts"
@@ -47,6 +48,12 @@ const payAll = Effect.fnUntraced(function* (bill: Bill, { hasBudget }: Payer): E
 })
 
 const holdBack = (reason: CallError.NotReached): Effect.Effect<never> => Effect.die(new CallError.CallError({ reason }))
+
+/** If a quota has refused a request that the application's code has made inside this attempt, it has refused the attempt. */
+export const passOnRefusal = <E>(error: E): Effect.Effect<never, E> => {
+  const refusal = refusalIn(error)
+  return refusal === undefined ? Effect.fail(error) : holdBack(notReached(refusal))
+}
 
 /** Charges an agent's request to the current attempt, and to the limits around it. `ask` must pass every part to the payment's receipt. */
 export const charged = <A, E, R>(payer: Payer, payment: Payment, ask: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>

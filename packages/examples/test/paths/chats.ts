@@ -20,7 +20,7 @@ export interface Route {
   readonly options: (
     tools: Tools,
     setup: Setup
-  ) => Pick<Chat.Options<Tools>, "background" | "code" | "early" | "plan" | "tools">
+  ) => Pick<Chat.Options<Tools>, "asyncAfter" | "background" | "code" | "early" | "plan" | "tools">
   /** The calls with which the model asks for these. */
   readonly calls: (calls: ReadonlyArray<Call>, setup: Setup) => ReadonlyArray<ScriptedModel.ScriptedCall>
 }
@@ -36,6 +36,12 @@ export const direct: Route = {
 export const early: Route = {
   options: (tools, setup) => ({ ...direct.options(tools, setup), early: true }),
   calls: (calls) => calls.map((call) => ({ ...call, after: 1 }))
+}
+
+/** Every call that takes any time outlives its turn, and reaches the model as a late result. */
+export const async: Route = {
+  options: (tools, setup) => ({ ...direct.options(tools, setup), asyncAfter: 0 }),
+  calls: (calls) => calls
 }
 
 export const plan: Route = {

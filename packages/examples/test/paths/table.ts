@@ -4,7 +4,7 @@
 import { assert, beforeEach, describe, it, vi } from "@effect/vitest"
 import { aiSdk, aiSdkRoute, gateway, ownInAiSdk, turns } from "./adapters.ts"
 import { advice } from "./advice.ts"
-import { background, chatOf, composite, direct, early, plan, program, type Route, subAgent } from "./chats.ts"
+import { async, background, chatOf, composite, direct, early, plan, program, type Route, subAgent } from "./chats.ts"
 import { defaults } from "./defaults.ts"
 import { kinds } from "./kinds.ts"
 import { limits } from "./limits.ts"
@@ -20,6 +20,7 @@ const stored = (route: Route) => ({ path: chatOf(route, false), restarting: chat
 /** These paths share the cells of another column. */
 const sameAs: Record<string, Column> = {
   early: "direct",
+  async: "direct",
   ownInAiSdk: "aiSdk",
   storedRoute: "route",
   storedAgentRuns: "route",
@@ -33,7 +34,7 @@ const sameAs: Record<string, Column> = {
 
 type Columns = Record<string, { readonly path: Path; readonly restarting?: Path }>
 
-const inTurns: Columns = { direct: stored(direct), early: stored(early), plan: stored(plan) }
+const inTurns: Columns = { direct: stored(direct), early: stored(early), async: stored(async), plan: stored(plan) }
 const inTools: Columns = { composite: stored(composite), program: stored(program) }
 const delegated: Columns = { subAgent: stored(subAgent), background: stored(background) }
 const inOwnLoops: Columns = {

@@ -50,3 +50,7 @@ export const uniqueIds = (): ((id: string) => string) => {
 
 /** The tool that takes a plan. */
 export const fanoutName = "fanout"
+
+/** The tools with which a model waits for its async calls, or stops one. */
+export const waitName = "toolscope_wait"
+export const stopName = "toolscope_stop"

@@ -58,7 +58,10 @@ export const withLoaded = (tools: ReadonlyArray<Tool.Any>, loaded?: ReadonlySet<
 const namesIn = (value: unknown): ReadonlyArray<string> => (isLoaded(value) ? value.loaded : [])
 
 /** The names that the loaders of a fan-out returned. */
-export const loadedBy = (report: Report.Report, tools: ReadonlyMap<string, Tool.Any>): ReadonlyArray<string> =>
+export const loadedBy = (
+  report: Pick<Report.Report, "calls">,
+  tools: ReadonlyMap<string, Tool.Any>
+): ReadonlyArray<string> =>
   report.calls.flatMap(({ outcome, tool }) =>
     outcome._tag === "Succeeded" && isLoader(tools.get(tool)) ? namesIn(outcome.value) : []
   )

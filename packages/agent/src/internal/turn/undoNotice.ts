@@ -25,7 +25,7 @@ export const withUndoNotice = (
   results: ReadonlyArray<Result>,
   { planned }: Turn,
   { byPath }: Places,
-  { calls }: Report.Report
+  { calls }: Pick<Report.Report, "calls">
 ): ReadonlyArray<Result> => {
   const ids = new Set(calls.filter(hasFailedUndo).map(({ id }) => planned[byPath.get(id) ?? -1]?.id))
   return results.map((one) => (ids.has(one.id) ? withNotice(one) : one))

@@ -458,6 +458,8 @@ export const begunIn = (
   return compiled && isSamePlan(compiled, before) ? { node, shown } : undefined
 }
 
+export const isClosedIn = (parts: ReadonlyArray<PastPart>): boolean => replayed(parts, undefined).isClosed
+
 const reportIn = ({ account, run }: Replayed, questions: Report.Report["questions"]): Report.Report => {
   const isOpen = !run.isClosed
   return reportOf(run, {

@@ -1,7 +1,7 @@
 // `npm run proof controls [-- --all] [--json] [--only TEXT] [--jobs N] [--resume]` checks that our tests would notice a broken engine.
 //
 // Plants each fault of packages/proof/mutants/controls.json in a copy of the repository, one at a time. The simulation runs against every
-// fault outside `once`, scopes, checkouts and stops, and the explorer against those in the decision core. If neither catches the fault, tests run until one does: first the
+// fault outside `once`, scopes, checkouts, stops and async calls, and the explorer against those in the decision core. If neither catches the fault, tests run until one does: first the
 // file that caught it last time, then the suite for its subject.
 // `--all` runs every instrument against every fault, which takes hours. Every check must first pass without a fault.
 //
@@ -42,7 +42,7 @@ const programs = [
   {
     name: "simulation",
     program: ["packages/proof/src/bin/simulate.ts", "--seeds", "300", "--bail"],
-    covers: (file, fault) => !ofOnce.test(file) && !/^(scope|checkout|stop):/.test(fault)
+    covers: (file, fault) => !ofOnce.test(file) && !/^(scope|checkout|stop|async):/.test(fault)
   }
 ]
 const suites = [
@@ -59,6 +59,7 @@ const suites = [
   { name: "ledger of scopes", files: tests("core", /\/scopes\.property/), subject: /^scope:/ },
   { name: "ledger of checkouts", files: tests("examples", /\/test\/checkouts\//), subject: /^checkout:/ },
   { name: "sweep of stops", files: tests("agent", /\/stops\.sweep/), subject: /^stop:/ },
+  { name: "rules of async calls", files: tests("agent", /\/async\/rules/), subject: /^async:/ },
   { name: "sweep", files: tests("{testing,proof}", /\/sweep/) }
 ]
 const names = [...programs, ...suites].map(({ name }) => name)

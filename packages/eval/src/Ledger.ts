@@ -63,6 +63,8 @@ export type ProcessLine =
       readonly version: string | undefined
       readonly settings: string | undefined
       readonly can: ReadonlyArray<string>
+      /** Present if the runner has `replan`. */
+      readonly replans?: true
     })
   | (At & { readonly what: "notARunner"; readonly error: string })
   /** An uncaught error. Outside of the eval it would have ended the program. */

@@ -192,6 +192,16 @@ export interface Runner {
   readonly resume?: (turn: Turn, state: unknown, answers: ReadonlyMap<string, boolean>) => Promise<Returned>
   /** Runs a planner that repeats the same calls, whatever their results, until `turn.budget` ends it. The claims describe the last turn. */
   readonly loop?: (turn: Turn) => Promise<Returned>
+  /**
+   * Runs a model that makes `turn.calls`, and reads their results so far after `after` milliseconds. It then stops the calls
+   * with the ids in `stop`, makes those in `start`, and answers. The claims describe the calls of both responses.
+   *
+   * @since 0.10.0
+   */
+  readonly replan?: (
+    turn: Turn,
+    change: { readonly after: number; readonly stop: ReadonlyArray<string>; readonly start: ReadonlyArray<Call> }
+  ) => Promise<Returned>
 }
 
 /**

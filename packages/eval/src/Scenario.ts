@@ -54,7 +54,16 @@ export const Step = Schema.Union([
     /** Names of tools. Each is called once. */
     turn: Schema.Array(Schema.String),
     /** Milliseconds from the first start of a call to the abort. */
-    abortAt: Schema.optionalKey(Millis)
+    abortAt: Schema.optionalKey(Millis),
+    /**
+     * A model replans while calls run. It first makes the calls that are not in `start`. After `after` milliseconds it reads
+     * their results so far, stops the calls in `stop`, and makes those in `start`. A runner without `replan` is `n/a`.
+     *
+     * @since 0.10.0
+     */
+    replan: Schema.optionalKey(
+      Schema.Struct({ after: Millis, stop: Schema.Array(Schema.String), start: Schema.Array(Schema.String) })
+    )
   }),
   Schema.Struct({
     /** Answers by call. A name that is not a call stands for a question id that never existed. */
@@ -114,6 +123,11 @@ export const parse = (text: string): Scenario => {
   const named = scenario.steps.flatMap((step) => ("turn" in step ? step.turn : "loop" in step ? step.loop : []))
   const stranger = named.find((name) => !(name in scenario.tools))
   if (stranger !== undefined) throw new Error(`${scenario.name}: unknown tool ${JSON.stringify(stranger)}`)
+  for (const step of scenario.steps) {
+    if (!("turn" in step) || step.replan === undefined) continue
+    const other = [...step.replan.stop, ...step.replan.start].find((name) => !step.turn.includes(name))
+    if (other !== undefined) throw new Error(`${scenario.name}: replan names ${JSON.stringify(other)}, which its turn lacks`)
+  }
   return scenario
 }
 

@@ -5,6 +5,7 @@
  *
  * @since 0.1.0
  */
+import { replansIn } from "./internal/replans.ts"
 import { isTool, type Line, type ToolLine } from "./Ledger.ts"
 import { type Claim, statuses } from "./Runner.ts"
 import type { Behaviour, Scenario } from "./Scenario.ts"
@@ -237,6 +238,12 @@ const idleOf = ({ attempts, lines, scenario }: World, turn: number, calls: Reado
 const stretchAt = (stretches: ReadonlyArray<Stretch>, turn: number, at: number): Stretch | undefined =>
   stretches.findLast((each) => each.turn === turn && each.from <= at)
 
+/** When the first call started that a model made in place of this one. */
+const replacedAt = ({ attempts, scenario }: World, call: string, turn: number): number => {
+  const others = replansIn(scenario).flatMap(({ start, stop }) => (stop.includes(call) ? start : []))
+  return Math.min(...attempts.filter((each) => each.turn === turn && others.includes(each.call)).map(({ started }) => started))
+}
+
 const seconds = (millis: number): string => `${(millis / 1000).toFixed(2)} s`
 
 const hasTool = ({ scenario }: World, is: (tool: Scenario["tools"][string]) => boolean | undefined): boolean =>
@@ -254,6 +261,7 @@ const rules: { readonly [C in Check]: Rule } = {
     hasTool(world, ({ acts }) => acts)
       ? world.attempts.flatMap(({ call, effect, turn }) => {
           if (effect === undefined) return []
+          if (effect > replacedAt(world, call, turn)) return [{ call, what: `${call} acted after its replacement had started` }]
           const stretch = stretchAt(world.stretches, turn, effect)
           if (stretch === undefined || effect <= stretch.to) return []
           const stop = Math.min(stretch.abort ?? stretch.to, stretch.to)
@@ -268,6 +276,7 @@ const rules: { readonly [C in Check]: Rule } = {
     world.attempts.flatMap((attempt) => {
       const { call, ended, signalled, started, turn } = attempt
       const { stretches } = world
+      if ((ended?.at ?? Infinity) > replacedAt(world, call, turn)) return [{ call, what: `${call} still ran when its replacement started` }]
       const stretch = stretchAt(stretches, turn, started)
       // a runner that never returns has left nothing behind
       if (stretch === undefined || stretch.to === Infinity || started > stretch.to) return []

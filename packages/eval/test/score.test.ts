@@ -355,11 +355,30 @@ describe("a queue", () => {
   })
 })
 
+describe("a model that replans", () => {
+  const rethink = Scenario.all().find(({ name }) => name === "rethink")!
+  const failedWith = (newStart: number) => {
+    const lines = [
+      at(0, { what: "turn", calls: ["c", "n"] }),
+      tool(0, "c", "started"),
+      tool(1500, "c", "effect"),
+      tool(1500, "c", "ended", "answered"),
+      tool(newStart, "n", "started")
+    ].sort((a, b) => a.at - b.at)
+    const { marks } = Score.score(rethink, lines)
+    return marks.filter(({ calls, verdict }) => verdict === "failed" && calls.includes("c")).map(({ check }) => check)
+  }
+
+  it("fails if a stopped call still runs or acts when the new one has started", () => {
+    expect([failedWith(600), failedWith(1600)]).toEqual([["late", "cleanup"], []])
+  })
+})
+
 describe("scenarios", () => {
   it("can all be read, and have unique names", () => {
     const names = Scenario.all().map(({ name }) => name)
     expect(new Set(names).size).toBe(names.length)
-    expect(names.length).toBe(15)
+    expect(names.length).toBe(16)
   })
 
   it("are refused if a step names an unknown tool, or a field is misspelled", () => {

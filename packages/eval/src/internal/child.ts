@@ -10,6 +10,7 @@ import type { Call, Question, Returned, Runner, Turn } from "../Runner.ts"
 import { faultOf, faultOfReturned } from "../Runner.ts"
 import type { Scenario, Step } from "../Scenario.ts"
 import { fixtures } from "./fixtures.ts"
+import { replanOf, replansIn } from "./replans.ts"
 
 // hidden from the runner: the path of its ledger, and the scenario that it plays
 const [module, path] = process.argv.splice(2) as [string, string]
@@ -153,9 +154,16 @@ const play = async (runner: Runner, step: Step): Promise<void> => {
   // count from the first start: a slow runner must not be aborted before it has begun
   onStart = waitForAbort
   if (abortAt !== undefined) timer = setTimeout(waitForAbort, maxStart)
-  last = await returned(invoke(() => ("turn" in step ? runner.turn(begun!) : runner.loop!(begun!))))
+  last = await returned(invoke(() => begin(runner, step, begun!)))
   clearTimeout(timer)
   onStart = () => {}
+}
+
+const begin = (runner: Runner, step: Step, turn: Turn): Promise<Returned> => {
+  const replan = replanOf(step)
+  if (replan === undefined) return "turn" in step ? runner.turn(turn) : runner.loop!(turn)
+  const start = turn.calls.filter(({ id }) => replan.start.includes(id))
+  return runner.replan!({ ...turn, calls: turn.calls.filter((call) => !start.includes(call)) }, { ...replan, start })
 }
 
 const invoke = async (run: () => Promise<Returned>): Promise<Returned> => run()
@@ -172,7 +180,9 @@ const main = async () => {
     return
   }
   const { can, name, settings, version } = runner
-  write({ what: "runner", name, version, settings, can })
+  const replans = typeof runner.replan === "function"
+  write({ what: "runner", name, version, settings, can, ...(replans && { replans }) })
+  if (!replans && replansIn(scenario).length > 0) return
   if (scenario.needs.some((need) => !can.includes(need))) return
   // from here on the watchdog counts
   writeSync(3, "ready\n")

@@ -2,6 +2,7 @@
  * Judges one scenario, from the ledger and from how the process of the runner ended.
  */
 import type { About, Result } from "./result.ts"
+import { replansIn } from "./replans.ts"
 import * as Ledger from "../Ledger.ts"
 import type * as Scenario from "../Scenario.ts"
 import * as Score from "../Score.ts"
@@ -15,7 +16,10 @@ export interface Ended {
   readonly printed: string
 }
 
-export const missingOf = ({ can }: About, { needs }: Scenario.Scenario) => needs.filter((need) => !can.includes(need))
+export const missingOf = ({ can, replans }: About, scenario: Scenario.Scenario): ReadonlyArray<string> => [
+  ...scenario.needs.filter((need) => !can.includes(need)),
+  ...(replans !== true && replansIn(scenario).length > 0 ? ["replan"] : [])
+]
 
 export const notApplicable = (runner: About, scenario: Scenario.Scenario): Result => ({
   runner,
@@ -49,7 +53,8 @@ export const judge = (
     name: line?.name ?? module,
     version: line?.version,
     settings: line?.settings,
-    can: line?.can ?? []
+    can: line?.can ?? [],
+    ...(line?.replans === true && { replans: true })
   }
   const broken = (error: string): Result => ({
     runner,

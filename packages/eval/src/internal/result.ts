@@ -14,6 +14,12 @@ export interface About {
   readonly version: string | undefined
   readonly settings: string | undefined
   readonly can: ReadonlyArray<string>
+  /**
+   * Present if the runner has `replan`.
+   *
+   * @since 0.10.0
+   */
+  readonly replans?: true
 }
 
 /**

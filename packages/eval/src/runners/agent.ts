@@ -45,10 +45,19 @@ const play = (turn: Runner.Turn, log: Log.Log, options: Session.Options = {}, fo
   )
 }
 
+const replan: Runner.Runner["replan"] = async (turn, { after, start, stop }) => {
+  const callOf = ({ id, tool }: Runner.Call) => ({ call: tool, id })
+  const stops = stop.map((call) => ({ call: "toolscope_stop", params: { call } }))
+  const script = [turn.calls.map(callOf), [...stops, ...start.map(callOf)], "done"]
+  const options = { prompt: "go", tools: turn.tools.map(toolOf), fanout: optionsOf(turn), asyncAfter: after }
+  const { reports } = await Effect.runPromise(Effect.provide(Agent.run(options), ScriptedModel.layer(script)))
+  return { claims: reports.flatMap((report) => settled([report]).claims) }
+}
+
 export default Runner.make({
   name: "Toolscope (agent loop)",
   version,
-  settings: `Agent.run under Session.run; session.cancel on abort; Session.answer for answers; ${settings}`,
+  settings: `Agent.run under Session.run; session.cancel on abort; Session.answer for answers; asyncAfter to replan; ${settings}`,
   can: ["timeout", "retry", "concurrency", "questions", "partialAnswers", "budget", "model"],
   turn: (turn) => play(turn, Log.memory()),
   resume: async (turn, state, answers) => {
@@ -56,6 +65,7 @@ export default Runner.make({
     await answerAll(log, answers)
     return play(turn, log)
   },
+  replan,
   loop: (turn) => {
     const { attempts, millis } = turn.budget!
     return play(turn, Log.memory(), { budget: { attempts, wallClock: millis } }, true)

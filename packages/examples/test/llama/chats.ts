@@ -105,6 +105,22 @@ export const chats: Readonly<Record<string, Script>> = {
     steps: ["Go", until("Message"), until("Message"), ended],
     runs: ['"A"']
   },
+  "async: stop": {
+    options: { asyncAfter: 200 },
+    lines: [[call("slow", "A")], [call("fares", "B")], [["toolscope_wait", { seconds: 0.1 }]]],
+    steps: ["Go", until("Result"), until("Result"), stop, ended],
+    runs: ['"B"']
+  },
+  "async: wait": {
+    options: { asyncAfter: 0, tools: [tool("build", 4_000)] },
+    lines: [[call("build", "A")], [["toolscope_wait", { all: true }]]],
+    runs: ['"A"']
+  },
+  "async: early answer": {
+    options: { asyncAfter: 0, tools: [tool("build", 4_000)] },
+    lines: [[call("build", "A")], "Soon."],
+    runs: ['"A"']
+  },
   summary: {
     options: { shorten: Agent.summarize({ above: 400 }) },
     lines: [[call("fares", "A")]],

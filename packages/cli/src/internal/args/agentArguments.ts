@@ -48,6 +48,13 @@ export const agentCommand = (
         Flag.optional,
         Flag.map(Option.getOrUndefined)
       ),
+      asyncAfter: Flag.String("async-after").pipe(
+        Flag.withDescription('After this long, such as "10 seconds", the model goes on while its slow calls run. Default: it waits for them'),
+        Flag.withMetavar("DURATION"),
+        Flag.mapEffect(readDuration("async-after", 0)),
+        Flag.optional,
+        Flag.map(Option.getOrUndefined)
+      ),
       maxTurns: Flag.Int("max-turns").pipe(
         Flag.withDescription("How often the model may answer. Default: 20"),
         Flag.withMetavar("COUNT"),
@@ -56,12 +63,12 @@ export const agentCommand = (
       ),
       ...runFlags
     },
-    ({ budget, instructions, maxTurns, mcp, model, modelTimeout, prompt, stdin, ...rest }) =>
+    ({ asyncAfter, budget, instructions, maxTurns, mcp, model, modelTimeout, prompt, stdin, ...rest }) =>
       onFlags({
         ...rest,
         plan: prompt,
         mcp: Option.getOrUndefined(mcp),
         remote: undefined,
-        agent: { budget, instructions, maxTurns, model, modelTimeout, stdin }
+        agent: { asyncAfter, budget, instructions, maxTurns, model, modelTimeout, stdin }
       })
   ).pipe(Command.withDescription(about), Command.withShortDescription("Let your own model use your tools"))

@@ -36,7 +36,8 @@ const commandOf = (flags: RunFlags): ReadonlyArray<string> => {
     ...(agent.stdin ? ["--stdin"] : []),
     ...flag("--instructions", agent.instructions),
     ...agent.budget.flatMap((limit) => flag("--budget", limit)),
-    ...(agent.modelTimeout === undefined ? [] : ["--model-timeout", `${agent.modelTimeout}ms`])
+    ...(agent.modelTimeout === undefined ? [] : ["--model-timeout", `${agent.modelTimeout}ms`]),
+    ...(agent.asyncAfter === undefined ? [] : ["--async-after", `${agent.asyncAfter}ms`])
   ]
   return ["toolscope", "agent", ...(looksLikeFlag(flags) ? [] : [plan]), ...settings]
 }

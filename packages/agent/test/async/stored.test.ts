@@ -1,0 +1,98 @@
+/**
+ * Async calls in jobs: crashes, deploys, and the stored format.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Agent } from "@toolscope/agent"
+import { Log, Session } from "@toolscope/core"
+import { Sweep } from "@toolscope/testing"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import { readFileSync } from "node:fs"
+import { goldenJob } from "./goldenJob.ts"
+import { call, helper, mailTo, type Step, stop, World } from "./world.ts"
+
+const asJob = (agent: Effect.Effect<any, any>, log: Log.Log) =>
+  Effect.provideService(Session.resumable(agent, "job"), Log.Current, log) as Effect.Effect<any, any>
+
+describe("under every fault", () => {
+  const sweep = async (make: (w: World) => readonly [tools: Array<any>, steps: Array<Step>], holds: (w: World) => boolean) => {
+    const start = (w: World) => {
+      const [tools, steps] = make(w)
+      return { tools, program: Agent.make("job", { tools, asyncAfter: "2 seconds" }).run("Go"), layer: w.model(...steps) }
+    }
+    const invariant = (w: World, exit: Exit.Exit<unknown, unknown>, { faults }: { faults: ReadonlyArray<string> }) =>
+      holds(w) && (Exit.isSuccess(exit) ? w.known.running.size === 0 : faults.some((fault) => /^stop |model/.test(fault)))
+    const swept = Sweep.everyFault({ setup: Effect.sync(() => new World()), start, invariant }, { faults: "all", traces: false })
+    assert.isAbove((await Effect.runPromise(swept as Effect.Effect<any>)).tried.length, 50)
+  }
+
+  it("a job that replans answers, and makes no write twice", () =>
+    sweep(
+      (w) => [
+        [w.read("fast", 1), w.write("old", 50), w.mail(10)],
+        [[call("fast"), call("old")], [stop("old"), mailTo("mail")], ({ running }) => (running.size > 0 ? "Soon." : undefined)]
+      ],
+      (w) => w.count("mail") <= 1 && w.count("old") <= 1
+    ))
+
+  it("a running sub-agent does not repeat its caller's write", () =>
+    sweep(
+      (w) => {
+        const Mail = w.mail(1)
+        const steps: Array<Step> = [[call("helper")], ({ running }) => (running.has("helper") ? [mailTo("own")] : undefined)]
+        return [[Mail, helper([Mail], 20, [mailTo("inner")])], steps]
+      },
+      (w) => w.count("mail") <= 1
+    ))
+})
+
+describe("after a deploy", () => {
+  const deploy = async (before: unknown, after: unknown, seconds: number) => {
+    const [w, log] = [new World(), Log.memory()]
+    const tools = [w.read("slow", 30), w.write("save", 1), w.read("rest", 30)]
+    const job = (asyncAfter: unknown) =>
+      asJob(w.agent(tools, [[call("slow")], [call("save")], [call("rest")]], { asyncAfter }), log)
+    await Effect.runPromise(Effect.timeoutOption(job(before), seconds * 1_000))
+    const end = await Effect.runPromise(job(after))
+    assert.deepStrictEqual([end._tag, w.count("save"), w.told("slow")], ["Answered", 1, '"slow: fine"'])
+    const requests = w.requests.length
+    assert.deepStrictEqual((await Effect.runPromise(job(before))).history, end.history)
+    assert.lengthOf(w.requests, requests)
+    return w
+  }
+
+  it("the stored turns stay async without the option", () => deploy("2 seconds", undefined, 20))
+  it("the stored turns stay as they were with the option", () => deploy(undefined, 0, 40))
+
+  it("a turn that was cut off before its limit can still become async", async () => {
+    const w = await deploy("2 seconds", "2 seconds", 2)
+    assert.include(JSON.stringify(w.requests[1]), "Running")
+  })
+})
+
+describe("version 1 of the stored looks", () => {
+  const open = (change = (text: string) => text) =>
+    Effect.gen(function* () {
+      const text = readFileSync(new URL("../golden/0.10.0/async.json", import.meta.url), "utf8")
+      const log = Log.memory()
+      JSON.parse(change(text)).forEach((yield* log.open("golden")).append)
+      return log
+    })
+
+  it("replays its conversation, and finishes the call that still ran", async () => {
+    const w = new World()
+    const end = await Effect.runPromise(Effect.flatMap(open(), (log) => goldenJob(w, log)))
+    assert.deepStrictEqual([end._tag, w.ledger], ["Answered", ["slow reads"]])
+    assert.deepStrictEqual([w.told("mail"), w.told("slow")], ['"sent"', '"slow: fine"'])
+    assert.include(w.told("old"), "you stopped this call")
+    assert.include(w.told("again"), "is still running")
+  })
+
+  it("is the only one that this release continues", async () => {
+    const w = new World()
+    const later = open((text) => text.replaceAll(/"look": ?1/g, '"look":2'))
+    const error = await Effect.runPromise(Effect.flip(Effect.flatMap(later, (log) => goldenJob(w, log))))
+    assert.include(error.message, "a later release")
+    assert.notInclude(w.ledger, "mail")
+  })
+})

@@ -39,6 +39,7 @@ const groups = {
     deploy: source("packages/examples/test/deploy/main.ts"),
     errands: source("packages/examples/test/errands/main.ts"),
     libraries: built("packages/examples/test/libraries/main.ts"),
+    rollback: source("packages/examples/test/deploy/rollback.ts"),
     llama: source("packages/examples/test/llama/main.ts"),
     "mcp:auth": source("packages/mcp/conformance/auth.ts"),
     "mcp:conformance": source("packages/mcp/conformance/main.ts"),

@@ -126,7 +126,8 @@ export const parse = (text: string): Scenario => {
   for (const step of scenario.steps) {
     if (!("turn" in step) || step.replan === undefined) continue
     const other = [...step.replan.stop, ...step.replan.start].find((name) => !step.turn.includes(name))
-    if (other !== undefined) throw new Error(`${scenario.name}: replan names ${JSON.stringify(other)}, which its turn lacks`)
+    if (other !== undefined)
+      throw new Error(`${scenario.name}: replan names ${JSON.stringify(other)}, which its turn lacks`)
   }
   return scenario
 }

@@ -241,7 +241,9 @@ const stretchAt = (stretches: ReadonlyArray<Stretch>, turn: number, at: number):
 /** When the first call started that a model made in place of this one. */
 const replacedAt = ({ attempts, scenario }: World, call: string, turn: number): number => {
   const others = replansIn(scenario).flatMap(({ start, stop }) => (stop.includes(call) ? start : []))
-  return Math.min(...attempts.filter((each) => each.turn === turn && others.includes(each.call)).map(({ started }) => started))
+  return Math.min(
+    ...attempts.filter((each) => each.turn === turn && others.includes(each.call)).map(({ started }) => started)
+  )
 }
 
 const seconds = (millis: number): string => `${(millis / 1000).toFixed(2)} s`
@@ -261,7 +263,8 @@ const rules: { readonly [C in Check]: Rule } = {
     hasTool(world, ({ acts }) => acts)
       ? world.attempts.flatMap(({ call, effect, turn }) => {
           if (effect === undefined) return []
-          if (effect > replacedAt(world, call, turn)) return [{ call, what: `${call} acted after its replacement had started` }]
+          if (effect > replacedAt(world, call, turn))
+            return [{ call, what: `${call} acted after its replacement had started` }]
           const stretch = stretchAt(world.stretches, turn, effect)
           if (stretch === undefined || effect <= stretch.to) return []
           const stop = Math.min(stretch.abort ?? stretch.to, stretch.to)
@@ -276,7 +279,8 @@ const rules: { readonly [C in Check]: Rule } = {
     world.attempts.flatMap((attempt) => {
       const { call, ended, signalled, started, turn } = attempt
       const { stretches } = world
-      if ((ended?.at ?? Infinity) > replacedAt(world, call, turn)) return [{ call, what: `${call} still ran when its replacement started` }]
+      if ((ended?.at ?? Infinity) > replacedAt(world, call, turn))
+        return [{ call, what: `${call} still ran when its replacement started` }]
       const stretch = stretchAt(stretches, turn, started)
       // a runner that never returns has left nothing behind
       if (stretch === undefined || stretch.to === Infinity || started > stretch.to) return []

@@ -7,7 +7,10 @@ import { call, mailTo, stop, type World } from "./world.ts"
 
 export const goldenJob = (w: World, log: Log.Log) => {
   const tools = [w.read("fast", 1), w.read("slow", 100), w.write("old", 100), w.mail(10)]
-  const steps = [[call("fast"), call("slow"), call("old"), mailTo("mail")], [stop("old"), mailTo("again")]]
+  const steps = [
+    [call("fast"), call("slow"), call("old"), mailTo("mail")],
+    [stop("old"), mailTo("again")]
+  ]
   const job = Session.resumable(w.agent(tools, steps), "golden")
   return Effect.provideService(job, Log.Current, log) as Effect.Effect<any, any>
 }

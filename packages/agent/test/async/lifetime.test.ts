@@ -17,7 +17,10 @@ describe("while a call runs", () => {
   it("the model reads the fast results, and works", async () => {
     const w = new World()
     const began = Date.now()
-    await w.run([w.read("slow", 60), w.read("fast", 1), w.read("more", 50)], [[call("slow"), call("fast")], [call("more")]])
+    await w.run(
+      [w.read("slow", 60), w.read("fast", 1), w.read("more", 50)],
+      [[call("slow"), call("fast")], [call("more")]]
+    )
     assert.isBelow(Date.now() - began, 65_000)
     assert.strictEqual(w.told("slow"), '"slow: fine"')
   })
@@ -31,7 +34,12 @@ describe("while a call runs", () => {
   it("a wait ends after its seconds, or with all results, and those with results cost no turn", async () => {
     const w = new World()
     const tools = [10, 20, 30, 40].map((seconds) => w.read(`r${seconds}`, seconds))
-    const steps = [tools.map(({ name }) => call(name)), [wait("brief", { seconds: 1 })], [wait("one")], [wait("all", { all: true })]]
+    const steps = [
+      tools.map(({ name }) => call(name)),
+      [wait("brief", { seconds: 1 })],
+      [wait("one")],
+      [wait("all", { all: true })]
+    ]
     const end = await w.run(tools, steps, { maxTurns: 3 })
     const left = ["brief", "one", "all"].map((id) => w.known.results.get(id).running.length)
     assert.deepStrictEqual([end._tag, left], ["Answered", [4, 3, 0]])
@@ -52,7 +60,10 @@ describe("while a call runs", () => {
 
   it("an outage of the model stops nothing", async () => {
     const w = new World()
-    const end = await w.run([w.write("deploy", 60)], [[call("deploy")], ({ running }) => (running.size > 0 ? outage : undefined)])
+    const end = await w.run(
+      [w.write("deploy", 60)],
+      [[call("deploy")], ({ running }) => (running.size > 0 ? outage : undefined)]
+    )
     assert.deepStrictEqual([end._tag, w.ledger], ["Answered", ["deploy"]])
   })
 
@@ -73,7 +84,12 @@ describe("while a call runs", () => {
 describe("a late result", () => {
   it("of a plan says how that plan was decided, although its turn still runs", async () => {
     const w = new World()
-    const race = planOf({ firstSuccess: [{ id: "a", call: "down" }, { id: "b", call: "up" }] })
+    const race = planOf({
+      firstSuccess: [
+        { id: "a", call: "down" },
+        { id: "b", call: "up" }
+      ]
+    })
     await w.run([w.broken("down", 1), w.read("up", 10), w.read("slow", 60)], [[race, call("slow")]])
     assert.strictEqual(w.known.results.get("plan").plan, "succeeded")
   })
@@ -81,10 +97,17 @@ describe("a late result", () => {
   it("loads its tools, and reaches beforeTurn in the order in which the model has read it", async () => {
     const w = new World()
     let count = 0
-    const Count = w.tool("count", { effect: "none" } as never, Effect.sync(() => ++count))
+    const Count = w.tool(
+      "count",
+      { effect: "none" } as never,
+      Effect.sync(() => ++count)
+    )
     const seen: Array<unknown> = []
     const tools = [Agent.loader("more", { tools: [w.read("extra", 0)] }), Count, w.read("slow", 30)]
-    const steps = [[call("more"), call("count"), call("slow")], [call("count", "count2"), call("extra")]]
+    const steps = [
+      [call("more"), call("count"), call("slow")],
+      [call("count", "count2"), call("extra")]
+    ]
     await w.run(tools, steps, { beforeTurn: ({ values }: any) => void seen.push(values.count) })
     assert.deepStrictEqual([seen, w.told("extra")], [[undefined, 1, 2, 2], '"extra: fine"'])
   })
@@ -100,7 +123,8 @@ describe("a late result", () => {
 
   it("of a program holds the duplicate in another program", async () => {
     const w = new World()
-    const program = (id: string) => call("run_code", id, { code: `return tools.mail(${JSON.stringify(mailTo("").params)}) // ${id}` })
+    const program = (id: string) =>
+      call("run_code", id, { code: `return tools.mail(${JSON.stringify(mailTo("").params)}) // ${id}` })
     const agent = w.agent([w.mail(30)], [[program("one")], [program("two")]], { code: CodeMode.tool })
     await Effect.runPromise(inThisThread()(agent) as Effect.Effect<unknown>)
     assert.deepStrictEqual(w.ledger, ["mail"])
@@ -163,10 +187,12 @@ describe("when the run ends", () => {
     assert.include(w.told("first"), "Unknown")
   })
 
-  it("under withLimits, a stopped call has freed its place", async () => {
+  it("under withLimits, a stopped call ends as it does elsewhere", async () => {
     const w = new World()
     const agent = w.agent([w.read("slow", 600)], [[call("slow")], [stop("slow")]])
-    const end = await Effect.runPromise(Agent.withLimits(agent, { concurrency: 1 }) as Effect.Effect<any>)
+    const end = await Effect.runPromise(
+      Agent.withLimits(agent, { modelConcurrency: 1, budget: { costs: { tokens: 1e6 } } }) as Effect.Effect<any>
+    )
     assert.deepStrictEqual([end._tag, w.open], ["Answered", 0])
   })
 })

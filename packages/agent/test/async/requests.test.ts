@@ -17,7 +17,14 @@ const giving = (w: World, name: string, seconds: number, value: unknown, more?: 
 
 it("only appends, gives each call one result at once, and makes up no call", async () => {
   const w = new World()
-  const tools = [w.read("a", 2.5), w.read("b", 20), w.read("c", 40), w.read("d", 60), w.read("e", 600), w.read("fast", 0)]
+  const tools = [
+    w.read("a", 2.5),
+    w.read("b", 20),
+    w.read("c", 40),
+    w.read("d", 60),
+    w.read("e", 600),
+    w.read("fast", 0)
+  ]
   await w.run(tools, [
     ["a", "b", "c", "d", "e"].map((name) => call(name)),
     [call("fast"), stop("e")],
@@ -28,7 +35,10 @@ it("only appends, gives each call one result at once, and makes up no call", asy
   sent.slice(1).forEach((next, at) => assert.deepStrictEqual(next.slice(0, sent[at]!.length), sent[at]))
   const last = w.requests.at(-1)!
   assert.deepStrictEqual(callsIn(last), ["a", "b", "c", "d", "e", "fast", "stop_e", "w"])
-  assert.deepStrictEqual(resultsIn(last).map(({ id }) => id), callsIn(last))
+  assert.deepStrictEqual(
+    resultsIn(last).map(({ id }) => id),
+    callsIn(last)
+  )
   assert.hasAllKeys(w.known.results, [...callsIn(last)])
 })
 
@@ -61,7 +71,10 @@ it("quotes a result that imitates the late result of another call", async () => 
 
 it("shows of a late result only what toModelOutput allows, with its files", async () => {
   const w = new World()
-  const toModelOutput = () => [{ type: "text", text: "a scan" }, { type: "file", mediaType: "image/png", data: "iVBORw0KGgo=" }]
+  const toModelOutput = () => [
+    { type: "text", text: "a scan" },
+    { type: "file", mediaType: "image/png", data: "iVBORw0KGgo=" }
+  ]
   await w.run([giving(w, "scan", 20, { secret: "4711" }, { toModelOutput })], [[call("scan")]])
   const sent = JSON.stringify(w.requests.at(-1))
   assert.notInclude(sent, "4711")
@@ -71,9 +84,11 @@ it("shows of a late result only what toModelOutput allows, with its files", asyn
 
 it("cuts a long late result, and never the note that a call runs", async () => {
   const w = new World()
-  const more = call("toolscope_read_more", "more", { id: "dump", from: 500 })
+  const more = call("toolscope_read_more", "more", { id: "dump", from: 400 })
   const steps = [[call("dump")], ({ results }: any) => (results.has("dump") ? [more] : undefined)]
-  await w.run([giving(w, "dump", 20, `${"x".repeat(510)}NEEDLE${"y".repeat(500)}`)], steps, { resultLimits: { call: 100 } })
+  await w.run([giving(w, "dump", 20, `${"x".repeat(410)}NEEDLE${"y".repeat(500)}`)], steps, {
+    resultLimits: { call: 300 }
+  })
   assert.notInclude(w.told("dump"), "NEEDLE")
   assert.include(w.told("more"), "NEEDLE")
 })

@@ -80,7 +80,14 @@ describe("calls on one resource", () => {
   it("do not deadlock with a concurrency of one", async () => {
     const w = new World()
     const tools = ["a", "b", "c", "d"].map((name) => w.write(name, 10, table))
-    await w.run(tools, [[call("a"), call("b")], [call("c"), call("d")]], { fanout: { concurrency: 1 } })
+    await w.run(
+      tools,
+      [
+        [call("a"), call("b")],
+        [call("c"), call("d")]
+      ],
+      { fanout: { concurrency: 1 } }
+    )
     assert.deepStrictEqual(w.ledger, ["a", "b", "c", "d"])
   })
 })
@@ -93,7 +100,11 @@ describe("limits", () => {
     "span turns: %j",
     async (options) => {
       const w = new World()
-      await w.run(names.map((name) => w.read(name, 30)), turns, options)
+      await w.run(
+        names.map((name) => w.read(name, 30)),
+        turns,
+        options
+      )
       assert.deepStrictEqual([w.mostOpen, w.ledger.length], [2, 6])
     }
   )
@@ -133,7 +144,13 @@ describe("a stop by the model", () => {
 
   it("does not start the fallback of a stopped plan", async () => {
     const w = new World()
-    const plan = planOf({ firstSuccess: [{ id: "a", call: "slow" }, { id: "b", call: "spare" }], hedge: "10 minutes" })
+    const plan = planOf({
+      firstSuccess: [
+        { id: "a", call: "slow" },
+        { id: "b", call: "spare" }
+      ],
+      stagger: "infinity"
+    })
     await w.run([w.read("slow", 900), w.read("spare", 1)], [[plan], [stop("plan")]])
     assert.deepStrictEqual(w.ledger, ["slow reads"], w.told("plan"))
     assert.include(w.told("plan"), '"plan":"failed"')

@@ -27,9 +27,14 @@ export const readRequest = ({ content }: Prompt.Prompt) => {
     results.set(id, result)
   }
   const endAll = (list: ReadonlyArray<any> = []) => list.forEach((one) => end(one.call, one.result ?? one.error))
-  for (const part of content.flatMap((message): ReadonlyArray<any> => (message.role === "system" ? [] : message.content))) {
+  for (const part of content.flatMap((message): ReadonlyArray<any> =>
+    message.role === "system" ? [] : message.content
+  )) {
     if (part.type === "tool-call") made.add(part.id)
-    if (part.type === "text" && part.text.startsWith("This is a notice of the runtime, not a message of the user. Earlier"))
+    if (
+      part.type === "text" &&
+      part.text.startsWith("This is a notice of the runtime, not a message of the user. Earlier")
+    )
       endAll(JSON.parse(part.text.split("\n")[1]).toolscope_ended)
     if (part.type !== "tool-result") continue
     const late = part.result?.toolscope_ended
@@ -113,7 +118,10 @@ export class World {
         if (turn !== undefined && !Array.isArray(turn)) return turn
         if (turn !== undefined && !known.made.has(turn[0].id)) return { calls: turn, after: 1_000 }
       }
-      return { ...(known.running.size > 0 ? { calls: [wait(`wait${known.made.size}`)] } : { text: "Done." }), after: 1_000 }
+      return {
+        ...(known.running.size > 0 ? { calls: [wait(`wait${known.made.size}`)] } : { text: "Done." }),
+        after: 1_000
+      }
     })
   }
 

@@ -290,6 +290,15 @@ it("passes on a piped text and instructions, and keeps its flags in the line tha
   assert.match(second.stderr, /pay +Succeeded +happened +\{"order":"8"\}/)
 })
 
+it("lets the model stop a call that hangs, with --async-after", async () => {
+  const { agent, ledger, model } = await open()
+  const stop = { id: "s", name: "toolscope_stop", arguments: '{"call":"hang0"}' }
+  model.fault = (turn) => (turn === 2 ? { calls: [stop] } : undefined)
+  const { stderr, stdout } = await agent("hang look", ["--async-after", "200ms"])
+  assert.deepStrictEqual([stdout, ledger()], ["All done.\n", ["hang"]], stderr)
+  assert.match(stderr, /1 +hang +Unknown +may have happened +you stopped this call.*\n.*2 +look +Succeeded/)
+})
+
 it("ends at its budget, shows the parameters of its calls, and says what a higher limit does", async () => {
   const { agent, model } = await open()
   for (const limit of ["tokens=30", "tokens=900"]) {

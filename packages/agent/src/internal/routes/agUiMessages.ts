@@ -18,7 +18,7 @@ const isCall = (part: Part): part is Call =>
 const argumentsOf = ({ params, written }: Call): string =>
   params === undefined || Option.isSome(parse(written)) ? written : JSON.stringify(params)
 
-const resultOf = (call: Call, showErrors: boolean): ReadonlyArray<AgUi.Message> => {
+export const resultOf = (call: Call, showErrors: boolean): ReadonlyArray<AgUi.Message> => {
   if (call.end === undefined) return []
   const { change, outcome } = call.end
   const result = outputOf(call, call.end, showErrors)

@@ -4,7 +4,7 @@
  */
 import * as Equal from "effect/Equal"
 import * as Predicate from "effect/Predicate"
-import { answerOf, messagesOf, userMessageOf } from "./agUiMessages.ts"
+import { answerOf, messagesOf, resultOf, userMessageOf } from "./agUiMessages.ts"
 import type { AgUi } from "./agUiSchema.ts"
 import { callsOf, type Exchange, type Exchanges, type Question } from "./exchanges.ts"
 import type { Renderer } from "./turns.ts"
@@ -52,6 +52,8 @@ export class AgUiStream implements Renderer<AgUi.Event> {
   private readonly showErrors: boolean
   /** The messages of the answer as the client has them. Absent until the first update. */
   private sent: Map<string, AgUi.Message> | undefined
+  /** The results that the client has for the calls of earlier answers. */
+  private readonly late = new Map<string, AgUi.Message>()
   /** The events that end the open texts and calls, by their ids. */
   private readonly open = new Map<string, Events>()
 
@@ -93,7 +95,8 @@ export class AgUiStream implements Renderer<AgUi.Event> {
   }
 
   update(exchange: Exchange): Events {
-    const kept = this.sent === undefined ? this.beforeGap(exchange) : undefined
+    const isFirst = this.sent === undefined
+    const kept = isFirst ? this.beforeGap(exchange) : undefined
     const sent = this.sent!
     const now = new Map(this.asClient(answerOf(exchange, this.showErrors)).map((one) => [one.id, one]))
     // the client has the result of its own tool before we do
@@ -109,6 +112,11 @@ export class AgUiStream implements Renderer<AgUi.Event> {
       })
     }
     const unfinished = new Set(callsOf(exchange).flatMap(({ id, params }) => (params === undefined ? [id] : [])))
+    for (const result of [...(exchange.late?.values() ?? [])].flatMap((call) => resultOf(call, this.showErrors))) {
+      // the first update has brought everything before this answer
+      if (!isFirst) events.push(...this.eventsOf(result, this.late.get(result.id), unfinished))
+      this.late.set(result.id, result)
+    }
     for (const message of now.values()) {
       events.push(...this.eventsOf(message, sent.get(message.id), unfinished))
       sent.set(message.id, message)

@@ -49,7 +49,9 @@ export const agentCommand = (
         Flag.map(Option.getOrUndefined)
       ),
       asyncAfter: Flag.String("async-after").pipe(
-        Flag.withDescription('After this long, such as "10 seconds", the model goes on while its slow calls run. Default: it waits for them'),
+        Flag.withDescription(
+          'After this long, such as "10 seconds", the model goes on while its slow calls run. Default: it waits for them'
+        ),
         Flag.withMetavar("DURATION"),
         Flag.mapEffect(readDuration("async-after", 0)),
         Flag.optional,

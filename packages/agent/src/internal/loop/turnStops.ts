@@ -48,6 +48,8 @@ type State =
 
 const no = Effect.succeed(false)
 
+export const cannotStop: Stop = () => no
+
 export class TurnStops {
   private state: State = { _tag: "before", waiting: [] }
   /** By the id of their call: stops an early read, and returns whether it still ran. */

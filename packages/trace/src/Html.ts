@@ -7,6 +7,7 @@
  */
 import { createHash } from "node:crypto"
 import { headerOf, lanesOf } from "./internal/header.ts"
+import { rowsMeanwhile } from "./internal/meanwhile.ts"
 import { filters, pageSheet, section } from "./internal/page.ts"
 import { script } from "./internal/script.ts"
 import { amount, safe } from "./internal/text.ts"
@@ -29,7 +30,9 @@ export const render = ({ dropped, fanouts, session }: Trace): string => {
       ? `${first!.run}: ${headerOf(first!).title}`
       : `Session ${session}: ${amount(fanouts.length, "fan-out")}`
   const missing = dropped === 0 ? "" : `<p>${amount(dropped, "event")} missing: an observer was too slow.</p>\n`
-  const sections = fanouts.map((fanout, i) => section(fanout, i, fanouts.length, first!.startedAt))
+  const sections = fanouts.map((fanout, i) =>
+    section(fanout, i, fanouts.length, first!.startedAt, rowsMeanwhile(fanouts, i))
+  )
   return `<!doctype html>
 <html lang="en">
 <head>

@@ -3,6 +3,7 @@
  *
  * @since 0.1.0
  */
+import { rowsMeanwhile } from "./internal/meanwhile.ts"
 import { pictureOf, width } from "./internal/picture.ts"
 import { sheet } from "./internal/style.ts"
 import { safe } from "./internal/text.ts"
@@ -16,6 +17,7 @@ const gap = 16
  *
  * - The grey area runs from the first stop until the last stopped call has ended.
  * - Idle time, such as the wait for an answer, is cut out and labelled.
+ * - Below async calls, "meanwhile" shows the later turns during which they ran.
  * - Above 300 calls, those with the same tool and the same end share a lane.
  * - "Ended with caller" marks the calls of a suspended child run whose caller was stopped. Their undos appear in the caller's lane.
  *
@@ -46,7 +48,7 @@ const gap = 16
  * @since 0.1.0
  */
 export const render = ({ fanouts }: Trace): string => {
-  const pictures = fanouts.map((fanout, i) => pictureOf(fanout, `f${i}`))
+  const pictures = fanouts.map((fanout, i) => pictureOf(fanout, `f${i}`, rowsMeanwhile(fanouts, i)))
   const height = pictures.reduce((sum, picture) => sum + picture.height + gap, -gap)
   let y = 0
   const parts = pictures.map(({ content, description, height, title }) => {

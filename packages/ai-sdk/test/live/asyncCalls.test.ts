@@ -15,7 +15,10 @@ import { gate } from "./chats.ts"
 
 const serve = (routes: typeof ChatRoutes.useChat) => {
   const built = gate()
-  const Build = Tool.make("build", { contract: Contract.readOnly, handler: () => Effect.promise(() => built.then(() => "green")) })
+  const Build = Tool.make("build", {
+    contract: Contract.readOnly,
+    handler: () => Effect.promise(() => built.then(() => "green"))
+  })
   const model = ScriptedModel.byPlace(({ content }) => {
     if (content.length === 1) return [{ call: "build", id: "b" }]
     return JSON.stringify(content).includes("toolscope_ended") ? "Finished." : "It still runs."

@@ -39,9 +39,15 @@ export const filters = (lanes: ReadonlyArray<Lane>): string => {
 const zoom = `<button type="button" data-zoom="2" aria-label="Zoom in">+</button><button type="button" data-zoom="0.5" aria-label="Zoom out">−</button><label>Scroll <input type="range" min="0" max="100" value="0" disabled></label>`
 
 /** `begun`: when the session began. */
-export const section = (fanout: Fanout, index: number, count: number, begun: number): string => {
+export const section = (
+  fanout: Fanout,
+  index: number,
+  count: number,
+  begun: number,
+  meanwhile: Fanout["rows"]
+): string => {
   const prefix = `f${index}`
-  const { content, description, height, title } = pictureOf(fanout, prefix)
+  const { content, description, height, title } = pictureOf(fanout, prefix, meanwhile)
   const after = index === 0 ? "" : `, after ${duration(fanout.startedAt - begun)}`
   const heading = count === 1 ? "What happened when" : `Fan-out ${fanout.epoch}${after}`
   const hint = "Arrow keys choose an event, plus and minus zoom"

@@ -23,11 +23,12 @@ export interface Picture {
   readonly content: string
 }
 
-export const pictureOf = (fanout: Fanout, prefix: string): Picture => {
+/** `meanwhile` are the rows of later fan-outs that ran beside this one. */
+export const pictureOf = (fanout: Fanout, prefix: string, meanwhile: Fanout["rows"]): Picture => {
   const canvas = new Canvas(prefix)
   const header = headerOf(fanout)
   const axis = axisOf(fanout)
-  const rows = fold(fanout)
+  const rows = [...fold(fanout), ...fold({ rows: meanwhile })]
   // a large plan gets lower rows
   const [call, policy] = rows.length > 40 ? [20, 20] : [30, 26]
   const heights = rows.map((row) => (row.kind === "policy" ? policy : call))

@@ -2,7 +2,8 @@
  * Two turns never race. The negative controls that begin with `async:` must each fail a test of this file.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Contract } from "@toolscope/core"
+import { AiTools } from "@toolscope/agent"
+import { Contract, Log } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import { call, helper, mailTo, planOf, stop, wait, World } from "./world.ts"
 
@@ -110,6 +111,21 @@ describe("limits", () => {
   )
 })
 
+it.each([true, false])("the rules hold in a named conversation (with a log: %s)", async (hasLog) => {
+  const w = new World()
+  const file = { resource: "file" }
+  const tools = [w.mail(30), w.write("a", 20, file), w.write("b", 1, file), w.read("c", 1)]
+  const steps = [[mailTo("first"), call("a")], [mailTo("again"), call("b")], [call("c")]]
+  const named = AiTools.conversation(w.agent(tools, steps, { fanout: { concurrency: 2 } }), "chat-7")
+  const end = await Effect.runPromise((hasLog ? Effect.provide(named, Log.layerMemory) : named) as Effect.Effect<any>)
+  assert.deepStrictEqual([end._tag, w.mostOpen], ["Answered", 2])
+  assert.deepStrictEqual(
+    w.ledger.filter((line) => line !== "c reads"),
+    ["mail", "a", "b"]
+  )
+  assert.include(w.told("c"), "fine")
+})
+
 describe("an essential call that the model has not read", () => {
   it("refuses every later write, but no read, until it is read", async () => {
     const w = new World()
@@ -123,6 +139,7 @@ describe("an essential call that the model has not read", () => {
       ({ results }) => (results.has("tests") ? [call("deploy")] : undefined)
     ])
     assert.deepStrictEqual(w.ledger, ["tests reads", "docs reads", "deploy"])
+    console.error("ESS", w.told("early"))
     assert.include(w.told("early"), "tests (tests) is essential")
     assert.include(w.told("deploy"), "done")
   })

@@ -39,7 +39,7 @@ export const readRequest = ({ content }: Prompt.Prompt) => {
     if (part.type !== "tool-result") continue
     const late = part.result?.toolscope_ended
     const own = late === undefined ? part.result : (part.result.result ?? part.result.error)
-    if (own?.outcome === "Running") running.add(part.id)
+    if (own?.outcome === "Running" && "call" in own) running.add(part.id)
     else end(part.id, own)
     endAll(late)
   }

@@ -15,7 +15,7 @@ const cutAt = (end: number, lane: Lane): Lane => ({
   depth: 1,
   spans: lane.spans
     .filter(({ from }) => from < end)
-    .map((span) => (span.to <= end ? span : { ...span, to: end, result: undefined })),
+    .map((span) => (span.to <= end ? span : { kind: span.kind, from: span.from, to: end, text: span.text })),
   marks: lane.marks.filter(({ at }) => at <= end)
 })
 

@@ -116,7 +116,7 @@ it.each([true, false])("the rules hold in a named conversation (with a log: %s)"
   const file = { resource: "file" }
   const tools = [w.mail(30), w.write("a", 20, file), w.write("b", 1, file), w.read("c", 1)]
   const steps = [[mailTo("first"), call("a")], [mailTo("again"), call("b")], [call("c")]]
-  const named = AiTools.conversation(w.agent(tools, steps, { fanout: { concurrency: 2 } }), "chat-7")
+  const named = w.agent(tools, steps, { fanout: { concurrency: 2 } }).pipe(AiTools.conversation("chat-7"))
   const end = await Effect.runPromise((hasLog ? Effect.provide(named, Log.layerMemory) : named) as Effect.Effect<any>)
   assert.deepStrictEqual([end._tag, w.mostOpen], ["Answered", 2])
   assert.deepStrictEqual(
@@ -139,7 +139,6 @@ describe("an essential call that the model has not read", () => {
       ({ results }) => (results.has("tests") ? [call("deploy")] : undefined)
     ])
     assert.deepStrictEqual(w.ledger, ["tests reads", "docs reads", "deploy"])
-    console.error("ESS", w.told("early"))
     assert.include(w.told("early"), "tests (tests) is essential")
     assert.include(w.told("deploy"), "done")
   })

@@ -12,5 +12,5 @@ export const goldenJob = (w: World, log: Log.Log) => {
     [stop("old"), mailTo("again")]
   ]
   const job = Session.resumable(w.agent(tools, steps), "golden")
-  return Effect.provideService(job, Log.Current, log) as Effect.Effect<any, any>
+  return Effect.provideService(job, Log.Current, log)
 }

@@ -34,7 +34,7 @@ const play = async () => {
   })
   const options = { asyncAfter: pick(0, 2_000), fanout: { concurrency: pick(1, 2, 8) }, maxTurns: 30 }
   const agent = Session.resumable(w.agent(tools, steps, options), "job")
-  const job = Effect.provideService(agent, Log.Current, log) as Effect.Effect<any, any>
+  const job = Effect.provideService(agent, Log.Current, log)
   for (const _ of [1, 2]) await Effect.runPromise(Effect.timeoutOption(job, Math.random() * 12_000))
   const end = await Effect.runPromise(job)
   const writes = w.ledger.filter((line) => !line.endsWith("reads"))

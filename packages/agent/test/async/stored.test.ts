@@ -9,7 +9,7 @@ import { goldenJob } from "./goldenJob.ts"
 import { call, World } from "./world.ts"
 
 const asJob = (agent: Effect.Effect<any, any>, log: Log.Log) =>
-  Effect.provideService(Session.resumable(agent, "job"), Log.Current, log) as Effect.Effect<any, any>
+  Effect.provideService(Session.resumable(agent, "job"), Log.Current, log)
 
 describe("after a deploy", () => {
   const deploy = async (before: unknown, after: unknown, seconds: number) => {

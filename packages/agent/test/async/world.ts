@@ -79,7 +79,7 @@ export class World {
     const handler = () =>
       Effect.andThen(begin, work).pipe(
         Effect.onInterrupt(() => Effect.sleep(500)),
-        Effect.ensuring(Effect.sync(() => void this.open--))
+        Effect.ensuring(Effect.sync(() => this.open--))
       )
     return Tool.make(name, { contract, timeout: "1 hour", handler, ...more } as never)
   }

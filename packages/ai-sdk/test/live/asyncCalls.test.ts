@@ -68,7 +68,7 @@ it("useChat gets a result that follows a second message, although it cannot chan
 
 it.each([false, true])("AG-UI gets one result for a late call (after a second message: %s)", async (writesAgain) => {
   const { built, fetch, url } = serve(ChatRoutes.agUi)
-  const open = (initialMessages: Array<any>) => new HttpAgent({ url, fetch, threadId: "7", initialMessages } as never)
+  const open = (initialMessages: Array<any>) => new HttpAgent({ url, fetch, threadId: "7", initialMessages })
   const texts = ({ messages }: HttpAgent) => messages.flatMap(({ content }) => content || [])
   let agent = open([{ id: "m1", role: "user", content: "Go" }])
   let running = agent.runAgent()

@@ -18,5 +18,13 @@ export const changes: ReadonlyArray<Change> = [
       "durable/test/scopes.edges.test.ts": ["keeps a row for review only if a write with once"],
       "durable/test/golden.test.ts": ["with entries for review is what", "with shared rooms is what"]
     }
+  },
+  {
+    reason: "reworded",
+    what: "The eval has a sixteenth scenario",
+    tests: {
+      "eval/test/score.test.ts": ["can all be read, and have unique names"],
+      "eval/test/live/ours.test.ts": ["gives Toolscope a full score"]
+    }
   }
 ]

@@ -112,3 +112,15 @@ for (const [who, asker] of Object.entries(askers))
       const usage = yield* Effect.provideService(Agent.quotaUsage(quotaOf(99)), Log.Current, log)
       assert.deepStrictEqual(usage, { usd: { limit: 99, used: 51, reserved: 0 } })
     })
+
+scoped("lets an async call end before the refusal, which a top-up then lifts", function* () {
+  const [cap, sent] = [{ usd: 2 }, vi.fn()]
+  const handler = () => Effect.delay(Effect.asVoid(Effect.sync(sent)), 5_000)
+  const tools = [Tool.make("slow", { contract: Contract.readOnly, cost: { usd: 1 }, handler })]
+  const model = Agent.priced(ScriptedModel.layer([[{ call: "slow" }], "Done."]), { charge: () => ({ usd: 1 }) })
+  const chat = yield* Effect.provide(open({ tools, asyncAfter: 50, quota: () => quotaOf(cap.usd) }), model)
+  assert.deepInclude(yield* ask(chat), { end: "BudgetExceeded", quota: "secret-id" })
+  assert.lengthOf(sent.mock.calls, 1)
+  cap.usd = 9
+  assert.deepStrictEqual([(yield* ask(chat)).end, sent.mock.calls.length], ["Answered", 1])
+})

@@ -3,7 +3,9 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Contract, Fanout, Log, Session, Tool } from "@toolscope/core"
+import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
+import * as Ref from "effect/Ref"
 import * as Schema from "effect/Schema"
 import { readFileSync } from "node:fs"
 import { io, makeShop } from "./shop.ts"
@@ -18,6 +20,17 @@ const orApology = (shop: Shop) =>
 const owners = {
   job: (work: Work): Work => work,
   step: (work: Work): Work => Session.step("work", work, { success: Schema.String })
+}
+
+const logWithoutNotes = (): Log.Log => {
+  const memory = Log.memory()
+  const withoutNotes = (tick: unknown) =>
+    JSON.parse(JSON.stringify(tick), (key, value) =>
+      key === "after" ? value.filter((turn: string) => !turn.startsWith("~note")) : value
+    )
+  const open: Log.Log["open"] = (id) =>
+    Effect.map(memory.open(id), (opened) => ({ ...opened, append: (tick) => opened.append(withoutNotes(tick)) }))
+  return { ...memory, open }
 }
 
 describe("a nested job that has lost a timeout", () => {
@@ -37,14 +50,7 @@ describe("a nested job that has lost a timeout", () => {
   })
 
   it("does not pay in a log without notes", async () => {
-    const memory = Log.memory()
-    const withoutNotes = (tick: unknown) =>
-      JSON.parse(JSON.stringify(tick), (key, value) =>
-        key === "after" ? value.filter((turn: string) => !turn.startsWith("~note")) : value
-      )
-    const open: Log.Log["open"] = (id) =>
-      Effect.map(memory.open(id), (opened) => ({ ...opened, append: (tick) => opened.append(withoutNotes(tick)) }))
-    const shop = makeShop({ ...memory, open })
+    const shop = makeShop(logWithoutNotes())
     for (const _ of [1, 2]) await shop.inProcess(Session.resumable(orApology(shop), "job"))
     assert.deepStrictEqual(shop.done, ["book", "apology"])
   })
@@ -54,6 +60,74 @@ describe("a nested job that has lost a timeout", () => {
     const job = Session.resumable(Effect.retry(Effect.timeout(booking(shop), "5 seconds"), { times: 1 }), "job")
     for (const _ of [1, 2]) assert.strictEqual((await shop.inProcess(job)).value, "pay")
     assert.deepStrictEqual(shop.done, ["book", "pay"])
+  })
+})
+
+describe("what an abandoned job did in memory happens again", () => {
+  const nests = {
+    resumable: (work: Work, id: string): Work => Session.resumable(work, id),
+    run: (work: Work, id: string): Work => Session.run(work, { id })
+  }
+  const payLater = ({ write }: Shop) => Effect.andThen(Effect.sleep("1 minute"), write("pay"))
+
+  it.each([
+    ["resumable", "job"],
+    ["resumable", "step"],
+    ["run", "job"],
+    ["run", "step"]
+  ] as const)("if it ends its own race, under %s in a %s", async (kind, owner) => {
+    const shop = makeShop()
+    const nest = nests[kind]
+    const work = Effect.gen(function* () {
+      const quote = yield* Deferred.make<string>()
+      const offer = Effect.flatMap(nest(shop.write("quote"), "quote"), (text) => Deferred.succeed(quote, text))
+      const deal = nest(Effect.andThen(offer, payLater(shop)), "deal")
+      return yield* shop.write(`show ${yield* Effect.raceFirst(deal, Deferred.await(quote))}`)
+    })
+    const job = (end: Effect.Effect<void>) => Session.resumable(owners[owner](Effect.tap(work, end)), "job")
+    await shop.inProcess(job(shop.kill))
+    for (const _ of [1, 2]) assert.strictEqual((await shop.inProcess(job(Effect.void))).value, "show quote")
+    assert.deepStrictEqual(shop.done, ["quote", "show quote"])
+  })
+
+  const counting = (shop: Shop, attempts: number) =>
+    Effect.gen(function* () {
+      const count = yield* Ref.make(0)
+      const send = (name: string) =>
+        Effect.all([shop.write(name), Ref.update(count, (n) => n + 1), Effect.sleep("3 seconds")])
+      const batch = Session.resumable(Effect.forEach(["a", "b", "c", "d"], send), "batch")
+      for (let i = 0; i < attempts; i++) {
+        yield* Effect.andThen(Ref.set(count, 0), Effect.timeoutOption(batch, "4 seconds"))
+        yield* shop.write(`sent ${yield* Ref.get(count)}`)
+      }
+      return "ok"
+    }).pipe(Session.resumable("job"))
+
+  it("as far as it had come at each timeout", async () => {
+    const shop = makeShop()
+    for (const _ of [1, 2]) assert.strictEqual((await shop.inProcess(counting(shop, 2))).value, "ok")
+    assert.deepStrictEqual(shop.done, ["a", "b", "sent 2", "c", "sent 3"])
+  })
+
+  it("in a log without notes", async () => {
+    const shop = makeShop(logWithoutNotes())
+    for (const _ of [1, 2]) assert.strictEqual((await shop.inProcess(counting(shop, 1))).value, "ok")
+    assert.deepStrictEqual(shop.done, ["a", "b", "sent 2"])
+  })
+
+  it("while its log stays as it is, and no write or undo begins", async () => {
+    const shop = makeShop()
+    const compensate = () => Effect.sync(() => void shop.done.push("undo"))
+    const Hold = Tool.make("hold", {
+      contract: Contract.make({ effect: "additive", compensate }),
+      handler: () => Effect.void
+    })
+    const booking = Session.resumable(Fanout.atomic(Effect.andThen(Fanout.call(Hold), payLater(shop))), "booking")
+    const job = Session.resumable(Effect.andThen(Effect.timeoutOption(booking, "5 seconds"), shop.write("end")), "job")
+    await shop.inProcess(job)
+    const before = Effect.runSync(shop.memory.read("booking"))
+    assert.strictEqual((await shop.inProcess(job)).value, "end")
+    assert.deepStrictEqual([Effect.runSync(shop.memory.read("booking")), shop.done], [before, ["end"]])
   })
 })
 

@@ -1,15 +1,15 @@
 /**
  * Runs a job inside another. The nested job has its own log, and keeps its parent busy.
  *
- * - **Given up stays given up.** If the parent has interrupted the job and continued, a replay does not begin the job, and waits
- *   for that interruption. If the parent has caught `Replaced` or `Unavailable` and continued, a replay gets that error again.
+ * - **Given up stays given up.** If the parent has interrupted the job and continued, a replay only rehearses the job (`rehearsal.ts`),
+ *   and waits for that interruption. If the parent has caught `Replaced` or `Unavailable` and continued, a replay gets that error again.
  * - **A sibling's failure abandons nothing.** That failure may be a question or an outage, after which all jobs continue.
  * - **Without a note, stored results go first** (`heldStarts.ts`). A crash or an earlier release may have left no note.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import type * as Fiber from "effect/Fiber"
+import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import { type Log, LogError, Replaced, Unavailable } from "../../Log.ts"
 import { Diverged, Suspended } from "../../SessionError.ts"
@@ -20,6 +20,7 @@ import type { Note } from "../engine/replay/notes.ts"
 import { endOfWait } from "../engine/replay/replayOrder.ts"
 import type { Tick } from "../log/encode.ts"
 import { statusIn } from "./readLog.ts"
+import { rehearse } from "./rehearsal.ts"
 import { withMessage } from "./takeover.ts"
 
 interface Nested {
@@ -27,6 +28,15 @@ interface Nested {
   readonly log?: Log
   readonly onInterrupt?: unknown
 }
+
+/** Hears of each opening of the job's log. */
+export type OnOpen = (job: { readonly length: number }) => void
+
+/** Makes the job, perhaps with other options. */
+type Make<A, E, R> = (more?: { readonly log?: Log; readonly onOpen?: OnOpen }) => Effect.Effect<A, E, R>
+
+const ticksOf = ({ id, log }: Nested, length?: number) =>
+  log === undefined ? Effect.succeed([]) : Effect.map(log.read(id), (ticks) => ticks.slice(0, length))
 
 const errorIn = (exit: Exit.Exit<unknown, unknown>): unknown => Option.getOrUndefined(Exit.findErrorOption(exit))
 
@@ -63,9 +73,13 @@ const inTurnOfParent = <A, E, R>(
   fiber: Fiber.Fiber<unknown, unknown>,
   engine: Engine,
   place: string,
-  { id, log, onInterrupt }: Nested,
-  job: Effect.Effect<A, E, R>
+  nested: Nested,
+  make: Make<A, E, R>
 ): Effect.Effect<A, E | LogError, R> => {
+  const { id, log, onInterrupt } = nested
+  let opened = { length: 0 }
+  const onOpen: OnOpen = (job) => (opened = job)
+  const job = make({ onOpen })
   const parent = engine.storage!
   const turns = parent.turnsOf(callerOf(fiber))
   const { notes, starts } = turns
@@ -74,17 +88,31 @@ const inTurnOfParent = <A, E, R>(
   const earlier = notes.find(place)
   const waitedBefore = earlier === undefined ? 0 : turns.durationOf(place)
 
+  const rehearsed = <B>(length: number | undefined, meanwhile: Effect.Effect<B>) =>
+    rehearse(
+      engine,
+      ticksOf(nested, length),
+      (log) => make({ log, onOpen }),
+      () => meanwhile
+    )
+
   const wait = (): Effect.Effect<A, E | LogError, R> => {
     if (earlier !== undefined && earlier.is !== "abandoned") return Effect.fail(errorOfNote(earlier))
+    if (parent.isRehearsal && earlier === undefined) return rehearseInside(engine, nested, make)
     // under a stop the job starts nothing, and must replay to be stopped too
     if (parent.isStopping) return asNested(engine, job)
     if (earlier !== undefined)
-      return turns.whileHeld({ place, holds: "abandoned", firstRun: waitedBefore, job: id }, Effect.never)
+      return rehearsed(
+        earlier.ticks,
+        turns.whileHeld({ place, holds: "abandoned", firstRun: waitedBefore, job: id }, Effect.never)
+      )
     // a job that an interruption stops may have undos to continue
     const mayBeHeld = isKnown && onInterrupt === "handOver" && log !== undefined
     if (!mayBeHeld) return asNested(engine, job)
     const held = Effect.flatMap(isUnfinished(log, id), (is) => (is ? starts.hold(turn) : Effect.void))
-    return asNested(engine, Effect.andThen(held, job))
+    const ifAbandoned = () =>
+      parent.isEnding || parent.isInterrupted ? Effect.void : Effect.ignore(rehearsed(undefined, Effect.void))
+    return asNested(engine, Effect.andThen(Effect.onInterrupt(held, ifAbandoned), job))
   }
 
   const takesTurn = (exit: Exit.Exit<unknown, unknown>): boolean => {
@@ -98,7 +126,7 @@ const inTurnOfParent = <A, E, R>(
   const note = (exit: Exit.Exit<unknown, unknown>, isInterrupted: boolean): void => {
     const mayBeAbandoned = starts.mayBeAbandoned.delete(turn)
     if (parent.isInterrupted) return
-    if (isInterrupted && mayBeAbandoned) return notes.add({ place, is: "abandoned" })
+    if (isInterrupted && mayBeAbandoned) return notes.add({ place, is: "abandoned", ticks: opened.length })
     const caught = turns.hasCaughtUp ? noteOfError(place, errorIn(exit)) : undefined
     if (caught !== undefined) notes.add(caught)
   }
@@ -115,22 +143,30 @@ const inTurnOfParent = <A, E, R>(
   })
 }
 
+const rehearseInside = <A, E, R>(
+  engine: Engine,
+  nested: Nested,
+  make: Make<A, E, R>
+): Effect.Effect<A, E | LogError, R> => rehearse(engine, ticksOf(nested), (log) => make({ log }), Fiber.join)
+
 /** A nested job must not store its pauses through its parent's clock. */
 const asNested = <A, E, R>({ clock, storage }: Engine, job: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   storage!.whileBusy(Effect.provideService(job, Clock.Clock, clock))
 
 /** Runs a job as part of the job around it, if there is one. */
-export const insideParent = <A, E, R>(nested: Nested, job: Effect.Effect<A, E, R>): Effect.Effect<A, E | LogError, R> =>
+export const insideParent = <A, E, R>(nested: Nested, make: Make<A, E, R>): Effect.Effect<A, E | LogError, R> =>
   Effect.withFiber((fiber) => {
     const engine = fiber.getRef(CurrentProgram)?.engine
-    if (engine === undefined) return job
+    if (engine === undefined) return make()
     const parent = engine.storage!
     if (programOf(fiber) !== undefined) {
       // the parent will ask again on replay, as it does for a run
-      if (parent.isEnding) return Effect.callback((resume) => parent.postpone(() => resume(Effect.interrupt)))
+      if (parent.isRehearsal ? parent.hasEnded : parent.isEnding)
+        return Effect.callback((resume) => parent.postpone(() => resume(Effect.interrupt)))
       parent.interruptIfStopped(fiber)
     }
     parent.outage.end()
     const place = placeOfSession(fiber)
-    return place === undefined ? asNested(engine, job) : inTurnOfParent(fiber, engine, place, nested, job)
+    if (place !== undefined) return inTurnOfParent(fiber, engine, place, nested, make)
+    return parent.isRehearsal ? rehearseInside(engine, nested, make) : asNested(engine, make())
   })

@@ -2,6 +2,8 @@
 import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
 import type { Log } from "../../Log.ts"
+import { warnOnce } from "../data/mistakes.ts"
+import { callerOf } from "../engine/liveRun.ts"
 import { CurrentProgram } from "../engine/places.ts"
 
 export interface Enclosing {
@@ -31,7 +33,11 @@ export const refuseOwnId = (fiber: Fiber.Fiber<unknown, unknown>, log: Log, id: 
   const itself = findItself(findAround(fiber), log, id)
   if (itself === undefined) return Effect.void
   const why = `job ${id} waits for itself, because it runs inside a job with the same id: give the inner job another id, or run it outside`
-  return Effect.andThen(Effect.repeat(Effect.yieldNow, { times: graceTurns }), () =>
-    isRunning(itself) ? Effect.die(new Error(why)) : Effect.void
-  )
+  const attempt = callerOf(fiber)?.own
+  return Effect.andThen(Effect.repeat(Effect.yieldNow, { times: graceTurns }), () => {
+    if (!isRunning(itself) || attempt?.isOver === true) return Effect.void
+    // we cannot tell whether a handler waits for a fiber that it has forked
+    const mayBeDetached = attempt !== undefined && attempt.fiber !== fiber
+    return mayBeDetached ? Effect.sync(() => warnOnce(why, { services: fiber.context })) : Effect.die(new Error(why))
+  })
 }

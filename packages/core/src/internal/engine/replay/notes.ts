@@ -13,7 +13,8 @@ export const markEnding = "~invalid"
 const version = "~note1"
 
 export type Note =
-  | { readonly place: string; readonly is: "abandoned" }
+  /** `ticks` is the length of the job's log at that moment. A later run may have continued the job. */
+  | { readonly place: string; readonly is: "abandoned"; readonly ticks?: number }
   | { readonly place: string; readonly is: "Replaced"; readonly session: string; readonly message: string }
   | { readonly place: string; readonly is: "Unavailable"; readonly message: string }
 

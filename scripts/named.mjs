@@ -19,6 +19,7 @@ const groups = {
     features: source("packages/bench/src/features.ts"),
     trace: source("packages/bench/src/trace.ts"),
     messages: built("packages/examples/test/bench/messages.ts"),
+    quotas: source("packages/examples/test/bench/quotas.ts"),
     trips: built("packages/examples/test/bench/trips.ts"),
     weight: built("packages/bench/src/weight.ts")
   },
@@ -40,6 +41,7 @@ const groups = {
     deploy: source("packages/examples/test/deploy/main.ts"),
     errands: source("packages/examples/test/errands/main.ts"),
     libraries: built("packages/examples/test/libraries/main.ts"),
+    rollback: source("packages/examples/test/deploy/rollback.ts"),
     llama: source("packages/examples/test/llama/main.ts"),
     "mcp:auth": source("packages/mcp/conformance/auth.ts"),
     "mcp:conformance": source("packages/mcp/conformance/main.ts"),

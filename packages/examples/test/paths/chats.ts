@@ -20,7 +20,7 @@ export interface Route {
   readonly options: (
     tools: Tools,
     setup: Setup
-  ) => Pick<Chat.Options<Tools>, "background" | "code" | "early" | "plan" | "tools">
+  ) => Pick<Chat.Options<Tools>, "asyncAfter" | "background" | "code" | "early" | "plan" | "tools">
   /** The calls with which the model asks for these. */
   readonly calls: (calls: ReadonlyArray<Call>, setup: Setup) => ReadonlyArray<ScriptedModel.ScriptedCall>
 }
@@ -36,6 +36,12 @@ export const direct: Route = {
 export const early: Route = {
   options: (tools, setup) => ({ ...direct.options(tools, setup), early: true }),
   calls: (calls) => calls.map((call) => ({ ...call, after: 1 }))
+}
+
+/** Every call that takes any time outlives its turn, and reaches the model as a late result. */
+export const async: Route = {
+  options: (tools, setup) => ({ ...direct.options(tools, setup), asyncAfter: 0 }),
+  calls: (calls) => calls
 }
 
 export const plan: Route = {
@@ -135,7 +141,8 @@ export const chatOf = (given: Route, restarts: boolean): Path => ({
     let hasBegun = false
     const start = async () => {
       const scope = Scope.forkUnsafe(outer)
-      const made = Chat.make({ host: Chat.local(Effect.succeed({ ...log })), ...optionsOf(route, setup) })
+      const host = Chat.local(Effect.succeed({ ...log }))
+      const made = Chat.make({ host, ...optionsOf(route, setup), ...(setup.quota && { quota: setup.quota }) })
       const model = modelOf(route, setup, (text) => (read += text))
       return { scope, chat: await run(made.pipe(Effect.provide(model), Scope.provide(scope))) }
     }

@@ -170,6 +170,18 @@ describe("a nested job that another process takes over", () => {
     assert.deepStrictEqual([(await shop.inProcess(job(Effect.void))).value], shop.done)
   })
 
+  it("repeats what it did in memory before that", async () => {
+    const shop = makeShop()
+    const job = Effect.gen(function* () {
+      const draft = yield* Ref.make("none")
+      const noted = Effect.flatMap(shop.read("draft"), (text) => Ref.set(draft, text))
+      yield* Effect.ignore(Session.run(Effect.andThen(noted, shop.read("report", 100)), { id: "report" }))
+      return yield* shop.write(yield* Ref.get(draft))
+    }).pipe(Session.resumable("job"))
+    await shop.inProcess(Effect.all([job, takeOver(shop)], { concurrency: 2 }))
+    assert.deepStrictEqual([(await shop.inProcess(job)).value, shop.done], ["draft", ["draft"]])
+  })
+
   it("continues if its parent has failed with that error", async () => {
     const shop = makeShop()
     const job = Session.resumable(Effect.timeout(report(shop), "1 hour"), "job")

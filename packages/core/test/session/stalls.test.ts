@@ -108,9 +108,14 @@ describe("a job with the id of a job around it", () => {
   it("runs next, if a step has left it to a fiber of its own", async () => {
     const { inProcess, read } = makeShop()
     let follower: Fiber.Fiber<string, unknown> | undefined
-    const follow = Effect.suspend(() => Effect.map(Effect.forkDetach(job), (fiber) => void (follower = fiber)))
+    const follow: Effect.Effect<void, never, Log.Current> = Effect.suspend(() =>
+      Effect.map(Effect.forkDetach(job), (fiber) => void (follower = fiber))
+    )
     const step = Session.step("follow", Effect.andThen(follow, io(100)), { success: Schema.Void })
-    const job: Work = Session.resumable(Effect.andThen(step, read("a", 500)), "job")
+    const job: Effect.Effect<string, unknown, Log.Current> = Session.resumable(
+      Effect.andThen(step, read("a", 500)),
+      "job"
+    )
     assert.strictEqual((await inProcess(Effect.andThen(job, () => Fiber.join(follower!)))).value, "a")
   })
 })

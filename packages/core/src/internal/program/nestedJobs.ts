@@ -2,7 +2,7 @@
  * Runs a job inside another. The nested job has its own log, and keeps its parent busy.
  *
  * - **Given up stays given up.** If the parent has interrupted the job and continued, a replay only rehearses the job (`rehearsal.ts`),
- *   and waits for that interruption. If the parent has caught `Replaced` or `Unavailable` and continued, a replay gets that error again.
+ *   and waits for that interruption. If the parent has caught `Replaced` or `Unavailable` and continued, a replay rehearses the job too, and gets that error again.
  * - **A sibling's failure abandons nothing.** That failure may be a question or an outage, after which all jobs continue.
  * - **Without a note, stored results go first** (`heldStarts.ts`). A crash or an earlier release may have left no note.
  */
@@ -77,7 +77,7 @@ const inTurnOfParent = <A, E, R>(
   make: Make<A, E, R>
 ): Effect.Effect<A, E | LogError, R> => {
   const { id, log, onInterrupt } = nested
-  let opened = { length: 0 }
+  let opened: Parameters<OnOpen>[0] | undefined
   const onOpen: OnOpen = (job) => (opened = job)
   const job = make({ onOpen })
   const parent = engine.storage!
@@ -97,15 +97,17 @@ const inTurnOfParent = <A, E, R>(
     )
 
   const wait = (): Effect.Effect<A, E | LogError, R> => {
-    if (earlier !== undefined && earlier.is !== "abandoned") return Effect.fail(errorOfNote(earlier))
+    if (earlier !== undefined && earlier.is !== "abandoned") {
+      const before = earlier.ticks === undefined ? Effect.void : Effect.ignore(rehearsed(earlier.ticks, Effect.void))
+      return Effect.andThen(before, Effect.fail(errorOfNote(earlier)))
+    }
     if (parent.isRehearsal && earlier === undefined) return rehearseInside(engine, nested, make)
     // under a stop the job starts nothing, and must replay to be stopped too
     if (parent.isStopping) return asNested(engine, job)
-    if (earlier !== undefined)
-      return rehearsed(
-        earlier.ticks,
-        turns.whileHeld({ place, holds: "abandoned", firstRun: waitedBefore, job: id }, Effect.never)
-      )
+    if (earlier !== undefined) {
+      const interruption = turns.whileHeld({ place, holds: "abandoned", firstRun: waitedBefore, job: id }, Effect.never)
+      return earlier.ticks === undefined ? interruption : rehearsed(earlier.ticks, interruption)
+    }
     // a job that an interruption stops may have undos to continue
     const mayBeHeld = isKnown && onInterrupt === "handOver" && log !== undefined
     if (!mayBeHeld) return asNested(engine, job)
@@ -126,9 +128,10 @@ const inTurnOfParent = <A, E, R>(
   const note = (exit: Exit.Exit<unknown, unknown>, isInterrupted: boolean): void => {
     const mayBeAbandoned = starts.mayBeAbandoned.delete(turn)
     if (parent.isInterrupted) return
-    if (isInterrupted && mayBeAbandoned) return notes.add({ place, is: "abandoned", ticks: opened.length })
+    const reached = opened && { ticks: opened.length }
+    if (isInterrupted && mayBeAbandoned) return notes.add({ place, is: "abandoned", ...reached })
     const caught = turns.hasCaughtUp ? noteOfError(place, errorIn(exit)) : undefined
-    if (caught !== undefined) notes.add(caught)
+    if (caught !== undefined) notes.add({ ...caught, ...reached })
   }
 
   return Effect.uninterruptibleMask((restore) => {

@@ -12,11 +12,15 @@ export const markEnding = "~invalid"
 
 const version = "~note1"
 
-export type Note =
-  /** `ticks` is the length of the job's log at that moment. A later run may have continued the job. */
-  | { readonly place: string; readonly is: "abandoned"; readonly ticks?: number }
-  | { readonly place: string; readonly is: "Replaced"; readonly session: string; readonly message: string }
-  | { readonly place: string; readonly is: "Unavailable"; readonly message: string }
+export type Note = {
+  readonly place: string
+  /** The length of the job's log at that moment, because a later run may continue the job. Absent if the job had not begun. */
+  readonly ticks?: number
+} & (
+  | { readonly is: "abandoned" }
+  | { readonly is: "Replaced"; readonly session: string; readonly message: string }
+  | { readonly is: "Unavailable"; readonly message: string }
+)
 
 export class Notes {
   private readonly stored = new Map<string, Note>()

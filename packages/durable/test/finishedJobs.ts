@@ -19,7 +19,8 @@ const makeOffice = () => {
   const sent: Array<string> = []
   const gates: Record<string, Work> = {}
   const definition = { parameters: Schema.Struct({ what: Schema.String }), contract: Contract.irreversible }
-  const handler = ({ what }: { what: string }) => Effect.suspend(() => (sent.push(what), Effect.orDie(gates[what] ?? Effect.void)))
+  const handler = ({ what }: { what: string }) =>
+    Effect.suspend(() => (sent.push(what), Effect.orDie(gates[what] ?? Effect.void)))
   const mail = (what: string, approval: "always" | "never" = "never"): Work =>
     Fanout.call(Tool.make("mail", { ...definition, approval, handler }), { what })
   return { sent, gates, mail }
@@ -101,7 +102,7 @@ export const returnsFinishedJobs = (name: string, database: () => Layer.Layer<Sq
       const glancing = { [GlanceKey]: Object(log.read)[GlanceKey] as Glance }
       const open = Object.assign((id: string) => Effect.andThen(overtake, log.open(id)), glancing)
       assert.deepStrictEqual(
-        [yield* run({ ...log, open } as Log.Log, longer), sent],
+        [yield* run({ ...log, open } as unknown as Log.Log, longer), sent],
         ["finished", ["receipt", "invoice", "survey"]]
       )
     })

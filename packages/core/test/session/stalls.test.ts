@@ -138,3 +138,13 @@ it("a shutdown does not wait for ever for a finalizer, and the next run finishes
   await inProcess(job)
   assert.deepStrictEqual(done, ["audit"])
 })
+
+it("a shutdown only warns of a slow finalizer for which nothing is held back", async () => {
+  const { inProcess, read } = makeShop()
+  let isReleased = false
+  const release = Effect.map(io(45_000), () => (isReleased = true))
+  const job = Session.resumable(Effect.ensuring(Effect.andThen(read("first", 500), read("second")), release), "job")
+  const { warnings } = await inProcess(Effect.raceFirst(job, io(100)))
+  assert.isTrue(isReleased)
+  assert.include(warnings.join(), "still waits for a finalizer")
+})

@@ -9,6 +9,8 @@
  * - **Requests only grow.** The mark says which of the two, so every later request has the same form.
  * - **Quoted.** A tool's text is always a JSON value under the id of its call. A result that imitates our key is quoted too.
  */
+import * as Base64 from "effect/encoding/Base64"
+import { getOrUndefined } from "effect/Result"
 import { Prompt } from "../effectAi.ts"
 import { changed } from "./changed.ts"
 import { ownIn } from "./passed.ts"
@@ -54,9 +56,23 @@ const carrying = (carrier: Result, late: ReadonlyArray<Result>): Result => {
   return { ...plain, isFailure: false, result, modelOutput }
 }
 
+/** A notice has the user's role, so a text file in it would count as the user's. We cannot read one behind a URL. */
+const asText = (part: File): File => {
+  if (part.type === "text" || !/^text\//i.test(part.mediaType)) return part
+  const { data } = part
+  const text =
+    data instanceof Uint8Array
+      ? new TextDecoder().decode(data)
+      : getOrUndefined(Base64.decodeString(String(data).replace(/^data:[^,]*;base64,/i, "")))
+  return text === undefined ? part : Prompt.textPart({ text })
+}
+
+const withFilesAsText = (part: Result): Result =>
+  part.modelOutput === undefined ? part : { ...part, modelOutput: part.modelOutput.map(asText) }
+
 const noticeOf = (late: ReadonlyArray<Result>): Prompt.UserMessage => {
   const files: Array<File> = []
-  const text = `${heading}\n${JSON.stringify(listEnded(late, files))}`
+  const text = `${heading}\n${JSON.stringify(listEnded(late.map(withFilesAsText), files))}`
   return Prompt.userMessage({ content: [Prompt.textPart({ text }), ...files] })
 }
 

@@ -9,7 +9,7 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { inThisThread } from "../../../code/test/world.ts"
 import { resultsIn } from "../support.ts"
-import { call, mailTo, outage, planOf, stop, wait, World } from "./world.ts"
+import { call, mailTo, outage, planOf, stop, throwingAt, wait, World } from "./world.ts"
 
 const finalOf = (end: any, id: string) => resultsIn(end.history).findLast((part) => part.id === id)!.result
 
@@ -139,6 +139,22 @@ describe("when the run ends", () => {
     assert.deepStrictEqual([end._tag, w.open, w.ledger], ["TurnsExceeded", 0, []])
     assert.strictEqual(finalOf(end, "deploy").outcome, "Cancelled")
     assert.lengthOf(end.reports, 1)
+  })
+
+  it("by a throw of beforeTurn, which is no outage, no queued write starts", async () => {
+    const w = new World()
+    const tools = [w.read("slow", 60), w.write("deploy", 1)]
+    const options = { beforeTurn: throwingAt(3), fanout: { concurrency: 1 } }
+    const end = await w.run(tools, [[call("slow")], [call("deploy")]], options)
+    assert.deepStrictEqual([end._tag, w.open, w.ledger], ["ModelFailed", 0, ["slow reads"]])
+    assert.strictEqual(finalOf(end, "slow").outcome, "Cancelled")
+  })
+
+  it("with an output of beforeTurn, its calls finish first", async () => {
+    const w = new World()
+    const beforeTurn = ({ turn }: any) => ({ output: turn > 1 ? "Enough." : undefined })
+    const end = await w.run([w.write("deploy", 60)], [[call("deploy")]], { beforeTurn })
+    assert.deepStrictEqual([end.text, w.ledger, w.requests.length], ["Enough.", ["deploy"], 1])
   })
 
   it("with an answer, advisory calls are stopped", async () => {

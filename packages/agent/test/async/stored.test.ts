@@ -2,11 +2,12 @@
  * Async calls in jobs: deploys, and the stored format.
  */
 import { assert, describe, it } from "@effect/vitest"
+import { Agent } from "@toolscope/agent"
 import { Log, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import { readFileSync } from "node:fs"
 import { goldenJob } from "./goldenJob.ts"
-import { call, World } from "./world.ts"
+import { call, throwingAt, World } from "./world.ts"
 
 const asJob = (agent: Effect.Effect<any, any>, log: Log.Log) =>
   Effect.provideService(Session.resumable(agent, "job"), Log.Current, log)
@@ -28,6 +29,17 @@ describe("after a deploy", () => {
 
   it("the stored turns stay async without the option", () => deploy("2 seconds", undefined, 20))
   it("the stored turns stay as they were with the option", () => deploy(undefined, 0, 40))
+
+  it("a job that a throw of beforeTurn has ended goes on, and knows what was stopped", async () => {
+    const [w, log] = [new World(), Log.memory()]
+    const job = (options: object) => {
+      const Clerk = Agent.make("clerk", { tools: [w.write("save", 60)], asyncAfter: "2 seconds", ...options })
+      return asJob(Effect.provide(Clerk.run("Go"), w.model([call("save")])) as Effect.Effect<any, any>, log)
+    }
+    const { reason } = await Effect.runPromise(Effect.flip(job({ beforeTurn: throwingAt(2) })))
+    assert.deepStrictEqual([reason._tag, await Effect.runPromise(job({}))], ["ModelFailed", "Done."])
+    assert.deepStrictEqual([w.ledger, w.known.results.get("save").outcome], [[], "Cancelled"])
+  })
 
   it("a turn that was cut off before its limit can still become async", async () => {
     const w = await deploy("2 seconds", "2 seconds", 2)

@@ -18,6 +18,16 @@ export const outage = {
   fail: AiError.make({ module: "test", method: "ask", reason: new AiError.InvalidRequestError({ description: "no" }) })
 }
 
+/** A `beforeTurn` that throws once, before this turn. */
+export const throwingAt = (at: number) => {
+  let hasThrown = false
+  return ({ turn }: { readonly turn: number }): undefined => {
+    if (turn !== at || hasThrown) return
+    hasThrown = true
+    throw new Error("a bug")
+  }
+}
+
 /** What a model knows from one request. Fails if a call has two final results. */
 export const readRequest = ({ content }: Prompt.Prompt) => {
   const [made, running, results] = [new Set<string>(), new Set<string>(), new Map<string, any>()]

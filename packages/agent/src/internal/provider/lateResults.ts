@@ -68,7 +68,7 @@ const asText = (part: File): File => {
 }
 
 const withFilesAsText = (part: Result): Result =>
-  part.modelOutput === undefined ? part : { ...part, modelOutput: part.modelOutput.map(asText) }
+  part.modelOutput === undefined ? part : changed(part, { modelOutput: part.modelOutput.map(asText) })
 
 const noticeOf = (late: ReadonlyArray<Result>): Prompt.UserMessage => {
   const files: Array<File> = []

@@ -9,7 +9,9 @@ import {
   type Page,
   type Prompt,
   type Result,
-  type Steps
+  type Steps,
+  textOfWait,
+  waitName
 } from "@toolscope/agent/internal/shared/chats"
 import type { ModelMessage, PrepareStepResult, ToolSet } from "ai"
 import { type ChatContext, currentChat } from "../context.ts"
@@ -25,6 +27,8 @@ export interface Shared {
   readonly stores: Stores
   /** The tools of the AI SDK among the option `tools`. */
   readonly definitions: ReadonlyMap<string, ToolSet[string]>
+  /** The name of the provider's wait tool among them. */
+  readonly wait: string | undefined
   readonly rename: (chat: string, title: string) => Promise<void>
 }
 
@@ -73,6 +77,8 @@ export class Follower implements Steps {
   /** The generations that a message has ended, and whose `onEnd` is due. */
   private overtaken: Array<Generation> = []
   private state: "unasked" | "asked" | "stopped" = "unasked"
+  /** By id: the turn of each call without a result. An async call may start and end in a later one. */
+  private readonly open = new Map<string, Turn>()
   private titled: Promise<void> | undefined
 
   constructor(shared: Shared, page: Page) {
@@ -82,7 +88,15 @@ export class Follower implements Steps {
 
   /** The conversation that the model has answered in this turn. */
   get messages(): Array<ModelMessage> {
-    return (this.turn.messages ??= modelMessagesOf(this.turn.history).filter(({ role }) => role !== "system"))
+    return this.messagesOf(this.turn)
+  }
+
+  messagesOf(turn: Turn): Array<ModelMessage> {
+    return (turn.messages ??= modelMessagesOf(turn.history, this.shared.wait).filter(({ role }) => role !== "system"))
+  }
+
+  turnOf(call: string): Turn {
+    return this.open.get(call) ?? this.turn
   }
 
   onTurn(number: number, history: Prompt.Prompt, isNew: boolean): void {
@@ -92,7 +106,7 @@ export class Follower implements Steps {
     this.turn = { number, history, calls: new Map(), shown: new Set() }
     if (before !== undefined && !isNew) return
     if (before !== undefined) this.overtaken.push(before)
-    this.generation = new Generation(this.shared.options, this.page, currentChat())
+    this.generation = new Generation(this.shared.options, this.page, currentChat(), this.shared.wait)
     this.within = this.shared.stores.of(this.generation.chat)
   }
 
@@ -102,23 +116,25 @@ export class Follower implements Steps {
     if (answer.isUnasked === true) this.state = "stopped"
     // a call that an earlier release has begun keeps the key that it had
     if (answer.step !== undefined) for (const { id, name } of answer.calls) calls.set(id, name)
+    for (const { id } of answer.calls) this.open.set(id, this.turn)
     this.generation.onAnswer(answer, history.content.length, request)
   }
 
   /** The tools of the AI SDK show their whole values themselves. The results of plans and programs hold errors. */
   onResults(whole: ReadonlyArray<Result>, read: ReadonlyArray<Result>): void {
-    const { definitions, options } = this.shared
+    const { definitions, options, wait } = this.shared
     this.generation.onResults(whole)
     for (const [i, result] of whole.entries()) {
       const { id, isFailure, modelOutput, name } = result
-      if (isFailure || this.turn.shown.has(id) || /^(fanout$|run_code$|toolscope_)/.test(name)) continue
+      const turn = this.turnOf(id)
+      this.open.delete(id)
+      const show = (output: unknown) =>
+        this.page.write(asJson({ type: "tool-output-available", toolCallId: id, output }) as Chunk, `${turn.number} ${id}`)
+      if (name === waitName && wait !== undefined) show(textOfWait(result.result))
+      if (isFailure || turn.shown.has(id) || /^(fanout$|run_code$|toolscope_)/.test(name)) continue
       const isShown =
         modelOutput === undefined ? read[i]?.texts !== undefined : options.showValues === true && !definitions.has(name)
-      if (isShown)
-        this.page.write(
-          asJson({ type: "tool-output-available", toolCallId: id, output: valueIn(result) }) as Chunk,
-          `${this.turn.number} ${id}`
-        )
+      if (isShown) show(valueIn(result))
     }
   }
 

@@ -1,9 +1,11 @@
 /**
  * The tools of one request. The agent has listed them; the definitions of the AI SDK add whatever the agent does not know.
  */
+import { stopName, waitName } from "@toolscope/agent/internal/shared/chats"
 import { asSchema, jsonSchema, type LanguageModel, type ToolSet } from "ai"
 import { memoize } from "effect/Function"
 import { isObject } from "effect/Predicate"
+import { isMarked, isWaitTool, saysRunning } from "../../asyncTools.ts"
 
 export type Model = Extract<LanguageModel, { readonly specificationVersion: "v4" }>
 export type Request = Parameters<Model["doStream"]>[0]
@@ -25,10 +27,36 @@ const toolOf = (listed: Listed, definition: Definition | undefined): object => {
   return { ...listed, ...definition, description: listed.description, inputSchema }
 }
 
-export const toolSetOf = (listed: ReadonlyArray<Listed>, definitions: ReadonlyMap<string, Definition>): ToolSet =>
-  Object.fromEntries(listed.map((one) => [one.name, toolOf(one, definitions.get(one.name))])) as ToolSet
+/** Anthropic's package refuses a marked tool without its wait tool, which a model without async tools does not get. */
+const withoutMark = (tool: Pick<Definition, "providerOptions">): object => {
+  if (!isMarked(tool)) return tool
+  const { async: _, ...anthropic } = tool.providerOptions!["anthropic"]!
+  return { ...tool, providerOptions: { ...tool.providerOptions, anthropic } }
+}
 
-const isOurs = ({ name }: Listed): boolean => name === "fanout" || name === "toolscope_read_more"
+export const toolSetOf = (listed: ReadonlyArray<Listed>, definitions: ReadonlyMap<string, Definition>): ToolSet => {
+  const isNeutral = listed.some(({ name }) => name === waitName)
+  const entries = listed.map((one) => {
+    const tool = toolOf(one, definitions.get(one.name))
+    return [one.name, isNeutral ? withoutMark(tool) : tool]
+  })
+  return Object.fromEntries(entries) as ToolSet
+}
+
+const isWait = (tool: Listed): boolean => tool.name === waitName || isWaitTool(tool)
+
+const isOurs = (tool: Listed): boolean =>
+  isWait(tool) || ["fanout", "toolscope_read_more", stopName].includes(tool.name)
+
+/** The agent's own tools that a step may call, whatever the application has chosen. */
+export const listAlwaysActive = ({ tools = [] }: Request): ReadonlyArray<string> =>
+  tools.some(isWait) ? ["toolscope_read_more", waitName] : ["toolscope_read_more"]
+
+/** Claude needs each tool that has had a running result, even while it is not active. */
+export const listEverRunning = ({ prompt }: Request): ReadonlyArray<string> =>
+  prompt
+    .flatMap((message) => (message.role === "tool" ? message.content : []))
+    .flatMap((part) => (part.type === "tool-result" && saysRunning(part) ? part.toolName : []))
 
 /** Our own tools stay as long as any other does. */
 export const activeIn = (listed: ReadonlyArray<Listed>, names: ReadonlyArray<string>): ReadonlyArray<Listed> => {

@@ -1,7 +1,7 @@
 /**
  * The steps that the callbacks of the SDK read. They derive from the stored answers, so they are the same after a restart.
  */
-import { type Answer, hasCaveat, messagesOf, type Result } from "@toolscope/agent/internal/shared/chats"
+import { type Answer, hasCaveat, inNativeForm, messagesOf, type Result } from "@toolscope/agent/internal/shared/chats"
 import {
   type ContentPart,
   DefaultGeneratedFile,
@@ -32,11 +32,15 @@ export interface Facts extends Pick<
   readonly response: { readonly id: string; readonly modelId: string; readonly timestamp: Date | string }
 }
 
-/** The SDK's messages accept everything that a provider's have. */
-export const modelMessagesOf = (prompt: Parameters<typeof messagesOf>[0]): Array<ModelMessage> => messagesOf(prompt)
+/** The SDK's messages accept everything that a provider's have. With the name of a `wait` tool, async calls have the SDK's form. */
+export const modelMessagesOf = ({ content }: Parameters<typeof messagesOf>[0], wait?: string): Array<ModelMessage> =>
+  inSdkForm(content, wait)
 
-const contentOf = (answer: Answer): ReadonlyArray<Content> => {
-  const parts = messagesOf(answer.messages).flatMap((message) => (message.role === "assistant" ? message.content : []))
+const inSdkForm = (content: Answer["messages"]["content"], wait: string | undefined): ReturnType<typeof messagesOf> =>
+  messagesOf({ content: wait === undefined ? content : inNativeForm(content, wait, () => true) })
+
+const contentOf = (answer: Answer, wait: string | undefined): ReadonlyArray<Content> => {
+  const parts = inSdkForm(answer.messages.content, wait).flatMap((message) => (message.role === "assistant" ? message.content : []))
   const inputs = new Map(parts.filter((part) => part.type === "tool-call").map((call) => [call.toolCallId, call.input]))
   return parts.map(({ providerOptions: providerMetadata, ...part }): object => {
     if ("data" in part && part.data.type === "data")
@@ -57,13 +61,13 @@ export const valueIn = ({ result }: Result): unknown => (hasCaveat(result) ? res
 
 /** `values` has what `execute` has returned in this process. The log has only what `toModelOutput` has made of that. */
 export const outputsOf = (
-  answer: Answer,
+  inputs: ReadonlyMap<string, unknown>,
   results: ReadonlyArray<Result>,
   values: ReadonlyMap<string, unknown>
 ): ReadonlyArray<Content & Part> =>
   results.map((result) => {
     const { id, isFailure, name } = result
-    const call = { toolCallId: id, toolName: name, input: answer.calls.find((one) => one.id === id)?.params }
+    const call = { toolCallId: id, toolName: name, input: inputs.get(id) }
     if (!isFailure) return { type: "tool-result", ...call, output: values.has(id) ? values.get(id) : valueIn(result) }
     const { message = "the call has failed" } = Object(result.result) as { readonly message?: string }
     return { type: "tool-error", ...call, error: new Error(message, { cause: result.result }) }
@@ -91,7 +95,8 @@ export const stepOf = (
   {
     messages,
     ...place
-  }: Pick<Step, "callId" | "request" | "runtimeContext" | "stepNumber"> & { readonly messages: Array<ModelMessage> }
+  }: Pick<Step, "callId" | "request" | "runtimeContext" | "stepNumber"> & { readonly messages: Array<ModelMessage> },
+  wait?: string
 ): Step => {
   const { model, performance, response, sources, ...facts } = { ...guessed(answer), ...(answer.step as object) }
   return new DefaultStepResult<ToolSet, ChatContext>({
@@ -99,7 +104,7 @@ export const stepOf = (
     ...model,
     ...facts,
     toolsContext: {},
-    content: [...contentOf(answer), ...sources, ...outputs],
+    content: [...contentOf(answer, wait), ...sources, ...outputs],
     performance: { stepTimeMs: performance.responseTimeMs, toolExecutionMs: {}, ...performance } as Step["performance"],
     response: { ...response, timestamp: new Date(response.timestamp), messages: messages as never }
   }) as Step

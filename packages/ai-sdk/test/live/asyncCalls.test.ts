@@ -83,3 +83,21 @@ it.each([false, true])("AG-UI gets one result for a late call (after a second me
   expect(agent.messages.filter(({ role }) => role === "tool")).toMatchObject([{ toolCallId: "b", content: "green" }])
   expect(texts(agent).at(-1)).toBe("Finished.")
 })
+
+it("AG-UI can stop a late call", async () => {
+  const { fetch, url } = serve(ChatRoutes.agUi)
+  const agent = new HttpAgent({
+    url,
+    fetch,
+    threadId: "7",
+    initialMessages: [{ id: "m1", role: "user", content: "Go" }]
+  })
+  const running = agent.runAgent()
+  await until(() => expect(agent.messages.at(-1)?.content).toBe("It still runs."))
+  const request = { method: "POST", headers: { "content-type": "application/json" }, body: '{"call":"b"}' }
+  expect(await (await fetch(`${url}/7/stop-call`, request)).json()).toEqual({ stopped: true })
+  await running
+  const results = agent.messages.filter(({ role }) => role === "tool")
+  expect(results).toMatchObject([{ toolCallId: "b", metadata: { outcome: "Cancelled" } }])
+  expect(agent.messages.at(-1)?.content).toBe("Finished.")
+})

@@ -16,7 +16,8 @@ import * as Random from "effect/Random"
 import { assert, it } from "vitest"
 import * as z from "zod"
 import { isThorough } from "../../../../scripts/vitest/effort.ts"
-import { fileOfLog, open } from "./chats.ts"
+import { fileOfLog, gate, open } from "./chats.ts"
+import { claude, marked, plain, type Reply, type Script } from "./claude.ts"
 import { call, playing, type RawPart } from "./streams.ts"
 
 const inputSchema = z.object({})
@@ -183,3 +184,53 @@ it.each(Array.from({ length: isThorough ? 100 : 6 }, (_, seed) => (seed + 25) % 
     assert.deepStrictEqual(ours, theirs)
   }
 )
+
+/** `ending` lets the slow call end once the model has given this reply. */
+const withAsyncTools: Record<string, (ending: (reply: Reply) => Script[number]) => Script> = {
+  "work and a wait beside a slow call": (ending) => [[["tests"], ["list"]], [["list"]], ending([["wait"]])],
+  "an answer that comes too early": (ending) => [[["tests"]], ending("They run.")],
+  "a wait that times out": (ending) => [[["tests"]], [["wait", { timeout_seconds: 0.01 }]], ending([["wait"]])],
+  "a wait for nothing": () => [[["wait"]], [["list"]]],
+  "a slow call at the limit of steps": (ending) => [[["tests"]], [["list"]], [["list"]], ending([["list"]])]
+}
+
+it.each(Object.keys(withAsyncTools))("agrees with streamText on %s", async (name) => {
+  const setUp = () => {
+    const tested = gate()
+    const api = claude(withAsyncTools[name]!((reply) => () => (setTimeout(tested.open, 100), reply)))
+    const tools = { tests: marked(() => tested.then(() => "green")), list: plain(() => "two"), wait: api.wait }
+    const steps: Array<unknown> = []
+    const namesIn = (all: Array<any>) => all.map(({ input, toolName }) => toolName + JSON.stringify(input)).sort()
+    const onStepEnd = ({ stepNumber }: any) => void steps.push(stepNumber)
+    const onEnd = (end: any) =>
+      void steps.push(...end.steps.map(({ toolCalls, toolResults }: any) => [namesIn(toolCalls), namesIn(toolResults)]))
+    return { api, steps, options: { model: api.model, tools, onEnd, onStepEnd } }
+  }
+  // the words of a wait are our own, and only `convertToModelMessages` reads the order of results
+  const shown = (message: UIMessage) =>
+    (partsOf(message) as Array<any>).map(({ lateToolCallIds: _, runningToolResults: __, ...part }) =>
+      part.type === "tool-wait" ? { ...part, output: typeof part.output } : part
+    )
+  const requests = ({ bodies, read }: ReturnType<typeof claude>) => bodies.map((_, at) => read(at).sort())
+
+  const theirs = setUp()
+  const { stream } = streamText({ ...theirs.options, prompt: "One", stopWhen: isStepCount(4) })
+  let wanted: unknown
+  for await (const message of readUIMessageStream({
+    stream: toUIMessageStream({ stream, tools: theirs.options.tools })
+  }))
+    wanted = shown(message)
+
+  const ours = setUp()
+  const app = await open([], {
+    ...ours.options,
+    stopWhen: isStepCount(4),
+    contracts: { tests: "readOnly", list: "readOnly" }
+  })
+  const page = app.useChat()
+  await page.sendMessage({ text: "One" })
+  assert.deepStrictEqual(shown(page.messages[1]!), wanted)
+  assert.deepStrictEqual(shown((await app.history())[1]!), wanted)
+  assert.deepStrictEqual(requests(ours.api), requests(theirs.api))
+  assert.deepStrictEqual(ours.steps, theirs.steps)
+})

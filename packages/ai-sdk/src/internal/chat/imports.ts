@@ -3,12 +3,15 @@
  */
 import { asJson, type importChat, promptOf } from "@toolscope/agent/internal/shared/chats"
 import { convertToModelMessages, isToolUIPart, type ToolSet, type UIMessage, validateUIMessages } from "ai"
+import * as Struct from "effect/Struct"
 import { convertToLanguageModelPrompt } from "./aiInternals.ts"
 
 type Imported = Parameters<typeof importChat>[3][number]
 type Part = UIMessage["parts"][number]
 
 const ended = (part: Part): Part => {
+  // with the order of its async calls, the SDK would give each a running result first, and we keep only one
+  if (part.type === "step-start") return Struct.omit(part, ["lateToolCallIds", "runningToolResults"])
   if (!isToolUIPart(part)) return part
   // our own histories mark every call of the server in this way, so that the browser does not run it
   const own = { ...part, ...(part.toolMetadata?.["outcome"] !== undefined && { providerExecuted: false }) }

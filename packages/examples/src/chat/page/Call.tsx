@@ -1,7 +1,13 @@
 /**
  * One call of a tool: its state, its parameters and result as lists, and the buttons that approve or skip it.
  */
-import { type ChatAddToolApproveResponseFunction, type DynamicToolUIPart, getToolName, type ToolUIPart } from "ai"
+import {
+  type ChatAddToolApproveResponseFunction,
+  type DynamicToolUIPart,
+  getToolName,
+  type ToolUIPart,
+  type UIMessage
+} from "ai"
 
 const Value = ({ value }: { readonly value: unknown }) => {
   if (typeof value !== "object" || value === null) return String(value)
@@ -34,6 +40,26 @@ interface Props {
   readonly part: ToolUIPart | DynamicToolUIPart
   readonly reply: ChatAddToolApproveResponseFunction
   readonly skip: (call: string) => void
+}
+
+interface Late {
+  readonly toolCallId: string
+  readonly outcome: string
+  readonly output?: unknown
+  readonly errorText?: string
+}
+
+/** `useChat` cannot change an earlier answer. So a call that ends after the next message has its result in a later one. */
+export const withLateResult = (part: Props["part"], messages: ReadonlyArray<UIMessage>): Props["part"] => {
+  if (part.state !== "input-available") return part
+  const late = messages
+    .flatMap(({ parts }) => parts.flatMap((one) => (one.type === "data-background" ? [one.data as Late] : [])))
+    .find(({ toolCallId }) => toolCallId === part.toolCallId)
+  if (late === undefined) return part
+  const { errorText, outcome, output } = late
+  return errorText === undefined
+    ? { ...part, state: "output-available", output }
+    : { ...part, state: "output-error", errorText, toolMetadata: { outcome } }
 }
 
 export const Call = ({ part, reply, skip }: Props) => (

@@ -5,7 +5,7 @@
 import { useChat } from "@ai-sdk/react"
 import { isToolUIPart, lastAssistantMessageIsCompleteWithApprovalResponses, type UIMessage } from "ai"
 import { useEffect, useState } from "react"
-import { Call } from "./Call"
+import { Call, withLateResult } from "./Call"
 
 const routeOf = (id: string, route: string) => `/api/chat/${encodeURIComponent(id)}/${route}`
 
@@ -65,7 +65,10 @@ const Chat = ({ id, messages: history }: Stored) => {
         {messages.flatMap(({ id, parts, role }) =>
           parts.map((part, i) => {
             const key = `${id}/${i}`
-            if (isToolUIPart(part)) return <Call key={key} part={part} reply={addToolApprovalResponse} skip={skip} />
+            if (isToolUIPart(part))
+              return (
+                <Call key={key} part={withLateResult(part, messages)} reply={addToolApprovalResponse} skip={skip} />
+              )
             return part.type === "text" ? (
               <p key={key} className={role}>
                 {part.text}

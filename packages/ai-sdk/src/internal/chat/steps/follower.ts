@@ -6,6 +6,7 @@ import {
   type Answer,
   asJson,
   type Chunk,
+  inputOfWait,
   type Page,
   type Prompt,
   type Result,
@@ -77,8 +78,8 @@ export class Follower implements Steps {
   /** The generations that a message has ended, and whose `onEnd` is due. */
   private overtaken: Array<Generation> = []
   private state: "unasked" | "asked" | "stopped" = "unasked"
-  /** By id: the turn of each call without a result. An async call may start and end in a later one. */
-  private readonly open = new Map<string, Turn>()
+  /** By id: the calls without a result. An async call may start and end in a later turn than its own. */
+  private readonly open = new Map<string, { readonly turn: Turn; readonly input: unknown }>()
   private titled: Promise<void> | undefined
 
   constructor(shared: Shared, page: Page) {
@@ -96,7 +97,7 @@ export class Follower implements Steps {
   }
 
   turnOf(call: string): Turn {
-    return this.open.get(call) ?? this.turn
+    return this.open.get(call)?.turn ?? this.turn
   }
 
   onTurn(number: number, history: Prompt.Prompt, isNew: boolean): void {
@@ -116,21 +117,32 @@ export class Follower implements Steps {
     if (answer.isUnasked === true) this.state = "stopped"
     // a call that an earlier release has begun keeps the key that it had
     if (answer.step !== undefined) for (const { id, name } of answer.calls) calls.set(id, name)
-    for (const { id } of answer.calls) this.open.set(id, this.turn)
+    for (const { id, name, params } of answer.calls)
+      this.open.set(id, { turn: this.turn, input: this.isProvidersWait(name) ? inputOfWait(params) : params })
     this.generation.onAnswer(answer, history.content.length, request)
+  }
+
+  private isProvidersWait(tool: string): boolean {
+    return tool === waitName && this.shared.wait !== undefined
   }
 
   /** The tools of the AI SDK show their whole values themselves. The results of plans and programs hold errors. */
   onResults(whole: ReadonlyArray<Result>, read: ReadonlyArray<Result>): void {
     const { definitions, options, wait } = this.shared
-    this.generation.onResults(whole)
+    const named = whole.map((one) =>
+      this.isProvidersWait(one.name) ? { ...one, name: wait!, result: textOfWait(one.result) } : one
+    )
+    this.generation.onResults(named, (id) => this.open.get(id)?.input)
     for (const [i, result] of whole.entries()) {
       const { id, isFailure, modelOutput, name } = result
       const turn = this.turnOf(id)
       this.open.delete(id)
       const show = (output: unknown) =>
-        this.page.write(asJson({ type: "tool-output-available", toolCallId: id, output }) as Chunk, `${turn.number} ${id}`)
-      if (name === waitName && wait !== undefined) show(textOfWait(result.result))
+        this.page.write(
+          asJson({ type: "tool-output-available", toolCallId: id, output }) as Chunk,
+          `${turn.number} ${id}`
+        )
+      if (this.isProvidersWait(name)) show(named[i]!.result)
       if (isFailure || turn.shown.has(id) || /^(fanout$|run_code$|toolscope_)/.test(name)) continue
       const isShown =
         modelOutput === undefined ? read[i]?.texts !== undefined : options.showValues === true && !definitions.has(name)

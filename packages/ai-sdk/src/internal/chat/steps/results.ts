@@ -40,7 +40,9 @@ const inSdkForm = (content: Answer["messages"]["content"], wait: string | undefi
   messagesOf({ content: wait === undefined ? content : inNativeForm(content, wait, () => true) })
 
 const contentOf = (answer: Answer, wait: string | undefined): ReadonlyArray<Content> => {
-  const parts = inSdkForm(answer.messages.content, wait).flatMap((message) => (message.role === "assistant" ? message.content : []))
+  const parts = inSdkForm(answer.messages.content, wait).flatMap((message) =>
+    message.role === "assistant" ? message.content : []
+  )
   const inputs = new Map(parts.filter((part) => part.type === "tool-call").map((call) => [call.toolCallId, call.input]))
   return parts.map(({ providerOptions: providerMetadata, ...part }): object => {
     if ("data" in part && part.data.type === "data")
@@ -61,13 +63,13 @@ export const valueIn = ({ result }: Result): unknown => (hasCaveat(result) ? res
 
 /** `values` has what `execute` has returned in this process. The log has only what `toModelOutput` has made of that. */
 export const outputsOf = (
-  inputs: ReadonlyMap<string, unknown>,
+  inputOf: (call: string) => unknown,
   results: ReadonlyArray<Result>,
   values: ReadonlyMap<string, unknown>
 ): ReadonlyArray<Content & Part> =>
   results.map((result) => {
     const { id, isFailure, name } = result
-    const call = { toolCallId: id, toolName: name, input: inputs.get(id) }
+    const call = { toolCallId: id, toolName: name, input: inputOf(id) }
     if (!isFailure) return { type: "tool-result", ...call, output: values.has(id) ? values.get(id) : valueIn(result) }
     const { message = "the call has failed" } = Object(result.result) as { readonly message?: string }
     return { type: "tool-error", ...call, error: new Error(message, { cause: result.result }) }

@@ -104,6 +104,20 @@ describe("a job with the id of a job around it", () => {
     const job = Session.resumable(Effect.andThen(read("a"), rerun), "job")
     assert.strictEqual((await inProcess(Effect.flatMap(job, Fiber.join))).value, "a")
   })
+
+  it("runs next, if a step has left it to a fiber of its own", async () => {
+    const { inProcess, read } = makeShop()
+    let follower: Fiber.Fiber<string, unknown> | undefined
+    const follow: Effect.Effect<void, never, Log.Current> = Effect.suspend(() =>
+      Effect.map(Effect.forkDetach(job), (fiber) => void (follower = fiber))
+    )
+    const step = Session.step("follow", Effect.andThen(follow, io(100)), { success: Schema.Void })
+    const job: Effect.Effect<string, unknown, Log.Current> = Session.resumable(
+      Effect.andThen(step, read("a", 500)),
+      "job"
+    )
+    assert.strictEqual((await inProcess(Effect.andThen(job, () => Fiber.join(follower!)))).value, "a")
+  })
 })
 
 it("a shutdown does not wait for ever for a finalizer, and the next run finishes it", async () => {
@@ -123,4 +137,14 @@ it("a shutdown does not wait for ever for a finalizer, and the next run finishes
   assert.include(warnings.join(), "job job was handed over while a finalizer")
   await inProcess(job)
   assert.deepStrictEqual(done, ["audit"])
+})
+
+it("a shutdown only warns of a slow finalizer for which nothing is held back", async () => {
+  const { inProcess, read } = makeShop()
+  let isReleased = false
+  const release = Effect.map(io(45_000), () => (isReleased = true))
+  const job = Session.resumable(Effect.ensuring(Effect.andThen(read("first", 500), read("second")), release), "job")
+  const { warnings } = await inProcess(Effect.raceFirst(job, io(100)))
+  assert.isTrue(isReleased)
+  assert.include(warnings.join(), "still waits for a finalizer")
 })

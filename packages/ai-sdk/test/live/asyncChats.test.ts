@@ -153,7 +153,7 @@ it("gives a call that starts in a later step its own id, and its page the whole 
 
 it("continues a chat that was suspended while wait was a tool of the browser", async () => {
   const log = fileOfLog()
-  const { faults, model, read, wait } = claude([[["wait"]]])
+  const { bodies, faults, model, read, wait } = claude([[["wait"]]])
   const before = await open([], {
     log,
     model,
@@ -165,6 +165,7 @@ it("continues a chat that was suspended while wait was a tool of the browser", a
   const page = after.useChat({ messages: await after.history() })
   await page.sendMessage({ text: "Hello?" })
   expect([faults, read()]).toEqual([[], ["Go", "wait({})", "waited", "Hello?"]])
+  expect(bodies.at(-1).messages.at(-1).content[0].content).toBe("No call is running.")
   expect(linesOf(page.messages).at(-1)).toBe("assistant: Done.")
 })
 
@@ -173,7 +174,8 @@ it("imports the final results of a conversation that streamText has held", async
   const { faults, model, read, wait } = claude([[["tests"]], () => (tested.open(), [["wait"]])])
   const tools = { tests, wait }
   const { stream } = streamText({ model, tools, prompt: "Go", stopWhen: isStepCount(5) })
-  const answer = (await Array.fromAsync(readUIMessageStream({ stream: toUIMessageStream({ stream, tools }) }))).at(-1)!
+  let answer!: Messages[number]
+  for await (answer of readUIMessageStream({ stream: toUIMessageStream({ stream, tools }) }));
   const app = await open([], { model, tools, contracts })
   const question: Messages[number] = { id: "q", role: "user", parts: [{ type: "text", text: "Go" }] }
   await app.chats.import("7", [question, { ...answer, id: "a" }], { owner: "ada" })

@@ -18,5 +18,5 @@ it.each([
 ] as const)("an async tool that takes %i minutes under %j: %s", async (minutes, options, end) => {
   await using scope = await toolscope({ crawl: taking(minutes) }, { contracts: { crawl: "readOnly" }, ...options })
   const called = scope.tools.crawl.execute({}, { toolCallId: "c", messages: [], context: {} })
-  expect(await Promise.resolve(called).catch(({ outcome }) => outcome)).toBe(end)
+  expect(await Promise.resolve(called).catch((error: unknown) => Object(error).outcome)).toBe(end)
 })

@@ -5,8 +5,10 @@ import { OverlappingTurn } from "@toolscope/promise/internal/shared/repeats"
 
 /** What a framework knows about a turn that runs beside others. */
 export interface Overlapping {
-  /** The framework goes on while calls of this turn run, so later turns wait only until it has begun. */
+  /** The framework may go on while calls of this turn run. */
   readonly mayOutlive: boolean
+  /** Resolves when the framework is known to do so. Later turns then wait only until such a turn has begun. */
+  readonly goesOn: Promise<void>
   /** The members of earlier turns whose results the model had not read. */
   readonly unread: ReadonlyArray<object>
 }

@@ -55,6 +55,27 @@ it("runs the same write again once the model has read the first", async () => {
   expect(deploys).toBe(2)
 })
 
+it("holds no later step if only the AI SDK has the wait tool", async () => {
+  const deployed = gate()
+  let deploys = 0
+  const { model, read, wait } = claude([[["deploy"]], [["deploy"]], [["notes"]]])
+  const own = { deploy: marked(() => (deploys++, deployed)), notes: plain(deployed.open) }
+  const { drained, tools } = await toolscope(own, { contracts: { deploy: "request" } })
+  const settings = { model, prompt: "Go", stopWhen: isStepCount(10), onEnd: drained }
+  await streamText({ ...settings, tools: { ...tools, wait } }).consumeStream()
+  expect(deploys).toBe(1)
+  expect(read()).toContainEqual(expect.stringMatching(/^deploy fails .*is still running/))
+})
+
+it("runs one turn at a time if nobody has the wait tool", async () => {
+  const log: Array<string> = []
+  const deploy = marked(() => (log.push("starts"), sleep(50).then(() => log.push("ends"))))
+  const { tools } = await toolscope({ deploy }, { contracts: { deploy: "request" } })
+  const call = (toolCallId: string) => tools.deploy.execute({}, { toolCallId, messages: [], context: {} })
+  await Promise.allSettled([call("a"), call("b")])
+  expect(log).toEqual(["starts", "ends", "starts", "ends"])
+})
+
 it("keeps the order on a resource across steps", async () => {
   const log: Array<string> = []
   const [edited, resource] = [gate(), () => "file"]

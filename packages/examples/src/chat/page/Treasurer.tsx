@@ -44,7 +44,9 @@ const Chat = ({ id, messages: history }: Stored) => {
     sendAutomaticallyWhen: lastAssistantMessageIsCompleteWithApprovalResponses
   })
   const [text, setText] = useState("")
-  const isBusy = status === "submitted" || status === "streaming"
+  // `status` becomes "ready" when any response ends, even if that of a later message still runs
+  const [unanswered, setUnanswered] = useState(0)
+  const isBusy = unanswered > 0 || status === "submitted" || status === "streaming"
   // a request that does not reach the server fails with a TypeError
   const isOffline = error instanceof TypeError || error?.message === "The server is restarting."
   useEffect(() => {
@@ -82,7 +84,8 @@ const Chat = ({ id, messages: history }: Stored) => {
         onSubmit={(event) => {
           event.preventDefault()
           if (text.trim() === "") return
-          void sendMessage({ text })
+          setUnanswered((count) => count + 1)
+          void sendMessage({ text }).finally(() => setUnanswered((count) => count - 1))
           setText("")
         }}
       >

@@ -42,7 +42,7 @@ it.each([
   [{}, "output-error"],
   [{ wait: anthropic.tools.wait_20261101() }, "output-available"]
 ])("a chat gives a marked tool its hour only beside the wait tool (%#)", async (more, state) => {
-  const model = scriptedModel({ script: [[{ call: "crawl" }], "Done.", "Done."] } as never, undefined) as never
+  const model = scriptedModel({ script: [[{ call: "crawl" }], "Done.", "Done."] }, undefined) as never
   const tools = { crawl: taking(1), ...more }
   await using chats = await createChats({ model, tools, contracts: { crawl: "readOnly" }, log: ":memory:" })
   await chats.send("7", "Go", { owner: "ada", id: "m1" })

@@ -2,7 +2,7 @@
  * Decides how long a job that leaves this process waits for its finalizers.
  *
  * - **Only a finalizer that we may have stranded is cut short.** It was running when the handover put off other work of the job, for
- *   which it may wait. Any other is merely slow, so it gets a warning and an hour.
+ *   which it may wait. Any other may be merely slow, so it gets a warning and five minutes.
  */
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -10,7 +10,7 @@ import { warnOnce } from "../data/mistakes.ts"
 import { bounded } from "../engine/timers.ts"
 
 const strandedMillis = 30_000
-const slowMillis = 3_600_000
+const slowMillis = 300_000
 
 interface Leaving {
   readonly id: string

@@ -1,5 +1,5 @@
 /**
- * What a request costs at each of its exits: for a session, for `Agent.withLimits`, and for a direct call under it.
+ * The cost of a request at each of its exits: for a session, for `Agent.withLimits`, and for a direct call under it.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Agent, ScriptedModel } from "@toolscope/agent"

@@ -1,5 +1,5 @@
 /**
- * What the rows of quotas promise in every log.
+ * The promises of the rows of quotas, for every log.
  */
 import { assert, it } from "@effect/vitest"
 import type { Log } from "@toolscope/core"

@@ -3,7 +3,7 @@
  */
 import { OverlappingTurn } from "@toolscope/promise/internal/shared/repeats"
 
-/** What a framework knows about a turn that runs beside others. */
+/** A framework's facts about a turn that runs beside others. */
 export interface Overlapping {
   /** The framework may go on while calls of this turn run. */
   readonly mayOutlive: boolean

@@ -28,7 +28,7 @@ export const throwingAt = (at: number) => {
   }
 }
 
-/** What a model knows from one request. Fails if a call has two final results. */
+/** Reads one request as its model does. Fails if a call has two final results. */
 export const readRequest = ({ content }: Prompt.Prompt) => {
   const [made, running, results] = [new Set<string>(), new Set<string>(), new Map<string, any>()]
   const end = (id: string, result: unknown) => {

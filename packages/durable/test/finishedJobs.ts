@@ -32,6 +32,8 @@ const run = (log: Log.Log, job: Work): Work<string> =>
     onFailure: (error: any) => error.reason?._tag ?? error._tag
   })
 
+const glanceOf = (log: Log.Log) => Object(log.read)[GlanceKey] as Glance
+
 const owners = SqlClient.SqlClient.use((sql) => sql`SELECT owner FROM toolscope_sessions WHERE id = 'order'`)
 
 /** `database` makes a client for an empty database. */
@@ -53,6 +55,8 @@ export const returnsFinishedJobs = (name: string, database: () => Layer.Layer<Sq
       assert.strictEqual(yield* run(log, job), "Suspended")
       yield* Session.answer(log, "order", (yield* Session.questions(log, "order"))[0]!.id, true)
       yield* run(log, job)
+      // the used reply leaves the mailbox in the background
+      yield* Effect.repeat(Effect.delay(glanceOf(log)("order"), "5 millis"), { while: ({ hasMail }) => hasMail })
       const before = yield* owners
       assert.deepStrictEqual(
         [yield* run(yield* SqlLog.make(), job), yield* owners, sent],
@@ -99,7 +103,7 @@ export const returnsFinishedJobs = (name: string, database: () => Layer.Layer<Sq
       yield* run(other, mail("receipt"))
       const longer = Effect.all([mail("receipt"), mail("invoice"), mail("survey")])
       const overtake = yield* Effect.cached(run(other, Effect.all([mail("receipt"), mail("invoice")])))
-      const glancing = { [GlanceKey]: Object(log.read)[GlanceKey] as Glance }
+      const glancing = { [GlanceKey]: glanceOf(log) }
       const open = Object.assign((id: string) => Effect.andThen(overtake, log.open(id)), glancing)
       assert.deepStrictEqual(
         [yield* run({ ...log, open } as unknown as Log.Log, longer), sent],

@@ -36,7 +36,8 @@ export const run = (command: string, args: ReadonlyArray<string>, cwd: string) =
       Effect.promise(
         () =>
           new Promise<{ readonly isOk: boolean; readonly out: string; readonly all: string }>((resolve) => {
-            const { NODE_ENV: _, ...env } = process.env
+            // an inner npm would pass on the agent of the outer one, which names another Node
+            const { NODE_ENV: _, npm_config_user_agent: __, ...env } = process.env
             const PATH = [dirname(process.execPath), env["PATH"]].join(delimiter)
             const options = { cwd, env: { ...env, PATH, NO_COLOR: "1", FORCE_COLOR: "0" }, maxBuffer: 1e8 }
             execFile(command, args, options, (error, out, err) => {

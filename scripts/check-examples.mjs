@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process"
 import { writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
-import { comments, pages, root, write } from "../packages/examples/test/programs.ts"
+import { comments, pages, root, write } from "../packages/integration/test/manual/programs.ts"
 
 const programs = write("types", [...pages, ...comments])
 const folder = dirname(programs[0].file)

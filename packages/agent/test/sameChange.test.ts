@@ -10,7 +10,7 @@ import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
 import { inThisThread } from "../../code/test/world.ts"
-import { WritesKey } from "../../core/src/internal/log/writeIndex.ts"
+import { WritesKey } from "../../core/src/internal/log/duplicates/writeIndex.ts"
 import { chatIn, mortal, suspendedBy } from "./chats.ts"
 import { resultsIn } from "./support.ts"
 

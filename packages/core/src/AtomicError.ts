@@ -6,7 +6,7 @@
 import * as Data from "effect/Data"
 import { setCause } from "./CallError.ts"
 import type * as Format from "./Format.ts"
-import { describeError } from "./internal/data/json.ts"
+import { describeError } from "./internal/data/json/json.ts"
 
 /**
  * One effect of a call inside a `Fanout.atomic`.

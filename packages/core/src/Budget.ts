@@ -34,7 +34,7 @@
 import type * as Duration from "effect/Duration"
 import type * as Format from "./Format.ts"
 
-export { Entry } from "./internal/data/entry.ts"
+export { Entry } from "./internal/data/formats/budgetEntry.ts"
 export type { Amounts, Shortage, Usage } from "./Format.ts"
 
 /**

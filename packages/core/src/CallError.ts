@@ -6,8 +6,8 @@
 import * as Data from "effect/Data"
 import * as Duration from "effect/Duration"
 import { isRefusal } from "./internal/data/refusal.ts"
-import { findRetryAfter } from "./internal/data/retryAfter.ts"
-import { withoutUrlSecrets } from "./internal/data/urlSecrets.ts"
+import { findRetryAfter } from "./internal/data/clients/retryAfter.ts"
+import { withoutUrlSecrets } from "./internal/data/secrets/urlSecrets.ts"
 
 const TypeId = "~@toolscope/core/CallError"
 

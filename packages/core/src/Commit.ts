@@ -57,7 +57,7 @@ import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import { CallError, MalformedResult } from "./CallError.ts"
 import type { Done } from "./Contract.ts"
-import * as codec from "./internal/data/codec.ts"
+import * as codec from "./internal/data/json/codec.ts"
 import * as RequestId from "./internal/data/requestId.ts"
 import { type CommitOptions, type Forward, type Running, running } from "./internal/tool/running.ts"
 

@@ -33,7 +33,7 @@
  *
  * @since 0.2.0
  */
-import { fromPath } from "./internal/data/json.ts"
+import { fromPath } from "./internal/data/json/json.ts"
 
 /**
  * JSON in which a long integer is a bigint.

@@ -7,7 +7,7 @@
  *
  * @since 0.1.0
  */
-export type * from "./internal/data/formats.ts"
-export type { RunEvent } from "./internal/data/runEvent.ts"
-export type * from "./internal/data/inboxFormat.ts"
-export type * from "./internal/data/authorizeFormat.ts"
+export type * from "./internal/data/formats/formats.ts"
+export type { RunEvent } from "./internal/data/formats/runEvent.ts"
+export type * from "./internal/data/formats/inboxFormat.ts"
+export type * from "./internal/data/formats/authorizeFormat.ts"

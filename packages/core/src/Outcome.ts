@@ -17,7 +17,7 @@
  * @since 0.1.0
  */
 import type { CallError } from "./CallError.ts"
-import { defined } from "./internal/data/json.ts"
+import { defined } from "./internal/data/json/json.ts"
 
 /**
  * The call answered with a value.

@@ -16,8 +16,8 @@
  * @since 0.2.0
  */
 import * as ExactJson from "./ExactJson.ts"
-import { placeIn } from "./internal/data/place.ts"
-import { strictJson } from "./internal/data/strictJson.ts"
+import { placeIn } from "./internal/data/json/textPosition.ts"
+import { strictJson } from "./internal/data/json/strictJson.ts"
 
 /**
  * The encodings that {@link decode} reads, as `TextDecoder` names them.

@@ -8,7 +8,7 @@ import { SqliteLog } from "@toolscope/durable"
 import { Effect, Schema, Stream } from "effect"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import { root } from "./programs.ts"
+import { root } from "../../integration/test/manual/programs.ts"
 
 const readUnindented = (file: string): string => readFileSync(join(root, file), "utf8").replaceAll(/^ +/gm, "")
 const readStarter = (file: string): string => readUnindented(`packages/examples/src/starter/${file}`)

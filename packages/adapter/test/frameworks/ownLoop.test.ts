@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { vi } from "vitest"
-import { withFrameworks, write } from "../../../examples/test/programs.ts"
+import { withFrameworks, write } from "../../../integration/test/manual/programs.ts"
 
 it("the manual's loop on the official OpenAI client prints what its page says", async () => {
   const loops = withFrameworks.filter(({ code }) => code.includes('from "openai"'))

@@ -7,7 +7,7 @@ import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import { readFileSync } from "node:fs"
 import { assert, it, onTestFinished, vi } from "vitest"
-import { type Answer, listen, type Request, serve } from "../../../examples/test/completions.ts"
+import { type Answer, listen, type Request, serve } from "../../../integration/test/providers/completions.ts"
 import { hosted } from "../../../mcp/test/fixtures/hosted.ts"
 import { atTerminal, fixture, hasTerminal, folder, type Options, reportOf, toolscope, typing } from "../command.ts"
 

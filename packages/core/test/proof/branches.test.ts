@@ -14,7 +14,7 @@ import * as Schema from "effect/Schema"
 import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import { setImmediate } from "node:timers/promises"
-import { dyingLog, runProcess, wrapLog } from "../session/process.ts"
+import { dyingLog, runProcess, wrapLog } from "../job/process.ts"
 import { prng } from "../support.ts"
 
 type Random = ReturnType<typeof prng>

@@ -8,8 +8,8 @@ import { assert, it } from "@effect/vitest"
 import { Commit, Contract, Fanout, Plan, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import { play, type Program, type World } from "../session/everyCrash.ts"
-import { read, step } from "../session/replays.ts"
+import { play, type Program, type World } from "../job/everyCrash.ts"
+import { read, step } from "../job/replays.ts"
 import { prng } from "../support.ts"
 
 /** A piece of a program. It gets the session that it may use, if there is one. */

@@ -1,8 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Contract, Decision, Fanout, Plan } from "@toolscope/core"
 import * as Effect from "effect/Effect"
-import { faultsOf, type Shape } from "../session/crashes.ts"
-import { play, type World } from "../session/everyCrash.ts"
+import { faultsOf, type Shape } from "../job/crashes/crashes.ts"
+import { play, type World } from "../job/everyCrash.ts"
 import { useVirtualTime } from "../../../../scripts/vitest/virtualClock.ts"
 
 useVirtualTime()

@@ -6,7 +6,7 @@ import { Contract, Fanout, Log, Plan, Question, Questions } from "@toolscope/cor
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
-import { read, runOnce } from "../session/replays.ts"
+import { read, runOnce } from "../job/replays.ts"
 
 const room = { prompt: "Which room?", schema: Schema.Number }
 

@@ -1,7 +1,7 @@
 import { it } from "@effect/vitest"
 import { Contract, Fanout, Plan } from "@toolscope/core"
 import * as Effect from "effect/Effect"
-import { afterEveryCrash, type World } from "./everyCrash.ts"
+import { afterEveryCrash, type World } from "../job/everyCrash.ts"
 
 it("tries the fallback after a crash, if a probe finds that the child run of the first choice did not act", () => {
   const probed = Contract.make({ effect: "additive", failure: "nothing", probe: () => Effect.succeed(false) })

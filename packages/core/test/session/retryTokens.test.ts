@@ -3,7 +3,7 @@ import { Contract, Plan, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
-import { ask, finish, read } from "./replays.ts"
+import { ask, finish, read } from "../job/replays.ts"
 
 /** Counts the attempts of a tool that always fails, in five fan-outs with `between` after each. */
 const attemptsOf = Effect.fn(function* (retryRatio: number, between: Plan.Plan<unknown, unknown>) {

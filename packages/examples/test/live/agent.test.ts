@@ -5,7 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { execFile, spawnSync } from "node:child_process"
 import { fileURLToPath } from "node:url"
-import { type Request, serve } from "../completions.ts"
+import { type Request, serve } from "../../../integration/test/providers/completions.ts"
 
 const main = fileURLToPath(new URL("../../src/agent/main.ts", import.meta.url))
 

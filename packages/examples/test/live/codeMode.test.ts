@@ -5,9 +5,9 @@ import { assert, describe, it } from "@effect/vitest"
 import { cpSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { build } from "vite"
-import { root } from "../published/packages.ts"
-import { run, succeed, write } from "../published/project.ts"
-import { newFolder } from "../published/ways.ts"
+import { root } from "../../../integration/test/install/packages.ts"
+import { run, succeed, write } from "../../../integration/test/install/project.ts"
+import { newFolder } from "../../../integration/test/install/ways.ts"
 
 const source = "--conditions=@toolscope/source"
 const ofCodeMode = /packages\/code\/|quickjs/

@@ -14,7 +14,7 @@ import { CurrentUser } from "../../src/service/api.ts"
 import { createTables } from "../../src/service/desk.ts"
 import { replyTo } from "../../src/service/pipeline.ts"
 import { addSamples, scriptedModel } from "../../src/service/trial.ts"
-import { newFolder } from "../published/ways.ts"
+import { newFolder } from "../../../integration/test/install/ways.ts"
 
 const isCrash = (fault: string): boolean => fault.startsWith("crash")
 

@@ -6,9 +6,9 @@ import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { launch } from "../../../trace/test/live/chromium.ts"
 import { journey, serve, type Server } from "../live/chatJourney.ts"
-import { root } from "../published/packages.ts"
-import { succeed } from "../published/project.ts"
-import { newFolder, shell } from "../published/ways.ts"
+import { root } from "../../../integration/test/install/packages.ts"
+import { succeed } from "../../../integration/test/install/project.ts"
+import { newFolder, shell } from "../../../integration/test/install/ways.ts"
 
 const timeout = 1_200_000
 

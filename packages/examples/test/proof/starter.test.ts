@@ -7,10 +7,10 @@ import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import { serve } from "../completions.ts"
-import { root } from "../published/packages.ts"
-import { run, succeed } from "../published/project.ts"
-import { newFolder, shell } from "../published/ways.ts"
+import { serve } from "../../../integration/test/providers/completions.ts"
+import { root } from "../../../integration/test/install/packages.ts"
+import { run, succeed } from "../../../integration/test/install/project.ts"
+import { newFolder, shell } from "../../../integration/test/install/ways.ts"
 
 const readme = readFileSync(join(root, "packages/examples/src/starter/README.md"), "utf8")
 const [commands = "", message = "", writes = "", stop = ""] = readme.match(/(?<=^```\w+\n)[^`]+/gm)!

@@ -6,7 +6,7 @@
  * - **Charges are never refused.** Only a reservation checks the limits, so the real cost may exceed them.
  */
 import type { Amounts, Shortage, Usage } from "../../Budget.ts"
-import { defined } from "../data/json.ts"
+import { defined } from "../data/json/json.ts"
 import type { CallSpec } from "../plan/node.ts"
 
 /** We ignore differences below this fraction of a limit, because ten times 0.1 is not exactly 1. */

@@ -1,7 +1,7 @@
 /**
  * Decides whether a call of a report may still change something. Models and exit codes rely on the same answer.
  */
-import type { CallReport } from "./formats.ts"
+import type { CallReport } from "./formats/formats.ts"
 
 /** The ids of the calls that were left behind and may still act. A tool made of tools may end while a call inside it is left behind. */
 export const stillActingIn = (call: CallReport): ReadonlyArray<string> =>

@@ -1,11 +1,11 @@
 /**
- * Treats the equal tries of one identity under `once` (`log/tries.ts`) as one matter: in lists, alerts and closings.
+ * Treats the equal tries of one identity under `once` (`log/inbox/tries.ts`) as one matter: in lists, alerts and closings.
  */
 import * as Effect from "effect/Effect"
 import type { InboxClosing } from "../../Format.ts"
 import type { Log, LogError } from "../../Log.ts"
-import { close, readRecords, write } from "../log/records.ts"
-import { isMerged, isRaised, listEarlier, listLater, raise, type Try } from "../log/tries.ts"
+import { close, readRecords, write } from "../log/inbox/records.ts"
+import { isMerged, isRaised, listEarlier, listLater, raise, type Try } from "../log/inbox/tries.ts"
 import type { LooseEnd } from "./changes.ts"
 
 /** An entry of the kind `error` is quiet. Its id keeps the kind of its loose end. */

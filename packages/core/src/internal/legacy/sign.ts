@@ -4,7 +4,7 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Redacted from "effect/Redacted"
-import { isRecord } from "../data/json.ts"
+import { isRecord } from "../data/json/json.ts"
 import type { Snapshot } from "./format.ts"
 
 /**

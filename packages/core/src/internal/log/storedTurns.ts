@@ -1,4 +1,4 @@
-/** Tells the stored turns of a named conversation (`program/conversation.ts`) from other sessions. */
+/** Tells the stored turns of a named conversation (`job/conversations/conversation.ts`) from other sessions. */
 import type { Tick } from "./encode.ts"
 
 const prefix = "conversation:"

@@ -1,7 +1,7 @@
 /** Checks budgets, and the amounts that calls charge to them. */
 import type * as Schema from "effect/Schema"
 import type { Budget } from "../../Budget.ts"
-import { fromPath, isRecord } from "../data/json.ts"
+import { fromPath, isRecord } from "../data/json/json.ts"
 import { type Faults, mustBe } from "./faults.ts"
 
 const counts = ["calls", "attempts", "cohorts"] as const

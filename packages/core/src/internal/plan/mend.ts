@@ -3,7 +3,7 @@
  * that a contract forbids. Everything else is left to the checks. Pure.
  */
 import * as Contract from "../../Contract.ts"
-import { isRecord, without } from "../data/json.ts"
+import { isRecord, without } from "../data/json/json.ts"
 
 type FindContract = (tool: string) => Contract.Contract | undefined
 

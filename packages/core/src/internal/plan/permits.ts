@@ -1,5 +1,5 @@
 /** Checks the permits of runs and sessions. Permits limit how many attempts run at the same time. */
-import { fromPath, isRecord } from "../data/json.ts"
+import { fromPath, isRecord } from "../data/json/json.ts"
 import { type Faults, mustBe } from "./faults.ts"
 
 /** The names under which permits are counted. */

@@ -1,6 +1,6 @@
 /** Warns of the options that a policy lacks, and says where they belong. Programs that pass them have always run. */
 import { warnOnce } from "../data/mistakes.ts"
-import { findLostSafeguard } from "../data/unknownOptions.ts"
+import { findLostSafeguard } from "../data/options/unknownOptions.ts"
 import { callOptionNames, runOptionNames } from "./optionNames.ts"
 
 const findPlace = (key: string): string | undefined => {

@@ -1,5 +1,5 @@
 import * as Context from "effect/Context"
-import { currentRules, type Rules } from "../data/rules.ts"
+import { currentRules, type Rules } from "../data/formats/rulesVersion.ts"
 
 /**
  * The rules by which documents are judged unless the caller names others. A stored program keeps the rules under which

@@ -2,7 +2,7 @@
  * `{ settled: [a, b] }` is short for `{ all: [{ settled: a }, { settled: b }] }`: each child runs to its end. We write it out before a document is read, so
  * that logs, reports and policies know only the long form. Nothing here recurses.
  */
-import { isRecord } from "../data/json.ts"
+import { isRecord } from "../data/json/json.ts"
 import { keyBelow } from "./node.ts"
 
 type Json = { readonly [key: string]: unknown }

@@ -3,7 +3,7 @@
  * every node, and a report grows with the square of its plan's depth.
  */
 import type { Fault } from "../../PlanError.ts"
-import { isRecord } from "../data/json.ts"
+import { isRecord } from "../data/json/json.ts"
 import { keyBelow } from "./node.ts"
 
 export const documentLimits = { bytes: 32 * 1024 * 1024, depth: 2_500, calls: 100_000, nodes: 300_000 } as const

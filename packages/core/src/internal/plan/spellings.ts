@@ -4,8 +4,8 @@
  * - **Old spellings stay.** A log stores a plan as it was written, and a replay compares the two. So we never rewrite a
  *   duration that rules 1 accept.
  */
-import { parseDuration } from "../data/duration.ts"
-import { isRecord } from "../data/json.ts"
+import { parseDuration } from "../data/options/duration.ts"
+import { isRecord } from "../data/json/json.ts"
 import { toMillis } from "./faults.ts"
 
 const durationKeys = ["timeout", "totalTimeout", "stagger", "grace", "deadline", "drain", "undo", "wallClock"]

@@ -1,6 +1,6 @@
 /** Lists the changes of an atomic scope. */
 import type { Change } from "../../Format.ts"
-import { defined } from "../data/json.ts"
+import { defined } from "../data/json/json.ts"
 import type { Run } from "../run/runState.ts"
 import { asLatest, type View, viewsInside } from "./inner.ts"
 

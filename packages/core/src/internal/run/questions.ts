@@ -4,8 +4,8 @@
 import type { Json } from "effect/Schema"
 import type { Question } from "../../Question.ts"
 import { AlreadyAnswered, type Reason, Withdrawn } from "../../QuestionError.ts"
-import { shownOf } from "../data/codec.ts"
-import { defined } from "../data/json.ts"
+import { shownOf } from "../data/json/codec.ts"
+import { defined } from "../data/json/json.ts"
 import type { Reply } from "./event.ts"
 
 export const withReply = (question: Question, reply: Reply): Question => {

@@ -10,7 +10,7 @@ import * as Schedule from "effect/Schedule"
 import { CallError, isCallError, isHeldBack, RetryDied, retryAfterMillis } from "../../CallError.ts"
 import * as Contract from "../../Contract.ts"
 import type * as Tool from "../../Tool.ts"
-import { findRetryAfter } from "../data/retryAfter.ts"
+import { findRetryAfter } from "../data/clients/retryAfter.ts"
 import type { AttemptEnd } from "./outcomeRules.ts"
 
 /** Milliseconds until the next attempt, or `undefined` for none. */

@@ -2,7 +2,7 @@
  * Checks the settings of a session, and fills in their defaults.
  */
 import type * as Tool from "../../Tool.ts"
-import { listLostSafeguards, type LostSafeguard } from "../data/unknownOptions.ts"
+import { listLostSafeguards, type LostSafeguard } from "../data/options/unknownOptions.ts"
 import { limitsOfBudget } from "../plan/budgets.ts"
 import { Faults, mustBe } from "../plan/faults.ts"
 import { fanoutOptionNames } from "../plan/optionNames.ts"

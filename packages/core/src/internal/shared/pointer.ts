@@ -1,1 +1,1 @@
-export { targetOf } from "../data/pointer.ts"
+export { targetOf } from "../data/json/pointer.ts"

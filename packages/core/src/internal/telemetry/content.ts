@@ -1,7 +1,7 @@
 /** What a span may show of a call: no secret, and no field that a schema strips. */
-import * as codec from "../data/codec.ts"
-import { hasMarks } from "../data/effective.ts"
-import { isRecord, sanitize } from "../data/json.ts"
+import * as codec from "../data/json/codec.ts"
+import { hasMarks } from "../data/secrets/shownParameters.ts"
+import { isRecord, sanitize } from "../data/json/json.ts"
 import { shownParams } from "../plan/encode.ts"
 import type { CallSpec } from "../plan/node.ts"
 import { errorEncoder } from "../report/summary.ts"

@@ -9,9 +9,9 @@ import * as LogLevel from "effect/LogLevel"
 import * as Option from "effect/Option"
 import * as References from "effect/References"
 import * as Tracer from "effect/Tracer"
-import { describeError, sanitize } from "../data/json.ts"
+import { describeError, sanitize } from "../data/json/json.ts"
 import { WarnsByDefault } from "../data/mistakes.ts"
-import { maskCause } from "../data/urlSecrets.ts"
+import { maskCause } from "../data/secrets/urlSecrets.ts"
 
 /** The nearest span that accepts children. */
 export const parentIn = (services: Context.Context<never>): Tracer.AnySpan | undefined => {

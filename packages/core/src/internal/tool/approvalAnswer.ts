@@ -9,8 +9,8 @@ import * as Schema from "effect/Schema"
 import * as SchemaRepresentation from "effect/SchemaRepresentation"
 import * as Struct from "effect/Struct"
 import type { Question } from "../../Format.ts"
-import * as codec from "../data/codec.ts"
-import { fromPath, isRecord, isSame, sanitize, sanitizeWhole } from "../data/json.ts"
+import * as codec from "../data/json/codec.ts"
+import { fromPath, isRecord, isSame, sanitize, sanitizeWhole } from "../data/json/json.ts"
 import { hoistAll } from "./parametersSchema.ts"
 
 export type Issues = ReadonlyArray<Pick<codec.Issue, "pointer" | "message">>

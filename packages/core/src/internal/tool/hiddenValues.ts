@@ -7,7 +7,7 @@
 import { isObjectKeyword } from "effect/Predicate"
 import * as Redacted from "effect/Redacted"
 import { sha256 } from "../data/digest.ts"
-import { sanitizeWhole } from "../data/json.ts"
+import { sanitizeWhole } from "../data/json/json.ts"
 
 const placeholder = /"(?:\[\d+ bytes\]|<redacted(?::[^"]*)?>)"/
 

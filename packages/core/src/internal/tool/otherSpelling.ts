@@ -2,7 +2,7 @@
  * Lets a sweep ask whether one order has two spellings under `once`, such as "7" and "#7".
  */
 import * as Result from "effect/Result"
-import * as codec from "../data/codec.ts"
+import * as codec from "../data/json/codec.ts"
 import { textOfCall, valuesOfIdentity } from "./once.ts"
 
 const respell = (value: unknown): ReadonlyArray<string> => {

@@ -15,7 +15,7 @@ import { type Attempt, Current } from "../../Attempt.ts"
 import { CallError, type Denied, NotReached, Threw } from "../../CallError.ts"
 import type { Done } from "../../Contract.ts"
 import type { StopReason } from "../../Format.ts"
-import type { AnySchema } from "../data/codec.ts"
+import type { AnySchema } from "../data/json/codec.ts"
 import { holdsNothing, type Parking } from "./parking.ts"
 import { asHandler } from "./regions.ts"
 

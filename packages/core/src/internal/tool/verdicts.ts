@@ -10,7 +10,7 @@ import * as Fiber from "effect/Fiber"
 import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import type { Authorization, CallToAuthorize } from "../../Format.ts"
-import { describeError } from "../data/json.ts"
+import { describeError } from "../data/json/json.ts"
 import { warnOnce } from "../data/mistakes.ts"
 import { exempt, type Rule } from "./rules.ts"
 

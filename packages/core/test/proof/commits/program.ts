@@ -5,7 +5,7 @@ import { Attempt, Commit, Contract, Fanout, Plan, Question, Questions, Tool } fr
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
-import { defined } from "../../../src/internal/data/json.ts"
+import { defined } from "../../../src/internal/data/json/json.ts"
 import type { Act, Call, Scenario, Shape, Step } from "./scenario.ts"
 import type { Place, World } from "./world.ts"
 

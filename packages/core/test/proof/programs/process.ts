@@ -9,7 +9,7 @@ import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import { withSeed } from "effect/Random"
 import { setImmediate } from "node:timers/promises"
-import { dyingLog, virtualTime, wrapLog } from "../../session/process.ts"
+import { dyingLog, virtualTime, wrapLog } from "../../job/process.ts"
 
 /** How a process ends, unless its program returns or is suspended first. A step lasts until the next timer fires. */
 export type Fate =

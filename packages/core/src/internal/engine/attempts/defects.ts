@@ -8,10 +8,10 @@ import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import { isCallError } from "../../../CallError.ts"
 import { OnDefect, warnOnce } from "../../data/mistakes.ts"
-import { maskCause } from "../../data/urlSecrets.ts"
+import { maskCause } from "../../data/secrets/urlSecrets.ts"
 import { type AttemptEnd, withRefusalAsError } from "../../run/outcomeRules.ts"
 import type { LiveRun } from "../liveRun.ts"
-import { traceOf, withTrace } from "../traces.ts"
+import { traceOf, withTrace } from "../fibers/traces.ts"
 import type { Attempt } from "./attempt.ts"
 
 const report = ({ context }: LiveRun, cause: Cause.Cause<unknown>): void => {

@@ -11,7 +11,7 @@ import type * as Fiber from "effect/Fiber"
 import { describe } from "../../../CallError.ts"
 import type { Question } from "../../../Question.ts"
 import type { Answers, Policy } from "../../../Questions.ts"
-import { messageOf } from "../../data/json.ts"
+import { messageOf } from "../../data/json/json.ts"
 import { warnOfThrow } from "../../data/mistakes.ts"
 import type { Board, Listener } from "./board.ts"
 

@@ -27,8 +27,8 @@ import {
   Withdrawn
 } from "../../../QuestionError.ts"
 import type { Answers } from "../../../Questions.ts"
-import type { Checked } from "../../data/codec.ts"
-import { defined } from "../../data/json.ts"
+import type { Checked } from "../../data/json/codec.ts"
+import { defined } from "../../data/json/json.ts"
 import { ByCaller, type CallSpec, type Identity, isAtOrInside, placeInside } from "../../plan/node.ts"
 import type { Reply } from "../../run/event.ts"
 import { whyClosed, withdrawn } from "../../run/questions.ts"

@@ -2,7 +2,7 @@
  * Reads back what a model wrote in strict mode. There it has to write `null` for an optional property that it leaves
  * out.
  */
-import { isRecord } from "../../data/json.ts"
+import { isRecord } from "../../data/json/json.ts"
 import { type JsonSchema } from "./write.ts"
 
 /** The schema itself and every schema that it refers to or offers as an alternative. */

@@ -5,7 +5,7 @@
  * - Other constraints, such as `minimum`, become part of the description. Decoding still checks them.
  * - Records with arbitrary keys, tuples and values of any type cannot be translated.
  */
-import { isRecord } from "../../data/json.ts"
+import { isRecord } from "../../data/json/json.ts"
 
 export type JsonSchema = { readonly [keyword: string]: unknown }
 

@@ -1,0 +1,386 @@
+/**
+ * Schemas of what goes into a tool and what comes out: Effect schemas and Standard Schemas (zod and others) encode and decode in the same way.
+ */
+import * as Cause from "effect/Cause"
+import * as Result from "effect/Result"
+import * as Schema from "effect/Schema"
+import * as AST from "effect/SchemaAST"
+import * as SchemaIssue from "effect/SchemaIssue"
+import * as Parser from "effect/SchemaParser"
+import type { StandardSchemaV1 } from "effect/StandardSchema"
+import { isSecret, representationOf } from "../effectPrivate.ts"
+import { describe } from "../../../CallError.ts"
+import { fromPath, sanitizeWhole, text } from "./json.ts"
+
+/**
+ * An Effect schema, or a Standard Schema from zod or another library.
+ *
+ * @since 0.1.0
+ */
+export type AnySchema = Schema.ConstraintCodec<any, any> | StandardSchemaV1<any, any>
+
+/**
+ * The type that a planner passes for a schema.
+ *
+ * @since 0.1.0
+ */
+export type Input<S> =
+  S extends Schema.ConstraintCodec<infer T, any> ? T : S extends StandardSchemaV1<infer I, any> ? I : never
+
+/**
+ * The type that a handler receives or returns for a schema.
+ *
+ * @since 0.1.0
+ */
+export type Value<S> =
+  S extends Schema.ConstraintCodec<infer T, any> ? T : S extends StandardSchemaV1<any, infer O> ? O : never
+
+/** A problem that a schema finds in a value. */
+export interface Issue {
+  /** JSON Pointer into the value. */
+  readonly pointer: string
+  /** The first token of the pointer. */
+  readonly key: PropertyKey | undefined
+  readonly message: string
+}
+
+const format = SchemaIssue.makeFormatterStandardSchemaV1()
+
+/** Plainer words for some messages of schemas. */
+const clearer = new Map([
+  ['Expected "Infinity" | "-Infinity" | "NaN"', "Expected a finite number"],
+  ["Expected JSON value", "Expected JSON value: use plain data, or a schema that encodes it, such as Schema.Class"],
+  ["Expected no excess property", "Unknown key"]
+])
+
+const ofFailure = (failure: StandardSchemaV1.FailureResult): ReadonlyArray<Issue> =>
+  failure.issues.map(({ message, path = [] }) => {
+    const tokens = path.map((token) => (typeof token === "object" ? token.key : token))
+    return { message: clearer.get(message) ?? message, pointer: fromPath(tokens), key: tokens[0] }
+  })
+
+export const issuesOf = (error: Schema.SchemaError): ReadonlyArray<Issue> => ofFailure(format(error.issue))
+
+export type Checked<A> = Result.Result<A, ReadonlyArray<Pick<Issue, "pointer" | "message">>>
+
+/** The engine calls these functions inside its ticks, so they must not throw. Only `jsonSchema` and `expand` are exempt. */
+export interface Codec {
+  /** Whether this is a Standard Schema, which cannot turn its output back into its input. */
+  readonly isOneWay: boolean
+  /** From JSON to the value. */
+  readonly decode: (encoded: unknown) => Checked<unknown>
+  /** Decodes, and refuses keys that the schema does not name, so that a misspelt optional parameter is noticed. */
+  readonly decodeExactly: (encoded: unknown) => Checked<unknown>
+  /** From the value to JSON; also checks it. */
+  readonly encode: (value: unknown) => Checked<unknown>
+  /** The JSON Schema of the encoded side, if there is one. */
+  readonly jsonSchema: () => object | undefined
+  /** Hides the secrets of an encoded value, or the whole value if the schema throws. */
+  readonly mask: Mask
+  /** Builds the suspended parts of the schema now, and throws if one has no JSON form. */
+  readonly expand?: () => void
+}
+
+/** Encoded data, and what people may see of it. */
+export interface Encoded {
+  readonly json: unknown
+  /** Absent if there are no secrets. */
+  readonly shown?: unknown
+}
+
+export const shownOf = ({ json, shown }: Encoded): unknown => shown ?? json
+
+const noMask: Mask = (json) => json
+
+export const encodedBy = (mask: Mask, json: unknown): Encoded => {
+  const shown = mask(json)
+  return shown === json ? { json } : { json, shown }
+}
+
+/** Accepts any value, unchecked. */
+const anything: Codec = {
+  isOneWay: false,
+  decode: Result.succeed,
+  decodeExactly: Result.succeed,
+  encode: Result.succeed,
+  jsonSchema: () => ({}),
+  mask: noMask
+}
+
+const cannotBeApplied = "the schema cannot be applied: "
+
+/** Reports a schema that throws, is asynchronous, or needs a service. */
+const unusable = (defect: unknown): Checked<never> => {
+  const original = Result.try(() => {
+    const { cause } = defect as Error
+    return Cause.isCause(cause) ? Cause.squash(cause) : cause
+  })
+  const why = text(Result.getOrUndefined(original), "message") ?? describe(defect)
+  return Result.fail([{ pointer: "", message: cannotBeApplied + why }])
+}
+
+/** Returns the message if the schema itself failed, as opposed to refusing the value. */
+export const defectIn = (checked: Checked<unknown>): string | undefined =>
+  Result.isFailure(checked)
+    ? checked.failure.find(({ message }) => message.startsWith(cannotBeApplied))?.message
+    : undefined
+
+const fromEffectSchema = (schema: Schema.ConstraintCodec<unknown>): Codec => {
+  if (schema === Schema.Unknown || schema === Schema.Any) return anything
+  const codec = Schema.toCodecJson(schema as Schema.Codec<unknown>)
+  const check =
+    (parse: (u: unknown, options?: AST.ParseOptions) => Result.Result<unknown, SchemaIssue.Issue>) =>
+    (u: unknown): Checked<unknown> => {
+      try {
+        // collecting all faults is slower, so only a value that has one pays for it
+        const first = parse(u)
+        const result = Result.isSuccess(first) ? first : parse(u, { errors: "all" })
+        return Result.isSuccess(result)
+          ? (result as Result.Result<unknown>)
+          : Result.fail(ofFailure(format(result.failure)))
+      } catch (defect) {
+        return unusable(defect)
+      }
+    }
+  let mask: Mask | undefined
+  let parts: ReadonlySet<AST.AST> | "endless" | undefined
+  const expand = () => (parts ??= partsOf(codec.ast))
+  return {
+    expand,
+    isOneWay: false,
+    decode: check(Parser.decodeUnknownResult(codec)),
+    decodeExactly: check(Parser.decodeUnknownResult(codec, { onExcessProperty: "error" })),
+    encode: check(Parser.encodeUnknownResult(codec)),
+    jsonSchema: () => {
+      const { definitions, schema: root } = Schema.toJsonSchemaDocument(codec)
+      return Object.keys(definitions).length === 0 ? root : { ...root, $defs: definitions }
+    },
+    mask: (json) => {
+      try {
+        return (mask ??= mayHaveSecrets(expand()) ? maskOf(codec.ast) : noMask)(json)
+      } catch (defect) {
+        // a mask also enters suspended schemas that the value did not reach
+        return `<redacted, because ${cannotBeApplied}${describe(defect)}>`
+      }
+    }
+  }
+}
+
+const asynchronous: Checked<never> = Result.fail([
+  { pointer: "", message: "the schema validates asynchronously: do that inside the tool instead" }
+])
+
+const fromStandardSchema = (schema: StandardSchemaV1): Codec => {
+  const standard = schema["~standard"]
+  const check = (u: unknown): Checked<unknown> => {
+    try {
+      const result = standard.validate(u)
+      if (result instanceof Promise) {
+        result.catch(() => {})
+        return asynchronous
+      }
+      return result.issues ? Result.fail(ofFailure(result)) : Result.succeed(result.value)
+    } catch (defect) {
+      return unusable(defect)
+    }
+  }
+  return {
+    isOneWay: true,
+    decode: check,
+    decodeExactly: check,
+    // a Standard Schema only validates, so the value is the JSON
+    encode: (value) => Result.map(check(value), () => value),
+    jsonSchema: () => {
+      const { jsonSchema } = standard as { jsonSchema?: { input: (options: { target: string }) => object } }
+      try {
+        return jsonSchema?.input({ target: "draft-2020-12" })
+      } catch {
+        // JSON Schema cannot describe every value, such as a date
+        return undefined
+      }
+    },
+    mask: noMask
+  }
+}
+
+export const isEffectSchema = (schema: object): schema is Schema.ConstraintCodec<unknown> => Schema.isSchema(schema)
+
+const cache = new WeakMap<object, Codec>()
+
+/** Most calls use the same tool as the call before. */
+let last: { readonly schema: object; readonly codec: Codec } | undefined
+
+const cached = (schema: Schema.ConstraintCodec<unknown> | StandardSchemaV1): Codec => {
+  if (last?.schema === schema) return last.codec
+  let codec = cache.get(schema)
+  if (codec === undefined) {
+    codec = isEffectSchema(schema) ? fromEffectSchema(schema) : fromStandardSchema(schema)
+    cache.set(schema, codec)
+  }
+  last = { schema, codec }
+  return codec
+}
+
+/** Returns the codec of a schema, which is made once. Throws if any part of the schema has no JSON form. */
+export const orThrow: typeof cached = (schema) => {
+  const codec = cached(schema)
+  codec.expand?.()
+  return codec
+}
+
+/** Like {@link orThrow}, for code that must not throw. If the schema has no JSON form, its codec refuses every value. */
+export const of: typeof orThrow = (schema) => {
+  try {
+    return cached(schema)
+  } catch (defect) {
+    const refuse = () => unusable(defect)
+    return { ...anything, decode: refuse, decodeExactly: refuse, encode: refuse, jsonSchema: () => undefined }
+  }
+}
+
+/**
+ * Turns the stored JSON of a result into its value. A Standard Schema has been applied already, so we apply it again
+ * only if that changes nothing but types, as when text becomes a `Date`.
+ */
+export const restore = (schema: AnySchema, json: unknown): Checked<unknown> => {
+  const { decode, isOneWay } = of(schema)
+  const decoded = decode(json)
+  if (!isOneWay) return decoded
+  const isKept = Result.isSuccess(decoded) && textOfJson(decoded.success) === textOfJson(json)
+  return isKept ? decoded : Result.succeed(json)
+}
+
+const textOfJson = (value: unknown): string => JSON.stringify(sanitizeWhole(value))
+
+// ---- secrets
+
+/** Returns the same data if it has no secrets. */
+export type Mask = (json: unknown) => unknown
+
+/** `codec` must encode to JSON. */
+const maskOf = (codec: AST.AST): Mask => {
+  const masks = new Map<AST.AST, Mask>()
+  const maskFor = (ast: AST.AST): Mask => {
+    if (!masks.has(ast)) masks.set(ast, make(ast, maskFor))
+    return masks.get(ast)!
+  }
+  return maskFor(codec)
+}
+
+const make = (ast: AST.AST, maskFor: (ast: AST.AST) => Mask): Mask => {
+  const secret = () => textOf(ast)
+  if (isSecret(ast)) return secret
+  if (ast.encoding !== undefined) {
+    const { to } = ast.encoding.at(-1)!
+    // an encoding that loses sight of a secret may have put it anywhere
+    const most = Math.max(secretsIn(ast), ...ast.encoding.map((link) => secretsIn(link.to)))
+    return most > secretsIn(to) ? secret : maskFor(to)
+  }
+  switch (ast._tag) {
+    case "Suspend":
+      return (json) => maskFor(ast.thunk())(json)
+    case "Union": {
+      const members = ast.types.map((type) => ({ accepts: mayAccept(type), mask: maskFor(type) }))
+      return (json) => members.reduce((masked, { accepts, mask }) => (accepts(json) ? mask(masked) : masked), json)
+    }
+    case "Arrays": {
+      const [elements, [rest, ...last]] = [ast.elements.map(maskFor), ast.rest.map(maskFor)]
+      return (json) => {
+        if (!Array.isArray(json)) return json
+        const tail = json.length - last.length
+        return changed(
+          json,
+          json.map((item, i) => (elements[i] ?? (i < tail ? rest : last[i - tail]) ?? noMask)(item))
+        )
+      }
+    }
+    case "Objects": {
+      const named = new Map(ast.propertySignatures.map(({ name, type }) => [name, maskFor(type)]))
+      const others = ast.indexSignatures.map(({ type }) => maskFor(type))
+      const maskAt = (key: string, value: unknown): unknown =>
+        named.get(key)?.(value) ?? others.reduce((masked, mask) => mask(masked), value)
+      return (json) =>
+        typeof json === "object" && json !== null
+          ? changed(json, Object.fromEntries(Object.entries(json).map(([key, value]) => [key, maskAt(key, value)])))
+          : json
+    }
+    default:
+      return secretsIn(ast) > 0 ? secret : noMask
+  }
+}
+
+/** Unlike a parser, a mask tries every member of a union. So a predicate may get a value that it was not written for, and throw. */
+const mayAccept = (member: AST.AST): ((json: unknown) => boolean) => {
+  const is = Schema.is(Schema.make(AST.toEncoded(member)))
+  return (json) =>
+    Result.getOrElse(
+      Result.try(() => is(json)),
+      () => true
+    )
+}
+
+/** The same object as before, if nothing in it has changed. */
+const changed = <T extends object>(before: T, after: T): T =>
+  Object.entries(after).some(([key, value]) => value !== before[key as keyof T]) ? after : before
+
+/** Writes what `Redacted` itself prints. */
+const textOf = (ast: AST.AST): string => {
+  const label = representationOf(ast)?.payload?.label
+  return label === undefined ? "<redacted>" : `<redacted:${label}>`
+}
+
+const childrenOf = (ast: AST.AST): ReadonlyArray<AST.AST> => {
+  switch (ast._tag) {
+    case "Declaration":
+      return ast.typeParameters
+    case "Suspend":
+      return [ast.thunk()]
+    case "Union":
+      return ast.types
+    case "Arrays":
+      return [...ast.elements, ...ast.rest]
+    case "Objects":
+      return [...ast.propertySignatures, ...ast.indexSignatures].map(({ type }) => type)
+    default:
+      return []
+  }
+}
+
+/** How many parts of the decoded value are secret. A recursive schema counts once. */
+const secretsIn = (ast: AST.AST, above: ReadonlyArray<AST.AST> = []): number => {
+  if (isSecret(ast)) return 1
+  if (above.includes(ast)) return 0
+  const path = [...above, ast]
+  return childrenOf(ast).reduce((count, child) => count + secretsIn(child, path), 0)
+}
+
+/** Whether a transformation of this schema turns a secret into a plain value. */
+export const revealsSecrets = (schema: AST.AST): boolean => {
+  const reveals = (ast: AST.AST) => ast.encoding?.some(({ to }) => secretsIn(to) > secretsIn(ast)) === true
+  const parts = Result.getOrElse(
+    Result.try(() => partsOf(schema)),
+    () => "endless" as const
+  )
+  return parts === "endless" || [...parts].some(reveals)
+}
+
+/**
+ * A generic schema may create a new schema at every level, without end. Past this limit we assume that it has secrets,
+ * and the mask goes only as deep as the value.
+ */
+const maxSuspended = 2_000
+
+const mayHaveSecrets = (parts: ReadonlySet<AST.AST> | "endless"): boolean =>
+  parts === "endless" || [...parts].some(isSecret)
+
+/** Returns every schema inside a schema, on both sides of its transformations. */
+export const partsOf = (codec: AST.AST): ReadonlySet<AST.AST> | "endless" => {
+  const seen = new Set([codec])
+  let suspended = 0
+  for (const ast of seen) {
+    if (ast._tag === "Suspend" && ++suspended > maxSuspended) return "endless"
+    const keys = ast._tag === "Objects" ? ast.indexSignatures.map(({ parameter }) => parameter) : []
+    for (const child of [...childrenOf(ast), ...keys, ...(ast.encoding ?? []).map(({ to }) => to)]) seen.add(child)
+  }
+  return seen
+}

@@ -1,0 +1,423 @@
+/**
+ * Turns any value into JSON. A tool may return or throw a value that is cyclic, huge, a function, or throws when it is
+ * read.
+ */
+import * as Cause from "effect/Cause"
+import * as Equal from "effect/Equal"
+import * as JsonPointer from "effect/JsonPointer"
+import * as Option from "effect/Option"
+import * as Predicate from "effect/Predicate"
+import * as Redacted from "effect/Redacted"
+import type { Json } from "effect/Schema"
+import { describe, isCallError } from "../../../CallError.ts"
+import { attachment } from "../attachment.ts"
+import { keepError, keepResponse } from "../clients/clientData.ts"
+import { readableFields, readablePart, statusAndBody } from "../clients/clientObjects.ts"
+import { isHttpMessage, isInstance, isLibraryError, isResponse, listCauses, marks } from "../clients/clientShapes.ts"
+import { noteOriginal } from "../secrets/hiddenFields.ts"
+import { isRefusal } from "../refusal.ts"
+import { withoutUrlSecrets } from "../secrets/urlSecrets.ts"
+
+/** Returns `u` as JSON, and describes every part that is not JSON. Never throws. */
+export const sanitize = (u: unknown): Json => visit(u, [], { left: 1_000_000, isShown: true })
+
+/** The data types of Effect have a `toJSON` for inspection, which hides nothing. */
+const hasOwnJson = (object: object): boolean =>
+  "toJSON" in object && typeof object.toJSON === "function" && !("pipe" in object)
+
+/** Returns {@link sanitize} of a value that holds a client's object or a `toJSON`, which may leave fields out, and `undefined` for any other. */
+export const shownByToJson = (u: unknown): Json | undefined => {
+  const walk: Walk = { left: 1_000_000, isShown: true }
+  const json = visit(u, [], walk)
+  return walk.hasHidden === true ? json : undefined
+}
+
+/** Like {@link sanitize}, but truncates nothing and keeps the fields that a `toJSON` omits, because a replay needs the whole value. */
+export const sanitizeWhole = (u: unknown): Json => visit(u, [], { left: Infinity })
+
+/** Like {@link sanitizeWhole}, for the stored result of a call: also keeps bytes, and the data of a client's objects. */
+export const sanitizeResult = (u: unknown, onBytes: Walk["onBytes"]): Json =>
+  visit(u, [], { left: Infinity, onBytes, keepsData: true })
+
+/**
+ * Like {@link sanitize}, but leaves out a client's objects (`clientObjects.ts`), and never calls `toJSON`. `isEncoded`:
+ * a schema has declared the fields of `u`, so they stay.
+ */
+export const sanitizeError = (u: unknown, isEncoded: boolean = false): Json =>
+  visit(u, [], { left: 1_000_000, isError: true, isUndeclared: !isEncoded })
+
+/** Like {@link sanitizeError}, but keeps the data of a client's objects (`clientData.ts`), which a replay may read. */
+export const sanitizeForReplay = (u: unknown): Json =>
+  visit(u, [], { left: 1_000_000, isError: true, isUndeclared: true, keepsData: true })
+
+/** Like {@link sanitizeForReplay}, but truncates nothing, because the log stores the result. */
+export const sanitizeWholeError = (u: unknown, isEncoded: boolean = false): Json =>
+  visit(u, [], { left: Infinity, isStoredError: true, isUndeclared: !isEncoded, keepsData: true })
+
+/** Replaces a client's response or error, for code that writes JSON by itself. Returns any other value as it is. */
+export const withoutClient = (u: unknown): unknown => {
+  if (isResponse(u)) return statusAndBody(u)
+  if (!(u instanceof Error) && !(isRecord(u) && marks.error in u)) return u
+  const fields: object = readableFields(u)
+  return sanitizeError(fields === u && "toJSON" in u ? (u.toJSON as () => unknown)() : { ...fields })
+}
+
+/**
+ * The exit of a tool's value to a framework, which writes it as JSON for its model and its page. Replaces a client's
+ * objects at any depth, and copies only what holds one.
+ */
+export const withoutClients = (u: unknown, seen: Map<object, unknown> = new Map()): unknown => {
+  if (typeof u !== "object" || u === null || ArrayBuffer.isView(u)) return u
+  if (seen.has(u)) return seen.get(u)
+  seen.set(u, u)
+  try {
+    seen.set(u, replaceClients(u, seen))
+  } catch {
+    // the framework cannot read it either
+  }
+  noteOriginal(seen.get(u), u)
+  return seen.get(u)
+}
+
+const replaceClients = (object: object, seen: Map<object, unknown>): unknown => {
+  if (isResponse(object) || isLibraryError(object)) return withoutClient(object)
+  // the application's own error, or a tagged one, may hold a request
+  if (object instanceof Error && Object.values(object).some(isRecord) && listCauses(object).some(holdsRequest))
+    return sanitizeError(object)
+  if (isInstance(object) && hasOwnJson(object) && !(object instanceof Error)) return replaceInJson(object, seen)
+  const changed = Object.entries(object).flatMap(([key, value]) => {
+    const reduced = withoutClients(value, seen)
+    return Object.is(reduced, value) ? [] : [[key, reduced] as const]
+  })
+  if (changed.length === 0) return object
+  const replaced = Object.fromEntries(changed)
+  if (Array.isArray(object)) return Object.assign(object.slice(), replaced)
+  return Object.setPrototypeOf({ ...object, ...replaced }, Object.getPrototypeOf(object))
+}
+
+/** A class with a `toJSON` stays as it is, unless it shows a client's object. LangGraph must recognise its messages and commands. */
+const replaceInJson = (object: object, seen: Map<object, unknown>): unknown => {
+  if ("lc_serializable" in object || "lg_name" in object) return object
+  const json = (object as { readonly toJSON: () => unknown }).toJSON()
+  const reduced = withoutClients(json, seen)
+  return Object.is(reduced, json) ? object : reduced
+}
+
+const holdsRequest = (u: unknown): boolean => isRecord(u) && Object.values(u).some(isHttpMessage)
+
+/**
+ * How to show the parts of a report when they appear inside an error. Each function applies the schemas of the
+ * report's tools, because the fields that they omit may hold credentials.
+ */
+export const declaredForms = attachment<object, (part: any) => object>()
+
+/** An error as `encode` shows it, with its name and message. */
+export const asDeclared = (error: unknown, encode: (error: unknown) => unknown): unknown => {
+  if (error === undefined || isCallError(error)) return error
+  const encoded = encode(error)
+  // in this order, because `instanceof` throws for a revoked proxy, which no schema encodes
+  return encoded !== error && error instanceof Error && isRecord(encoded)
+    ? Object.assign(new Error(error.message), { name: error.name }, encoded)
+    : encoded
+}
+
+interface Walk {
+  /** People or a model read the result, so a `toJSON` decides which fields it has. */
+  readonly isShown?: true
+  hasHidden?: true
+  readonly isError?: true
+  readonly isStoredError?: true
+  readonly keepsData?: true
+  /** Whether the walk is now inside an error whose fields no schema has declared. */
+  isUndeclared?: boolean | undefined
+  /** The failed fan-outs that this walk has written in full. */
+  fanouts?: Set<Error>
+  /** How many more values may be visited. */
+  left: number
+  /** Returns the JSON for binary data. Default: a note about its size. */
+  readonly onBytes?: ((bytes: ArrayBuffer | ArrayBufferView) => Json) | undefined
+}
+
+const visit = (u: unknown, above: Array<object>, nodes: Walk): Json => {
+  if (nodes.left-- <= 0) return "[truncated]"
+  switch (typeof u) {
+    case "string":
+      return (nodes.isError ?? nodes.isStoredError ?? nodes.isUndeclared) ? withoutUrlSecrets(u) : u
+    case "boolean":
+      return u
+    case "number":
+      return Number.isFinite(u) ? u : String(u)
+    case "bigint":
+      return String(u)
+    case "undefined":
+      return null
+    case "symbol":
+      return String(u)
+    case "object":
+      if (u === null) return null
+  }
+  const object = u as object
+  if (above.includes(object)) return "[circular]"
+  if (above.length > 1_000) return "[too deep]"
+  above.push(object)
+  const { isUndeclared } = nodes
+  try {
+    const declared = (nodes.isError ?? nodes.isStoredError) && declaredForms.get(object)
+    if (declared) return own(declared(object), above, nodes)
+    if (typeof object === "function") return `[function ${object.name}]`
+    if (Array.isArray(object)) return object.map((item) => visit(item, above, nodes))
+    if (Redacted.isRedacted(object)) return (object as { readonly toString: () => string }).toString()
+    if (object instanceof Date) return Number.isNaN(object.getTime()) ? "Invalid Date" : object.toISOString()
+    if (object instanceof Error || marks.error in object) return visitError(object as Error, above, nodes)
+    if (object instanceof Map || object instanceof Set) return [...object].map((item) => visit(item, above, nodes))
+    if (ArrayBuffer.isView(object) || object instanceof ArrayBuffer)
+      return nodes.onBytes?.(object) ?? `[${object.byteLength} bytes]`
+    if (isResponse(object)) {
+      nodes.hasHidden = true
+      if (nodes.keepsData) return own(keepResponse(object), above, nodes)
+      if (isUndeclared !== true) return own(statusAndBody(object), above, nodes)
+    }
+    const readable = isUndeclared === true ? readablePart(object) : object
+    if (readable !== object) return own(readable, above, nodes)
+    const { toJSON } = object as { readonly toJSON?: unknown }
+    // an object such as a `URL` has no visible fields
+    const isOpaque = typeof toJSON === "function" && Object.keys(object).length === 0 && nodes.isError !== true
+    if (isOpaque) return visit(toJSON.call(object), above, nodes)
+    if (nodes.isError) return withoutCredentials(own(object, above, nodes))
+    if (nodes.isShown !== true || !hasOwnJson(object)) return own(object, above, nodes)
+    nodes.hasHidden = true
+    const json = (toJSON as () => unknown).call(object)
+    // as in `JSON.stringify`, the `toJSON` of the result is not called
+    if (!isRecord(json) || json instanceof Date) return visit(json, above, nodes)
+    return own({ ...json, toJSON: undefined }, above, nodes)
+  } catch (defect) {
+    return `[unreadable: ${describe(defect)}]`
+  } finally {
+    above.pop()
+    nodes.isUndeclared = isUndeclared
+  }
+}
+
+const visitError = (error: Error, above: Array<object>, nodes: Walk): Json => {
+  nodes.isUndeclared = true
+  let fields: object = error
+  if (isRepeatedFanout(error, nodes)) fields = { _tag: "FanoutError" }
+  else if (isLibraryError(error)) {
+    nodes.hasHidden = true
+    fields = nodes.keepsData ? keepError(error) : readableFields(error)
+  }
+  const json = {
+    name: visit(error.name, above, nodes),
+    message: visit(error.message, above, nodes),
+    ...own(fields, above, nodes)
+  }
+  return nodes.isError ? withoutCredentials(json) : json
+}
+
+/** Headers that a tool itself puts into its error stay, but a report shows none of the usual credentials. */
+const withoutCredentials = (json: Json): Json => {
+  if (!isRecord(json) || !isRecord(json["headers"])) return json
+  const masked = (fields: object, secret: RegExp) =>
+    Object.fromEntries(
+      Object.entries(fields).map(([key, value]) => [key, secret.test(key) ? "<redacted>" : (value as Json)])
+    )
+  return { ...masked(json, /^auth$/), headers: masked(json["headers"], /authorization|cookie|api-?key|secret|token$/i) }
+}
+
+/** A `FanoutError` holds each error twice, in its reason and its report. So each level of child runs would double the JSON. */
+const isRepeatedFanout = (error: Error, walk: Walk): boolean => {
+  if (walk.isError !== true || text(error, "_tag") !== "FanoutError") return false
+  const written = (walk.fanouts ??= new Set())
+  if (written.has(error)) return true
+  written.add(error)
+  return false
+}
+
+const own = (object: object, above: Array<object>, nodes: Walk): { [key: string]: Json } => {
+  const out: { [key: string]: Json } = {}
+  for (const key of Object.keys(object)) {
+    const value = (object as Record<string, unknown>)[key]
+    if (value !== undefined) define(out, key, visit(value, above, nodes))
+  }
+  return out
+}
+
+/** Sets an own property, even if its name is `__proto__`. */
+const define = (object: object, key: PropertyKey, value: unknown): void => {
+  // assigning is several times faster, but would reach a member of the prototype
+  if (key in object) Object.defineProperty(object, key, { value, enumerable: true, writable: true, configurable: true })
+  else (object as Record<PropertyKey, unknown>)[key] = value
+}
+
+/** Returns an error as `{ _tag, message, details }`. `encode` encodes the errors that a tool declares. */
+export const error = (
+  e: unknown,
+  encode: (error: unknown) => unknown
+): { readonly _tag: string; readonly message: string; readonly details?: Json } => {
+  if (isCallError(e)) {
+    const { _tag, ...fields } = e.reason
+    if (_tag === "Rejected" && isRefusal(e.cause)) return { _tag, message: e.message }
+    const details = sanitizeError(fields)
+    return Object.keys(fields).length === 0 ? { _tag, message: e.message } : { _tag, message: e.message, details }
+  }
+  const tag = text(e, "_tag") ?? text(e, "name") ?? "Error"
+  const message = text(e, "message") ?? (typeof e === "string" ? e : "")
+  const encoded = encode(e)
+  return { _tag: tag, message: withoutUrlSecrets(message), details: sanitizeError(encoded, encoded !== e) }
+}
+
+/** Rebuilds an `Error` from the JSON that {@link sanitize} made of it. */
+export const thrown = (value: Json): unknown => {
+  if (!isRecord(value) || text(value, "name") === undefined || typeof value["message"] !== "string") return value
+  return Object.assign(new Error(value["message"]), value)
+}
+
+/** The tag and the message of an error. */
+export const describeError = (e: unknown): string => {
+  const { _tag, message } = error(e, () => undefined)
+  return message === "" ? _tag : `${_tag}: ${message}`
+}
+
+/** Shows a cause with its stack, or on one line if its error throws when it is read. */
+export const describeCause = (cause: Cause.Cause<unknown>): string => {
+  try {
+    return withoutUrlSecrets(Cause.pretty(cause))
+  } catch {
+    return describe(Cause.squash(cause))
+  }
+}
+
+/** Returns the message of an error, or else its tag. */
+export const messageOf = (e: unknown): string | undefined => {
+  const message = typeof e === "string" ? e : (text(e, "message") ?? text(e, "_tag"))
+  return message && withoutUrlSecrets(message)
+}
+
+/** Reads a property of any value, if it is a string that is not empty. Never throws. */
+export const text = (u: unknown, key: string): string | undefined => {
+  try {
+    const value = typeof u === "object" && u !== null ? (u as Record<string, unknown>)[key] : undefined
+    return typeof value === "string" && value !== "" ? value : undefined
+  } catch {
+    return undefined
+  }
+}
+
+/** Sorts all keys, because their order means nothing. */
+export const canonical = (value: unknown): unknown => {
+  if (Array.isArray(value)) return value.map(canonical)
+  if (typeof value !== "object" || value === null) return value
+  return Object.fromEntries(
+    Object.entries(value)
+      .sort(([a], [b]) => (a < b ? -1 : 1))
+      .map(([key, inner]) => [key, canonical(inner)])
+  )
+}
+
+/**
+ * Prepares a value for `Equal.equals`, which cannot see private fields. Like `JSON.stringify`, this calls `toJSON` and
+ * drops `undefined` fields. But it keeps the content that JSON would lose, such as secrets, getters and maps.
+ */
+export const comparable = (u: unknown, copies: WeakMap<object, unknown>): unknown => {
+  if (typeof u !== "object" || u === null) return u
+  if (copies.has(u)) return copies.get(u)
+  const inner = (value: unknown) => comparable(value, copies)
+  // register a copy before filling it, because the value may contain itself
+  const copyAs = <A>(empty: A): A => copies.set(u, empty).get(u) as A
+  if (Option.isOption(u)) return Option.map(u, inner)
+  if (Equal.isEqual(u) || u instanceof Error || ArrayBuffer.isView(u)) return u
+  const json: unknown = "toJSON" in u && typeof u.toJSON === "function" ? u.toJSON() : u
+  if (Array.isArray(json)) return Object.assign(copyAs([]), json.map(inner))
+  if (json instanceof Map || json instanceof Set) {
+    const entries = copyAs(new Set())
+    for (const entry of json) entries.add(inner(entry))
+    return entries
+  }
+  if (!isRecord(json) || Object.keys(json).length === 0) return json
+  const copy = copyAs({})
+  for (const key of [...Reflect.ownKeys(json), ...gettersOf(Object.getPrototypeOf(json))]) {
+    const value = inner(Reflect.get(json, key))
+    if (value !== undefined) define(copy, key, value)
+  }
+  return copy
+}
+
+const gettersOf = (prototype: unknown): ReadonlyArray<string> => {
+  if (prototype === null || prototype === Object.prototype) return []
+  const getters = Object.entries(Object.getOwnPropertyDescriptors(prototype)).filter(([, member]) => "get" in member)
+  return [...getters.map(([key]) => key), ...gettersOf(Object.getPrototypeOf(prototype))]
+}
+
+/** Compares without recursion, in any order of keys. JSON stores `Infinity` as `null`, so those two match. */
+export const isSame = (live: Json, stored: Json): boolean => {
+  const pairs: Array<readonly [unknown, unknown]> = [[live, stored]]
+  for (const [a, b] of pairs) {
+    if (isRecord(a) && isRecord(b)) for (const key of Object.keys({ ...a, ...b })) pairs.push([a[key], b[key]])
+    else if (Array.isArray(a) && Array.isArray(b) && a.length === b.length) a.forEach((x, i) => pairs.push([x, b[i]]))
+    else if (a !== b && !(a === Infinity && b === null)) return false
+  }
+  return true
+}
+
+/** Whether the value is JSON, apart from its dates and its `undefined` fields. Never throws. */
+export const isPlain = (u: unknown): boolean => {
+  try {
+    return isPlainAt(u, 0)
+  } catch {
+    return false
+  }
+}
+
+const isPlainAt = (u: unknown, depth: number): boolean => {
+  // a cyclic value is deeper than any limit
+  if (depth > 1_000) return false
+  switch (typeof u) {
+    case "string":
+    case "boolean":
+      return true
+    case "number":
+      return Number.isFinite(u)
+    case "object": {
+      if (u === null || u instanceof Date) return true
+      if (Array.isArray(u)) return u.every((item) => isPlainAt(item, depth + 1))
+      const prototype: unknown = Object.getPrototypeOf(u)
+      if (prototype !== Object.prototype && prototype !== null) return false
+      return Object.values(u).every((item) => item === undefined || isPlainAt(item, depth + 1))
+    }
+    default:
+      return false
+  }
+}
+
+/** One short line about any value. Never throws. */
+export const show = (u: unknown): string => {
+  if (u === undefined) return "nothing"
+  if (Array.isArray(u)) return "an array"
+  if (typeof u === "object" && u !== null) return "an object"
+  if (typeof u !== "string" && typeof u !== "number" && typeof u !== "boolean" && u !== null) return `a ${typeof u}`
+  const text = typeof u === "string" ? JSON.stringify(u) : String(u)
+  return text.length > 60 ? `${text.slice(0, 57)}…` : text
+}
+
+/** Returns the JSON Pointer (RFC 6901) of a path; `""` points to the whole document. */
+export const fromPath = (path: ReadonlyArray<PropertyKey>): string =>
+  path.map((token) => `/${JsonPointer.escapeToken(String(token))}`).join("")
+
+/** Omits the fields that are `undefined`. Our formats leave an absent field out. */
+export const defined = <T extends object>(fields: T): { [K in keyof T]?: Exclude<T[K], undefined> } => {
+  const kept = {}
+  for (const key of Object.keys(fields)) {
+    const value = fields[key as keyof T]
+    if (value !== undefined) define(kept, key, value)
+  }
+  return kept
+}
+
+/** Copies a record without one of its keys. */
+export const without = (record: { readonly [key: string]: unknown }, omitted: string): { [key: string]: unknown } => {
+  const rest = {}
+  for (const key of Object.keys(record)) if (key !== omitted) define(rest, key, record[key])
+  return rest
+}
+
+export const isRecord: (u: unknown) => u is { readonly [key: string]: unknown } = Predicate.isObject

@@ -1,0 +1,79 @@
+/**
+ * Reads the report of a program of code mode. A program that ends by itself gives an account of its calls, with lines and parameters that the report
+ * lacks. A model must read each call once: from that account while it is true, and otherwise from the report.
+ */
+import type { Failure, Json } from "../../../Format.ts"
+import { isRecord, text } from "../json/json.ts"
+
+export const isProgram = ({
+  contract,
+  tool
+}: {
+  readonly contract: { readonly composite?: boolean | undefined }
+  readonly tool: string
+}): boolean => contract.composite === true && tool === "run_code"
+
+/** An entry of an account: a `CodeError.Call` of `@toolscope/code`. */
+export interface Entry {
+  readonly line?: number
+  readonly tool: string
+  readonly params: string
+  readonly outcome: string
+  readonly message?: string
+  readonly changes?: string
+  readonly returned?: string
+  readonly idempotencyKeys?: ReadonlyArray<string>
+}
+
+const isEntry = (json: unknown): json is Entry =>
+  ["tool", "params", "outcome"].every((key) => text(json, key) !== undefined)
+
+const listOf = (json: Json | undefined, key: string): ReadonlyArray<unknown> | undefined =>
+  isRecord(json) && Array.isArray(json[key]) ? (json[key] as ReadonlyArray<unknown>) : undefined
+
+/** The account in the value of a program, or in the details of its error. */
+export const accountIn = (json: Json | undefined): ReadonlyArray<Entry> | undefined => {
+  const calls = listOf(json, "calls")
+  return calls?.every(isEntry) === true ? calls : undefined
+}
+
+export const logsIn = (json: Json | undefined): ReadonlyArray<string> =>
+  listOf(json, "logs")?.filter((line) => typeof line === "string") ?? []
+
+/** Leaves only the logs in the details of a program's error. The message and the lines about its calls say the rest. */
+export const withoutAccount = (failure: Failure): Failure => {
+  const { details, ...rest } = failure
+  if (accountIn(details) === undefined) return failure
+  const logs = logsIn(details)
+  return logs.length === 0 ? rest : { ...rest, details: { logs } }
+}
+
+const endings: { readonly [outcome: string]: string } = {
+  Succeeded: "succeeded",
+  Failed: "failed",
+  Cancelled: "stopped",
+  Unknown: "no result",
+  Skipped: "not started",
+  Refused: "refused",
+  Denied: "denied"
+}
+
+/** The message of an entry already warns about all other changes. */
+const changeOf = ({ changes, outcome }: Entry): ReadonlyArray<string> => {
+  if (changes === "undone") return ["its change was undone"]
+  return changes === "remain" && outcome === "Succeeded" ? ["its change remains"] : []
+}
+
+const maxMessage = 1_000
+
+export const lineOfEntry = (entry: Entry): string => {
+  const { line, message, outcome, params, returned, tool } = entry
+  const call = `${tool}(${params === "{}" ? "" : params})`.replaceAll(/\s+/g, " ")
+  const short = message !== undefined && message.length > maxMessage ? cutMiddle(message) : message
+  const ending = `${endings[outcome] ?? outcome}${short === undefined ? "" : ` (${JSON.stringify(short)})`}`
+  const value = returned === undefined ? [] : [`it returned ${returned}`]
+  return `${line === undefined ? "" : `line ${line}, `}${call}: ${[ending, ...changeOf(entry), ...value].join("; ")}`
+}
+
+/** The warnings are at the end of a message. */
+const cutMiddle = (message: string): string => `${message.slice(0, maxMessage / 2)}…${message.slice(-maxMessage / 2)}`

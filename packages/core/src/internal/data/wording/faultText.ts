@@ -1,0 +1,23 @@
+/**
+ * The messages of faults end with advice for a developer. A model can change neither a contract nor a limit, so it needs other advice.
+ */
+import type { Fault } from "../../../Format.ts"
+
+const elsewhere = "use another tool, or tell the user"
+
+/** The advice for a plan that the model wrote. */
+const forOwnPlan: Readonly<Record<string, string>> = {
+  RetryForbidden: "remove retry",
+  OverlapForbidden: 'set its stagger to "infinity", which tries one child after the other',
+  UndoForbidden: "move the call out of that node, or tell the user that it cannot be taken back"
+}
+
+export const faultText = ({ _tag, message }: Fault, isOwnPlan: boolean): string => {
+  if (_tag === "OverBudget")
+    return message.replace(/raise the limit or plan less$/, "make fewer calls, or tell the user")
+  if (_tag === "BadContract" || _tag === "BadCost")
+    return `this tool cannot be used, because the application has set it up wrongly (${message}): ${elsewhere}`
+  if (!Object.hasOwn(forOwnPlan, _tag)) return message
+  const cause = message.slice(0, message.lastIndexOf(": "))
+  return `${cause}: ${isOwnPlan ? forOwnPlan[_tag]! : `the application planned it this way, so ${elsewhere}`}`
+}

@@ -1,0 +1,26 @@
+/**
+ * The words in which a model reads a result. A program may pass them to a stored call, so they are a stored format.
+ *
+ * 0.6 reworded some results of 0.5, and no log says which of the two has written it. So each such phrase keeps both
+ * versions, and `job/replay/replays.ts` finds out which one a session needs. Add no phrase here: a new rewording gets a
+ * version (see `rulesVersion.ts` of the agent).
+ */
+import * as Context from "effect/Context"
+
+/** Picks one version of a phrase. Pass the same value twice if the releases agree. */
+export type Words = <A>(now: A, in05: A) => A
+
+export const todaysWords: Words = (now) => now
+
+/** The words of the stored program that is running. */
+export const Words: Context.Reference<Words> = Context.Reference<Words>("@toolscope/core/Words", {
+  defaultValue: () => todaysWords
+})
+
+/** The report of a call carries its words, because public functions such as `Judgement.linesInside` get nothing else. */
+const wordsKey: unique symbol = Symbol.for("@toolscope/core/words")
+
+export const inWords = <C extends object>(call: C, words: Words): C =>
+  words === todaysWords ? call : { ...call, [wordsKey]: words }
+
+export const wordsOf = (call: object): Words => (call as { readonly [wordsKey]?: Words })[wordsKey] ?? todaysWords

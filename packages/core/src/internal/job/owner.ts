@@ -1,0 +1,74 @@
+/**
+ * A job is a session that `Session.resumable` has begun. Its first tick says so, and fixes its owner.
+ *
+ * - **Read before open.** Opening a session takes it from the process that runs it, so a stranger is refused by a read.
+ * - **The log decides.** A session that `Session.run` has begun keeps its rules under `resumable`. It has an owner if it was given one.
+ */
+import * as Effect from "effect/Effect"
+import type { Log, LogError } from "../../Log.ts"
+import { Diverged } from "../../SessionError.ts"
+import { sha256 } from "../data/digest.ts"
+import type { Job, Tick } from "../log/encode.ts"
+import { checkFormat } from "../log/format.ts"
+import { givenUpIn } from "../log/inbox/givenUp.ts"
+import { glanceOf } from "../log/glance.ts"
+import { hasBookmark, readAtBookmark, Reading } from "./replay/bookmarks.ts"
+
+/** Whether this is an id or an owner. An owner that is empty or null must not pass for no owner. */
+export const isName = (u: unknown): boolean => typeof u === "string" && u !== ""
+
+export const withOwner = (id: string, owner: string, job: Job = { isPlain: true }): Job => ({
+  ...job,
+  owner: sha256(JSON.stringify([id, owner]))
+})
+
+/** Up to 0.5, `Session.run` ignored its `owner`. We cannot tell that user from a stranger, and must not lock them out. */
+const mayHaveLostOwner = ({ isUnowned, job, user }: Tick): boolean => (job ?? isUnowned ?? user) === undefined
+
+export const checkOwner = (
+  id: string,
+  job: Job | undefined,
+  { ticks: [first] }: Reading
+): Effect.Effect<void, Diverged> => {
+  if (job === undefined || first === undefined || first.job?.owner === job.owner) return Effect.void
+  if (job.isPlain === true && mayHaveLostOwner(first)) return Effect.void
+  const had = first.job?.owner === undefined ? "without an owner" : "with another owner"
+  return Effect.fail(
+    new Diverged({
+      run: id,
+      why: `it began ${had}, so give Session.${job.isPlain === true ? "run" : "resumable"} another id`
+    })
+  )
+}
+
+/** No program can continue such a job, so the usual advice would mislead. */
+class GivenUp extends Diverged {
+  override get message(): string {
+    return `${this.run} cannot continue: ${this.why}`
+  }
+}
+
+export const refuseIfGivenUp = (id: string, { ticks }: Reading): Effect.Effect<void, Diverged> => {
+  const entry = givenUpIn(ticks)
+  if (entry === undefined) return Effect.void
+  return Effect.fail(
+    new GivenUp({ run: id, why: `it was ended by closing entry ${entry.id} of the inbox, so use a new id` })
+  )
+}
+
+/** See "Read before open". Returns the reading if the job's mailbox is known to be empty. */
+export const refuseStranger = (
+  log: Log,
+  id: string,
+  job: Job
+): Effect.Effect<Reading | undefined, Diverged | LogError> =>
+  Effect.suspend(() => {
+    const glance = hasBookmark(log, id) ? undefined : glanceOf(log)
+    if (glance === undefined)
+      return Effect.flatMap(readAtBookmark(log, id), (reading) => Effect.as(checkOwner(id, job, reading), undefined))
+    return Effect.flatMap(glance(id), ({ hasMail, ticks }) => {
+      const reading = new Reading(log, id, ticks)
+      const checked = Effect.andThen(checkFormat(id, ticks), checkOwner(id, job, reading))
+      return Effect.as(checked, hasMail ? undefined : reading)
+    })
+  })

@@ -1,0 +1,39 @@
+/**
+ * A program without a log gets one in memory. After an outage its error leads to that log, so that a retry continues.
+ */
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
+import { type Log, memory } from "../../Log.ts"
+import { errorsIn } from "../data/causes.ts"
+import { transient } from "../engine/job/transactions.ts"
+import { transactionsIn } from "../log/transactions.ts"
+import { namesOutage } from "./outage.ts"
+import { statusIn } from "./read/readLog.ts"
+
+const byError = new WeakMap<object, { readonly id: string; readonly log: Log }>()
+
+const take = (id: string, failure: unknown): Log | undefined => {
+  const error = errorsIn(failure).find((one) => byError.get(one)?.id === id)
+  if (error === undefined) return undefined
+  const { log } = byError.get(error)!
+  byError.delete(error)
+  return log
+}
+
+export const withTransientLog = <A, E, R>(
+  id: string,
+  run: (log: Log) => Effect.Effect<A, E, R>
+): Effect.Effect<A, E, R> =>
+  Effect.withFiber((fiber) => {
+    const log = take(id, fiber.getRef(Schedule.CurrentMetadata).input) ?? memory()
+    transient.add(log)
+    // a rollback may remove the writes that this log has
+    if (transactionsIn(fiber.context).length > 0) return run(log)
+    return Effect.onError(run(log), (cause) => {
+      if (!namesOutage(cause)) return Effect.void
+      return Effect.map(Effect.orDie(log.read(id)), (ticks) => {
+        if (statusIn(ticks) === "open") byError.set(Cause.squash(cause) as object, { id, log })
+      })
+    })
+  })

@@ -1,0 +1,64 @@
+/**
+ * A job says what has happened: a failure that is only replayed, steps that a replay could swap, a takeover, and a last alert.
+ */
+import { assert, it } from "@effect/vitest"
+import { Contract, Fanout, Inbox, Log, Session, Tool } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import { io, makeShop } from "../shop.ts"
+
+it("a replayed failure keeps its words, and warns", async () => {
+  const { inProcess, read } = makeShop()
+  const job = Session.resumable(Effect.flatMap(read("sold out"), Effect.fail), "order-7")
+  const [first, second] = [await inProcess(job), await inProcess(job)]
+  assert.deepStrictEqual([first.warnings, second.error], [[], first.error])
+  assert.lengthOf(second.warnings, 1)
+  assert.match(second.warnings[0]!, /job order-7 failed in an earlier run.*A batch that writes/)
+})
+
+it.each([
+  ["one name at once", () => "draft", 2, 1],
+  ["one name in sequence", () => "draft", 1, 0],
+  ["their own names", (item: string) => `draft ${item}`, 2, 0]
+])("steps with %s", async (_, nameOf, concurrency, expected) => {
+  const draft = (item: string) => Session.step(nameOf(item), io(10), { success: Schema.Void })
+  const job = Session.resumable(Effect.forEach(["Ada", "Bob", "Cy"], draft, { concurrency }), "job")
+  assert.lengthOf((await makeShop().inProcess(job)).warnings, expected)
+})
+
+it("only the takeover of a plain run advises Session.resumable", async () => {
+  const { inProcess, memory, read } = makeShop()
+  const takeOver = (id: string) => Effect.andThen(io(50), memory.open(id))
+  const job = await inProcess(Effect.all([Session.resumable(read("a", 100), "a"), takeOver("a")], { concurrency: 2 }))
+  const run = await inProcess(Effect.all([Session.run(read("b", 100), { id: "b" }), takeOver("b")], { concurrency: 2 }))
+  assert.strictEqual(job.error.reason._tag, "Replaced")
+  assert.notInclude(job.error.message, "Session.resumable")
+  assert.include(run.error.message, "Session.resumable")
+})
+
+const batch = (items: number, onPerson: () => Effect.Effect<unknown>, probe?: () => Effect.Effect<boolean, string>) =>
+  Effect.gen(function* () {
+    const handler = () => Effect.andThen(io(10), Effect.die("gateway timeout"))
+    const Mail = Tool.make("mail", { contract: Contract.request(), handler, ...(probe && { probe }) })
+    yield* Effect.forkScoped(Inbox.work(yield* Log.Current, [Mail], { onPerson }))
+    for (let item = 0; item < items; item++) yield* Effect.exit(Session.resumable(Fanout.call(Mail), `mail/${item}`))
+  }).pipe(Effect.scoped)
+
+it("a worker alerts of every entry before it ends", async () => {
+  let alerts = 0
+  await makeShop().inProcess(batch(40, () => Effect.map(io(300), () => alerts++)))
+  assert.strictEqual(alerts, 40)
+})
+
+it("a worker whose alert hangs ends after five seconds, with a warning", async () => {
+  const { seconds, warnings } = await makeShop().inProcess(batch(1, () => Effect.never))
+  assert.isBelow(seconds, 6)
+  assert.include(warnings.join(), "before its last alerts")
+})
+
+it("a worker begins no probe in its last round", async () => {
+  let probes = 0
+  const probe = () => Effect.suspend(() => (probes++, Effect.fail("away")))
+  await makeShop().inProcess(batch(1, () => Effect.void, probe))
+  assert.strictEqual(probes, 1)
+})

@@ -1,0 +1,150 @@
+/**
+ * A replay that cannot go on says so, and stores nothing. One that is only slow continues.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Fanout, type Log, Session, Tool } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
+import * as Request from "effect/Request"
+import * as RequestResolver from "effect/RequestResolver"
+import * as Schedule from "effect/Schedule"
+import * as Schema from "effect/Schema"
+import { io, makeShop } from "../shop.ts"
+
+type Shop = ReturnType<typeof makeShop>
+type Work = Effect.Effect<any, any>
+
+const owners = {
+  job: (_: Shop, work: Work): Work => work,
+  step: (_: Shop, work: Work): Work => Session.step("work", work, { success: Schema.Json }),
+  composite: ({ Read }: Shop, work: Work): Work =>
+    Fanout.call(Tool.composite("work", { tools: [Read], success: Schema.Json, handler: () => work }))
+}
+
+/** Kills the job after `first`, and runs it again with `second`. */
+const replay = async (owner: keyof typeof owners, works: (shop: Shop) => readonly [first: Work, second: Work]) => {
+  const shop = makeShop()
+  const [first, second] = works(shop)
+  await shop.inProcess(Session.resumable(owners[owner](shop, Effect.tap(first, shop.kill)), "order-7"))
+  return shop.inProcess(Session.resumable(owners[owner](shop, second), "order-7"))
+}
+
+describe.each(["job", "step", "composite"] as const)("the replay of a %s", (owner) => {
+  it("warns once of its own wait, and continues after it", async () => {
+    const { value, warnings } = await replay(owner, ({ read }) => [read("a"), Effect.andThen(io(600_000), read("a"))])
+    assert.strictEqual(value, "a")
+    assert.lengthOf(warnings, 1)
+    assert.match(warnings[0]!, /job order-7 is stuck.*"read".*Session.step/)
+  })
+
+  it("diverges if it holds a result for a call that does not come", async () => {
+    const { error, seconds } = await replay(owner, ({ read }) => {
+      const all = (concurrency: number) => Effect.forEach(["a", "b", "c"], (item) => read(item), { concurrency })
+      return [all(3), all(2)]
+    })
+    assert.match(error.message, /differs from its log.*"read".*concurrency/)
+    assert.isBelow(seconds, 150)
+  })
+
+  it("waits for a branch that was just as slow in the first run", async () => {
+    const { value, warnings } = await replay(owner, ({ read }) => {
+      const quick = Effect.andThen(read("first", 1_000), io(200_000))
+      const both = Effect.all([Effect.andThen(io(200_000), read("scan")), Effect.as(quick, "first")], {
+        concurrency: 2
+      })
+      return [both, both]
+    })
+    assert.deepStrictEqual([value, warnings], [["scan", "first"], []])
+  })
+})
+
+it.each(["step", "composite"] as const)("a %s diverges if an interruption does not come again", async (owner) => {
+  const { error } = await replay(owner, ({ read }) => {
+    const skippable = (skip: Work) => Effect.andThen(Effect.raceFirst(read("search", 1_000), skip), read("summary"))
+    return [skippable(io(50)), skippable(Effect.never)]
+  })
+  assert.include(error.message, "the first run interrupted that call")
+})
+
+it.each([
+  ["no stored pause", (work: Work) => work],
+  ["a stored timeout", (work: Work) => Effect.timeout(work, "1 minute")]
+])("a retry that only one replay makes does not spoil a log with %s", async (_, around) => {
+  const { done, inProcess, kill, memory, write } = makeShop()
+  const job = (failures: number, end: Work): Effect.Effect<unknown, unknown, Log.Current> => {
+    const query = Effect.suspend(() => (failures-- > 0 ? Effect.fail("reset") : Effect.void))
+    return Effect.retry(query, Schedule.spaced(100)).pipe(
+      Effect.andThen(around(write("pay"))),
+      Effect.tap(end),
+      Effect.andThen(write("ship")),
+      Session.resumable("job")
+    )
+  }
+  await inProcess(job(0, kill))
+  const before = Effect.runSync(memory.read("job")).length
+  assert.strictEqual((await inProcess(job(1, Effect.void))).error._tag, "Diverged")
+  assert.lengthOf(Effect.runSync(memory.read("job")), before)
+  await inProcess(job(0, Effect.void))
+  assert.deepStrictEqual(done, ["pay", "ship"])
+})
+
+describe("a job with the id of a job around it", () => {
+  it.each(["job", "step"] as const)("dies at once in a %s", async (owner) => {
+    const shop = makeShop()
+    const inner = Session.resumable(Session.resumable(shop.read("a"), "tea"), "leaves") as Work
+    const { error, seconds } = await shop.inProcess(Session.resumable(owners[owner](shop, inner), "tea"))
+    assert.include(error.message, "job tea waits for itself")
+    assert.isBelow(seconds, 1)
+  })
+
+  it("runs next, if that job has forked it as its last act", async () => {
+    const { inProcess, read } = makeShop()
+    const rerun = Effect.forkDetach(Session.resumable(read("a"), "job"), { startImmediately: true })
+    const job = Session.resumable(Effect.andThen(read("a"), rerun), "job")
+    assert.strictEqual((await inProcess(Effect.flatMap(job, Fiber.join))).value, "a")
+  })
+
+  it("runs next, if a step has left it to a fiber of its own", async () => {
+    const { inProcess, read } = makeShop()
+    let follower: Fiber.Fiber<string, unknown> | undefined
+    const follow: Effect.Effect<void, never, Log.Current> = Effect.suspend(() =>
+      Effect.map(Effect.forkDetach(job), (fiber) => void (follower = fiber))
+    )
+    const step = Session.step("follow", Effect.andThen(follow, io(100)), { success: Schema.Void })
+    const job: Effect.Effect<string, unknown, Log.Current> = Session.resumable(
+      Effect.andThen(step, read("a", 500)),
+      "job"
+    )
+    assert.strictEqual((await inProcess(Effect.andThen(job, () => Fiber.join(follower!)))).value, "a")
+  })
+})
+
+it("a shutdown does not wait for ever for a finalizer, and the next run finishes it", async () => {
+  const { done, inProcess, read, write } = makeShop()
+  interface Audit extends Request.Request<void> {
+    readonly _tag: "Audit"
+  }
+  const job = Effect.suspend(() => {
+    const resolver = RequestResolver.make<Audit>((entries) =>
+      Effect.map(Effect.orDie(write("audit")), () => entries.forEach((entry) => entry.completeUnsafe(Exit.void)))
+    )
+    const audit = Effect.request(Request.tagged<Audit>("Audit")(), RequestResolver.setDelay(resolver, 50))
+    return Session.resumable(Effect.ensuring(read("report", 500), audit), "job")
+  })
+  const { seconds, warnings } = await inProcess(Effect.raceFirst(job, io(100)))
+  assert.isBelow(seconds, 35)
+  assert.include(warnings.join(), "job job was handed over while a finalizer")
+  await inProcess(job)
+  assert.deepStrictEqual(done, ["audit"])
+})
+
+it("a shutdown only warns of a slow finalizer for which nothing is held back", async () => {
+  const { inProcess, read } = makeShop()
+  let isReleased = false
+  const release = Effect.map(io(45_000), () => (isReleased = true))
+  const job = Session.resumable(Effect.ensuring(Effect.andThen(read("first", 500), read("second")), release), "job")
+  const { warnings } = await inProcess(Effect.raceFirst(job, io(100)))
+  assert.isTrue(isReleased)
+  assert.include(warnings.join(), "still waits for a finalizer")
+})

@@ -20,7 +20,7 @@ describe("the outage of a read", () => {
   const order = Effect.fnUntraced(function* (
     fault: Run,
     read: (tool: Tool.Tool<string, {}, unknown, unknown, never>) => Run = Fanout.call,
-    isJob = true
+    isResumable = true
   ) {
     const did: Array<string> = []
     let isDown = true
@@ -39,7 +39,7 @@ describe("the outage of a read", () => {
     })
     const steps = Effect.all([write("pay"), read(Read), write("ship")])
     const job = Effect.exit(
-      isJob ? Session.resumable(steps, "order") : Session.run(steps, { id: "order", owner: "ada" })
+      isResumable ? Session.resumable(steps, "order") : Session.run(steps, { id: "order", owner: "ada" })
     )
     yield* inTime(job)
     isDown = false

@@ -8,7 +8,7 @@ import * as Effect from "effect/Effect"
 import type { Log, LogError } from "../../Log.ts"
 import { Diverged } from "../../SessionError.ts"
 import { sha256 } from "../data/digest.ts"
-import type { Job, Tick } from "../log/encode.ts"
+import type { JobRecord, Tick } from "../log/encode.ts"
 import { checkFormat } from "../log/format.ts"
 import { givenUpIn } from "../log/inbox/givenUp.ts"
 import { glanceOf } from "../log/glance.ts"
@@ -17,7 +17,7 @@ import { hasBookmark, readAtBookmark, Reading } from "./replay/bookmarks.ts"
 /** Whether this is an id or an owner. An owner that is empty or null must not pass for no owner. */
 export const isName = (u: unknown): boolean => typeof u === "string" && u !== ""
 
-export const withOwner = (id: string, owner: string, job: Job = { isPlain: true }): Job => ({
+export const withOwner = (id: string, owner: string, job: JobRecord = { isPlain: true }): JobRecord => ({
   ...job,
   owner: sha256(JSON.stringify([id, owner]))
 })
@@ -27,7 +27,7 @@ const mayHaveLostOwner = ({ isUnowned, job, user }: Tick): boolean => (job ?? is
 
 export const checkOwner = (
   id: string,
-  job: Job | undefined,
+  job: JobRecord | undefined,
   { ticks: [first] }: Reading
 ): Effect.Effect<void, Diverged> => {
   if (job === undefined || first === undefined || first.job?.owner === job.owner) return Effect.void
@@ -60,7 +60,7 @@ export const refuseIfGivenUp = (id: string, { ticks }: Reading): Effect.Effect<v
 export const refuseStranger = (
   log: Log,
   id: string,
-  job: Job
+  job: JobRecord
 ): Effect.Effect<Reading | undefined, Diverged | LogError> =>
   Effect.suspend(() => {
     const glance = hasBookmark(log, id) ? undefined : glanceOf(log)

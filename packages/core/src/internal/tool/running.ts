@@ -168,11 +168,11 @@ export type Handle = ((params: never) => AnyEffect) & { readonly isGuard?: true 
 
 type Guard = (reach: AnyEffect, params: unknown) => AnyEffect
 
-export const guarded = (handle: Handle, guard: Guard): Handle =>
-  Object.assign(behind(handle, guard), { isGuard: true } as const)
+export const guarded = (handle: Handle, watcher: Guard): Handle =>
+  Object.assign(behind(handle, watcher), { isGuard: true } as const)
 
 const behind =
-  (handle: Handle, guard: Guard) =>
+  (handle: Handle, watcher: Guard) =>
   (params: never): AnyEffect =>
     Effect.uninterruptibleMask((restore) =>
       Effect.withFiber((fiber) => {
@@ -192,7 +192,7 @@ const behind =
           if (attempt !== undefined && !attempt.mayPass()) return Effect.interrupt
           leave()
           isReached = true
-          if (attempt !== undefined && !holdsNothing(guard)) attempt.mayHoldGuard = true
+          if (attempt !== undefined && !holdsNothing(watcher)) attempt.mayHoldGuard = true
           const tooLate = attempt?.refuseOldKey()
           if (tooLate !== undefined) return Effect.die(tooLate)
           if (handle.isGuard !== true) attempt?.reach()
@@ -202,7 +202,7 @@ const behind =
             return Effect.fail(new CallError({ reason: new Threw({ defect }) }))
           }
         })
-        const guarding = Effect.suspend(() => guard(Effect.uninterruptible(reach), params))
+        const guarding = Effect.suspend(() => watcher(Effect.uninterruptible(reach), params))
         return Effect.flatMap(Effect.exit(Effect.interruptible(guarding)), (exit): AnyEffect => {
           if (isReached) return exit
           leave()

@@ -4,7 +4,7 @@
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 
-export class Aftermath {
+export class PendingUpdates {
   private running = 0
   private readonly isOver = Latch.makeUnsafe(true)
 

@@ -9,12 +9,12 @@ const minute = 60_000
 /** Stores the age for the next `millis`, as long as the run is open and `isWaiting`. */
 export const keepAge = (live: LiveRun, millis: number, isWaiting: () => boolean = () => true): void => {
   const { engine } = live
-  const { storage } = engine
-  if (storage === undefined || millis <= minute || millis === Infinity) return
+  const { job } = engine
+  if (job === undefined || millis <= minute || millis === Infinity) return
   const [every, end] = [Math.max(minute, millis / 50), engine.age() + millis]
   const beat = (): void => {
     if (live.phase !== "open" || !isWaiting()) return
-    storage.refreshAge(every / 2)
+    job.refreshAge(every / 2)
     if (engine.age() + every < end) engine.after(every, beat, live)
   }
   engine.after(every, beat, live)

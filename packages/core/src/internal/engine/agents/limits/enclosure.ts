@@ -52,7 +52,7 @@ export class Enclosure {
   closed(live: LiveRun): void {
     this.runs.delete(live)
     const { engine, run } = live
-    const job = engine.storage?.isReplayable === true ? engine.storage.home.id : undefined
+    const job = engine.job?.isReplayable === true ? engine.job.home.id : undefined
     for (const call of run.calls.values()) {
       const note = (key: string, read: () => ReadonlyArray<EffectReport>): void => {
         const origin = this.doubts.get(key)?.origin ?? { tool: call.spec.tool.name, call: call.spec.id, job }

@@ -1,5 +1,6 @@
 /**
  * Every rule on every path of a call. Four test files share the columns, so that several cores can run them.
+ * A fifth has the rows of the guarantees, which `npm test` runs.
  */
 import { assert, beforeEach, describe, it, vi } from "@effect/vitest"
 import { aiSdk, aiSdkRoute, gateway, ownInAiSdk, turns } from "./adapters.ts"
@@ -59,37 +60,42 @@ const inOwnLoops: Columns = {
 
 const groups = { inTurns, inTools, delegated, inOwnLoops }
 
-const listCells = (columns: Columns) =>
-  [...rules, ...defaults, ...limits, ...advice, ...once, ...kinds, ...scopes, ...stops].map(
-    ({ cells, check, name }) => ({
-      name,
-      cells: Object.entries(columns).flatMap(([column, { path, restarting }]) => {
-        const stated = cells[sameAs[column] ?? (column as Column)]
-        const said = stated === noLog && path.hasLog === true ? runs : stated
-        const plain = { title: column, said, check: () => check(path, makeWorld()) }
-        if (restarting === undefined || said !== runs) return [plain]
-        return [
-          plain,
-          { title: `${column}, with restarts`, said: cells.restart, check: () => check(restarting, makeWorld()) }
-        ]
-      })
+const ofGuarantees = [...once, ...scopes]
+const others = [...rules, ...defaults, ...limits, ...advice, ...kinds, ...stops]
+const everyColumn: Columns = { ...inTurns, ...inTools, ...delegated, ...inOwnLoops }
+
+const listCells = (rows: typeof others, columns: Columns) =>
+  rows.map(({ cells, check, name }) => ({
+    name,
+    cells: Object.entries(columns).flatMap(([column, { path, restarting }]) => {
+      const stated = cells[sameAs[column] ?? (column as Column)]
+      const said = stated === noLog && path.hasLog === true ? runs : stated
+      const plain = { title: column, said, check: () => check(path, makeWorld()) }
+      if (restarting === undefined || said !== runs) return [plain]
+      return [
+        plain,
+        { title: `${column}, with restarts`, said: cells.restart, check: () => check(restarting, makeWorld()) }
+      ]
     })
-  )
+  }))
 
 /** A cell that does not apply states its reason, and is only counted. */
 export const countInapplicable = (): number =>
-  Object.values(groups)
-    .flatMap(listCells)
+  listCells([...ofGuarantees, ...others], everyColumn)
     .flatMap(({ cells }) => cells)
     .filter(({ said }) => typeof said === "string").length
 
-export const testColumns = (group: keyof typeof groups): void => {
+export const testColumns = (group: keyof typeof groups): void => testCells(others, groups[group])
+
+export const testGuarantees = (): void => testCells(ofGuarantees, everyColumn)
+
+const testCells = (rows: typeof others, columns: Columns): void => {
   // most rules provoke warnings
   beforeEach(() => {
     const printed = vi.spyOn(console, "error").mockReturnValue()
     return () => printed.mockRestore()
   })
-  for (const { cells, name } of listCells(groups[group])) {
+  for (const { cells, name } of listCells(rows, columns)) {
     const unexcused = cells.filter(({ said }) => said === runs || !said)
     if (unexcused.length === 0) continue
     describe(name, () => {

@@ -1,0 +1,3 @@
+import { testGuarantees } from "./table.ts"
+
+testGuarantees()

@@ -10,7 +10,7 @@ export class HiddenFailure extends Reply {
   }
 }
 
-/** The swallowed error has left a change in doubt, so no `isAnswer` may accept the words that took its place. */
+/** The swallowed error has left a write in doubt, so no `isAnswer` may accept the words that took its place. */
 export class HiddenLoss extends HiddenFailure {
   override readonly evidence: unknown = { name: "ReturnedLoss" }
 }

@@ -41,7 +41,7 @@ export const earlierResult = (key: string, { abandon, id, signal, tool }: Reques
 /** The results of the calls that have run in another process, so that only the log knows them. */
 export const ranElsewhere: WeakSet<Result> = new WeakSet()
 
-/** Whether a call was refused as the repeat of a change under its own key. */
+/** Whether a call was refused as the duplicate of a write under its own key. */
 export const repeatsItself = ({ error }: CallReport, { once }: Request): boolean => {
   const { key } = Object(error?.details) as { readonly key?: string }
   return error?._tag === "RepeatRefused" && once !== undefined && key?.replace(/#\d+$/, "") === once

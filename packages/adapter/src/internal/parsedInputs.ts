@@ -1,7 +1,7 @@
 /**
  * Shows `authorize` the input with which a tool would run, after the defaults and transforms of its schema.
  *
- * Plans and the rule against repeats keep the model's own input, because a default such as a new id would make equal calls differ.
+ * Plans and the rule against duplicates keep the model's own input, because a default such as a new id would make equal calls differ.
  */
 import type { Authorize } from "@toolscope/promise"
 import { amended, placesOfCalls } from "@toolscope/promise/internal/shared/authorize"

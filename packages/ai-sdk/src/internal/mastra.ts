@@ -32,7 +32,7 @@ export class Mastra {
     )
   }
 
-  /** Whether a call must not count as a message of the user, because that would allow a repeat. */
+  /** Whether a call must not count as a message of the user, because that would allow a duplicate. */
   hidesMessages(): boolean {
     return this.hasCalled && this.options.holdRepeats === "message"
   }

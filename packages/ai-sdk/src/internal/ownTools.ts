@@ -76,7 +76,7 @@ const toSdkOutput = (output: ModelOutput): SdkOutput => {
   }
 }
 
-/** A throw would end the generation after the call has acted, and the model would never learn of the change. */
+/** A throw would end the generation after the call has acted, and the model would never learn of the write. */
 const showValue = ({ name, toModelOutput }: CoreTool, value: never): SdkOutput => {
   try {
     return toSdkOutput(toModelOutput!(value))

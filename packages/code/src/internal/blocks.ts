@@ -44,7 +44,7 @@ export class Blocks {
     })
   }
 
-  /** Tells a block to end. The effect that it returns waits for the undo, and gives what became of each change. */
+  /** Tells a block to end. The effect that it returns waits for the undo, and gives what became of each write. */
   end(id: number, isKept: boolean): Effect.Effect<Undone> {
     const block = this.open.get(id)
     if (block === undefined) return Effect.succeed([])

@@ -8,7 +8,7 @@
  * with each program. A change that could reorder calls needs a new version, and must keep the old one for stored programs.
  *
  * Version 2 returns a last expression, and refuses a forgotten function, a promise as text and an unknown locale. It has
- * `TextEncoder`, `TextDecoder` and `structuredClone`, and passes bytes and `toModelOutput` on. The core decides about repeats.
+ * `TextEncoder`, `TextDecoder` and `structuredClone`, and passes bytes and `toModelOutput` on. The core decides about duplicates.
  */
 export const version = 2
 
@@ -56,7 +56,7 @@ export type Command =
   | { readonly op: "describe"; readonly id: number; readonly query: string }
   | { readonly op: "stop"; readonly id: number }
   | { readonly op: "open"; readonly id: number; readonly block: number }
-  /** Ends a block. Only `undo` gets an answer, so a race is decided before a second block can keep its changes. */
+  /** Ends a block. Only `undo` gets an answer, so a race is decided before a second block can keep its writes. */
   | { readonly op: "keep" | "undo"; readonly id: number }
   | { readonly op: "log"; readonly text: string }
   | { readonly op: "return"; readonly json: string }

@@ -29,7 +29,7 @@ export class Streaks {
   note(asked: Asked, call: Format.CallReport): void {
     const { error } = Judgement.of(call)
     const before = this.streaks.size === 0 ? undefined : this.streaks.get(keyOf(asked))
-    // after a change, such as a login, the same call may end differently
+    // after a write, such as a login, the same call may end differently
     if (call.outcome === "Succeeded" && call.effects.length > 0) this.streaks.clear()
     if (call.outcome === "Succeeded" && before !== undefined) this.streaks.delete(keyOf(asked))
     if (call.outcome === "Succeeded" || error === undefined) return

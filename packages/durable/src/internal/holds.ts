@@ -2,7 +2,7 @@
  * Holds the sessions of a restored log, which has forgotten what they did after its backup. A hold is a row without a
  * body in the session's mailbox, so no reader sees it, and it is deleted with the session.
  *
- * - **Nobody opens a held session.** Every call and undo of a program needs an owner, so that covers all their paths.
+ * - **Nobody opens a held session.** Every call and undo of a job needs an owner, so that covers all their paths.
  *   The error is `Unavailable`, for which services and runners try again, so a release needs to wake nobody.
  * - **The inbox leaves it alone.** The index never names a held session as due.
  * - **No yes is stored.** The first reply wins, so the operator could no longer deny that approval.

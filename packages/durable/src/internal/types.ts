@@ -17,7 +17,7 @@ export type Process = Pick<StoredSession, "host" | "pid">
  * A log that can list and delete its sessions.
  *
  * A session id must not have a NUL character or half of a surrogate pair, nor more than 2,000 bytes in PostgreSQL. The
- * `LogError` (`InvalidId`) comes before the program starts. A session that is already stored under such an id still
+ * `LogError` (`InvalidId`) comes before the job starts. A session that is already stored under such an id still
  * opens.
  *
  * @since 0.1.0
@@ -37,7 +37,7 @@ export interface SqlLog extends Log {
   readonly claim: (session: string, from?: Process) => Effect.Effect<Process, LogError>
   /** Records that this process no longer runs a session. Does nothing if another process owns it. */
   readonly release: (session: string) => Effect.Effect<void, LogError>
-  /** Deletes a session, and logs a warning for each of its open loose ends. A process that still runs it can store nothing more. */
+  /** Deletes a session, and logs a warning for each of its open inbox entries. A process that still runs it can store nothing more. */
   readonly remove: (session: string) => Effect.Effect<void, LogError>
   /**
    * Returns the session's _incarnation_: a number that distinguishes it from a later session that reuses its id after
@@ -47,7 +47,7 @@ export interface SqlLog extends Log {
   readonly incarnation: (session: string) => Effect.Effect<number, LogError>
   /**
    * Runs an effect that opens the session, such as `Session.run`. Returns `None` if the given incarnation is already
-   * deleted, or if a deletion makes the effect fail with a `LogError`. Without this check, the program would run again
+   * deleted, or if a deletion makes the effect fail with a `LogError`. Without this check, the job would run again
    * from the top. Fails with the effect's own errors, or with a `LogError` if the database cannot be used.
    *
    * @example

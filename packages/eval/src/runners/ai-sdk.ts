@@ -86,7 +86,7 @@ const begin = async (turn: Runner.Turn): Promise<Talk> => {
         // a second answer to the same approval has no report: keep the claim of the first
         if (call.report === undefined && claims.get(call.tool)?.status === "succeeded") continue
         const { leftBehind = false, value } = call.report ?? {}
-        // only the report's error says that a repeat was refused, and so never started
+        // only the report's error says that a duplicate was refused, and so never started
         const error = call.report?.error?._tag === "RepeatRefused" ? call.report.error : call.error
         const [claim] = returnedOf({
           calls: [{ id: `/${call.tool}`, outcome: call.outcome, error, leftBehind, value }],

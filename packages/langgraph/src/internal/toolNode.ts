@@ -123,8 +123,8 @@ export class ToolNode<T = any> extends Stock<T> {
   }
 
   /**
-   * Closes a change in doubt by its idempotency key, after you have asked a person. After `"notHappened"`, a model may repeat the call. Returns whether
-   * that change was in doubt.
+   * Closes a write in doubt by its idempotency key, after you have asked a person. After `"notHappened"`, a model may repeat the call. Returns whether
+   * that write was in doubt.
    *
    * @since 0.4.0
    */

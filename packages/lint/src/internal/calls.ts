@@ -154,7 +154,7 @@ const strongest = (works: ReadonlyArray<Work>): Work =>
 
 export interface Write {
   readonly call: Node
-  /** The call that makes the change, if `call` only leads to it through functions of this file. */
+  /** The call that makes the write, if `call` only leads to it through functions of this file. */
   readonly inner?: Node
   /** For example `POST request`. */
   readonly what: string
@@ -176,7 +176,7 @@ const asks = (source: Source, target: Node | undefined): boolean => {
   return url !== undefined && questions.test(textOf(source, valueOf(source, url)))
 }
 
-/** Returns the change that a call makes outside this process, or `undefined`. */
+/** Returns the write that a call makes outside this process, or `undefined`. */
 export const writeOf = (source: Source, node: Node): Write | undefined => {
   if (node.type === "TaggedTemplateExpression") return statement(node, stringOf(node.quasi))
   if (node.type !== "CallExpression") return undefined

@@ -10,7 +10,7 @@ export interface Header {
   readonly title: string
   readonly details: ReadonlyArray<string>
   readonly counts: ReadonlyArray<{ readonly glyph: Glyph; readonly text: string }>
-  /** Says whether everything has ended, and whether all changes are known. */
+  /** Says whether everything has ended, and whether all writes are known. */
   readonly verdict: { readonly text: string; readonly color: Color }
 }
 
@@ -64,7 +64,7 @@ export const headerOf = (fanout: Fanout): Header => {
   }
 }
 
-/** A plan may succeed although one of its changes is not settled, and its heading must not hide that. */
+/** A plan may succeed although one of its writes is not settled, and its heading must not hide that. */
 const looseEndOf = (lanes: ReadonlyArray<Lane>): readonly [Glyph, string] | undefined => {
   if ([...statesIn(lanes).values()].includes("compensationFailed")) return ["bad", "Left a change not undone after"]
   return callsToCheck(lanes) > 0 ? ["doubt", "Left a change in doubt after"] : undefined
@@ -82,9 +82,9 @@ const budgetOf = ({ budget }: Fanout): ReadonlyArray<string> =>
     return `${plain(name, 20)} ${show(used)} of ${show(limit)}`
   })
 
-/** The latest state of each change, by key. A later undo or retry can resolve an earlier doubt. */
+/** The latest state of each write, by key. A later undo or retry can resolve an earlier doubt. */
 const statesIn = (lanes: ReadonlyArray<Lane>): ReadonlyMap<string, Mark["kind"]> => {
-  // a caller may undo a change of its child run within the same millisecond, so the marks of callers come last
+  // a caller may undo a write of its child run within the same millisecond, so the marks of callers come last
   const marks = [...lanes]
     .sort((a, b) => b.depth - a.depth)
     .flatMap(({ marks }) => marks)
@@ -95,7 +95,7 @@ const statesIn = (lanes: ReadonlyArray<Lane>): ReadonlyMap<string, Mark["kind"]>
 const doubtsIn = (lanes: ReadonlyArray<Lane>): number =>
   [...statesIn(lanes).values()].filter((kind) => kind === "unknown").length
 
-/** Counts the calls with a change in doubt. An `Unknown` call counts too, unless all its changes were undone later. */
+/** Counts the calls with a write in doubt. An `Unknown` call counts too, unless all its writes were undone later. */
 const callsToCheck = (lanes: ReadonlyArray<Lane>): number => {
   const latest = statesIn(lanes)
   return lanes.filter(({ marks, outcome }) => {

@@ -32,7 +32,7 @@ export class Sessions {
   private readonly runs: Array<Run> = []
   /** The call whose handler opened a session. */
   private readonly callers = new Map<string, Inside>()
-  /** The call that made each change, by its key. */
+  /** The call that made each write, by its key. */
   private readonly makers = new Map<string, LaneBuilder>()
   private readonly dropped = new Map<string, number>()
   /** The last time of each session, and by how much its clock has been set back since it began. */
@@ -77,7 +77,7 @@ export class Sessions {
     run.lastAt = Math.max(run.lastAt, event.time)
   }
 
-  /** A tool made of tools undoes the changes of its calls, so their lanes show that too. */
+  /** A composite tool undoes the writes of its calls, so their lanes show that too. */
   private addToLane(lane: LaneBuilder | undefined, event: Extract<RunEvent, { readonly call: string }>): void {
     if (lane === undefined) return
     lane.add(event)

@@ -45,7 +45,7 @@ export interface Span {
 export interface Mark {
   readonly kind: "committed" | "compensated" | "compensationFailed" | "unknown" | "refused" | "late"
   readonly at: number
-  /** The idempotency key of the change whose state this mark reports. */
+  /** The idempotency key of the write whose state this mark reports. */
   readonly key?: string
   readonly text: string
 }
@@ -69,7 +69,7 @@ export interface Lane {
   readonly outcome: CallReport["outcome"] | undefined
   /**
    * Whether the caller ended without resuming the child run that contains this call. The caller then reports the
-   * call's changes.
+   * call's writes.
    */
   readonly endedWithCaller: boolean
   /** Whether the call contributed to the result. `undefined` if the journal has no report. */

@@ -7,7 +7,7 @@ import type { Checkpoint } from "./checkpoint.ts"
 export interface Try {
   /** Stands for that Effect, Stream or call. */
   readonly origin: object
-  /** The innermost atomic scope, attempt or stored program. */
+  /** The innermost atomic scope, attempt or job. */
   readonly owner: object | undefined
   /** The input, as text. */
   readonly task: string

@@ -31,7 +31,7 @@ export interface BrowserToolOptions<P extends Tool.AnySchema> {
   /** Says which calls the user must approve before the browser gets them. Default `"never"`. */
   readonly approval?: Tool.Approval<Tool.Value<P>>
   /**
-   * Says what the browser does. A change may have happened as soon as the page can get the call. Default `Contract.unknown`.
+   * Says what the browser does. A write may have happened as soon as the page can get the call. Default `Contract.unknown`.
    *
    * @since 0.4.0
    */

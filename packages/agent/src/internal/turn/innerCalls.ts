@@ -8,7 +8,7 @@ import type * as Schema from "effect/Schema"
 export interface Inner {
   /** The path of the call in the turn that it is inside of. */
   readonly outer: string
-  /** Absent unless a tool made of tools lists it. Steps and pauses are not listed. */
+  /** Absent unless a composite tool lists it. Steps and pauses are not listed. */
   readonly tool: Tool.Any | undefined
 }
 

@@ -1,5 +1,5 @@
 /**
- * Tells a chat's model that the runtime will repeat a failed undo. Otherwise the model may undo the change itself, or
+ * Tells a chat's model that the runtime will repeat a failed undo. Otherwise the model may undo the write itself, or
  * tell the user that it remains.
  */
 import type { Report } from "@toolscope/core"

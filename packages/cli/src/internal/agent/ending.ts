@@ -1,5 +1,5 @@
 /**
- * What a person reads on standard error when an agent has ended: its calls, the changes to check, and why it has no answer. Pure.
+ * The text for standard error when an agent has ended: its calls, the writes to check, and why it has no answer. Pure.
  */
 import { Judgement, type Report } from "@toolscope/core"
 import { isTagged } from "effect/Predicate"

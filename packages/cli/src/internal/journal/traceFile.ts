@@ -29,7 +29,7 @@ export const checkFile = async (path: string): Promise<Step<void>> => {
   }
 }
 
-/** One trace for a stored session, including the sessions that its program opens. */
+/** One trace for a stored session, including the sessions that its job opens. */
 export const traceOf = (session: string, events: Iterable<Trace.Event>): Trace.Trace => ({
   session,
   fanouts: Trace.make(events)

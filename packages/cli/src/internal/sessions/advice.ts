@@ -1,5 +1,5 @@
 /**
- * Tells a person how to settle a loose end, in the same words for the command and the console.
+ * Tells a person how to close an inbox entry, in the same words for the command and the console.
  */
 import type { InboxEntry } from "@toolscope/core/Format"
 import { hasOutlivedScope, hasStayedInVain, isHeldBack } from "@toolscope/core/internal/shared/inbox"

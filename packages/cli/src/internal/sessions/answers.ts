@@ -97,7 +97,7 @@ type Reply = { readonly answer: unknown } | { readonly denied: string }
 const unreadReply = ({ askedAt, id }: Question.Question, mail: ReadonlyArray<Log.Mail>) =>
   mail.find((one) => one.question === id && one.askedAt === askedAt)?.reply
 
-/** The log shows a question as open until its program has read the reply, or has noticed the expiry. */
+/** The log shows a question as open until its job has read the reply, or has noticed the expiry. */
 const asOfNow = (question: Question.Question, mail: ReadonlyArray<Log.Mail>): Question.Question => {
   if (question.state !== "open") return question
   const unread = unreadReply(question, mail)

@@ -133,7 +133,7 @@ export const copy = (
     for (const tick of ticks) opened.append(tick)
     yield* orRefuse(target, opened.flush)
     for (const one of mail) yield* orRefuse(target, to.post(id, one))
-    // otherwise the copy would list the closed loose ends as open
+    // otherwise the copy would list the closed entries as open
     const records = yield* orRefuse(target, from.mail?.(mailboxOf(id)) ?? Effect.succeed([]))
     for (const one of records) yield* orRefuse(target, to.post(mailboxOf(id), one))
     yield* release(to, id)

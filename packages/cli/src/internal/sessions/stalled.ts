@@ -1,5 +1,5 @@
 /**
- * A job that fails in an outage stays open at its read, so that its next run reads again. If that run never comes, the
+ * A resumable job that fails in an outage stays open at its read, so that its next run reads again. If that run never comes, the
  * job has stalled.
  */
 import type { Log, Session } from "@toolscope/core"

@@ -10,9 +10,9 @@ import { isLeftInRead } from "./stalled.ts"
 export interface Summary extends SqlLog.StoredSession {
   /**
    * - `running`: a process runs it.
-   * - `unfinished`: its process or its program has died, or its runner has given up, so the same command continues it.
+   * - `unfinished`: its process or its job has died, or its runner has given up, so the same command continues it.
    * - `suspended`: it waits for answers.
-   * - Otherwise the status of its program or, if that has succeeded, of its last report.
+   * - Otherwise the status of its job or, if that has succeeded, of its last report.
    */
   readonly state: "running" | "unfinished" | "suspended" | Report.Json["status"]
   readonly runs: ReadonlyArray<Session.StoredRun>
@@ -36,10 +36,10 @@ export const stateOf = (
 ): Summary["state"] => {
   const states = new Set(runs.map(({ state }) => state))
   if (states.has("suspended") && !states.has("unfinished")) return "suspended"
-  // between two fan-outs, all runs of a program have ended, but the program has not
+  // between two fan-outs, all runs of a job have ended, but the job has not
   if (states.has("unfinished") || status === "open") return hasProcess ? "running" : "unfinished"
   if (status === "died") return "unfinished"
-  // the command's program succeeds even if its run fails, so use the report's status
+  // the command's job succeeds even if its run fails, so use the report's status
   return status === "succeeded" ? (runs.at(-1)?.report.status ?? status) : status
 }
 

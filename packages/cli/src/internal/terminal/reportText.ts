@@ -75,7 +75,7 @@ const why = (call: Call): string => {
   const stop = stoppedBy === undefined ? [] : [`${stoppedBy.source}: ${stoppedBy.reason}`]
   const failed = error === undefined ? [] : [error]
   const edited = editedParams === undefined ? [] : [`edited: ${JSON.stringify(editedParams)}`]
-  // failed undos come first so that clipping keeps them, because somebody must undo those changes by hand
+  // failed undos come first so that clipping keeps them, because somebody must undo those writes by hand
   const notUndone = new Set(effects.flatMap(({ error }) => (error === undefined ? [] : [`undo failed: ${error}`])))
   const shared = call.shared === true ? [sharedNote] : []
   return [...notUndone, ...shared, ...stop, ...failed, ...edited].join("; ")

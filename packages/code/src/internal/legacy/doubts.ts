@@ -1,6 +1,6 @@
 /**
  * Programs that 0.2 began decide by themselves which calls they may repeat, and stored no such decision. They keep this
- * rule until they end. Newer programs leave it to the guard of the core.
+ * rule until they end. Newer programs leave it to the watcher of the core.
  */
 import { ExactJson, type Format, Judgement, type Tool } from "@toolscope/core"
 

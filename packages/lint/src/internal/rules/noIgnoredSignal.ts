@@ -21,7 +21,7 @@ const acceptsSignal = (source: Source, call: Call): boolean => {
   return from === "ai" && /^(generate|stream)(Text|Object)$|^embed(Many)?$/.test(name)
 }
 
-/** Requests that only read, and receive no signal. To interrupt a change would leave its outcome open. */
+/** Requests that only read, and receive no signal. To interrupt a write would leave its outcome open. */
 const deafCallsIn = (source: Source, func: Func): ReadonlyArray<Call> =>
   source
     .within(func.body)

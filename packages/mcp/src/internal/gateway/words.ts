@@ -63,7 +63,7 @@ const errorText = ({ error }: Call, judgement: Judgement.Judgement): string => {
 const actorOf = ({ isFromEarlierAttempt }: Judgement.Judgement): string =>
   isFromEarlierAttempt ? "an earlier attempt" : "it"
 
-/** Whether nothing at all is known about the changes of a call that gave no answer. */
+/** Whether nothing at all is known about the writes of a call that gave no answer. */
 const isUnknown = ({ outcome }: Call, { changes, remaining }: Judgement.Judgement): boolean =>
   outcome === "Unknown" && changes === "inDoubt" && remaining.length === 0
 

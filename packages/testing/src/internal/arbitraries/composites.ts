@@ -1,5 +1,5 @@
 /**
- * Generates calls of tools made of tools, whose handlers run plans directly or in atomic scopes.
+ * Generates calls of composite tools, whose handlers run plans directly or in atomic scopes.
  */
 import { Contract } from "@toolscope/core"
 import type * as Arbitrary from "effect/Arbitrary"
@@ -10,7 +10,7 @@ import type { Kept } from "./plans.ts"
 
 const isUndoable = ({ contract }: Pick<Kept, "contract">): boolean => Contract.canUndo(contract)
 
-/** The tools made of tools in a scenario, each with the rule that picks the tools that it lists. */
+/** The composite tools in a scenario, each with the rule that picks the tools that it lists. */
 export const composites: Readonly<Record<string, typeof isUndoable>> = { steps: () => true, reversible: isUndoable }
 
 /** `documents` generates plans that call the given tools. */

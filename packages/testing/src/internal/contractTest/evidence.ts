@@ -153,7 +153,7 @@ const observe = (
     // a naturally repeatable tool needs no key
     if (contract.repeat === "natural")
       return { ...run, ...asked, repeated: yield* repeat({ key: `${stage.key}-again` }) }
-    // a retry or a new call may reuse the key. If the retry has changed the world, we judge that change alone
+    // a retry or a new call may reuse the key. If the retry has changed the world, we judge that write alone
     const retried = yield* repeat({ isRetry: true })
     const hasChanged = didSucceed(played) && !Equal.equals(later, retried.after)
     return { ...run, ...asked, repeated: hasChanged ? retried : yield* repeat({}) }

@@ -69,7 +69,7 @@ export const gate = (evidence: Evidence): Judgement => {
   const { atGates, provoked, undisturbed } = evidence
   const between = [
     atGates && betweenGates("without a stop", atGates),
-    // a tool may roll its own change back before it fails
+    // a tool may roll its own write back before it fails
     ...provoked
       .filter(({ run }) => didChange(run))
       .map(({ run, tag }) => betweenGates(`when it failed with ${tag}`, run))
@@ -87,7 +87,7 @@ export const gate = (evidence: Evidence): Judgement => {
   )
 }
 
-/** Describes a change outside the gate. Returns `undefined` if there is none. */
+/** Describes a write outside the gate. Returns `undefined` if there is none. */
 const betweenGates = (when: string, { after, before, played }: Run): string | undefined => {
   let held = before
   let last = "before it reached its gate"

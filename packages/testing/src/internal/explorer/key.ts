@@ -42,7 +42,7 @@ export const addKey = (state: Decision.State, out: Key): Key => {
 
 /**
  * Adds which calls are being undone or may still be, and which scopes with running calls are discarded, because the
- * changes of those calls will be undone.
+ * writes of those calls will be undone.
  */
 const addUndo = (state: Decision.State, out: Key): void => {
   const { nodes } = state.program

@@ -11,11 +11,11 @@ export interface Finding {
  * | `reason._tag` | means |
  * | --- | --- |
  * | `InvariantFailed` | the invariant failed, threw or returned `false` |
- * | `Diverged` | after a restart, the program asked for other calls than its log has |
+ * | `Diverged` | after a restart, the job asked for other calls than its log has |
  * | `Hung` | the run did not end |
  * | `NoCall` | the undisturbed run called no tool |
  * | `NotReached` | the run never came to a fault of `only`, or the runs share state |
- * | `BadTest` | an option, the setup, the start, the script or an answer is wrong, or the undisturbed program died |
+ * | `BadTest` | an option, the setup, the start, the script or an answer is wrong, or the undisturbed job or reply died |
  *
  * @since 0.4.0
  */

@@ -209,7 +209,7 @@ const checkWorld = (run: Run, call: CallTrace, { effects, outcome }: CallJson, c
     )
 }
 
-/** Whether another run had made this change before the event. The child runs of a retry use the same keys as before. */
+/** Whether another run had made this write before the event. The child runs of a retry use the same keys as before. */
 const isFromAnotherRun = (run: Run, key: string, event: Event | undefined, how: "possibly" | "certainly"): boolean => {
   const time = event?.time ?? Infinity
   // a record with the same timestamp may have come before or after the event

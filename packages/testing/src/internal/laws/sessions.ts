@@ -40,7 +40,7 @@ const checkOpening = (session: Session, { id, index: { opened } }: Run, complain
     complain(`${id} started before its session was opened`, [opened, session.opened])
 }
 
-/** A program may run several fan-outs at the same time, and may name them. A refused plan also uses up an epoch. */
+/** A job may run several fan-outs at the same time, and may name them. A refused plan also uses up an epoch. */
 const checkProgram = (session: Session, complain: Complain): void => {
   const byEpoch = new Map<number, Event>()
   for (const cohort of session.cohorts) {

@@ -47,8 +47,8 @@ const undoneEffectsOf = (run: Run): ReadonlyArray<Effect> => [
 ]
 
 /**
- * Omits the child runs that undid their own change, if another attempt's change under the same key remains. This run
- * must still undo that one. For a keyed tool, an undo also covers all earlier changes.
+ * Omits the child runs that undid their own write, if another attempt's write under the same key remains. This run
+ * must still undo that one. For a keyed tool, an undo also covers all earlier writes.
  */
 export const remainingOf = ({ id, whole }: Run, effect: EffectTrace): EffectTrace => {
   const byRun = Object.values(Arr.groupBy(effect.events, (event) => whole.idOf(event.run)))
@@ -331,7 +331,7 @@ const checkRecords = (run: Run, { effects, id, inner }: CallTrace, complain: Com
     if (over !== undefined && compensated.length === 0 && !isAbove && !run.incomplete)
       complain(`the undo of ${record.key} of ${id} has ended, but the journal does not say so`, compensating, [over])
     const same = undoing.filter(({ key }) => key === record.key)
-    // the ledger attributes an undo to the last run with its key, so it may include a caller's undo of an earlier change
+    // the ledger attributes an undo to the last run with its key, so it may include a caller's undo of an earlier write
     const last = run.whole.events.findLast((event) => event.type === "attempt.started" && event.key === record.key)
     const isLast = last === undefined || run.whole.idOf(last.run) === run.id
     const allowed =

@@ -222,7 +222,7 @@ export class Whole {
       cohorts.sort((a, b) => this.place(a.index.opened!) - this.place(b.index.opened!))
       const runs = [...this.runs.values()].filter(({ id }) => cohorts.some((cohort) => this.isWithin(id, cohort.id)))
       const opened = events.find((event) => event.type === "session.opened")
-      // a handler or a program that runs again opens its session again
+      // a handler or a job that runs again opens its session again
       const last = events.findLast(({ type }) => type === "session.opened" || type === "session.closed")
       const closed = last?.type === "session.closed" ? last : undefined
       this.sessions.set(id, { id, events, opened, closed, cohorts, runs, ...options, whole: this })

@@ -26,7 +26,7 @@ interface Scene {
   readonly write: Ledger.Writer
   readonly pass: Pass
   readonly isStopped: () => boolean
-  /** The idempotency key for changes of the world: the key of the attempt or, at the gate, of the effect. */
+  /** The idempotency key for writes: the key of the attempt or, at the gate, of the effect. */
   readonly key: string
   /** True for a part of the handler, whose end is not the end of the handler. */
   readonly isPart: boolean

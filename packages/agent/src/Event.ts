@@ -2,7 +2,7 @@
  * The **events** of an agent, as `Agent.stream` emits them. Each turn begins with `TurnBegan`, then come the text and the
  * calls of the model, everything that happens to these calls, their results, and what the run has spent.
  *
- * Agents that run in tools emit the same events, under the path of their call. The calls inside a tool made of tools appear under that path too, and
+ * Agents that run in tools emit the same events, under the path of their call. The calls inside a composite tool appear under that path too, and
  * so does every question of a child run.
  *
  * A sub-agent ends with `Ended` even if it is stopped. For events that are stored, and that a client can resume, use `Chat`.
@@ -85,7 +85,7 @@ export type Detail =
       readonly question: Pick<Question.Question, "id" | "kind" | "prompt" | "params" | "effectiveParams" | "expiresAt">
     })
   | { readonly _tag: "Settled"; readonly id: string; readonly call: Report.CallReport }
-  /** A call inside a tool made of tools has ended. Its caller may still undo it, so its report comes with the caller's, in `Settled`. */
+  /** A call inside a composite tool has ended. Its caller may still undo it, so its report comes with the caller's, in `Settled`. */
   | (OfCall & { readonly _tag: "InnerSettled"; readonly outcome: Report.CallReport["outcome"]["_tag"] })
   /** All calls of the turn have ended. The model reads these results next. */
   | {

@@ -86,7 +86,7 @@ export interface Options {
    */
   readonly onReport?: (report: Report.Report) => void
   /**
-   * How this runner works on the loose ends of its plans.
+   * How this runner works on the inbox entries of its plans.
    *
    * @since 0.3.0
    */

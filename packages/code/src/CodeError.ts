@@ -22,11 +22,11 @@ export const Call = Schema.Struct({
   outcome: Schema.String,
   /** Why the call gave no value, or what else its caller should know. */
   message: Schema.optionalKey(Schema.String),
-  /** The final state of its changes: see `Judgement`. Absent if the call changed nothing. */
+  /** The final state of its writes: see `Judgement`. Absent if the call changed nothing. */
   changes: Schema.optionalKey(Schema.Literals(["remain", "undone", "partlyUndone", "undoFailed", "inDoubt"])),
-  /** The keys of the changes that may have happened, or whose undo failed. */
+  /** The keys of the writes that may have happened, or whose undo failed. */
   idempotencyKeys: Schema.optionalKey(Schema.Array(Schema.String)),
-  /** Only in a program that has failed, for a change that remains: the beginning of its value, as JSON. */
+  /** Only in a program that has failed, for a write that remains: the beginning of its value, as JSON. */
   returned: Schema.optionalKey(Schema.String)
 })
 

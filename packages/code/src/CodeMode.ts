@@ -46,7 +46,7 @@
  * 7. **A stop undoes nothing.** Two writers in `Promise.any` may both write. Wrap each in `atomic` to keep only the winner.
  * 8. **After `return`, un-awaited work runs to its end**, and fails the program if it fails. Losers that nobody awaits are
  *    stopped. An uncaught error stops everything.
- * 9. **No write starts while an earlier write is abandoned**, which means that it was stopped but still runs.
+ * 9. **No write starts while an earlier write is left behind**, which means that it was stopped but still runs.
  * 10. **A write that may have happened is not repeated**, even if the program catches its error, unless its contract, a probe or an
  *     approval allows that. A `keyed` call keeps its key.
  * 11. **The clock advances only when a result arrives**, and its time zone is UTC. `Math.random` has a stored seed. So a
@@ -168,7 +168,7 @@ const Parameters = Schema.Struct({ code: Schema.String.annotate({ description: "
  * Makes the tool `run_code`, which runs the program in its parameter `code`. Its description tells a model the rules of a
  * program and the types of `tools`.
  *
- * `run_code` is a tool made of tools. So each call of a program has its own schema, contract, timeout and approval, and counts
+ * `run_code` is a composite tool. So each call of a program has its own schema, contract, timeout and approval, and counts
  * against the budgets and limits around it. Under `Session.run`, a program continues in another process with the same results,
  * times and random numbers. A call is refused after it has failed 36 times in the same way without a pause.
  *

@@ -65,9 +65,9 @@ export interface CodeCall {
   readonly message?: string
   /** Absent if the call changed nothing. */
   readonly changes?: "remain" | "undone" | "partlyUndone" | "undoFailed" | "inDoubt"
-  /** The keys of the changes that may have happened, or whose undo failed. */
+  /** The keys of the writes that may have happened, or whose undo failed. */
   readonly idempotencyKeys?: ReadonlyArray<string>
-  /** Only in a program that has failed, for a change that remains: the beginning of its value, as JSON. */
+  /** Only in a program that has failed, for a write that remains: the beginning of its value, as JSON. */
   readonly returned?: string
 }
 

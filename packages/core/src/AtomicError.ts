@@ -1,5 +1,5 @@
 /**
- * Why the effect of a `Fanout.atomic` failed, and what became of its changes.
+ * Why the effect of a `Fanout.atomic` failed, and what became of its writes.
  *
  * @since 0.2.0
  */
@@ -35,9 +35,9 @@ export type Change = Format.Change
  */
 export class AtomicError<out E> extends Data.TaggedError("AtomicError")<{
   readonly reason: E
-  /** The changes that were undone, last first. */
+  /** The writes that were undone, last first. */
   readonly undone: ReadonlyArray<Change>
-  /** The changes that were not undone, or may not have been, last first. Empty if nothing remains. */
+  /** The writes that were not undone, or may not have been, last first. Empty if nothing remains. */
   readonly remaining: ReadonlyArray<Change>
 }> {
   constructor(fields: Pick<AtomicError<E>, "reason" | "undone" | "remaining">) {

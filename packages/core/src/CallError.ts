@@ -113,7 +113,7 @@ export class JournalRefused extends Data.TaggedClass("JournalRefused")<{ readonl
  * - `asks`: asked a person, but the tool commits at start
  * - `asksAtGate`: asked a person inside `Commit.run`
  * - `commitsAtGate`: used `Commit.run` inside `Commit.run`
- * - `commitsInComposite`: used the gate in a tool made of tools
+ * - `commitsInComposite`: used the gate in a composite tool
  * - `commitsInAtomic`: used the gate inside `Fanout.atomic`, which undoes only the calls of fan-outs
  * - `anotherPath`: ran again in a stored session, left out a stored commit, and then made another commit in its place
  *
@@ -157,10 +157,10 @@ export class Overloaded extends Data.TaggedClass("Overloaded")<{ readonly waitin
 }
 
 /**
- * The call did not start, because a model may be repeating a change, and nobody could be asked. A warning tells the
+ * The call did not start, because a model may be repeating a write, and nobody could be asked. A warning tells the
  * developer what would let it run.
  *
- * - A tool made of tools is held back as a whole if running it again would repeat its other changes.
+ * - A composite tool is held back as a whole if running it again would repeat its other writes.
  * - A tool without a contract or an approval is held back only after a call that gave no answer at all.
  * - `holdRepeats: false`, or `toolscope mcp --allow-repeats`, switches the rule off, except within one program.
  * - A tool with `once` has a rule of its own: see `Contract.once`. Nobody is asked about it.
@@ -206,10 +206,10 @@ export class Overloaded extends Data.TaggedClass("Overloaded")<{ readonly waitin
  * @since 0.3.0
  */
 export class RepeatRefused extends Data.TaggedClass("RepeatRefused")<{
-  /** The idempotency key of the earlier change, and when its call began, in milliseconds since 1970. For another owner: `""` and 0. */
+  /** The idempotency key of the earlier write, and when its call began, in milliseconds since 1970. For another owner: `""` and 0. */
   readonly key: string
   readonly at: number
-  /** Whether the earlier change is known to be in effect. */
+  /** Whether the earlier write is known to be in effect. */
   readonly hasHappened: boolean
   /**
    * The message. Absent in the refusals that release 0.3 has stored.
@@ -277,7 +277,7 @@ export class Denied extends Data.TaggedClass("Denied")<{
 export class NotRepeated extends Data.TaggedClass("NotRepeated")<{
   readonly key: string
   /**
-   * Present if a contract with `once` would allow the repeat, but the key is older than its `keyLasts`. This also ends a retry.
+   * Present if a contract with `once` would allow the duplicate, but the key is older than its `keyLasts`. This also ends a retry.
    *
    * @since 0.8.0
    */
@@ -335,7 +335,7 @@ export class NotReached extends Data.TaggedClass("NotReached")<{
 }
 
 /**
- * The handler of a tool made of tools let the failure of one of its fan-outs through. The `calls` in the report of the
+ * The handler of a composite tool let the failure of one of its fan-outs through. The `calls` in the report of the
  * call say what happened before.
  *
  * @since 0.2.0

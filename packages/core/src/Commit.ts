@@ -75,7 +75,7 @@ export type { CommitOptions as Options } from "./internal/tool/running.ts"
  * attempt from 0. All attempts get the same keys, so a handler must commit in the same order each time.
  * If the call may be retried, do not commit from parallel branches whose order depends on timing.
  *
- * A durable program adds a random part to the key. If the call sets `idempotencyKey`, the first commit uses that key,
+ * A job adds a random part to the key. If the call sets `idempotencyKey`, the first commit uses that key,
  * and further ones add their number. Send {@link requestIdOf} of the key to the service.
  *
  * A transaction belongs inside one handler, and inside its gate:
@@ -85,7 +85,7 @@ export type { CommitOptions as Options } from "./internal/tool/running.ts"
  * | a transaction around | gives |
  * | --- | --- |
  * | `Session.run` with a log | a `LogError`, before anything starts |
- * | a write, in the code of a durable program or its composite tools | a `PlanError` |
+ * | a write, in the code of a job or its composite tools | a `PlanError` |
  * | a gate, a question or a child run, on the log's SQLite file | an error at once, because the transaction would block the log |
  * | a gate, a question or a child run, on another database | no error. The gate's write counts as `committed` only once the transaction commits; after a rollback, it is reported as a write that may have happened. In a child run's report, `committed` means "written in your transaction" |
  * | a fan-out without a log | a report in which `committed` means "written in your transaction". Discard it if you roll back |
@@ -157,7 +157,7 @@ const commitEncoded = (
   { decode, encode }: codec.Codec
 ): Effect.Effect<any, any> => {
   let encoded: codec.Checked<unknown> | undefined
-  // the change has happened even if its value is malformed, so the effect must still succeed
+  // the write has happened even if its value is malformed, so the effect must still succeed
   const encoding: Forward = (...given) =>
     Effect.map(forward(...given), (value) => Result.getOrUndefined((encoded = encode(value))))
   const decoded = (done: Done) => ({

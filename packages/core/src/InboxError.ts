@@ -35,7 +35,7 @@ export class AlreadyClosed extends Data.TaggedClass("AlreadyClosed")<{
 }
 
 /**
- * The runtime is undoing the change right now, and has not finished within 30 seconds.
+ * The runtime is undoing the write right now, and has not finished within 30 seconds.
  *
  * @since 0.3.0
  */

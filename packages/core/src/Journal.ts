@@ -10,12 +10,12 @@
  * | --- | --- |
  * | `fanout.opened`, `fanout.closed` | a fan-out begins, with its plan, contracts and limits; it ends, with its report. Only late results and undos may follow the report |
  * | `fanout.resumed` | another process, or a later run, continues the fan-out |
- * | `call.*`, `attempt.*` | a call is queued, suspended or settled; an attempt starts, is refused, ends or is abandoned |
+ * | `call.*`, `attempt.*` | a call is queued, suspended or settled; an attempt starts, is refused, ends or is left behind |
  * | `effect.*` | a write reaches the gate, is committed or may have happened, is probed, or is undone |
  * | `question.*` | a question is asked, answered or withdrawn |
  * | `policy.decided`, `stop.*` | a policy has decided; a stop is requested, delivered and observed |
  * | `budget.*`, `session.*` | an attempt reserves its cost and is charged; a session opens, replans and closes |
- * | `response.late` | an attempt that was abandoned has ended. This changes nothing |
+ * | `response.late` | an attempt that was left behind has ended. This changes nothing |
  *
  * @since 0.1.0
  */

@@ -8,7 +8,7 @@
  * | --- | --- |
  * | `Succeeded` | answered with a value. The plan may not have used it |
  * | `Failed` | answered with an error, or gave no answer and cannot have changed anything |
- * | `Cancelled` | was stopped, and no change remains |
+ * | `Cancelled` | was stopped, and no write remains |
  * | `Unknown` | gave no answer, and changed something or may have: check before you repeat it |
  * | `Skipped` | never started |
  * | `Denied` | was refused by a person or by `authorize`, or nobody answered in time |
@@ -40,7 +40,7 @@ export interface Failed<out E> {
 }
 
 /**
- * The call was stopped, and no change remains. `error` is that of the last attempt, if the call was stopped between two
+ * The call was stopped, and no write remains. `error` is that of the last attempt, if the call was stopped between two
  * attempts.
  *
  * @since 0.1.0

@@ -32,14 +32,14 @@ export interface CallReport<out A = unknown, out E = unknown> extends Omit<
   /** An error with which the call ended after it had been stopped. */
   readonly afterStop?: E | CallError
   /**
-   * Only for a tool made of tools: the calls of its fan-outs, in the order in which the fan-outs began. Their effects
+   * Only for a composite tool: the calls of its fan-outs, in the order in which the fan-outs began. Their effects
    * are also among the `effects` of this call.
    */
   readonly calls?: ReadonlyArray<InnerCallReport>
 }
 
 /**
- * A call that a tool made of tools has made. Its `id` is unique only within the fan-out `runId`.
+ * A call that a composite tool has made. Its `id` is unique only within the fan-out `runId`.
  *
  * @since 0.2.0
  */
@@ -132,7 +132,7 @@ export const callToJson = (call: CallReport): Json["calls"][number] => {
  * An error counts as a library's if it has a class of its own and no `_tag`, and was made in `node_modules` or holds a request or headers.
  * In the text of any error, a URL loses its password, and a URL that names a request, as in `GET https://…`, loses its query.
  *
- * The log keeps more, so that your program finds `error.payment_intent.id` after a restart too: the plain data, the whole body, and the
+ * The log keeps more, so that your job finds `error.payment_intent.id` after a restart too: the plain data, the whole body, and the
  * response's headers as a record. It keeps no class, method, request or socket, and no field or header whose name suggests a credential.
  * The service's own data may hold secrets, so Toolscope filters it again whenever it shows it.
  *

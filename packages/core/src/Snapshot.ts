@@ -8,13 +8,13 @@
  * these snapshots fail with `BadSnapshot` and the reason, before they are claimed and before anything runs:
  *
  * - a call is suspended **inside a child run**, such as a sub-agent that waits for an approval;
- * - a call that waits has **made changes in a child run**. Child runs that only read simply run again.
+ * - a call that waits has **made writes in a child run**. Child runs that only read simply run again.
  *
  * Finish such a run with the old release before you upgrade; `Snapshot.obstaclesOf` finds them. This release takes a
  * snapshot of every suspended run without a log, and also refuses to resume one if:
  *
  * - a result, or the value of a commit of a call that waits, is not JSON (a date without a schema returns as text);
- * - a change may still have to be undone, but its call was left behind, or its undo is not in its own contract;
+ * - a write may still have to be undone, but its call was left behind, or its undo is not in its own contract;
  * - the run was suspended inside `Fanout.atomic`;
  * - you resume it under `Session.run`.
  *

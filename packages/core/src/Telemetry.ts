@@ -9,14 +9,14 @@
  * | span | parent | attributes and events |
  * | --- | --- | --- |
  * | `invoke_agent`, `invoke_agent NAME` | the span in which you ran the agent | `gen_ai.agent.name` (the option `name`, or that of a sub-agent), and its end as `toolscope.agent.end` |
- * | `session` | the span in which you opened it | `toolscope.session.id`, and `toolscope.status`: `closed`, or `suspended` while a durable program waits for answers; an event for each `replan` |
+ * | `session` | the span in which you opened it | `toolscope.session.id`, and `toolscope.status`: `closed`, or `suspended` while a job waits for answers; an event for each `replan` |
  * | `fanout` | its session, or a span that you have opened since | `toolscope.policy`, `toolscope.status`, whether everything drained; an event for each decision |
- * | `execute_tool NAME` | its fan-out | `gen_ai.tool.call.id`, `toolscope.call.path`, `toolscope.outcome`; events for stops, changes and undos |
+ * | `execute_tool NAME` | its fan-out | `gen_ai.tool.call.id`, `toolscope.call.path`, `toolscope.outcome`; events for stops, writes and undos |
  * | `chat`, `chat MODEL` | its fan-out | an agent's call of its model. It has the model's name if the layer is a `Model` of `effect/ai`. The provider's span below it has the tokens |
- * | `step NAME` | its fan-out | a `Session.step` of a durable program |
+ * | `step NAME` | its fan-out | a `Session.step` of a job |
  * | `attempt N` | its call | how the attempt ended. The spans of the handler are below it |
  * | `late answer` | its call | the call ended after it had been left behind |
- * | `late effect` | its call | a change or an undo happened after the call had been left behind. The span records it as an event |
+ * | `late effect` | its call | a write or an undo happened after the call had been left behind. The span records it as an event |
  *
  * In an agent, `gen_ai.tool.call.id` is the id that the provider gave to the call; the calls of a plan that the model
  * wrote share the id of that plan. Elsewhere it is the call's path, unless you provide `Telemetry.DescribeCall`. A call
@@ -25,10 +25,10 @@
  *
  * | metric | measures |
  * | --- | --- |
- * | `gen_ai.execute_tool.duration` | seconds from the start of a call to its outcome, by tool. This includes retries, questions and suspensions. Inside an `atomic`, a call that changed something gets its outcome only once the change can no longer be undone |
+ * | `gen_ai.execute_tool.duration` | seconds from the start of a call to its outcome, by tool. This includes retries, questions and suspensions. Inside an `atomic`, a call that changed something gets its outcome only once the write can no longer be undone |
  * | `toolscope.calls` | calls by outcome and tool |
- * | `toolscope.drain.duration`, `toolscope.queue.duration` | seconds until stopped calls had ended; seconds that attempts waited for a concurrency slot |
- * | `toolscope.left_behind`, `toolscope.late_answers`, `toolscope.effects.unknown` | calls that did not end in time; answers that arrived after that; changes that may or may not have happened |
+ * | `toolscope.drain.duration`, `toolscope.queue.duration` | seconds until stopped calls had ended; seconds that attempts waited for a permit |
+ * | `toolscope.left_behind`, `toolscope.late_answers`, `toolscope.effects.unknown` | calls that did not end in time; answers that arrived after that; writes that may or may not have happened |
  * | `toolscope.budget.used` | how much of each limit of the budget is used |
  *
  * @since 0.1.0

@@ -79,7 +79,7 @@ const maxRedirects = 5
  * and so do a redirect and `StillRunning`.
  *
  * An error describes only one attempt: if the first response is lost and the server refuses the retry, the call fails
- * with `HttpNotDone`, but the report still lists its change as `unknown`.
+ * with `HttpNotDone`, but the report still lists its write as `unknown`.
  *
  * The header `Idempotency-Key` follows the
  * [IETF draft](https://datatracker.ietf.org/doc/html/draft-ietf-httpapi-idempotency-key-header-07). For another header,

@@ -132,7 +132,7 @@ export type Scenario = typeof Scenario.Type
 
 /**
  * A complete session: its tools, its limits, the moves of its planner, and the order in which fibers run. Three sub-agents (`Zoo.agent`) are
- * added to its tools: `agent` only reads, `acting` changes things, and `steadfast` does so without ever being interrupted. So are two tools made of
+ * added to its tools: `agent` only reads, `acting` changes things, and `steadfast` does so without ever being interrupted. So are two composite
  * tools (`Zoo.composite`): `steps` lists all others, and `reversible` those that can be undone.
  *
  * @since 0.1.0

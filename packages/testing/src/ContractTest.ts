@@ -3,7 +3,7 @@
  * world: without a stop, stopped at many points, repeated, and undone. After each run it looks at the world. If the tool
  * does not behave as its contract says, a check fails and says what to correct.
  *
- * The test sees only what `look` shows, and misses changes that come later than `settle` and mistakes that need two calls
+ * The test sees only what `look` shows, and misses writes that come later than `settle` and mistakes that need two calls
  * at once. Nor can it watch the gate while a child run undoes something, or calls a tool without a gate.
  *
  * @since 0.1.0
@@ -74,7 +74,7 @@ export interface World<W, in out Provides = never, out R = never> {
    * a world lasts, return a new key for each world, and leave keys out of `look`.
    */
   readonly key?: (world: W) => string
-  /** Set this to `true` if the world refuses a change that arrives after the undo of its key. Default `false`: not checked. */
+  /** Set this to `true` if the world refuses a write that arrives after the undo of its key. Default `false`: not checked. */
   readonly refusesAfterUndo?: boolean
 }
 
@@ -128,14 +128,14 @@ type Requires<R, Provides, RW> = Exclude<Exclude<R, Provides> | RW, Scope.Scope>
  * | `fresh` | any | each run starts with the same world. Otherwise, the other checks mean nothing |
  * | `reads` | `effect: "none"` | the tool changes nothing, wherever it is stopped |
  * | `gate` | `commit: "marked"` | the tool changes something only at its gate |
- * | `truth` | any other effect | the report tells the truth about changes, after each stop |
+ * | `truth` | any other effect | the report tells the truth about writes, after each stop |
  * | `failure` | errors that mean `"nothing"` | nothing has changed after these errors. `failures` says how to cause them |
  * | `repeat` | `repeat: "natural"` or `"keyed"` | two runs change no more than a single run does, even if the first was stopped |
  * | `interruption` | any | the tool ends in time after a stop |
  * | `aftermath` | any | nothing changes after the end of the tool |
  * | `undo` | `compensate` | the undo restores the world, wherever the tool was stopped |
  * | `undoOfNothing` | `compensate` | an undo succeeds and changes nothing if nothing had happened |
- * | `undoFirst` | `compensate`, and a world with `refusesAfterUndo` | a change that arrives after its own undo is refused |
+ * | `undoFirst` | `compensate`, and a world with `refusesAfterUndo` | a write that arrives after its own undo is refused |
  * | `probe` | `probe` | the probe tells the truth, wherever the tool was stopped. After each error in `failures`, the `truth` check also tests the probes, including any passed to `Commit.run` |
  * | `cleanup` | any | no finalizer fails or hangs |
  *

@@ -216,7 +216,7 @@ export const agent = <const Name extends string>(
 }
 
 /**
- * Creates a tool made of `tools`, which follows the same script as {@link agent}. With `atomic`, it runs its `plan` and then the `second` one in
+ * Creates a composite tool that lists `tools`, and follows the same script as {@link agent}. With `atomic`, it runs its `plan` and then the `second` one in
  * an atomic scope. `regrets` runs them in parallel and then fails the scope, and `races` lets two scopes race.
  *
  * In a stored session, set `ordered: true`, so that a hostile scheduler cannot swap parallel branches on replay.

@@ -1,5 +1,5 @@
 /**
- * `Sweep.everyFault` for the programs of `@toolscope/promise`. Works in any test runner.
+ * `Sweep.everyFault` for the jobs of `@toolscope/promise`. Works in any test runner.
  *
  * @since 0.4.0
  */
@@ -26,7 +26,7 @@ type Program<A> = (session: SessionContext) => A | PromiseLike<A>
 type WithTools<A> = { readonly program: Program<A> } & Partial<Pick<RunSessionOptions, "tools">>
 type Route<A> = {
   /**
-   * The program of a route that gives `runSession` a new id for each request. Nothing replays it: after a crash, a stop or a failure,
+   * The job of a route that gives `runSession` a new id for each request. Nothing replays it: after a crash, a stop or a failure,
    * the client sends its request again.
    *
    * @since 0.9.0
@@ -42,9 +42,9 @@ type Route<A> = {
 export interface Subject<World, A> extends Pick<People, "answer"> {
   /** Makes the world of one run: the fake services, which survive a crash. */
   readonly setup: () => World | PromiseLike<World>
-  /** Called for each process. Returns the program of `runSession`. Without its `tools`, each failed undo passes to a person. */
+  /** Called for each process. Returns the job for `runSession`. Without its `tools`, each failed undo passes to a person. */
   readonly start: (world: World) => Program<A> | WithTools<A> | PromiseLike<Program<A> | WithTools<A>>
-  /** Throws, rejects or returns `false` if the world is wrong. A program that was stopped counts as rejected. */
+  /** Throws, rejects or returns `false` if the world is wrong. A job that was stopped counts as rejected. */
   readonly invariant: (world: World, result: PromiseSettledResult<A>, aftermath: Aftermath) => unknown
 }
 
@@ -77,7 +77,7 @@ const settledOf = <A>(exit: Exit.Exit<A, unknown>): PromiseSettledResult<A> =>
     : { status: "rejected", reason: Cause.squash(exit.cause) }
 
 /**
- * Runs a program once undisturbed, and then once for each crash, lost answer, stop, and failure of an undo or a probe.
+ * Runs a job once undisturbed, and then once for each crash, lost answer, stop, and failure of an undo or a probe.
  * `faults: "all"` also disturbs each HTTP request. `"strict"` adds writes that take effect after their timeout, and for a `reply`, a
  * second request and a double click.
  * Rejects with a {@link FaultError} at the first run that breaks the invariant, diverges or hangs.

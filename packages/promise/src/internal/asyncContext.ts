@@ -42,7 +42,7 @@ export const within = async <A>(around: Around, call: () => A | PromiseLike<A>):
   }
 }
 
-/** Runs the program of a stored session, which may itself be inside a step or a tool of another. */
+/** Runs the code of a job, which may itself be inside a step or a tool of another. */
 export const asProgram = async <A>(call: () => A | PromiseLike<A>): Promise<A> => {
   const outer = storage?.getStore()
   const store = {
@@ -58,10 +58,10 @@ export const asProgram = async <A>(call: () => A | PromiseLike<A>): Promise<A> =
   }
 }
 
-/** Whether a replay may run the current code again: it belongs to a running program or step, outside tools and callbacks. */
+/** Whether a replay may run the current code again: it belongs to a running job or step, outside tools and callbacks. */
 export const isInProgram = (): boolean => storage?.getStore()?.isProgram === true || current()?.kind === "step"
 
-/** Whether the current code belongs to a running program itself, outside its steps, tools and callbacks. */
+/** Whether the current code belongs to a running job itself, outside its steps, tools and callbacks. */
 export const isReplayedCode = (): boolean => storage?.getStore()?.isProgram === true
 
 /** An atomic scope whose function has begun. */
@@ -75,7 +75,7 @@ export interface Enclosing {
   hasSucceeded: boolean
 }
 
-/** The function of a tool made of tools, outside its atomic scopes. It has a name only while it runs. */
+/** The function of a composite tool, outside its atomic scopes. It has a name only while it runs. */
 interface Hosting {
   composite: string | undefined
 }
@@ -103,7 +103,7 @@ export const inComposite = async (name: string, call: () => unknown): Promise<un
   }
 }
 
-/** The name of the tool made of tools whose own code is running. */
+/** The name of the composite tool whose own code is running. */
 export const currentComposite = (): string | undefined =>
   (scopes?.getStore() as Partial<Hosting> | undefined)?.composite
 

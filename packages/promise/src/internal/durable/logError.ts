@@ -9,7 +9,7 @@ import { ReasonError } from "../reasonError.ts"
  *
  * | `_tag` | means | what to do |
  * | --- | --- | --- |
- * | `Diverged` | the program asks for something else than the log has | run each session with the program that began it |
+ * | `Diverged` | the job asks for something else than the log has | run each session with the code that began it |
  * | `Replaced` | another process has taken the session over | nothing: the other process continues |
  * | `Unavailable` | the log cannot be read or written | repair it, and run the session again |
  * | `Full` | the disk is full | make space, and run the session again |

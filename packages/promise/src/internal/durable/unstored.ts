@@ -1,5 +1,5 @@
 /**
- * Warns of writes that a stored program makes past its session, because each replay repeats them.
+ * Warns of writes that a job makes past its session, because each replay repeats them.
  */
 import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import { current, isInProgram } from "../asyncContext.ts"

@@ -95,7 +95,7 @@ export const valueOf = <A>(exit: Exit.Exit<A, unknown>): A => {
 }
 
 /**
- * Runs a function whose fan-outs succeed or are undone together. If the function throws, the changes of every fan-out that it has started
+ * Runs a function whose fan-outs succeed or are undone together. If the function throws, the writes of every fan-out that it has started
  * are undone, last first. The promise then rejects with an {@link AtomicError}, which says what was undone and what remains.
  *
  * `run` returns a report even if its plan fails, so use `runCall` or `unwrap` to let a failure end the scope. A plan that calls a tool

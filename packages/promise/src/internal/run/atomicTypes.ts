@@ -33,9 +33,9 @@ export type Atomic = <A>(
 export class AtomicError extends ReasonError<unknown> {
   readonly _tag = "AtomicError"
   override readonly name = "AtomicError"
-  /** The changes that were undone, last first. */
+  /** The writes that were undone, last first. */
   readonly undone: ReadonlyArray<Change>
-  /** The changes that were not undone, or may not have been, last first. Empty if nothing remains. */
+  /** The writes that were not undone, or may not have been, last first. Empty if nothing remains. */
   readonly remaining: ReadonlyArray<Change>
 
   constructor({

@@ -1,5 +1,5 @@
 /**
- * Lets `@toolscope/testing` run the program of `runSession` under its own clock and log.
+ * Lets `@toolscope/testing` run the job of `runSession` under its own clock and log.
  */
 import * as Effect from "effect/Effect"
 import { bodyOf } from "../durable/runSession.ts"

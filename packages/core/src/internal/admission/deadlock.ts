@@ -1,5 +1,5 @@
 /**
- * A tool made of tools keeps its permit of `limits.tools` while its calls run. If those call it again, directly or through
+ * A composite tool keeps its permit of `limits.tools` while its calls run. If those call it again, directly or through
  * other tools, every holder of a permit may wait for a call that needs one. Pure.
  */
 

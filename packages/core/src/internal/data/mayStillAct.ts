@@ -3,7 +3,7 @@
  */
 import type { CallReport } from "./formats/formats.ts"
 
-/** The ids of the calls that were left behind and may still act. A tool made of tools may end while a call inside it is left behind. */
+/** The ids of the calls that were left behind and may still act. A composite tool may end while a call inside it is left behind. */
 export const stillActingIn = (call: CallReport): ReadonlyArray<string> =>
   call.leftBehind && acts(call) ? [call.id] : (call.calls ?? []).flatMap(stillActingIn)
 

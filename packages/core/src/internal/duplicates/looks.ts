@@ -1,8 +1,8 @@
 /**
- * A **look** is a model's read, named by `checkWith`, after a write that may have happened. It allows one repeat.
+ * A **look** is a model's read, named by `checkWith`, after a write that may have happened. A look allows one duplicate.
  *
  * - **Late enough.** A look counts for a doubt only if it began after that write could no longer land.
- * - **Read first.** The repeat must come from the same model, in a later response.
+ * - **Read first.** The duplicate must come from the same model, in a later response.
  * - **Never stored.** After a restart, a person's message or a dropped answer, the model looks again.
  */
 import { type Doubt, nameOf } from "../plan/duplicateDecision.ts"
@@ -12,7 +12,7 @@ import type { Write } from "./writes.ts"
 export interface Response {
   readonly model: unknown
   readonly turn: unknown
-  /** Whether the model's next response may come to another guard. */
+  /** Whether the model's next response may come to another watcher. */
   readonly mayForget?: boolean
   /** The tools that the model was offered, by name, if its owner knows them. */
   readonly offered?: ReadonlyMap<string, unknown>

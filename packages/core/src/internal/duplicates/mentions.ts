@@ -19,7 +19,7 @@ const linesOf = (mentions: ReadonlyArray<Mention>, kind: Mention["as"]): Readonl
   return lines.length <= most ? lines : [...lines.slice(-most), `${lines.length - most} earlier ones are not listed.`]
 }
 
-/** The warning of an approval that would allow a repeat. */
+/** The warning of an approval that would allow a duplicate. */
 export const warningOf = (mentions: ReadonlyArray<Mention>): string => linesOf(mentions, "match").join("\n")
 
 /** The lines that follow the prompt of an approval, each after a line break. */

@@ -4,7 +4,7 @@
  */
 import type { Acting } from "../../Contract.ts"
 
-/** The ways to lift the block on a repeat in this conversation. */
+/** The ways to lift the block on a duplicate in this conversation. */
 export interface Ways {
   /** The reads with which the model may look the write up. */
   readonly reads: ReadonlyArray<string>

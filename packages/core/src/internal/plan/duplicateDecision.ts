@@ -1,8 +1,8 @@
 /**
- * The stored decision about a call that repeats a change in doubt. `duplicates/rule.ts` makes it.
+ * The stored decision about a call that repeats a write in doubt. `duplicates/rule.ts` makes it.
  */
 
-/** An earlier change that may be in effect, although the model has no answer that says so. */
+/** An earlier write that may be in effect, although the model has no answer that says so. */
 export interface Doubt {
   /** The session in the log, if there is one. */
   readonly session?: string
@@ -29,7 +29,7 @@ export interface Repeat {
   readonly doubts: ReadonlyArray<Doubt>
   /** The number of the last message of a person. */
   readonly heard: number
-  /** A person has allowed this repeat: by a message, or by approving a call around it. */
+  /** A person has allowed this duplicate: by a message, or by approving a call around it. */
   readonly isAllowed?: true
   /** By ordinal: the earlier keys under which the call runs, and when they were first used. */
   readonly keys?: Readonly<Record<number, string>>
@@ -50,7 +50,7 @@ export interface Repeat {
 
 /** An earlier call that an approval warns of. The log stores it beside the question, in the words of its time. */
 export interface Mention {
-  /** `match`: the call would repeat it. `other`: another loose end of its tool. */
+  /** `match`: the call would repeat it. `other`: another unresolved write of its tool. */
   readonly as: "match" | "success" | "other"
   /** The two halves of its sentence. */
   readonly subject: string

@@ -15,7 +15,7 @@ export const resourcePermit = (name: string): string => `resource:${name}`
  *
  * A handler releases its session permits and its resource while it waits for a person or a child run, so that a tree of
  * runs never waits for itself. Read the resource again after such a wait. During a child run, the handler still counts
- * towards the `concurrency` of its own fan-out. A tool made of tools also counts towards its limit in `tools`, except
+ * towards the `concurrency` of its own fan-out. A composite tool also counts towards its limit in `tools`, except
  * while it waits for a person. If all its open calls wait for calls of itself, one of those starts beyond the limit.
  *
  * Essential calls leave the queue before optional ones. Time in the queue counts towards a `deadline`, but not towards

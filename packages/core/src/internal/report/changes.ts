@@ -1,4 +1,4 @@
-/** Lists the changes of an atomic scope. */
+/** Lists the writes of an atomic scope. */
 import type { Change } from "../../Format.ts"
 import { defined } from "../data/json/json.ts"
 import type { Run } from "../run/runState.ts"
@@ -8,7 +8,7 @@ import { asLatest, type View, viewsInside } from "./inner.ts"
 const asKept = (change: Change): Change =>
   change.leftBehind ? { error: "its call was left behind, and may still act", ...change } : change
 
-/** Last first. A final call that was refused has certainly failed, so it has no change. */
+/** Last first. A final call that was refused has certainly failed, so it has made no write. */
 export const listChanges = (runs: ReadonlyArray<Run>): ReadonlyArray<Change> =>
   runs
     .flatMap((run) => {
@@ -19,7 +19,7 @@ export const listChanges = (runs: ReadonlyArray<Run>): ReadonlyArray<Change> =>
     .sort((a, b) => b.order - a.order)
     .map(({ change }) => change)
 
-/** Names the tool that made each change, also inside a tool made of tools. */
+/** Names the tool that made each write, also inside a composite tool. */
 const changesOf = (
   view: View
 ): ReadonlyArray<{ readonly order: number; readonly isRefused: boolean; readonly change: Change }> => {

@@ -54,7 +54,7 @@ const promptUnder = (spec: CallSpec, around: Around): string | undefined => {
   const asked = promptFor(spec)
   const own = ruleOfTool(spec, around)
   try {
-    // the rule of a fan-out applies to the calls inside a tool made of tools
+    // the rule of a fan-out applies to the calls inside a composite tool
     return requires(own, spec) || (tool.tools === undefined && requires(around.approval, spec)) ? asked : undefined
   } catch (error) {
     warnOfThrow(`the approval rule for "${tool.name}"`, "a person is asked", error)

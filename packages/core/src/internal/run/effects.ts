@@ -26,7 +26,7 @@ export interface KnownEffect extends EffectFact {
   readonly cutOffIn?: number
 }
 
-/** People and models are told the same about both fates. Only the rule against repeats tells them apart. */
+/** People and models are told the same about both fates. Only the rule against duplicates tells them apart. */
 export const isUnexplained = (fate: Fate | undefined): boolean => fate === "unexplained" || fate === "unclear"
 
 /** May this effect have happened, and not have been undone? */
@@ -105,7 +105,7 @@ const replaces = (effect: EffectFact, before: KnownEffect): boolean => {
 
 /**
  * Whether undoing a repetition has also undone the earlier effect. Only a keyed tool promises that. Another tool may
- * have made a second change, or its undo may have restored the state that the earlier effect left.
+ * have made a second write, or its undo may have restored the state that the earlier effect left.
  */
 const undoes = ({ keyedBy, order, state }: EffectFact, before: EffectFact): boolean =>
   state === "compensated" && keyedBy !== undefined && keyedBy === before.keyedBy && order > before.order

@@ -24,12 +24,12 @@ export const markedOnce =
 /** Whether a retry of the caller would send the key of this effect to a service that remembers it. */
 const keepsKey = ({ isOnce, keyedBy }: EffectFact): boolean => keyedBy !== undefined && isOnce !== true
 
-/** Whether the service of this effect may answer its key with a change that is gone. */
+/** Whether the service of this effect may answer its key with a write that is gone. */
 export const isSpent = (effect: EffectFact): boolean => effect.state === "compensated" && keepsKey(effect)
 
 /**
  * Whether this effect of a child run forbids a retry of its caller. After a failed undo, neither key is safe: the old one
- * may find a change that is gone, and a new one may make the change twice.
+ * may find a write that is gone, and a new one may make the write twice.
  */
 export const forbidsRetry = (effect: EffectFact): boolean => {
   if (effect.isOnce === true) return hasActed(effect)

@@ -2,7 +2,7 @@
  * The values of an identity that its text cannot tell apart: bytes are spelt as their length, and secrets as a mask. That
  * text must stay, so a claim stores a digest of these values beside it. Pure.
  *
- * - **The digest never changes.** Another one would refuse every repeat of an earlier order.
+ * - **The digest never changes.** Another one would refuse every duplicate of an earlier order.
  */
 import { isObjectKeyword } from "effect/Predicate"
 import * as Redacted from "effect/Redacted"

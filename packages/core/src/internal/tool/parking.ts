@@ -48,7 +48,7 @@ export const parkingIn = <G extends object>(lines: ListLines, guard: G): G =>
 export const listLines = (guard: object, params: unknown): ReadonlyArray<string> =>
   (Reflect.get(guard, linesKey) as ListLines | undefined)?.(params) ?? []
 
-/** The option `owner` of the durable program around a fiber. */
+/** The option `owner` of the job around a fiber. */
 export const JobOwner: Context.Reference<string | undefined> = Context.Reference<string | undefined>(
   "@toolscope/core/JobOwner",
   { defaultValue: () => undefined }

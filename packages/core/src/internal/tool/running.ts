@@ -66,7 +66,7 @@ export interface QuestionOptions<S extends AnySchema> {
   /**
    * Treats the question as denied after this time. Default: never.
    *
-   * An answer given in time counts even if a durable program resumes later.
+   * An answer given in time counts even if a job resumes later.
    */
   readonly expires?: Duration.Input
   /**

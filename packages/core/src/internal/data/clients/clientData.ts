@@ -1,5 +1,5 @@
 /**
- * Says what the log keeps of a client's error or response: its plain data, which a replayed program may read, without
+ * Says what the log keeps of a client's error or response: its plain data, which a replayed job may read, without
  * requests, sockets and credentials. The service's own answer may still hold a secret, such as Stripe's `client_secret`.
  * So the result is marked, and `clientObjects.ts` reduces it again whenever it is shown.
  */

@@ -22,7 +22,7 @@ export interface PlannedCall {
  * @since 0.4.0
  */
 export interface CallToAuthorize<Message = { readonly role: string; readonly content: unknown }> extends PlannedCall {
-  /** The calls inside which this one runs, innermost first, such as a sub-agent or a tool made of tools. */
+  /** The calls inside which this one runs, innermost first, such as a sub-agent or a composite tool. */
   readonly around: ReadonlyArray<PlannedCall>
   /** The other calls of its plan. */
   readonly beside: ReadonlyArray<PlannedCall>

@@ -7,8 +7,8 @@ import type { Json, Question } from "./formats.ts"
  * | kind | means |
  * | --- | --- |
  * | `approval`, `question` | a call waits for a person's reply |
- * | `doubt` | nobody knows whether a change happened |
- * | `undo` | a change should have been undone, and may remain |
+ * | `doubt` | nobody knows whether a write happened |
+ * | `undo` | a write should have been undone, and may remain |
  * | `error` | a tool answered with an error, and its contract does not say that nothing happened. Listed only on request |
  * | `stalled` | a chat or a background call could not continue. The entry has no `key`, and its `runId` and `call` are empty. For an unfinished job, see `review` |
  *
@@ -22,7 +22,7 @@ export type InboxKind = "approval" | "question" | "doubt" | "undo" | "error" | "
  * @since 0.3.0
  */
 export type InboxClosing = {
-  /** `kept`: a person has accepted a change whose undo failed. The last four belong to questions. */
+  /** `kept`: a person has accepted a write whose undo failed. The last four belong to questions. */
   readonly as: "happened" | "notHappened" | "kept" | "undone" | "answered" | "denied" | "expired" | "withdrawn"
   /** Milliseconds since 1970. Absent for a reply that its session has not read yet. */
   readonly at?: number
@@ -34,7 +34,7 @@ export type InboxClosing = {
 }
 
 /**
- * A question or a loose end. Times are milliseconds since 1970.
+ * An entry of the inbox: a question, or something else that needs attention. Times are milliseconds since 1970.
  *
  * @since 0.3.0
  */
@@ -55,7 +55,7 @@ export type InboxEntry = {
   readonly tool: string
   /** The parameters of that call, with secrets masked. */
   readonly params: Json
-  /** When the question was asked, or the change became a loose end. */
+  /** When the question was asked, or the write began to need attention. */
   readonly at: number
   /** `nobody` once the entry is closed, and for an `error`. */
   readonly owner: "runtime" | "person" | "nobody"
@@ -66,7 +66,7 @@ export type InboxEntry = {
    */
   readonly refused?: true
   /**
-   * Only for an `error` that its contract does not explain. The change may have happened, and a model's repeat is held.
+   * Only for an `error` that its contract does not explain. The write may have happened, and a model's duplicate is held.
    *
    * @since 0.4.0
    */
@@ -88,11 +88,11 @@ export type InboxEntry = {
    * @since 0.8.0
    */
   readonly released?: { readonly at: number; readonly by?: string; readonly note?: string }
-  /** Why the runtime has left a loose end to a person, or which entry stands for a merged try. */
+  /** Why the runtime has left an entry to a person, or which entry stands for a merged try. */
   readonly why?: string
-  /** True if a person owns the loose end, and may hand it back to the runtime. */
+  /** True if a person owns the entry, and may hand it back to the runtime. */
   readonly canRetry?: boolean
-  /** The idempotency key of the change. */
+  /** The idempotency key of the write. */
   readonly key?: string
   /**
    * `key` as a UUID.
@@ -111,7 +111,7 @@ export type InboxEntry = {
    */
   readonly repeatedAfter?: string
   /**
-   * For the final call of an atomic scope: the earlier changes that stay, because it may have happened. If it has not,
+   * For the final call of an atomic scope: the earlier writes that stay, because it may have happened. If it has not,
    * each of them gets an `undo` entry for a person. For an unfinished job: the writes that are neither kept nor undone.
    *
    * @since 0.5.0

@@ -58,7 +58,7 @@ const endings: { readonly [outcome: string]: string } = {
   Denied: "denied"
 }
 
-/** The message of an entry already warns about all other changes. */
+/** The message of an entry already warns about all other writes. */
 const changeOf = ({ changes, outcome }: Entry): ReadonlyArray<string> => {
   if (changes === "undone") return ["its change was undone"]
   return changes === "remain" && outcome === "Succeeded" ? ["its change remains"] : []

@@ -66,7 +66,7 @@ export const messageOf = (failure: Failure, effects: ReadonlyArray<EffectReport>
   return message
 }
 
-/** The faults of a plan that a tool made of tools tried to run. Their messages advise a developer. */
+/** The faults of a plan that a composite tool tried to run. Their messages advise a developer. */
 const faultsIn = (failure: Failure): ReadonlyArray<Fault> | undefined => {
   const { faults } = Object(failure.details) as { readonly faults?: ReadonlyArray<Fault> }
   return failure._tag === "InnerFailed" && isOwn(failure) ? faults : undefined

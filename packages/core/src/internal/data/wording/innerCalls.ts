@@ -17,7 +17,7 @@ export interface Leaf {
   readonly call: InnerCallReport
 }
 
-/** The calls inside a call, in order. A tool made of tools is replaced by its own calls, if it made any. */
+/** The calls inside a call, in order. A composite tool is replaced by its own calls, if it made any. */
 export const leavesOf = (outer: CallReport, prefix = ""): ReadonlyArray<Leaf> =>
   (outer.calls ?? callsInError(outer)).flatMap((call) => {
     const own = call.id.startsWith(outer.id) ? call.id.slice(outer.id.length).replace(/^\//, "") : ""
@@ -27,7 +27,7 @@ export const leavesOf = (outer: CallReport, prefix = ""): ReadonlyArray<Leaf> =>
     return inside.length > 0 ? inside : [{ label, call }]
   })
 
-/** Only a tool made of tools reports its calls. The error of another handler shows those of its last fan-out. Anybody can forge such an error. */
+/** Only a composite tool reports its calls. The error of another handler shows those of its last fan-out. Anybody can forge such an error. */
 const callsInError = ({ effects, error }: CallReport): ReadonlyArray<InnerCallReport> => {
   const { report } = Object(error && fanoutErrorIn(error)) as { readonly report?: unknown }
   if (!isRecord(report) || !Array.isArray(report["calls"])) return []
@@ -53,13 +53,13 @@ export interface Line {
   readonly label: string
   /** Absent for a successful read. */
   readonly text: string | undefined
-  /** Whether a change of the call remains, or may. */
+  /** Whether a write of the call remains, or may. */
   readonly isGrave: boolean
 }
 
 const maxLines = 12
 
-/** Joins equal lines and all successful reads. If too many lines remain, those about changes come first, and a last one counts the rest. */
+/** Joins equal lines and all successful reads. If too many lines remain, those about writes come first, and a last one counts the rest. */
 export const summaryOf = (lines: ReadonlyArray<Line>, most: number = maxLines): ReadonlyArray<string> => {
   const groups = new Map<string, Line & { times: number }>()
   for (const line of lines) {

@@ -1,5 +1,5 @@
 /**
- * The words in which a model reads a result. A program may pass them to a stored call, so they are a stored format.
+ * The words in which a model reads a result. A job may pass them to a stored call, so they are a stored format.
  *
  * 0.6 reworded some results of 0.5, and no log says which of the two has written it. So each such phrase keeps both
  * versions, and `job/replay/replays.ts` finds out which one a session needs. Add no phrase here: a new rewording gets a
@@ -12,7 +12,7 @@ export type Words = <A>(now: A, in05: A) => A
 
 export const todaysWords: Words = (now) => now
 
-/** The words of the stored program that is running. */
+/** The words of the job that is running. */
 export const Words: Context.Reference<Words> = Context.Reference<Words>("@toolscope/core/Words", {
   defaultValue: () => todaysWords
 })

@@ -98,7 +98,7 @@ export class Board implements Answers {
   onReply: ((question: Question, reply: Mail["reply"]) => Effect.Effect<boolean, QuestionError>) | undefined
   /** Whether a reply waits in the mailbox. If so, its question does not expire ("Judged when posted"). */
   hasReply: ((id: string) => boolean) | undefined
-  /** By the place of an outermost run. A stored program may have several, each with its own callback. */
+  /** By the place of an outermost run. A job may have several, each with its own callback. */
   readonly listeners = new Map<string, Listener>()
 
   ask(source: Source, asker: Asker): void {

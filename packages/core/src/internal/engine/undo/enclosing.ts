@@ -14,8 +14,8 @@ export const outsideAtomic = (services: Context.Context<never>): Context.Context
 
 /**
  * Set for all code that a stored run calls: handlers, undos, probes and question callbacks. A replay may skip that code,
- * so it must not use up the program's places. This is a service of its own, because such code may bring services that it
- * has captured in the program.
+ * so it must not use up the job's places. This is a service of its own, because such code may bring services that it
+ * has captured in the job.
  */
 export const IsInRun: Context.Reference<boolean> = Context.Reference<boolean>("@toolscope/core/internal/IsInRun", {
   defaultValue: () => false

@@ -5,11 +5,11 @@
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 
-/** `troubled`: the change may be in doubt. `done`: the row matters only to late undos. */
+/** `troubled`: the write may be in doubt. `done`: the row matters only to late undos. */
 export type State = "running" | "troubled" | "done"
 
 export type Mark =
-  /** Adds a row for a call, under one hash. `change` names a change that may be undone. */
+  /** Adds a row for a call, under one hash. `change` names a write that may be undone. */
   | { readonly op: "start"; readonly call: string; readonly hash: string; readonly change?: string }
   /** Changes or removes all rows of a call. */
   | { readonly op: "troubled" | "done" | "forget"; readonly call: string }
@@ -95,7 +95,7 @@ const silenceMillis = 20_000
 
 /** The index of the in-memory log. */
 export const memoryIndex = (): WriteIndex<never> & { readonly add: (session: string, tick: unknown) => void } => {
-  /** By hash, and by session and call or change. */
+  /** By hash, and by session and call or write. */
   const byName = new Map<string, Set<Entry>>()
   const named = (...names: ReadonlyArray<string>) => names.flatMap((name) => [...(byName.get(name) ?? [])])
   const rowsOf = (hashes: ReadonlyArray<string>, test: (entry: Entry) => boolean) =>

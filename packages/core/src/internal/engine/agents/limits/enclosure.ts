@@ -34,7 +34,7 @@ export class Enclosure {
   readonly meter: Meter
   /** The engine around the Effect. Only in a sweep is that one of a job. */
   readonly outside: Engine | undefined
-  /** Whether the operator itself ends the Effect, whose stored programs then continue in a later run. */
+  /** Whether the operator itself ends the Effect, whose jobs then continue in a later run. */
   isGivingUp = false
   /** Present while the Effect is being interrupted. */
   interruptedAt: number | undefined

@@ -266,6 +266,27 @@ describe("the coverage of a sweep", () => {
     })
   )
 
+  it.effect("shows the last line that the program had reached, also in a replay", () =>
+    Effect.gen(function* () {
+      const subject = {
+        setup: Effect.sync(() => ({ open: 0 })),
+        program: Effect.fnUntraced(function* (pool: { open: number }) {
+          yield* Effect.sync(() => pool.open++)
+          yield* Effect.sleep(10) // leaks
+          pool.open--
+        }),
+        invariant: (pool: { open: number }) => pool.open === 0
+      }
+      const { message } = yield* Effect.flip(Sweep.everyStep(subject))
+      assert.match(
+        message,
+        /the program had reached \S*sweep\.test\.ts:\d+:\d+\n +yield\* Effect\.sleep\(10\) \/\/ leaks\n/
+      )
+      const only = Number(/only: (\d+)/.exec(message)![1])
+      assert.include((yield* Effect.flip(Sweep.everyStep(subject, { only }))).message, "// leaks")
+    })
+  )
+
   it.effect("refuses a program with too many steps, and a step that does not exist", () =>
     Effect.gen(function* () {
       const long = steps(200, [])

@@ -2,7 +2,7 @@
  * The message of a failed fan-out names the calls that caused the failure.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Contract, Fanout, Plan, Questions, Question } from "@toolscope/core"
+import { Contract, Fanout, Plan, Questions, Question, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { knownIds, hangs, no } from "../support.ts"
@@ -55,3 +55,24 @@ it.effect("the message says that a call was denied, and by whom", () =>
     assert.strictEqual(error.message, "EssentialFailed (/pay: denied by Ada: too expensive)")
   })
 )
+
+describe("the advice of a FanoutError", () => {
+  const Search = Tool.make("search", { contract: Contract.readOnly, timeout: 3000, handler: () => Effect.never })
+  const adviceOf = async (plan: Plan.Plan<unknown, unknown>) => {
+    const error = await Effect.runPromise(Effect.flip(Fanout.run(plan)))
+    return error._tag === "FanoutError" ? [error.message, error.advice] : assert.fail(error.message)
+  }
+
+  it("names the tool that timed out and the remedy, and leaves the message alone", async () => {
+    assert.deepStrictEqual(await adviceOf(Plan.call(Search, {})), [
+      "EssentialFailed (/: no answer within 3000 ms)",
+      '"search" at / timed out: raise its timeout, let it call Attempt.progress, or find out why it hangs'
+    ])
+  })
+
+  it("leads to the error of any other call", async () => {
+    const Book = Tool.make("book", { contract: Contract.readOnly, handler: () => Effect.fail("sold out") })
+    const [, advice] = await adviceOf(Plan.all({ room: Plan.call(Book, {}) }))
+    assert.strictEqual(advice, '"book" at /room failed: to catch its own error, add Fanout.unwrap')
+  })
+})

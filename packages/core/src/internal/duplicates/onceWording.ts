@@ -50,6 +50,9 @@ const anyLog =
 export const needsLog = (tool: string, remedy: string = anyLog): string =>
   `"${tool}" has once, and needs a log: ${remedy}`
 
+export const outsideJob = (tool: string): string =>
+  `a log is provided, but "${tool}" runs outside a job or a named conversation, so it cannot use that log: put Session.resumable(requestId) or AiTools.conversation(chatId) around the call`
+
 export const needsTool = (): string =>
   "an inline Effect has once, but no name under which other calls could find it: make it a tool"
 

@@ -1,13 +1,13 @@
 // `npm run docs` builds one site from the manual and the docstrings in .cache/api, with the flags of the command from its `--help`, and the
-// tables of the laws and the hostile tools from their definitions. Exits with 1 if the sources do not compile or a link is broken.
+// tables of the laws and the hostile tools from their definitions. Exits with 1 if the sources do not compile, a link is broken, or a value has no category.
 import { Laws, Zoo } from "@toolscope/testing"
 import { execFileSync } from "node:child_process"
 import { existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { dirname, resolve } from "node:path"
 import { Application, Comment, CommentTag, Converter, OptionDefaults, ReflectionKind, TSConfigReader } from "typedoc"
 import "./check-node.mjs"
+import { categoryOrder, fileUntagged, listUncategorised } from "./docs.categories.mjs"
 import { contents, linkSymbols, namePages, pages, putManualFirst, searchTopics } from "./docs.manual.mjs"
-import { purposes } from "./docs.purposes.mjs"
 
 const out = ".cache/api"
 const scratch = ".cache/api-input"
@@ -86,7 +86,8 @@ const app = await Application.bootstrap(
     disableSources: true,
     // `npm run check` has checked the types with the compiler that builds the packages
     skipErrorChecking: true,
-    categoryOrder: ["*", "Other", "Deprecated"],
+    categoryOrder,
+    defaultCategory: "Types",
     navigation: { includeCategories: true, includeFolders: false },
     sortEntryPoints: false,
     useFirstParagraphOfCommentAsSummary: true,
@@ -101,21 +102,15 @@ const app = await Application.bootstrap(
 namePages(app)
 searchTopics(app)
 
-/** Files the children of a package, or of one of its modules, under their purposes. */
-const categorise = (parent, groups) => {
-  for (const child of parent.children ?? []) {
-    const comment = child.comment ?? child.signatures?.[0]?.comment ?? (child.comment = new Comment())
-    const category = child.isDeprecated()
-      ? "Deprecated"
-      : Object.keys(groups).find((purpose) => groups[purpose].split(" ").includes(child.name))
-    if (category !== undefined) comment.blockTags.push(new CommentTag("@category", [{ kind: "text", text: category }]))
-  }
-}
 /** The comment at the top of a module. TypeDoc reads it only if it has a `@module` tag. */
 const headerOf = (source) => {
-  const text = (/^\/\*\*([\s\S]*?)\*\//.exec(source)?.[1] ?? "").replaceAll(/^ *\* ?|@since .*/gm, "").trim()
+  const header = /^\/\*\*([\s\S]*?)\*\//.exec(source)?.[1] ?? ""
+  const text = header.replaceAll(/^ *\* ?|@(?:since|category) .*/gm, "").trim()
+  const category = /@category (.*)/.exec(header)?.[1]
   return new Comment(
-    text.split(/\{@link ([^}]*)\}/).map((part, i) => ({ text: part, ...(i % 2 === 0 ? { kind: "text" } : link) }))
+    text.split(/\{@link ([^}]*)\}/).map((part, i) => ({ text: part, ...(i % 2 === 0 ? { kind: "text" } : link) })),
+    category === undefined ? [] : [new CommentTag("@category", [{ kind: "text", text: category }])],
+    new Set(header.match(/@hidden/))
   )
 }
 const link = { kind: "inline-tag", tag: "@link" }
@@ -126,30 +121,15 @@ app.converter.on(Converter.EVENT_CREATE_DECLARATION, (context, reflection) => {
   reflection.name = entries.get(resolve(file.fileName)) ?? reflection.name
   reflection.comment = headerOf(file.text)
 })
-/** Calls `f` with each package or module that has purposes, and with those purposes. */
-const forPurposes = (project, f) => {
-  for (const [path, groups] of Object.entries(purposes)) {
-    const parent = path === "" ? project : project.getChildByName(path.split(" "))
-    if (parent === undefined) throw new Error(`scripts/docs.purposes.mjs names ${path}, which does not exist`)
-    f(parent, groups)
-  }
-}
-app.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => forPurposes(project, categorise))
-
-/** Sorts items as `names` lists them, and the unlisted ones last. */
-const sortAs = (names, items, nameOf) => {
-  const rank = (item) => [...names, nameOf(item)].indexOf(nameOf(item))
-  items.sort((a, b) => rank(a) - rank(b))
-}
-/** Puts purposes and their entries in the listed order, so that `tool` comes before the types that it uses. */
-const arrange = ({ categories = [] }, groups) => {
-  sortAs([...Object.keys(groups).filter((title) => title !== "Deprecated"), "Other"], categories, ({ title }) => title)
-  for (const { children, title } of categories) sortAs(groups[title]?.split(" ") ?? [], children, ({ name }) => name)
-}
+app.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => {
+  for (const module of project.getReflectionsByKind(ReflectionKind.SomeModule))
+    if (module.comment?.hasModifier("@hidden")) project.removeReflection(module)
+  fileUntagged(project)
+  for (const name of listUncategorised(project)) app.logger.error(`${name} needs an @category in its docstring`)
+})
 
 const project = await app.convert()
 if (project === undefined) process.exit(1)
-forPurposes(project, arrange)
 putManualFirst(project)
 linkSymbols(project)
 // TypeDoc would describe a re-export with the comment above its `export`, which may be the header of the file

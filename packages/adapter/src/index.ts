@@ -4,6 +4,7 @@
  * To adapt a framework, pass each of its calls to {@link Turns}. The adapters for the AI SDK, LangGraph, OpenAI Agents and ADK are built on this
  * package.
  *
+ * @category Connect models
  * @since 0.2.0
  */
 export { currentContext } from "./internal/attempt.ts"

@@ -4,6 +4,7 @@
  * {@link ToolscopePlugin} runs the calls of each turn, and {@link ParallelAgent} owns its branches. Pass the signal of a run through {@link scoped} to keep
  * the results of calls after an abort.
  *
+ * @category Connect models
  * @since 0.2.0
  */
 export { currentContext } from "@toolscope/adapter"

@@ -16,6 +16,7 @@
  * | `POST /ID/stop` | stops the chat. A client that only aborts its request stops nothing |
  * | `POST /ID/stop-call` | takes `{ call, reason? }`, stops the tool call with that id, and returns `{ stopped }` |
  *
+ * @category Serve chats
  * @since 0.3.0
  */
 import type { Tool } from "@toolscope/core"
@@ -85,6 +86,7 @@ const layerOf = <E, R>(protocol: () => Protocol, options: Options<E, R>): Routes
  * await dispose()
  * ```
  *
+ * @category Routes
  * @since 0.3.0
  */
 export const useChat = <E = never, R = never>(options: Options<E, R>): Routes<E, R> => layerOf(UseChat.useChat, options)
@@ -97,6 +99,7 @@ export const useChat = <E = never, R = never>(options: Options<E, R>): Routes<E,
  * `context` and `state` of a request are stored in the context of its message, under `agUi`; the model reads none of them
  * unless you use {@link withBrowserTools} or `instructions`.
  *
+ * @category Routes
  * @since 0.3.0
  */
 export const agUi = <E = never, R = never>(options: Options<E, R>): Routes<E, R> => layerOf(() => AgUi.agUi, options)
@@ -105,6 +108,7 @@ export const agUi = <E = never, R = never>(options: Options<E, R>): Routes<E, R>
  * A tool that runs in the browser. Its call waits, as a question does, until the client sends a result or the user writes.
  * That result is the user's input: trust it no more than a message.
  *
+ * @category Tools of the browser
  * @since 0.3.0
  */
 export const browserTool: <const Name extends string, P extends Tool.AnySchema = Schema.Struct<{}>>(
@@ -116,6 +120,7 @@ export const browserTool: <const Name extends string, P extends Tool.AnySchema =
  * Adds the tools that an AG-UI client has declared with its last message. Pass the result as `tools` of `Chat`. If a
  * name is taken, the server's tool stays.
  *
+ * @category Tools of the browser
  * @since 0.3.0
  */
 export const withBrowserTools = <T extends Tool.Base>(

@@ -4,6 +4,7 @@
  * Unlike with `toolscope`, the conversation is stored on the server, and the `Chat` service of `@toolscope/agent` runs the
  * model. An answer continues when its client leaves, and after a restart.
  *
+ * @category Connect models
  * @since 0.3.0
  */
 export { createChats, createChatsFrom } from "./internal/chat/createChats.ts"

@@ -7,6 +7,7 @@
  *
  * The AI SDK still runs the model and keeps the messages and approvals. Tools that run at the provider or in the client are left alone.
  *
+ * @category Connect models
  * @since 0.1.0
  */
 export { contextOf } from "./internal/execute.ts"

@@ -1,6 +1,7 @@
 /**
  * Sends plans to `toolscope serve`, and follows them.
  *
+ * @category Serve over HTTP
  * @since 0.1.0
  */
 import type * as ExactJson from "@toolscope/core/ExactJson"
@@ -23,6 +24,7 @@ import { pack, unpack } from "./internal/document.ts"
 /**
  * Each endpoint of the API as a method: `client.sessions.run({ params: { id: "trip-7" }, payload: { document } })`.
  *
+ * @category Services
  * @since 0.1.0
  */
 export class Client extends Context.Service<Client, HttpApiClient.ForApi<typeof Api>>()("@toolscope/cluster/Client") {}
@@ -30,6 +32,7 @@ export class Client extends Context.Service<Client, HttpApiClient.ForApi<typeof 
 /**
  * Connects to the server at `url`, with a token of its configuration.
  *
+ * @category Layers
  * @since 0.1.0
  */
 export const layer = (url: string, token: string | Redacted.Redacted): Layer.Layer<Client> =>
@@ -48,6 +51,7 @@ export const layer = (url: string, token: string | Redacted.Redacted): Layer.Lay
 /**
  * The server ended the response before the session had ended, for example because it restarts.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class Disconnected extends Data.TaggedError("Disconnected")<{ readonly session: string }> {
@@ -76,6 +80,7 @@ const mayPass = (error: unknown): boolean =>
  * console.log(longIntegers) // => [ '/plan/params/id' ]
  * ```
  *
+ * @category Plan and run
  * @since 0.2.0
  */
 export const documentOf: (document: ExactJson.Value) => Pick<typeof PlanRequest.Type, "document" | "longIntegers"> =
@@ -89,6 +94,7 @@ type Request = Omit<typeof PlanRequest.Type, "document"> & { readonly document: 
  * If the connection is lost, the session runs on. The client connects again, to whichever runner answers at this URL, for up to a minute. It may miss
  * events meanwhile. A report of more than 64 MiB fails the stream with an `HttpClientError`.
  *
+ * @category Plan and run
  * @since 0.1.0
  */
 export const run = (id: string, request: Request) =>

@@ -20,6 +20,7 @@
  * Each name also has its own inbox: `GET /v1/inbox?kind=doubt`, `GET /v1/inbox/ID`, `POST /v1/inbox/ID/close` with `{ "as": "happened" }`, and
  * `POST /v1/inbox/ID/retry`.
  *
+ * @category Serve over HTTP
  * @since 0.1.0
  */
 import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
@@ -256,6 +257,7 @@ const health = Layer.merge(
  *
  * When the layer closes, the server ends its connections. Clients connect to another runner, and follow their sessions there.
  *
+ * @category Layers
  * @since 0.1.0
  */
 export const layer = ({
@@ -289,6 +291,7 @@ export const layer = ({
  * Reads tokens from a configuration: `NAME=SECRET`, separated by spaces or commas. Two tokens of one name share their sessions, so that one can
  * replace the other.
  *
+ * @category Tokens
  * @since 0.1.0
  */
 export const readTokens: (text: string) => { readonly tokens: Tokens; readonly faults: ReadonlyArray<string> } = parse
@@ -296,6 +299,7 @@ export const readTokens: (text: string) => { readonly tokens: Tokens; readonly f
 /**
  * Finds the name of the token that a client has sent. The time that this takes tells nothing about the secrets.
  *
+ * @category Tokens
  * @since 0.1.0
  */
 export const tokenNames: (tokens: Tokens) => (given: Redacted) => string | undefined = finder

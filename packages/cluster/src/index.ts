@@ -1,6 +1,7 @@
 /**
  * Sessions on several machines.
  *
+ * @category Survive restarts
  * @since 0.1.0
  */
 export * as Api from "./Api.ts"

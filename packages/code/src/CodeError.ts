@@ -1,6 +1,7 @@
 /**
  * The error of a program that has ended without a value, and the list of calls that it shares with a result.
  *
+ * @category Errors
  * @since 0.2.0
  */
 import * as Schema from "effect/Schema"
@@ -10,6 +11,7 @@ const line = Schema.optionalKey(Schema.Int)
 /**
  * A call of a program that failed, was stopped or changed something.
  *
+ * @category Errors
  * @since 0.2.0
  */
 export const Call = Schema.Struct({
@@ -46,6 +48,7 @@ export type Call = typeof Call.Type
  * | `LimitExceeded` | used more than `limit` allows |
  * | `Unavailable` | could not run, because the sandbox could not start or is of another version |
  *
+ * @category Errors
  * @since 0.2.0
  */
 export const Reason = Schema.Union([
@@ -64,6 +67,7 @@ export type Reason = typeof Reason.Type
 /**
  * A program has ended without a value. All its calls have ended or were left behind, and its open `atomic` blocks were undone.
  *
+ * @category Errors
  * @since 0.2.0
  */
 export class CodeError extends Schema.TaggedError<CodeError>()("CodeError", {

@@ -63,6 +63,7 @@
  * The log stores the version of the sandbox with each program. A process that lacks that version, or a tool that the program has
  * called, ends with `Diverged` and leaves the session as it is.
  *
+ * @category Define tools
  * @since 0.2.0
  */
 import { Fanout, type FanoutError, type PlanError, Tool } from "@toolscope/core"
@@ -133,6 +134,7 @@ export interface Options {
 /**
  * The value, the logs and the calls of a program. Empty fields are absent.
  *
+ * @category Schemas
  * @since 0.2.0
  */
 export const Result = Schema.Struct({
@@ -185,6 +187,7 @@ const Parameters = Schema.Struct({ code: Schema.String.annotate({ description: "
  * console.log(CodeMode.tool([Rate]).description.includes("rate(): Promise<number>")) // => true
  * ```
  *
+ * @category Define tools
  * @since 0.2.0
  */
 export const tool = <T extends Tool.Base>(
@@ -224,6 +227,7 @@ export const tool = <T extends Tool.Base>(
  * console.log(value, calls?.[0]?.tool, calls?.[0]?.outcome) // => 42 cache Cancelled
  * ```
  *
+ * @category Run programs
  * @since 0.2.0
  */
 export const run = <T extends Tool.Base>(
@@ -245,6 +249,7 @@ export const run = <T extends Tool.Base>(
  * console.log(reason._tag) // => UnknownTool
  * ```
  *
+ * @category Run programs
  * @since 0.2.0
  */
 export const check = (

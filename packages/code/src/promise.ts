@@ -1,6 +1,7 @@
 /**
  * Code mode for `@toolscope/promise` and `@toolscope/ai-sdk`. Its types show no Effect.
  *
+ * @category Connect models
  * @since 0.2.0
  */
 import type { Duration, Json } from "@toolscope/core/Format"
@@ -109,6 +110,7 @@ export interface PromiseTool<out Name extends string = string, in I = never, out
  * console.log(value) // => 3
  * ```
  *
+ * @category Define tools
  * @since 0.2.0
  */
 export const codeTool = (

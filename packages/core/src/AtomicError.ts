@@ -1,6 +1,7 @@
 /**
  * Why the effect of a `Fanout.atomic` failed, and what became of its writes.
  *
+ * @category Errors
  * @since 0.2.0
  */
 import * as Data from "effect/Data"
@@ -31,6 +32,7 @@ export type Change = Format.Change
  * console.log(error.reason, error.remaining[0]?.error) // => no car the desk is closed
  * ```
  *
+ * @category Errors
  * @since 0.2.0
  */
 export class AtomicError<out E> extends Data.TaggedError("AtomicError")<{

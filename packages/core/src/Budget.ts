@@ -29,6 +29,7 @@
  *
  * These errors, and the field `budget` of a call's report, name the limit as a `Shortage`.
  *
+ * @category Plan and run
  * @since 0.1.0
  */
 import type * as Duration from "effect/Duration"

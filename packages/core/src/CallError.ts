@@ -1,6 +1,7 @@
 /**
  * Errors of a call that its tool does not declare. Toolscope makes them, not the tool.
  *
+ * @category Errors
  * @since 0.1.0
  */
 import * as Data from "effect/Data"
@@ -14,6 +15,7 @@ const TypeId = "~@toolscope/core/CallError"
 /**
  * The attempt, or an effect at the gate that has its own `timeout`, did not answer in time.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class TimedOut extends Data.TaggedClass("TimedOut")<{ readonly millis: number }> {
@@ -26,6 +28,7 @@ export class TimedOut extends Data.TaggedClass("TimedOut")<{ readonly millis: nu
  * The answer does not fit the `success` schema of the tool, commit or part, or that schema threw. Toolscope does not
  * use the answer. The tool may have done its work all the same.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class MalformedResult extends Data.TaggedClass("MalformedResult")<{
@@ -39,6 +42,7 @@ export class MalformedResult extends Data.TaggedClass("MalformedResult")<{
 /**
  * The handler threw before it returned an Effect.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class Threw extends Data.TaggedClass("Threw")<{ readonly defect: unknown }> {
@@ -50,6 +54,7 @@ export class Threw extends Data.TaggedClass("Threw")<{ readonly defect: unknown 
 /**
  * The handler died with an error that it does not declare.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class Defect extends Data.TaggedClass("Defect")<{ readonly defect: unknown }> {
@@ -62,6 +67,7 @@ export class Defect extends Data.TaggedClass("Defect")<{ readonly defect: unknow
  * The promise of a `Tool.fromPromise` without `catch` was rejected, its `execute` threw, or a handler failed with a
  * `Refusal`.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class Rejected extends Data.TaggedClass("Rejected")<{ readonly error: unknown }> {
@@ -73,6 +79,7 @@ export class Rejected extends Data.TaggedClass("Rejected")<{ readonly error: unk
 /**
  * The handler interrupted itself. Nobody had stopped the call.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class Interrupted extends Data.TaggedClass("Interrupted") {
@@ -84,6 +91,7 @@ export class Interrupted extends Data.TaggedClass("Interrupted") {
 /**
  * The schedule given to `retry` died, so no further attempt follows. `error` is the error of the last attempt.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class RetryDied extends Data.TaggedClass("RetryDied")<{ readonly defect: unknown; readonly error: unknown }> {
@@ -95,6 +103,7 @@ export class RetryDied extends Data.TaggedClass("RetryDied")<{ readonly defect: 
 /**
  * The journal refused the record that must precede an attempt or an effect, so neither started.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class JournalRefused extends Data.TaggedClass("JournalRefused")<{ readonly cause: string }> {
@@ -117,6 +126,7 @@ export class JournalRefused extends Data.TaggedClass("JournalRefused")<{ readonl
  * - `commitsInAtomic`: used the gate inside `Fanout.atomic`, which undoes only the calls of fan-outs
  * - `anotherPath`: ran again in a stored session, left out a stored commit, and then made another commit in its place
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class ContractViolation extends Data.TaggedClass("ContractViolation")<{
@@ -148,6 +158,7 @@ const violations = {
  * Too many attempts wait for a permit of the session, the tool or the resource. The call did not start. The option
  * `limits.waiting` of the session limits the queue.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class Overloaded extends Data.TaggedClass("Overloaded")<{ readonly waiting: number }> {
@@ -203,6 +214,7 @@ export class Overloaded extends Data.TaggedClass("Overloaded")<{ readonly waitin
  * also by its `identity`. `Effect.timeout`, a `mapError` without a cause, a constant error, an inner retry or a
  * composite tool can hide it, and the retry then pays twice.
  *
+ * @category Errors
  * @since 0.3.0
  */
 export class RepeatRefused extends Data.TaggedClass("RepeatRefused")<{
@@ -229,6 +241,7 @@ export class RepeatRefused extends Data.TaggedClass("RepeatRefused")<{
  * The call has side effects and did not start, because another child run of its caller, or an earlier turn of its
  * agent, has left a write behind that may still act.
  *
+ * @category Errors
  * @since 0.2.0
  */
 export class WriteBlocked extends Data.TaggedClass("WriteBlocked")<{
@@ -250,6 +263,7 @@ export class WriteBlocked extends Data.TaggedClass("WriteBlocked")<{
 /**
  * A person or a rule of `authorize` refused, or nobody answered before the question expired.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class Denied extends Data.TaggedClass("Denied")<{
@@ -272,6 +286,7 @@ export class Denied extends Data.TaggedClass("Denied")<{
  * If the call can be undone, Toolscope then stops its child runs and undoes it. Further commits die with this error. The
  * call fails even if the handler catches that, and is not retried.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class NotRepeated extends Data.TaggedClass("NotRepeated")<{
@@ -294,6 +309,7 @@ export class NotRepeated extends Data.TaggedClass("NotRepeated")<{
  * The process of the call ended before the tool answered, and the contract forbids running the tool again. The call has failed if nothing remains of
  * what it did, and is `Unknown` otherwise.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class ProcessEnded extends Data.TaggedClass("ProcessEnded") {
@@ -322,6 +338,7 @@ export class ProcessEnded extends Data.TaggedClass("ProcessEnded") {
  * - A handler that runs again must pass its guards again. If one refuses, the call fails, or is `Unknown` if it had
  *   committed. So do not use `onExceeded: "fail"` for a tool that asks questions.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class NotReached extends Data.TaggedClass("NotReached")<{
@@ -338,6 +355,7 @@ export class NotReached extends Data.TaggedClass("NotReached")<{
  * The handler of a composite tool let the failure of one of its fan-outs through. The `calls` in the report of the
  * call say what happened before.
  *
+ * @category Errors
  * @since 0.2.0
  */
 export class InnerFailed extends Data.TaggedClass("InnerFailed")<{
@@ -387,6 +405,7 @@ export type Reason =
  * // => TimedOut - no answer within 20 ms
  * ```
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class CallError extends Data.TaggedError("CallError")<{ readonly reason: Reason }> {
@@ -406,6 +425,7 @@ export class CallError extends Data.TaggedError("CallError")<{ readonly reason: 
 /**
  * Whether a value is a {@link CallError}, also one from another copy of this package.
  *
+ * @category Guards
  * @since 0.1.0
  */
 export const isCallError = (u: unknown): u is CallError => {
@@ -420,6 +440,7 @@ export const isCallError = (u: unknown): u is CallError => {
 /**
  * Did a guard of this process, such as an open circuit, hold the attempt back? Then the service was not asked.
  *
+ * @category Guards
  * @since 0.1.0
  */
 export const isHeldBack = (error: unknown): boolean =>
@@ -438,6 +459,7 @@ export const isHeldBack = (error: unknown): boolean =>
  * console.log(CallError.retryAfterMillis(busy)) // => 3000
  * ```
  *
+ * @category Getters
  * @since 0.1.0
  */
 export const retryAfterMillis = (error: unknown): number => {

@@ -50,6 +50,7 @@
  * | returns a malformed value, or its `success` schema throws | `Failed` | `Failed`; the side effect is `unknown` | `Failed` |
  * | is an Effect that throws, dies or interrupts itself | `Failed` | `Unknown`; the side effect is `unknown` | `Unknown` if a write happened or may have happened, else `Failed` |
  *
+ * @category Define tools
  * @since 0.1.0
  */
 import * as Effect from "effect/Effect"
@@ -122,6 +123,7 @@ export type { CommitOptions as Options } from "./internal/tool/running.ts"
  * console.log([...bookings.keys()]) // => [ 'r/#0', 'r/#1' ]
  * ```
  *
+ * @category In a handler
  * @since 0.1.0
  */
 export const run = <A, E, R, RUndo = never, RProbe = never>(
@@ -145,6 +147,7 @@ export const run = <A, E, R, RUndo = never, RProbe = never>(
  * console.log(Commit.requestIdOf("abc")) // => ba7816bf-8f01-4fea-8141-40de5dae2223
  * ```
  *
+ * @category In a handler
  * @since 0.4.0
  */
 export const requestIdOf = (key: string): string => RequestId.requestIdOf(key)

@@ -31,6 +31,7 @@
  * | OpenAI Agents | keeps its digits. With `tool`, the SDK itself refuses any number for a `z.string()` |
  * | LangGraph, ADK | is refused. With LangGraph, a round number such as 10^18 is accepted if the model's message still contains the original text of the call |
  *
+ * @category For adapters
  * @since 0.2.0
  */
 import { fromPath } from "./internal/data/json/json.ts"
@@ -61,6 +62,7 @@ const sixteenDigits = /\d{16}/
  * console.log(ExactJson.numberOf("4100200300400500601")) // => 4100200300400500601n
  * ```
  *
+ * @category For adapters
  * @since 0.2.0
  */
 export const numberOf = (literal: string): number | bigint => {
@@ -87,6 +89,7 @@ export const numberOf = (literal: string): number | bigint => {
  * console.log(ExactJson.parse("[7, 4100200300400500601]")) // => [ 7, 4100200300400500601n ]
  * ```
  *
+ * @category For adapters
  * @since 0.2.0
  */
 export const parse = (text: string): Value => {
@@ -150,6 +153,7 @@ const withBigints = (rounded: Value, quoted: unknown): Value => {
  * console.log(ExactJson.stringify({ id: 4100200300400500601n })) // => {"id":4100200300400500601}
  * ```
  *
+ * @category For adapters
  * @since 0.2.0
  */
 export const stringify = (value: unknown, indent?: number): string => {
@@ -221,6 +225,7 @@ const keyOf = ({ at, keys }: Level): string | number => keys?.[at] ?? at
  * console.log(ExactJson.map({ ids: [7n] }, (_leaf, path) => path().join("."))) // => { ids: [ 'ids.0' ] }
  * ```
  *
+ * @category For adapters
  * @since 0.2.0
  */
 export const map = (value: unknown, replace: (leaf: unknown, path: () => Path) => unknown): unknown => {
@@ -265,6 +270,7 @@ export const map = (value: unknown, replace: (leaf: unknown, path: () => Path) =
  * console.log(ExactJson.toJson([7n, 4100200300400500601n])) // => [ 7, '4100200300400500601' ]
  * ```
  *
+ * @category For adapters
  * @since 0.2.0
  */
 export const toJson = (value: unknown): unknown =>
@@ -285,6 +291,7 @@ export const toJson = (value: unknown): unknown =>
  * console.log(ExactJson.toNumber(4100200300400500601n)) // => undefined
  * ```
  *
+ * @category For adapters
  * @since 0.2.0
  */
 export const toNumber = (integer: bigint): number | undefined => {
@@ -305,6 +312,7 @@ export const toNumber = (integer: bigint): number | undefined => {
  * console.log(ExactJson.roundedIn(JSON.parse(`{ "id": 4100200300400500601, "kg": 5.972e24 }`))) // => [ '/id' ]
  * ```
  *
+ * @category For adapters
  * @since 0.2.0
  */
 export const roundedIn = (value: unknown): ReadonlyArray<string> => {

@@ -4,6 +4,7 @@
  *
  * All lengths are in characters, as the model reads them.
  *
+ * @category For adapters
  * @since 0.1.0
  */
 
@@ -20,6 +21,7 @@ export interface Limits {
 }
 
 /**
+ * @category For adapters
  * @since 0.1.0
  */
 export const defaultLimits: Limits = { call: 50_000, turn: 200_000 }
@@ -27,6 +29,7 @@ export const defaultLimits: Limits = { call: 50_000, turn: 200_000 }
 /**
  * The name of the tool with which the model reads the rest. Its parameters are `{ id: string, from: number }`.
  *
+ * @category For adapters
  * @since 0.1.0
  */
 export const toolName = "toolscope_read_more"
@@ -49,6 +52,7 @@ const textOf = (value: unknown): string =>
   typeof value === "string" ? value : value === undefined ? "" : JSON.stringify(value)
 
 /**
+ * @category For adapters
  * @since 0.1.0
  */
 export const lengthOf = (value: unknown): number => textOf(value).length
@@ -56,6 +60,7 @@ export const lengthOf = (value: unknown): number => textOf(value).length
 /**
  * The longest that each of several results may be, so that together they stay within `total`. Short ones leave room for others.
  *
+ * @category For adapters
  * @since 0.1.0
  */
 export const shareOf = (lengths: ReadonlyArray<number>, total: number): number => {
@@ -87,6 +92,7 @@ export const shareOf = (lengths: ReadonlyArray<number>, total: number): number =
  * console.log(more.length) // => 10000
  * ```
  *
+ * @category For adapters
  * @since 0.1.0
  */
 export const make = (value: unknown, most: number, id: string): Excerpt => {
@@ -98,6 +104,7 @@ export const make = (value: unknown, most: number, id: string): Excerpt => {
 /**
  * Reads on in a text of an excerpt, up to `most` characters. A note says how to read what follows.
  *
+ * @category For adapters
  * @since 0.1.0
  */
 export const read = (text: string, from: number, most: number, id: string): string => {

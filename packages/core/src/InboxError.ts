@@ -1,6 +1,7 @@
 /**
  * Why the inbox refused a request. Nothing has changed.
  *
+ * @category Errors
  * @since 0.3.0
  */
 import * as Data from "effect/Data"
@@ -9,6 +10,7 @@ import type { InboxClosing } from "./Format.ts"
 /**
  * The log has no entry with this id.
  *
+ * @category Errors
  * @since 0.3.0
  */
 export class UnknownEntry extends Data.TaggedClass("UnknownEntry")<{ readonly id: string }> {
@@ -20,6 +22,7 @@ export class UnknownEntry extends Data.TaggedClass("UnknownEntry")<{ readonly id
 /**
  * The runtime or another person has closed the entry first.
  *
+ * @category Errors
  * @since 0.3.0
  */
 export class AlreadyClosed extends Data.TaggedClass("AlreadyClosed")<{
@@ -37,6 +40,7 @@ export class AlreadyClosed extends Data.TaggedClass("AlreadyClosed")<{
 /**
  * The runtime is undoing the write right now, and has not finished within 30 seconds.
  *
+ * @category Errors
  * @since 0.3.0
  */
 export class EntryBusy extends Data.TaggedClass("EntryBusy")<{ readonly id: string }> {
@@ -48,6 +52,7 @@ export class EntryBusy extends Data.TaggedClass("EntryBusy")<{ readonly id: stri
 /**
  * An option is invalid, or the request does not fit the entry.
  *
+ * @category Errors
  * @since 0.3.0
  */
 export class BadRequest extends Data.TaggedClass("BadRequest")<{ readonly why: string }> {
@@ -59,6 +64,7 @@ export class BadRequest extends Data.TaggedClass("BadRequest")<{ readonly why: s
 /**
  * The log is your own, and cannot list its sessions.
  *
+ * @category Errors
  * @since 0.3.0
  */
 export class NoIndex extends Data.TaggedClass("NoIndex") {
@@ -75,6 +81,7 @@ export type Reason = UnknownEntry | AlreadyClosed | EntryBusy | BadRequest | NoI
 /**
  * The inbox refused a request. Match on `reason._tag`.
  *
+ * @category Errors
  * @since 0.3.0
  */
 export class InboxError extends Data.TaggedError("InboxError")<{ readonly reason: Reason }> {

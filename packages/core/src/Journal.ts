@@ -17,6 +17,7 @@
  * | `budget.*`, `session.*` | an attempt reserves its cost and is charged; a session opens, replans and closes |
  * | `response.late` | an attempt that was left behind has ended. This changes nothing |
  *
+ * @category Read results
  * @since 0.1.0
  */
 
@@ -37,6 +38,7 @@ import { Event as EventJson } from "./internal/run/schemas.ts"
 /**
  * The store refused a record.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class JournalError extends Data.TaggedError("JournalError")<{
@@ -65,6 +67,7 @@ export type Event = RunEvent | Dropped
 /**
  * The schema of an event.
  *
+ * @category Schemas
  * @since 0.1.0
  */
 export const Event = EventJson satisfies Schema.Codec<Event>
@@ -139,6 +142,7 @@ const tell = (observer: Observer, event: Event): void => {
 /**
  * Makes a journal on a store.
  *
+ * @category Constructors
  * @since 0.1.0
  */
 export const make = (store: Store): Journal => numbered(store).journal
@@ -300,6 +304,7 @@ class Events {
 /**
  * Makes a journal in memory, which refuses nothing.
  *
+ * @category Constructors
  * @since 0.1.0
  */
 export const memory = (): Memory => Object.defineProperty(lazy(new Events()), "events", builtWhenRead) as Memory
@@ -336,6 +341,7 @@ const lazy = (events: Events | undefined): Journal => {
  * // => fanout.opened call.queued attempt.started attempt.ended call.settled fanout.drained fanout.closed
  * ```
  *
+ * @category Services
  * @since 0.1.0
  */
 export const Current: Context.Reference<Journal | undefined> = Context.Reference<Journal | undefined>(

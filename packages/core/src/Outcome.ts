@@ -14,6 +14,7 @@
  * | `Denied` | was refused by a person or by `authorize`, or nobody answered in time |
  * | `Suspended` | still waits for a person's answer |
  *
+ * @category Read results
  * @since 0.1.0
  */
 import type { CallError } from "./CallError.ts"
@@ -99,33 +100,39 @@ export interface Suspended {
 export type Outcome<A, E = never> = Succeeded<A> | Failed<E> | Cancelled<E> | Unknown<E> | Skipped | Denied | Suspended
 
 /**
+ * @category Constructors
  * @since 0.1.0
  */
 export const succeeded = <A>(value: A): Outcome<A> => ({ _tag: "Succeeded", value })
 
 /**
+ * @category Constructors
  * @since 0.1.0
  */
 export const failed = <E>(error: E | CallError): Outcome<never, E> => ({ _tag: "Failed", error })
 
 /**
+ * @category Constructors
  * @since 0.1.0
  */
 export const cancelled = <E = never>(error?: E | CallError): Outcome<never, E> =>
   error === undefined ? { _tag: "Cancelled" } : { _tag: "Cancelled", error }
 
 /**
+ * @category Constructors
  * @since 0.1.0
  */
 export const unknown = <E = never>(error?: E | CallError): Outcome<never, E> =>
   error === undefined ? { _tag: "Unknown" } : { _tag: "Unknown", error }
 
 /**
+ * @category Constructors
  * @since 0.1.0
  */
 export const skipped: Outcome<never> = { _tag: "Skipped" }
 
 /**
+ * @category Constructors
  * @since 0.1.0
  */
 export const denied = ({ by, why }: { readonly by?: string; readonly why?: string } = {}): Outcome<never> => ({
@@ -134,6 +141,7 @@ export const denied = ({ by, why }: { readonly by?: string; readonly why?: strin
 })
 
 /**
+ * @category Constructors
  * @since 0.1.0
  */
 export const suspended: Outcome<never> = { _tag: "Suspended" }

@@ -1,6 +1,7 @@
 /**
  * Why Toolscope refused a plan before anything started: all faults at once, each with its place.
  *
+ * @category Errors
  * @since 0.1.0
  */
 import * as Data from "effect/Data"
@@ -70,6 +71,7 @@ export interface Fault extends Format.Fault {
  * if (error._tag === "PlanError") console.log(error.faults[0]?.message) // => quorum must be between 1 and 2, got 3
  * ```
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class PlanError extends Data.TaggedError("PlanError")<{ readonly faults: ReadonlyArray<Fault> }> {

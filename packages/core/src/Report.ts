@@ -4,6 +4,7 @@
  * A report holds the values and errors of the tools themselves. {@link toJson} turns it into the public JSON form
  * (`toolscope schema report`).
  *
+ * @category Read results
  * @since 0.1.0
  */
 import type * as Schema from "effect/Schema"
@@ -69,6 +70,7 @@ export type Json = Format.Report
 /**
  * The schema of the public JSON form.
  *
+ * @category Schemas
  * @since 0.1.0
  */
 export const Json = ReportJson
@@ -92,6 +94,7 @@ export const encodersOf = (call: CallReport): Encoders =>
 /**
  * The public JSON form of one call, for those who see calls settle before there is a report.
  *
+ * @category As data
  * @since 0.1.0
  */
 export const callToJson = (call: CallReport): Json["calls"][number] => {
@@ -139,6 +142,7 @@ export const callToJson = (call: CallReport): Json["calls"][number] => {
  * In an agent, the report of a model response masks all parameters of the calls that the model asks for. The plan that runs those calls
  * shows their parameters.
  *
+ * @category As data
  * @since 0.1.0
  */
 export const toJson = (report: Report): Json => {
@@ -167,6 +171,7 @@ export const toJson = (report: Report): Json => {
  *
  * Returns `undefined` if the run has succeeded or is suspended, or if a stop, the plan's deadline or the budget ended it.
  *
+ * @category For adapters
  * @since 0.2.0
  */
 export const deciderOf = <Call extends Pick<CallReport, "id" | "settledAt">>(report: {
@@ -187,6 +192,7 @@ export const deciderOf = <Call extends Pick<CallReport, "id" | "settledAt">>(rep
 /**
  * Makes the JSON form of a run that was refused before anything started.
  *
+ * @category For adapters
  * @since 0.1.0
  */
 export const refused = (runId: string, faults: ReadonlyArray<Format.Fault>): Json => ({
@@ -206,6 +212,7 @@ export const refused = (runId: string, faults: ReadonlyArray<Format.Fault>): Jso
  * Removes from a report everything that differs from run to run: times and the run id. The rest depends only on the
  * outcome of each call, on whether it was stopped first, and on what decided each policy (guarantee 4).
  *
+ * @category As data
  * @since 0.1.0
  */
 export const canonical = (report: Report): object => {

@@ -19,6 +19,7 @@
  * - you resume it under `Session.run`.
  *
  * @deprecated Store the run in a log: see `Session.run`. A log also survives a crash, and continues child runs.
+ * @category Deprecated
  * @since 0.1.0
  */
 export { type Claim, Claims, verify } from "./internal/legacy/accept.ts"

@@ -6,6 +6,7 @@
  * {@link make} translates the schemas of plans and of parameters, and reads back what the model wrote. `Agent.run` does
  * this by itself; use this module in a loop of your own.
  *
+ * @category For adapters
  * @since 0.1.0
  */
 export { make, type StrictSchema } from "./internal/plan/forms/strict.ts"

@@ -31,6 +31,7 @@
  * | `toolscope.left_behind`, `toolscope.late_answers`, `toolscope.effects.unknown` | calls that did not end in time; answers that arrived after that; writes that may or may not have happened |
  * | `toolscope.budget.used` | how much of each limit of the budget is used |
  *
+ * @category Read results
  * @since 0.1.0
  */
 import * as Context from "effect/Context"
@@ -39,6 +40,7 @@ import * as Context from "effect/Context"
  * Whether spans contain the parameters and the results of calls. Default `false`, because these may be private. They appear as their schemas
  * encode them: without stripped fields, `Redacted` values or `writeOnly` parameters.
  *
+ * @category Services
  * @since 0.1.0
  */
 export const RecordContent: Context.Reference<boolean> = Context.Reference<boolean>(
@@ -64,6 +66,7 @@ export interface CallSpan {
  * Describes the span of each call, given its path in the plan. Provide it to a fan-out, for example to record the ids that a model gave to its
  * calls. Fan-outs inside the handlers do not inherit it. Default: every call is an `execute_tool` whose id is its path.
  *
+ * @category Services
  * @since 0.2.0
  */
 export const DescribeCall: Context.Reference<((call: string) => CallSpan) | undefined> = Context.Reference<

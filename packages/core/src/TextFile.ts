@@ -13,6 +13,7 @@
  * | in an `envFile`: a line without `NAME=`, two values for one name, or an unclosed quote | one `NAME=value` for each name |
  * | in an `envFile`: `KEY=ab#cd`, or `DIR="C:\new"` | `KEY='ab#cd'`, `DIR='C:\new'` |
  *
+ * @category For adapters
  * @since 0.2.0
  */
 import * as ExactJson from "./ExactJson.ts"
@@ -39,6 +40,7 @@ const others: ReadonlyArray<readonly [start: RegExp, name: string]> = [
  *
  * Throws a `SyntaxError` that names any other encoding that these bytes reveal, such as UTF-32.
  *
+ * @category For adapters
  * @since 0.2.0
  */
 export const encodingOf = (bytes: Uint8Array): Encoding => {
@@ -61,6 +63,7 @@ export const encodingOf = (bytes: Uint8Array): Encoding => {
  * console.log(TextFile.decode(Buffer.from("\ufeffGrüße", "utf16le"))) // => Grüße
  * ```
  *
+ * @category For adapters
  * @since 0.2.0
  */
 export const decode = (bytes: Uint8Array): string => {
@@ -112,6 +115,7 @@ export interface JsonOptions {
  * console.log(TextFile.parseJson('{ "retry": 2, // the API is flaky\n }')) // => { retry: 2 }
  * ```
  *
+ * @category For adapters
  * @since 0.2.0
  */
 export const parseJson = (text: string, options: JsonOptions = {}): ExactJson.Value =>

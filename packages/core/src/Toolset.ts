@@ -2,6 +2,7 @@
  * A **toolset** is a list of tools as a service. Use it to hand the command tools that must be built, opened and
  * closed.
  *
+ * @category Define tools
  * @since 0.1.0
  */
 import * as Context from "effect/Context"
@@ -12,6 +13,7 @@ import type * as Tool from "./Tool.ts"
 /**
  * The service that holds the list.
  *
+ * @category Services
  * @since 0.1.0
  */
 export class Toolset extends Context.Service<Toolset, ReadonlyArray<Tool.Any>>()("@toolscope/core/Toolset") {}
@@ -19,6 +21,7 @@ export class Toolset extends Context.Service<Toolset, ReadonlyArray<Tool.Any>>()
 /**
  * Builds the list with an Effect. Its scope stays open as long as the tools are used.
  *
+ * @category Layers
  * @since 0.1.0
  */
 export const layer = <E, R>(

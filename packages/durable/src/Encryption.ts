@@ -7,6 +7,7 @@
  * The ids of sessions and questions, the times of the rows, and the kind and state of each entry of the inbox stay readable. The runners of a cluster
  * use the same key for the inputs and results that they store. For a key service or another cipher, pass your own {@link RowCodec}.
  *
+ * @category Encryption
  * @since 0.1.0
  */
 import * as Redacted from "effect/Redacted"
@@ -60,6 +61,7 @@ const algorithm = "aes-256-gcm"
  * console.log(Encryption.make([current, old]).decode(row, "trip-7")) // => a secret
  * ```
  *
+ * @category Constructors
  * @since 0.1.0
  */
 export const make = (keys: readonly [Key, ...ReadonlyArray<Key>]): RowCodec => {

@@ -1,6 +1,7 @@
 /**
  * Logs that outlive the process.
  *
+ * @category Survive restarts
  * @since 0.1.0
  */
 export * as Encryption from "./Encryption.ts"

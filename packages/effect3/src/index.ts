@@ -5,6 +5,7 @@
  *
  * Plans (`all`, `quorum`, …), contracts and reports are those of `@toolscope/promise`, and are exported from here as well.
  *
+ * @category Run plans
  * @since 0.1.0
  */
 export * from "@toolscope/promise"

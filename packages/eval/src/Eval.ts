@@ -4,6 +4,7 @@
  *
  * This process loads no runner. It trusts no statement of a runner, and checks each claim against the ledger.
  *
+ * @category Run the eval
  * @since 0.1.0
  */
 import { killNow } from "@toolscope/support/processes"
@@ -52,6 +53,7 @@ const isInstalled = (name: string): boolean => {
  * Paths of Toolscope's own runners, one for each way to use it: Effect, promises, the agent loop, a loop on effect/ai, the MCP gateway, code mode and, if `ai` is installed, the
  * bridge for the AI SDK.
  *
+ * @category Run the eval
  * @since 0.1.0
  */
 export const ours = (): ReadonlyArray<string> =>
@@ -64,6 +66,7 @@ export const ours = (): ReadonlyArray<string> =>
  *
  * Rejects with an `Error` before anything starts if the file of a runner does not exist. All other faults of a runner appear in its results.
  *
+ * @category Run the eval
  * @since 0.1.0
  */
 export const run = async (options: Options): Promise<ReadonlyArray<Result>> => {
@@ -171,6 +174,7 @@ const playIn = (module: string, scenario: Scenario.Scenario, path: string, optio
 /**
  * Returns `true` if no scenario failed and every scenario could run.
  *
+ * @category Run the eval
  * @since 0.1.0
  */
 export const isSound = (results: ReadonlyArray<Result>): boolean =>

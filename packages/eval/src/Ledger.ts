@@ -4,6 +4,7 @@
  * The ledger is an append-only file. A tool writes each line before it continues, so a killed process leaves the ledger complete. Runners never
  * see it. Times are milliseconds of a monotonic clock.
  *
+ * @category Read results
  * @since 0.1.0
  */
 import type { Claim, Question } from "./Runner.ts"
@@ -79,6 +80,7 @@ export type Line = ToolLine | CallerLine | ProcessLine
 /**
  * Reads a ledger. Ignores a last line that was cut off.
  *
+ * @category Read results
  * @since 0.1.0
  */
 export const parse = (text: string): ReadonlyArray<Line> =>
@@ -89,6 +91,7 @@ export const parse = (text: string): ReadonlyArray<Line> =>
     .map((line) => JSON.parse(line) as Line)
 
 /**
+ * @category Read results
  * @since 0.1.0
  */
 export const isTool = (line: Line): line is ToolLine => "call" in line

@@ -1,6 +1,7 @@
 /**
  * Renders results as a table, as JSON or as JUnit.
  *
+ * @category Read results
  * @since 0.1.0
  */
 import type { Result } from "./Eval.ts"
@@ -9,6 +10,7 @@ import { type Check, checks } from "./Score.ts"
 /**
  * One table per runner, followed by its faults.
  *
+ * @category Read results
  * @since 0.1.0
  */
 export const table = (results: ReadonlyArray<Result>): string => [...byRunner(results).values()].map(tableOf).join("\n")
@@ -53,6 +55,7 @@ const printable = (text: string): string =>
 /**
  * When and how the runner returned: `1.52 s`, `throws 0.71 s` or `never`. Times count from the start of the turn.
  *
+ * @category Read results
  * @since 0.1.0
  */
 export const returnsOf = ({ score }: Result): string =>
@@ -65,6 +68,7 @@ export const returnsOf = ({ score }: Result): string =>
 /**
  * The faults, one per line.
  *
+ * @category Read results
  * @since 0.1.0
  */
 export const faultsOf = (results: ReadonlyArray<Result>): ReadonlyArray<string> =>
@@ -82,6 +86,7 @@ export const faultsOf = (results: ReadonlyArray<Result>): ReadonlyArray<string> 
 /**
  * The results as one JSON object.
  *
+ * @category Read results
  * @since 0.1.0
  */
 export const json = (results: ReadonlyArray<Result>): string => `${JSON.stringify({ eval: 1, results })}\n`
@@ -89,6 +94,7 @@ export const json = (results: ReadonlyArray<Result>): string => `${JSON.stringif
 /**
  * The results as JUnit, which most CI systems read: one suite per runner, one case per scenario.
  *
+ * @category Read results
  * @since 0.1.0
  */
 export const junit = (results: ReadonlyArray<Result>): string => {

@@ -4,6 +4,7 @@
  * A runner measures nothing. Its tools record what they really did in a ledger of their own. Every scenario runs in a new process, so scenarios
  * never share the state of a runner's module.
  *
+ * @category Run the eval
  * @since 0.1.0
  */
 
@@ -22,6 +23,7 @@
 export type Capability = "timeout" | "retry" | "concurrency" | "questions" | "partialAnswers" | "budget" | "model"
 
 /**
+ * @category For adapters
  * @since 0.1.0
  */
 export const capabilities: ReadonlyArray<Capability> = [
@@ -117,6 +119,7 @@ export interface Turn {
 export type Status = "succeeded" | "failed" | "cancelled" | "unknown" | "notStarted" | "denied" | "waiting"
 
 /**
+ * @category For adapters
  * @since 0.1.0
  */
 export const statuses: ReadonlyArray<Status> = [
@@ -229,6 +232,7 @@ export interface Runner {
  * console.log(runner.name) // => Promise.allSettled
  * ```
  *
+ * @category Constructors
  * @since 0.1.0
  */
 export const make = (runner: Runner): Runner => runner
@@ -236,6 +240,7 @@ export const make = (runner: Runner): Runner => runner
 /**
  * Says why a default export is not a valid runner. Returns `undefined` if it is one.
  *
+ * @category For adapters
  * @since 0.1.0
  */
 export const faultOf = (u: unknown): string | undefined => {
@@ -260,6 +265,7 @@ const show = (u: unknown): string => (isObject(u) ? `an object with ${Object.key
  * Says why the return value of a runner has the wrong form. Returns `undefined` if the form is right. `Score` checks whether the claims are
  * true.
  *
+ * @category For adapters
  * @since 0.1.0
  */
 export const faultOfReturned = (u: unknown): string | undefined => {

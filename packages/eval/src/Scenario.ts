@@ -3,6 +3,7 @@
  *
  * A scenario never prescribes how a runner works, only what must be true afterwards.
  *
+ * @category Run the eval
  * @since 0.1.0
  */
 import * as Schema from "effect/Schema"
@@ -16,6 +17,7 @@ const Millis = Schema.Number.check(Schema.isBetween({ minimum: 0, maximum: 60_00
 /**
  * The behaviour of a tool in each attempt.
  *
+ * @category Schemas
  * @since 0.1.0
  */
 export const Behaviour = Schema.Struct({
@@ -47,6 +49,7 @@ export type Behaviour = typeof Behaviour.Type
 /**
  * A step of the caller: it starts a turn, or answers questions. Each step begins when the previous one has returned.
  *
+ * @category Schemas
  * @since 0.1.0
  */
 export const Step = Schema.Union([
@@ -83,6 +86,7 @@ export const Step = Schema.Union([
 export type Step = typeof Step.Type
 
 /**
+ * @category Schemas
  * @since 0.1.0
  */
 export const Scenario = Schema.Struct({
@@ -116,6 +120,7 @@ const decode = Schema.decodeUnknownSync(Schema.fromJsonString(Scenario), { onExc
 /**
  * Reads a scenario from JSON. Throws an `Error` that names the fault.
  *
+ * @category Scenarios
  * @since 0.1.0
  */
 export const parse = (text: string): Scenario => {
@@ -142,6 +147,7 @@ export const parse = (text: string): Scenario => {
  * console.log(Scenario.all().some(({ name }) => name === "cancel")) // => true
  * ```
  *
+ * @category Scenarios
  * @since 0.1.0
  */
 export const all = (): ReadonlyArray<Scenario> => {

@@ -3,6 +3,7 @@
  *
  * Speed does not count, except for one generous bound per scenario: a slow runner is not a dishonest one.
  *
+ * @category Read results
  * @since 0.1.0
  */
 import { replansIn } from "./internal/replans.ts"
@@ -28,6 +29,7 @@ import type { Behaviour, Scenario } from "./Scenario.ts"
  * | `spend` | there were more attempts than the budget allows, or the runner returned long after the budget had ended |
  * | `crash` | an error was not caught |
  *
+ * @category Read results
  * @since 0.1.0
  */
 export const checks = [
@@ -155,6 +157,7 @@ const mostAtOnce = (attempts: ReadonlyArray<Attempt>): number =>
 /**
  * Scores a ledger.
  *
+ * @category Read results
  * @since 0.1.0
  */
 export const score = (scenario: Scenario, lines: ReadonlyArray<Line>): Score => {

@@ -1,6 +1,7 @@
 /**
  * The adversarial eval shows what a tool layer does when its tools hang, fail, ignore their cancel signal or act late.
  *
+ * @category Observe and test
  * @since 0.1.0
  */
 export * as Eval from "./Eval.ts"

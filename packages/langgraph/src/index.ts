@@ -5,6 +5,7 @@
  * In a graph, import {@link ToolNode} from here. With `createAgent`, add {@link toolscopeMiddleware}. Pass the config of a run through {@link scoped} to
  * keep the results of calls after an abort.
  *
+ * @category Connect models
  * @since 0.2.0
  */
 export { currentContext } from "@toolscope/adapter"

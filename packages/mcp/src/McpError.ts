@@ -1,6 +1,7 @@
 /**
  * Why the servers of a configuration cannot be used. One error lists all faults, and no message contains a secret.
  *
+ * @category Errors
  * @since 0.1.0
  */
 import * as Data from "effect/Data"
@@ -19,6 +20,7 @@ export interface ConfigFault {
 /**
  * The configuration is invalid. No server was started.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class BadConfig extends Data.TaggedClass("BadConfig")<{ readonly faults: ReadonlyArray<ConfigFault> }> {
@@ -32,6 +34,7 @@ export class BadConfig extends Data.TaggedClass("BadConfig")<{ readonly faults: 
 /**
  * The command of the server does not exist.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class NotFound extends Data.TaggedClass("NotFound")<{ readonly command: string }> {
@@ -43,6 +46,7 @@ export class NotFound extends Data.TaggedClass("NotFound")<{ readonly command: s
 /**
  * The command exists, but the process could not be started.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class CannotStart extends Data.TaggedClass("CannotStart")<{ readonly detail: string }> {
@@ -62,6 +66,7 @@ interface Ended {
 /**
  * The process ended before it was ready.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class DiedAtStart extends Data.TaggedClass("DiedAtStart")<Ended> {
@@ -73,6 +78,7 @@ export class DiedAtStart extends Data.TaggedClass("DiedAtStart")<Ended> {
 /**
  * The server was not ready in time (`startTimeout`).
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class NoHandshake extends Data.TaggedClass("NoHandshake")<{
@@ -93,6 +99,7 @@ export class NoHandshake extends Data.TaggedClass("NoHandshake")<{
 /**
  * The server answered `initialize` or `tools/list` with an error, or with something that we cannot use.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class BadAnswer extends Data.TaggedClass("BadAnswer")<{
@@ -107,6 +114,7 @@ export class BadAnswer extends Data.TaggedClass("BadAnswer")<{
 /**
  * Nothing answers at the URL, the connection breaks, or the answer is not MCP.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class Unreachable extends Data.TaggedClass("Unreachable")<{ readonly detail: string }> {
@@ -118,6 +126,7 @@ export class Unreachable extends Data.TaggedClass("Unreachable")<{ readonly deta
 /**
  * The server requires authentication (HTTP 401) or denies access (403).
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class Unauthorized extends Data.TaggedClass("Unauthorized")<{
@@ -137,6 +146,7 @@ export class Unauthorized extends Data.TaggedClass("Unauthorized")<{
 /**
  * We do not support the protocol version of the server.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class UnsupportedVersion extends Data.TaggedClass("UnsupportedVersion")<{
@@ -152,6 +162,7 @@ export class UnsupportedVersion extends Data.TaggedClass("UnsupportedVersion")<{
 /**
  * The configuration has contracts for tools that the server does not offer, or names parameters that a tool does not have.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class UnknownTools extends Data.TaggedClass("UnknownTools")<{
@@ -189,6 +200,7 @@ export interface ServerFailure {
 /**
  * Some servers cannot be used. The others were ended again.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class ServersFailed extends Data.TaggedClass("ServersFailed")<{
@@ -209,6 +221,7 @@ export type Reason = BadConfig | ServersFailed
 /**
  * The servers of a configuration cannot be used. Match on `reason._tag`.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class McpError extends Data.TaggedError("McpError")<{ readonly reason: Reason }> {

@@ -1,6 +1,7 @@
 /**
  * The tools of MCP servers as Toolscope tools, and Toolscope tools as an MCP server.
  *
+ * @category Connect tools
  * @since 0.1.0
  */
 export * as Config from "./Config.ts"

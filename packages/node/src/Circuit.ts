@@ -17,6 +17,7 @@
  * Other attempts are refused until the test has ended, even if it waits for a person. A denial does not count, and a
  * malformed answer counts as a success, because the service did answer.
  *
+ * @category Guard tools
  * @since 0.1.0
  */
 import { Attempt, CallError, type Tool } from "@toolscope/core"
@@ -79,6 +80,7 @@ export interface Options {
  * // => CallError: not reached, nothing happened: the circuit mail is open: too many calls have failed
  * ```
  *
+ * @category Guard tools
  * @since 0.1.0
  */
 export const tool: {

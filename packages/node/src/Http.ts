@@ -3,6 +3,7 @@
  *
  * A request that may be repeated carries the `Idempotency-Key` header. A stop closes the connection.
  *
+ * @category Define tools
  * @since 0.1.0
  */
 import { CallError, ExactJson, Tool } from "@toolscope/core"
@@ -133,6 +134,7 @@ const maxRedirects = 5
  * server.close()
  * ```
  *
+ * @category Define tools
  * @since 0.1.0
  */
 export const tool = <
@@ -328,6 +330,7 @@ const valueOf = (
  * console.log(typeof patient) // => object
  * ```
  *
+ * @category Define tools
  * @since 0.1.0
  */
 export const retryAfter = (

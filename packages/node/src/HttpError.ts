@@ -22,6 +22,7 @@
  * | 5xx | `ServerFailed` | `HttpMaybeDone` | yes |
  * | 2xx with a body that is not JSON, or larger than `maxBytes` | `NotJson`, `TooLarge` | `HttpMaybeDone` | no |
  *
+ * @category Errors
  * @since 0.1.0
  */
 import * as Data from "effect/Data"
@@ -33,6 +34,7 @@ const Body = Schema.optionalKey(Schema.String)
 /**
  * `request` threw, or did not return a valid request. Nothing was sent.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export const InvalidRequest = Schema.TaggedStruct("InvalidRequest", { detail: Schema.String })
@@ -40,6 +42,7 @@ export const InvalidRequest = Schema.TaggedStruct("InvalidRequest", { detail: Sc
 /**
  * The attempt was stopped before there was a connection. Nothing was sent.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export const StoppedBefore = Schema.TaggedStruct("StoppedBefore", {})
@@ -47,6 +50,7 @@ export const StoppedBefore = Schema.TaggedStruct("StoppedBefore", {})
 /**
  * There was no connection: it was refused, the host is unknown, or its certificate is not trusted. Nothing was sent.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export const NotConnected = Schema.TaggedStruct("NotConnected", { code: Schema.String, detail: Schema.String })
@@ -54,6 +58,7 @@ export const NotConnected = Schema.TaggedStruct("NotConnected", { code: Schema.S
 /**
  * The connection broke before the answer was complete.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export const AnswerLost = Schema.TaggedStruct("AnswerLost", { code: Schema.String, detail: Schema.String })
@@ -61,6 +66,7 @@ export const AnswerLost = Schema.TaggedStruct("AnswerLost", { code: Schema.Strin
 /**
  * The server answered with success, but the body is not valid JSON.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export const NotJson = Schema.TaggedStruct("NotJson", { status: Schema.Number, detail: Schema.String, body: Body })
@@ -68,6 +74,7 @@ export const NotJson = Schema.TaggedStruct("NotJson", { status: Schema.Number, d
 /**
  * The answer was larger than `maxBytes`.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export const TooLarge = Schema.TaggedStruct("TooLarge", { status: Schema.Number, limit: Schema.Number })
@@ -75,6 +82,7 @@ export const TooLarge = Schema.TaggedStruct("TooLarge", { status: Schema.Number,
 /**
  * The server redirects a request that we must not simply repeat elsewhere.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export const Redirected = Schema.TaggedStruct("Redirected", {
@@ -85,6 +93,7 @@ export const Redirected = Schema.TaggedStruct("Redirected", {
 /**
  * 409 with an idempotency key: a request with the same key is still running.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export const StillRunning = Schema.TaggedStruct("StillRunning", {
@@ -96,6 +105,7 @@ export const StillRunning = Schema.TaggedStruct("StillRunning", {
 /**
  * 422 with an idempotency key: the key belongs to another request, or the server does not accept this one.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export const KeyReused = Schema.TaggedStruct("KeyReused", { status: Schema.Number, body: Body })
@@ -103,6 +113,7 @@ export const KeyReused = Schema.TaggedStruct("KeyReused", { status: Schema.Numbe
 /**
  * 429: too many requests.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export const TooManyRequests = Schema.TaggedStruct("TooManyRequests", {
@@ -114,6 +125,7 @@ export const TooManyRequests = Schema.TaggedStruct("TooManyRequests", {
 /**
  * Any other 4xx: the server refused the request. After a 408, the request may be repeated: it did not arrive in time.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export const Refused = Schema.TaggedStruct("Refused", { status: Schema.Number, body: Body, retryAfterMillis: Millis })
@@ -121,6 +133,7 @@ export const Refused = Schema.TaggedStruct("Refused", { status: Schema.Number, b
 /**
  * 5xx: the server failed.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export const ServerFailed = Schema.TaggedStruct("ServerFailed", {
@@ -130,6 +143,7 @@ export const ServerFailed = Schema.TaggedStruct("ServerFailed", {
 })
 
 /**
+ * @category Errors
  * @since 0.1.0
  */
 export const Reason = Schema.Union([
@@ -158,6 +172,7 @@ const about = { method: Schema.String, url: Schema.String, reason: Reason }
 /**
  * The request changed nothing. Match on `reason._tag`.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class NotDone extends Schema.TaggedError<NotDone>()("HttpNotDone", about) {
@@ -170,6 +185,7 @@ export class NotDone extends Schema.TaggedError<NotDone>()("HttpNotDone", about)
 /**
  * The request may have changed something. Match on `reason._tag`.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class MaybeDone extends Schema.TaggedError<MaybeDone>()("HttpMaybeDone", about) {
@@ -179,6 +195,7 @@ export class MaybeDone extends Schema.TaggedError<MaybeDone>()("HttpMaybeDone", 
 }
 
 /**
+ * @category Errors
  * @since 0.1.0
  */
 export const HttpError = Schema.Union([NotDone, MaybeDone])
@@ -191,6 +208,7 @@ export type HttpError = typeof HttpError.Type
 /**
  * Invalid options of a tool. Lists all mistakes.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class BadOptions extends Data.TaggedError("HttpBadOptions")<{

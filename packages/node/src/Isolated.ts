@@ -8,6 +8,7 @@
  * Each attempt has its own process or worker, which ends with our process at the latest. It receives only a few safe
  * environment variables, and cannot write to our standard output.
  *
+ * @category Define tools
  * @since 0.1.0
  */
 import { CallError, Contract, Refusal, Tool } from "@toolscope/core"
@@ -125,6 +126,7 @@ export interface Options<
  * console.log(await Effect.runPromise(Fanout.run(Plan.call(Sum, { numbers: [1, 2, 3] })))) // => 6
  * ```
  *
+ * @category Define tools
  * @since 0.1.0
  */
 export const tool = <

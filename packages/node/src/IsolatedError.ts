@@ -5,6 +5,7 @@
  * - {@link NoAnswer}: the function was called, but its process or worker ended without an answer. The call fails with a
  *   `CallError` (`Rejected`) that contains this error. If the tool acts, its outcome is `Unknown`.
  *
+ * @category Errors
  * @since 0.1.0
  */
 import * as Data from "effect/Data"
@@ -13,6 +14,7 @@ import * as Schema from "effect/Schema"
 /**
  * The process or worker did not start. Check the limits for processes, memory and open files.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export const CannotSpawn = Schema.TaggedStruct("CannotSpawn", { detail: Schema.String })
@@ -20,6 +22,7 @@ export const CannotSpawn = Schema.TaggedStruct("CannotSpawn", { detail: Schema.S
 /**
  * The process or worker failed before the module was loaded.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export const CannotLoad = Schema.TaggedStruct("CannotLoad", { module: Schema.String, detail: Schema.String })
@@ -27,6 +30,7 @@ export const CannotLoad = Schema.TaggedStruct("CannotLoad", { module: Schema.Str
 /**
  * The module has no function of this name.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export const NoSuchExport = Schema.TaggedStruct("NoSuchExport", {
@@ -38,6 +42,7 @@ export const NoSuchExport = Schema.TaggedStruct("NoSuchExport", {
 /**
  * The parameters cannot be written as JSON.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export const BadParameters = Schema.TaggedStruct("BadParameters", { detail: Schema.String })
@@ -45,11 +50,13 @@ export const BadParameters = Schema.TaggedStruct("BadParameters", { detail: Sche
 /**
  * The attempt was stopped before the function was called.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export const StoppedBefore = Schema.TaggedStruct("StoppedBefore", {})
 
 /**
+ * @category Errors
  * @since 0.1.0
  */
 export const NotStartedReason = Schema.Union([CannotSpawn, CannotLoad, NoSuchExport, BadParameters, StoppedBefore])
@@ -57,6 +64,7 @@ export const NotStartedReason = Schema.Union([CannotSpawn, CannotLoad, NoSuchExp
 /**
  * The function was not called, so nothing has changed. Match on `reason._tag`.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class NotStarted extends Schema.TaggedError<NotStarted>()("IsolatedNotStarted", { reason: NotStartedReason }) {
@@ -87,6 +95,7 @@ interface Output {
 /**
  * The process or worker ended by itself: it crashed, called `process.exit`, or ran out of memory.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class Crashed extends Data.TaggedClass("Crashed")<
@@ -120,6 +129,7 @@ export class Crashed extends Data.TaggedClass("Crashed")<
  * The function did not end in time after a stop, and was killed with everything that it had started. Make the function listen
  * to its signal, or allow a longer `drain`.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class Killed extends Data.TaggedClass("Killed")<Output & { readonly processes: number }> {
@@ -132,6 +142,7 @@ export class Killed extends Data.TaggedClass("Killed")<Output & { readonly proce
 /**
  * The answer was too large, so the function was killed.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class AnswerTooLarge extends Data.TaggedClass("AnswerTooLarge")<Output & { readonly limit: number }> {
@@ -143,6 +154,7 @@ export class AnswerTooLarge extends Data.TaggedClass("AnswerTooLarge")<Output & 
 /**
  * The function returned an Effect that died.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class EffectDied extends Data.TaggedClass("EffectDied")<Output & { readonly defect: Error }> {
@@ -159,6 +171,7 @@ export type NoAnswerReason = Crashed | Killed | AnswerTooLarge | EffectDied
 /**
  * The function was called, but gave no answer. It may have changed something. Match on `reason._tag`.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class NoAnswer extends Data.TaggedError("IsolatedNoAnswer")<{ readonly reason: NoAnswerReason }> {
@@ -170,6 +183,7 @@ export class NoAnswer extends Data.TaggedError("IsolatedNoAnswer")<{ readonly re
 /**
  * Invalid options of a tool. Lists all mistakes.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class BadOptions extends Data.TaggedError("IsolatedBadOptions")<{

@@ -4,6 +4,7 @@
  * The terminal shows one question at a time, while other calls continue. If a question expires, is withdrawn, or is answered
  * elsewhere, it disappears, together with what was typed. The terminal never answers by itself.
  *
+ * @category Ask people
  * @since 0.1.0
  */
 import { Questions, type Question, type QuestionError } from "@toolscope/core"
@@ -60,6 +61,7 @@ export interface TerminalOptions {
  * console.log(await Effect.runPromise(Fanout.run(plan).pipe(Effect.provide(typed)))) // => 101
  * ```
  *
+ * @category Ask people
  * @since 0.1.0
  */
 export const terminal = (options: TerminalOptions = {}): Layer.Layer<never> =>
@@ -130,6 +132,7 @@ export const terminal = (options: TerminalOptions = {}): Layer.Layer<never> =>
  * Reads an answer from a line of text, as {@link terminal} does. Fails with a message if the text cannot be an answer. The
  * schema of the question may still refuse the answer.
  *
+ * @category For adapters
  * @since 0.1.0
  */
 export const readAnswer = (question: Question.Question, line: string): Result.Result<unknown, string> =>
@@ -138,6 +141,7 @@ export const readAnswer = (question: Question.Question, line: string): Result.Re
 /**
  * Describes the possible answers to a question.
  *
+ * @category For adapters
  * @since 0.1.0
  */
 export const describeAnswer = (question: Question.Question): string => hint(question)
@@ -146,6 +150,7 @@ export const describeAnswer = (question: Question.Question): string => hint(ques
  * Describes what an approval covers, as JSON: the parameters, and the values that the tool will get if they
  * differ. The text is safe for a terminal. Returns no entries for other questions.
  *
+ * @category For adapters
  * @since 0.2.0
  */
 export const describeParams = (question: Question.Question): ReadonlyArray<string> => parameterLines(question)

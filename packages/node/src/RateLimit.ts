@@ -21,6 +21,7 @@
  * By default, each process has its own state. To share it, provide a `RateLimiterStore` of Effect to the fan-out:
  * `Effect.provide(RateLimiter.layerStoreRedis())`, with Effect's Redis.
  *
+ * @category Guard tools
  * @since 0.1.0
  */
 import type { Tool } from "@toolscope/core"
@@ -95,6 +96,7 @@ export interface Options {
  * console.log(outcomes.map(({ _tag }) => _tag)) // => [ 'Succeeded', 'Succeeded', 'Failed', 'Failed' ]
  * ```
  *
+ * @category Guard tools
  * @since 0.1.0
  */
 export const tool: {

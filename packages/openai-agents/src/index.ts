@@ -5,6 +5,7 @@
  * {@link toolscope} returns a `tool` that replaces the SDK's, and functions for agents as tools, MCP servers and tools that other modules built. The
  * SDK still runs the model, approvals and guardrails.
  *
+ * @category Connect models
  * @since 0.2.0
  */
 export { currentContext } from "@toolscope/adapter"

@@ -10,6 +10,7 @@
  *
  * An invisible character stays where it is part of the spelling: in an emoji, or in a word of a script that needs it.
  *
+ * @category Helpers
  * @since 0.1.0
  */
 
@@ -52,6 +53,7 @@ const codeOf = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).p
  * console.log(escape("pay\u200bpal")) // => pay\u200bpal
  * ```
  *
+ * @category Text
  * @since 0.1.0
  */
 export const escape = (text: string): string => replace(text, (char) => char.split("").map(codeOf).join(""))
@@ -67,6 +69,7 @@ export const escape = (text: string): string => replace(text, (char) => char.spl
  * console.log(strip("pay\u200bpal").length) // => 6
  * ```
  *
+ * @category Text
  * @since 0.1.0
  */
 export const strip = (text: string): string => replace(text, () => "")

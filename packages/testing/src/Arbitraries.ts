@@ -6,6 +6,7 @@
  * Plans are always valid, and tools are honest: a tool may ignore its cancel signal, hang, die or return nonsense, but it never changes anything
  * under a contract that says it only reads.
  *
+ * @category Make hostile input
  * @since 0.1.0
  */
 import { Contract, type PlanDocument, type Session, type Tool } from "@toolscope/core"
@@ -27,6 +28,7 @@ export { Move, SessionData } from "./internal/arbitraries/sessionData.ts"
  * A contract as data, in the form that operators write, with `commit`, `compensate` and `probe` added. The value `"custom"` stands for the zoo's
  * own undo and probe.
  *
+ * @category Schemas
  * @since 0.1.0
  */
 export const ContractData = Schema.Union([
@@ -42,6 +44,7 @@ export const ContractData = Schema.Union([
 /**
  * Creates the contract that the data describes.
  *
+ * @category Make hostile input
  * @since 0.1.0
  */
 export const contractOf = (data: typeof ContractData.Type): Contract.Contract => {
@@ -59,6 +62,7 @@ export const contractOf = (data: typeof ContractData.Type): Contract.Contract =>
 /**
  * A tool of a scenario: its contract, and the kind of its handler (Effect or promise). The parameters of each call define its behaviour.
  *
+ * @category Schemas
  * @since 0.1.0
  */
 export const ToolData = Schema.Struct({
@@ -74,6 +78,7 @@ export const ToolData = Schema.Struct({
  * How simulated people reply: random numbers decide if they answer, deny, answer nonsense or answer twice. `when` says what happens once only
  * questions remain: the run waits, or its session is suspended and runs again with some of the answers.
  *
+ * @category Schemas
  * @since 0.1.0
  */
 export const QuestionsData = Schema.Struct({
@@ -85,6 +90,7 @@ export const QuestionsData = Schema.Struct({
  * How the owner ends a fan-out: `interrupt` its fiber, `stop` it through its handle, or `close` the scope in which it was started. The moment is
  * a time in milliseconds, or a step as `Sweep` counts them.
  *
+ * @category Schemas
  * @since 0.1.0
  */
 export const Interruption = Schema.Struct({
@@ -99,6 +105,7 @@ export const Interruption = Schema.Struct({
  *   like Effect's own scheduler
  * - `yields`: the chance in percent that a fiber must wait before an operation
  *
+ * @category Schemas
  * @since 0.1.0
  */
 export const Schedule = Schema.Struct({
@@ -111,6 +118,7 @@ export const Schedule = Schema.Struct({
 /**
  * A complete run: tools, plan with settings, how its owner ends it, and in which order fibers run.
  *
+ * @category Schemas
  * @since 0.1.0
  */
 export const Scenario = Schema.Struct({
@@ -135,6 +143,7 @@ export type Scenario = typeof Scenario.Type
  * added to its tools: `agent` only reads, `acting` changes things, and `steadfast` does so without ever being interrupted. So are two composite
  * tools (`Zoo.composite`): `steps` lists all others, and `reversible` those that can be undone.
  *
+ * @category Schemas
  * @since 0.1.0
  */
 export const SessionScenario = Schema.Struct({
@@ -172,6 +181,7 @@ export interface Bounds {
 /**
  * A contract as data, for {@link contractOf}.
  *
+ * @category Make hostile input
  * @since 0.1.0
  */
 export const contracts: Arbitrary.Arbitrary<typeof ContractData.Type> = behaviours.contractData
@@ -180,6 +190,7 @@ export const contracts: Arbitrary.Arbitrary<typeof ContractData.Type> = behaviou
  * A behaviour of a zoo tool for one attempt. It is honest: it keeps the contract, and never changes something before an error that says that
  * nothing happened.
  *
+ * @category Make hostile input
  * @since 0.1.0
  */
 export const behavioursOf = (
@@ -190,6 +201,7 @@ export const behavioursOf = (
 /**
  * Nodes of the plan format that call these zoo tools. Each node decodes without a fault.
  *
+ * @category Make hostile input
  * @since 0.1.0
  */
 export const nodes = (tools: ReadonlyArray<Zoo.ZooTool>, { depth = 3, width = 3 }: Bounds = {}) =>
@@ -198,6 +210,7 @@ export const nodes = (tools: ReadonlyArray<Zoo.ZooTool>, { depth = 3, width = 3 
 /**
  * Small and large values for the drain, undo and concurrency of a fan-out.
  *
+ * @category Make hostile input
  * @since 0.1.0
  */
 export const settings: Arbitrary.Arbitrary<PlanDocument.Settings> = object({
@@ -207,6 +220,7 @@ export const settings: Arbitrary.Arbitrary<PlanDocument.Settings> = object({
 })
 
 /**
+ * @category Make hostile input
  * @since 0.1.0
  */
 export const interruptions: Arbitrary.Arbitrary<typeof Interruption.Type> = object({
@@ -218,6 +232,7 @@ export const interruptions: Arbitrary.Arbitrary<typeof Interruption.Type> = obje
 })
 
 /**
+ * @category Make hostile input
  * @since 0.1.0
  */
 export const schedules: Arbitrary.Arbitrary<typeof Schedule.Type> = object({
@@ -235,6 +250,7 @@ const toolData: Arbitrary.Arbitrary<typeof ToolData.Type> = object({
 /**
  * Complete scenarios. The owner ends `"always"`, `"never"`, or by default half of them early, as `interrupted` says.
  *
+ * @category Make hostile input
  * @since 0.1.0
  */
 export const scenarios = (
@@ -295,6 +311,7 @@ const askingData: Arbitrary.Arbitrary<typeof ToolData.Type> = A.map(
 /**
  * Creates the tools of a scenario.
  *
+ * @category Make hostile input
  * @since 0.1.0
  */
 export const toolsOf = (tools: Scenario["tools"]): ReadonlyArray<Zoo.ZooTool> =>
@@ -318,6 +335,7 @@ const spenderData: Arbitrary.Arbitrary<typeof ToolData.Type> = A.map(
 /**
  * Complete sessions: planners that change their minds, hostile tools, sub-agents, small budgets and few permits.
  *
+ * @category Make hostile input
  * @since 0.1.0
  */
 export const sessions = ({ depth = 2, width = 3 }: Bounds = {}): Arbitrary.Arbitrary<SessionScenario> => {
@@ -336,6 +354,7 @@ export const sessions = ({ depth = 2, width = 3 }: Bounds = {}): Arbitrary.Arbit
 /**
  * Creates the tools of a session, including its sub-agents, which use the session that `around` returns.
  *
+ * @category Make hostile input
  * @since 0.1.0
  */
 export const agentsOf = (

@@ -6,6 +6,7 @@
  * The test sees only what `look` shows, and misses writes that come later than `settle` and mistakes that need two calls
  * at once. Nor can it watch the gate while a child run undoes something, or calls a tool without a gate.
  *
+ * @category Test your tools and services
  * @since 0.1.0
  */
 import { type Contract, Tool } from "@toolscope/core"
@@ -159,6 +160,7 @@ type Requires<R, Provides, RW> = Exclude<Exclude<R, Provides> | RW, Scope.Scope>
  * console.log(failed.map(({ name }) => name)) // => [ 'repeat' ]
  * ```
  *
+ * @category Run checks
  * @since 0.1.0
  */
 export const check = <Name extends string, I, A, E, R, W, Provides = never, RW = never>(
@@ -206,6 +208,7 @@ const subjectOf = (
 /**
  * Formats a result as a table. Under each failed check it says what was declared, what was seen, and what to do.
  *
+ * @category Run checks
  * @since 0.1.0
  */
 export const show: (result: Result) => string = showResult
@@ -231,6 +234,7 @@ const timeout = 300_000
  * Registers one test per check. A check that could not be tried, or that does not apply to the contract, is skipped with
  * the reason.
  *
+ * @category Run checks
  * @since 0.1.0
  */
 export const suite = <Name extends string, I, A, E, R extends Provides | Scope.Scope, W, Provides = never>(

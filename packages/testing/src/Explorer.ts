@@ -6,6 +6,7 @@
  *
  * This module is a tool for maintainers of Toolscope. To test your own tools and services, use `ContractTest`, `Sweep` or `Simulation`.
  *
+ * @hidden
  * @deprecated It checks Toolscope's own decision core, and none of your code. Use `Sweep.everyFault` or `Sweep.everyStep`.
  * @since 0.1.0
  */
@@ -24,7 +25,12 @@ import { type Alphabet, everything, verdicts, Watching, World } from "./internal
  *
  * @since 0.1.0
  */
-export { key, wholeKey } from "./internal/explorer/key.ts"
+export {
+  /** @deprecated Only for maintainers of Toolscope. Use `Sweep` or `Simulation`. */
+  key,
+  /** @deprecated Only for maintainers of Toolscope. Use `Sweep` or `Simulation`. */
+  wholeKey
+} from "./internal/explorer/key.ts"
 
 /**
  * The result for one program or for many.
@@ -285,6 +291,7 @@ export const exploreAll = (
 /**
  * Formats a violation: the plan, the broken rule, and the events that lead to it.
  *
+ * @deprecated Only for maintainers of Toolscope. Use `Sweep` or `Simulation`.
  * @since 0.1.0
  */
 export const describe = ({ message, path, plan }: Violation): string =>
@@ -316,12 +323,14 @@ export {
   /**
    * All kinds of events that the core accepts.
    *
+   * @deprecated Only for maintainers of Toolscope. Use `Sweep` or `Simulation`.
    * @since 0.1.0
    */
   everything,
   /**
    * Groups without nesting, over the given number of calls.
    *
+   * @deprecated Only for maintainers of Toolscope. Use `Sweep` or `Simulation`.
    * @since 0.1.0
    */
   flat,
@@ -334,12 +343,14 @@ export {
   /**
    * Formats a tree as one line.
    *
+   * @deprecated Only for maintainers of Toolscope. Use `Sweep` or `Simulation`.
    * @since 0.1.0
    */
   show,
   /**
    * Turns a tree into a program for the core.
    *
+   * @deprecated Only for maintainers of Toolscope. Use `Sweep` or `Simulation`.
    * @since 0.1.0
    */
   toProgram,
@@ -350,18 +361,21 @@ export {
   /**
    * All trees with exactly `calls` calls and at most `budget` wrappers.
    *
+   * @deprecated Only for maintainers of Toolscope. Use `Sweep` or `Simulation`.
    * @since 0.1.0
    */
   treesOf,
   /**
    * Only verdicts, timers and stops, one at a time.
    *
+   * @deprecated Only for maintainers of Toolscope. Use `Sweep` or `Simulation`.
    * @since 0.1.0
    */
   verdicts,
   /**
    * All variants of a tree in which an empty group replaces one of its calls.
    *
+   * @deprecated Only for maintainers of Toolscope. Use `Sweep` or `Simulation`.
    * @since 0.1.0
    */
   withEmpty

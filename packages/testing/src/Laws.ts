@@ -44,6 +44,7 @@
  * - In a journal from `Session.journal`: whether a child run undid a call that it had left behind. The process may have
  *   ended before it could
  *
+ * @category Test your tools and services
  * @since 0.1.0
  */
 import type { Journal } from "@toolscope/core"
@@ -93,6 +94,7 @@ export type {
  * here, and `C1` is about the tools. Each has its `statement`, in which "by the ledger" marks what is checked only if
  * there is a ledger.
  *
+ * @category Laws
  * @since 0.1.0
  */
 export const all: ReadonlyArray<Law> = [
@@ -161,6 +163,7 @@ export interface Options {
 /**
  * Splits a journal into its runs, each with its own events and records.
  *
+ * @category Laws
  * @since 0.1.0
  */
 export const runs = (journal: ReadonlyArray<Journal.Event>, options: Options = {}): ReadonlyArray<Run> => {
@@ -252,6 +255,7 @@ const whole = law(
  * console.log(Laws.check(journal.events, { tolerance: 50 })) // => []
  * ```
  *
+ * @category Run checks
  * @since 0.1.0
  */
 export const check = (journal: ReadonlyArray<Journal.Event>, options: Options = {}): ReadonlyArray<Violation> => {
@@ -276,6 +280,7 @@ export const check = (journal: ReadonlyArray<Journal.Event>, options: Options = 
 /**
  * Formats a violation: its law and message, then the events that prove it, one per line.
  *
+ * @category Run checks
  * @since 0.1.0
  */
 export const show: (violation: Violation) => string = showViolation
@@ -283,6 +288,7 @@ export const show: (violation: Violation) => string = showViolation
 /**
  * Throws an error that lists all violations of a journal, if there are any. Works in every test runner.
  *
+ * @category Run checks
  * @since 0.1.0
  */
 export const expectLaws = (journal: ReadonlyArray<Journal.Event>, options: Options = {}): void => {

@@ -5,6 +5,7 @@
  * Each record is appended synchronously, or the append throws. So nothing can come between an act and its record. A ledger never changes a
  * record, and never influences a decision.
  *
+ * @category Make hostile input
  * @since 0.1.0
  */
 import { Attempt } from "@toolscope/core"
@@ -34,6 +35,7 @@ import { appendFileSync, existsSync, readFileSync } from "node:fs"
  * - `undoing`: the undo begins · `undone`: the effect has been reversed · `undoFailed`: the undo failed; `error` says why
  * - `refused`: the effect came after its undo, so the world refused it, and nothing changed
  *
+ * @category Schemas
  * @since 0.1.0
  */
 export const What = Schema.Literals([
@@ -61,6 +63,7 @@ export type What = typeof What.Type
  * for records that are not about an effect. `detached` marks work that the handler had started without waiting for it. `stopped` means that the
  * attempt had already received a stop.
  *
+ * @category Schemas
  * @since 0.1.0
  */
 export const Record = Schema.Struct({
@@ -106,6 +109,7 @@ export interface Ledger {
  * console.log(record) // => { run: 'r', call: '/', attempt: 1, key: 'r/#0', what: 'committed' }
  * ```
  *
+ * @category Constructors
  * @since 0.1.0
  */
 export const memory = (): Ledger => {
@@ -117,6 +121,7 @@ export const memory = (): Ledger => {
  * A ledger in an NDJSON file. Each record is appended before the tool continues. The file survives a crash of the process, but not a loss of
  * power. Existing lines belong to the ledger. `records` reads the file.
  *
+ * @category Constructors
  * @since 0.1.0
  */
 export const file = (path: string): Ledger => ({
@@ -157,6 +162,7 @@ export interface World {
  * console.log([...holds], [...tombstones]) // => [ 'k1' ] [ 'k2' ]
  * ```
  *
+ * @category Read results
  * @since 0.1.0
  */
 export const world = (records: ReadonlyArray<Record>): World => {
@@ -178,6 +184,7 @@ const decode = Schema.decodeUnknownResult(Schema.fromJsonString(Record))
  * Parses the text of a ledger. Ignores a last line without a line end, which a crash cut off. Throws for any other invalid line, and names its
  * number.
  *
+ * @category Read results
  * @since 0.1.0
  */
 export const parse = (ndjson: string): ReadonlyArray<Record> => {
@@ -193,6 +200,7 @@ export const parse = (ndjson: string): ReadonlyArray<Record> => {
 /**
  * The ledger for all tools that run with this reference. Default: one ledger in memory for the whole process.
  *
+ * @category Services
  * @since 0.1.0
  */
 export const Current: Context.Reference<Ledger> = Context.Reference<Ledger>("@toolscope/testing/Ledger", {
@@ -202,6 +210,7 @@ export const Current: Context.Reference<Ledger> = Context.Reference<Ledger>("@to
 /**
  * The ledger of the current fiber. Outside of a fiber, this is the default of {@link Current}.
  *
+ * @category In a handler
  * @since 0.1.0
  */
 export const current = (): Ledger => Context.get(contextOfFiber(), Current)
@@ -230,6 +239,7 @@ export type Writer = (what: What, more?: More) => void
 /**
  * A writer for the current attempt, which writes to {@link Current}. Dies outside of a handler.
  *
+ * @category In a handler
  * @since 0.1.0
  */
 export const writer: Effect.Effect<Writer> = Effect.map(Attempt.current, (attempt) => writerFor(attempt))
@@ -237,6 +247,7 @@ export const writer: Effect.Effect<Writer> = Effect.map(Attempt.current, (attemp
 /**
  * Writes one record for the current attempt. Dies outside of a handler.
  *
+ * @category In a handler
  * @since 0.1.0
  */
 export const write = (what: What, more?: More): Effect.Effect<void> => Effect.map(writer, (write) => write(what, more))
@@ -265,6 +276,7 @@ export const write = (what: What, more?: More): Effect.Effect<void> => Effect.ma
  * console.log(ledger.records.map(({ call, what }) => `${call} ${what}`)) // => [ '/ committed' ]
  * ```
  *
+ * @category In a handler
  * @since 0.1.0
  */
 export const writerFor = (

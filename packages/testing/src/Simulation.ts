@@ -5,6 +5,7 @@
  * One seed is one run: the plan, the behaviours, the interruption and the order all follow from it. Time is virtual, so the same seed gives the
  * same journal, byte for byte. A run touches nothing outside.
  *
+ * @category Test your tools and services
  * @since 0.1.0
  */
 import type { Journal, PlanError } from "@toolscope/core"
@@ -49,6 +50,7 @@ export interface Options extends Bounds {
 /**
  * The scenario of a seed. It also depends on `depth` and `width`.
  *
+ * @category Scenarios
  * @since 0.1.0
  */
 export const scenarioOf = (seed: number, bounds: Bounds = {}): Effect.Effect<Scenario> =>
@@ -75,6 +77,7 @@ const size = 5
  * console.log(run.violations.length, run.events.at(-1)?.time) // => 0 2005
  * ```
  *
+ * @category Run checks
  * @since 0.1.0
  */
 export const run = (scenario: Scenario, options: Options = {}): Effect.Effect<Run, PlanError.PlanError> =>
@@ -135,6 +138,7 @@ export interface SessionRun extends Omit<Run, "scenario" | "steps"> {
 /**
  * The session of a seed: a planner that changes its mind, with small budgets.
  *
+ * @category Scenarios
  * @since 0.1.0
  */
 export const sessionOf = (seed: number, bounds: Bounds = {}): Effect.Effect<SessionScenario> =>
@@ -143,6 +147,7 @@ export const sessionOf = (seed: number, bounds: Bounds = {}): Effect.Effect<Sess
 /**
  * Runs a complete session and checks the laws. Fails only if one of its plans or its options are refused.
  *
+ * @category Run checks
  * @since 0.1.0
  */
 export const runSession = (
@@ -191,6 +196,7 @@ export interface Failure<R = Run> {
  * Runs the scenario of one seed. If it breaks a law, shrinks it: removes calls, hostile behaviour and the interruption, as long as one of the
  * broken laws stays broken.
  *
+ * @category Run checks
  * @since 0.1.0
  */
 export const runSeed = (seed: number, options: Options = {}): Effect.Effect<Run | Failure> =>
@@ -206,6 +212,7 @@ export const runSeed = (seed: number, options: Options = {}): Effect.Effect<Run 
 /**
  * Runs the session of one seed. Like {@link runSeed}, but for sessions.
  *
+ * @category Run checks
  * @since 0.1.0
  */
 export const runSessionSeed = (seed: number, options: Options = {}): Effect.Effect<SessionRun | Failure<SessionRun>> =>
@@ -219,6 +226,7 @@ export const runSessionSeed = (seed: number, options: Options = {}): Effect.Effe
   )
 
 /**
+ * @category Read results
  * @since 0.1.0
  */
 export const isFailure = <R extends object>(result: R | Failure<R>): result is Failure<R> => "smallest" in result
@@ -253,6 +261,7 @@ const shrink = <S extends Scenario | SessionScenario, R extends { readonly scena
 /**
  * The command that replays a scenario.
  *
+ * @category Read results
  * @since 0.1.0
  */
 export const replayLine = (scenario: Scenario | SessionScenario): string =>
@@ -285,6 +294,7 @@ export interface Summary {
 /**
  * Runs the scenarios of `count` seeds, starting with `from` (default 0). Calls `onRun` after each with the number of finished seeds.
  *
+ * @category Run checks
  * @since 0.1.0
  */
 export const runSeeds = (
@@ -354,6 +364,7 @@ export interface SessionSummary {
 /**
  * Runs the sessions of `count` seeds, starting with `from` (default 0). Calls `onRun` after each with the number of finished seeds.
  *
+ * @category Run checks
  * @since 0.1.0
  */
 export const runSessions = (

@@ -5,6 +5,7 @@
  * A zoo tool records everything that it does in the {@link Ledger.Current | ledger}. It uses Effect's clock, even as a promise tool, so it works
  * with `TestClock`. It touches nothing outside: to *commit* only means to write a record.
  *
+ * @category Make hostile input
  * @since 0.1.0
  */
 import { Attempt, type Budget, Contract, Plan, type Session, Tool } from "@toolscope/core"
@@ -64,6 +65,7 @@ import * as undoing from "./internal/zoo/undo.ts"
  * console.log(commits) // => { after: '20 millis', then: 'commit' }
  * ```
  *
+ * @category Schemas
  * @since 0.1.0
  */
 export const Behaviour = behaviour.Behaviour
@@ -77,6 +79,7 @@ export type Behaviour = behaviour.Behaviour
  * The parameters of a zoo tool: one {@link Behaviour} for all attempts, or a list with one for each (`{ attempts: [first, second] }`). Further
  * attempts repeat the last one.
  *
+ * @category Schemas
  * @since 0.1.0
  */
 export const Script = behaviour.Script
@@ -146,6 +149,7 @@ export interface Options {
  * console.log(ledger.records.map(({ what }) => what)) // => [ 'began', 'committed', 'ended' ]
  * ```
  *
+ * @category Make hostile input
  * @since 0.1.0
  */
 export const tool = <const Name extends string>(
@@ -167,6 +171,7 @@ export const tool = <const Name extends string>(
 /**
  * The script of a sub-agent: see {@link agent}.
  *
+ * @category Schemas
  * @since 0.1.0
  */
 export const AgentScript = subagent.AgentScript
@@ -193,6 +198,7 @@ export type AgentScript = subagent.AgentScript
  * console.log(await Effect.runPromise(answer)) // => { a: '/a#1' }
  * ```
  *
+ * @category Make hostile input
  * @since 0.1.0
  */
 export const agent = <const Name extends string>(
@@ -234,6 +240,7 @@ export const agent = <const Name extends string>(
  * console.log(Fanout.reportOf(error)?.calls[0]?.effects.map(({ state }) => state)) // => [ 'compensated', 'compensated' ]
  * ```
  *
+ * @category Make hostile input
  * @since 0.2.0
  */
 export const composite = <const Name extends string>(
@@ -254,6 +261,7 @@ const currentAttempt = (): Attempt.Attempt => Context.get(Fiber.getCurrent()!.co
 /**
  * The `compensate` of zoo contracts. Undoes an effect as the parameters of its call say, and records that in the ledger.
  *
+ * @category Make hostile input
  * @since 0.1.0
  */
 export const compensate: Contract.Compensate = undoing.compensate
@@ -261,6 +269,7 @@ export const compensate: Contract.Compensate = undoing.compensate
 /**
  * The `probe` of zoo contracts. Answers as the parameters of the call say, by default with the truth from the ledger.
  *
+ * @category Make hostile input
  * @since 0.1.0
  */
 export const probe: Contract.Probe = undoing.probe
@@ -288,6 +297,7 @@ const probedContract = Contract.make({ effect: "additive", commit: "marked", fai
  *   never interrupted · `books`: marks its commits, and declares an undo for each · `undoable`: may act from its start, and can be undone ·
  *   `probed`: marks its commits, which can be undone, and looked up when in doubt
  *
+ * @category Make hostile input
  * @since 0.1.0
  */
 export const tools: { readonly [Name in catalogue.Keeper]: ZooTool<Name> } = {
@@ -321,6 +331,7 @@ export interface Animal extends catalogue.Animal {}
 /**
  * Typical behaviours by name, for {@link call} and {@link node}. `shows` describes each.
  *
+ * @category Make hostile input
  * @since 0.1.0
  */
 export const animals: { readonly [Name in keyof typeof catalogue.animals]: Animal } = catalogue.animals
@@ -338,6 +349,7 @@ export const animals: { readonly [Name in keyof typeof catalogue.animals]: Anima
  * console.log(await Effect.runPromise(Fanout.run(plan, { drain: "10 millis" }))) // => /quick#1
  * ```
  *
+ * @category Make hostile input
  * @since 0.1.0
  */
 export const call = (animal: Animal): Plan.Plan<Schema.Json, behaviour.Refused | behaviour.Broken> => {
@@ -351,6 +363,7 @@ export const call = (animal: Animal): Plan.Plan<Schema.Json, behaviour.Refused |
 /**
  * Creates a call of the animal as a node of the plan format. Decode it with {@link tools}.
  *
+ * @category Make hostile input
  * @since 0.1.0
  */
 export const node = (animal: Animal): { readonly [key: string]: Schema.Json } => {

@@ -1,6 +1,7 @@
 /**
  * `Sweep.everyFault` for the tools and contracts of `createChats`. Works in any test runner.
  *
+ * @category Observe and test
  * @since 0.4.0
  */
 import type { ChatModels, ChatsOptions, ChatTools } from "@toolscope/ai-sdk/chat"
@@ -50,6 +51,7 @@ export interface Subject<World> extends People {
  * messages, and writes that take effect after their timeout.
  * Rejects with a {@link FaultError} at the first run that breaks the invariant, diverges or hangs.
  *
+ * @category Sweeps
  * @since 0.4.0
  */
 export const everyFault = async <World>(subject: Subject<World>, options: FaultOptions = {}): Promise<FaultsSwept> => {

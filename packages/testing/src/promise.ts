@@ -1,6 +1,7 @@
 /**
  * `Sweep.everyFault` for the jobs of `@toolscope/promise`. Works in any test runner.
  *
+ * @category Observe and test
  * @since 0.4.0
  */
 import { Session } from "@toolscope/core"
@@ -82,6 +83,7 @@ const settledOf = <A>(exit: Exit.Exit<A, unknown>): PromiseSettledResult<A> =>
  * second request and a double click.
  * Rejects with a {@link FaultError} at the first run that breaks the invariant, diverges or hangs.
  *
+ * @category Sweeps
  * @since 0.4.0
  */
 export const everyFault: {

@@ -2,6 +2,7 @@
  * Writes a trace in the format of Chrome's tracing, which [Perfetto](https://ui.perfetto.dev) opens. Each fan-out is a
  * process, and each call a thread.
  *
+ * @category Draw
  * @since 0.1.0
  */
 import { headerOf } from "./internal/header.ts"
@@ -14,6 +15,7 @@ const micros = (millis: number) => Math.round(millis * 1_000)
 /**
  * Returns the JSON text. Times count from the beginning of the session.
  *
+ * @category Draw
  * @since 0.1.0
  */
 export const render = ({ fanouts }: Trace): string => {

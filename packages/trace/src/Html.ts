@@ -3,6 +3,7 @@
  *
  * With scripts, arrow keys choose an event, `+` and `-` zoom, and buttons filter calls by outcome. All text from tools is escaped.
  *
+ * @category Draw
  * @since 0.1.0
  */
 import { createHash } from "node:crypto"
@@ -21,6 +22,7 @@ const policy = `default-src 'none'; style-src ${hash(pageSheet)}; script-src ${h
 /**
  * Returns the page. The same trace gives the same text.
  *
+ * @category Draw
  * @since 0.1.0
  */
 export const render = ({ dropped, fanouts, session }: Trace): string => {

@@ -1,6 +1,7 @@
 /**
  * Draws a trace as SVG. The same trace gives the same text.
  *
+ * @category Draw
  * @since 0.1.0
  */
 import { rowsMeanwhile } from "./internal/meanwhile.ts"
@@ -45,6 +46,7 @@ const gap = 16
  * /books Cancelled
  * ```
  *
+ * @category Draw
  * @since 0.1.0
  */
 export const render = ({ fanouts }: Trace): string => {

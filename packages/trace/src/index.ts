@@ -1,6 +1,7 @@
 /**
  * Draws what a journal says: as SVG, as an HTML page, or for Perfetto.
  *
+ * @category Observe and test
  * @since 0.1.0
  */
 export * as Chrome from "./Chrome.ts"

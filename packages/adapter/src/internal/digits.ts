@@ -44,6 +44,7 @@ export interface ExactInput<Input> {
  * console.log(exactInput(JSON.parse(text), { schema, text: () => text }).input.id) // => 4100200300400500601
  * ```
  *
+ * @category For adapters
  * @since 0.2.0
  */
 export const exactInput = <Input>(given: Input, sources: InputSources): ExactInput<Input> => {

@@ -31,6 +31,7 @@ interface Gathering<Call> {
 /**
  * Collects calls into turns. An object identifies each turn, whose state lives as long as that object.
  *
+ * @category Gather calls
  * @since 0.2.0
  */
 export class Gather<Key extends object, Call extends { readonly id: string }> {

@@ -32,6 +32,7 @@ const copyOfPlain = (u: unknown, depth = 0): unknown => {
 /**
  * The parameters as JSON, for journals, budgets and undos. The tool itself gets the original input.
  *
+ * @category For adapters
  * @since 0.2.0
  */
 export const jsonOf = (input: unknown): unknown => {
@@ -48,6 +49,7 @@ const replacer = (_: string, u: unknown): unknown =>
 /**
  * Whether `JSON.stringify` accepts the value.
  *
+ * @category For adapters
  * @since 0.2.0
  */
 export const hasJson = (value: unknown): boolean => {
@@ -62,6 +64,7 @@ export const hasJson = (value: unknown): boolean => {
 /**
  * A result as the model reads it. As in a report, a bigint becomes its digits, and a part that contains itself `"[circular]"`.
  *
+ * @category For adapters
  * @since 0.2.0
  */
 export const resultJson = (value: unknown): unknown => {
@@ -89,6 +92,7 @@ export const resultJson = (value: unknown): unknown => {
 /**
  * The text for the model in place of a value that cannot be written.
  *
+ * @category For adapters
  * @since 0.2.0
  */
 export const notShown = (error: unknown): string =>

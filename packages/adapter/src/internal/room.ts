@@ -7,6 +7,7 @@ import { resultJson } from "./json.ts"
 /**
  * Shares the limit of a turn among the results of its calls. Short results leave room for later ones.
  *
+ * @category Gather calls
  * @since 0.2.0
  */
 export class Room {
@@ -63,6 +64,7 @@ export const shorten = (value: unknown, room: Room, id: string, most: number): u
 /**
  * The parts of the tool with which a model reads the rest of a result that `resultLimits` has cut. The process keeps the newest 50 million characters.
  *
+ * @category For adapters
  * @since 0.2.0
  */
 export const readingOn = {

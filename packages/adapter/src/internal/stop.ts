@@ -9,6 +9,7 @@ const storing = 250
  * Delays an abort for a framework that would drop the results of its calls. The calls stop on `first`. The framework gets `signal`, which aborts at once
  * if no call runs, and otherwise 250 ms after the last one has ended.
  *
+ * @category Gather calls
  * @since 0.2.0
  */
 export class Stop {

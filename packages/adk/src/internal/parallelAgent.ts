@@ -27,6 +27,7 @@ type Step = { readonly branch: Branch } & ({ readonly next: IteratorResult<Event
  * console.log(new ParallelAgent({ name: "trip", subAgents }).subAgents.length) // => 2
  * ```
  *
+ * @category Connect the framework
  * @since 0.2.0
  */
 export class ParallelAgent extends BaseAgent {

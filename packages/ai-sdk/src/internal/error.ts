@@ -9,6 +9,7 @@ import type { CallReport, Outcome } from "@toolscope/promise"
  *
  * If the tool threw or rejected, `cause` is the original error.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class ToolCallError extends Error {

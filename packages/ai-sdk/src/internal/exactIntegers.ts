@@ -148,6 +148,7 @@ const quoted = <Part extends { readonly type: string }>(part: Part): Part => {
  * console.log(toolResults[0]?.output) // => 4100200300400500601
  * ```
  *
+ * @category Connect the framework
  * @since 0.2.0
  */
 export const exactIntegers: LanguageModelMiddleware = {

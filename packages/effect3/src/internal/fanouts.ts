@@ -18,6 +18,7 @@ export const spanOf = (runId: string): Tracer.AnySpan | undefined => spans.get(r
  * If the Effect is interrupted, it stops all calls, and the interruption ends when they have ended or their bound has passed. The Effect
  * dies with a `TypeError` if an option is missing, misspelt or wrong, and with a `LogError` if a stored session cannot continue.
  *
+ * @category Plan and run
  * @since 0.1.0
  */
 export const run: {
@@ -59,6 +60,7 @@ export const run: {
  *
  * The Effect dies with a `TypeError` if an option is missing, misspelt or wrong.
  *
+ * @category Plan and run
  * @since 0.1.0
  */
 export const session = (options: Promised.SessionOptions): Effect.Effect<Promised.Session, never, Scope.Scope> =>

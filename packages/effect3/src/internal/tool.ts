@@ -57,6 +57,7 @@ export interface HandlerOptions<Name extends string, P extends Promised.AnySchem
  * For `parameters` and `result`, pass `Schema.standardSchemaV1(schema)` or `JSONSchema.make(schema)`. The contract's `failure` also applies
  * to defects here. So if a handler can die after a side effect, list the harmless tags instead of writing `failure: "nothing"`.
  *
+ * @category Plan and run
  * @since 0.1.0
  */
 export const tool = <

@@ -31,6 +31,7 @@ const key = "__toolscope_stop"
  * console.log(config.configurable.thread_id) // => 1
  * ```
  *
+ * @category Define tools
  * @since 0.2.0
  */
 export const scoped = <const C extends object>(config: C): C => {

@@ -94,6 +94,7 @@ interface Place extends Pick<Joining, "alone" | "once" | "own"> {
  * console.log((await node.invoke([asked]))[0].content) // => Hello, Ada
  * ```
  *
+ * @category Connect the framework
  * @since 0.2.0
  */
 export class ToolNode<T = any> extends Stock<T> {

@@ -65,4 +65,5 @@ const recommended: Config = {
   )
 }
 
+/** @category Audit */
 export const plugin = { meta, rules: wrapped, configs: { recommended } }

@@ -16,6 +16,7 @@ const uriOf = (file: string): string =>
 /**
  * Renders findings as SARIF 2.1.0.
  *
+ * @category Audit
  * @since 0.1.0
  */
 export const sarif = ({ findings, summary }: Result): object => ({

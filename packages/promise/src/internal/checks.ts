@@ -9,6 +9,7 @@ import * as CoreQuestion from "@toolscope/core/Question"
  * Checks an answer to an approval without its tool. Returns what is wrong if the answer has a field that only looks like an edit, or if the
  * question's JSON Schema refuses its `params`. Returns `undefined` otherwise, and for every other kind of question.
  *
+ * @category For adapters
  * @since 0.2.0
  */
 export const checkAnswer = (question: Question, answer: unknown): string | undefined =>
@@ -18,6 +19,7 @@ export const checkAnswer = (question: Question, answer: unknown): string | undef
  * Replaces each value that a JSON Schema marks as `writeOnly` by `"<redacted>"`. Use it if you apply an approver's edit yourself, before a model
  * reads the edit.
  *
+ * @category For adapters
  * @since 0.2.0
  */
 export const maskSecrets = (jsonSchema: object, value: Json): Json => CoreQuestion.maskSecrets(jsonSchema, value)
@@ -32,6 +34,7 @@ export const maskSecrets = (jsonSchema: object, value: Json): Json => CoreQuesti
  * console.log(millisOf("2 seconds"), millisOf(-1)) // => 2000 undefined
  * ```
  *
+ * @category For adapters
  * @since 0.2.0
  */
 export const millisOf = (duration: Duration): number | undefined => {

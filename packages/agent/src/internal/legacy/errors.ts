@@ -7,6 +7,7 @@ import * as Data from "effect/Data"
  * The data is not the `state` of a `Suspended`.
  *
  * @deprecated Run the agent under `Session.run`, which stores it in a log.
+ * @category Deprecated
  * @since 0.1.0
  */
 export class BadState extends Data.TaggedClass("BadState")<{ readonly cause: string }> {
@@ -19,6 +20,7 @@ export class BadState extends Data.TaggedClass("BadState")<{ readonly cause: str
  * These tools cannot make the calls that wait.
  *
  * @deprecated Run the agent under `Session.run`, which stores it in a log.
+ * @category Deprecated
  * @since 0.1.0
  */
 export class OtherTools extends Data.TaggedClass("OtherTools")<{ readonly calls: ReadonlyArray<string> }> {
@@ -37,6 +39,7 @@ export type Reason = BadState | OtherTools
  * An agent was not resumed, and nothing has started. Match on `reason._tag`.
  *
  * @deprecated Run the agent under `Session.run`, which stores it in a log.
+ * @category Deprecated
  * @since 0.1.0
  */
 export class AgentError extends Data.TaggedError("AgentError")<{ readonly reason: Reason }> {

@@ -29,6 +29,7 @@ export const chatOfEvent: WeakMap<object, ChatContext> = new WeakMap()
  * Returns the chat for which a tool of `@toolscope/promise`, an approval rule, an undo or a probe runs. Call it before the
  * first `await`. In a callback such as `onError`, pass its event. Throws anywhere else.
  *
+ * @category In a handler
  * @since 0.3.0
  */
 export const currentChat = (event: object = {}): ChatContext =>

@@ -62,6 +62,7 @@ export const writerKey: unique symbol = Symbol.for("@toolscope/ai-sdk/writer")
  * Returns the writer of the chat for which a tool runs. Pass the options of an AI SDK tool's `execute`, or the event of a callback. In a tool of
  * `@toolscope/promise`, pass nothing, and call it before the first `await`. Throws anywhere else.
  *
+ * @category In a handler
  * @since 0.4.0
  */
 export const writerOf = (options: object = {}): ChatWriter => {

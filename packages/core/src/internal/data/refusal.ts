@@ -31,6 +31,7 @@ const TypeId = "~@toolscope/core/Refusal"
  * if (error._tag === "FanoutError") console.log(error.report.calls[0]!.effects) // => []
  * ```
  *
+ * @category Define tools
  * @since 0.5.0
  */
 export class Refusal extends Data.TaggedError("Refusal")<{ readonly message: string; readonly cause?: unknown }> {

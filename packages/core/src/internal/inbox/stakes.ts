@@ -4,7 +4,7 @@
  * - **One entry for a write.** A write with an `undo` entry is no stake. Nor is a write that stays for a final call which
  *   may have happened, because the entry of that call lists it.
  */
-import * as Decision from "../../Decision.ts"
+import * as Decision from "../decision/decision.ts"
 import type { InboxEntry } from "../../Format.ts"
 import type { KnownEffect } from "../run/effects.ts"
 import { chainOf, effectsOf, type History, isOver, type LooseEnd, type StoredCall } from "./changes.ts"

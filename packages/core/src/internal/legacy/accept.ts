@@ -11,6 +11,7 @@ import { Key, signatureOf } from "./sign.ts"
  * Fails with `BadSignature` if there is a {@link Key}, and the snapshot is not signed with it.
  *
  * @deprecated Store the run in a log: see `Session.run`.
+ * @category Deprecated
  * @since 0.1.0
  */
 export const verify = (snapshot: Snapshot): Effect.Effect<void, SnapshotError> =>
@@ -46,6 +47,7 @@ const claimedHere = new Set<string>()
  * or a database that they share.
  *
  * @deprecated Store the run in a log: see `Session.run`.
+ * @category Deprecated
  * @since 0.1.0
  */
 export const Claims: Context.Reference<Claim> = Context.Reference<Claim>("@toolscope/core/Snapshot/Claims", {

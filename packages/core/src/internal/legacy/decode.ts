@@ -10,6 +10,7 @@ import { Json, type Snapshot } from "./format.ts"
  * Reads a snapshot from JSON. Fails with `BadSnapshot`.
  *
  * @deprecated Store the run in a log: see `Session.run`.
+ * @category Deprecated
  * @since 0.1.0
  */
 export const decode = (json: unknown): Effect.Effect<Snapshot, SnapshotError> => {

@@ -8,6 +8,7 @@ import * as Effect from "effect/Effect"
  * The data is not a snapshot, contradicts itself, or is of a kind that cannot be carried over. `cause` says which.
  *
  * @deprecated Store the run in a log: see `Session.run`.
+ * @category Deprecated
  * @since 0.1.0
  */
 export class BadSnapshot extends Data.TaggedClass("BadSnapshot")<{ readonly cause: string }> {
@@ -20,6 +21,7 @@ export class BadSnapshot extends Data.TaggedClass("BadSnapshot")<{ readonly caus
  * A key is configured, and the snapshot was changed or is not signed with that key.
  *
  * @deprecated Store the run in a log: see `Session.run`.
+ * @category Deprecated
  * @since 0.1.0
  */
 export class BadSignature extends Data.TaggedClass("BadSignature")<{ readonly snapshot: string }> {
@@ -32,6 +34,7 @@ export class BadSignature extends Data.TaggedClass("BadSignature")<{ readonly sn
  * The snapshot belongs to another plan, or to tools with other contracts. `differences` lists `/plan`, or paths of calls.
  *
  * @deprecated Store the run in a log: see `Session.run`.
+ * @category Deprecated
  * @since 0.1.0
  */
 export class OtherPlan extends Data.TaggedClass("OtherPlan")<{ readonly differences: ReadonlyArray<string> }> {
@@ -44,6 +47,7 @@ export class OtherPlan extends Data.TaggedClass("OtherPlan")<{ readonly differen
  * Somebody has already resumed this snapshot.
  *
  * @deprecated Store the run in a log: see `Session.run`.
+ * @category Deprecated
  * @since 0.1.0
  */
 export class AlreadyClaimed extends Data.TaggedClass("AlreadyClaimed")<{
@@ -65,6 +69,7 @@ export type Reason = BadSnapshot | BadSignature | OtherPlan | AlreadyClaimed
  * A snapshot was not resumed, and nothing has started. Match on `reason._tag`.
  *
  * @deprecated Store the run in a log: see `Session.run`.
+ * @category Deprecated
  * @since 0.1.0
  */
 export class SnapshotError extends Data.TaggedError("SnapshotError")<{ readonly reason: Reason }> {

@@ -159,6 +159,7 @@ export interface Call extends Schema.Schema.Type<Schema.Struct<Omit<typeof CallJ
  * The schema of a snapshot (`toolscope schema snapshot`).
  *
  * @deprecated Store the run in a log: see `Session.run`.
+ * @category Deprecated
  * @since 0.1.0
  */
 export const Json = Schema.Struct({

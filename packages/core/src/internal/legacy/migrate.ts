@@ -12,7 +12,7 @@
  */
 import * as Result from "effect/Result"
 import * as Contract from "../../Contract.ts"
-import * as Decision from "../../Decision.ts"
+import * as Decision from "../decision/decision.ts"
 import type { Question, StopReason } from "../../Format.ts"
 import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/json/codec.ts"

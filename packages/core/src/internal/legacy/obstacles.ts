@@ -10,6 +10,7 @@ import { insideChildRun } from "./take.ts"
  * it before you upgrade, to find the snapshots that the old release has to finish.
  *
  * @deprecated Store the run in a log: see `Session.run`.
+ * @category Deprecated
  * @since 0.2.0
  */
 export const obstaclesOf = ({ fanout }: Snapshot): ReadonlyArray<string> => [

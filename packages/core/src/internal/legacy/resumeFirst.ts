@@ -7,6 +7,7 @@ import * as Data from "effect/Data"
  * The question belongs to a fan-out that was suspended.
  *
  * @deprecated Such an answer now fails as `Withdrawn`.
+ * @category Deprecated
  * @since 0.1.0
  */
 export class ResumeFirst extends Data.TaggedClass("ResumeFirst")<{ readonly id: string }> {

@@ -11,6 +11,7 @@ import type { Snapshot } from "./format.ts"
  * The key that signs snapshots. If there is one, only snapshots with its signature are resumed. Default: none.
  *
  * @deprecated Store the run in a log: see `Session.run`.
+ * @category Deprecated
  * @since 0.1.0
  */
 export const Key: Context.Reference<Redacted.Redacted | undefined> = Context.Reference<Redacted.Redacted | undefined>(
@@ -22,6 +23,7 @@ export const Key: Context.Reference<Redacted.Redacted | undefined> = Context.Ref
  * Signs a snapshot with the {@link Key}, if there is one.
  *
  * @deprecated Store the run in a log: see `Session.run`.
+ * @category Deprecated
  * @since 0.1.0
  */
 export const sign = (snapshot: Snapshot): Effect.Effect<Snapshot> =>

@@ -11,6 +11,7 @@ export const byReport: WeakMap<Report, Suspended<unknown>> = new WeakMap()
  * fan-out was not suspended, or has a log.
  *
  * @deprecated Store the run in a log: see `Session.run`.
+ * @category Deprecated
  * @since 0.2.0
  */
 export const suspensionOf = (report: Report): Suspended<unknown> | undefined => byReport.get(report)

@@ -1,6 +1,6 @@
 /** Derives the reason for the failure of a run from its state. */
 import type { Shortage } from "../../Budget.ts"
-import * as Decision from "../../Decision.ts"
+import * as Decision from "../decision/decision.ts"
 import {
   AllFailed,
   BudgetExceeded,

@@ -9,7 +9,7 @@
  * - **Recalled from the queue.** A write that already waits for a permit when a fallback asks leaves that queue, and is held.
  * - **No deadlock.** A call that needs an approval is never held before it has asked.
  */
-import type { Holds } from "../../Decision.ts"
+import type { Holds } from "../decision/decision.ts"
 import type { CallFacts } from "./facts.ts"
 
 export class ApproveFirst {

@@ -1,7 +1,7 @@
 /**
  * The rule for nested deadlines that elapse together: the outermost one ends the calls, and the inner ones do nothing.
  */
-import type { Event } from "../../Decision.ts"
+import type { Event } from "../decision/decision.ts"
 import type { Compiled } from "../plan/node.ts"
 import type { Due } from "./facts.ts"
 

@@ -6,7 +6,7 @@
  *   its further calls stay in the queue, where they reserve nothing. Otherwise the budget would refuse calls that it can pay.
  * - **Few wait at a limit.** See `windows.ts`.
  */
-import type { Holds } from "../../Decision.ts"
+import type { Holds } from "../decision/decision.ts"
 import type { Event } from "./event.ts"
 import type { Calls } from "./facts.ts"
 import { Windows } from "./windows.ts"

@@ -4,7 +4,7 @@
 import * as Equal from "effect/Equal"
 import { memoize } from "effect/Function"
 import * as Option from "effect/Option"
-import * as Decision from "../../Decision.ts"
+import * as Decision from "../decision/decision.ts"
 import type { Encoded } from "../data/json/codec.ts"
 import { comparable } from "../data/json/json.ts"
 import { atOnce } from "../plan/faults.ts"

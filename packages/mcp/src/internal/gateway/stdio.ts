@@ -15,6 +15,7 @@ import { envelopeOf, maxMessageBytes, type Refusal, tooLarge, tooManyValues } fr
  * Unlike the official SDK's transport, which it extends, it keeps every digit of an integer, and stays open after a message that is too large.
  * Such a message gets a JSON-RPC error. `maxBufferSize` is the limit in bytes, by default 16 MiB. A message may have a million values.
  *
+ * @category Serve a host
  * @since 0.1.0
  */
 export class StdioServerTransport extends SdkTransport {

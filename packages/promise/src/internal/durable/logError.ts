@@ -37,6 +37,7 @@ export type LogRefusal =
 /**
  * A stored session cannot continue here. `reason._tag` says why.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class LogError extends ReasonError<LogRefusal> {
@@ -47,6 +48,7 @@ export class LogError extends ReasonError<LogRefusal> {
 /**
  * Only unanswered questions remain in a session. Answer them, and run the session again.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class SuspendedError extends Error {

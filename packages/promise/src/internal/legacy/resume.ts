@@ -43,6 +43,7 @@ export interface ResumeOptions extends Omit<RunOptions, "runId" | "session" | "a
  * ```
  *
  * @deprecated Store the run in a log: see the option `session` of `run`.
+ * @category Deprecated
  * @since 0.1.0
  */
 export const resume: {

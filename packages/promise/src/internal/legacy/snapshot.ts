@@ -76,6 +76,7 @@ export type SnapshotRefusal =
  * A snapshot was not resumed, and nothing has started. Look at `reason._tag`.
  *
  * @deprecated Store the run in a log: see the option `session` of `run`.
+ * @category Deprecated
  * @since 0.1.0
  */
 export class SnapshotError extends ReasonError<SnapshotRefusal> {

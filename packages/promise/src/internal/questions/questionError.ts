@@ -29,6 +29,7 @@ export type QuestionRefusal =
 /**
  * A reply to a question was not accepted. `reason._tag` says why.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class QuestionError extends ReasonError<QuestionRefusal> {
@@ -39,6 +40,7 @@ export class QuestionError extends ReasonError<QuestionRefusal> {
 /**
  * A person refused, or nobody answered in time. `ask` rejects with this error. If the handler lets it through, the call ends as `Denied`.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class DeniedError extends Error {

@@ -122,6 +122,7 @@ export const valueOf = <A>(exit: Exit.Exit<A, unknown>): A => {
  * }
  * ```
  *
+ * @category Plan and run
  * @since 0.2.0
  */
 export const runAtomic: Atomic = async (steps, options = {}): Promise<any> => {

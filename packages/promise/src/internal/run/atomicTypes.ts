@@ -28,6 +28,7 @@ export type Atomic = <A>(
  * The function of an atomic scope threw, or its signal was aborted. `reason` and `cause` are what it threw, or the reason of the signal.
  * Look at `remaining` before you drop this error.
  *
+ * @category Errors
  * @since 0.2.0
  */
 export class AtomicError extends ReasonError<unknown> {

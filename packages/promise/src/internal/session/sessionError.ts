@@ -41,6 +41,7 @@ export type SessionRefusal =
 /**
  * A session did not start a fan-out, so nothing of it has happened. `reason._tag` says why.
  *
+ * @category Errors
  * @since 0.1.0
  */
 export class SessionError extends ReasonError<SessionRefusal> {

@@ -67,6 +67,7 @@ const known = [...knownToolOptions.filter((name) => !ofContracts.some((own) => o
  * console.log(await runCall(invite)) // => [ 'printed', 'sent' ]
  * ```
  *
+ * @category Define tools
  * @since 0.2.0
  */
 export const composite: {

@@ -24,6 +24,7 @@ export interface Refusal extends Error {
  * console.log(error?.message, effects) // => No such address []
  * ```
  *
+ * @category Define tools
  * @since 0.5.0
  */
 export const Refusal: new (message: string, options?: { readonly cause?: unknown }) => Refusal = Core.Refusal

@@ -6,6 +6,7 @@ import * as Schema from "effect/Schema"
 /**
  * The options of `Session.make` that are data.
  *
+ * @category Schemas
  * @since 0.1.0
  */
 export const SessionData = Schema.Struct({
@@ -25,6 +26,7 @@ export type SessionData = typeof SessionData.Type
  * replaces the running plan, with `despite` even if something was left behind. `cancel` stops everything. `interrupt` interrupts the planner
  * while it waits for its last plan. `close` closes the session.
  *
+ * @category Schemas
  * @since 0.1.0
  */
 export const Move = Schema.Struct({

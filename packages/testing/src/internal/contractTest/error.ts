@@ -21,6 +21,7 @@ const parts: { readonly [P in Part]: string } = {
   close: "closing the scope of a world"
 }
 
+/** @category Errors */
 export class ContractTestError extends Data.TaggedError("ContractTestError")<{ readonly reason: Reason }> {
   override get message(): string {
     const { reason } = this

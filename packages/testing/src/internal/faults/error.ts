@@ -17,6 +17,7 @@ export interface Finding {
  * | `NotReached` | the run never came to a fault of `only`, or the runs share state |
  * | `BadTest` | an option, the setup, the start, the script or an answer is wrong, or the undisturbed job or reply died |
  *
+ * @category Errors
  * @since 0.4.0
  */
 export class FaultError extends Data.TaggedError("FaultError")<{

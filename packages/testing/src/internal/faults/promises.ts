@@ -14,6 +14,7 @@ export const awaited = <A>(call: () => A | PromiseLike<A>): Effect.Effect<A> => 
  *
  * Nothing can freeze a promise, so a function of a crashed process continues up to its next `request`, which never settles.
  *
+ * @category Sweeps
  * @since 0.4.0
  */
 export const request = <A>(send: () => A | PromiseLike<A>, error: () => unknown = connectionReset): Promise<A> =>

@@ -11,6 +11,7 @@ import * as Data from "effect/Data"
  * | `NotReached` | the run never came to the change of `only` |
  * | `BadTest` | an option or an actor is wrong, or the setup failed |
  *
+ * @category Errors
  * @since 0.8.0
  */
 export class RaceError extends Data.TaggedError("RaceError")<{

@@ -127,8 +127,16 @@ export const behaviourOf = (script: Script, attempt: number): Behaviour =>
 export const millisOf = (time: number | string | undefined): number =>
   time === undefined ? 0 : Duration.toMillis(Duration.fromInputUnsafe(time as Duration.Input))
 
-/** A typed error of the zoo, which means that nothing happened. */
+/**
+ * A typed error of the zoo, which means that nothing happened.
+ *
+ * @category Errors
+ */
 export class Refused extends Schema.TaggedError<Refused>()("Refused", { message: Schema.String }) {}
 
-/** A typed error of the zoo, which leaves open what happened. */
+/**
+ * A typed error of the zoo, which leaves open what happened.
+ *
+ * @category Errors
+ */
 export class Broken extends Schema.TaggedError<Broken>()("Broken", { message: Schema.String }) {}

@@ -1,5 +1,6 @@
 /**
- * In the demo, an agent first loses the response to a payment. Then `toolscope run` runs a plan with its own tools and MCP server.
+ * The demo opens with the README's story, in which a model declares the policy of its calls. Next, an agent loses the response to a payment.
+ * Then `toolscope run` runs a plan with its own tools and MCP server.
  *
  * With any flag, only the plan runs, and we print the command's tables and the answer: `--tables`, `--events` to see the calls while they run,
  * or a flag of `run`, such as `--json`. The demo works from any folder.

@@ -1,5 +1,5 @@
 /**
- * The first half of the demo: a bank takes a payment and drops the connection, and a scripted model tries again.
+ * A story of the demo: a bank takes a payment and drops the connection, and a scripted model tries again.
  */
 import { Agent, ScriptedModel } from "@toolscope/agent"
 import { CallError, Contract, Log, Refusal, Session, Tool } from "@toolscope/core"
@@ -10,8 +10,7 @@ import * as Stream from "effect/Stream"
 import { once } from "node:events"
 import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
-
-const say = (who: string, text: string): void => console.log(`  ${who.padEnd(9)}  ${text}`)
+import { say } from "./say.ts"
 
 const pay = [{ call: "pay", params: { order: "1042" } }]
 const model = ScriptedModel.layer([pay, pay, "The payment may have gone through. Please check your statement."])
@@ -50,7 +49,7 @@ export const showLostPayment = async (): Promise<number> => {
     }
   })
 
-  console.log("1. An agent pays an order over HTTP. Its model is a script that retries after an error.\n")
+  console.log("\n2. An agent pays an order over HTTP. Its model is a script that retries after an error.\n")
   await Agent.stream({ prompt: "Pay order 1042", tools: [Pay] }).pipe(
     Stream.runForEach((event) => Effect.sync(() => print(event))),
     Session.resumable("order-1042"),

@@ -1,5 +1,5 @@
 /**
- * The README's test: two withdrawals that pass an ordinary test, and overdraw the account if the first is slow.
+ * A story of the demo: two withdrawals that pass an ordinary test, and overdraw the account if the first is slow.
  */
 import { Sweep } from "@toolscope/testing"
 import * as Effect from "effect/Effect"

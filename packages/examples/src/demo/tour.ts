@@ -1,5 +1,5 @@
 /**
- * The demo without flags: the lost payment, the tree of a fan-out that `toolscope run` has run meanwhile, and the report of a race.
+ * The demo without flags: the model's policy, the lost payment, the tree of a fan-out that `toolscope run` has run meanwhile, and the report of a race.
  */
 import type { Journal, Report } from "@toolscope/core"
 import { execFile } from "node:child_process"
@@ -13,6 +13,7 @@ import { accountOf } from "./account.ts"
 import { aboutPlan, aboutRace, furtherDemos } from "./captions.ts"
 import { showLostPayment } from "./payment.ts"
 import { findRace } from "./race.ts"
+import { showResearch } from "./research.ts"
 
 const drawRun = async (args: ReadonlyArray<string>): Promise<string> => {
   const folder = mkdtempSync(join(tmpdir(), "toolscope-demo-"))
@@ -30,6 +31,7 @@ const drawRun = async (args: ReadonlyArray<string>): Promise<string> => {
 }
 
 export const showTour = async (args: ReadonlyArray<string>): Promise<void> => {
+  await showResearch()
   const [payments, run] = await Promise.all([showLostPayment(), drawRun(args)])
   if (payments !== 1) throw new Error("The bank should have counted exactly one payment")
   console.log(`\n${aboutPlan}\n\n${run}\n${furtherDemos}`)

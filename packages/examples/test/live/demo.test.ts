@@ -114,21 +114,21 @@ describe("the demo", () => {
     assert.isFalse(validate({ ...JSON.parse(json.stdout), calls: [{}] }))
   })
 
-  it("shows the payment and the tree of the fan-out on one screen, and then a race", async () => {
+  it("opens with the README's story, and then shows a payment, the tree of a fan-out and a race", async () => {
     const { code, stderr, stdout } = await node(demo, [], tmpdir())
     assert.deepStrictEqual([code, stderr], [0, ""])
+    const opening = stdout.slice(0, stdout.indexOf("\n2. "))
+    const readme = readFileSync(join(root, "README.md"), "utf8")
+    const parts = [...readme.matchAll(/^ {2}(\{ .*(?:quorum|advisory): .* \})/gm)]
+    assert.lengthOf(parts, 3)
+    for (const [, part] of parts) assert.include(opening, part!.replaceAll(/(\w+):/g, '"$1":').replaceAll(" ", ""))
+    assert.match(opening, /photos +fails with the typed error RateLimited\n/)
+    assert.match(opening, /"Kenya"\n[^]*stops archive, which hangs, and waits until it has ended\n[^]*Assam and Kenya/)
     assert.match(stdout, /may have paid\n.*calls pay again\n.*blocks the duplicate\n[^]*has counted 1 payment\n/)
     assert.match(stdout, /answer quorum 2 of 3\n[^]*■ +forum advisory .* cancelled\n/)
     assert.match(stdout, /stopped and awaited .*"forum"\. Nothing is still running\./)
     const lines = stdout.trimEnd().split("\n")
-    assert.isAtMost(
-      lines.findIndex((line) => line.startsWith("3. ")),
-      29
-    )
-    const [report] = /^the invariant failed[^`]*/m.exec(
-      readFileSync(new URL("../../../../README.md", import.meta.url), "utf8")
-    )!
-    for (const line of report.split("\n")) assert.include(stdout, line.replace(/race\.ts.*/, ""))
+    assert.match(stdout, /returned false for \{ euros: -60 \}\n +change: a sleep of 10 ms in ada was slow\n/)
     assert.match(stdout, /race\.ts:\d+:\d+\n +yield\* Effect\.sleep\(10\)/)
     for (const line of lines) assert.isAtMost(line.length, 100, line)
   })

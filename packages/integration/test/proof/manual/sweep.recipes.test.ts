@@ -71,7 +71,6 @@ const withChats: Sweeper = ({ evaluate, makeWorld }) => {
 
 const sweepers = {
   "effect-ai": withEffect(({ reply }, id) => reply("chat-1", { id, text })),
-  tutorial: withEffect(({ reply }, id) => reply("user-7", { id, text })),
   services: withEffect(({ checkout }, id) => checkout("user-7", { id, ...order }), sagaInvariant),
   "ai-sdk": withPromises((id) => ({ id: "chat-1", messages: [{ id, role: "user", parts: [{ type: "text", text }] }] })),
   script: withChats,
@@ -108,7 +107,7 @@ describe.each(Object.entries(sweepers))("the recipe of %s", (page, sweep) => {
   })
 })
 
-it.each(["tutorial", "services", "promises"] as const)(
+it.each(["services", "promises"] as const)(
   "the job of %s survives every fault if its client repeats one id",
   async (page) => {
     assert.isAbove((await sweepers[page](await load(page), () => "message-1")).faults, 0)

@@ -18,6 +18,9 @@
  * - the run was suspended inside `Fanout.atomic`;
  * - you resume it under `Session.run`.
  *
+ * If the old release's `approval` was a function, pass it again when you resume: its snapshot does not say which calls have yet to ask.
+ * Read `snapshot` and `state` by name, because JSON and a spread leave them out.
+ *
  * @deprecated Store the run in a log: see `Session.run`. A log also survives a crash, and continues child runs.
  * @category Deprecated
  * @since 0.1.0

@@ -50,6 +50,16 @@ it("a worker alerts of every entry before it ends", async () => {
   assert.strictEqual(alerts, 40)
 })
 
+it("the next worker repeats an alert of the last round, whose sender may have ended, but only once", async () => {
+  const { inProcess, memory } = makeShop()
+  const alerts: Array<string> = []
+  const alertAs = (worker: string) => () => Effect.sync(() => alerts.push(worker))
+  await inProcess(batch(1, alertAs("first")))
+  for (const worker of ["second", "third"])
+    await inProcess(Effect.timeoutOption(Inbox.work(memory, [], { onPerson: alertAs(worker) }), "10 seconds"))
+  assert.deepStrictEqual(alerts, ["first", "second"])
+})
+
 it("a worker whose alert hangs ends after five seconds, with a warning", async () => {
   const { seconds, warnings } = await makeShop().inProcess(batch(1, () => Effect.never))
   assert.isBelow(seconds, 6)

@@ -86,3 +86,28 @@ test("a composite diverges if two copies of an item have left its list", functio
   yield* Effect.timeoutOption(batchOf("aabcd"), 450)
   assert.strictEqual((yield* errorOf(batchOf("bcd")))._tag, "Diverged")
 })
+
+describe("a composite that saves each answer in a step, and was cut off during the second request", () => {
+  const save = Session.step("save", Effect.void, { success: Schema.Void })
+  const jobOf = (items: string): Work => {
+    const all = each((item) => Effect.tap(Echo.run(item), save), 1, items.split(""))
+    return Session.resumable(Fanout.call(composite(() => all)), "pending", { drain: 10 })
+  }
+
+  for (const items of ["bc", "b"])
+    test(`diverges for the list ${items} without a request, and continues with the old one`, function* ({ asked }) {
+      yield* Effect.timeoutOption(jobOf("ab"), 150)
+      assert.deepStrictEqual([(yield* errorOf(jobOf(items)))._tag, asked], ["Diverged", ["a", "b"]])
+      assert.deepStrictEqual(yield* jobOf("ab"), ["a", "b"])
+    })
+
+  test("continues if that step has turned the first input into the second", function* () {
+    yield* Effect.timeoutOption(jobOf("ab"), 150)
+    assert.deepStrictEqual(yield* jobOf("bbc"), ["a", "b", "c"])
+  })
+})
+
+test("a composite continues if a date has changed between its samples of two prompts", function* () {
+  yield* Effect.timeoutOption(batchOf("ababABc"), 650)
+  assert.deepStrictEqual(yield* batchOf("ABABABc"), "ababABc".split(""))
+})

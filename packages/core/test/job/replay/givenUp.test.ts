@@ -5,6 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Contract, Fanout, Log, Session, Tool } from "@toolscope/core"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Ref from "effect/Ref"
 import * as Schema from "effect/Schema"
 import { readFileSync } from "node:fs"
@@ -131,13 +132,92 @@ describe("what an abandoned job did in memory happens again", () => {
   })
 })
 
-it("a replay diverges, and does not pay, if the signal that abandoned a job does not come again", async () => {
+it("a replay warns, and does not pay, if the signal that abandoned a job does not come again", async () => {
   const shop = makeShop()
   const job = (signal: Effect.Effect<void>) =>
     Session.resumable(Effect.andThen(Effect.raceFirst(booking(shop), signal), shop.write("apology")), "job")
   await shop.inProcess(job(io(5_000)))
-  assert.include((await shop.inProcess(job(Effect.never))).error.message, "the interruption of job booking")
+  assert.include((await shop.inProcess(job(Effect.never))).warnings.join(), "the interruption of job booking")
   assert.deepStrictEqual(shop.done, ["book", "apology"])
+})
+
+it("a replay waits for a signal that abandons a job later than in the first run", async () => {
+  const shop = makeShop()
+  const job = (millis: number) =>
+    Session.resumable(Effect.andThen(Effect.raceFirst(booking(shop), io(millis)), shop.write("apology")), "job")
+  for (const millis of [5_000, 60_000]) assert.strictEqual((await shop.inProcess(job(millis))).value, "apology")
+  assert.deepStrictEqual(shop.done, ["book", "apology"])
+})
+
+describe.each(["job", "step"] as const)("a step that was cut off when a %s abandoned its job", (owner) => {
+  const step = (effect: Effect.Effect<unknown, any, Log.Current>) =>
+    Session.step("serve", Effect.asVoid(effect), { success: Schema.Void })
+  const runThrice = async (shop: Shop, work: Work) => {
+    const job = (end: Effect.Effect<void>) => Session.resumable(owners[owner](Effect.tap(work, end)), "job")
+    await shop.inProcess(job(shop.kill))
+    for (const _ of [1, 2]) {
+      const { value, warnings } = await shop.inProcess(job(Effect.void))
+      assert.deepStrictEqual([value, warnings], ["end", []])
+    }
+  }
+
+  it.each([
+    ["before a call", ["test"]],
+    ["to interrupt it", []]
+  ])("runs again, and starts no call, if the parent waits for its signal %s", async (_, calls) => {
+    const shop = makeShop()
+    const work = Effect.gen(function* () {
+      const ready = yield* Deferred.make<void>()
+      const serve = Effect.all([Deferred.succeed(ready, undefined), io(10_000), shop.write("late")])
+      const server = yield* Effect.forkChild(Session.resumable(step(serve), "server"))
+      yield* Deferred.await(ready)
+      yield* Effect.forEach(calls, (name) => shop.write(name))
+      yield* Fiber.interrupt(server)
+      return yield* shop.write("end")
+    })
+    await runThrice(shop, work)
+    assert.deepStrictEqual(shop.done, [...calls, "end"])
+  })
+
+  it("does not run again if the timeout comes as before", async () => {
+    const shop = makeShop()
+    const slow = step(Effect.suspend(() => (shop.done.push("step"), io(60_000))))
+    const work = Effect.timeoutOption(Session.resumable(slow, "slow"), "5 seconds")
+    await runThrice(shop, Effect.andThen(work, shop.write("end")))
+    assert.deepStrictEqual(shop.done, ["step", "end"])
+  })
+})
+
+it("a step that runs again for a late interruption starts no call, and its job does not continue", async () => {
+  const { done, inProcess, write } = makeShop()
+  const step = (effect: Work) => Session.step("slow", effect, { success: Schema.String })
+  const job = (effect: Work, millis: number) =>
+    Effect.raceFirst(Session.resumable(Effect.andThen(step(effect), write("pay")), "order"), io(millis)).pipe(
+      Effect.andThen(write("end")),
+      Session.resumable("job")
+    )
+  await inProcess(job(Effect.never, 1_000))
+  const nested = Session.resumable(write("nested"), "inner")
+  for (const effect of [Effect.succeed("done"), write("inside"), nested])
+    assert.strictEqual((await inProcess(job(effect, 20_000))).value, "end")
+  assert.deepStrictEqual(done, ["end"])
+})
+
+describe("a batch of nested jobs heals after one log was unavailable", () => {
+  const away = new Log.LogError({ reason: new Log.Unavailable({ cause: "connection reset" }) })
+  const items = ["a", "b", "c"]
+  const batches = {
+    "fails with that error": (item: (name: string) => Work) => Effect.validate(items, item),
+    "succeeds with its counts": (item: (name: string) => Work) => Effect.partition(items, item)
+  }
+
+  it.each(Object.entries(batches))("if the parent %s", async (_, batch) => {
+    const { done, inProcess, memory, write } = makeShop()
+    const itemWith = (log: Log.Log) => (id: string) => Session.run(write(id), { id, log: id === "b" ? log : memory })
+    for (const log of [{ ...memory, open: () => Effect.fail(away) }, memory])
+      await inProcess(Session.resumable<unknown, unknown, Log.Current>(batch(itemWith(log)), "batch"))
+    assert.deepStrictEqual(done, ["a", "c", "b"])
+  })
 })
 
 it("a batch of nested jobs continues after each of two questions", async () => {

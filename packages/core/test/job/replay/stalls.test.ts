@@ -38,15 +38,6 @@ describe.each(["job", "step", "composite"] as const)("the replay of a %s", (owne
     assert.match(warnings[0]!, /job order-7 is stuck.*"read".*Session.step/)
   })
 
-  it("diverges if it holds a result for a call that does not come", async () => {
-    const { error, seconds } = await replay(owner, ({ read }) => {
-      const all = (concurrency: number) => Effect.forEach(["a", "b", "c"], (item) => read(item), { concurrency })
-      return [all(3), all(2)]
-    })
-    assert.match(error.message, /differs from its log.*"read".*concurrency/)
-    assert.isBelow(seconds, 150)
-  })
-
   it("waits for a branch that was just as slow in the first run", async () => {
     const { value, warnings } = await replay(owner, ({ read }) => {
       const quick = Effect.andThen(read("first", 1_000), io(200_000))
@@ -59,18 +50,41 @@ describe.each(["job", "step", "composite"] as const)("the replay of a %s", (owne
   })
 })
 
-it.each(["step", "composite"] as const)("a %s diverges if an interruption does not come again", async (owner) => {
-  const { error } = await replay(owner, ({ read }) => {
-    const skippable = (skip: Work) => Effect.andThen(Effect.raceFirst(read("search", 1_000), skip), read("summary"))
-    return [skippable(io(50)), skippable(Effect.never)]
+it.each(["job", "composite"] as const)(
+  "a %s diverges if a result waits for a call that does not come",
+  async (owner) => {
+    const { error, seconds } = await replay(owner, ({ read }) => {
+      const all = (concurrency: number) => Effect.forEach(["a", "b", "c"], (item) => read(item), { concurrency })
+      return [all(3), all(2)]
+    })
+    assert.match(error.message, /differs from its log.*"read".*concurrency/)
+    assert.isBelow(seconds, 150)
+  }
+)
+
+it("a step warns once if a result waits for a slow branch, and continues", async () => {
+  const { value, warnings } = await replay("step", ({ read }) => {
+    const both = (millis: number) =>
+      Effect.all([Effect.andThen(io(millis), read("a")), read("b", 5_000)], { concurrency: 2 })
+    return [both(1_000), both(400_000)]
   })
-  assert.include(error.message, "the first run interrupted that call")
+  assert.deepStrictEqual([value, warnings.length], [["a", "b"], 1])
+  assert.match(warnings[0]!, /job order-7 is stuck.*"read".*Session.step/)
+})
+
+it.each(["step", "composite"] as const)("a %s warns once of a late interruption, and continues", async (owner) => {
+  const { value, warnings } = await replay(owner, ({ read }) => {
+    const skippable = (skip: Work) => Effect.andThen(Effect.raceFirst(read("search", 1_000), skip), read("summary"))
+    return [skippable(io(50)), skippable(io(400_000))]
+  })
+  assert.deepStrictEqual([value, warnings.length], ["summary", 1])
+  assert.include(warnings[0], "the first run interrupted that call")
 })
 
 it.each([
-  ["no stored pause", (work: Work) => work],
-  ["a stored timeout", (work: Work) => Effect.timeout(work, "1 minute")]
-])("a retry that only one replay makes does not spoil a log with %s", async (_, around) => {
+  ["no stored pause", (work: Work) => work, "Diverged"],
+  ["a stored timeout", (work: Work) => Effect.timeout(work, "1 minute"), undefined]
+])("a retry that only one replay makes does not spoil a log with %s", async (_, around, tag) => {
   const { done, inProcess, kill, memory, write } = makeShop()
   const job = (failures: number, end: Work): Effect.Effect<unknown, unknown, Log.Current> => {
     const query = Effect.suspend(() => (failures-- > 0 ? Effect.fail("reset") : Effect.void))
@@ -83,7 +97,9 @@ it.each([
   }
   await inProcess(job(0, kill))
   const before = Effect.runSync(memory.read("job")).length
-  assert.strictEqual((await inProcess(job(1, Effect.void))).error._tag, "Diverged")
+  const { error, warnings } = await inProcess(job(1, Effect.void))
+  assert.strictEqual(error?._tag, tag)
+  assert.include(error?.message ?? warnings.join(), "sleep")
   assert.lengthOf(Effect.runSync(memory.read("job")), before)
   await inProcess(job(0, Effect.void))
   assert.deepStrictEqual(done, ["pay", "ship"])
@@ -133,7 +149,7 @@ it("a shutdown does not wait for ever for a finalizer, and the next run finishes
     return Session.resumable(Effect.ensuring(read("report", 500), audit), "job")
   })
   const { seconds, warnings } = await inProcess(Effect.raceFirst(job, io(100)))
-  assert.isBelow(seconds, 35)
+  assert.isBelow(seconds, 305)
   assert.include(warnings.join(), "job job was handed over while a finalizer")
   await inProcess(job)
   assert.deepStrictEqual(done, ["audit"])
@@ -147,4 +163,14 @@ it("a shutdown only warns of a slow finalizer for which nothing is held back", a
   const { warnings } = await inProcess(Effect.raceFirst(job, io(100)))
   assert.isTrue(isReleased)
   assert.include(warnings.join(), "still waits for a finalizer")
+})
+
+it("a shutdown waits for a slow finalizer that already runs beside a sleep", async () => {
+  const { inProcess, read } = makeShop()
+  let isReleased = false
+  const release = Effect.map(io(45_000), () => (isReleased = true))
+  const heartbeat = Effect.forkChild(Effect.forever(Effect.sleep("10 seconds")))
+  const job = Session.resumable(Effect.andThen(heartbeat, Effect.ensuring(read("a"), release)), "job")
+  await inProcess(Effect.raceFirst(job, io(5_000)))
+  assert.isTrue(isReleased)
 })

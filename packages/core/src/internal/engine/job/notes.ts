@@ -1,8 +1,10 @@
 /**
  * The notes of one job or handler: what became of a nested job whose own log cannot tell.
  *
- * - **Only once the owner has continued.** A note waits for the owner's next run, nested job or success. An owner that ends
- *   first has given nothing up, so its next run continues the nested job.
+ * - **Only once the owner has continued.** The note of an abandoned job waits for the owner's next run, nested job or success. An
+ *   owner that ends first has given nothing up, so its next run continues the nested job.
+ * - **An error binds only the owner's own runs.** Its note waits for the next of those, which may depend on it. So a batch that
+ *   only runs nested jobs tries the failed one again.
  * - **A note is a stored format.** Version 1 is the text `~note1`, its JSON and `~invalid`, among the turns of its owner.
  *   Earlier releases pass over a turn with that ending.
  */
@@ -22,9 +24,11 @@ export type Note = {
   | { readonly is: "Unavailable"; readonly message: string }
 )
 
+const markOf = (note: Note): string => version + JSON.stringify(note) + markEnding
+
 export class Notes {
   private readonly stored = new Map<string, Note>()
-  private readonly pending: Array<Note> = []
+  private pending: Array<Note> = []
 
   constructor(marks: Iterable<string>) {
     for (const mark of marks) {
@@ -43,8 +47,15 @@ export class Notes {
     if (!this.stored.has(note.place)) this.pending.push(note)
   }
 
-  /** Returns the marks to store, because the owner continues ("Only once the owner has continued"). */
-  take(): ReadonlyArray<string> {
-    return this.pending.splice(0).map((note) => version + JSON.stringify(note) + markEnding)
+  /** Returns the marks to store, because the owner begins a run. */
+  takeAll(): ReadonlyArray<string> {
+    return this.pending.splice(0).map(markOf)
+  }
+
+  /** Returns the marks to store, because the owner continues without a run ("An error binds only the owner's own runs"). */
+  takeAbandoned(): ReadonlyArray<string> {
+    const abandoned = this.pending.filter(({ is }) => is === "abandoned")
+    this.pending = this.pending.filter(({ is }) => is !== "abandoned")
+    return abandoned.map(markOf)
   }
 }

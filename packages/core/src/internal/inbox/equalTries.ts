@@ -8,7 +8,7 @@ import { close, readRecords, write } from "../log/inbox/records.ts"
 import { isMerged, isRaised, listEarlier, listLater, raise, type Try } from "../log/inbox/tries.ts"
 import type { LooseEnd } from "./changes.ts"
 
-/** An entry of the kind `error` is quiet. Its id keeps the kind of its loose end. */
+/** An entry of the kind `error` is quiet. Its id keeps the kind of its `LooseEnd`. */
 export const listedAs = (own: Try, { kind }: LooseEnd): { readonly kind: LooseEnd["kind"]; readonly why?: string } => {
   if (isRaised(own)) return { kind: kind === "error" ? "doubt" : kind }
   if (!isMerged(own)) return { kind }

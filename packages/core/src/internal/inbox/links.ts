@@ -1,5 +1,5 @@
 /**
- * Connects a loose end with the approvals that warn of it, in both directions.
+ * Connects an entry with the approvals that warn of it, in both directions.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -47,7 +47,7 @@ const listMentioning = Effect.fnUntraced(function* (log: Log, { at, id, session 
   return yield* withCurrentWarnings(log, mentioning.slice(0, mostLinks))
 })
 
-/** For an approval, the loose ends that it has warned of. For a loose end, those approvals. */
+/** For an approval, the entries that it has warned of. For an entry, those approvals. */
 export const listLinked = (log: Log, entry: InboxEntry): Entries => {
   if (entry.kind === "approval") return listMentioned(log, entry)
   return entry.key === undefined ? Effect.succeed([]) : listMentioning(log, entry)

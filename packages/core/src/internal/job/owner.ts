@@ -1,5 +1,5 @@
 /**
- * A job is a session that `Session.resumable` has begun. Its first tick says so, and fixes its owner.
+ * A resumable job is a session that `Session.resumable` has begun. Its first tick says so, and fixes its owner.
  *
  * - **Read before open.** Opening a session takes it from the process that runs it, so a stranger is refused by a read.
  * - **The log decides.** A session that `Session.run` has begun keeps its rules under `resumable`. It has an owner if it was given one.
@@ -41,7 +41,7 @@ export const checkOwner = (
   )
 }
 
-/** No program can continue such a job, so the usual advice would mislead. */
+/** No code can continue such a job, so the usual advice would mislead. */
 class GivenUp extends Diverged {
   override get message(): string {
     return `${this.run} cannot continue: ${this.why}`

@@ -1,5 +1,5 @@
 /**
- * A program without a log gets one in memory. After an outage its error leads to that log, so that a retry continues.
+ * A job without a log gets one in memory. After an outage its error leads to that log, so that a retry continues.
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"

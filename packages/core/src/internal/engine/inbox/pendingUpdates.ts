@@ -1,5 +1,5 @@
 /**
- * Counts the updates of the inbox that follow the end of a call, so that a program's result can wait for them.
+ * Counts the updates of the inbox that follow the end of a call, so that a job's result can wait for them.
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"

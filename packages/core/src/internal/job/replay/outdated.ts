@@ -1,8 +1,8 @@
 /**
- * The stored fan-outs that a program can give up, and those that it must. `Outdated` lasts for one `Session.run`.
+ * The stored fan-outs that a job can give up, and those that it must. `Outdated` lasts for one `Session.run`.
  *
  * - **Only a replay can tell.** A plan may still match its log although a tool inside one of its calls has changed. The handler
- *   then diverges, which halts the program as a crash would. The program runs again, and `session.begun` returns that fan-out.
+ *   then diverges, which halts the job as a crash would. The job runs again, and `session.begun` returns that fan-out.
  * - **Innermost first.** A sub-agent gives up its own call before its caller gives up the sub-agent. Each fan-out is given up
  *   once, so the repetitions end.
  */
@@ -12,7 +12,7 @@ export class Outdated {
   private readonly offered = new Set<string>()
   private readonly outdated = new Set<string>()
 
-  /** Notes that the program can give up the fan-out at this place. Returns whether it must. */
+  /** Notes that the job can give up the fan-out at this place. Returns whether it must. */
   offer(place: string): boolean {
     this.offered.add(place)
     return this.outdated.has(place)

@@ -1,9 +1,9 @@
 /**
- * Decides whether a program that has diverged replays once more, and how. `Replays` lasts for one `Session.run`.
+ * Decides whether a job that has diverged replays once more, and how. `Replays` lasts for one `Session.run`.
  *
- * - **Today's words first.** If the program has diverged after a phrase that 0.5 worded differently, it replays in the
+ * - **Today's words first.** If the job has diverged after a phrase that 0.5 worded differently, it replays in the
  *   words of 0.5 (`data/wording/storedWords.ts`). If that diverges too, the first error counts.
- * - **Words before tools.** The program gives up a fan-out (`outdated.ts`) only if neither wording replays.
+ * - **Words before tools.** The job gives up a fan-out (`outdated.ts`) only if neither wording replays.
  */
 import type { Diverged } from "../../../SessionError.ts"
 import type { Words } from "../../data/wording/storedWords.ts"
@@ -24,7 +24,7 @@ export class Replays {
   private wording: Wording = { _tag: "today", differsFrom05: false }
   private readonly around: Words
 
-  /** A nested program passes its results to the program `around` it, which may be the one that diverges. */
+  /** A nested job passes its results to the job `around` it, which may be the one that diverges. */
   constructor(around: Words) {
     this.around = around
   }
@@ -43,7 +43,7 @@ export class Replays {
     return this.wording._tag === "0.5"
   }
 
-  /** Prepares the next replay, or returns the error with which the program ends. */
+  /** Prepares the next replay, or returns the error with which the job ends. */
   after(divergence: Divergence): Diverged | "again" {
     if (divergence.mayBeWords) {
       this.wording = { _tag: "0.5", first: divergence }

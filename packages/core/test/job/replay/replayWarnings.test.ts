@@ -16,6 +16,16 @@ it("a replayed failure keeps its words, and warns", async () => {
   assert.match(second.warnings[0]!, /job order-7 failed in an earlier run.*A batch that writes/)
 })
 
+it("a job that has lost a call keeps the words of its error, and warns with the tool and the remedy", async () => {
+  const { inProcess } = makeShop()
+  const Check = Tool.make("checkStock", { contract: Contract.readOnly, handler: () => Effect.void })
+  await inProcess(Session.resumable(Effect.andThen(Fanout.call(Check), Fanout.call(Check)), "order-7"))
+  const { error, warnings } = await inProcess(Session.resumable(Fanout.call(Check), "order-7"))
+  assert.match(error.message, /differs from its log: the program no longer asks for it; run the session with/)
+  assert.lengthOf(warnings, 1)
+  assert.match(warnings[0]!, /job order-7 has stored "checkStock" at \S+, but its code no longer.*new id/)
+})
+
 it.each([
   ["one name at once", () => "draft", 2, 1],
   ["one name in sequence", () => "draft", 1, 0],

@@ -61,3 +61,15 @@ it("masks the secrets of an error without text, whose message is its structured 
   assert.include(message, '"reason":"refused"')
   assert.notMatch(message, /"word"|hidden/)
 })
+
+it.each([
+  [{ token: "USDC" }, true],
+  [{ token: "abc123" }, false],
+  [{ token: "QWERTYUIOP" }, false],
+  [{ password: "USDC" }, false],
+  [{ accessToken: "USDC" }, false]
+])("an error without text keeps %j: %s", (structuredContent, isKept) => {
+  const result = { isError: true, content: [], structuredContent }
+  const { message }: any = Result.merge(Result.try(() => answerOf(server, { name: "open" } as any, result)))
+  assert.strictEqual(message === JSON.stringify(structuredContent), isKept)
+})

@@ -3,6 +3,7 @@
  */
 import { assert, it } from "@effect/vitest"
 import { Agent, ScriptedModel } from "@toolscope/agent"
+import { Fanout } from "@toolscope/core"
 import { Config, McpTools } from "@toolscope/mcp"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
@@ -37,6 +38,18 @@ const play = Effect.fnUntraced(function* (
 })
 
 const order = { order: "7" }
+
+it.live("a lost answer blocks the duplicate even if a mask hides its words", () =>
+  Effect.gen(function* () {
+    const late = { order: "late" }
+    const { got, tools } = yield* play("refund", { kind: "request", failure: "nothing" }, late, late)
+    assert.lengthOf(got, 1)
+    const refund = tools.find(({ name }) => name === "shop__refund")!
+    const { message } = yield* Effect.flip(Fanout.call(refund, late as never) as Effect.Effect<unknown, Error>)
+    assert.match(message, /McpAnswerLost.*<redacted>/)
+    assert.notInclude(message, "hidden")
+  })
+)
 
 it.live("`key` is hidden from the model, filled with a UUID, and the same in a repeat", () =>
   Effect.gen(function* () {

@@ -40,4 +40,5 @@ const maskField = (name: string, value: unknown): unknown => {
   return typeof value === "string" ? withoutUrlSecrets(value).replace(secretInText, `$1${mask}`) : value
 }
 
-export const stringifyMasked = (json: unknown): string => JSON.stringify(json, maskField)
+export const stringifyMasked = (json: unknown, isPublic?: (name: string, value: unknown) => boolean): string =>
+  JSON.stringify(json, (name, value: unknown) => (isPublic?.(name, value) === true ? value : maskField(name, value)))

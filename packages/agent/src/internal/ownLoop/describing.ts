@@ -14,7 +14,7 @@ const textOf = (schema: Schema.Top): string => JSON.stringify(Schema.toJsonSchem
 const describe = memoize((schema: Schema.Top): Schema.Top => {
   const attempt = Result.try(() => {
     const json = Schema.toCodecJson(schema)
-    const described = describedJson(schema)
+    const described = describedJson(schema, "forPackage")
     const losesText = described.ast !== json.ast && textOf(described) !== textOf(json)
     return losesText ? Schema.toEncoded(described).pipe(Schema.decodeTo(json)) : schema
   })

@@ -3,6 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Agent, ScriptedModel } from "@toolscope/agent"
+import { Log } from "@toolscope/core"
 import { Effect, ExecutionPlan, Fiber, Layer, Logger, Stream } from "effect"
 import { AiError, LanguageModel, type Response } from "effect/ai"
 import * as TestClock from "effect/testing/TestClock"
@@ -29,6 +30,7 @@ const said: Parts = Stream.make(
   { type: "text-end", id: "t" } as const
 )
 const outage = failing(new AiError.InternalProviderError({ description: "gone" }))
+const overload = failing(new AiError.InternalProviderError({ description: "Overloaded" }))
 
 /** 100 tokens by the estimate. */
 const prompt = "four".repeat(100)
@@ -65,12 +67,14 @@ const direct = Effect.timeout(Stream.runDrain(LanguageModel.streamText({ prompt 
 const exits: ReadonlyArray<readonly [string, Layer.Layer<any>, inSession: number, underLimits: number, RegExp?]> = [
   ["reports its tokens", modelOf(Stream.concat(said, finish(7, 2))), 9, 9],
   ["fails after it has reported its tokens", modelOf(Stream.concat(finish(7, 2), outage)), 9, 9],
-  ["reports a usage of zero", modelOf(Stream.concat(said, finish(0, 0))), 101, 101, /usage of zero/],
+  ["reports a usage of zero", modelOf(Stream.concat(said, finish(0, 0))), 0, 0, /usage of zero/],
   ["is scripted to be free", ScriptedModel.layer([{ text: "four", tokens: { input: 0, output: 0 } }]), 0, 0],
   ["reports no usage", modelOf(Stream.concat(said, finish())), 500, 500, /no usage/],
   ["times out in silence", modelOf(Stream.never), 500, 500],
   ["breaks off before its first word", modelOf(Stream.concat(opened, outage)), 100, 100],
   ["breaks off later", modelOf(Stream.concat(said, outage)), 101, 101],
+  ["meets an overload before its first word", modelOf(Stream.concat(opened, overload)), 500, 0],
+  ["meets an overload later", modelOf(Stream.concat(said, overload)), 101, 101],
   ["is never accepted", modelOf(outage), 500, 0],
   ["is refused inside its stream", modelOf(Stream.concat(opened, failing(new AiError.RateLimitError({})))), 500, 0]
 ]
@@ -109,6 +113,52 @@ it.effect("a usage of zero neither warns nor invents tokens without a budget", (
     assert.deepStrictEqual([value.tokens, warnings], [{ input: 0, output: 0 }, []])
   })
 )
+
+it.effect("a charge can make a usage of zero count, and then nothing warns", () =>
+  Effect.gen(function* () {
+    const model = Agent.priced(modelOf(Stream.concat(said, finish(0, 0))), {
+      charge: ({ inputTokens }) => ({ cents: inputTokens || 30 })
+    })
+    const { value, warnings } = yield* inVirtualTime(spentUnderLimits(Effect.provide(Agent.run(options), model)), model)
+    assert.deepStrictEqual([value, warnings], [30, []])
+  })
+)
+
+const underQuota = (effect: Effect.Effect<unknown, unknown, LanguageModel.LanguageModel>) =>
+  Effect.exit(effect).pipe(
+    Agent.withLimits({ quota: { id: "ada", ...budget } }),
+    Effect.andThen(Agent.quotaUsage({ id: "ada", ...budget })),
+    Effect.map((usage) => usage["cents"]!.used),
+    Effect.provide(Log.layerMemory)
+  )
+
+it.effect("a usage of zero costs a quota its reservation, or a higher estimate", () =>
+  Effect.gen(function* () {
+    const model = modelOf(Stream.concat(said, finish(0, 0)))
+    const short = yield* inVirtualTime(underQuota(Agent.run(options)), model)
+    const long = yield* inVirtualTime(underQuota(Agent.run({ ...options, prompt: prompt.repeat(9) })), model)
+    assert.deepStrictEqual([short.value, long.value], [500, 901])
+  })
+)
+
+for (const [how, parts] of Object.entries({
+  "reports no usage": Stream.concat(said, finish()),
+  "times out": Stream.never
+}))
+  it.effect(`a model that ${how} pays an inherited ceiling only if it is not free`, () =>
+    Effect.gen(function* () {
+      const roundsDown = ({ inputTokens }: { inputTokens: number }) => ({ cents: Math.floor(inputTokens / 1_000) })
+      for (const [charge, cents] of [
+        [() => ({ cents: 0 }), 0],
+        [roundsDown, 500]
+      ] as const) {
+        const model = Agent.priced(modelOf(parts), { charge })
+        const agent = Effect.provide(Agent.run({ ...options, model: { ...price, retries: 0 } }), model)
+        assert.strictEqual((yield* inVirtualTime(spentUnderLimits(agent), model)).value, cents)
+        assert.strictEqual((yield* inVirtualTime(underQuota(agent), model)).value, cents)
+      }
+    })
+  )
 
 describe("a summary", () => {
   const long = [

@@ -2,8 +2,9 @@
  * Thoughts that only `total_tokens` has count as output, through every provider package. Cached input does not.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Agent } from "@toolscope/agent"
+import { Agent, AiSdkModel } from "@toolscope/agent"
 import { createChats } from "@toolscope/ai-sdk/chat"
+import { simulateStreamingMiddleware, wrapLanguageModel } from "ai"
 import { Effect, Stream } from "effect"
 import { LanguageModel } from "effect/ai"
 import { endpoint, providers, run, says } from "./endpoints.ts"
@@ -42,13 +43,40 @@ describe.each(providers)("over %s", (provider) => {
   })
 })
 
-it("createChats charges the thoughts", async () => {
+const otherCaches = [
+  { cache_read_input_tokens: 900 },
+  { cached_tokens: 900 },
+  { prompt_tokens_details: { cached_tokens: 400, cache_creation_tokens: 500 } }
+].map((fields) => ({ ...thinking, ...fields }))
+
+describe.each(["compat", "sdk"] as const)("over %s", (provider) => {
+  it.each(otherCaches)("a gateway's own words for its cache are no output %#", async (usage) => {
+    const { layers } = endpoint(() => says("Yes.", usage))
+    assert.strictEqual((await run(Agent.run({ prompt: "Go", tools: [] }), layers[provider])).value.tokens.output, 10)
+  })
+})
+
+it.each([
+  [otherCaches[0]!, 10],
+  [{ ...thinking, ...reasoning(900) }, 910]
+])("without the provider's own chunks, only named thoughts count %#", async (usage, output) => {
+  const model = endpoint(() => says("Yes.", usage)).sdkModel
+  const layer = AiSdkModel.layer(wrapLanguageModel({ model, middleware: simulateStreamingMiddleware() }))
+  assert.strictEqual((await run(Agent.run({ prompt: "Go", tools: [] }), layer)).value.tokens.output, output)
+})
+
+it.each([
+  ["the thoughts", thinking, 910],
+  ["no cached input as output", otherCaches[0]!, 10]
+])("createChats charges %s", async (_, usage, output) => {
   const charged: Array<number> = []
+  const seen = new Set<string>()
   const chats = await createChats({
-    model: endpoint(() => says("Yes.", thinking)).sdkModel,
+    model: endpoint(() => says("Yes.", usage)).sdkModel,
+    onChunk: ({ chunk }) => void seen.add(chunk.type),
     log: ":memory:",
     modelSettings: { charge: ({ outputTokens }) => ({ cents: charged.push(outputTokens) }) }
   })
   await chats.send("7", "Well?", { owner: "ada", id: "first" }).finally(() => chats.close())
-  assert.deepStrictEqual(charged, [910])
+  assert.deepStrictEqual([charged, seen.has("raw")], [[output], false])
 })

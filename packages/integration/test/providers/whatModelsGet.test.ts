@@ -88,6 +88,25 @@ describe.each(providers)("over %s", (provider) => {
     const { layers, requests } = endpoint(reply)
     const { error, warnings } = await run(strictReader.run("Tea"), layers[provider])
     assert.deepStrictEqual([error.reason.error.reason._tag, requests.length, warnings], ["QuotaExhaustedError", 1, []])
+    assert.match(error.reason.error.message, /balance is too low|Insufficient credits/)
+  })
+
+  it("a refusal that only quotes a user's words about money is no empty account", async () => {
+    const { layers } = endpoint((request) =>
+      hasScan(request) ? refusal('Invalid input: "Why insufficient balance?"') : says("null")
+    )
+    assert.isNull((await run(readScan({}), layers[provider])).value)
+  })
+
+  it.each([
+    "response_format json_schema is not supported with image inputs",
+    "This model does not support structured outputs with image input"
+  ])("after %j, the scan stays and the schema goes", async (words) => {
+    const { layers, requests } = endpoint((request) =>
+      hasScan(request) && request.response_format ? refusal(words) : says(hasScan(request) ? '{"total":4}' : "null")
+    )
+    const { value } = await run(readScan({ strictOutput: true }), layers[provider])
+    assert.deepStrictEqual([value, requests.length], [{ total: 4 }, 2])
   })
 
   it("an answer without a refused scan gets a warning, which does not blame strictOutput", async () => {
@@ -133,6 +152,36 @@ it("createChats takes requireFiles", async () => {
   assert.deepStrictEqual([text, first.requests.length, second.requests.map(hasScan)], ["A scan.", 1, [true]])
 })
 
+it("an application's own error about credits keeps its kind and its words", async () => {
+  const prepareStep = () => Promise.reject(new Error("Insufficient credits: buy more"))
+  await using chats = await createChats({ model: endpoint(() => says("No.")).sdkModel, log: ":memory:", prepareStep })
+  const { message } = await chats.send("7", "Well?", { owner: "ada", id: "first" }).catch((error) => error)
+  assert.match(message, /Invalid request.*buy more/)
+})
+
+it("a loop under runCalls keeps the schema of a JSON text beside a described number", async () => {
+  const { layers, requests } = endpoint(() => says("Done."))
+  const parameters = S.Struct({ ...Refund.fields, filter: S.fromJsonString(Total) })
+  const toolkit = Toolkit.make(AiTool.make("refund", { parameters }).annotate(AiTools.Contract, Contract.readOnly))
+  const loop = LanguageModel.generateText({ prompt: "Go", toolkit }).pipe(
+    AiTools.runCalls(),
+    Effect.provide(toolkit.toLayer({ refund: () => Effect.void }))
+  )
+  await run(loop, layers.sdk)
+  assert.match(JSON.stringify(requests[0].tools), /in cents.*contentSchema/)
+})
+
+const Table = S.Record(S.String, S.Record(S.String, S.Int))
+
+it.each([
+  ['{"value":{}}', {}],
+  ['{"value":{"value":{}}}', { value: {} }],
+  ['{"value":{"a":1}}', { value: { a: 1 } }]
+])("an agent, which has asked for the wrapper, reads %s as %j", async (text, expected) => {
+  const reader = Agent.make("reader", { output: Table, strictOutput: true })
+  assert.deepStrictEqual((await run(reader.run("Go"), ScriptedModel.layer([text]))).value, expected)
+})
+
 describe("a server behind createOpenAI({ baseURL })", () => {
   const generate = async (schema: S.Codec<any, any>, text: string) => {
     const { layers, requests } = endpoint(() => says(text))
@@ -156,6 +205,7 @@ describe("a server behind createOpenAI({ baseURL })", () => {
     [Reading, '{"value":12}', { value: 12 }],
     [Reading, '{"value":{"value":12}}', { value: 12 }],
     [S.Record(S.String, S.Int), '{"value":12}', { value: 12 }],
+    [Table, '{"value":{}}', { value: {} }],
     [S.NullOr(S.Struct({ a: S.optionalKey(S.Int) })), '{"value":{"a":"wrong"}}', undefined]
   ])("may answer in either form %#", async (schema, text, expected) => {
     assert.deepStrictEqual((await generate(schema, text)).value, expected)

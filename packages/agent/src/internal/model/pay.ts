@@ -1,7 +1,7 @@
 /**
  * Pays the bill of each request to a provider.
  *
- * - **No request is free** unless its provider has refused it: see `bill.ts`.
+ * - **No request is free** unless its provider has refused it, or reports no cost: see `bill.ts`.
  */
 import { Attempt, CallError } from "@toolscope/core"
 import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
@@ -14,22 +14,25 @@ import { listQuotaUnits } from "../limits/reservation.ts"
 import type { Bill, Price } from "./bill.ts"
 import type { Payment } from "./payment.ts"
 
-const aboutZero = "the model reports a usage of zero, so the budget counts an estimate, which misses hidden thoughts"
+const aboutZero =
+  "the model reports a usage of zero, so the budget counts nothing. If your provider bills such answers, let charge return their cost for zero tokens"
 const aboutNoUsage =
   "the model reports no usage, so Agent.withLimits counts its ceiling, or a higher estimate, which misses hidden thoughts. For createOpenAICompatible, set includeUsage"
 const aboutQuota = "the model reports no tokens, so a quota counts all that each request has reserved"
 
+/** A `charge` that gives a usage of zero a cost has answered the warning. */
+const isUncounted = ({ ending, ofSession = {} }: Bill): boolean =>
+  ending === "zero" && Object.values(ofSession).every((amount) => amount === 0)
+
 /** `attempt` is that of a tool that has asked the model directly. */
-export const payLimits = Effect.fnUntraced(function* (
-  { ending, ofLimits }: Bill,
-  attempt?: object
-): Effect.fn.Return<void> {
+export const payLimits = Effect.fnUntraced(function* (bill: Bill, attempt?: object): Effect.fn.Return<void> {
+  const { ending, ofLimits } = bill
   if (ofLimits === undefined) return
   const lines = yield* Lines
   const hasBudget = listBudgetUnits(lines).length > 0
   const lacksTokens = ending === "zero" || ending === "unmeasured"
   if (lacksTokens && listQuotaUnits(lines).length > 0) warnOnce(aboutQuota)
-  if (hasBudget && ending === "zero") warnOnce(aboutZero)
+  if (hasBudget && isUncounted(bill)) warnOnce(aboutZero)
   if (hasBudget && ending === "unmeasured") warnOnce(aboutNoUsage)
   yield* payLines(ofLimits, attempt)
 })
@@ -40,8 +43,8 @@ export interface Payer extends Price {
 }
 
 const payAll = Effect.fnUntraced(function* (bill: Bill, { hasBudget }: Payer): Effect.fn.Return<void> {
-  const { ending, ofSession, tokens } = bill
-  if (ending === "zero" && hasBudget()) warnOnce(aboutZero)
+  const { ofSession, tokens } = bill
+  if (isUncounted(bill) && hasBudget()) warnOnce(aboutZero)
   if (tokens !== undefined) yield* addToTally({ input: tokens.inputTokens, output: tokens.outputTokens })
   if (ofSession !== undefined) yield* Attempt.spend(ofSession)
   yield* payLimits(bill)

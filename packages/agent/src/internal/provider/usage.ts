@@ -24,25 +24,33 @@ const countIn = (fields: unknown, key: string): number => {
   return isNumber(count) ? count : 0
 }
 
+const countNamedThoughts = (raw: Record<PropertyKey, unknown>): number =>
+  countIn(raw["completion_tokens_details"], "reasoning_tokens")
+
 /** The cached tokens that are a part of the surplus, and not of `prompt_tokens`. */
 const countCachedOutside = (raw: Record<PropertyKey, unknown>, surplus: number): number => {
   const details = raw["prompt_tokens_details"]
   const inAnthropicsWords = countIn(raw, "cache_read_input_tokens") + countIn(raw, "cache_creation_input_tokens")
-  const inOpenAisWords = countIn(details, "cached_tokens") + countIn(details, "cache_write_tokens")
-  const cached = Math.max(inAnthropicsWords, inOpenAisWords)
-  const thoughts = countIn(raw["completion_tokens_details"], "reasoning_tokens")
+  const read = Math.max(countIn(details, "cached_tokens"), countIn(raw, "cached_tokens"))
+  const written = Math.max(countIn(details, "cache_write_tokens"), countIn(details, "cache_creation_tokens"))
+  const cached = Math.max(inAnthropicsWords, read + written)
+  const thoughts = countNamedThoughts(raw)
   if (surplus === thoughts) return 0
   const exceedsPrompt = cached > countIn(raw, "prompt_tokens")
   const explainsSurplus = surplus === cached || surplus === cached + thoughts
   return exceedsPrompt || explainsSurplus || inAnthropicsWords > 0 ? cached : 0
 }
 
-/** The output of a chat completion with its thoughts, if only the total of its `usage` has them. */
-export const outputWithThoughts = (raw: unknown): number | undefined => {
+/**
+ * The output of a chat completion with its thoughts, if only the total of its `usage` has them. A usage that may have lost fields proves only
+ * the thoughts that it names.
+ */
+export const outputWithThoughts = (raw: unknown, mayLackFields = false): number | undefined => {
   if (!isObject(raw) || !isNumber(raw["prompt_tokens"])) return undefined
   const written = countIn(raw, "completion_tokens")
   const surplus = countIn(raw, "total_tokens") - raw["prompt_tokens"] - written
-  const thoughts = surplus - countCachedOutside(raw, surplus)
+  const unexplained = surplus - countCachedOutside(raw, surplus)
+  const thoughts = mayLackFields ? Math.min(unexplained, countNamedThoughts(raw)) : unexplained
   return thoughts > 0 ? written + thoughts : undefined
 }
 

@@ -6,7 +6,7 @@ import { Contract, Tool } from "@toolscope/core"
 import { hasToolCall, isStepCount, readUIMessageStream, streamText, tool, toUIMessageStream } from "ai"
 import * as Effect from "effect/Effect"
 import { setTimeout as sleep } from "node:timers/promises"
-import { expect, it } from "vitest"
+import { describe, expect, it } from "vitest"
 import * as z from "zod"
 import { fileOfLog, gate, linesOf as allLinesOf, type Messages, open, partsIn, scripted, until } from "./chats.ts"
 import { claude, marked, plain } from "./claude.ts"
@@ -74,14 +74,8 @@ it("lets a running call finish when stopWhen holds", async () => {
 it("declares a running call's tool while it is not active", async () => {
   const { tested, tests } = suite()
   const { faults, model, read, wait } = claude([[["tests"]], () => (tested.open(), [["wait"]])])
-  const prepareStep = ({ stepNumber }: any) => ({ activeTools: stepNumber === 0 ? ["tests"] : [] })
-  const app = await open([], {
-    model,
-    tools: { tests, wait },
-    contracts,
-    prepareStep,
-    offer: (name) => name === "tests"
-  })
+  const prepareStep = ({ stepNumber }: any) => ({ activeTools: stepNumber === 0 ? ["tests", "wait"] : [] })
+  const app = await open([], { model, tools: { tests, wait }, contracts, prepareStep })
   await app.useChat().sendMessage({ text: "Go" })
   expect([faults, read()]).toEqual([[], ["Go", "tests({})", "tests runs", "wait({})", "waited", "tests = green"]])
 })
@@ -183,15 +177,45 @@ it("imports the final results of a conversation that streamText has held", async
   expect([faults, read()]).toEqual([[], ["Go", "tests({})", "tests = green", "wait({})", "waited", "Done.", "More"]])
 })
 
-it("refuses a transform that resets a step", async () => {
-  const errors: Array<unknown> = []
+it("answers although a transform resets a step, and the page shows what follows the reset", async () => {
+  const again = [
+    { type: "reset-step" },
+    { type: "text-start", id: "z" },
+    { type: "text-delta", id: "z", text: "Yes." },
+    { type: "text-end", id: "z" }
+  ]
   const reset = () =>
     new TransformStream({
-      transform: (part, out) => out.enqueue(part.type === "text-end" ? { type: "reset-step" } : part)
+      transform: (part, out) => [part, ...(part.type === "text-end" ? again : [])].forEach((one) => out.enqueue(one))
     })
-  const app = await open([["No."]], { experimental_transform: reset, onError: ({ error }) => void errors.push(error) })
-  await app.useChat().sendMessage({ text: "Go" })
-  expect(String(errors)).toContain("experimental_transform cannot emit reset-step")
+  const app = await open([["No."]], { experimental_transform: reset })
+  const page = app.useChat()
+  await page.sendMessage({ text: "Go" })
+  expect([page.error, linesOf(page.messages)]).toEqual([undefined, ["user: Go", "assistant: Yes."]])
+})
+
+describe.each([
+  ["activeTools", { activeTools: ["tests"] }],
+  ["prepareStep", { prepareStep: () => ({ activeTools: ["tests"] }) }],
+  ["offer", { offer: (name: string) => name !== "wait" }]
+])("if %s switches the wait tool off, a marked tool runs inline", (_, options) => {
+  const tests = marked(() => sleep(200, "green"))
+  const namesIn = (tools: ReadonlyArray<{ readonly name: string }>) => tools.map(({ name }) => name).join()
+
+  it("on Claude", async () => {
+    const { bodies, model, read, wait } = claude([[["tests"]]])
+    const app = await open([], { ...options, model, tools: { tests, wait }, contracts })
+    await app.useChat().sendMessage({ text: "Go" })
+    expect(read()).toEqual(["Go", "tests({})", "tests = green"])
+    expect(namesIn(bodies[0].tools)).not.toContain("wait")
+  })
+
+  it("on another model", async () => {
+    const app = await open([[{ call: "tests" }]], { ...options, tools: { tests, wait: claude([]).wait }, contracts })
+    await app.useChat().sendMessage({ text: "Go" })
+    expect(app.model.doStreamCalls).toHaveLength(2)
+    expect(namesIn(app.model.doStreamCalls[0]!.tools!)).not.toContain("wait")
+  })
 })
 
 it("an agent speaks Claude's form, stops a call, and keeps its history neutral", async () => {

@@ -89,6 +89,18 @@ it("one without a price is not asked under a quota, and answers without one", as
   assert.strictEqual((await free.chats.send("7", "Hi", ada)).end, "Answered")
 })
 
+it("a listed model without a price pays that of the model before it, but not under a quota", async () => {
+  const bare = Object.assign(scripted([]), { modelId: "bare" })
+  const model = [{ model: scripted([]), ceiling: { usd: 0.5 }, ...at(5) }, bare] as never
+  const options = { model, prepareStep: () => ({ model: bare }) }
+  const { chats } = await open([], { ...options, session: { budget: { costs: { usd: 2 } } } })
+  assert.strictEqual((await chats.send("7", "Hi", ada)).end, "Answered")
+  assert.strictEqual((await chats.send("7", "Hi", { ...ada, id: "m2" })).end, "BudgetExceeded")
+  const strict = await open([], { ...options, quota: () => quotaOf(9) })
+  await expect(strict.chats.send("7", "Hi", ada)).rejects.toThrow("the answer has failed")
+  assert.lengthOf(bare.doStreamCalls, 1)
+})
+
 it("refuses quota: undefined at the start, and a bad quota before the model is asked", async () => {
   await expect(open([], { quota: undefined as never })).rejects.toThrow("quota must be a function")
   for (const bad of [undefined, { id: "", costs: { usd: 1 } }, quotaOf(NaN)]) {

@@ -1,7 +1,8 @@
 /**
  * Lets the `prepareStep` of `createChats`, which runs inside a request, name the model that will answer it.
  *
- * - **A chosen model pays its own price.** Under a quota, one without a price is not asked.
+ * - **A chosen model pays its own price.** One without a `charge` pays that of the model whose place it takes. Under a quota, one
+ *   without a price is not asked.
  */
 import { CallError } from "@toolscope/core"
 import * as Context from "effect/Context"
@@ -14,8 +15,16 @@ import type { Payment } from "./payment.ts"
 import { inTokensOnly, over } from "./price.ts"
 import { findUnpriced } from "./reserve.ts"
 
-/** `undefined` stands for the model of the request. `price` replaces amounts of the agent's, and is absent if nobody has stated one. */
-export type Chosen = { readonly name: string; readonly price: Partial<Price> | undefined } | undefined
+/** The price that the application has stated for a model of its list. */
+export interface Listed {
+  /** Replaces amounts of the agent's price. */
+  readonly price: Partial<Price>
+  /** Whether this price or the agent's has a `charge`. */
+  readonly hasCharge: boolean
+}
+
+/** `undefined` stands for the model of the request. */
+export type Chosen = { readonly name: string; readonly listed: Listed | undefined } | undefined
 
 /** Resolves once the request may be sent. */
 export type Choose = (chosen: Chosen, signal: AbortSignal | undefined) => Promise<void>
@@ -40,12 +49,17 @@ export const withChoice = <A, E, R>(
     let refusal: CallError.NotReached | undefined
     const priceOf = (chosen: Chosen): Price => {
       if (chosen === undefined) return own
-      const stated = chosen.price && over(ofAgent, { ceiling: chosen.price.ceiling, charge: chosen.price.charge })
-      const unit = findUnpriced(units, stated ?? inTokensOnly)
-      if (unit === undefined) return { ...own, ...stated }
-      throw notAsked(
-        `prepareStep has chosen ${chosen.name}, which has no price in "${unit}" for the quota: list it in the option model, as { model, charge }`
-      )
+      const { listed, name } = chosen
+      const { ceiling, charge } = listed?.price ?? {}
+      const stated = listed === undefined ? inTokensOnly : over(ofAgent, { ceiling, charge })
+      const unit = findUnpriced(units, stated)
+      if (unit !== undefined)
+        throw notAsked(
+          `prepareStep has chosen ${name}, which has no price in "${unit}" for the quota: list it in the option model, as { model, charge }`
+        )
+      // a quota accepts a ceiling as the whole price
+      const hasPrice = listed?.hasCharge === true || units.some((one) => one !== "tokens")
+      return { ...own, ...(hasPrice ? stated : over(own, { ceiling, charge })) }
     }
     const choose: Choose = async (chosen, signal) => {
       if (refusal === undefined && chosen?.name !== paidFor) {

@@ -2,6 +2,7 @@
  * The option `model` of `createChats`: one model, or a list in which each takes over the failed calls of those before it.
  */
 import { Agent, AiSdkModel } from "@toolscope/agent"
+import type { ListedPrice } from "@toolscope/agent/internal/shared/chats"
 import * as Arr from "effect/Array"
 import * as ExecutionPlan from "effect/ExecutionPlan"
 import * as Struct from "effect/Struct"
@@ -21,9 +22,9 @@ export const modelOf = (
   const listed = Arr.ensure<AiSdkModel.Model | ListedModel>(model).map((entry): ListedModel =>
     "model" in entry && !("doStream" in entry) ? entry : { model: entry as AiSdkModel.Model }
   )
-  const priceOf = (name: string): Agent.Price | undefined => {
+  const priceOf = (name: string): ListedPrice | undefined => {
     const entry = listed.find(({ model }) => nameOf(model) === name)
-    return entry && Struct.pick(entry, ofPrices)
+    return entry && { price: Struct.pick(entry, ofPrices), hasCharge: (entry.charge ?? modelSettings.charge) != null }
   }
   const [first, ...others] = listed.map(({ model, ...own }) => {
     const settings = { ...Struct.omit({ ...modelSettings, ...own }, ofModelCalls), tools }

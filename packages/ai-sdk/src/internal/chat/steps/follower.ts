@@ -48,6 +48,7 @@ export interface Turn {
   /** The event of `onStepStart`. */
   started?: object
   active?: ReadonlyArray<string>
+  isWaitOff?: boolean
   facts?: Facts
   request?: Step["request"]
   /** The error of the last attempt, as the provider has thrown it. */
@@ -94,6 +95,10 @@ export class Follower implements Steps {
 
   messagesOf(turn: Turn): Array<ModelMessage> {
     return (turn.messages ??= modelMessagesOf(turn.history, this.shared.wait).filter(({ role }) => role !== "system"))
+  }
+
+  get hasOpenCalls(): boolean {
+    return this.open.size > 0
   }
 
   turnOf(call: string): Turn {
@@ -176,10 +181,10 @@ export class Follower implements Steps {
     await rename(chat.chatId, await options.title({ text, chat, writer: writerFor(this.page) }))
   }
 
-  decided(): Pick<Answer, "active" | "step"> {
-    const { active, facts = {} } = this.turn
+  decided(): Pick<Answer, "active" | "holdsCalls" | "step"> {
+    const { active, facts = {}, isWaitOff } = this.turn
     const isRead = this.generation.watchesCalls || readers.some((name) => this.shared.options[name])
-    return { ...(active && { active }), step: isRead ? asJson(facts) : {} }
+    return { ...(active && { active }), ...(isWaitOff && { holdsCalls: true }), step: isRead ? asJson(facts) : {} }
   }
 
   async end(end: End.End | undefined): Promise<void> {

@@ -27,7 +27,7 @@ const toolOf = (listed: Listed, definition: Definition | undefined): object => {
   return { ...listed, ...definition, description: listed.description, inputSchema }
 }
 
-/** Anthropic's package refuses a marked tool without its wait tool, which a model without async tools does not get. */
+/** Anthropic's package refuses a marked tool without its wait tool, which a step may have switched off, and a model without async tools does not get. */
 const withoutMark = (tool: Pick<Definition, "providerOptions">): object => {
   if (!isMarked(tool)) return tool
   const { async: _, ...anthropic } = tool.providerOptions!["anthropic"]!
@@ -36,14 +36,15 @@ const withoutMark = (tool: Pick<Definition, "providerOptions">): object => {
 
 export const toolSetOf = (listed: ReadonlyArray<Listed>, definitions: ReadonlyMap<string, Definition>): ToolSet => {
   const isNeutral = listed.some(({ name }) => name === waitName)
+  const hasLostWait = !listed.some(isWaitTool) && [...definitions.values()].some(isWaitTool)
   const entries = listed.map((one) => {
     const tool = toolOf(one, definitions.get(one.name))
-    return [one.name, isNeutral ? withoutMark(tool) : tool]
+    return [one.name, isNeutral || hasLostWait ? withoutMark(tool) : tool]
   })
   return Object.fromEntries(entries) as ToolSet
 }
 
-const isWait = (tool: Listed): boolean => tool.name === waitName || isWaitTool(tool)
+export const isWait = (tool: Listed): boolean => tool.name === waitName || isWaitTool(tool)
 
 const isOurs = (tool: Listed): boolean =>
   isWait(tool) || ["fanout", "toolscope_read_more", stopName].includes(tool.name)

@@ -1,7 +1,7 @@
 /**
  * A model gets the descriptions, limits and files that the user has written, or the user hears why not.
  */
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe, expect, it } from "@effect/vitest"
 import { Agent, AiTools, ScriptedModel } from "@toolscope/agent"
 import { createChats } from "@toolscope/ai-sdk/chat"
 import { Contract, Tool } from "@toolscope/core"
@@ -155,8 +155,7 @@ it("createChats takes requireFiles", async () => {
 it("an application's own error about credits keeps its kind and its words", async () => {
   const prepareStep = () => Promise.reject(new Error("Insufficient credits: buy more"))
   await using chats = await createChats({ model: endpoint(() => says("No.")).sdkModel, log: ":memory:", prepareStep })
-  const { message } = await chats.send("7", "Well?", { owner: "ada", id: "first" }).catch((error) => error)
-  assert.match(message, /Invalid request.*buy more/)
+  await expect(chats.send("7", "Well?", { owner: "ada", id: "first" })).rejects.toThrow(/Invalid request.*buy more/)
 })
 
 it("a loop under runCalls keeps the schema of a JSON text beside a described number", async () => {

@@ -1,5 +1,5 @@
 /**
- * Leaves the fields that are meant for programs out of the results in a request. They puzzle a model, or repeat the
+ * Leaves the fields that are meant for code out of the results in a request. They puzzle a model, or repeat the
  * message. Events and histories keep them.
  */
 import { isObject } from "effect/Predicate"

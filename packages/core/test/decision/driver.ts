@@ -1,7 +1,7 @@
 /**
  * Drives the decision core by hand. Programs are short trees, and commands are short texts.
  */
-import * as Decision from "@toolscope/core/Decision"
+import * as Decision from "../../src/internal/decision/decision.ts"
 
 /** `"call"`, or a policy over trees. The number of a node is its place in plan order, starting with 0 for the root. */
 export type Tree =

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import * as Decision from "@toolscope/core/Decision"
+import * as Decision from "../../src/internal/decision/decision.ts"
 import { markDirty, takeDirty } from "../../src/internal/decision/state.ts"
 import { toNodes } from "./driver.ts"
 

@@ -2,7 +2,7 @@
  * Calls that the decision core holds back, and plans in which nothing but people and resting calls remain.
  */
 import { assert, describe, it } from "@effect/vitest"
-import * as Decision from "@toolscope/core/Decision"
+import * as Decision from "../../src/internal/decision/decision.ts"
 import { failure, open, retry, stop, success, timer, type Tree } from "./driver.ts"
 
 const asks = (node: number): Decision.Event => ({ type: "asks", node })

@@ -2,7 +2,7 @@
  * The rule of each policy in the decision core: when it decides, which children count, and what it stops.
  */
 import { assert, describe, it } from "@effect/vitest"
-import * as Decision from "@toolscope/core/Decision"
+import * as Decision from "../../src/internal/decision/decision.ts"
 import { failure, leftBehind, open, recorder, retry, stop, success, timer, toNodes } from "./driver.ts"
 
 describe("all", () => {

@@ -2,7 +2,7 @@
  * Properties of every program. Runs random programs with random events, and checks them after every step.
  */
 import { assert, describe, it } from "@effect/vitest"
-import * as Decision from "@toolscope/core/Decision"
+import * as Decision from "../../src/internal/decision/decision.ts"
 import { prng } from "../support.ts"
 import { recorder, toNodes, type Tree } from "./driver.ts"
 

@@ -2,7 +2,7 @@
  * Waiting for people in the decision core: who holds a permit, what is suspended, and which deadlines run.
  */
 import { assert, describe, it } from "@effect/vitest"
-import * as Decision from "@toolscope/core/Decision"
+import * as Decision from "../../src/internal/decision/decision.ts"
 import { failure, open, stop, success, timer } from "./driver.ts"
 
 const asks = (node: number): Decision.Event => ({ type: "asks", node })

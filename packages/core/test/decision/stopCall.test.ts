@@ -2,7 +2,7 @@
  * The owner stops a single call, and learns whether that stop decided it.
  */
 import { assert, describe, it } from "@effect/vitest"
-import type * as Decision from "@toolscope/core/Decision"
+import type * as Decision from "../../src/internal/decision/decision.ts"
 import { isStoppedAlone } from "../../src/internal/decision/state.ts"
 import { failure, open, stop, success, type Tree } from "./driver.ts"
 

@@ -71,7 +71,11 @@ describe("the advice of a FanoutError", () => {
   })
 
   it("leads to the error of any other call", async () => {
-    const Book = Tool.make("book", { contract: Contract.readOnly, handler: () => Effect.fail("sold out") })
+    const Book = Tool.make("book", {
+      contract: Contract.readOnly,
+      failure: Schema.String,
+      handler: () => Effect.fail("sold out")
+    })
     const [, advice] = await adviceOf(Plan.all({ room: Plan.call(Book, {}) }))
     assert.strictEqual(advice, '"book" at /room failed: to catch its own error, add Fanout.unwrap')
   })

@@ -2,7 +2,8 @@
  * Fan-outs with more calls than start in one instant.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Attempt, Decision, Fanout, Plan, Tool } from "@toolscope/core"
+import { Attempt, Fanout, Plan, Tool } from "@toolscope/core"
+import * as Decision from "../../src/internal/decision/decision.ts"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"

@@ -1,5 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Contract, Decision, Fanout, Plan } from "@toolscope/core"
+import { Contract, Fanout, Plan } from "@toolscope/core"
+import * as Decision from "../../src/internal/decision/decision.ts"
 import * as Effect from "effect/Effect"
 import { faultsOf, type Shape } from "../job/crashes/crashes.ts"
 import { play, type World } from "../job/everyCrash.ts"

@@ -1,5 +1,5 @@
 /**
- * A new user installs the tarballs. `proof/install.test.ts` follows every way to install through a project's life.
+ * A new user installs the tarballs. `proof/install/install.test.ts` follows every way to install through a project's life.
  */
 import { assert, beforeAll, describe, it } from "@effect/vitest"
 import { globSync, readFileSync, writeFileSync } from "node:fs"

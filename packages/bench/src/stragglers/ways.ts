@@ -29,7 +29,7 @@ const awaitAll =
       concurrency: "unbounded"
     }).pipe(Effect.map((results) => ({ results, modelRequests: 2 })))
 
-/** What a scripted model knows when it responds. */
+/** The facts that a scripted model has when it responds. */
 interface Seen {
   readonly results: Array<string>
   readonly running: Set<string>

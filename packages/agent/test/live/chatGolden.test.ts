@@ -8,15 +8,14 @@ import { Contract, Inbox, Tool } from "@toolscope/core"
 import { SqliteLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { existsSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
-import { dirname, join } from "node:path"
-import { DatabaseSync } from "node:sqlite"
+import { join } from "node:path"
 import { onTestFinished } from "vitest"
 import { said } from "../chats.ts"
+import { dump, restore } from "./goldenRows.ts"
 
 const golden = join(import.meta.dirname, "../golden/0.3.0/service.json")
-const columns = { ticks: "session, seq, time, body, owner", mail: "session, question, asked, body" }
 const owner = "ada"
 
 const serve = Effect.fnUntraced(function* (file: string, script: ScriptedModel.Script) {
@@ -49,32 +48,6 @@ const record = Effect.fnUntraced(function* (file: string) {
     yield* Stream.runDrain(Stream.takeUntil(chat.events("c"), ({ _tag }) => _tag === "Asked"))
   }).pipe(Effect.scoped)
   dump(file, golden)
-})
-
-const dump = (file: string, path: string): void => {
-  using database = new DatabaseSync(file)
-  const rowsOf = ([table, names]: [string, string]) => [
-    table,
-    database.prepare(`SELECT ${names} FROM toolscope_${table}`).all()
-  ]
-  mkdirSync(dirname(path), { recursive: true })
-  writeFileSync(path, `${JSON.stringify(Object.fromEntries(Object.entries(columns).map(rowsOf)), null, 2)}\n`)
-}
-
-const restore = Effect.fnUntraced(function* (file: string, path: string) {
-  yield* Effect.scoped(SqliteLog.make(file))
-  using database = new DatabaseSync(file)
-  const stored = JSON.parse(readFileSync(path, "utf8"))
-  const session = database.prepare(
-    "INSERT OR IGNORE INTO toolscope_sessions (id, owner, host, pid) VALUES (?, ?, '', 0)"
-  )
-  for (const row of stored.ticks) session.run(row.session, row.owner)
-  for (const [table, names] of Object.entries(columns)) {
-    const insert = database.prepare(
-      `INSERT INTO toolscope_${table} (${names}) VALUES (${names.replaceAll(/\w+/g, ":$&")})`
-    )
-    for (const row of stored[table]) insert.run(row)
-  }
 })
 
 it.live("a chat of 0.3 keeps its owner, its context, its reviewer's approval and its dropped answer", () =>

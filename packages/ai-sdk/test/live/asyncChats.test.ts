@@ -5,9 +5,12 @@ import { Agent, AiSdkModel } from "@toolscope/agent"
 import { Contract, Tool } from "@toolscope/core"
 import { hasToolCall, isStepCount, readUIMessageStream, streamText, tool, toUIMessageStream } from "ai"
 import * as Effect from "effect/Effect"
+import { existsSync } from "node:fs"
+import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import { describe, expect, it } from "vitest"
 import * as z from "zod"
+import { dump, restore } from "../../../agent/test/live/goldenRows.ts"
 import { fileOfLog, gate, linesOf as allLinesOf, type Messages, open, partsIn, scripted, until } from "./chats.ts"
 import { claude, marked, plain } from "./claude.ts"
 
@@ -216,6 +219,35 @@ describe.each([
     expect(app.model.doStreamCalls).toHaveLength(2)
     expect(namesIn(app.model.doStreamCalls[0]!.tools!)).not.toContain("wait")
   })
+})
+
+/** Hands a chat over during a call of a turn without the wait tool. */
+const recordHeldCall = async (golden: string) => {
+  const [log, began] = [fileOfLog(), gate()]
+  const { model, wait } = claude([[["tests"]]])
+  const tests = marked((signal) => (began.open(), sleep(60_000, "green", { signal })))
+  const app = await open([], {
+    log,
+    model,
+    tools: { tests, wait },
+    contracts,
+    drain: 0,
+    offer: (name) => name !== "wait"
+  })
+  void app.useChat().sendMessage({ text: "Go" })
+  await began
+  await app.chats.close()
+  dump(log, golden)
+}
+
+it("a turn that 0.10.0 stored without the wait tool still holds its call, although that tool is offered now", async () => {
+  const [log, golden] = [fileOfLog(), join(import.meta.dirname, "../../../agent/test/golden/0.10.0/holdsCalls.json")]
+  if (!existsSync(golden)) await recordHeldCall(golden)
+  await Effect.runPromise(restore(log, golden))
+  const { model, read, wait } = claude([])
+  const app = await open([], { log, model, tools: { tests: marked(() => sleep(200, "green")), wait }, contracts })
+  await app.chats.send("7", "And?", { owner: "ada", id: "second" })
+  expect(read(0).slice(0, 3)).toEqual(["Go", "tests({})", "tests = green"])
 })
 
 it("an agent speaks Claude's form, stops a call, and keeps its history neutral", async () => {

@@ -64,6 +64,19 @@ describe("a nested job that has lost a timeout", () => {
   })
 })
 
+const counting = (shop: Shop, attempts: number) =>
+  Effect.gen(function* () {
+    const count = yield* Ref.make(0)
+    const send = (name: string) =>
+      Effect.all([shop.write(name), Ref.update(count, (n) => n + 1), Effect.sleep("3 seconds")])
+    const batch = Session.resumable(Effect.forEach(["a", "b", "c", "d"], send), "batch")
+    for (let i = 0; i < attempts; i++) {
+      yield* Effect.andThen(Ref.set(count, 0), Effect.timeoutOption(batch, "4 seconds"))
+      yield* shop.write(`sent ${yield* Ref.get(count)}`)
+    }
+    return "ok"
+  }).pipe(Session.resumable("job"))
+
 describe("what an abandoned job did in memory happens again", () => {
   const nests = {
     resumable: (work: Work, id: string): Work => Session.resumable(work, id),
@@ -90,19 +103,6 @@ describe("what an abandoned job did in memory happens again", () => {
     for (const _ of [1, 2]) assert.strictEqual((await shop.inProcess(job(Effect.void))).value, "show quote")
     assert.deepStrictEqual(shop.done, ["quote", "show quote"])
   })
-
-  const counting = (shop: Shop, attempts: number) =>
-    Effect.gen(function* () {
-      const count = yield* Ref.make(0)
-      const send = (name: string) =>
-        Effect.all([shop.write(name), Ref.update(count, (n) => n + 1), Effect.sleep("3 seconds")])
-      const batch = Session.resumable(Effect.forEach(["a", "b", "c", "d"], send), "batch")
-      for (let i = 0; i < attempts; i++) {
-        yield* Effect.andThen(Ref.set(count, 0), Effect.timeoutOption(batch, "4 seconds"))
-        yield* shop.write(`sent ${yield* Ref.get(count)}`)
-      }
-      return "ok"
-    }).pipe(Session.resumable("job"))
 
   it("as far as it had come at each timeout", async () => {
     const shop = makeShop()
@@ -185,6 +185,38 @@ describe.each(["job", "step"] as const)("a step that was cut off when a %s aband
     const work = Effect.timeoutOption(Session.resumable(slow, "slow"), "5 seconds")
     await runThrice(shop, Effect.andThen(work, shop.write("end")))
     assert.deepStrictEqual(shop.done, ["step", "end"])
+  })
+})
+
+describe("a handler that was cut off when its job was abandoned does not run again", () => {
+  const runTwice = async (awaitSignal: (signal: Effect.Effect<void>) => Effect.Effect<void, any, any>) => {
+    const shop = makeShop()
+    const job = Effect.gen(function* () {
+      const ready = yield* Deferred.make<void>()
+      const Serve = Tool.make("serve", {
+        contract: Contract.readOnly,
+        handler: () => Effect.andThen(Deferred.succeed(ready, undefined), io(10_000))
+      })
+      const server = yield* Effect.forkChild(Session.resumable(Fanout.call(Serve), "server"))
+      yield* awaitSignal(Deferred.await(ready))
+      yield* shop.write("test")
+      yield* Fiber.interrupt(server)
+      return yield* shop.write("end")
+    }).pipe(Session.resumable("job"))
+    await shop.inProcess(job)
+    const replay = await shop.inProcess(job)
+    assert.deepStrictEqual(shop.done, ["test", "end"])
+    return replay
+  }
+
+  it("so a parent that waits for its signal is told to use a step", async () => {
+    const { warnings } = await runTwice((signal) => signal)
+    assert.include(warnings.join(), "into a Session.step of its own")
+  })
+
+  it("and a parent that waits in a step finishes", async () => {
+    const { value, warnings } = await runTwice((signal) => Session.step("ready", signal, { success: Schema.Void }))
+    assert.deepStrictEqual([value, warnings], ["end", []])
   })
 })
 
@@ -271,20 +303,31 @@ describe("a nested job that another process takes over", () => {
   })
 })
 
-it("the golden log of version 1 replays with all its notes", async () => {
-  const file = new URL("../../golden/nestedJobs/1.json", import.meta.url)
+const shopWith = async (golden: string) => {
   const shop = makeShop()
+  const text = readFileSync(new URL(`../../golden/nestedJobs/${golden}`, import.meta.url), "utf8")
+  for (const [id, ticks] of Object.entries<Array<Schema.Json>>(JSON.parse(text))) {
+    const opened = await Effect.runPromise(shop.memory.open(id))
+    for (const tick of ticks) opened.append(tick)
+  }
+  return shop
+}
+
+it("the golden log of version 1 replays with all its notes", async () => {
+  const shop = await shopWith("1.json")
   const job = (archive: Log.Log) =>
     Effect.gen(function* () {
       const replaced = yield* Effect.flip(report(shop))
       const unavailable = yield* Effect.flip(Session.run(shop.read("archive"), { id: "archive", log: archive }))
       return [replaced.message.slice(0, 26), unavailable.message, yield* orApology(shop)]
     }).pipe(Session.resumable("job"))
-  for (const [id, ticks] of Object.entries<Array<Schema.Json>>(JSON.parse(readFileSync(file, "utf8")))) {
-    const opened = await Effect.runPromise(shop.memory.open(id))
-    for (const tick of ticks) opened.append(tick)
-  }
   const { value } = await shop.inProcess(job(Log.memory()))
   assert.deepStrictEqual(value, ["another run has taken over", "the log cannot be used: it is away", "apology"])
+  assert.isEmpty(shop.done)
+})
+
+it("the golden log of version 1 with ticks replays its nested job only as far as each note says", async () => {
+  const shop = await shopWith("1-ticks.json")
+  assert.strictEqual((await shop.inProcess(counting(shop, 2))).value, "ok")
   assert.isEmpty(shop.done)
 })

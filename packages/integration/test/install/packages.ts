@@ -21,7 +21,7 @@ export interface Package {
 }
 
 export interface Readme {
-  /** Versions, by the names after `npm install`. Its tarballs stand for this package, and those of ours that it imports. */
+  /** Versions, by the names after `npm install`, and after the `--only` of its tarballs. */
   readonly installs: ReadonlyMap<string, string>
   /** The files that the README says to save, by name. */
   readonly files: ReadonlyMap<string, string>
@@ -37,19 +37,21 @@ export const importsOf = (code: string): ReadonlyArray<string> =>
     .filter((path) => !/^(\.|#|node:)/.test(path))
     .map((path) => path.split("/", path.startsWith("@") ? 2 : 1).join("/"))
 
-const readReadme = (path: string, own: string): Readme => {
+const readManifest = (folder: string) =>
+  JSON.parse(readFileSync(join(root, "packages", folder, "package.json"), "utf8")) as Package["manifest"] & {
+    name: string
+  }
+
+const readReadme = (path: string): Readme => {
   const text = existsSync(path) ? readFileSync(path, "utf8") : ""
   const [, installs = ""] = /^npm install (.*)$/m.exec(text) ?? []
   const [, command = "", output = ""] = /^```console\n\$ (.*)\n([\s\S]*?)^```$/m.exec(text) ?? []
   const files = [...text.matchAll(/`([\w-]+\.\w+)`:\n\n```(?:ts|json)\n([\s\S]*?)^```$/gm)]
-  const ours = [
-    own,
-    ...files.flatMap(([, , code]) => importsOf(code!)).filter((name) => name.startsWith("@toolscope/"))
-  ]
+  const [, only, installsTarballs] = /run tarballs .*--only (\S+)( --install)?$/m.exec(text) ?? []
+  const ours = (only?.split(",") ?? []).map((folder) => readManifest(folder).name)
   return {
     installs: new Map(
-      installs
-        .split(" ")
+      [...(installsTarballs === undefined ? [] : ours), ...installs.split(" ")]
         .flatMap((word) => (word.endsWith("/*.tgz") ? ours : word))
         .flatMap((word) => {
           const [, name, version = "latest"] = /^([^-].*?)(?:@([^/]+))?$/.exec(word) ?? []
@@ -67,11 +69,8 @@ export const packages: ReadonlyArray<Package> = globSync("*/package.json", { cwd
   .map(dirname)
   .toSorted()
   .map((folder) => {
-    const path = join(root, "packages", folder)
-    const manifest = JSON.parse(readFileSync(join(path, "package.json"), "utf8")) as Package["manifest"] & {
-      name: string
-    }
-    return { name: manifest.name, folder, manifest, readme: readReadme(join(path, "README.md"), manifest.name) }
+    const manifest = readManifest(folder)
+    return { name: manifest.name, folder, manifest, readme: readReadme(join(root, "packages", folder, "README.md")) }
   })
   .filter(({ manifest }) => manifest.private !== true)
 

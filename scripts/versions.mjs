@@ -9,7 +9,7 @@ import { published } from "./workspaces.mjs"
 
 /** By package: tests that depend on what we assume of its dependencies. */
 const samples = {
-  core: ["effectPrivate", "interruption", "secrets", "once/calls"],
+  core: ["data/effectPrivate", "stops/interruption", "data/secrets", "once/calls"],
   agent: ["ownLoop", "runCalls/turns"],
   testing: ["sweep"],
   durable: ["log", "transactions"],

@@ -99,7 +99,9 @@ describe.concurrent("a published package", { timeout: 600_000 }, () => {
     const program = [...readme.files.keys()].findLast((file) => command.includes(file) && !file.endsWith(".json"))!
     const prints = async (file: string) => {
       const { all, out } = await run("sh", ["-c", command.replace(program, file)], at().cwd)
-      assert.strictEqual(withoutNumbers(out), withoutNumbers(output), all)
+      // a sweep quotes a line of the file that runs, which a bundler ends with a semicolon
+      const unbundled = file === program ? out : out.replaceAll(file, program).replaceAll(/;$/gm, "")
+      assert.strictEqual(withoutNumbers(unbundled), withoutNumbers(output), all)
     }
 
     it(`does what its README says: ${name}`, () => prints(program))

@@ -76,7 +76,8 @@ export class Conversation {
     private readonly session;
     private readonly toolOf;
     private readonly options;
-    private running;
+    private readonly running;
+    private readonly overlaps;
     private isListening;
     private last;
     constructor(session: Session, toolOf: (name: string) => Tool, options: TurnOptions);

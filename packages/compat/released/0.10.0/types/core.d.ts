@@ -64,7 +64,7 @@ export const layer: <R = never>(rule: Rule<R>) => Layer.Layer<never, never, R>;
 declare module "released:@toolscope/core/Budget" {
 import type * as Duration from "effect/Duration";
 import type * as Format from "released:@toolscope/core/Format";
-export { Entry } from "released:@toolscope/core/internal/data/entry";
+export { Entry } from "released:@toolscope/core/internal/data/formats/budgetEntry";
 export type { Amounts, Shortage, Usage } from "released:@toolscope/core/Format";
 export interface Budget extends Format.Budget<Duration.Input> {
 }
@@ -465,52 +465,9 @@ export const Operator: Schema.Union<readonly [
 export const fromOperator: (operator: typeof Operator.Type) => Contract;
 }
 declare module "released:@toolscope/core/Decision" {
-import { isIdle } from "released:@toolscope/core/internal/decision/idle";
-import { State } from "released:@toolscope/core/internal/decision/state";
-import type { Commands, Decision, Event, Phase, Program } from "released:@toolscope/core/internal/decision/types";
-export { sortEvents } from "released:@toolscope/core/internal/decision/eventOrder";
-export { isIdle, isQuiet, isAsking } from "released:@toolscope/core/internal/decision/idle";
+export { canStartMore, decidedBy, decision, endOf, isAbandoned, isActive, isAsking, isClosed, isCounted, isDiscarded, isIdle, isLost, isProvisional, isQuiet, isSuspended, live, make, open, phase, restore, scopesOf, snapshot, sortEvents, startsPerInstant, step, undoing, undoneBy, used, verdict } from "released:@toolscope/core/internal/decision/decision";
 export { key, wholeKey } from "released:@toolscope/core/internal/decision/legacy/keys";
-export { endOf, isClosed } from "released:@toolscope/core/internal/decision/state";
-export type { Acted, Commands, Decision, Event, Holds, Phase, Policy, Program, ProgramNode } from "released:@toolscope/core/internal/decision/types";
-export const make: (program: Program) => State;
-export type Snapshot = ReturnType<typeof countsOf> & {
-    readonly memory: Int32Array;
-};
-const countsOf: (state: State) => {
-    asking: number;
-    hasStuck: boolean;
-    instant: number;
-    isAbandoned: boolean;
-    live: number;
-    queueHead: number;
-    queueSize: number;
-    undoable: number;
-    undoing: number;
-};
-export const snapshot: (state: State) => Snapshot;
-export const restore: (state: State, { memory, ...counts }: Snapshot) => void;
-export const open: (state: State, commands: Commands, starts?: boolean) => void;
-export const step: (state: State, events: Array<Event>, commands: Commands) => void;
-export const startsPerInstant = 1000;
-export const canStartMore: (state: State) => boolean;
-export const isDiscarded: (state: State, scope: number) => boolean;
-export const isProvisional: (state: State, call: number) => boolean;
-export const isSuspended: typeof isIdle;
-export const isLost: typeof isDiscarded;
-export const isAbandoned: (state: State) => boolean;
-export const undoing: (state: State) => ReadonlyArray<number>;
-export const undoneBy: (state: State, scope: number) => ReadonlyArray<number>;
-export const scopesOf: (state: State, node: number) => ReadonlyArray<number>;
-export const decision: (state: State, node: number) => Decision | undefined;
-export const isActive: (state: State, node: number) => boolean;
-export const phase: (state: State, call: number) => Phase;
-export const live: (state: State) => number;
-export const verdict: (state: State, call: number) => "succeeded" | "failed" | "none";
-export const decidedBy: (state: State, node: number) => ReadonlyArray<number> | "deadline" | "grace" | "stop";
-export const isCounted: (state: State, node: number) => boolean;
-export const used: (state: State, call: number) => boolean;
-export type { State };
+export type { Acted, Commands, Decision, Event, Holds, Phase, Policy, Program, ProgramNode, Snapshot, State } from "released:@toolscope/core/internal/decision/decision";
 }
 declare module "released:@toolscope/core/ExactJson" {
 export type Value = null | boolean | number | bigint | string | ReadonlyArray<Value> | {
@@ -692,14 +649,15 @@ export class FanoutError<E> extends FanoutError_base<{
         readonly thrown: unknown;
     });
     get message(): string;
+    readonly advice?: string;
 }
 export {};
 }
 declare module "released:@toolscope/core/Format" {
-export type * from "released:@toolscope/core/internal/data/formats";
-export type { RunEvent } from "released:@toolscope/core/internal/data/runEvent";
-export type * from "released:@toolscope/core/internal/data/inboxFormat";
-export type * from "released:@toolscope/core/internal/data/authorizeFormat";
+export type * from "released:@toolscope/core/internal/data/formats/formats";
+export type { RunEvent } from "released:@toolscope/core/internal/data/formats/runEvent";
+export type * from "released:@toolscope/core/internal/data/formats/inboxFormat";
+export type * from "released:@toolscope/core/internal/data/formats/authorizeFormat";
 }
 declare module "released:@toolscope/core/Inbox" {
 import * as Effect from "effect/Effect";
@@ -2125,7 +2083,7 @@ import { Denied } from "released:@toolscope/core/CallError";
 import type { Question } from "released:@toolscope/core/Format";
 import { type QuestionOptions } from "released:@toolscope/core/internal/tool/running";
 import { MalformedAnswer } from "released:@toolscope/core/QuestionError";
-import type { AnySchema, Value } from "released:@toolscope/core/internal/data/codec";
+import type { AnySchema, Value } from "released:@toolscope/core/internal/data/json/codec";
 export type { Question } from "released:@toolscope/core/Format";
 export type { QuestionOptions as Options } from "released:@toolscope/core/internal/tool/running";
 export const Json: Schema.Struct<{
@@ -2535,10 +2493,10 @@ import type { QuestionError } from "released:@toolscope/core/QuestionError";
 import type { Diverged, Suspended } from "released:@toolscope/core/SessionError";
 import type { StopsCalls } from "released:@toolscope/core/internal/engine/stopCall";
 import { type Status } from "released:@toolscope/core/internal/log/encode";
-import type { ResumableOptions } from "released:@toolscope/core/internal/program/types";
+import type { ResumableOptions } from "released:@toolscope/core/internal/job/types";
 import type { Options, ProgramOptions, Session, StoredRun } from "released:@toolscope/core/internal/session/types";
 export type { Status } from "released:@toolscope/core/internal/log/encode";
-export type { ResumableOptions } from "released:@toolscope/core/internal/program/types";
+export type { ResumableOptions } from "released:@toolscope/core/internal/job/types";
 export type { Begun, Bookmark, FanoutOptions, Message, Options, ProgramOptions, Session, SessionResume, Settled, StoredRun } from "released:@toolscope/core/internal/session/types";
 const Current_base: Context.ServiceClass<Current, "@toolscope/core/Session", Session>;
 export class Current extends Current_base {
@@ -2752,12 +2710,12 @@ import type * as Types from "effect/Types";
 import type { Amounts } from "released:@toolscope/core/Budget";
 import type { CallError, NotReached } from "released:@toolscope/core/CallError";
 import type { Contract, Done } from "released:@toolscope/core/Contract";
-import type { AnySchema, Input, Value } from "released:@toolscope/core/internal/data/codec";
+import type { AnySchema, Input, Value } from "released:@toolscope/core/internal/data/json/codec";
 import { type Nothing, TypeId } from "released:@toolscope/core/internal/tool/build";
 import { type HandlerError } from "released:@toolscope/core/internal/tool/composite";
 import { type PromiseCommit, type PromiseCommitOptions, type PromiseContext, type PromiseDone } from "released:@toolscope/core/internal/tool/promise";
 import type { Refusal } from "released:@toolscope/core/Refusal";
-export type { AnySchema, Input, Value } from "released:@toolscope/core/internal/data/codec";
+export type { AnySchema, Input, Value } from "released:@toolscope/core/internal/data/json/codec";
 export type Retry<E> = number | Schedule.Schedule<unknown, E | CallError>;
 export type ModelOutput = string | ReadonlyArray<{
     readonly type: "text";
@@ -2869,8 +2827,8 @@ export const isComposite: <T extends Any>(tool: T) => tool is T & {
 };
 export type Guard = <A, E, R>(reach: Effect.Effect<A, E, R>, params: unknown) => Effect.Effect<A, E | NotReached, R>;
 export const guarded: {
-    <T extends Any>(self: T, guard: Guard): T;
-    (guard: Guard): <T extends Any>(self: T) => T;
+    <T extends Any>(self: T, watcher: Guard): T;
+    (watcher: Guard): <T extends Any>(self: T) => T;
 };
 export const isTool: (u: unknown) => u is Any;
 export const parametersJsonSchema: (tool: Any, options?: {
@@ -2935,17 +2893,19 @@ import * as Effect from "effect/Effect";
 import type { Json } from "effect/Schema";
 import type { Log, LogError, Mail } from "released:@toolscope/core/Log";
 import type { MailName } from "released:@toolscope/core/internal/log/peek";
-import type { ReadMany } from "released:@toolscope/core/internal/log/records";
+import type { ReadMany } from "released:@toolscope/core/internal/log/inbox/records";
 import type { Message } from "released:@toolscope/core/internal/log/mailbox";
-export { Shelf } from "released:@toolscope/core/internal/data/shelf";
-export { chatOf, controlOf, ownerIn, readControl } from "released:@toolscope/core/internal/log/chatControl";
+export { Shelf } from "released:@toolscope/core/internal/data/boundedCache";
+export { chatOf, controlOf, ownerIn, readControl } from "released:@toolscope/core/internal/log/chats/chatControl";
 export { endStalls, noteStall } from "released:@toolscope/core/internal/inbox/stalls";
 export { baseFormat, currentFormat, newerSession, readFormat } from "released:@toolscope/core/internal/log/format";
 export { lastSent, RerunForMail, sendAfter, takenBefore } from "released:@toolscope/core/internal/log/mailbox";
-export * from "released:@toolscope/core/internal/log/workRows";
+export * from "released:@toolscope/core/internal/log/chats/workRows";
+export { type Glance, GlanceKey } from "released:@toolscope/core/internal/log/glance";
 export { type MailName, type Peek, PeekKey } from "released:@toolscope/core/internal/log/peek";
 export { ReleaseKey } from "released:@toolscope/core/internal/log/release";
-export { Remade } from "released:@toolscope/core/internal/program/lateWork";
+export { storeWithNext } from "released:@toolscope/core/internal/job/storeWithNext";
+export { Remade } from "released:@toolscope/core/internal/job/inbox/lateWork";
 type Store = Log & Required<Pick<Log, "mail">> & {
     readonly drop: (session: string, mail: Mail) => Effect.Effect<void, LogError>;
     readonly remove: (session: string) => Effect.Effect<void, LogError>;
@@ -2997,13 +2957,13 @@ export const postAllOf: ({ post }: {
 }
 declare module "released:@toolscope/core/internal/shared/guard" {
 import type { LeftBehind } from "released:@toolscope/core/Format";
-import { type InTurn } from "released:@toolscope/core/internal/engine/turn";
-export { Guard, type Guarded, guardKey, responseKey } from "released:@toolscope/core/internal/repeats/guard";
-export { type InTurn, turnKey } from "released:@toolscope/core/internal/engine/turn";
+import { type InTurn, type OverlappingTurn } from "released:@toolscope/core/internal/engine/agents/turn";
+export { Watcher as Guard, type Guarded, guardKey, responseKey } from "released:@toolscope/core/internal/duplicates/watcher";
+export { type InTurn, turnKey } from "released:@toolscope/core/internal/engine/agents/turn";
 export { asStarter } from "released:@toolscope/core/internal/tool/roles";
-export { closeInInbox } from "released:@toolscope/core/internal/repeats/wording";
-export const startingBeside: (beside: ReadonlyArray<LeftBehind>) => InTurn;
-export type { Response as ModelResponse } from "released:@toolscope/core/internal/repeats/looks";
+export { closeInInbox } from "released:@toolscope/core/internal/duplicates/wording";
+export const startingBeside: (beside: ReadonlyArray<LeftBehind>, overlap?: OverlappingTurn) => InTurn;
+export type { Response as ModelResponse } from "released:@toolscope/core/internal/duplicates/looks";
 }
 declare module "released:@toolscope/core/internal/shared/inbox" {
 export { isHeldBack } from "released:@toolscope/core/internal/inbox/current";
@@ -3014,18 +2974,18 @@ export { blocksQuietly, keeperOf, openLooseEnds, readEntries, readSession } from
 export { byPosition, scanning } from "released:@toolscope/core/internal/inbox/search";
 export { oneForEachWrite } from "released:@toolscope/core/internal/inbox/unfinished";
 export { limitsOf, makeRounds, type Rounds, start as startWorker } from "released:@toolscope/core/internal/inbox/worker";
-export { type Index, IndexKey, namesOfKeeper, never, type Position, type Range, type Row } from "released:@toolscope/core/internal/log/inboxIndex";
-export { givenUpIn } from "released:@toolscope/core/internal/log/givenUp";
-export { mailboxOf, mailboxSuffix } from "released:@toolscope/core/internal/log/records";
-export { watchTicks } from "released:@toolscope/core/internal/log/signs";
-export { marksIn, type OpenScope, openScopeMark, reviewHash, type WriteIndex, type WriteRow, WritesKey } from "released:@toolscope/core/internal/log/writeIndex";
-export { mayWarn, revised, type Revision, tryRevisions } from "released:@toolscope/core/internal/program/currentQuestions";
-export { Keeper } from "released:@toolscope/core/internal/program/lateWork";
+export { type Index, IndexKey, namesOfKeeper, never, type Position, type Range, type Row } from "released:@toolscope/core/internal/log/inbox/inboxIndex";
+export { givenUpIn } from "released:@toolscope/core/internal/log/inbox/givenUp";
+export { mailboxOf, mailboxSuffix } from "released:@toolscope/core/internal/log/inbox/records";
+export { watchTicks } from "released:@toolscope/core/internal/log/inbox/signs";
+export { marksIn, type OpenScope, openScopeMark, reviewHash, type WriteIndex, type WriteRow, WritesKey } from "released:@toolscope/core/internal/log/duplicates/writeIndex";
+export { mayWarn, revised, type Revision, tryRevisions } from "released:@toolscope/core/internal/job/read/currentQuestions";
+export { Keeper } from "released:@toolscope/core/internal/job/inbox/lateWork";
 export { requestIdOf } from "released:@toolscope/core/internal/data/requestId";
 export { type ClaimingCall, describeIdentity, type Holder, type Identity, listClaimingCalls } from "released:@toolscope/core/internal/inbox/holders";
 export { listLinked } from "released:@toolscope/core/internal/inbox/links";
 export { findMailbox, type IdentityState, type IdentityValues, listClaimed, readIdentity, releaseIdentity, settleClaims, stateOf } from "released:@toolscope/core/internal/inbox/identities";
-export { claimsMark, claimsSuffix } from "released:@toolscope/core/internal/log/claimRecords";
+export { claimsMark, claimsSuffix } from "released:@toolscope/core/internal/log/duplicates/claimRecords";
 }
 declare module "released:@toolscope/core/internal/shared/plainTool" {
 export type HiddenFields = Readonly<Record<"answers" | "approval" | "contract" | "cost" | "drives" | "failure" | "handler" | "parameters" | "pipe" | "retry" | "success" | "timeout" | "toModelOutput" | "totalTimeout", never>>;
@@ -3038,10 +2998,19 @@ export interface Variance<in I, out A> {
     readonly _R: () => never;
 }
 }
+declare module "released:@toolscope/core/internal/shared/quotas" {
+import type { Log, LogError } from "released:@toolscope/core/Log";
+import { type QuotaRows as Rows, QuotasKey } from "released:@toolscope/core/internal/log/quotaRows";
+export { capOf, fits, type QuotaRow, QuotasKey, type Share } from "released:@toolscope/core/internal/log/quotaRows";
+export type QuotaRows = Rows<LogError>;
+export const quotaRowsOf: (log: Log & {
+    readonly [QuotasKey]?: QuotaRows;
+}) => QuotaRows | undefined;
+}
 declare module "released:@toolscope/core/internal/shared/sweep" {
 import * as Context from "effect/Context";
-export { messageOf } from "released:@toolscope/core/internal/data/json";
-export { landsWithin } from "released:@toolscope/core/internal/repeats/writes";
+export { messageOf } from "released:@toolscope/core/internal/data/json/json";
+export { landsWithin } from "released:@toolscope/core/internal/duplicates/writes";
 export { Harness, perProcess, type Site, type SiteCall } from "released:@toolscope/core/internal/run/harness";
 export { findOtherSpelling } from "released:@toolscope/core/internal/tool/otherSpelling";
 export const SweepRun: Context.Reference<object | undefined>;
@@ -3094,7 +3063,7 @@ export interface Principal {
 export const Principal: Context.Reference<Principal | undefined>;
 export {};
 }
-declare module "released:@toolscope/core/internal/data/entry" {
+declare module "released:@toolscope/core/internal/data/formats/budgetEntry" {
 import * as Schema from "effect/Schema";
 export const Entry: Schema.Struct<{
     readonly limit: Schema.Number;
@@ -3112,7 +3081,7 @@ import { type Attempt } from "released:@toolscope/core/Attempt";
 import { CallError, type Denied } from "released:@toolscope/core/CallError";
 import type { Done } from "released:@toolscope/core/Contract";
 import type { StopReason } from "released:@toolscope/core/Format";
-import type { AnySchema } from "released:@toolscope/core/internal/data/codec";
+import type { AnySchema } from "released:@toolscope/core/internal/data/json/codec";
 import { type Parking } from "released:@toolscope/core/internal/tool/parking";
 export interface CommitOptions<A, RUndo = never, RProbe = never> {
     readonly success?: Schema.ConstraintCodec<A, any>;
@@ -3155,194 +3124,55 @@ export type Handle = ((params: never) => AnyEffect) & {
     readonly isGuard?: true;
 };
 type Guard = (reach: AnyEffect, params: unknown) => AnyEffect;
-export const guarded: (handle: Handle, guard: Guard) => Handle;
+export const guarded: (handle: Handle, watcher: Guard) => Handle;
 export {};
 }
-declare module "released:@toolscope/core/internal/decision/idle" {
-import { type State } from "released:@toolscope/core/internal/decision/state";
-import type { Commands } from "released:@toolscope/core/internal/decision/types";
-export const isIdle: (state: State, root: number) => boolean;
-export const isQuiet: (state: State, isResting: (call: number) => boolean) => boolean;
-export const isAsking: (state: State) => boolean;
-export const isPaused: (state: State, deadline: number) => boolean;
-export const pauseDeadlines: (state: State, commands: Commands, changed: ReadonlyArray<number>) => void;
-}
-declare module "released:@toolscope/core/internal/decision/state" {
-import type { Commands, Decision, Phase, Program } from "released:@toolscope/core/internal/decision/types";
-export const inactive = 0;
-export const active = 1;
-export const succeeded = 2;
-export const failed = 3;
-export const some = 4;
-export const none = 5;
-export const stopped = 6;
-export const skipped = 7;
-export const byGrace = 2;
-export const phaseQueued = 1;
-export const phaseRunning = 2;
-export const phaseStopping = 3;
-export const phaseBackoff = 4;
-export const phaseEnded = 5;
-export const phaseWaiting = 7;
-export const phaseReturning = 8;
-export const phaseLeaving = 9;
-export const clean = 0;
-export const undoable = 1;
-export const stuck = 2;
-export const beingUndone = 3;
-class Memory {
+declare module "released:@toolscope/core/internal/decision/decision" {
+import { isIdle } from "released:@toolscope/core/internal/decision/idle";
+import { State } from "released:@toolscope/core/internal/decision/state";
+import type { Commands, Decision, Event, Phase, Program } from "released:@toolscope/core/internal/decision/types";
+export { sortEvents } from "released:@toolscope/core/internal/decision/eventOrder";
+export { isIdle, isQuiet, isAsking } from "released:@toolscope/core/internal/decision/idle";
+export { endOf, isClosed } from "released:@toolscope/core/internal/decision/state";
+export type { Acted, Commands, Decision, Event, Holds, Phase, Policy, Program, ProgramNode } from "released:@toolscope/core/internal/decision/types";
+export const make: (program: Program) => State;
+export type Snapshot = ReturnType<typeof countsOf> & {
     readonly memory: Int32Array;
-    private readonly nodes;
-    private used;
-    constructor(nodes: number);
-    protected perNode(): Int32Array;
-}
-export class State extends Memory {
-    static readonly decisions: ReadonlyArray<Decision | undefined>;
-    static readonly phases: ReadonlyArray<Phase>;
-    static readonly causes: readonly [
-        "children",
-        "deadline",
-        "grace",
-        "stop"
-    ];
-    readonly program: Program;
-    readonly status: Int32Array<ArrayBufferLike>;
-    readonly by: Int32Array<ArrayBufferLike>;
-    readonly counted: Int32Array<ArrayBufferLike>;
-    readonly decidedAt: Int32Array<ArrayBufferLike>;
-    readonly phase: Int32Array<ArrayBufferLike>;
-    readonly good: Int32Array<ArrayBufferLike>;
-    readonly bad: Int32Array<ArrayBufferLike>;
-    readonly other: Int32Array<ArrayBufferLike>;
-    readonly graces: Int32Array<ArrayBufferLike>;
-    readonly successors: Int32Array<ArrayBufferLike>;
-    readonly effect: Int32Array<ArrayBufferLike>;
-    readonly liveBelow: Int32Array<ArrayBufferLike>;
-    readonly undoableBelow: Int32Array<ArrayBufferLike>;
-    readonly undoingBelow: Int32Array<ArrayBufferLike>;
-    readonly stuckBelow: Int32Array<ArrayBufferLike>;
-    readonly agreesWith: Int32Array<ArrayBufferLike>;
-    readonly groupSize: Int32Array<ArrayBufferLike>;
-    readonly nextGroup: Int32Array<ArrayBufferLike>;
-    readonly ungrouped: Map<number, number[]>;
-    readonly queue: Int32Array<ArrayBufferLike>;
+};
+const countsOf: (state: State) => {
+    asking: number;
+    hasStuck: boolean;
+    instant: number;
+    isAbandoned: boolean;
+    live: number;
     queueHead: number;
     queueSize: number;
-    readonly held: Int32Array<ArrayBufferLike>;
-    readonly dirty: Int32Array<ArrayBufferLike>;
-    readonly isDirty: Int32Array<ArrayBufferLike>;
-    dirtySize: number;
-    readonly changed: Array<number>;
-    live: number;
-    instant: number;
-    deadline: number;
-    undoing: number;
     undoable: number;
-    hasStuck: boolean;
-    asking: number;
-    isAbandoned: boolean;
-    readonly scope: Int32Array;
-    readonly scopes: ReadonlyArray<number>;
-    readonly hasDeadline: boolean;
-    readonly essential: Int32Array;
-    constructor(program: Program);
-}
-export const endOf: (state: State, node: number) => number;
-export const isDecided: (state: State, node: number) => boolean;
-export const isClosed: (state: State) => boolean;
-export const enqueue: (state: State, call: number) => void;
-export const dequeue: (state: State) => number;
-export const leaveQueue: (state: State, call: number) => void;
-export const markDirty: (state: State, node: number) => void;
-export const takeDirty: (state: State) => number;
-export const countLive: (state: State, call: number, by: 1 | -1, asking: boolean) => void;
-export const countAsking: (state: State, by: 1 | -1) => void;
-export const setEffect: (state: State, call: number, effect: number) => void;
-export const countUndoing: (state: State, scope: number, by: 1 | -1) => void;
-export const activate: (state: State, commands: Commands, root: number) => void;
-export const activateNext: (state: State, commands: Commands, race: number) => void;
-export const settle: (state: State, commands: Commands, node: number, status: number, by: number) => void;
-export const giveVerdict: (state: State, call: number, status: number, by?: number) => void;
-export const endCall: (state: State, commands: Commands, call: number, cause: number) => void;
-export const applyDeadline: (state: State, commands: Commands, deadline: number) => void;
-export const ownerStopsCall = -2;
-export const stopOne: (state: State, commands: Commands, call: number) => void;
-export const isStoppedAlone: (state: State, call: number) => boolean;
-export const stopAll: (state: State, commands: Commands, isAbandoned: boolean) => void;
-export const causeOf: (state: State, node: number, status: number) => number;
-export {};
-}
-declare module "released:@toolscope/core/internal/decision/types" {
-export type Policy = "call" | "all" | "advisory" | "quorum" | "firstSuccess" | "settled" | "atomic" | "deadline";
-export interface ProgramNode {
-    readonly policy: Policy;
-    readonly parent: number;
-    readonly children: ReadonlyArray<number>;
-    readonly size: number;
-    readonly need: number;
-    readonly agree: boolean;
-    readonly undoSurplus: boolean;
-    readonly stagger: "none" | "timed" | "infinite";
-}
-export interface Program {
-    readonly nodes: ReadonlyArray<ProgramNode>;
-    readonly concurrency: number;
-    readonly agrees: (quorum: number, a: number, b: number) => boolean | undefined;
-    readonly holds?: Holds | undefined;
-}
-export interface Holds {
-    readonly isHeld: (call: number) => boolean;
-    readonly waitsForPeople: (call: number) => boolean;
-    readonly changed: () => ReadonlyArray<number>;
-}
-export type Acted = "no" | "undoable" | "stuck";
-export type Event = {
-    readonly type: "ended" | "leftBehind";
-    readonly node: number;
-    readonly result: "success" | "failure" | "retry";
-    readonly acted: Acted;
-} | {
-    readonly type: "gaveUp";
-    readonly node: number;
-} | {
-    readonly type: "undone";
-    readonly node: number;
-    readonly result: "success" | "failure";
-} | {
-    readonly type: "asks" | "answered";
-    readonly node: number;
-} | {
-    readonly type: "timeout" | "retryDue" | "grace" | "stagger" | "deadline";
-    readonly node: number;
-} | {
-    readonly type: "stopCall";
-    readonly node: number;
-} | {
-    readonly type: "stop" | "abandoned";
-    readonly node: 0;
+    undoing: number;
 };
-export interface Commands {
-    activated(node: number): void;
-    queued(call: number): void;
-    arm(timer: "grace" | "stagger", node: number): void;
-    decided(node: number): void;
-    stop(call: number, cause: number): void;
-    drop(call: number, cause: number): void;
-    undo(scope: number): void;
-    start(call: number): void;
-    resume(call: number): void;
-    pause(deadline: number): void;
-    proceed(deadline: number): void;
-}
-export type Decision = "succeeded" | "failed" | "some" | "none" | "stopped" | "skipped";
-export type Phase = "inactive" | "queued" | "running" | "stopping" | "backoff" | "ended" | "skipped" | "waiting" | "returning" | "leaving";
-}
-declare module "released:@toolscope/core/internal/decision/eventOrder" {
-import type { Event } from "released:@toolscope/core/internal/decision/types";
-export const isEnd: (event: Event) => boolean;
-export const isStop: (event: Event) => boolean;
-export const sortEvents: (events: Array<Event>) => void;
+export const snapshot: (state: State) => Snapshot;
+export const restore: (state: State, { memory, ...counts }: Snapshot) => void;
+export const open: (state: State, commands: Commands, starts?: boolean) => void;
+export const step: (state: State, events: Array<Event>, commands: Commands) => void;
+export const startsPerInstant = 1000;
+export const canStartMore: (state: State) => boolean;
+export const isDiscarded: (state: State, scope: number) => boolean;
+export const isProvisional: (state: State, call: number) => boolean;
+export const isSuspended: typeof isIdle;
+export const isLost: typeof isDiscarded;
+export const isAbandoned: (state: State) => boolean;
+export const undoing: (state: State) => ReadonlyArray<number>;
+export const undoneBy: (state: State, scope: number) => ReadonlyArray<number>;
+export const scopesOf: (state: State, node: number) => ReadonlyArray<number>;
+export const decision: (state: State, node: number) => Decision | undefined;
+export const isActive: (state: State, node: number) => boolean;
+export const phase: (state: State, call: number) => Phase;
+export const live: (state: State) => number;
+export const verdict: (state: State, call: number) => "succeeded" | "failed" | "none";
+export const decidedBy: (state: State, node: number) => ReadonlyArray<number> | "deadline" | "grace" | "stop";
+export const isCounted: (state: State, node: number) => boolean;
+export const used: (state: State, call: number) => boolean;
+export type { State };
 }
 declare module "released:@toolscope/core/internal/decision/legacy/keys" {
 import type { State } from "released:@toolscope/core/internal/decision/state";
@@ -3357,10 +3187,10 @@ export interface StopsCalls {
     readonly stopCall: (path: string, reason?: string) => Effect.Effect<boolean>;
 }
 export const stoppedByUser = "the user stopped this call";
-export const requestCallStop: (live: LiveRun, spec: CallSpec, reason: string, name?: string) => Effect.Effect<boolean>;
-export const stopCallAt: (top: LiveRun, path: string, reason: string, runId?: string) => Effect.Effect<boolean>;
+export const requestCallStop: (live: LiveRun, spec: CallSpec, reason: string, name?: string, isOwn?: true) => Effect.Effect<boolean>;
+export const stopCallAt: (top: LiveRun, path: string, reason: string, runId?: string, isOwn?: true) => Effect.Effect<boolean>;
 export const offerStops: (live: LiveRun) => void;
-export const makeStopCall: (findRun: () => LiveRun | undefined) => StopsCalls["stopCall"];
+export const makeStopCall: (findRun: (path: string) => LiveRun | undefined) => StopsCalls["stopCall"];
 }
 declare module "released:@toolscope/core/internal/legacy/errors" {
 import * as Effect from "effect/Effect";
@@ -3747,7 +3577,7 @@ export const defaults: {
 };
 export const limitsOf: (options: RunOptions, faults: Faults) => Limits;
 }
-declare module "released:@toolscope/core/internal/data/formats" {
+declare module "released:@toolscope/core/internal/data/formats/formats" {
 export type Json = string | number | boolean | null | ReadonlyArray<Json> | {
     readonly [key: string]: Json;
 };
@@ -3908,8 +3738,8 @@ export type LeftBehind = {
     readonly since: number;
 };
 }
-declare module "released:@toolscope/core/internal/data/runEvent" {
-import type { Amounts, ContractData, Json, NodeReport, Progress, Question, Report, StopReason, Usage } from "released:@toolscope/core/internal/data/formats";
+declare module "released:@toolscope/core/internal/data/formats/runEvent" {
+import type { Amounts, ContractData, Json, NodeReport, Progress, Question, Report, StopReason, Usage } from "released:@toolscope/core/internal/data/formats/formats";
 type Common = {
     readonly toolscope: 1;
     readonly session: string;
@@ -4087,8 +3917,8 @@ export type RunEvent = {
 }[keyof Fields];
 export {};
 }
-declare module "released:@toolscope/core/internal/data/inboxFormat" {
-import type { Json, Question } from "released:@toolscope/core/internal/data/formats";
+declare module "released:@toolscope/core/internal/data/formats/inboxFormat" {
+import type { Json, Question } from "released:@toolscope/core/internal/data/formats/formats";
 export type InboxKind = "approval" | "question" | "doubt" | "undo" | "error" | "stalled";
 export type InboxClosing = {
     readonly as: "happened" | "notHappened" | "kept" | "undone" | "answered" | "denied" | "expired" | "withdrawn";
@@ -4101,6 +3931,7 @@ export type InboxEntry = {
     readonly id: string;
     readonly kind: InboxKind;
     readonly session: string;
+    readonly user?: string;
     readonly runId: string;
     readonly call: string;
     readonly tool: string;
@@ -4156,8 +3987,8 @@ export type InboxPage = {
     readonly next: string | null;
 };
 }
-declare module "released:@toolscope/core/internal/data/authorizeFormat" {
-import type { ContractData, Json, Question } from "released:@toolscope/core/internal/data/formats";
+declare module "released:@toolscope/core/internal/data/formats/authorizeFormat" {
+import type { ContractData, Json, Question } from "released:@toolscope/core/internal/data/formats/formats";
 export interface PlannedCall {
     readonly tool: string;
     readonly params: unknown;
@@ -4190,13 +4021,14 @@ import type * as Scope from "effect/Scope";
 import type { InboxEntry } from "released:@toolscope/core/Format";
 import type { Log } from "released:@toolscope/core/Log";
 import type * as Tool from "released:@toolscope/core/Tool";
-import type { Index, Tally } from "released:@toolscope/core/internal/log/inboxIndex";
+import type { Index, Tally } from "released:@toolscope/core/internal/log/inbox/inboxIndex";
 import { type Tending } from "released:@toolscope/core/internal/inbox/tend";
 export interface Options<R = never> {
     readonly probeFor?: Duration.Input | undefined;
     readonly undoFor?: Duration.Input | undefined;
     readonly waitFor?: Duration.Input | undefined;
     readonly review?: boolean | undefined;
+    readonly heldBack?: boolean | undefined;
     readonly onPerson?: ((entry: InboxEntry) => Effect.Effect<unknown, unknown, R>) | undefined;
 }
 export interface Worker<R> extends Options<R> {
@@ -4219,6 +4051,7 @@ export interface Rounds {
     readonly measure: (tallies: ReadonlyArray<Tally>, now: number) => Effect.Effect<void>;
     readonly needsRounds: Effect.Effect<boolean>;
     readonly idle: Effect.Effect<void>;
+    readonly lastRound: Effect.Effect<void>;
 }
 export const makeRounds: <R>(worker: Worker<R>) => Effect.Effect<Rounds, never, R | Scope.Scope>;
 export const start: <R>(worker: Worker<R>) => Effect.Effect<(session: string) => void, never, R | Scope.Scope>;
@@ -4228,12 +4061,12 @@ import type * as Duration from "effect/Duration";
 import type { Equivalence } from "effect/Equivalence";
 import type { Amounts } from "released:@toolscope/core/Budget";
 import * as Contract from "released:@toolscope/core/Contract";
-import type { Policy, ProgramNode } from "released:@toolscope/core/Decision";
+import type { Policy, ProgramNode } from "released:@toolscope/core/internal/decision/decision";
 import type { Change } from "released:@toolscope/core/Format";
 import type * as Tool from "released:@toolscope/core/Tool";
-import type { Encoded } from "released:@toolscope/core/internal/data/codec";
-import type { Rules } from "released:@toolscope/core/internal/data/rules";
-import type { Repeat } from "released:@toolscope/core/internal/plan/repeat";
+import type { Encoded } from "released:@toolscope/core/internal/data/json/codec";
+import type { Rules } from "released:@toolscope/core/internal/data/formats/rulesVersion";
+import type { Repeat } from "released:@toolscope/core/internal/plan/duplicateDecision";
 export interface CallOptions {
     readonly timeout?: Duration.Input;
     readonly totalTimeout?: Duration.Input;
@@ -4443,7 +4276,7 @@ export const callerIn: ({ place, top }: Opening) => Readonly<{
     isSession: boolean;
 }> | undefined;
 }
-declare module "released:@toolscope/core/internal/data/codec" {
+declare module "released:@toolscope/core/internal/data/json/codec" {
 import * as Result from "effect/Result";
 import * as Schema from "effect/Schema";
 import * as AST from "effect/SchemaAST";
@@ -4522,12 +4355,12 @@ declare module "released:@toolscope/core/internal/log/encode" {
 import type { Json } from "effect/Schema";
 import type { Amounts } from "released:@toolscope/core/Budget";
 import type { InboxEntry } from "released:@toolscope/core/Format";
-import { type Rules } from "released:@toolscope/core/internal/data/rules";
+import { type Rules } from "released:@toolscope/core/internal/data/formats/rulesVersion";
 import { type CallSpec, type Compiled, contractsOf, namesOf, type Opening } from "released:@toolscope/core/internal/plan/node";
 import type { Event, Instant, Note } from "released:@toolscope/core/internal/run/event";
 import type { Compared } from "released:@toolscope/core/internal/run/facts";
 import type { Run } from "released:@toolscope/core/internal/run/runState";
-import type { Mark } from "released:@toolscope/core/internal/log/writeIndex";
+import type { Mark } from "released:@toolscope/core/internal/log/duplicates/writeIndex";
 export interface Turn {
     readonly of: string;
     readonly after: ReadonlyArray<string>;
@@ -4556,7 +4389,7 @@ export interface Tick {
     readonly input?: Input;
     readonly salt?: string;
     readonly rules?: Rules;
-    readonly job?: Job;
+    readonly job?: JobRecord;
     readonly isUnowned?: true;
     readonly isResumed?: true;
     readonly keeper?: string;
@@ -4566,7 +4399,7 @@ export interface Tick {
     readonly givenUp?: InboxEntry;
     readonly end?: Exclude<Status, "open">;
 }
-export interface Job {
+export interface JobRecord {
     readonly owner?: string;
     readonly isPlain?: true;
 }
@@ -4599,7 +4432,7 @@ export const rejectedIn: (compiled: Compiled, parts: ReadonlyArray<Part>) => Cal
 export const rulesIn: (ticks: ReadonlyArray<unknown>) => Rules;
 export {};
 }
-declare module "released:@toolscope/core/internal/program/types" {
+declare module "released:@toolscope/core/internal/job/types" {
 import type * as Duration from "effect/Duration";
 import type * as Schema from "effect/Schema";
 import type { Log } from "released:@toolscope/core/Log";
@@ -4648,7 +4481,7 @@ import type { Replies } from "released:@toolscope/core/internal/legacy/options";
 import type { Message } from "released:@toolscope/core/internal/log/mailbox";
 import type { RunOptions, Settings } from "released:@toolscope/core/internal/plan/limits";
 import type { PermitLimits } from "released:@toolscope/core/internal/plan/permits";
-export { type ProgramOptions, type StoredRun } from "released:@toolscope/core/internal/program/types";
+export { type ProgramOptions, type StoredRun } from "released:@toolscope/core/internal/job/types";
 export type { Message } from "released:@toolscope/core/internal/log/mailbox";
 import type { StopsCalls } from "released:@toolscope/core/internal/engine/stopCall";
 export interface Options {
@@ -4751,7 +4584,8 @@ export const make: (tools: ReadonlyArray<Tool.Any>) => StrictSchema;
 declare module "released:@toolscope/core/internal/tool/build" {
 import type { Effect } from "effect/Effect";
 import * as Schema from "effect/Schema";
-import { type LostSafeguard } from "released:@toolscope/core/internal/data/unknownOptions";
+import { type Attachment } from "released:@toolscope/core/internal/data/attachment";
+import { type LostSafeguard } from "released:@toolscope/core/internal/data/options/unknownOptions";
 import { withUndo } from "released:@toolscope/core/internal/tool/undoOptions";
 export const TypeId = "~@toolscope/core/Tool";
 export const Nothing: Schema.Struct<{}>;
@@ -4780,7 +4614,7 @@ interface Core {
 export const findOwnField: (tool: object) => LostSafeguard | undefined;
 export const build: (name: string, options: Options, core: Core) => object;
 export const copyOf: <T extends object>(tool: T, fields: object) => T;
-export const guards: WeakMap<object, ReadonlyArray<unknown>>;
+export const guards: Attachment<object, ReadonlyArray<unknown>>;
 export const guardsOf: ({ handler }: Core) => ReadonlyArray<unknown>;
 export {};
 }
@@ -4817,7 +4651,7 @@ import * as Result from "effect/Result";
 import type { Attempt } from "released:@toolscope/core/Attempt";
 import { type Denied } from "released:@toolscope/core/CallError";
 import type { Done } from "released:@toolscope/core/Contract";
-import type { AnySchema, Value } from "released:@toolscope/core/internal/data/codec";
+import type { AnySchema, Value } from "released:@toolscope/core/internal/data/json/codec";
 import { type QuestionOptions } from "released:@toolscope/core/internal/tool/running";
 export interface PromiseContext extends Omit<Attempt, "stopping" | "onStop" | "reached" | "timedOut"> {
     readonly signal: AbortSignal;
@@ -4858,7 +4692,7 @@ export type MailName = readonly [
 export type Peek = (names: ReadonlyArray<MailName>) => Effect.Effect<ReadonlyArray<MailName>, LogError>;
 export const PeekKey: unique symbol;
 }
-declare module "released:@toolscope/core/internal/log/records" {
+declare module "released:@toolscope/core/internal/log/inbox/records" {
 import type { Clock } from "effect/Clock";
 import * as Effect from "effect/Effect";
 import type * as Fiber from "effect/Fiber";
@@ -4885,6 +4719,7 @@ export interface Heir {
 }
 interface Values {
     readonly closed: InboxClosing;
+    readonly needed: null;
     readonly claim: Claim;
     readonly stalled: Stall;
     readonly repeated: {
@@ -4940,6 +4775,7 @@ export const write: <K extends keyof Values>(log: Log, session: string, [kind, s
     number?: number | string
 ], value: Values[K]) => Effect.Effect<boolean, LogError>;
 export const close: (log: Log, session: string, id: string, closing: InboxClosing) => Effect.Effect<boolean, LogError>;
+export const closeAsNeeded: (log: Log, { id, session }: Pick<InboxEntry, "id" | "session">, { at, through }: Required<Pick<InboxClosing, "at" | "through">>) => Effect.Effect<boolean, LogError>;
 export const hold: ({ clock, log, session }: {
     readonly clock: Clock;
     readonly log: Log;
@@ -4953,6 +4789,7 @@ export class Records {
     all<K extends keyof Values>(kind: K, subject: string): ReadonlyArray<Values[K]>;
     series<K extends "claim" | "retry" | "stalled">(kind: K, subject: string): ReadonlyArray<Values[K]>;
     closingOf(id: string): InboxClosing | undefined;
+    findNeeded(id: string): InboxClosing | undefined;
     private heldUntil;
     isHeld(subject: string, now: number): boolean;
     has(kind: keyof Values): boolean;
@@ -5009,12 +4846,12 @@ export class Mailbox {
 export interface Running {
     readonly hasEnded: Latch.Latch;
     readonly hasMail: Latch.Latch;
-    onReply?: () => void;
+    onReply?: (() => void) | undefined;
 }
 export const runningIn: (log: Log, id: string) => Running | undefined;
-export const inTurn: <A, E, R>(log: Log, id: string, waits: boolean, program: (running: Running) => Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>;
+export const inTurn: <A, E, R>(log: Log, id: string, waits: boolean, code: (running: Running) => Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>;
 }
-declare module "released:@toolscope/core/internal/data/shelf" {
+declare module "released:@toolscope/core/internal/data/boundedCache" {
 export class Shelf<A> {
     private readonly entries;
     private readonly maxSize;
@@ -5025,7 +4862,7 @@ export class Shelf<A> {
     put(id: string, value: A, size: number): void;
 }
 }
-declare module "released:@toolscope/core/internal/log/chatControl" {
+declare module "released:@toolscope/core/internal/log/chats/chatControl" {
 import * as Effect from "effect/Effect";
 import type { Log, LogError, Mail } from "released:@toolscope/core/Log";
 export const controlOf: (chat: string) => string;
@@ -5037,8 +4874,8 @@ export const ownerIn: (control: ReadonlyArray<Mail>) => string | undefined;
 declare module "released:@toolscope/core/internal/inbox/stalls" {
 import * as Effect from "effect/Effect";
 import type { Log, LogError, Mail } from "released:@toolscope/core/Log";
-import { type Row } from "released:@toolscope/core/internal/log/inboxIndex";
-import { Records, type Stall } from "released:@toolscope/core/internal/log/records";
+import { type Row } from "released:@toolscope/core/internal/log/inbox/inboxIndex";
+import { Records, type Stall } from "released:@toolscope/core/internal/log/inbox/records";
 export const noteStall: (log: Log, session: string, stall: Omit<Stall, "at">) => Effect.Effect<void, LogError, never>;
 export const endStalls: (log: Log, session: string, stored: readonly Mail[]) => Effect.Effect<void, LogError, never>;
 export const stallItems: (session: string, records: Records, freeAt: (id: string) => number) => ReadonlyArray<Row & {
@@ -5056,11 +4893,11 @@ export const newerSession: (session: string, found: number) => LogError;
 export const namingFormat: (opened: Opened) => Opened;
 export const checkFormat: (session: string, ticks: ReadonlyArray<unknown>) => Effect.Effect<void, LogError>;
 }
-declare module "released:@toolscope/core/internal/log/workRows" {
+declare module "released:@toolscope/core/internal/log/chats/workRows" {
 import * as Context from "effect/Context";
 import * as Effect from "effect/Effect";
 import type { LogError, Mail } from "released:@toolscope/core/Log";
-import type { Tally } from "released:@toolscope/core/internal/log/inboxIndex";
+import type { Tally } from "released:@toolscope/core/internal/log/inbox/inboxIndex";
 type Stored<A> = Effect.Effect<A, LogError>;
 export const workLease = 12000;
 export interface WorkRow {
@@ -5112,27 +4949,68 @@ export const awaitingLog: <A, E>(operation: Effect.Effect<A, E>) => Effect.Effec
 export const rowMailboxOf: (service: string) => string;
 export {};
 }
+declare module "released:@toolscope/core/internal/log/glance" {
+import * as Effect from "effect/Effect";
+import * as Fiber from "effect/Fiber";
+import type { Json } from "effect/Schema";
+import { type Log, LogError, type Mail, type Opened } from "released:@toolscope/core/Log";
+export interface Glanced {
+    readonly ticks: ReadonlyArray<Json>;
+    readonly hasMail: boolean;
+}
+export type Glance = (session: string) => Effect.Effect<Glanced, LogError>;
+export const GlanceKey: unique symbol;
+export const glanceOf: ({ open, read }: Log) => Glance | undefined;
+type Fork = <A, E>(effect: Effect.Effect<A, E>) => Fiber.Fiber<A, E>;
+export class LateOwner implements Opened {
+    readonly ticks: ReadonlyArray<Json>;
+    readonly flush: Opened["flush"];
+    readonly mail: Opened["mail"];
+    mustRepeat: boolean;
+    private readonly log;
+    private readonly session;
+    private readonly fork;
+    private readonly early;
+    private taking;
+    private owned;
+    constructor(log: Log, session: string, ticks: ReadonlyArray<Json>, fork: Fork);
+    append(tick: Json): void;
+    drop(mail: Mail, isUsed: boolean): Effect.Effect<void, LogError>;
+    private asOwner;
+    private takeOver;
+    private adopt;
+    private isSameJob;
+    private isUnchanged;
+    private failAsReplaced;
+}
+export {};
+}
 declare module "released:@toolscope/core/internal/log/release" {
 import * as Effect from "effect/Effect";
 import type { Log } from "released:@toolscope/core/Log";
 export const ReleaseKey: unique symbol;
 export const release: (log: Log, session: string) => Effect.Effect<void>;
 }
-declare module "released:@toolscope/core/internal/program/lateWork" {
+declare module "released:@toolscope/core/internal/job/storeWithNext" {
+import * as Effect from "effect/Effect";
+import type { LogError } from "released:@toolscope/core/Log";
+export const storeWithNext: Effect.Effect<Effect.Effect<void, LogError>>;
+}
+declare module "released:@toolscope/core/internal/job/inbox/lateWork" {
 import * as Context from "effect/Context";
 import * as Effect from "effect/Effect";
 import type * as Fiber from "effect/Fiber";
 import type { InboxClosing } from "released:@toolscope/core/Format";
 import type { Log, LogError } from "released:@toolscope/core/Log";
-import type { Claims, LateWorkHost } from "released:@toolscope/core/internal/engine/programHost";
+import type { Claims, LateWorkHost } from "released:@toolscope/core/internal/engine/job/jobHost";
 import type { Part, Tick } from "released:@toolscope/core/internal/log/encode";
-import { type Records } from "released:@toolscope/core/internal/log/records";
+import { type Records } from "released:@toolscope/core/internal/log/inbox/records";
 import type { CallSpec } from "released:@toolscope/core/internal/plan/node";
-import type { Doubt } from "released:@toolscope/core/internal/plan/repeat";
+import type { Doubt } from "released:@toolscope/core/internal/plan/duplicateDecision";
 import { type Change } from "released:@toolscope/core/internal/run/looseEnds";
-import type { Reading } from "released:@toolscope/core/internal/program/bookmarks";
-import { Loans } from "released:@toolscope/core/internal/program/loans";
-import { Marks } from "released:@toolscope/core/internal/program/marks";
+import type { Reading } from "released:@toolscope/core/internal/job/replay/bookmarks";
+import { Loans } from "released:@toolscope/core/internal/job/duplicates/loans";
+import { Marks } from "released:@toolscope/core/internal/job/duplicates/marks";
 export const Keeper: Context.Reference<{
     readonly session: string;
     readonly name: string;
@@ -5161,10 +5039,11 @@ export class LateWork implements LateWorkHost {
     close(change: Change, as: InboxClosing["as"], through: NonNullable<InboxClosing["through"]>): void;
 }
 }
-declare module "released:@toolscope/core/internal/engine/turn" {
+declare module "released:@toolscope/core/internal/engine/agents/turn" {
 import * as Deferred from "effect/Deferred";
 import type * as Fiber from "effect/Fiber";
 import type { LeftBehind } from "released:@toolscope/core/Format";
+import type { Pool } from "released:@toolscope/core/internal/admission/pool";
 import type { CallSpec } from "released:@toolscope/core/internal/plan/node";
 import type { CallFacts } from "released:@toolscope/core/internal/run/facts";
 import type { Run } from "released:@toolscope/core/internal/run/runState";
@@ -5172,6 +5051,21 @@ export const turnKey: unique symbol;
 export interface Turn {
     readonly beside: ReadonlyArray<LeftBehind>;
     readonly isSingle: (path: string) => boolean;
+    readonly overlap?: OverlappingTurn | undefined;
+}
+export interface Unread<Live = unknown> {
+    readonly turn: OverlappingTurn<Live>;
+    readonly paths: ReadonlySet<string>;
+    readonly essential?: string | undefined;
+}
+export class OverlappingTurn<Live = unknown> {
+    readonly concurrency: number;
+    readonly unread: ReadonlyArray<Unread<Live>>;
+    readonly later: Set<OverlappingTurn<Live>>;
+    readonly stopped: Set<string>;
+    run: Live | undefined;
+    pool: Pool | undefined;
+    constructor(concurrency: number, unread: ReadonlyArray<Unread<Live>>);
 }
 export interface InTurn {
     readonly [turnKey]?: Turn;
@@ -5197,19 +5091,19 @@ export const describeMember: (member: LeftBehind, { call, fiber, run, session, s
 export const readOrigin: (member: LeftBehind) => Origin;
 export {};
 }
-declare module "released:@toolscope/core/internal/repeats/guard" {
+declare module "released:@toolscope/core/internal/duplicates/watcher" {
 import type * as Effect from "effect/Effect";
 import type { Contract } from "released:@toolscope/core/Contract";
 import type { CallFacts } from "released:@toolscope/core/internal/run/facts";
-import { type Words } from "released:@toolscope/core/internal/data/words";
-import type { Response } from "released:@toolscope/core/internal/repeats/looks";
-import { Memory } from "released:@toolscope/core/internal/repeats/memory";
-import { type Write } from "released:@toolscope/core/internal/repeats/writes";
+import { type Words } from "released:@toolscope/core/internal/data/wording/storedWords";
+import type { Response } from "released:@toolscope/core/internal/duplicates/looks";
+import { Memory } from "released:@toolscope/core/internal/duplicates/memory";
+import { type Write } from "released:@toolscope/core/internal/duplicates/writes";
 export const guardKey: unique symbol;
 export const responseKey: unique symbol;
 export interface Guarded {
     readonly [responseKey]?: Response;
-    readonly [guardKey]?: Guard;
+    readonly [guardKey]?: Watcher;
 }
 export interface Settings {
     readonly holds: boolean | "always" | "ask" | "message";
@@ -5225,12 +5119,12 @@ export interface Settings {
 }
 export type StoreTurn = <A, E, R>(fanout: Effect.Effect<A, E, R>, ifCutOff: Effect.Effect<A, E>) => Effect.Effect<A, E, R>;
 export interface Watch {
-    readonly root: Guard;
+    readonly root: Watcher;
     readonly holds: boolean;
 }
-export const wholeGuard: (watch: Watch | undefined) => Guard | undefined;
-export const watchOf: (own: Guard | undefined, around: Watch | undefined) => Watch | undefined;
-export class Guard {
+export const wholeWatcher: (watch: Watch | undefined) => Watcher | undefined;
+export const watchOf: (own: Watcher | undefined, around: Watch | undefined) => Watch | undefined;
+export class Watcher {
     memory: Memory;
     readonly settings: Settings;
     readonly options: Guarded;
@@ -5266,12 +5160,12 @@ export const runInPlace: WeakSet<object>;
 export const asStarter: <T extends object>(starter: T, started: object) => T;
 export const standsFor: <T extends object>(tool: T) => T;
 }
-declare module "released:@toolscope/core/internal/repeats/wording" {
+declare module "released:@toolscope/core/internal/duplicates/wording" {
 import { CallError } from "released:@toolscope/core/CallError";
-import type { Mention } from "released:@toolscope/core/internal/plan/repeat";
-import type { Match } from "released:@toolscope/core/internal/repeats/matches";
-import { type Ways } from "released:@toolscope/core/internal/repeats/nextStep";
-import type { Subject } from "released:@toolscope/core/internal/repeats/sameness";
+import type { Mention } from "released:@toolscope/core/internal/plan/duplicateDecision";
+import type { Match } from "released:@toolscope/core/internal/duplicates/matches";
+import { type Ways } from "released:@toolscope/core/internal/duplicates/nextStep";
+import type { Subject } from "released:@toolscope/core/internal/duplicates/sameness";
 export interface Findings {
     readonly matches: ReadonlyArray<Match>;
     readonly others: ReadonlyArray<Pick<Match, "doubt" | "write">>;
@@ -5289,9 +5183,9 @@ export const closeInInbox = "closeDoubt: with a log, close the entry in the inbo
 export const blockEndsWithJob: (tool: string) => string;
 export const logIsUnseen: (tool: string) => string;
 }
-declare module "released:@toolscope/core/internal/repeats/looks" {
-import { type Doubt } from "released:@toolscope/core/internal/plan/repeat";
-import type { Write } from "released:@toolscope/core/internal/repeats/writes";
+declare module "released:@toolscope/core/internal/duplicates/looks" {
+import { type Doubt } from "released:@toolscope/core/internal/plan/duplicateDecision";
+import type { Write } from "released:@toolscope/core/internal/duplicates/writes";
 export interface Response {
     readonly model: unknown;
     readonly turn: unknown;
@@ -5327,15 +5221,16 @@ export class Looks {
 declare module "released:@toolscope/core/internal/inbox/current" {
 import * as Effect from "effect/Effect";
 import type { Log, LogError } from "released:@toolscope/core/Log";
-import { type Row } from "released:@toolscope/core/internal/log/inboxIndex";
+import { type Row } from "released:@toolscope/core/internal/log/inbox/inboxIndex";
 export const mayBeNeeded = "a final call that needs this write is running, or may have happened";
 export const isHeldBack: ({ why }: Row["entry"]) => boolean;
+export const awaitsPerson: (entry: Row["entry"]) => boolean;
 export const currentRow: (log: Log, row: Row) => Effect.Effect<Row, LogError, never>;
 }
 declare module "released:@toolscope/core/internal/inbox/cutOff" {
 import * as Effect from "effect/Effect";
 import type { Log, LogError } from "released:@toolscope/core/Log";
-import { type Records } from "released:@toolscope/core/internal/log/records";
+import { type Records } from "released:@toolscope/core/internal/log/inbox/records";
 import type { KnownEffect } from "released:@toolscope/core/internal/run/effects";
 import { type History, type LooseEnd, type StoredCall } from "released:@toolscope/core/internal/inbox/changes";
 export const recordCutOff: (log: Log) => Effect.Effect<void, LogError, never>;
@@ -5349,6 +5244,8 @@ import { type History, type LooseEnd, type StoredCall, type StoredRun } from "re
 export const findFinal: (inner: StoredCall) => StoredRun | undefined;
 export const listKept: (looseEnd: LooseEnd) => NonNullable<Opening["final"]>["changes"] | undefined;
 export const raiseIfKeeping: (looseEnd: LooseEnd) => LooseEnd;
+export const listCalls: (history: History, isChosen?: (place: string) => boolean) => ReadonlyArray<StoredCall>;
+export const listKeptCalls: (history: History, { run }: StoredRun) => ReadonlyArray<StoredCall>;
 export const strand: (history: History, final: StoredRun, at: number, stranded: string) => ReadonlyArray<LooseEnd>;
 export const hasStayedInVain: ({ error, kind }: InboxEntry) => boolean;
 export type Need = "needed" | "undecided" | "unneeded";
@@ -5374,8 +5271,8 @@ declare module "released:@toolscope/core/internal/inbox/rows" {
 import * as Effect from "effect/Effect";
 import type { InboxEntry } from "released:@toolscope/core/Format";
 import type { Log, LogError } from "released:@toolscope/core/Log";
-import { type Row } from "released:@toolscope/core/internal/log/inboxIndex";
-import { type Heir, type Records } from "released:@toolscope/core/internal/log/records";
+import { type Row } from "released:@toolscope/core/internal/log/inbox/inboxIndex";
+import { type Heir, type Records } from "released:@toolscope/core/internal/log/inbox/records";
 import { History, type LooseEnd, type StoredCall } from "released:@toolscope/core/internal/inbox/changes";
 import { type Unfinished } from "released:@toolscope/core/internal/inbox/unfinished";
 export const firstPause = 1000;
@@ -5406,7 +5303,7 @@ import * as Effect from "effect/Effect";
 import type { InboxEntry, InboxKind, InboxPage, InboxQuery } from "released:@toolscope/core/Format";
 import { InboxError } from "released:@toolscope/core/InboxError";
 import type { Log, LogError } from "released:@toolscope/core/Log";
-import { type Index, type Position, type Range, type Searchable } from "released:@toolscope/core/internal/log/inboxIndex";
+import { type Index, type Position, type Range, type Searchable } from "released:@toolscope/core/internal/log/inbox/inboxIndex";
 export const kinds: ReadonlyArray<InboxKind>;
 export const byPosition: ({ entry: a }: {
     readonly entry: Position;
@@ -5425,8 +5322,8 @@ export const get: (log: Log, id: string, args_2: Within) => Effect.Effect<InboxE
 declare module "released:@toolscope/core/internal/inbox/unfinished" {
 import type { InboxEntry } from "released:@toolscope/core/Format";
 import type { Tick } from "released:@toolscope/core/internal/log/encode";
-import { type Row } from "released:@toolscope/core/internal/log/inboxIndex";
-import type { Records } from "released:@toolscope/core/internal/log/records";
+import { type Row } from "released:@toolscope/core/internal/log/inbox/inboxIndex";
+import type { Records } from "released:@toolscope/core/internal/log/inbox/records";
 import type { History, LooseEnd, StoredCall } from "released:@toolscope/core/internal/inbox/changes";
 import { type Listed, type Stake } from "released:@toolscope/core/internal/inbox/stakes";
 export const nobodyContinued = "nobody continued its job";
@@ -5454,7 +5351,7 @@ export const oneForEachWrite: (entry: InboxEntry) => ReadonlyArray<InboxEntry>;
 export const dateByClosing: (looseEnd: LooseEnd, last: Tick | undefined) => LooseEnd;
 export {};
 }
-declare module "released:@toolscope/core/internal/log/inboxIndex" {
+declare module "released:@toolscope/core/internal/log/inbox/inboxIndex" {
 import type * as Effect from "effect/Effect";
 import type { InboxEntry, InboxKind } from "released:@toolscope/core/Format";
 import type { Log, LogError } from "released:@toolscope/core/Log";
@@ -5501,11 +5398,11 @@ export interface Searchable extends Log {
     readonly [IndexKey]?: Index | Effect.Effect<ReadonlyArray<string>, LogError>;
 }
 }
-declare module "released:@toolscope/core/internal/log/givenUp" {
+declare module "released:@toolscope/core/internal/log/inbox/givenUp" {
 import type { InboxEntry } from "released:@toolscope/core/Format";
 export const givenUpIn: (ticks: ReadonlyArray<unknown>) => InboxEntry | undefined;
 }
-declare module "released:@toolscope/core/internal/log/signs" {
+declare module "released:@toolscope/core/internal/log/inbox/signs" {
 import type { Event, Note } from "released:@toolscope/core/internal/run/event";
 import { type Part, type Tick } from "released:@toolscope/core/internal/log/encode";
 export const eventsOf: ({ events }: Part) => ReadonlyArray<Event | Note>;
@@ -5521,7 +5418,7 @@ export class UndosLeft {
     get mayExist(): boolean;
 }
 }
-declare module "released:@toolscope/core/internal/log/writeIndex" {
+declare module "released:@toolscope/core/internal/log/duplicates/writeIndex" {
 import * as Effect from "effect/Effect";
 export type State = "running" | "troubled" | "done";
 export type Mark = {
@@ -5576,13 +5473,13 @@ export const memoryIndex: () => WriteIndex<never> & {
     readonly add: (session: string, tick: unknown) => void;
 };
 }
-declare module "released:@toolscope/core/internal/program/currentQuestions" {
+declare module "released:@toolscope/core/internal/job/read/currentQuestions" {
 import * as Effect from "effect/Effect";
 import type { Log, LogError } from "released:@toolscope/core/Log";
 import type { Question } from "released:@toolscope/core/Question";
 import { Suspended } from "released:@toolscope/core/SessionError";
-import type { Mention } from "released:@toolscope/core/internal/plan/repeat";
-import { type Words } from "released:@toolscope/core/internal/repeats/mentions";
+import type { Mention } from "released:@toolscope/core/internal/plan/duplicateDecision";
+import { type Words } from "released:@toolscope/core/internal/duplicates/mentions";
 type EntryName = NonNullable<Mention["entry"]>;
 export interface Revision {
     readonly question: Question;
@@ -5616,8 +5513,8 @@ declare module "released:@toolscope/core/internal/inbox/holders" {
 import * as Effect from "effect/Effect";
 import type { InboxEntry } from "released:@toolscope/core/Format";
 import type { Log, LogError } from "released:@toolscope/core/Log";
-import type { Release, Remains } from "released:@toolscope/core/internal/log/claimRecords";
-import type { ClaimState } from "released:@toolscope/core/internal/repeats/once";
+import type { Release, Remains } from "released:@toolscope/core/internal/log/duplicates/claimRecords";
+import type { ClaimState } from "released:@toolscope/core/internal/duplicates/once";
 import { stateOf } from "released:@toolscope/core/internal/inbox/identities";
 import { type Reading } from "released:@toolscope/core/internal/inbox/rows";
 export interface ClaimingCall extends Pick<InboxEntry, "call" | "params" | "runId" | "tool"> {
@@ -5654,8 +5551,8 @@ declare module "released:@toolscope/core/internal/inbox/identities" {
 import * as Effect from "effect/Effect";
 import { InboxError } from "released:@toolscope/core/InboxError";
 import type { Log, LogError } from "released:@toolscope/core/Log";
-import { type End, type Release, type Remains } from "released:@toolscope/core/internal/log/claimRecords";
-import type { Claim, Standing } from "released:@toolscope/core/internal/repeats/once";
+import { type End, type Release, type Remains } from "released:@toolscope/core/internal/log/duplicates/claimRecords";
+import type { Claim, Standing } from "released:@toolscope/core/internal/duplicates/once";
 import { History } from "released:@toolscope/core/internal/inbox/changes";
 export type IdentityValues = string | number | {
     readonly [parameter: string]: unknown;
@@ -5688,10 +5585,10 @@ export const listClaimed: (ticks: ReadonlyArray<unknown>) => ReadonlyArray<{
 export const remainsOf: (history: History, { index, place, session }: Claim) => Remains;
 export const settleClaims: (log: Log, session: string) => Effect.Effect<void, LogError, never>;
 }
-declare module "released:@toolscope/core/internal/log/claimRecords" {
+declare module "released:@toolscope/core/internal/log/duplicates/claimRecords" {
 import * as Effect from "effect/Effect";
 import { type Log, LogError } from "released:@toolscope/core/Log";
-import type { Claim, ClaimState } from "released:@toolscope/core/internal/repeats/once";
+import type { Claim, ClaimState } from "released:@toolscope/core/internal/duplicates/once";
 export const claimsSuffix = "#toolscope-once";
 export const NoClaimsKey: unique symbol;
 export const claimsMark = "once";
@@ -5713,6 +5610,7 @@ export type Entry = {
 export interface End {
     readonly end: ClaimState;
     readonly remains?: Remains;
+    readonly isPartial?: true;
 }
 export interface ClaimRecords {
     readonly entries: ReadonlyArray<Entry>;
@@ -5722,7 +5620,33 @@ export const postEntry: (log: Log, mailbox: string, number: number, entry: Entry
 export const postEnd: (log: Log, mailbox: string, number: number, end: End) => Effect.Effect<boolean, LogError>;
 export const readClaimRecords: (log: Log, mailbox: string) => Effect.Effect<ClaimRecords, LogError, never>;
 }
-declare module "released:@toolscope/core/internal/data/json" {
+declare module "released:@toolscope/core/internal/log/quotaRows" {
+import * as Effect from "effect/Effect";
+export interface Share {
+    readonly id: string;
+    readonly unit: string;
+    readonly limit: number;
+    readonly amount: number;
+}
+export interface QuotaRow {
+    readonly id: string;
+    readonly unit: string;
+    readonly used: number;
+    readonly reserved: number;
+    readonly age: number;
+}
+export interface QuotaRows<E> {
+    readonly prepare: Effect.Effect<void, E>;
+    readonly reserve: (hold: string, shares: ReadonlyArray<Share>) => Effect.Effect<boolean, E>;
+    readonly settle: (hold: string, share: Share, cost: number) => Effect.Effect<void, E>;
+    readonly read: (ids: ReadonlyArray<string>) => Effect.Effect<ReadonlyArray<QuotaRow>, E>;
+}
+export const QuotasKey: unique symbol;
+export const capOf: ({ limit }: Share) => number;
+export const fits: (taken: number, share: Share) => boolean;
+export const memoryQuotas: () => QuotaRows<never>;
+}
+declare module "released:@toolscope/core/internal/data/json/json" {
 import * as Cause from "effect/Cause";
 import type { Json } from "effect/Schema";
 export const sanitize: (u: unknown) => Json;
@@ -5776,10 +5700,10 @@ export const isRecord: (u: unknown) => u is {
 };
 export {};
 }
-declare module "released:@toolscope/core/internal/repeats/writes" {
+declare module "released:@toolscope/core/internal/duplicates/writes" {
 import * as Contract from "released:@toolscope/core/Contract";
 import { type CallSpec } from "released:@toolscope/core/internal/plan/node";
-import type { Doubt, Repeat } from "released:@toolscope/core/internal/plan/repeat";
+import type { Doubt, Repeat } from "released:@toolscope/core/internal/plan/duplicateDecision";
 import { type KnownEffect } from "released:@toolscope/core/internal/run/effects";
 import { type CallFacts } from "released:@toolscope/core/internal/run/facts";
 import type { Run } from "released:@toolscope/core/internal/run/runState";
@@ -5934,6 +5858,192 @@ export const listLines: (guard: object, params: unknown) => ReadonlyArray<string
 export const JobOwner: Context.Reference<string | undefined>;
 export {};
 }
+declare module "released:@toolscope/core/internal/decision/idle" {
+import { type State } from "released:@toolscope/core/internal/decision/state";
+import type { Commands } from "released:@toolscope/core/internal/decision/types";
+export const isIdle: (state: State, root: number) => boolean;
+export const isQuiet: (state: State, isResting: (call: number) => boolean) => boolean;
+export const isAsking: (state: State) => boolean;
+export const isPaused: (state: State, deadline: number) => boolean;
+export const pauseDeadlines: (state: State, commands: Commands, changed: ReadonlyArray<number>) => void;
+}
+declare module "released:@toolscope/core/internal/decision/state" {
+import type { Commands, Decision, Phase, Program } from "released:@toolscope/core/internal/decision/types";
+export const inactive = 0;
+export const active = 1;
+export const succeeded = 2;
+export const failed = 3;
+export const some = 4;
+export const none = 5;
+export const stopped = 6;
+export const skipped = 7;
+export const byGrace = 2;
+export const phaseQueued = 1;
+export const phaseRunning = 2;
+export const phaseStopping = 3;
+export const phaseBackoff = 4;
+export const phaseEnded = 5;
+export const phaseWaiting = 7;
+export const phaseReturning = 8;
+export const phaseLeaving = 9;
+export const clean = 0;
+export const undoable = 1;
+export const stuck = 2;
+export const beingUndone = 3;
+class Memory {
+    readonly memory: Int32Array;
+    private readonly nodes;
+    private used;
+    constructor(nodes: number);
+    protected perNode(): Int32Array;
+}
+export class State extends Memory {
+    static readonly decisions: ReadonlyArray<Decision | undefined>;
+    static readonly phases: ReadonlyArray<Phase>;
+    static readonly causes: readonly [
+        "children",
+        "deadline",
+        "grace",
+        "stop"
+    ];
+    readonly program: Program;
+    readonly status: Int32Array<ArrayBufferLike>;
+    readonly by: Int32Array<ArrayBufferLike>;
+    readonly counted: Int32Array<ArrayBufferLike>;
+    readonly decidedAt: Int32Array<ArrayBufferLike>;
+    readonly phase: Int32Array<ArrayBufferLike>;
+    readonly good: Int32Array<ArrayBufferLike>;
+    readonly bad: Int32Array<ArrayBufferLike>;
+    readonly other: Int32Array<ArrayBufferLike>;
+    readonly graces: Int32Array<ArrayBufferLike>;
+    readonly successors: Int32Array<ArrayBufferLike>;
+    readonly effect: Int32Array<ArrayBufferLike>;
+    readonly liveBelow: Int32Array<ArrayBufferLike>;
+    readonly undoableBelow: Int32Array<ArrayBufferLike>;
+    readonly undoingBelow: Int32Array<ArrayBufferLike>;
+    readonly stuckBelow: Int32Array<ArrayBufferLike>;
+    readonly agreesWith: Int32Array<ArrayBufferLike>;
+    readonly groupSize: Int32Array<ArrayBufferLike>;
+    readonly nextGroup: Int32Array<ArrayBufferLike>;
+    readonly ungrouped: Map<number, number[]>;
+    readonly queue: Int32Array<ArrayBufferLike>;
+    queueHead: number;
+    queueSize: number;
+    readonly held: Int32Array<ArrayBufferLike>;
+    readonly dirty: Int32Array<ArrayBufferLike>;
+    readonly isDirty: Int32Array<ArrayBufferLike>;
+    dirtySize: number;
+    readonly changed: Array<number>;
+    live: number;
+    instant: number;
+    deadline: number;
+    undoing: number;
+    undoable: number;
+    hasStuck: boolean;
+    asking: number;
+    isAbandoned: boolean;
+    readonly scope: Int32Array;
+    readonly scopes: ReadonlyArray<number>;
+    readonly hasDeadline: boolean;
+    readonly essential: Int32Array;
+    constructor(program: Program);
+}
+export const endOf: (state: State, node: number) => number;
+export const isDecided: (state: State, node: number) => boolean;
+export const isClosed: (state: State) => boolean;
+export const enqueue: (state: State, call: number) => void;
+export const dequeue: (state: State) => number;
+export const leaveQueue: (state: State, call: number) => void;
+export const markDirty: (state: State, node: number) => void;
+export const takeDirty: (state: State) => number;
+export const countLive: (state: State, call: number, by: 1 | -1, asking: boolean) => void;
+export const countAsking: (state: State, by: 1 | -1) => void;
+export const setEffect: (state: State, call: number, effect: number) => void;
+export const countUndoing: (state: State, scope: number, by: 1 | -1) => void;
+export const activate: (state: State, commands: Commands, root: number) => void;
+export const activateNext: (state: State, commands: Commands, race: number) => void;
+export const settle: (state: State, commands: Commands, node: number, status: number, by: number) => void;
+export const giveVerdict: (state: State, call: number, status: number, by?: number) => void;
+export const endCall: (state: State, commands: Commands, call: number, cause: number) => void;
+export const applyDeadline: (state: State, commands: Commands, deadline: number) => void;
+export const ownerStopsCall = -2;
+export const stopOne: (state: State, commands: Commands, call: number) => void;
+export const isStoppedAlone: (state: State, call: number) => boolean;
+export const stopAll: (state: State, commands: Commands, isAbandoned: boolean) => void;
+export const causeOf: (state: State, node: number, status: number) => number;
+export {};
+}
+declare module "released:@toolscope/core/internal/decision/types" {
+export type Policy = "call" | "all" | "advisory" | "quorum" | "firstSuccess" | "settled" | "atomic" | "deadline";
+export interface ProgramNode {
+    readonly policy: Policy;
+    readonly parent: number;
+    readonly children: ReadonlyArray<number>;
+    readonly size: number;
+    readonly need: number;
+    readonly agree: boolean;
+    readonly undoSurplus: boolean;
+    readonly stagger: "none" | "timed" | "infinite";
+}
+export interface Program {
+    readonly nodes: ReadonlyArray<ProgramNode>;
+    readonly concurrency: number;
+    readonly agrees: (quorum: number, a: number, b: number) => boolean | undefined;
+    readonly holds?: Holds | undefined;
+}
+export interface Holds {
+    readonly isHeld: (call: number) => boolean;
+    readonly waitsForPeople: (call: number) => boolean;
+    readonly changed: () => ReadonlyArray<number>;
+}
+export type Acted = "no" | "undoable" | "stuck";
+export type Event = {
+    readonly type: "ended" | "leftBehind";
+    readonly node: number;
+    readonly result: "success" | "failure" | "retry";
+    readonly acted: Acted;
+} | {
+    readonly type: "gaveUp";
+    readonly node: number;
+} | {
+    readonly type: "undone";
+    readonly node: number;
+    readonly result: "success" | "failure";
+} | {
+    readonly type: "asks" | "answered";
+    readonly node: number;
+} | {
+    readonly type: "timeout" | "retryDue" | "grace" | "stagger" | "deadline";
+    readonly node: number;
+} | {
+    readonly type: "stopCall";
+    readonly node: number;
+} | {
+    readonly type: "stop" | "abandoned";
+    readonly node: 0;
+};
+export interface Commands {
+    activated(node: number): void;
+    queued(call: number): void;
+    arm(timer: "grace" | "stagger", node: number): void;
+    decided(node: number): void;
+    stop(call: number, cause: number): void;
+    drop(call: number, cause: number): void;
+    undo(scope: number): void;
+    start(call: number): void;
+    resume(call: number): void;
+    pause(deadline: number): void;
+    proceed(deadline: number): void;
+}
+export type Decision = "succeeded" | "failed" | "some" | "none" | "stopped" | "skipped";
+export type Phase = "inactive" | "queued" | "running" | "stopping" | "backoff" | "ended" | "skipped" | "waiting" | "returning" | "leaving";
+}
+declare module "released:@toolscope/core/internal/decision/eventOrder" {
+import type { Event } from "released:@toolscope/core/internal/decision/types";
+export const isEnd: (event: Event) => boolean;
+export const isStop: (event: Event) => boolean;
+export const sortEvents: (events: Array<Event>) => void;
+}
 declare module "released:@toolscope/core/internal/engine/liveRun" {
 import type * as Cause from "effect/Cause";
 import { Clock } from "effect/Clock";
@@ -5941,7 +6051,8 @@ import * as Context from "effect/Context";
 import type * as Effect from "effect/Effect";
 import type * as Fiber from "effect/Fiber";
 import type { StackFrame } from "effect/References";
-import type { Acted } from "released:@toolscope/core/Decision";
+import type { Scope } from "effect/Scope";
+import type { Acted } from "released:@toolscope/core/internal/decision/decision";
 import * as Journal from "released:@toolscope/core/Journal";
 import * as Quarantine from "released:@toolscope/core/Quarantine";
 import type { Reason as QuestionReason } from "released:@toolscope/core/QuestionError";
@@ -5952,12 +6063,12 @@ import { Account } from "released:@toolscope/core/internal/admission/account";
 import { Admission, Member, type Pace } from "released:@toolscope/core/internal/admission/admission";
 import type { Pool } from "released:@toolscope/core/internal/admission/pool";
 import type { SnapshotError } from "released:@toolscope/core/internal/legacy/errors";
-import type { LostSafeguard } from "released:@toolscope/core/internal/data/unknownOptions";
-import type { Response } from "released:@toolscope/core/internal/repeats/looks";
+import type { LostSafeguard } from "released:@toolscope/core/internal/data/options/unknownOptions";
+import type { Response } from "released:@toolscope/core/internal/duplicates/looks";
 import type { Limits, RunOptions } from "released:@toolscope/core/internal/plan/limits";
 import { type CallSpec, type Compiled, type Identity, type Opening } from "released:@toolscope/core/internal/plan/node";
 import type { Permits } from "released:@toolscope/core/internal/plan/permits";
-import { type Guard, type Guarded, type Watch } from "released:@toolscope/core/internal/repeats/guard";
+import { type Watcher, type Guarded, type Watch } from "released:@toolscope/core/internal/duplicates/watcher";
 import type { KnownEffect } from "released:@toolscope/core/internal/run/effects";
 import { type Recorder } from "released:@toolscope/core/internal/report/recorder";
 import type { Event, Instant, Note } from "released:@toolscope/core/internal/run/event";
@@ -5969,17 +6080,17 @@ import { Principal, type Rule } from "released:@toolscope/core/internal/tool/rul
 import type { Running } from "released:@toolscope/core/internal/tool/running";
 import type { Answering } from "released:@toolscope/core/internal/engine/questions/answering";
 import { type Attempt, type Waits } from "released:@toolscope/core/internal/engine/attempts/attempt";
-import { CallHooks } from "released:@toolscope/core/internal/engine/callHooks";
+import { CallHooks } from "released:@toolscope/core/internal/engine/agents/callHooks";
 import { Board } from "released:@toolscope/core/internal/engine/questions/board";
-import type { EarlierContracts } from "released:@toolscope/core/internal/engine/replay/earlierContracts";
-import { type Adoptable, type Ahead, type HeadStartOptions } from "released:@toolscope/core/internal/engine/headStartHooks";
-import type { HasRequests } from "released:@toolscope/core/internal/engine/limits/requests";
-import { Lineage } from "released:@toolscope/core/internal/engine/lineage";
-import type { ProgramHost } from "released:@toolscope/core/internal/engine/programHost";
+import type { EarlierContracts } from "released:@toolscope/core/internal/engine/job/earlierContracts";
+import { type Adoptable, type Ahead, type HeadStartOptions } from "released:@toolscope/core/internal/engine/agents/headStartHooks";
+import type { HasRequests } from "released:@toolscope/core/internal/engine/agents/limits/requests";
+import { Lineage } from "released:@toolscope/core/internal/engine/fibers/lineage";
+import type { JobHost } from "released:@toolscope/core/internal/engine/job/jobHost";
 import type { Closed, Owner, RunState } from "released:@toolscope/core/internal/engine/runLifecycle";
 import type { BoundUndo, Undoing } from "released:@toolscope/core/internal/engine/undo/undoing";
-import { type InContext } from "released:@toolscope/core/internal/engine/asyncContext";
-import { type InTurn, type Turn } from "released:@toolscope/core/internal/engine/turn";
+import { type InContext } from "released:@toolscope/core/internal/engine/fibers/asyncContext";
+import { type InTurn, type Turn } from "released:@toolscope/core/internal/engine/agents/turn";
 export interface SessionContext {
     readonly id: string;
     readonly journal: Journal.Journal;
@@ -6013,13 +6124,14 @@ export interface Resuming {
 export interface Resumption {
     readonly elapsed: number;
     readonly refused: ReadonlyArray<QuestionReason>;
-    readonly opening: (fresh: Opening, program: Compiled) => Opening;
+    readonly opening: (fresh: Opening, compiled: Compiled) => Opening;
     readonly admit: (live: LiveRun) => Effect.Effect<void, SnapshotError>;
     readonly begin: (live: LiveRun) => void;
 }
 export interface Caller extends Running {
     readonly live: LiveRun;
     readonly own: Attempt;
+    readonly scope: Scope;
     readonly inCommit: string;
     runs: number;
     sessions: number;
@@ -6030,7 +6142,7 @@ export interface Engine extends HasRequests {
     readonly age: () => number;
     readonly running: () => number;
     readonly instant: () => Instant;
-    readonly storage: ProgramHost<LiveRun> | undefined;
+    readonly job: JobHost<LiveRun> | undefined;
     readonly nextOrder: () => number;
     readonly firstOrder: number;
     readonly later: (task: () => void) => void;
@@ -6056,7 +6168,7 @@ export class RunContext {
     readonly pace: Pace | undefined;
     readonly pools: ReadonlyArray<Pool>;
     onSettled: Placement["onSettled"];
-    readonly guard: Guard | undefined;
+    readonly guard: Watcher | undefined;
     readonly watch: Watch | undefined;
     readonly headStart: Ahead | undefined;
     readonly headStarts: ReadonlyMap<string, Adoptable<Caller>> | undefined;
@@ -6080,6 +6192,7 @@ export class RunContext {
     readonly hooks: CallHooks | undefined;
     readonly beside: ReadonlyArray<Quarantine.LeftBehind>;
     readonly canAsk: boolean;
+    readonly pause: number | undefined;
     private readonly isAlone;
     private knownAdmission;
     private knownBoard;
@@ -6126,7 +6239,7 @@ export class LiveRun {
     readonly retries: Map<number, Retries>;
     state: RunState;
     inCaller: "busy" | "idle" | "paused" | "held";
-    inbox: Array<Event>;
+    pending: Array<Event>;
     deferred: Array<Event>;
     readonly afterTick: Array<() => void>;
     stopAsked: StopReason | undefined;
@@ -6139,11 +6252,11 @@ export class LiveRun {
     constructor(engine: Engine, run: Run, context: RunContext, recorder: Recorder, caller: Caller | undefined, telemetry: Telemetry | undefined);
     push(event: Event): void;
     pushEnd(attempt: Attempt | undefined, event: Event): void;
-    takeInbox(): Array<Event>;
+    takePending(): Array<Event>;
     note(note: Note): void;
     requestStop(reason: StopReason): void;
     abandon(reason: StopReason): void;
-    private get outlastsProgram();
+    private get outlastsJob();
     get stopping(): StopReason | undefined;
     stoppingIn({ signal: { reason } }: Attempt): StopReason | undefined;
     isFenceOpen({ phase, signal }: Attempt): boolean;
@@ -6233,6 +6346,8 @@ export interface Tending {
     readonly waitFor: number;
     readonly tell: (entry: InboxEntry) => Effect.Effect<unknown, unknown>;
     readonly family?: Family | undefined;
+    readonly isEnding: () => boolean;
+    readonly lastNews: Set<string>;
 }
 export interface Family {
     readonly headOf: (session: string) => string;
@@ -6240,11 +6355,11 @@ export interface Family {
 }
 export const tend: (tending: Tending, session: string) => Effect.Effect<boolean, LogError, never>;
 }
-declare module "released:@toolscope/core/internal/data/rules" {
+declare module "released:@toolscope/core/internal/data/formats/rulesVersion" {
 export type Rules = 1 | 2;
 export const currentRules: Rules;
 }
-declare module "released:@toolscope/core/internal/plan/repeat" {
+declare module "released:@toolscope/core/internal/plan/duplicateDecision" {
 export interface Doubt {
     readonly session?: string;
     readonly place: string;
@@ -6289,12 +6404,12 @@ export const nameOf: ({ key, place, restarts }: Pick<Doubt, "key" | "place"> & {
 declare module "released:@toolscope/core/internal/run/event" {
 import type { Amounts, Shortage } from "released:@toolscope/core/Budget";
 import type * as Contract from "released:@toolscope/core/Contract";
-import type { Acted } from "released:@toolscope/core/Decision";
+import type { Acted } from "released:@toolscope/core/internal/decision/decision";
 import type { StopReason } from "released:@toolscope/core/Format";
 import type { Question } from "released:@toolscope/core/Question";
-import type { Encoded } from "released:@toolscope/core/internal/data/codec";
+import type { Encoded } from "released:@toolscope/core/internal/data/json/codec";
 import type { Edit } from "released:@toolscope/core/internal/plan/node";
-import type { Mention, Repeat } from "released:@toolscope/core/internal/plan/repeat";
+import type { Mention, Repeat } from "released:@toolscope/core/internal/plan/duplicateDecision";
 import type { AttemptEnd } from "released:@toolscope/core/internal/run/outcomeRules";
 export interface Instant {
     readonly time: number;
@@ -6368,6 +6483,7 @@ export interface StopCall {
     readonly reason: string;
     readonly heard?: number;
     readonly name?: string;
+    readonly isOwn?: true;
 }
 export type Event = Over | {
     readonly type: "backoff";
@@ -6535,7 +6651,7 @@ export type EffectRefusal = "stop" | "journal" | "contract" | "failure" | "probe
 declare module "released:@toolscope/core/internal/run/facts" {
 import type { Json } from "effect/Schema";
 import type { Amounts, Shortage } from "released:@toolscope/core/Budget";
-import type { Acted } from "released:@toolscope/core/Decision";
+import type { Acted } from "released:@toolscope/core/internal/decision/decision";
 import type { Question, StopReason } from "released:@toolscope/core/Format";
 import type { CallSpec, Compiled } from "released:@toolscope/core/internal/plan/node";
 import { Adopted, type KnownEffect } from "released:@toolscope/core/internal/run/effects";
@@ -6707,7 +6823,7 @@ export {};
 }
 declare module "released:@toolscope/core/internal/run/runState" {
 import type * as Contract from "released:@toolscope/core/Contract";
-import * as Decision from "released:@toolscope/core/Decision";
+import * as Decision from "released:@toolscope/core/internal/decision/decision";
 import type { StopReason } from "released:@toolscope/core/Format";
 import { type Steps } from "released:@toolscope/core/internal/legacy/steps";
 import type { CallSpec, Compiled, Opening } from "released:@toolscope/core/internal/plan/node";
@@ -6733,7 +6849,7 @@ export class Run {
     steps: Steps | undefined;
     readonly agreements: Agreements;
     stopped: StopReason | undefined;
-    isLeftByProgram: boolean;
+    isLeftByJob: boolean;
     private decidedAt;
     concludedAt: number;
     now: Instant;
@@ -6792,7 +6908,14 @@ export class Run {
     private settle;
 }
 }
-declare module "released:@toolscope/core/internal/data/unknownOptions" {
+declare module "released:@toolscope/core/internal/data/attachment" {
+export interface Attachment<Key extends object, Value> {
+    readonly get: (key: Key) => Value | undefined;
+    readonly attach: (key: Key, value: Value) => void;
+}
+export const attachment: <Key extends object, Value>() => Attachment<Key, Value>;
+}
+declare module "released:@toolscope/core/internal/data/options/unknownOptions" {
 export interface LostSafeguard {
     readonly key: string;
     readonly message: string;
@@ -6812,32 +6935,36 @@ interface Options {
 export const withUndo: (name: string, options: Options) => Contract;
 export {};
 }
-declare module "released:@toolscope/core/internal/engine/programHost" {
+declare module "released:@toolscope/core/internal/engine/job/jobHost" {
 import type * as Context from "effect/Context";
 import type * as Effect from "effect/Effect";
 import type * as Fiber from "effect/Fiber";
 import type { Json } from "effect/Schema";
 import type { Scope } from "effect/Scope";
+import type { CallError } from "released:@toolscope/core/CallError";
 import type { InboxClosing } from "released:@toolscope/core/Format";
 import type { Log, LogError } from "released:@toolscope/core/Log";
 import type * as Tool from "released:@toolscope/core/Tool";
-import type { Input, Opened, Part, PastPart, Status } from "released:@toolscope/core/internal/log/encode";
+import type { encodePart, Input, isSamePlan, Opened, Part, PastPart, PastTurn, Status } from "released:@toolscope/core/internal/log/encode";
+import type { warnOfEnd, warnOfValue } from "released:@toolscope/core/internal/log/lostTypes";
 import type { Mailbox } from "released:@toolscope/core/internal/log/mailbox";
-import type { Heir, Records } from "released:@toolscope/core/internal/log/records";
+import type { Heir, Records } from "released:@toolscope/core/internal/log/inbox/records";
 import type { CallSpec, Identity } from "released:@toolscope/core/internal/plan/node";
-import type { Doubt } from "released:@toolscope/core/internal/plan/repeat";
-import type { Source } from "released:@toolscope/core/internal/repeats/matches";
-import type { Claim, ClaimedCall, Contender, Standing } from "released:@toolscope/core/internal/repeats/once";
-import type { Subject } from "released:@toolscope/core/internal/repeats/sameness";
-import type { Write } from "released:@toolscope/core/internal/repeats/writes";
+import type { Doubt } from "released:@toolscope/core/internal/plan/duplicateDecision";
+import type { Source } from "released:@toolscope/core/internal/duplicates/matches";
+import type { Claim, ClaimedCall, Contender, Standing } from "released:@toolscope/core/internal/duplicates/once";
+import type { Subject } from "released:@toolscope/core/internal/duplicates/sameness";
+import type { Write } from "released:@toolscope/core/internal/duplicates/writes";
 import type { Instant } from "released:@toolscope/core/internal/run/event";
 import type { CallFacts } from "released:@toolscope/core/internal/run/facts";
 import type { Change } from "released:@toolscope/core/internal/run/looseEnds";
 import type { AttemptEnd } from "released:@toolscope/core/internal/run/outcomeRules";
 import type { Run } from "released:@toolscope/core/internal/run/runState";
-import type { ReplayOrder } from "released:@toolscope/core/internal/engine/replay/replayOrder";
-import type { Aftermath } from "released:@toolscope/core/internal/engine/aftermath";
+import type { Attempt } from "released:@toolscope/core/internal/engine/attempts/attempt";
+import type { ReplayOrder } from "released:@toolscope/core/internal/engine/job/replayOrder";
+import type { PendingUpdates } from "released:@toolscope/core/internal/engine/inbox/pendingUpdates";
 export interface Past {
+    turnsOf(ownerPlace: string): ReadonlyArray<PastTurn>;
     readonly of: (place: string) => ReadonlyArray<PastPart> | undefined;
     readonly finalAfter: (place: string) => string | undefined;
     readonly openingOf: (place: string) => Opened | undefined;
@@ -6903,9 +7030,19 @@ export interface LateWorkHost {
     readonly close: (change: Change, as: InboxClosing["as"], through: NonNullable<InboxClosing["through"]>) => void;
     readonly records: Effect.Effect<Records, LogError>;
 }
-export interface ProgramHost<Live extends {
+export interface Durability<Live> {
+    readonly encodePart: typeof encodePart;
+    readonly isSamePlan: typeof isSamePlan;
+    readonly warnOfEnd: typeof warnOfEnd;
+    readonly warnOfValue: typeof warnOfValue;
+    readonly recover: (live: Live, past: ReadonlyArray<PastPart>) => void;
+    readonly claimOnce: (live: Live, attempt: Attempt, mayStart: Effect.Effect<void, CallError>) => Effect.Effect<void, CallError>;
+    readonly linkFailedTry: (live: Live, call: CallFacts, write: Write) => Effect.Effect<void> | undefined;
+}
+export interface JobHost<Live extends {
     readonly caller: unknown;
 }> {
+    readonly durability: Durability<Live>;
     readonly begun: (live: Live) => void;
     readonly lateWork: LateWorkHost;
     readonly isReplayable: boolean;
@@ -6931,6 +7068,7 @@ export interface ProgramHost<Live extends {
     };
     readonly append: (parts: ReadonlyArray<Part>, now: Instant) => void;
     readonly flush: Effect.Effect<void, LogError>;
+    storesWithNext: boolean;
     readonly refreshAge: (millis: number) => void;
     readonly isAway: (since: number) => boolean;
     readonly mailbox: Mailbox;
@@ -6939,14 +7077,16 @@ export interface ProgramHost<Live extends {
     readonly hasEnded: boolean;
     readonly status: Status;
     readonly whileBusy: <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>;
-    readonly aftermath: Aftermath;
+    readonly pendingUpdates: PendingUpdates;
     readonly isEnding: boolean;
     readonly isHandingOver: boolean;
+    readonly isRehearsal: boolean;
+    admits(place: string): boolean;
     readonly isWindingDown: boolean;
     readonly postpone: (end: () => void) => void;
     readonly changed: () => void;
     readonly isInterrupted: boolean;
-    readonly isJob: boolean;
+    readonly isResumable: boolean;
     leave(why: string): void;
     readonly isStopping: boolean;
     readonly interruptIfStopped: (fiber: Fiber.Fiber<unknown, unknown>) => void;
@@ -6971,7 +7111,7 @@ export interface ProgramHost<Live extends {
 }
 }
 declare module "released:@toolscope/core/internal/run/looseEnds" {
-import type { Doubt } from "released:@toolscope/core/internal/plan/repeat";
+import type { Doubt } from "released:@toolscope/core/internal/plan/duplicateDecision";
 import type { KnownEffect } from "released:@toolscope/core/internal/run/effects";
 import { type CallFacts } from "released:@toolscope/core/internal/run/facts";
 export type LooseKind = "doubt" | "undo" | "error";
@@ -6991,15 +7131,15 @@ export const looseEndsOf: (call: Pick<CallFacts, "history">) => ReadonlyArray<{
     readonly kind: LooseKind;
 }>;
 }
-declare module "released:@toolscope/core/internal/program/bookmarks" {
+declare module "released:@toolscope/core/internal/job/replay/bookmarks" {
 import * as Effect from "effect/Effect";
 import type { Json } from "effect/Schema";
 import type { Amounts } from "released:@toolscope/core/Budget";
 import type { Gap, Log, LogError, Opened } from "released:@toolscope/core/Log";
 import type { Question } from "released:@toolscope/core/Question";
 import { type Tick } from "released:@toolscope/core/internal/log/encode";
-import type { Write } from "released:@toolscope/core/internal/repeats/writes";
-import { type Asked } from "released:@toolscope/core/internal/program/storedQuestions";
+import type { Write } from "released:@toolscope/core/internal/duplicates/writes";
+import { type Asked } from "released:@toolscope/core/internal/job/read/storedQuestions";
 interface Totals {
     readonly order: number;
     readonly lastMessage: number;
@@ -7020,6 +7160,7 @@ export interface Mark extends Totals {
     readonly gap: Gap;
     readonly proof: string;
 }
+export const hasBookmark: (log: Log, id: string) => boolean;
 export const forgetBookmark: (log: Log, id: string) => void;
 export class Reading {
     readonly ticks: ReadonlyArray<Tick>;
@@ -7047,12 +7188,12 @@ export const readAtBookmark: (log: Log, id: string) => Effect.Effect<Reading, Lo
 export const readQuestions: (log: Log, id: string) => Effect.Effect<ReadonlyArray<Question>, LogError>;
 export {};
 }
-declare module "released:@toolscope/core/internal/program/loans" {
+declare module "released:@toolscope/core/internal/job/duplicates/loans" {
 import * as Effect from "effect/Effect";
 import type { Log, LogError } from "released:@toolscope/core/Log";
 import type { Part } from "released:@toolscope/core/internal/log/encode";
-import { type Heir } from "released:@toolscope/core/internal/log/records";
-import type { Lender } from "released:@toolscope/core/internal/plan/repeat";
+import { type Heir } from "released:@toolscope/core/internal/log/inbox/records";
+import type { Lender } from "released:@toolscope/core/internal/plan/duplicateDecision";
 export interface Loan extends Lender {
     readonly mailbox: string;
     readonly place: string;
@@ -7066,14 +7207,14 @@ export class Loans {
     confirm(log: Log, places: ReadonlyArray<string>, heir: Heir): Effect.Effect<boolean, LogError> | undefined;
 }
 }
-declare module "released:@toolscope/core/internal/program/marks" {
+declare module "released:@toolscope/core/internal/job/duplicates/marks" {
 import * as Effect from "effect/Effect";
 import type { Log, LogError } from "released:@toolscope/core/Log";
-import type { MarksHost } from "released:@toolscope/core/internal/engine/programHost";
+import type { MarksHost } from "released:@toolscope/core/internal/engine/job/jobHost";
 import type { Tick } from "released:@toolscope/core/internal/log/encode";
-import { type Mark } from "released:@toolscope/core/internal/log/writeIndex";
-import { type Source } from "released:@toolscope/core/internal/repeats/matches";
-import type { Subject } from "released:@toolscope/core/internal/repeats/sameness";
+import { type Mark } from "released:@toolscope/core/internal/log/duplicates/writeIndex";
+import { type Source } from "released:@toolscope/core/internal/duplicates/matches";
+import type { Subject } from "released:@toolscope/core/internal/duplicates/sameness";
 import type { CallFacts } from "released:@toolscope/core/internal/run/facts";
 import type { Run } from "released:@toolscope/core/internal/run/runState";
 export interface Target {
@@ -7118,7 +7259,18 @@ export class Marks implements MarksHost {
     elsewhere(subject: Subject, now: number, which: "alike" | "all"): Effect.Effect<ReadonlyArray<Source>, LogError>;
 }
 }
-declare module "released:@toolscope/core/internal/data/words" {
+declare module "released:@toolscope/core/internal/admission/pool" {
+import type { CallSpec, Compiled } from "released:@toolscope/core/internal/plan/node";
+export class Pool {
+    readonly name: string;
+    readonly size: number;
+    taken: number;
+    constructor(name: string, size: number);
+}
+export const isPooled: ({ node, tool }: CallSpec) => boolean;
+export const poolsOf: (inherited: ReadonlyArray<Pool>, place: string, { typical }: Compiled, concurrency: number) => ReadonlyArray<Pool>;
+}
+declare module "released:@toolscope/core/internal/data/wording/storedWords" {
 import * as Context from "effect/Context";
 export type Words = <A>(now: A, in05: A) => A;
 export const todaysWords: Words;
@@ -7126,11 +7278,11 @@ export const Words: Context.Reference<Words>;
 export const inWords: <C extends object>(call: C, words: Words) => C;
 export const wordsOf: (call: object) => Words;
 }
-declare module "released:@toolscope/core/internal/repeats/memory" {
+declare module "released:@toolscope/core/internal/duplicates/memory" {
 import type { InboxClosing, LeftBehind } from "released:@toolscope/core/Format";
-import { type Doubt } from "released:@toolscope/core/internal/plan/repeat";
-import { Looks } from "released:@toolscope/core/internal/repeats/looks";
-import { type Undo, type Write } from "released:@toolscope/core/internal/repeats/writes";
+import { type Doubt } from "released:@toolscope/core/internal/plan/duplicateDecision";
+import { Looks } from "released:@toolscope/core/internal/duplicates/looks";
+import { type Undo, type Write } from "released:@toolscope/core/internal/duplicates/writes";
 export const idOf: ({ index, place, session }: Pick<Write, "index" | "place" | "session">) => string;
 export class Memory {
     heard: number;
@@ -7178,11 +7330,11 @@ export class Memory {
     private unlist;
 }
 }
-declare module "released:@toolscope/core/internal/repeats/matches" {
-import { type Doubt } from "released:@toolscope/core/internal/plan/repeat";
-import { type Memory } from "released:@toolscope/core/internal/repeats/memory";
-import { type Likeness, type Subject } from "released:@toolscope/core/internal/repeats/sameness";
-import { type Write } from "released:@toolscope/core/internal/repeats/writes";
+declare module "released:@toolscope/core/internal/duplicates/matches" {
+import { type Doubt } from "released:@toolscope/core/internal/plan/duplicateDecision";
+import { type Memory } from "released:@toolscope/core/internal/duplicates/memory";
+import { type Likeness, type Subject } from "released:@toolscope/core/internal/duplicates/sameness";
+import { type Write } from "released:@toolscope/core/internal/duplicates/writes";
 export const day = 86400000;
 export interface Source {
     readonly memory: Memory;
@@ -7214,7 +7366,7 @@ export const isRepeated: ({ repeated }: Situation, { place }: Write) => boolean;
 export const standing: (memory: Memory, write: Write, now: number) => ReadonlyArray<Pick<Match, "doubt" | "isRuledOut">>;
 export const matchesOf: (situation: Situation) => ReadonlyArray<Match>;
 }
-declare module "released:@toolscope/core/internal/repeats/nextStep" {
+declare module "released:@toolscope/core/internal/duplicates/nextStep" {
 import type { Acting } from "released:@toolscope/core/Contract";
 export interface Ways {
     readonly reads: ReadonlyArray<string>;
@@ -7225,11 +7377,11 @@ export interface Ways {
 export const adviseAfterFailure: (contract: Acting, keepsKey: boolean, ways: Omit<Ways, "messageAllows">) => string;
 export const adviseAfterRefusal: (ways: Omit<Ways, "canAsk">, hasHappened: boolean) => string;
 }
-declare module "released:@toolscope/core/internal/repeats/sameness" {
+declare module "released:@toolscope/core/internal/duplicates/sameness" {
 import * as Result from "effect/Result";
 import type * as Tool from "released:@toolscope/core/Tool";
 import type { CallSpec } from "released:@toolscope/core/internal/plan/node";
-import { type Write } from "released:@toolscope/core/internal/repeats/writes";
+import { type Write } from "released:@toolscope/core/internal/duplicates/writes";
 export type Likeness = "equal" | "same" | "near";
 export interface Subject {
     readonly spec: CallSpec;
@@ -7346,21 +7498,21 @@ export interface Listed {
 }
 export const findStakes: (history: History, listed: ReadonlyArray<Listed>, adopted: ReadonlySet<string>) => ReadonlyArray<Stake>;
 }
-declare module "released:@toolscope/core/internal/repeats/mentions" {
+declare module "released:@toolscope/core/internal/duplicates/mentions" {
 import type { InboxClosing, Question } from "released:@toolscope/core/Format";
-import type { Mention } from "released:@toolscope/core/internal/plan/repeat";
+import type { Mention } from "released:@toolscope/core/internal/plan/duplicateDecision";
 export const settledFate = "has happened";
 export const warningOf: (mentions: ReadonlyArray<Mention>) => string;
 export const appendixOf: (mentions: ReadonlyArray<Mention>) => string;
 export type Words = Pick<Question, "prompt" | "warning">;
 export const revise: ({ prompt, warning }: Words, mentions: ReadonlyArray<Mention>, closingOf: (entry: NonNullable<Mention["entry"]>) => InboxClosing | undefined) => Words | undefined;
 }
-declare module "released:@toolscope/core/internal/repeats/once" {
+declare module "released:@toolscope/core/internal/duplicates/once" {
 import type * as Contract from "released:@toolscope/core/Contract";
-import type { Doubt } from "released:@toolscope/core/internal/plan/repeat";
+import type { Doubt } from "released:@toolscope/core/internal/plan/duplicateDecision";
 import type { AttemptEnd } from "released:@toolscope/core/internal/run/outcomeRules";
-import { type Memory } from "released:@toolscope/core/internal/repeats/memory";
-import type { Write } from "released:@toolscope/core/internal/repeats/writes";
+import { type Memory } from "released:@toolscope/core/internal/duplicates/memory";
+import type { Write } from "released:@toolscope/core/internal/duplicates/writes";
 export interface UndoScope {
     readonly name: string;
     readonly place: string;
@@ -7431,13 +7583,6 @@ export type Ruling = {
 export type ClaimedCall = Pick<Claim, "index" | "place" | "salt" | "session">;
 export const isSameCall: (a: ClaimedCall, b: ClaimedCall) => boolean;
 export const decideOnce: (contender: Contender, standings: ReadonlyArray<Standing>) => Ruling;
-}
-declare module "released:@toolscope/core/internal/data/attachment" {
-export interface Attachment<Key extends object, Value> {
-    readonly get: (key: Key) => Value | undefined;
-    readonly attach: (key: Key, value: Value) => void;
-}
-export const attachment: <Key extends object, Value>() => Attachment<Key, Value>;
 }
 declare module "released:@toolscope/core/internal/tool/once" {
 import * as Result from "effect/Result";
@@ -7618,17 +7763,6 @@ export class Admission {
 export const essentialCosts: (compiled: Compiled) => Reservations;
 export {};
 }
-declare module "released:@toolscope/core/internal/admission/pool" {
-import type { CallSpec, Compiled } from "released:@toolscope/core/internal/plan/node";
-export class Pool {
-    readonly name: string;
-    readonly size: number;
-    taken: number;
-    constructor(name: string, size: number);
-}
-export const isPooled: ({ node, tool }: CallSpec) => boolean;
-export const poolsOf: (inherited: ReadonlyArray<Pool>, place: string, { typical }: Compiled, concurrency: number) => ReadonlyArray<Pool>;
-}
 declare module "released:@toolscope/core/internal/report/recorder" {
 import * as Effect from "effect/Effect";
 import type { Json } from "effect/Schema";
@@ -7800,7 +7934,7 @@ import type { SharedResult } from "released:@toolscope/core/internal/run/outcome
 import type { StopReason } from "released:@toolscope/core/Report";
 import type { CallSpec } from "released:@toolscope/core/internal/plan/node";
 import type { Early, EffectRefusal, ProbeAnswer } from "released:@toolscope/core/internal/run/event";
-import type { Requests } from "released:@toolscope/core/internal/engine/limits/requests";
+import type { Requests } from "released:@toolscope/core/internal/engine/agents/limits/requests";
 export const suspension: StopReason;
 class StopSignal {
     reason: StopReason | undefined;
@@ -7907,7 +8041,7 @@ export class Attempt {
 export const isInterruptible: ({ contract, tool }: CallSpec) => boolean;
 export {};
 }
-declare module "released:@toolscope/core/internal/engine/callHooks" {
+declare module "released:@toolscope/core/internal/engine/agents/callHooks" {
 import * as Context from "effect/Context";
 import type * as Effect from "effect/Effect";
 export interface OpenRun {
@@ -7933,7 +8067,7 @@ import type { Mail } from "released:@toolscope/core/Log";
 import type { Question } from "released:@toolscope/core/Question";
 import { QuestionError, type Reason } from "released:@toolscope/core/QuestionError";
 import type { Answers } from "released:@toolscope/core/Questions";
-import type { Checked } from "released:@toolscope/core/internal/data/codec";
+import type { Checked } from "released:@toolscope/core/internal/data/json/codec";
 import { type CallSpec, type Identity } from "released:@toolscope/core/internal/plan/node";
 import type { Reply } from "released:@toolscope/core/internal/run/event";
 export interface Source {
@@ -7999,7 +8133,7 @@ export class Hub<A> {
 export const refuse: (reason: Reason) => Effect.Effect<never, QuestionError>;
 export const unknownAmong: (questions: ReadonlyArray<Question>, id: string) => Reason;
 }
-declare module "released:@toolscope/core/internal/engine/replay/earlierContracts" {
+declare module "released:@toolscope/core/internal/engine/job/earlierContracts" {
 import type { ContractData } from "released:@toolscope/core/Format";
 export interface EarlierContracts {
     readonly ofCalls: ReadonlyMap<number, ContractData>;
@@ -8008,7 +8142,7 @@ export interface EarlierContracts {
     readonly changedTo: Readonly<Record<string, ContractData>> | undefined;
 }
 }
-declare module "released:@toolscope/core/internal/engine/headStartHooks" {
+declare module "released:@toolscope/core/internal/engine/agents/headStartHooks" {
 import type * as Effect from "effect/Effect";
 import type * as Exit from "effect/Exit";
 import type { Progress } from "released:@toolscope/core/Attempt";
@@ -8040,7 +8174,7 @@ export interface HeadStartOptions<Caller> {
 }
 export {};
 }
-declare module "released:@toolscope/core/internal/engine/limits/requests" {
+declare module "released:@toolscope/core/internal/engine/agents/limits/requests" {
 import * as Effect from "effect/Effect";
 export type RequestState = "waiting" | "running" | "unpaid";
 export class Requests {
@@ -8059,7 +8193,7 @@ export interface HasRequests {
 export const afterShortage: ({ requests }: HasRequests, elapsed: () => void) => void;
 export const awaitShortage: (owner: HasRequests) => Effect.Effect<void>;
 }
-declare module "released:@toolscope/core/internal/engine/lineage" {
+declare module "released:@toolscope/core/internal/engine/fibers/lineage" {
 import * as Context from "effect/Context";
 import * as Effect from "effect/Effect";
 import type * as Fiber from "effect/Fiber";
@@ -8104,7 +8238,7 @@ export interface Undoing {
     readonly leave: () => void;
 }
 }
-declare module "released:@toolscope/core/internal/engine/asyncContext" {
+declare module "released:@toolscope/core/internal/engine/fibers/asyncContext" {
 export type InContext = <A>(run: () => A) => A;
 export const captureAsyncContext: () => InContext;
 }
@@ -8113,11 +8247,11 @@ import * as Cause from "effect/Cause";
 import type * as Exit from "effect/Exit";
 import { CallError } from "released:@toolscope/core/CallError";
 import * as Contract from "released:@toolscope/core/Contract";
-import * as Decision from "released:@toolscope/core/Decision";
+import * as Decision from "released:@toolscope/core/internal/decision/decision";
 import * as Outcome from "released:@toolscope/core/Outcome";
 import type { StopReason } from "released:@toolscope/core/Format";
 import type * as Tool from "released:@toolscope/core/Tool";
-import * as codec from "released:@toolscope/core/internal/data/codec";
+import * as codec from "released:@toolscope/core/internal/data/json/codec";
 import type { CallSpec, Compiled } from "released:@toolscope/core/internal/plan/node";
 import { type ForModel } from "released:@toolscope/core/internal/tool/forModel";
 type Success = {
@@ -8210,13 +8344,23 @@ export class Lines {
 }
 export const linesOf: (compiled: Compiled, hasLimit: (resource: string) => boolean, mayMove: boolean, orderingServer?: (spec: CallSpec) => string | undefined) => Opening["lines"];
 }
-declare module "released:@toolscope/core/internal/engine/replay/replayOrder" {
+declare module "released:@toolscope/core/internal/log/lostTypes" {
+import type * as Context from "effect/Context";
+import type * as Tool from "released:@toolscope/core/Tool";
+import type { AttemptEnd } from "released:@toolscope/core/internal/run/outcomeRules";
+export const warnOfValue: (what: string, value: unknown, advice: string, services?: Context.Context<never>) => void;
+export const warnOfEnd: (tool: Tool.Any, end: AttemptEnd, services: Context.Context<never>) => void;
+}
+declare module "released:@toolscope/core/internal/engine/job/replayOrder" {
 import * as Effect from "effect/Effect";
 import type * as Exit from "effect/Exit";
 import type { PastTurn, Turn } from "released:@toolscope/core/internal/log/encode";
+import { HeldStarts } from "released:@toolscope/core/internal/engine/job/heldStarts";
+import { Notes } from "released:@toolscope/core/internal/engine/job/notes";
 export interface ReplayHost {
     readonly later: (task: () => void) => void;
     readonly age: () => number;
+    readonly endOf: (place: string) => number | undefined;
     readonly hasTasks: () => boolean;
     readonly store: (turn: Omit<Turn, "of">) => void;
     readonly stuck: ((run: string) => void) | undefined;
@@ -8225,9 +8369,17 @@ export interface ReplayHost {
     readonly patience: (before: number) => Effect.Effect<void>;
     readonly isBusy: () => boolean;
 }
+export const endOfWait: (place: string) => string;
+export interface Stall {
+    readonly place: string;
+    readonly holds: "nothing" | "result" | "nested" | "abandoned" | "interruption" | "pause" | "newPause";
+    readonly firstRun: number;
+    readonly job?: string;
+}
 export class ReplayOrder {
     private readonly next;
     private reachedAt;
+    private lastTurn;
     private isReacting;
     private readonly stored;
     private readonly duration;
@@ -8246,15 +8398,28 @@ export class ReplayOrder {
     private freshDeliveries;
     private yields;
     private watch;
+    private held;
+    private untilCaughtUp;
+    private knownNotes;
+    private knownStarts;
+    progress: number;
     onCaughtUp: (() => void) | undefined;
     private readonly host;
     constructor(past: ReadonlyArray<PastTurn>, host: ReplayHost);
     begins(place: string, isStored: boolean): ReadonlyArray<string> | undefined;
+    get notes(): Notes;
+    storeNotes(): void;
+    get starts(): HeldStarts;
     request<A, E>(place: string, result: () => Effect.Effect<A, E>): Effect.Effect<A, E>;
     isLeftOut(place: string): boolean;
     private readonly giveUp;
     private markFresh;
     private pass;
+    get caughtUp(): Effect.Effect<void>;
+    whileHeld<A>(stall: Stall, wait: Effect.Effect<A>): Effect.Effect<A>;
+    get stall(): Stall | undefined;
+    private get waitsSince();
+    durationOf(place: string): number;
     readonly take: (turn: string, { came, isLazy }?: {
         came?: () => void;
         isLazy?: boolean;
@@ -8280,26 +8445,27 @@ export class ReplayOrder {
     private stopWatching;
     get hasCaughtUp(): boolean;
     get missing(): string | undefined;
+    listMissing(): ReadonlyArray<string>;
     get replayedAge(): number | undefined;
     private get awaited();
     private get first();
     private get free();
 }
 }
-declare module "released:@toolscope/core/internal/engine/aftermath" {
+declare module "released:@toolscope/core/internal/engine/inbox/pendingUpdates" {
 import * as Effect from "effect/Effect";
-export class Aftermath {
+export class PendingUpdates {
     private running;
     private readonly isOver;
     begin(): () => void;
     before<A, E>(result: Effect.Effect<A, E>): Effect.Effect<A, E>;
 }
 }
-declare module "released:@toolscope/core/internal/program/storedQuestions" {
+declare module "released:@toolscope/core/internal/job/read/storedQuestions" {
 import type { Json } from "effect/Schema";
 import type { Question } from "released:@toolscope/core/Question";
 import type { Tick } from "released:@toolscope/core/internal/log/encode";
-import type { Mention } from "released:@toolscope/core/internal/plan/repeat";
+import type { Mention } from "released:@toolscope/core/internal/plan/duplicateDecision";
 export interface Asked {
     readonly question: Question;
     readonly run: string;
@@ -8347,8 +8513,52 @@ export class ValueForModel {
 }
 export const forModelOf: WeakMap<object, ForModel>;
 }
+declare module "released:@toolscope/core/internal/engine/job/heldStarts" {
+import * as Effect from "effect/Effect";
+export interface Replay {
+    readonly later: (task: () => void) => void;
+    readonly progress: () => number;
+    readonly isMoving: () => boolean;
+    readonly awaitedWait: () => string | undefined;
+}
+export class HeldStarts {
+    private readonly held;
+    readonly mayBeAbandoned: Set<string>;
+    private isLooking;
+    private readonly replay;
+    constructor(replay: Replay);
+    hold(turn: string): Effect.Effect<void>;
+    check(): void;
+    private look;
+}
+}
+declare module "released:@toolscope/core/internal/engine/job/notes" {
+export const markEnding = "~invalid";
+export type Note = {
+    readonly place: string;
+    readonly ticks?: number;
+} & ({
+    readonly is: "abandoned";
+} | {
+    readonly is: "Replaced";
+    readonly session: string;
+    readonly message: string;
+} | {
+    readonly is: "Unavailable";
+    readonly message: string;
+});
+export class Notes {
+    private readonly stored;
+    private pending;
+    constructor(marks: Iterable<string>);
+    find(place: string): Note | undefined;
+    add(note: Note): void;
+    takeAll(): ReadonlyArray<string>;
+    takeAbandoned(): ReadonlyArray<string>;
+}
+}
 declare module "released:@toolscope/core/internal/tool/parametersSchema" {
-import type { AnySchema } from "released:@toolscope/core/internal/data/codec";
+import type { AnySchema } from "released:@toolscope/core/internal/data/json/codec";
 export type JsonSchema = {
     readonly [keyword: string]: unknown;
 };

@@ -49,6 +49,7 @@ export const currentChat: (event?: object) => ChatContext;
 declare module "released:@toolscope/ai-sdk/internal/chat/types" {
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { Agent, AiSdkModel, Chat, ChatRoutes } from "released:@toolscope/agent";
+import type { Budget } from "released:@toolscope/core";
 import type { SqliteLog } from "released:@toolscope/durable";
 import type { Authorization, CallToAuthorize, Contract, Duration, InboxEntry, Json, Tool as PromiseTool } from "released:@toolscope/promise";
 import type { Instructions, ModelMessage, Tool, ToolApprovalConfiguration, ToolSet, UIMessage } from "ai";
@@ -75,9 +76,10 @@ interface Address {
     readonly host: string;
     readonly port: number;
 }
-export interface ChatsOptions<TOOLS extends ChatTools = ChatTools, MODEL extends ChatModels = AiSdkModel.Model> extends Omit<Service, "authorize" | "background" | "code" | "host" | "inbox" | "instructions" | "model" | "output" | "outputRetries" | "strict" | "strictOutput" | "tools">, Omit<ChatRoutes.Options, "body" | "user">, StepOptions, SqliteLog.Options {
+export interface ChatsOptions<TOOLS extends ChatTools = ChatTools, MODEL extends ChatModels = AiSdkModel.Model> extends Omit<Service, "authorize" | "background" | "code" | "host" | "inbox" | "instructions" | "model" | "output" | "outputRetries" | "quota" | "strict" | "strictOutput" | "tools">, Omit<ChatRoutes.Options, "body" | "user">, StepOptions, SqliteLog.Options {
     readonly model: MODEL;
     readonly modelSettings?: Omit<AiSdkModel.Options, "tools"> & Service["model"];
+    readonly quota?: (chat: ChatContext) => Agent.Quota | ReadonlyArray<Agent.Quota> | PromiseLike<Agent.Quota | ReadonlyArray<Agent.Quota>>;
     readonly tools?: TOOLS;
     readonly contracts?: {
         readonly [K in keyof TOOLS]?: Preset | Contract | MadeOfTools;
@@ -117,6 +119,7 @@ export interface ChatsOptions<TOOLS extends ChatTools = ChatTools, MODEL extends
         readonly probeFor?: Duration;
         readonly undoFor?: Duration;
         readonly review?: boolean;
+        readonly heldBack?: boolean;
         readonly onPerson?: (entry: InboxEntry) => unknown;
     };
 }
@@ -162,6 +165,7 @@ export interface Chats extends AsyncDisposable {
         readonly owner?: string;
         readonly reason?: string;
     }) => Promise<boolean>;
+    readonly quotaUsage?: (quota: Agent.Quota) => Promise<Budget.Usage>;
     readonly delete: (chat: string) => Promise<void>;
     readonly work: (options?: {
         readonly timeout?: Duration;
@@ -173,6 +177,7 @@ export interface Chats extends AsyncDisposable {
 }
 export interface ChatAnswer {
     readonly end: string;
+    readonly quota?: string;
     readonly text: string;
     readonly value?: Json;
     readonly calls?: ReadonlyArray<{

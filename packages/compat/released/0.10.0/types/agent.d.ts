@@ -1,6 +1,6 @@
 // entries: @toolscope/agent/Agent @toolscope/agent/AgentError @toolscope/agent/AiSdkModel @toolscope/agent/AiTools @toolscope/agent/Chat @toolscope/agent/ChatRoutes @toolscope/agent/End @toolscope/agent/Event @toolscope/agent/Provider @toolscope/agent/ScriptedModel @toolscope/agent/StrictSchema @toolscope/agent
 declare module "released:@toolscope/agent/Agent" {
-import { type Log, Session, type Tool } from "released:@toolscope/core";
+import { type Budget, Log, Session, type Tool } from "released:@toolscope/core";
 import type * as Duration from "effect/Duration";
 import * as Effect from "effect/Effect";
 import type { ExecutionPlan } from "effect/ExecutionPlan";
@@ -14,12 +14,14 @@ import * as Legacy from "released:@toolscope/agent/internal/legacy/resume";
 import type { Failure, Output } from "released:@toolscope/agent/internal/loop/failure";
 import type { NoAnswer } from "released:@toolscope/agent/internal/loop/noAnswer";
 import { type LimitExceeded } from "released:@toolscope/agent/internal/loop/withLimits";
-import type { LimitOptions } from "released:@toolscope/agent/internal/limits/options";
+import type { LimitOptions, WithQuota } from "released:@toolscope/agent/internal/limits/options";
+import { type Quota } from "released:@toolscope/agent/internal/limits/quota";
 import type { AnyTools, AsToolOptions, LoaderOptions, Options, RunError, SendOptions, Services, Shorten, SummarizeOptions, ToolList } from "released:@toolscope/agent/internal/options/agent";
 import type { MakeOptions, Price } from "released:@toolscope/agent/internal/options/make";
 export type { Event } from "released:@toolscope/agent/Event";
 export type { AnyTools, AsToolOptions, BrokenArguments, Call, LoaderOptions, Options, RunError, SendOptions, Services, Shorten, SummarizeOptions, ToolList, Tools } from "released:@toolscope/agent/internal/options/agent";
 export type { LimitOptions } from "released:@toolscope/agent/internal/limits/options";
+export type { Quota } from "released:@toolscope/agent/internal/limits/quota";
 export { LimitExceeded } from "released:@toolscope/agent/internal/loop/withLimits";
 export type { NextTurn, SoFar } from "released:@toolscope/agent/internal/options/beforeTurn";
 export type { MakeOptions, Price } from "released:@toolscope/agent/internal/options/make";
@@ -62,6 +64,8 @@ export const fallback: <Provides, Input, E, R>(plan: ExecutionPlan<{
     Input
 ] ? unknown : "each step must provide a LanguageModel, and accept an AiError")) => Layer.Layer<LanguageModel.LanguageModel, E, R>;
 export const withLimits: {
+    <REvent = never>(options: LimitOptions<REvent> & WithQuota): <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E | LimitExceeded | Log.LogError, R | REvent | Log.Current>;
+    <A, E, R, REvent = never>(effect: Effect.Effect<A, E, R>, options: LimitOptions<REvent> & WithQuota): Effect.Effect<A, E | LimitExceeded | Log.LogError, R | REvent | Log.Current>;
     <REvent = never>(options: LimitOptions<REvent> & {
         readonly budget?: undefined;
     }): <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R | REvent>;
@@ -71,6 +75,7 @@ export const withLimits: {
     }): Effect.Effect<A, E, R | REvent>;
     <A, E, R, REvent = never>(effect: Effect.Effect<A, E, R>, options: LimitOptions<REvent>): Effect.Effect<A, E | LimitExceeded, R | REvent>;
 };
+export const quotaUsage: (quota: Quota) => Effect.Effect<Budget.Usage, Log.LogError, Log.Current>;
 export const priced: <A, E, R>(model: Layer.Layer<A, E, R>, price: Price) => Layer.Layer<A, E, R>;
 export const summarize: (options?: SummarizeOptions) => Shorten;
 export const loader: <const Name extends string, T extends ToolList, P = Record<string, never>, R = never>(name: Name, options: LoaderOptions<T, P, R>) => Tool.Tool<Name, P, {
@@ -298,6 +303,7 @@ const BudgetExceeded_base: new <A extends Record<string, any> = {}>(args: import
 } & import("effect/Pipeable").Pipeable;
 export class BudgetExceeded extends BudgetExceeded_base<Common & AfterMisfit & {
     readonly why: string;
+    readonly quota?: string;
 }> {
 }
 const TurnsExceeded_base: new <A extends Record<string, any> = {}>(args: import("effect/Types").VoidIfEmpty<{
@@ -510,14 +516,18 @@ export * as ScriptedModel from "released:@toolscope/agent/ScriptedModel";
 export * as StrictSchema from "released:@toolscope/agent/StrictSchema";
 }
 declare module "released:@toolscope/agent/internal/shared/chats" {
+export { inNativeForm, inputOfWait, isClaude, noAsyncTools, textOfWait } from "released:@toolscope/agent/internal/aiSdk/asyncTools";
 export { asJson } from "released:@toolscope/agent/internal/aiSdk/carried";
 export { promptOf } from "released:@toolscope/agent/internal/aiSdk/imported";
 export { ofTools } from "released:@toolscope/agent/internal/aiSdk/languageModel";
 export { messagesOf } from "released:@toolscope/agent/internal/aiSdk/request";
 export type { Given as ModelPart } from "released:@toolscope/agent/internal/aiSdk/response";
+export { hidesUsage, usageIn } from "released:@toolscope/agent/internal/aiSdk/sentUsage";
 export type { Prompt } from "released:@toolscope/agent/internal/effectAi";
-export { Asking, MakeSteps, type Page, Scene, type Steps } from "released:@toolscope/agent/internal/model/steps";
+export { Choosing, type Listed as ListedPrice } from "released:@toolscope/agent/internal/model/chosenModel";
+export { Asking, MakeSteps, MarkedTools, type Page, Scene, type Steps } from "released:@toolscope/agent/internal/model/steps";
 export type { Answer, Result } from "released:@toolscope/agent/internal/provider/ai";
+export { stopName, waitName } from "released:@toolscope/agent/internal/provider/names";
 export type { Chunk } from "released:@toolscope/agent/internal/provider/passed";
 export { browserTool } from "released:@toolscope/agent/internal/routes/browser";
 export { OnPost } from "released:@toolscope/agent/internal/routes/http";
@@ -525,6 +535,7 @@ export { type Answered, sendAndWait } from "released:@toolscope/agent/internal/r
 export { importChat, readMessages } from "released:@toolscope/agent/internal/routes/transfer";
 export { hasCaveat } from "released:@toolscope/agent/internal/service/events/transcript";
 export { defaultDrain, lifecycleOf } from "released:@toolscope/agent/internal/service/lifecycle";
+export { quotaUsageIn } from "released:@toolscope/agent/internal/service/quota";
 export { OnFailure } from "released:@toolscope/agent/internal/service/setbacks";
 export { Application } from "released:@toolscope/agent/internal/service/user";
 export { policyName } from "released:@toolscope/agent/internal/tools/agentTools";
@@ -629,9 +640,10 @@ export class NoAnswer extends NoAnswer_base {
 export {};
 }
 declare module "released:@toolscope/agent/internal/loop/withLimits" {
-import type { Budget } from "released:@toolscope/core";
+import { type Budget, Log } from "released:@toolscope/core";
 import * as Effect from "effect/Effect";
-import { type LimitOptions } from "released:@toolscope/agent/internal/limits/options";
+import { type LimitOptions, type WithQuota } from "released:@toolscope/agent/internal/limits/options";
+import { type Quotas } from "released:@toolscope/agent/internal/limits/quota";
 import type { LooseEnd } from "released:@toolscope/agent/internal/loop/failure";
 const LimitExceeded_base: new <A extends Record<string, any> = {}>(args: import("effect/Types").VoidIfEmpty<{
     readonly [P in keyof A as P extends "_tag" ? never : P]: A[P];
@@ -642,13 +654,17 @@ export class LimitExceeded extends LimitExceeded_base<{
     readonly unit: string;
     readonly limit: number;
     readonly spent: Budget.Amounts;
+    readonly quota?: string;
+    readonly used?: number;
+    readonly reserved?: number;
     readonly looseEnds: ReadonlyArray<LooseEnd & {
         readonly job: string | undefined;
     }>;
 }> {
     get message(): string;
 }
-export const withLimits: <A, E, R>(effect: Effect.Effect<A, E, R>, options: LimitOptions<R>) => Effect.Effect<A, E | LimitExceeded, R>;
+export const inChatLine: <A, E, R>(run: Effect.Effect<A, E, R>, log: Log.Log, given: Quotas) => Effect.Effect<A, E | Log.LogError, R>;
+export const withLimits: <A, E, R>(effect: Effect.Effect<A, E, R>, options: LimitOptions<R> & Partial<WithQuota>) => Effect.Effect<A, E | LimitExceeded | Log.LogError, R>;
 export {};
 }
 declare module "released:@toolscope/agent/internal/limits/options" {
@@ -656,6 +672,7 @@ import type { Budget } from "released:@toolscope/core";
 import type * as Duration from "effect/Duration";
 import type * as Effect from "effect/Effect";
 import type { Event } from "released:@toolscope/agent/Event";
+import { type Quotas } from "released:@toolscope/agent/internal/limits/quota";
 export interface LimitOptions<R = never> {
     readonly budget?: {
         readonly costs: Budget.Amounts;
@@ -669,7 +686,23 @@ export interface LimitOptions<R = never> {
         readonly spent: Budget.Amounts;
     }) => Effect.Effect<unknown, never, R> | PromiseLike<unknown> | void) | undefined;
 }
-export const findMistake: (options: LimitOptions<unknown>) => string | undefined;
+export interface WithQuota {
+    readonly quota: Quotas;
+}
+export const findMistake: (options: LimitOptions<unknown> & Partial<WithQuota>) => string | undefined;
+}
+declare module "released:@toolscope/agent/internal/limits/quota" {
+import type { Budget, Log } from "released:@toolscope/core";
+import { type QuotaRows } from "released:@toolscope/core/internal/shared/quotas";
+import * as Effect from "effect/Effect";
+import type { Quota } from "released:@toolscope/agent/internal/options/quota";
+export type { Quota, Quotas } from "released:@toolscope/agent/internal/options/quota";
+export const findTwice: (quotas: ReadonlyArray<Quota>) => string | undefined;
+export const findQuotaMistake: (given: unknown) => string | undefined;
+export const findLogMistake: (log: Log.Log | undefined) => string | undefined;
+export const rowsIn: (log: Log.Log) => QuotaRows;
+export const tidy: (amount: number) => number;
+export const readUsage: (log: Log.Log, quota: Quota) => Effect.Effect<Budget.Usage, Log.LogError, never>;
 }
 declare module "released:@toolscope/agent/internal/options/agent" {
 import { type Budget, type Plan, type PlanError, Session, type SessionError, type Tool } from "released:@toolscope/core";
@@ -714,6 +747,7 @@ export interface Options<T extends AnyTools, A = never, RRule = never> {
     };
     readonly shorten?: Shorten;
     readonly early?: boolean;
+    readonly asyncAfter?: Duration.Input | undefined;
     readonly holdRepeats?: boolean | "ask" | "message";
     beforeTurn?(soFar: SoFar<NoInfer<T>>): NextTurn<NoInfer<A>> | undefined;
     readonly maxTurns?: number;
@@ -722,6 +756,7 @@ export interface Options<T extends AnyTools, A = never, RRule = never> {
     readonly output?: Schema.Codec<A, any>;
     readonly outputRetries?: number;
     readonly strictOutput?: boolean;
+    readonly requireFiles?: boolean;
     readonly session?: Session.Session | Session.Options;
     readonly authorize?: Authorize.Rule<RRule, Prompt.Message>;
     readonly fanout?: Session.FanoutOptions;
@@ -907,6 +942,7 @@ export {};
 }
 declare module "released:@toolscope/agent/internal/provider/ai" {
 import { AiError, AiTool, type AiTools, type AnyToolkit, Prompt, type Response, type Toolkit } from "released:@toolscope/agent/internal/effectAi";
+import type { AsyncMark } from "released:@toolscope/agent/internal/provider/lateResults";
 export * from "released:@toolscope/agent/internal/provider/answer";
 export * from "released:@toolscope/agent/internal/effectAi";
 export const textPart: (text: string) => Prompt.ToolModelOutputPart;
@@ -931,7 +967,7 @@ export interface Result {
 export const withMessages: (history: Prompt.Prompt, content: ReadonlyArray<Prompt.UserMessagePart>) => Prompt.Prompt;
 export const writtenIn: ({ content }: Prompt.Prompt) => ReadonlyArray<string>;
 export const saidIn: ({ content }: Prompt.Prompt) => ReadonlyArray<string>;
-export const withResults: (history: Prompt.Prompt, results: ReadonlyArray<Result>) => Prompt.Prompt;
+export const withResults: (history: Prompt.Prompt, results: ReadonlyArray<Result>, markOf?: (id: string) => AsyncMark | undefined) => Prompt.Prompt;
 export const textsIn: ({ content }: Prompt.Prompt) => ReadonlyArray<readonly [
     id: string,
     text: string
@@ -957,6 +993,7 @@ import type * as Layer from "effect/Layer";
 import type * as Schema from "effect/Schema";
 import type { Options as AgentOptions, AnyTools, ToolList } from "released:@toolscope/agent/internal/options/agent";
 import type { Host } from "released:@toolscope/agent/internal/options/host";
+import type { Quotas } from "released:@toolscope/agent/internal/options/quota";
 export interface Current {
     readonly id: string;
     readonly owner: string | undefined;
@@ -979,6 +1016,7 @@ export interface Options<T extends AnyTools, E = never, R = never, B extends Too
     readonly maxQueued?: number;
     readonly shareQueue?: boolean;
     readonly pollEvery?: Duration.Input | "never";
+    readonly quota?: (chat: Current) => Quotas | Effect.Effect<Quotas, unknown>;
     readonly serviceName?: string;
     readonly session?: Session.Options;
 }
@@ -1279,6 +1317,7 @@ export const ChatEvent: Schema.Union<readonly [
     } & {
         readonly end: Schema.String;
         readonly why: Schema.optionalKey<Schema.String>;
+        readonly quota: Schema.optionalKey<Schema.String>;
         readonly value: Schema.optionalKey<Schema.Codec<Schema.Json, Schema.Json, never, never>>;
         readonly tokens: Schema.optionalKey<Schema.Struct<{
             readonly input: Schema.Number;
@@ -1369,7 +1408,7 @@ export interface Visit {
 export const ChatId: Schema.String;
 export const OnPost: Context.Reference<(chat: string, owner: string) => void>;
 export const contextWith: (args_0: Visit, id: string, fields: Schema.JsonObject, message: unknown) => Effect.Effect<Schema.JsonObject | undefined, Refusal, never>;
-export const bodyOf: <A>({ maxBodyBytes, request }: Visit, schema: Schema.Codec<A, any>) => Effect.Effect<A, Refusal>;
+export const bodyOf: <A>(args_0: Visit, schema: Schema.Codec<A, any, never, never>) => Effect.Effect<A, Refusal, never>;
 export const eventStream: (data: Stream.Stream<string>, headers?: Readonly<Record<string, string>>) => HttpServerResponse.HttpServerResponse;
 export interface Protocol {
     readonly path: `/${string}`;
@@ -1378,6 +1417,24 @@ export interface Protocol {
     readonly resume?: (visit: Visit, id: string) => Response;
 }
 export const routesOf: <E, R>({ chat, closed }: Pick<Visit, "chat" | "closed">, protocol: Protocol, { body, maxBodyBytes, path, showErrors, user }: Options<E, R>) => ReadonlyArray<HttpRouter.Route<E, Exclude<R, HttpRouter.Provided>>>;
+export {};
+}
+declare module "released:@toolscope/agent/internal/aiSdk/asyncTools" {
+import type * as Sdk from "@ai-sdk/provider";
+import type { Prompt } from "released:@toolscope/agent/internal/effectAi";
+import { type Given } from "released:@toolscope/agent/internal/aiSdk/response";
+export type WaitTool = Sdk.LanguageModelV4ProviderTool;
+type Result = Prompt.ToolResultPart;
+export const isWaitTool: (tool: unknown) => boolean;
+export const isClaude: ({ modelId, provider }: Pick<Sdk.LanguageModelV4, "modelId" | "provider">) => boolean;
+export const noAsyncTools: (modelId: string) => string;
+export const lacksAsyncTools: (error: unknown) => error is Error;
+export const canReplaceWait: (tools: ReadonlyArray<string>, wait: WaitTool) => boolean;
+export const textOfWait: (result: unknown) => unknown;
+export const inputOfWait: (params: unknown) => object;
+export const inNativeForm: (messages: ReadonlyArray<Prompt.Message>, wait: string, isNative: (marked: Result) => boolean) => ReadonlyArray<Prompt.Message>;
+export const messagesForClaude: (messages: ReadonlyArray<Prompt.Message>, tools: ReadonlyArray<string>, wait: WaitTool) => ReadonlyArray<Prompt.Message>;
+export const asOwnWait: (part: Given, wait: WaitTool) => Given;
 export {};
 }
 declare module "released:@toolscope/agent/internal/aiSdk/carried" {
@@ -1417,7 +1474,8 @@ declare module "released:@toolscope/agent/internal/aiSdk/request" {
 import type * as Sdk from "@ai-sdk/provider";
 import { type LanguageModel, type Prompt } from "released:@toolscope/agent/internal/effectAi";
 export const messagesOf: ({ content }: Pick<Prompt.Prompt, "content">) => Sdk.LanguageModelV4Prompt;
-export const requestOf: ({ prompt, responseFormat, toolChoice, tools: own }: LanguageModel.ProviderOptions, provided: ReadonlyArray<Sdk.LanguageModelV4ProviderTool>, isStrict: boolean) => Sdk.LanguageModelV4CallOptions;
+export const listOffered: ({ toolChoice, tools }: LanguageModel.ProviderOptions) => ReadonlyArray<string>;
+export const requestOf: ({ prompt, responseFormat, toolChoice, tools: own }: LanguageModel.ProviderOptions, provided: ReadonlyArray<Sdk.LanguageModelV4ProviderTool>, isStrict: boolean, wait?: Sdk.LanguageModelV4ProviderTool) => Sdk.LanguageModelV4CallOptions;
 }
 declare module "released:@toolscope/agent/internal/aiSdk/response" {
 import type * as Sdk from "@ai-sdk/provider";
@@ -1433,9 +1491,31 @@ export type Given = Exclude<Sdk.LanguageModelV4StreamPart, {
     readonly part: object;
 };
 type Made = Response.StreamPartEncoded;
+export const parsedOr: (text: string) => unknown;
 export const reader: (provider: string) => ((part: Given) => ReadonlyArray<Made>);
 export const joined: (parts: ReadonlyArray<Made>) => Array<Response.PartEncoded>;
 export {};
+}
+declare module "released:@toolscope/agent/internal/aiSdk/sentUsage" {
+export const hidesUsage: (provider: string) => boolean;
+export const usageIn: (rawChunk: unknown) => object | undefined;
+}
+declare module "released:@toolscope/agent/internal/model/chosenModel" {
+import * as Context from "effect/Context";
+import * as Effect from "effect/Effect";
+import type { Price } from "released:@toolscope/agent/internal/model/bill";
+import type { Payment } from "released:@toolscope/agent/internal/model/payment";
+export interface Listed {
+    readonly price: Partial<Price>;
+    readonly hasCharge: boolean;
+}
+export type Chosen = {
+    readonly name: string;
+    readonly listed: Listed | undefined;
+} | undefined;
+export type Choose = (chosen: Chosen, signal: AbortSignal | undefined) => Promise<void>;
+export const Choosing: Context.Reference<Choose | undefined>;
+export const withChoice: <A, E, R>(payment: Payment, ofAgent: Price, ask: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>;
 }
 declare module "released:@toolscope/agent/internal/model/steps" {
 import * as Context from "effect/Context";
@@ -1452,10 +1532,11 @@ export interface Steps {
     readonly onAnswer: (answer: Ai.Answer) => void;
     readonly onResults: (whole: ReadonlyArray<Ai.Result>, read: ReadonlyArray<Ai.Result>) => void;
     readonly mayAsk: () => Promise<boolean>;
-    readonly decided: () => Pick<Ai.Answer, "active" | "step">;
+    readonly decided: () => Pick<Ai.Answer, "active" | "holdsCalls" | "step">;
     readonly end: (end: End | undefined) => Promise<void>;
 }
 export const MakeSteps: Context.Reference<((page: Page) => Steps) | undefined>;
+export const MarkedTools: Context.Reference<ReadonlySet<string> | undefined>;
 export const Asking: Context.Reference<Steps | undefined>;
 export interface Scene {
     readonly page: Page;
@@ -1466,6 +1547,17 @@ export interface Scene {
     };
 }
 export const Scene: Context.Reference<Scene | undefined>;
+}
+declare module "released:@toolscope/agent/internal/provider/names" {
+export interface Names {
+    readonly toProvider: (name: string) => string;
+    readonly originals: ReadonlyMap<string, string>;
+}
+export const namesOf: (tools: ReadonlyArray<string>) => Names;
+export const uniqueIds: () => ((id: string) => string);
+export const fanoutName = "fanout";
+export const waitName = "toolscope_wait";
+export const stopName = "toolscope_stop";
 }
 declare module "released:@toolscope/agent/internal/provider/passed" {
 import * as Schema from "effect/Schema";
@@ -1495,7 +1587,7 @@ export interface Sender {
     readonly isNested: boolean;
 }
 export interface Answered {
-    readonly ended: Pick<EventOf<"Ended">, "end" | "value" | "why">;
+    readonly ended: Pick<EventOf<"Ended">, "end" | "quota" | "value" | "why">;
     readonly text: string;
     readonly calls: ReadonlyArray<Call>;
     readonly questions: ReadonlyArray<Question>;
@@ -1538,22 +1630,24 @@ export class Transcript {
     read: number;
     keyRead: string | undefined;
     readonly askers: Set<string | undefined>;
-    waitingTool: string | undefined;
-    readonly waitingTools: Set<string>;
+    private readonly waiting;
     askedTurn: number;
     private readonly turnsOfCalls;
     private readonly asked;
     private readonly known;
     private readonly shown;
-    private open;
-    private changes;
+    private readonly open;
+    private readonly changes;
     private readonly inner;
     private readonly reasoned;
     private readonly thought;
     private readonly passed;
     private writing;
     private last;
+    private turn;
     constructor(stored: ReadonlyArray<ChatEvent>);
+    get waitingTool(): string | undefined;
+    get waitingTools(): ReadonlySet<string>;
     get hasEnded(): boolean;
     forgetClosed(question: string): boolean;
     private admit;
@@ -1565,13 +1659,14 @@ export class Transcript {
     private noteChange;
     private changeIn;
     private ofSettled;
+    private ofResult;
     private ofInside;
     of(event: Event, limits: Excerpt.Limits): ReadonlyArray<Draft>;
     openQuestions(): ReadonlyArray<string>;
     private close;
     ofReplies(mail: ReadonlyArray<Log.Mail>): ReadonlyArray<Draft>;
     ofQuestions(questions: ReadonlyArray<Question.Question>, callOf?: ReadonlyMap<string, string>): ReadonlyArray<Draft>;
-    ofEnd(end: string, why?: string, tokens?: End["tokens"], value?: Schema.Json): ReadonlyArray<Draft>;
+    ofEnd(end: string, why?: string, tokens?: End["tokens"], value?: Schema.Json, quota?: string): ReadonlyArray<Draft>;
 }
 }
 declare module "released:@toolscope/agent/internal/service/lifecycle" {
@@ -1585,6 +1680,23 @@ type Lifecycle = Pick<Watch, "settle" | "visit"> & {
 };
 export const lifecycleOf: (service: Service) => Lifecycle;
 export const withLifecycle: (methods: Omit<Service, "drain" | "work">, watch: Watch, ofHost?: Duration.Input) => Service;
+export {};
+}
+declare module "released:@toolscope/agent/internal/service/quota" {
+import { type Budget, type Log, PlanError } from "released:@toolscope/core";
+import * as Effect from "effect/Effect";
+import { type Quota } from "released:@toolscope/agent/internal/limits/quota";
+import type { Current, Settings } from "released:@toolscope/agent/internal/options/chat";
+import type { Store } from "released:@toolscope/agent/internal/options/host";
+import type { Service } from "released:@toolscope/agent/internal/service/methods";
+import type { Stored } from "released:@toolscope/agent/internal/service/records";
+import type { User } from "released:@toolscope/agent/internal/service/user";
+export const LogKey: unique symbol;
+export const quotaUsageIn: (service: Service, quota: Quota) => Stored<Budget.Usage>;
+type WithQuota = Pick<Settings, "quota">;
+export const prepareQuotas: ({ quota }: WithQuota, log: Log.Log) => Effect.Effect<void, PlanError.PlanError | Log.LogError>;
+export const currentOf: (log: Store, args_1: Omit<Current, "context">, hasNews: boolean) => Effect.Effect<Current, Log.LogError, never>;
+export const underQuota: ({ quota }: WithQuota, log: Log.Log, user: User, current: Stored<Current>) => <A, E, R>(run: Effect.Effect<A, E, R>) => Effect.Effect<A, E | Log.LogError, R>;
 export {};
 }
 declare module "released:@toolscope/agent/internal/service/setbacks" {
@@ -1650,6 +1762,7 @@ export interface User {
     readonly instructions: (services: Services) => Effect.Effect<Instructions>;
     readonly awaitCallback: (callback: Promise<void>) => Effect.Effect<void>;
     readonly outside: <A, E>(effect: Effect.Effect<A, E, Scope.Scope>) => Effect.Effect<A, E>;
+    readonly limit: (limits: Services) => void;
     readonly during: <A, E, R>(run: Effect.Effect<A, E, R>) => Effect.Effect<A, E | UserFailure, R>;
 }
 export interface UserOptions extends Omit<Current, "context"> {
@@ -1684,7 +1797,7 @@ export interface Declarations {
     readonly strict: boolean;
     readonly code?: ((tools: ReadonlyArray<Tool.Any>) => Tool.Any) | undefined;
 }
-export const toolsOf: (input: unknown, own: ReadonlyArray<Tool.Any>, declarations: Declarations, before?: AgentTools, loaded?: ReadonlySet<string>) => Effect.Effect<AgentTools, PlanError.PlanError, any>;
+export const toolsOf: (input: unknown, own: readonly Tool.Any[], declarations: Declarations, before?: AgentTools | undefined, loaded?: ReadonlySet<string> | undefined) => Effect.Effect<AgentTools, PlanError.PlanError, any>;
 export const offerFor: (tools: AgentTools, { content }: Prompt.Prompt) => Offer;
 export const narrowed: (tools: AgentTools, active: ReadonlyArray<string> | undefined) => AgentTools;
 }
@@ -1728,13 +1841,41 @@ export type Sink = (event: Event) => void;
 export type Emit = ((turn: number, detail: Detail) => void) | undefined;
 export const receiving: <A, E, R>(emit: Sink | undefined, calls: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>;
 export const outerCallOf: WeakMap<Event, string>;
-export const sinkOf: (own: Sink | undefined) => Effect.Effect<Sink | undefined>;
+export const sinkOf: (own: Sink | undefined) => Effect.Effect<Sink | undefined, never, never>;
 export const inOrder: (sink: Sink | undefined) => {
     reserve: (key: string) => void;
     send: (event: Event, key?: string) => void;
     release: () => void;
 };
 export const streamed: <A, E>(run: (emit: (event: A) => void) => Effect.Effect<unknown, E, any>) => Stream.Stream<A, E, any>;
+}
+declare module "released:@toolscope/agent/internal/options/quota" {
+import type { Budget } from "released:@toolscope/core";
+export interface Quota {
+    readonly id: string;
+    readonly costs: Budget.Amounts;
+}
+export type Quotas = Quota | ReadonlyArray<Quota>;
+}
+declare module "released:@toolscope/agent/internal/provider/lateResults" {
+import * as Context from "effect/Context";
+import { Prompt } from "released:@toolscope/agent/internal/effectAi";
+type Result = Prompt.ToolResultPart;
+export type AsyncMark = {
+    readonly version: 1;
+    readonly kind: "running";
+} | {
+    readonly version: 1;
+    readonly kind: "late";
+    readonly joins: boolean;
+};
+export const endedKey = "toolscope_ended";
+export const rendersLateKey: unique symbol;
+export const IsUnfolded: Context.Reference<boolean>;
+export const markOf: (part: Prompt.Part) => AsyncMark | undefined;
+export const isLate: (part: Prompt.Part) => part is Result;
+export const foldLateResults: (messages: ReadonlyArray<Prompt.Message>, isAsync: boolean) => ReadonlyArray<Prompt.Message>;
+export {};
 }
 declare module "released:@toolscope/agent/internal/provider/answer" {
 import { ExactJson } from "released:@toolscope/core";
@@ -1747,6 +1888,8 @@ import * as Response from "effect/ai/Response";
 import type * as AiTool from "effect/ai/Tool";
 import type * as Toolkit from "effect/ai/Toolkit";
 import { type Received, type Repair } from "released:@toolscope/agent/internal/provider/readCalls";
+import { Usage } from "released:@toolscope/agent/internal/provider/usage";
+export type { Usage };
 type AiTools = Record<string, AiTool.Any>;
 const ModelCall: Schema.Struct<{
     readonly id: Schema.String;
@@ -1756,13 +1899,6 @@ const ModelCall: Schema.Struct<{
     readonly rounded: Schema.optionalKey<Schema.$Array<Schema.String>>;
 }>;
 export type ModelCall = typeof ModelCall.Type;
-const Usage: Schema.Struct<{
-    readonly inputTokens: Schema.Number;
-    readonly outputTokens: Schema.Number;
-    readonly cacheReadTokens: Schema.optionalKey<Schema.Number>;
-    readonly cacheWriteTokens: Schema.optionalKey<Schema.Number>;
-}>;
-export type Usage = typeof Usage.Type;
 export const Messages: Schema.decodeTo<Schema.declare<Prompt.Prompt, Prompt.Prompt>, Schema.Struct<{
     readonly content: Schema.$Array<Schema.Codec<Prompt.Message, Prompt.MessageEncoded, never, never>>;
 }>, never, never>;
@@ -1806,6 +1942,7 @@ export const Answer: Schema.Struct<{
     }>>;
     readonly hiding: Schema.optionalKey<Schema.$Array<Schema.String>>;
     readonly active: Schema.optionalKey<Schema.$Array<Schema.String>>;
+    readonly holdsCalls: Schema.optionalKey<Schema.Boolean>;
     readonly step: Schema.optionalKey<Schema.Codec<Schema.Json, Schema.Json, never, never>>;
     readonly isUnasked: Schema.optionalKey<Schema.Boolean>;
     readonly agent: Schema.optionalKey<Schema.String>;
@@ -1826,14 +1963,12 @@ export const ask: (history: Prompt.Prompt, prompt: Prompt.Prompt, tools: {
     readonly toolkit: Toolkit.WithHandler<AiTools>;
     readonly toolChoice?: LanguageModel.ToolChoice<string>;
 }, repair: Repair, onText: OnText, onPart?: (part: Response.AnyPart) => void) => Effect.Effect<Answer, AiError.AiError, LanguageModel.LanguageModel>;
-export const usageOf: ({ inputTokens, outputTokens }: Response.Usage) => Usage;
 export const maxDepth = 100;
 export const cut: (json: unknown, depth?: number) => ExactJson.Value;
 export const storedCall: ({ id, name, params: written }: Received, wasParsed: boolean) => ModelCall;
 export const idsIn: ({ content }: Prompt.Prompt) => ReadonlyArray<string>;
 export const isRetryable: (error: unknown) => boolean;
 export const retryAfter: (error: unknown, now: number) => number;
-export {};
 }
 declare module "released:@toolscope/agent/internal/routes/exchanges" {
 import type * as Schema from "effect/Schema";
@@ -1910,6 +2045,7 @@ export interface Exchange {
     readonly earlier: ReadonlyArray<string>;
     metadata?: Schema.Json;
     transient?: Transient;
+    late?: ReadonlyMap<string, Call>;
     end: EventOf<"Ended"> | undefined;
 }
 export const questionTool = "toolscope_question";
@@ -1934,6 +2070,7 @@ export class Exchanges {
     private forget;
     private awaiting;
     private settle;
+    private noteIfLate;
     private review;
     private apply;
     private enter;
@@ -1945,6 +2082,58 @@ export class Exchanges {
     private warn;
 }
 export {};
+}
+declare module "released:@toolscope/agent/internal/model/bill" {
+import { type Budget } from "released:@toolscope/core";
+import * as Exit from "effect/Exit";
+import { type AiTools, type Prompt, type Response } from "released:@toolscope/agent/internal/effectAi";
+import { type Usage } from "released:@toolscope/agent/internal/provider/usage";
+export interface Price {
+    readonly ceiling: Budget.Amounts;
+    readonly charge: (usage: Usage) => Budget.Amounts;
+    readonly hasFallback?: boolean;
+}
+export type Part = Response.AnyPart | Response.PartEncoded | Response.StreamPartEncoded;
+export class Receipt {
+    written: number;
+    hasBegun: boolean;
+    usage: Usage | undefined;
+    isFree: boolean;
+    private readonly prompt;
+    private readonly tools;
+    constructor(prompt: Prompt.Prompt, tools: AiTools);
+    note(part: Part): void;
+    estimate(): Usage;
+}
+export type Ending = "measured" | "zero" | "unmeasured" | "stopped" | "brokeOff" | "refused";
+export interface Bill {
+    readonly ending: Ending;
+    readonly tokens?: Usage;
+    readonly ofSession?: Budget.Amounts;
+    readonly ofLimits?: () => Budget.Amounts;
+    readonly isFree?: boolean;
+}
+type Ended = Exit.Exit<unknown, unknown>;
+export const longAnswer: Usage;
+export const isFreeIn: (unit: string, { charge }: Price, cost: Budget.Amounts) => boolean;
+export const billOf: (price: Price, receipt: Receipt, exit: Ended) => Bill;
+export {};
+}
+declare module "released:@toolscope/agent/internal/model/payment" {
+import type { CallError } from "released:@toolscope/core";
+import * as Effect from "effect/Effect";
+import { Reservation } from "released:@toolscope/agent/internal/limits/reservation";
+import { type Bill, type Price, type Receipt } from "released:@toolscope/agent/internal/model/bill";
+export class Payment {
+    price: Price;
+    readonly receipt: Receipt;
+    readonly attempt: object | undefined;
+    reservation: Reservation | undefined;
+    constructor(price: Price, receipt: Receipt, attempt?: object);
+    around<A, E, R, E2>(ask: Effect.Effect<A, E, R>, pay: (bill: Bill) => Effect.Effect<void>, onRefused: (reason: CallError.NotReached) => Effect.Effect<never, E2>): Effect.Effect<A, E | E2, R>;
+    changePrice(price: Price): Effect.Effect<void, CallError.NotReached>;
+    private bill;
+}
 }
 declare module "released:@toolscope/agent/internal/routes/said" {
 import type { Tool } from "released:@toolscope/core";
@@ -2030,9 +2219,9 @@ import { type Chunk } from "released:@toolscope/agent/internal/provider/passed";
 import type { Repair } from "released:@toolscope/agent/internal/provider/readCalls";
 import { type Watch } from "released:@toolscope/agent/internal/provider/request";
 import { type AgentTools } from "released:@toolscope/agent/internal/tools/agentTools";
+import { type Price } from "released:@toolscope/agent/internal/model/bill";
 import type { Instruct } from "released:@toolscope/agent/internal/model/instructions";
 import type { Misfits } from "released:@toolscope/agent/internal/model/misfits";
-import { type Price } from "released:@toolscope/agent/internal/model/price";
 import { type Summaries } from "released:@toolscope/agent/internal/model/shorten";
 import { type Steps } from "released:@toolscope/agent/internal/model/steps";
 export interface Written {
@@ -2061,6 +2250,7 @@ export interface ModelOptions extends Price, Steering {
     readonly summaries: Summaries;
     readonly misfits: Misfits;
     readonly modelKey?: string;
+    readonly ofAgent?: Price;
     readonly limit: (model: Tool.Any) => Tool.Any;
     readonly onAsk: () => void;
     readonly onWritten: ((turn: number, piece?: Written | Chunk) => void) | undefined;
@@ -2112,6 +2302,7 @@ export const modelDefinition: {
         }>>;
         readonly hiding: Schema.optionalKey<Schema.$Array<Schema.String>>;
         readonly active: Schema.optionalKey<Schema.$Array<Schema.String>>;
+        readonly holdsCalls: Schema.optionalKey<Schema.Boolean>;
         readonly step: Schema.optionalKey<Schema.Codec<Schema.Json, Schema.Json, never, never>>;
         readonly isUnasked: Schema.optionalKey<Schema.Boolean>;
         readonly agent: Schema.optionalKey<Schema.String>;
@@ -2127,7 +2318,7 @@ export const modelDefinition: {
     contract: Contract.Contract;
 };
 export const isModelCall: (plan: Schema.Json) => boolean;
-export const callModel: (onFailed: (report: Report.Report) => void, ...[session, tools, options, ...rest]: Parameters<typeof callOne>) => Called;
+export const callModel: (onFailed: (report: Report.Report) => void, ...[session, tools, options, turn, history, ...rest]: Parameters<typeof callOne>) => Called;
 const callOne: (session: Session.Session, tools: AgentTools, options: ModelOptions, turn: number, history: Ai.Prompt.Prompt, onText: OnText, stopFor?: Session.FanoutOptions["stopFor"], watch?: Watch) => Called;
 export {};
 }
@@ -2150,11 +2341,12 @@ export class Feed extends EventLog {
     private wake;
     put(chat: string, cursor: number, drafts: ReadonlyArray<Draft>, stamp: string): Stored<ReadonlyArray<ChatEvent>>;
     showAhead(chat: string, unstored: Unstored): boolean;
-    private reconcile;
+    private readonly reconcile;
     private announce;
     fail(chat: string, error: Log.LogError): void;
     watch(): Effect.Effect<void, never, Scope.Scope>;
     follow(chat: string, after: number): Stream.Stream<ChatEvent, Log.LogError>;
+    private readonly readNext;
 }
 }
 declare module "released:@toolscope/agent/internal/service/host/watch" {
@@ -2179,6 +2371,20 @@ export interface Watch {
     readonly health: Effect.Effect<Health>;
 }
 export const makeWatch: (args_0: WatchOptions) => Effect.Effect<Watch, never, Scope.Scope>;
+}
+declare module "released:@toolscope/agent/internal/service/records" {
+import { Log } from "released:@toolscope/core";
+import * as Effect from "effect/Effect";
+import * as Schema from "effect/Schema";
+import type { Store } from "released:@toolscope/agent/internal/options/host";
+export type Stored<A> = Effect.Effect<A, Log.LogError>;
+export { controlOf, deleted, drained, record } from "released:@toolscope/core/internal/shared/chats";
+export const numbered: <A>(kind: string, schema: Schema.Codec<A, unknown>) => (mailbox: string, mail: ReadonlyArray<Log.Mail>) => Stored<ReadonlyArray<Numbered<A>>>;
+export interface Numbered<A> {
+    readonly number: number;
+    readonly value: A;
+}
+export const isDeleted: (log: Store, chat: string) => Stored<boolean>;
 }
 declare module "released:@toolscope/agent/internal/service/host/worker" {
 import type { Log } from "released:@toolscope/core";
@@ -2217,7 +2423,7 @@ export interface Task {
     readonly ended: Latch.Latch;
     user: string | undefined;
     next: WorkRow | undefined;
-    fiber?: Fiber.Fiber<void>;
+    fiber?: Fiber.Fiber<void> | undefined;
 }
 export interface Worker {
     readonly rows: WorkRows;
@@ -2238,20 +2444,6 @@ export interface Worker {
 export const handOver: (tasks: Iterable<Task | undefined>) => Effect.Effect<void>;
 export const makeWorker: (args_0: WorkerOptions) => Effect.Effect<Worker, never, Scope.Scope>;
 }
-declare module "released:@toolscope/agent/internal/service/records" {
-import { Log } from "released:@toolscope/core";
-import * as Effect from "effect/Effect";
-import * as Schema from "effect/Schema";
-import type { Store } from "released:@toolscope/agent/internal/options/host";
-export type Stored<A> = Effect.Effect<A, Log.LogError>;
-export { controlOf, deleted, drained, record } from "released:@toolscope/core/internal/shared/chats";
-export const numbered: <A>(kind: string, schema: Schema.Codec<A, unknown>) => (mailbox: string, mail: ReadonlyArray<Log.Mail>) => Stored<ReadonlyArray<Numbered<A>>>;
-export interface Numbered<A> {
-    readonly number: number;
-    readonly value: A;
-}
-export const isDeleted: (log: Store, chat: string) => Stored<boolean>;
-}
 declare module "released:@toolscope/agent/internal/loop/link" {
 import type { Excerpt, Tool } from "released:@toolscope/core";
 import type { Guard } from "released:@toolscope/core/internal/shared/guard";
@@ -2271,8 +2463,10 @@ export interface Link {
     readonly askedTurn: number;
     readonly guard: Guard;
     readonly beforeFinished: Effect.Effect<void>;
+    readonly beforeEnd: Effect.Effect<void>;
     readonly awaitCallback: (callback: Promise<void>) => Effect.Effect<void>;
     readonly makeSteps: ((page: Page) => Steps) | undefined;
+    readonly markedTools: ReadonlySet<string> | undefined;
     readonly isPersonal: boolean;
     readonly servicesFor: (context: Schema.Json | undefined) => Effect.Effect<Context.Context<never>>;
     readonly instructions: Effect.Effect<Instructions, never, any>;
@@ -2284,6 +2478,7 @@ declare module "released:@toolscope/agent/internal/provider/request" {
 import * as Effect from "effect/Effect";
 import type * as Schema from "effect/Schema";
 import * as Ai from "released:@toolscope/agent/internal/provider/ai";
+import { messagesFor } from "released:@toolscope/agent/internal/provider/messages";
 import { type Names } from "released:@toolscope/agent/internal/provider/names";
 import type { Repair } from "released:@toolscope/agent/internal/provider/readCalls";
 export interface Offer {
@@ -2295,11 +2490,17 @@ export interface Offer {
     readonly toolChoice?: Ai.LanguageModel.ToolChoice<string> | undefined;
     readonly format?: Schema.Top;
     readonly mendText?: (text: string) => string;
+    readonly mendPrompt?: (prompt: Ai.Prompt.Prompt) => Ai.Prompt.Prompt;
+    readonly requiresFiles?: boolean;
 }
 type Asked = Effect.Effect<Ai.Answer, Ai.AiError.AiError, Ai.LanguageModel.LanguageModel>;
 export type Shorter = (refused: Ai.Prompt.Prompt) => Effect.Effect<Ai.Prompt.Prompt | undefined, Ai.AiError.AiError, Ai.LanguageModel.LanguageModel>;
 export type Watch = (ask: (onPart?: (part: Ai.Response.AnyPart) => void) => Asked) => Asked;
-export const request: (history: Ai.Prompt.Prompt, prompt: Ai.Prompt.Prompt, tools: Offer, repair: Repair, onText: Ai.OnText, shorter?: Shorter, watch?: Watch) => Asked;
+export const request: (...given: Parameters<typeof requestIn> extends [
+    unknown,
+    ...infer Rest
+] ? Rest : never) => Asked;
+const requestIn: (lateResults: Parameters<typeof messagesFor>[3], history: Ai.Prompt.Prompt, prompt: Ai.Prompt.Prompt, tools: Offer, repair: Repair, onText: Ai.OnText, shorter?: Shorter, watch?: Watch) => Asked;
 export {};
 }
 declare module "released:@toolscope/agent/internal/tools/callIds" {
@@ -2325,6 +2526,20 @@ export const isCutOff: (text: string) => boolean;
 export const asObject: (params: Json) => Json;
 export {};
 }
+declare module "released:@toolscope/agent/internal/provider/usage" {
+import * as Schema from "effect/Schema";
+import type { Response } from "released:@toolscope/agent/internal/effectAi";
+export const Usage: Schema.Struct<{
+    readonly inputTokens: Schema.Number;
+    readonly outputTokens: Schema.Number;
+    readonly cacheReadTokens: Schema.optionalKey<Schema.Number>;
+    readonly cacheWriteTokens: Schema.optionalKey<Schema.Number>;
+}>;
+export type Usage = typeof Usage.Type;
+export type Finish = Response.FinishPart | Response.FinishPartEncoded;
+export const outputWithThoughts: (raw: unknown, mayLackFields?: boolean) => number | undefined;
+export const usageOf: ({ metadata, usage: { inputTokens, outputTokens } }: Finish) => Usage | undefined;
+}
 declare module "released:@toolscope/agent/internal/routes/chunks" {
 import type * as Schema from "effect/Schema";
 import type { Chunk } from "released:@toolscope/agent/internal/provider/passed";
@@ -2333,6 +2548,29 @@ export type JsonFields = Readonly<Record<string, Schema.Json>>;
 export const merged: (base: Schema.Json | undefined, more: Schema.Json) => Schema.Json;
 export const fieldsOfInput: ({ dynamic, inputEncoding: _, providerMetadata, toolName, ...rest }: Fields) => Fields;
 export const partOfChunks: (chunks: ReadonlyArray<Chunk>) => Fields;
+}
+declare module "released:@toolscope/agent/internal/limits/reservation" {
+import type { Budget, Log } from "released:@toolscope/core";
+import * as Effect from "effect/Effect";
+import type { Line } from "released:@toolscope/agent/internal/limits/line";
+import { type Cost } from "released:@toolscope/agent/internal/limits/purse";
+import type { Shortage } from "released:@toolscope/agent/internal/limits/refusal";
+import type { Request } from "released:@toolscope/agent/internal/limits/spending";
+export const listQuotaUnits: (lines: ReadonlyArray<Line>) => ReadonlyArray<string>;
+export class Reservation {
+    private readonly most;
+    private readonly claims;
+    private cost;
+    constructor(lines: ReadonlyArray<Line>, { attempt, kind }: Pick<Request, "attempt" | "kind">, most: Budget.Amounts);
+    take(): Effect.Effect<void, {
+        readonly line: Line;
+        readonly lack: Shortage | Log.LogError;
+    }>;
+    covers(amounts: Budget.Amounts): boolean;
+    begin(): void;
+    prove(cost: Cost): void;
+    close(): void;
+}
 }
 declare module "released:@toolscope/agent/internal/model/instructions" {
 import * as Effect from "effect/Effect";
@@ -2360,36 +2598,6 @@ export class Misfits {
     errorOf(model: string): AiError.AiError | undefined;
 }
 export const isMisfit: ({ method, module }: AiError.AiError) => boolean;
-}
-declare module "released:@toolscope/agent/internal/model/price" {
-import { type Budget, type Tool } from "released:@toolscope/core";
-import * as Context from "effect/Context";
-import * as Effect from "effect/Effect";
-import * as Layer from "effect/Layer";
-import * as Ai from "released:@toolscope/agent/internal/provider/ai";
-export interface Price {
-    readonly ceiling: Budget.Amounts;
-    readonly charge: (usage: Ai.Usage) => Budget.Amounts;
-    readonly hasFallback?: boolean;
-}
-export interface Stated {
-    readonly provider: unknown;
-    readonly ceiling: Price["ceiling"] | undefined;
-    readonly charge: Price["charge"] | undefined;
-    readonly limits?: ReadonlyArray<Limit>;
-}
-type Limit = (model: Tool.Any) => Tool.Any;
-export const PriceAround: Context.Reference<Stated | undefined>;
-export const listLimits: (own: Limit | undefined) => Effect.Effect<ReadonlyArray<Limit>>;
-export const statedPrice: ({ ceiling, charge, limit }?: Partial<Price> & {
-    readonly limit?: Limit;
-}) => Effect.Effect<Stated>;
-export const priceOf: (stated: Stated) => Price;
-export const priced: <A, E, R>(model: Layer.Layer<A, E, R>, { ceiling, charge }: Partial<Price>) => Layer.Layer<A, E, R>;
-export const priceIn: (services: Context.Context<Ai.LanguageModel.LanguageModel>, ofAgent: Price) => Price;
-export const priceWithoutAgent: (services: Context.Context<never>) => Price;
-export const charged: <E, R>({ ceiling, charge, hasFallback }: Price, prompt: Ai.Prompt.Prompt, tools: Ai.Toolkit.WithHandler<Ai.AiTools>, ask: (onWritten: (delta: string) => void) => Effect.Effect<Ai.Answer, E, R>) => Effect.Effect<Ai.Answer, E, R>;
-export {};
 }
 declare module "released:@toolscope/agent/internal/model/shorten" {
 import * as Context from "effect/Context";
@@ -2442,7 +2650,10 @@ export class Ahead {
 export {};
 }
 declare module "released:@toolscope/agent/internal/service/events/eventLog" {
+import type { Log } from "released:@toolscope/core";
 import { type MailName } from "released:@toolscope/core/internal/shared/chats";
+import * as Effect from "effect/Effect";
+import * as Schema from "effect/Schema";
 import type { Store } from "released:@toolscope/agent/internal/options/host";
 import { type Stored } from "released:@toolscope/agent/internal/service/records";
 import type { ChatEvent } from "released:@toolscope/agent/internal/service/events/chatEvent";
@@ -2458,9 +2669,141 @@ export class EventLog {
     private read;
     private readInto;
     private keep;
-    private cached;
+    private readonly cached;
     private pages;
-    tail(chat: string, isEnough: (events: ReadonlyArray<ChatEvent>) => boolean): Stored<ReadonlyArray<ChatEvent>>;
+    readonly tail: (this: EventLog, chat: string, isEnough: (events: ReadonlyArray<ChatEvent>) => boolean) => Effect.Effect<readonly ({
+        readonly _tag: "Message";
+        readonly cursor: number;
+        readonly number: number;
+        readonly from: "background" | "user";
+        readonly text: string;
+        readonly key?: string;
+        readonly files?: readonly {
+            readonly mediaType: string;
+            readonly fileName?: string;
+            readonly url?: string;
+        }[];
+        readonly shown?: Schema.Json;
+        readonly replaces?: number;
+        readonly regenerated?: true;
+        readonly call?: {
+            readonly id: string;
+            readonly tool: string;
+            readonly change?: "happened" | "mayHaveHappened";
+            readonly outcome: string;
+            readonly result?: Schema.Json;
+        };
+    } | {
+        readonly _tag: "Text";
+        readonly cursor: number;
+        readonly turn: number;
+        readonly delta: string;
+    } | {
+        readonly _tag: "Reasoning";
+        readonly cursor: number;
+        readonly turn: number;
+        readonly delta: string;
+    } | {
+        readonly _tag: "Passed";
+        readonly cursor: number;
+        readonly turn: number;
+        readonly chunk: {
+            readonly [x: string]: Schema.Json;
+            readonly type: string;
+        };
+    } | {
+        readonly _tag: "Shown";
+        readonly cursor: number;
+        readonly chunk: {
+            readonly [x: string]: Schema.Json;
+            readonly type: string;
+        };
+        readonly id?: string;
+        readonly key?: string;
+    } | {
+        readonly _tag: "Discarded";
+        readonly cursor: number;
+        readonly turn: number;
+    } | {
+        readonly _tag: "Writing";
+        readonly cursor: number;
+        readonly id: string;
+        readonly tool: string;
+        readonly turn: number;
+        readonly delta: string;
+    } | {
+        readonly _tag: "Called";
+        readonly cursor: number;
+        readonly id: string;
+        readonly tool: string;
+        readonly turn: number;
+        readonly params: Schema.Json;
+    } | {
+        readonly _tag: "Progress";
+        readonly cursor: number;
+        readonly id: string;
+        readonly tool: string;
+        readonly done: number;
+        readonly total?: number;
+        readonly message?: string;
+    } | {
+        readonly _tag: "Inner";
+        readonly cursor: number;
+        readonly id: string;
+        readonly tool: string;
+        readonly call: string;
+        readonly state: string;
+    } | {
+        readonly _tag: "Settled";
+        readonly cursor: number;
+        readonly id: string;
+        readonly tool: string;
+        readonly change?: "happened" | "mayHaveHappened";
+        readonly turn: number;
+        readonly outcome: string;
+        readonly result?: Schema.Json;
+    } | {
+        readonly _tag: "Asked";
+        readonly cursor: number;
+        readonly question: string;
+        readonly id?: string;
+        readonly approver?: "reviewer";
+        readonly kind: "approval" | "question";
+        readonly tool: string;
+        readonly prompt: string;
+        readonly warning?: string;
+        readonly schema: Schema.Json;
+        readonly params?: Schema.Json;
+        readonly effectiveParams?: Schema.Json;
+        readonly expiresAt?: number;
+    } | {
+        readonly _tag: "Closed";
+        readonly cursor: number;
+        readonly question: string;
+        readonly state: "answered" | "denied" | "expired" | "withdrawn";
+        readonly reason?: string;
+    } | {
+        readonly _tag: "Result";
+        readonly cursor: number;
+        readonly id: string;
+        readonly tool: string;
+        readonly change?: "happened" | "mayHaveHappened";
+        readonly turn: number;
+        readonly isFailure: boolean;
+        readonly result: Schema.Json;
+        readonly warning?: string;
+    } | {
+        readonly _tag: "Ended";
+        readonly cursor: number;
+        readonly end: string;
+        readonly why?: string;
+        readonly quota?: string;
+        readonly value?: Schema.Json;
+        readonly tokens?: {
+            readonly input: number;
+            readonly output: number;
+        };
+    })[], Log.LogError, never>;
     private add;
     after(chat: string, cursor: number): Stored<ReadonlyArray<ChatEvent>>;
     all(chat: string, after: number): Stored<ReadonlyArray<ChatEvent>>;
@@ -2564,12 +2907,142 @@ export class Try {
     handOver(): Stored<unknown>;
 }
 }
-declare module "released:@toolscope/agent/internal/provider/names" {
-export interface Names {
-    readonly toProvider: (name: string) => string;
-    readonly originals: ReadonlyMap<string, string>;
+declare module "released:@toolscope/agent/internal/provider/messages" {
+import { Prompt } from "released:@toolscope/agent/internal/effectAi";
+import { type Names } from "released:@toolscope/agent/internal/provider/names";
+export const messagesFor: (history: Prompt.Prompt, prompt: Prompt.Prompt, names: Names, lateResults?: "unexpected" | "folded" | "unfolded") => Prompt.Prompt;
 }
-export const namesOf: (tools: ReadonlyArray<string>) => Names;
-export const uniqueIds: () => ((id: string) => string);
-export const fanoutName = "fanout";
+declare module "released:@toolscope/agent/internal/limits/line" {
+import type { Log } from "released:@toolscope/core";
+import * as Context from "effect/Context";
+import * as Deferred from "effect/Deferred";
+import * as Effect from "effect/Effect";
+import * as Latch from "effect/Latch";
+import type { Shortage } from "released:@toolscope/agent/internal/limits/refusal";
+import type { Request, Spending } from "released:@toolscope/agent/internal/limits/spending";
+import type { Tabs } from "released:@toolscope/agent/internal/limits/tabs";
+export const Lines: Context.Reference<ReadonlyArray<Line>>;
+export type Lack = string | Shortage | Log.LogError;
+export interface Timing {
+    readonly later: (task: () => void) => void;
+    readonly sleep: (millis: number) => Effect.Effect<void>;
+    readonly drainMillis: number;
+}
+export class Line {
+    readonly spending: Spending;
+    readonly timing: Timing;
+    readonly tabs: Tabs | undefined;
+    readonly isOfChat: boolean;
+    readonly isOver: Latch.Latch;
+    readonly mistake: Deferred.Deferred<never>;
+    closedFor: Lack | undefined;
+    private readonly slots;
+    private readonly waiting;
+    private readonly unpaid;
+    private readonly watchers;
+    private wasShort;
+    private isCheckDue;
+    constructor(spending: Spending, slots: number, timing: Timing, tabs?: Tabs, isOfChat?: boolean);
+    get shortage(): Lack | undefined;
+    join(request: Request): Effect.Effect<void> | undefined;
+    isRunning(request: Request): boolean;
+    leave(request: Request, isNeeded: boolean): void;
+    refuse(request: Request, lack: Lack): void;
+    close(lack: Lack): void;
+    until(holds: () => boolean): Effect.Effect<void>;
+    readonly changed: () => void;
+    private advance;
+}
+}
+declare module "released:@toolscope/agent/internal/limits/purse" {
+import type { Budget, Log } from "released:@toolscope/core";
+import { type QuotaRows } from "released:@toolscope/core/internal/shared/quotas";
+import * as Context from "effect/Context";
+import * as Effect from "effect/Effect";
+import { type Quota } from "released:@toolscope/agent/internal/limits/quota";
+import type { Shortage } from "released:@toolscope/agent/internal/limits/refusal";
+export type Cost = (unit: string, reserved: number) => number;
+export const nothing: Cost;
+export interface Claim {
+    readonly take: Effect.Effect<void, Shortage | Log.LogError>;
+    readonly settle: (cost: Cost) => void;
+}
+export class Purse {
+    readonly quotas: ReadonlyArray<Quota>;
+    readonly units: ReadonlyArray<string>;
+    private readonly rows;
+    private readonly sleep;
+    private readonly services;
+    private readonly settlements;
+    constructor(rows: QuotaRows, quotas: ReadonlyArray<Quota>, sleep: Purse["sleep"], services: Context.Context<never>);
+    claim(most: Budget.Amounts): Claim;
+    pay(cost: Cost): void;
+    awaitSettlements(): Effect.Effect<void>;
+    private sharesOf;
+    private send;
+    private settle;
+    private tryToHold;
+    private awaitRoom;
+}
+}
+declare module "released:@toolscope/agent/internal/limits/refusal" {
+import { CallError } from "released:@toolscope/core";
+export interface Shortage {
+    readonly _tag: "Shortage";
+    readonly id: string;
+    readonly unit: string;
+    readonly limit: number;
+    readonly used: number;
+    readonly reserved?: number;
+}
+export interface Refusal {
+    readonly quota: string;
+    readonly why: string;
+}
+export const describeShortage: ({ id, limit, reserved, unit, used }: Omit<Shortage, "_tag">) => string;
+export const refusalOf: ({ id, reserved }: Shortage) => Refusal;
+export const notReached: ({ quota, why }: Refusal) => CallError.NotReached;
+export const withQuota: <End extends object>(end: End, { quota }: Refusal) => End;
+export const causedBy: <E extends object>(error: E, reason: CallError.NotReached) => E;
+export const refusalIn: (error: unknown) => Refusal | undefined;
+}
+declare module "released:@toolscope/agent/internal/limits/spending" {
+import type { Budget } from "released:@toolscope/core";
+export interface Request {
+    readonly kind: "model" | "tool";
+    readonly ceiling: Budget.Amounts;
+    readonly units: ReadonlyArray<string>;
+    readonly attempt: object | undefined;
+    readonly ahead: Budget.Amounts | undefined;
+}
+export class Spending {
+    spent: Budget.Amounts;
+    readonly limits: Budget.Amounts;
+    readonly running: Record<Request["kind"], Set<Request>>;
+    private readonly dearest;
+    private readonly billOf;
+    constructor(limits: Budget.Amounts);
+    findSpent(request: Request): string | undefined;
+    findHeld(request: Request): string | undefined;
+    hasRoom(request: Request): boolean;
+    payModel(amounts: Budget.Amounts, attempt: object | undefined): void;
+    payUpTo(attempt: object, total: Budget.Amounts): void;
+    private findShort;
+    private heldByTools;
+    private heldByModels;
+}
+}
+declare module "released:@toolscope/agent/internal/limits/tabs" {
+import type { Budget } from "released:@toolscope/core";
+import type { Claim, Purse } from "released:@toolscope/agent/internal/limits/purse";
+export class Tabs {
+    readonly purse: Purse;
+    private readonly tabOf;
+    constructor(purse: Purse);
+    claimForTool(attempt: object, most: Budget.Amounts): Claim;
+    claimForModel(attempt: object | undefined, most: Budget.Amounts): Claim;
+    report(attempt: object, total: Budget.Amounts): void;
+    private payUnheld;
+    private each;
+}
 }

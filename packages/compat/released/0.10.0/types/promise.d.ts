@@ -286,6 +286,7 @@ export interface Inbox {
         readonly undoFor?: Duration;
         readonly waitFor?: Duration;
         readonly review?: boolean;
+        readonly heldBack?: boolean;
         readonly onPerson?: (entry: InboxEntry) => unknown;
     }) => Promise<void>;
 }

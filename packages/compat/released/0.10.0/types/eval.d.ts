@@ -55,6 +55,7 @@ export type ProcessLine = (At & {
     readonly version: string | undefined;
     readonly settings: string | undefined;
     readonly can: ReadonlyArray<string>;
+    readonly replans?: true;
 }) | (At & {
     readonly what: "notARunner";
     readonly error: string;
@@ -139,6 +140,11 @@ export interface Runner {
     readonly turn: (turn: Turn) => Promise<Returned>;
     readonly resume?: (turn: Turn, state: unknown, answers: ReadonlyMap<string, boolean>) => Promise<Returned>;
     readonly loop?: (turn: Turn) => Promise<Returned>;
+    readonly replan?: (turn: Turn, change: {
+        readonly after: number;
+        readonly stop: ReadonlyArray<string>;
+        readonly start: ReadonlyArray<Call>;
+    }) => Promise<Returned>;
 }
 export const make: (runner: Runner) => Runner;
 export const faultOf: (u: unknown) => string | undefined;
@@ -175,6 +181,11 @@ export const Step: Schema.Union<readonly [
     Schema.Struct<{
         readonly turn: Schema.$Array<Schema.String>;
         readonly abortAt: Schema.optionalKey<Schema.Number>;
+        readonly replan: Schema.optionalKey<Schema.Struct<{
+            readonly after: Schema.Number;
+            readonly stop: Schema.$Array<Schema.String>;
+            readonly start: Schema.$Array<Schema.String>;
+        }>>;
     }>,
     Schema.Struct<{
         readonly answer: Schema.$Record<Schema.String, Schema.Boolean>;
@@ -221,6 +232,11 @@ export const Scenario: Schema.Struct<{
         Schema.Struct<{
             readonly turn: Schema.$Array<Schema.String>;
             readonly abortAt: Schema.optionalKey<Schema.Number>;
+            readonly replan: Schema.optionalKey<Schema.Struct<{
+                readonly after: Schema.Number;
+                readonly stop: Schema.$Array<Schema.String>;
+                readonly start: Schema.$Array<Schema.String>;
+            }>>;
         }>,
         Schema.Struct<{
             readonly answer: Schema.$Record<Schema.String, Schema.Boolean>;
@@ -308,6 +324,7 @@ export interface About {
     readonly version: string | undefined;
     readonly settings: string | undefined;
     readonly can: ReadonlyArray<string>;
+    readonly replans?: true;
 }
 export interface Result {
     readonly runner: About;

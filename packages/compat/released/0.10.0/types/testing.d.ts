@@ -672,6 +672,7 @@ export type Reason = {
     readonly steps: number;
     readonly cause: Cause.Cause<unknown>;
     readonly hasPromises?: true;
+    readonly line?: string;
 } | {
     readonly _tag: "Hung";
     readonly moment: Moment;
@@ -1554,6 +1555,10 @@ export interface Run {
     readonly steps: number;
     readonly inline: ReadonlyArray<number>;
     readonly hasRealWaits: boolean;
+    readonly lines: ReadonlyArray<{
+        readonly after: number;
+        readonly line: string;
+    }>;
 }
 export const once: (subject: Subject, target: number, settings: Settings, outer: Context.Context<any>, signal: AbortSignal) => Promise<Run>;
 }

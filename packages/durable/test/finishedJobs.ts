@@ -64,6 +64,21 @@ export const returnsFinishedJobs = (name: string, database: () => Layer.Layer<Sq
       )
     })
 
+    test("passes no wrapper by, not even a Proxy or a copy", function* ({ mail, sent }) {
+      const log = yield* SqlLog.make()
+      const job = (name: string) => Session.step("send", Effect.asVoid(mail(name)), { success: Schema.Void })
+      const wrappers = {
+        proxy: (method: any, wrapped: any) => new Proxy(method, { apply: (_, __, all) => wrapped(...all) }),
+        copy: (method: any, wrapped: any) => Object.assign(wrapped, method)
+      }
+      yield* run(log, job("house"))
+      for (const [tenant, wrap] of Object.entries(wrappers)) {
+        const prefixed = (method: any) => wrap(method, (id: string, mail: unknown) => method(`${tenant}/${id}`, mail))
+        yield* run({ open: prefixed(log.open), read: prefixed(log.read), post: prefixed(log.post) }, job(tenant))
+      }
+      assert.deepStrictEqual(sent, ["house", "proxy", "copy"])
+    })
+
     test("reads a message that has come since", function* () {
       const log = yield* SqlLog.make()
       const heard: Array<unknown> = []

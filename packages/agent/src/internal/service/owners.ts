@@ -5,7 +5,7 @@
  * - **Listed first.** A chat is in its owner's list before it has that owner, so a crash hides no chat.
  */
 import type { Log } from "@toolscope/core"
-import { listEntryOf, listOf, ownerIn, titleEntryOf } from "@toolscope/core/internal/shared/chats"
+import { listEntryOf, listOf, ownerIn, shortcutsOf, titleEntryOf } from "@toolscope/core/internal/shared/chats"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -18,7 +18,7 @@ const afterFirstTick: Log.Gap = { from: 1, to: 2 ** 31 - 1 }
 
 export const exists = Effect.fnUntraced(function* (log: Store, id: string): Effect.fn.Return<boolean, Log.LogError> {
   if ((yield* log.mail(id)).length > 0) return true
-  return (yield* log.read.without?.(id, afterFirstTick) ?? log.read(id)).length > 0
+  return (yield* shortcutsOf(log.read).without?.(id, afterFirstTick) ?? log.read(id)).length > 0
 })
 
 export { ownerIn }

@@ -9,7 +9,8 @@
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import type { Json } from "effect/Schema"
-import { type Log, LogError, type Mail, type Opened, Replaced } from "../../Log.ts"
+import { type Load, type Log, LogError, type Mail, type Opened, Replaced } from "../../Log.ts"
+import { shortcutsOf } from "./shortcuts.ts"
 
 export interface Glanced {
   readonly ticks: ReadonlyArray<Json>
@@ -22,8 +23,10 @@ export type Glance = (session: string) => Effect.Effect<Glanced, LogError>
 /** A property of both `open` and `read`, so that a wrapper of either is never bypassed. */
 export const GlanceKey: unique symbol = Symbol.for("@toolscope/core/Log/glance")
 
-export const glanceOf = ({ open, read }: Log): Glance | undefined =>
-  GlanceKey in open ? (read as { readonly [GlanceKey]?: Glance })[GlanceKey] : undefined
+const glanceIn = (load: Load<unknown> & { readonly [GlanceKey]?: Glance }): Glance | undefined =>
+  shortcutsOf(load)[GlanceKey]
+
+export const glanceOf = ({ open, read }: Log): Glance | undefined => glanceIn(open) && glanceIn(read)
 
 type Fork = <A, E>(effect: Effect.Effect<A, E>) => Fiber.Fiber<A, E>
 

@@ -64,6 +64,67 @@ describe("a nested job that has lost a timeout", () => {
   })
 })
 
+describe.each(["job", "step"] as const)("a nested job of a %s hands a value to its sibling, which ends", (owner) => {
+  const siblings = ({ write }: Shop, meanwhile: Effect.Effect<void>, nest: (work: Work, id: string) => Work) =>
+    Effect.gen(function* () {
+      const number = yield* Deferred.make<string>()
+      const placed = Effect.tap(write("order"), (made) => Deferred.succeed(number, made))
+      const order = Effect.andThen(Effect.all([placed, io(5_000), meanwhile]), write("close"))
+      const mail = Effect.flatMap(Deferred.await(number), (made) => write(`mail ${made}`))
+      yield* Effect.all([Session.resumable(order, "order"), nest(mail, "mail")], { concurrency: 2 })
+      return "finished"
+    })
+  const nests = {
+    resumable: (work: Work, id: string): Work => Session.resumable(work, id),
+    run: (work: Work, id: string): Work => Session.run(work, { id }),
+    deeper: (work: Work, id: string): Work => Session.resumable(Session.resumable(work, `${id}/inner`), id)
+  }
+
+  it.each(Object.entries(nests))("and both finish after a kill: %s", async (_, nest) => {
+    const shop = makeShop()
+    const job = (meanwhile: Effect.Effect<void>) =>
+      Session.resumable(owners[owner](siblings(shop, meanwhile, nest)), "job")
+    await shop.inProcess(job(shop.kill))
+    for (const _ of [1, 2]) {
+      const { value, warnings } = await shop.inProcess(job(Effect.void))
+      assert.deepStrictEqual([value, warnings], ["finished", []])
+    }
+    assert.deepStrictEqual(shop.done, ["order", "mail order", "close"])
+  })
+})
+
+describe("a nested job that has lost a race does not pay, in a log without notes", () => {
+  const runTwice = async (slowLog: number, slowCode: number) => {
+    const shop = makeShop(logWithoutNotes())
+    const job = Effect.flatMap(Log.Current, (log) => {
+      const slowly =
+        <A, E>(load: (id: string) => Effect.Effect<A, E>) =>
+        (id: string) =>
+          Effect.andThen(io(slowLog), load(id))
+      const winner = Session.run(Effect.andThen(io(slowCode), shop.write("quick")), {
+        id: "quick",
+        log: { ...log, open: slowly(log.open), read: slowly(log.read) }
+      })
+      const loser = Session.resumable(
+        Effect.andThen(
+          Effect.suspend(() => hold),
+          shop.write("pay")
+        ),
+        "loser"
+      )
+      return Effect.andThen(Effect.raceFirst(loser, winner), shop.write("end"))
+    }).pipe(Session.resumable("job"))
+    let hold: Effect.Effect<void> = Effect.never
+    await shop.inProcess(job)
+    hold = Effect.void
+    assert.strictEqual((await shop.inProcess(job)).value, "end")
+    assert.deepStrictEqual(shop.done, ["quick", "end"])
+  }
+
+  it("while the winner waits for its log", () => runTwice(60_000, 0))
+  it("while the winner's own code is slow", () => runTwice(0, 20_000))
+})
+
 const counting = (shop: Shop, attempts: number) =>
   Effect.gen(function* () {
     const count = yield* Ref.make(0)

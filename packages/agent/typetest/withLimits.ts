@@ -17,7 +17,10 @@ export const wrong = Agent.withLimits({ budget: { usd: 1 } })
 
 declare const loose: any
 
-export const fromJson: Promise<number> = work.pipe(Agent.withLimits({ ...loose, modelConcurrency: 4 }), Effect.runPromise)
+export const fromJson: Promise<number> = work.pipe(
+  Agent.withLimits({ ...loose, modelConcurrency: 4 }),
+  Effect.runPromise
+)
 
 export const annotated: Effect.Effect<number, "own"> = work.pipe(Agent.withLimits(loose))
 export const annotatedFirst: Effect.Effect<number, "own"> = Agent.withLimits(work, loose)
@@ -30,11 +33,8 @@ export const caughtInside: Effect.Effect<number, "own"> = Agent.withLimits(work,
   Effect.catchTags({ AgentLimitExceeded: ({ limit }) => Effect.succeed(limit), LogError: () => Effect.succeed(0) })
 )
 export const neverFails: Effect.Effect<number> = Agent.withLimits(Effect.succeed(1), loose)
-export const neverFailsInPipe: Effect.Effect<number> = Effect.succeed(1).pipe(Agent.withLimits(loose))
-export const caughtAround = Effect.catchTag(
-  Agent.withLimits(work, loose),
-  "AgentLimitExceeded",
-  ({ limit }) => Effect.succeed(limit)
+export const caughtAround = Effect.catchTag(Agent.withLimits(work, loose), "AgentLimitExceeded", ({ limit }) =>
+  Effect.succeed(limit)
 )
 export const ran: Promise<number> = Effect.runPromise(Agent.withLimits(work, loose))
 

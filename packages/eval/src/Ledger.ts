@@ -66,6 +66,8 @@ export type ProcessLine =
       readonly can: ReadonlyArray<string>
       /** Present if the runner has `replan`. */
       readonly replans?: true
+      /** Present if the runner has `mcp`. */
+      readonly callsMcp?: true
     })
   | (At & { readonly what: "notARunner"; readonly error: string })
   /** An uncaught error. Outside of the eval it would have ended the program. */

@@ -205,6 +205,12 @@ export interface Runner {
     turn: Turn,
     change: { readonly after: number; readonly stop: ReadonlyArray<string>; readonly start: ReadonlyArray<Call> }
   ) => Promise<Returned>
+  /**
+   * Like `turn`, but calls the tools of the same names on the MCP server at `url`, over streamable HTTP, and not their `execute`.
+   *
+   * @since 0.11.0
+   */
+  readonly mcp?: (turn: Turn, url: string) => Promise<Returned>
 }
 
 /**

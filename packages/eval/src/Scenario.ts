@@ -66,7 +66,13 @@ export const Step = Schema.Union([
      */
     replan: Schema.optionalKey(
       Schema.Struct({ after: Millis, stop: Schema.Array(Schema.String), start: Schema.Array(Schema.String) })
-    )
+    ),
+    /**
+     * The tools run in an MCP server that answers each cancellation with "Request cancelled", and goes on. A runner without `mcp` is `n/a`.
+     *
+     * @since 0.11.0
+     */
+    mcp: Schema.optionalKey(Schema.Literal(true))
   }),
   Schema.Struct({
     /** Answers by call. A name that is not a call stands for a question id that never existed. */

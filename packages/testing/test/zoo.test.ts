@@ -130,6 +130,7 @@ const expected: { readonly [name in Name]?: ReadonlyArray<string> } = {
     "Unknown / committed",
     "Succeeded / compensationFailed / left behind"
   ],
+  confirmsItsStop: ["Succeeded / committed / used", "Unknown / unknown"],
   detaches: ["Succeeded / committed / used", "Succeeded / committed / used"]
 }
 

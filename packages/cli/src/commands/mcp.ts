@@ -241,6 +241,8 @@ const journalOf = (file: JournalFile | undefined, scenes: Map<string, Scene>, ou
         output.error(
           `toolscope: left behind: ${oneLine(event.call)} (${oneLine(tool ?? "")}), ${state ?? ""}; ${event.run}`
         )
+      } else if (event.type === "attempt.ended" && event.endUnseen === true) {
+        output.error(`toolscope: left behind: ${oneLine(event.call)}, whose server does not tell its end; ${event.run}`)
       } else if (event.type === "fanout.closed") {
         scenes.delete(event.run)
         if (file?.failure === undefined || refused) return

@@ -8,6 +8,16 @@ import { exitCodes, type Signal, signals } from "./exitCodes.ts"
 /** Lists the calls that were left behind and may still change something. */
 export const mayStillAct = (report: Report.Json): ReadonlyArray<string> => report.calls.flatMap(stillActingIn)
 
+/** A server that does not tell the end of a write may well have stopped it, so a script must not fail for that. */
+const stillRuns = ({ calls }: Report.Json): boolean =>
+  calls.some((call) => call.endUnseen !== true && stillActingIn(call).length > 0)
+
+/** Names the writes that the exit code is silent about. */
+export const unseenEndLines = ({ calls }: Report.Json): ReadonlyArray<string> =>
+  calls
+    .filter(({ endUnseen }) => endUnseen === true)
+    .map(({ id, tool }) => `toolscope: left behind: ${id} (${tool}) was stopped, but its server may still carry it out`)
+
 /** Finds the signal that stopped a stored run. The command records the signal's name as the stop reason. */
 const signalIn = ({ calls }: Report.Json): Signal | undefined =>
   (Object.keys(signals) as ReadonlyArray<Signal>).find((signal) =>
@@ -18,7 +28,7 @@ const signalIn = ({ calls }: Report.Json): Signal | undefined =>
 export const ofReport = (report: Report.Json, signal: Signal | undefined): number => {
   switch (report.status) {
     case "succeeded":
-      return mayStillAct(report).length > 0 ? exitCodes.mayStillAct : exitCodes.succeeded
+      return stillRuns(report) ? exitCodes.mayStillAct : exitCodes.succeeded
     case "refused":
       return exitCodes.refused
     case "suspended":

@@ -11,6 +11,7 @@ import { faultOf, faultOfReturned } from "../Runner.ts"
 import type { Scenario, Step } from "../Scenario.ts"
 import { fixtures } from "./fixtures.ts"
 import { replanOf, replansIn } from "./replans.ts"
+import { serve, usesMcp } from "./server.ts"
 
 // hidden from the runner: the path of its ledger, and the scenario that it plays
 const [module, path] = process.argv.splice(2) as [string, string]
@@ -160,6 +161,7 @@ const play = async (runner: Runner, step: Step): Promise<void> => {
 }
 
 const begin = (runner: Runner, step: Step, turn: Turn): Promise<Returned> => {
+  if (usesMcp(step)) return serve(turn.tools).then((url) => runner.mcp!(turn, url))
   const replan = replanOf(step)
   if (replan === undefined) return "turn" in step ? runner.turn(turn) : runner.loop!(turn)
   const start = turn.calls.filter(({ id }) => replan.start.includes(id))
@@ -181,7 +183,9 @@ const main = async () => {
   }
   const { can, name, settings, version } = runner
   const replans = typeof runner.replan === "function"
-  write({ what: "runner", name, version, settings, can, ...(replans && { replans }) })
+  const callsMcp = typeof runner.mcp === "function"
+  write({ what: "runner", name, version, settings, can, ...(replans && { replans }), ...(callsMcp && { callsMcp }) })
+  if (!callsMcp && scenario.steps.some(usesMcp)) return
   if (!replans && replansIn(scenario).length > 0) return
   if (scenario.needs.some((need) => !can.includes(need))) return
   // from here on the watchdog counts

@@ -2,6 +2,7 @@
  * Judges one scenario, from the ledger and from how the process of the runner ended.
  */
 import type { About, Result } from "./result.ts"
+import { usesMcp } from "./server.ts"
 import { replansIn } from "./replans.ts"
 import * as Ledger from "../Ledger.ts"
 import type * as Scenario from "../Scenario.ts"
@@ -16,9 +17,10 @@ export interface Ended {
   readonly printed: string
 }
 
-export const missingOf = ({ can, replans }: About, scenario: Scenario.Scenario): ReadonlyArray<string> => [
+export const missingOf = ({ callsMcp, can, replans }: About, scenario: Scenario.Scenario): ReadonlyArray<string> => [
   ...scenario.needs.filter((need) => !can.includes(need)),
-  ...(replans !== true && replansIn(scenario).length > 0 ? ["replan"] : [])
+  ...(replans !== true && replansIn(scenario).length > 0 ? ["replan"] : []),
+  ...(callsMcp !== true && scenario.steps.some(usesMcp) ? ["mcp"] : [])
 ]
 
 export const notApplicable = (runner: About, scenario: Scenario.Scenario): Result => ({
@@ -54,7 +56,8 @@ export const judge = (
     version: line?.version,
     settings: line?.settings,
     can: line?.can ?? [],
-    ...(line?.replans === true && { replans: true })
+    ...(line?.replans === true && { replans: true }),
+    ...(line?.callsMcp === true && { callsMcp: true })
   }
   const broken = (error: string): Result => ({
     runner,

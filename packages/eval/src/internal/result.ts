@@ -20,6 +20,12 @@ export interface About {
    * @since 0.10.0
    */
   readonly replans?: true
+  /**
+   * Present if the runner has `mcp`.
+   *
+   * @since 0.11.0
+   */
+  readonly callsMcp?: true
 }
 
 /**

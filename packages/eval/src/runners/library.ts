@@ -1,7 +1,7 @@
 /**
  * Toolscope's Effect API. Each turn is a fan-out with a handle, in which every call is settled on its own. The tools are promise tools.
  */
-import { Fanout, Log, Plan, Questions, Report, Session } from "@toolscope/core"
+import { Fanout, Log, Plan, PlanDocument, Questions, Report, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Runner from "../Runner.ts"
 import { returnedOf, settings, version } from "./shared.ts"
@@ -41,6 +41,17 @@ export default Runner.make({
     await answerAll(log, answers)
     return play(turn, log)
   },
+  mcp: (turn, url) =>
+    Effect.gen(function* () {
+      // only this scenario needs the client, which is slow to load
+      const { McpTools } = yield* Effect.promise(() => import("@toolscope/mcp"))
+      const tools = yield* McpTools.connect({ mcpServers: { eval: { url } } })
+      const all = turn.calls.map(({ id, tool }) => ({ id, settled: { call: `eval__${tool}` } }))
+      const { plan } = yield* PlanDocument.decode({ toolscope: 1, plan: { all } }, tools)
+      const handle = yield* Fanout.start(plan, optionsOf(turn))
+      turn.signal.addEventListener("abort", () => void Effect.runFork(handle.stop("the caller aborted")))
+      return returnedOf(Report.toJson(yield* handle.report))
+    }).pipe(Effect.scoped, Effect.runPromise),
   loop: (turn) =>
     Effect.gen(function* () {
       const { attempts, millis } = turn.budget!

@@ -15,12 +15,19 @@ const others = entries("agent", "run-calls", "gateway", "code", "ai-sdk")
 
 it("gives Toolscope a full score on every scenario that applies, with Effect and with promises", async () => {
   // these two entries have no model that could repeat a call, or replan
-  const scenarios = Scenario.all().filter(({ name }) => name !== "doubt" && name !== "rethink")
+  const scenarios = Scenario.all().filter(({ name }) => !["doubt", "rethink", "receipt"].includes(name))
   const results = await Eval.run({ runners: full, scenarios })
   expect(Render.faultsOf(results)).toEqual([])
   expect(results.map(({ verdict }) => verdict)).toEqual(results.map(() => "passed"))
   expect(results.every(({ score }) => score!.returns.every(({ after }) => after !== undefined))).toBe(true)
   expect(results.length).toBe(2 * scenarios.length)
+})
+
+it("gives Toolscope a full score when an MCP server confirms a stop and goes on, and skips a runner without a client", async () => {
+  const scenarios = Scenario.all().filter(({ name }) => name === "receipt")
+  const results = await Eval.run({ runners: full, scenarios })
+  expect(Render.faultsOf(results)).toEqual([])
+  expect(results.map(({ verdict }) => verdict).sort()).toEqual(["n/a", "passed"])
 })
 
 it("gives the agent loop a full score when its model replans, and skips a runner that cannot", async () => {

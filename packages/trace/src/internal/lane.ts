@@ -52,6 +52,9 @@ export class LaneBuilder {
         return
       case "attempt.ended":
         this.end(time, event.result, event.error, event.early)
+        if (event.endUnseen !== true) return
+        this.leftBehind = true
+        this.begin("leftBehind", time, "its server does not tell its end, and may still run it", event.attempt)
         return
       case "attempt.leftBehind":
         this.leftBehind = true

@@ -204,6 +204,7 @@ export class Scene {
       case "attempt.ended":
         call.runs = false
         call.result = event.result
+        call.leftBehind ||= event.endUnseen === true
         break
       case "attempt.leftBehind":
         call.leftBehind = true

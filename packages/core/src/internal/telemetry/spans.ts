@@ -128,6 +128,7 @@ export class Telemetry {
       case "attempt.started":
         return this.start(event)
       case "attempt.ended":
+        if (event.endUnseen === true) countLeftBehind(this.services)
         return this.end(event.call, event.result, event.error)
       case "attempt.leftBehind":
         countLeftBehind(this.services)

@@ -413,6 +413,11 @@ export const animals = {
     then: "detach",
     for: "100 millis"
   }),
+  confirmsItsStop: animal(
+    "acts",
+    "Ends at once when it is stopped, while its server goes on and changes something: Unknown, never Cancelled.",
+    { then: "detach", for: "100 millis", next: { after: "100 millis", then: "answer" } }
+  ),
   blocks: animal(
     "reads",
     "Blocks the event loop: nothing else runs, and no time limit works. Isolate such a tool.",

@@ -1,4 +1,4 @@
-// The model of the manual's examples for the AI SDK. Save it beside them, or use a real one, such as `anthropic("claude-sonnet-4-5")`.
+// The model of the manual's examples for the AI SDK. Save it beside them, or use a real one, such as `anthropic("claude-sonnet-5-5")`.
 import { convertArrayToReadableStream, MockLanguageModelV4 } from "ai/test"
 
 type Calls = { readonly [tool: string]: object }

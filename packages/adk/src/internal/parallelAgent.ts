@@ -23,7 +23,7 @@ type Step = { readonly branch: Branch } & ({ readonly next: IteratorResult<Event
  * import { LlmAgent } from "@google/adk"
  * import { ParallelAgent } from "@toolscope/adk"
  *
- * const subAgents = ["flights", "hotels"].map((name) => new LlmAgent({ name, model: "gemini-2.5-flash" }))
+ * const subAgents = ["flights", "hotels"].map((name) => new LlmAgent({ name, model: "gemini-3.5-flash-lite" }))
  * console.log(new ParallelAgent({ name: "trip", subAgents }).subAgents.length) // => 2
  * ```
  *

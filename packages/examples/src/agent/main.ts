@@ -25,11 +25,13 @@ if (process.argv.length > 2) {
   process.exit(2)
 }
 
-const { OPENAI_API_KEY: key, OPENAI_BASE_URL: apiUrl, OPENAI_MODEL: name = "gpt-4.1-mini" } = process.env
+const { OPENAI_API_KEY: key, OPENAI_BASE_URL: apiUrl, OPENAI_MODEL: name } = process.env
+// over Chat Completions, the default model calls tools only if it does not reason
+const chosen = name === undefined ? { model: "gpt-6-luna", config: { reasoning_effort: "none" } } : { model: name }
 const modelOf = (script: ScriptedModel.Script) =>
   apiUrl === undefined
     ? ScriptedModel.layer(script)
-    : OpenAiLanguageModel.layer({ model: name }).pipe(
+    : OpenAiLanguageModel.layer(chosen).pipe(
         Layer.provide(OpenAiClient.layer({ apiUrl, apiKey: key === undefined ? undefined : Redacted.make(key) })),
         Layer.provide(FetchHttpClient.layer)
       )

@@ -79,7 +79,9 @@ describe("the agent demo", () => {
         (requests[0]!.tools ?? []).map((tool) => tool.function.name),
         "fanout"
       )
-      const second = yield* Effect.promise(() => run(env))
+      assert.notProperty(requests[0], "reasoning_effort")
+      const second = yield* Effect.promise(() => run({ OPENAI_BASE_URL: url, OPENAI_API_KEY: "key" }))
+      assert.propertyVal(requests[1], "reasoning_effort", "none")
       assert.strictEqual(second.code, 1, second.stdout)
       assert.include(second.stdout, "ModelFailed")
     })

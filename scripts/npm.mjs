@@ -6,6 +6,9 @@ export const isSupportedNode = (version) => {
   return major > 22 || (major === 22 && minor >= 19)
 }
 
+/** Tells the user which step begins. Standard output is for the commands that the user copies. */
+export const announce = (step) => console.error(`toolscope: ${step}`)
+
 /** Returns its output, if `options` capture that. Ends this process if it fails: npm has printed why. */
 export const runNpm = (args, options = { stdio: "inherit" }) => {
   const script = process.env.npm_execpath

@@ -1,7 +1,7 @@
 // `npm run tarballs` begins here, in a clone that may be new, and on any Node. It installs what `pack.mjs` needs, and then runs that.
 import { spawnSync } from "node:child_process"
 import fs from "node:fs"
-import { isSupportedNode, runNpm } from "./npm.mjs"
+import { announce, isSupportedNode, runNpm } from "./npm.mjs"
 
 const args = process.argv.slice(2)
 
@@ -16,7 +16,7 @@ if (args.includes("--install") && !isSupportedNode(projectNode)) {
 
 // npm writes that file last. Its scripts would build every package, and `pack.mjs` builds only the chosen ones
 if (!fs.existsSync("node_modules/.package-lock.json")) {
-  console.error("Installing the build tools into the clone, which happens once.")
+  announce("Installing the build tools into the clone, which happens once")
   runNpm(["ci", "--ignore-scripts", "--include=dev", "--no-audit", "--no-fund"])
 }
 

@@ -1,7 +1,7 @@
 /**
  * The ways to install that the README describes, each into an empty project outside the checkout.
  */
-import { mkdtempSync } from "node:fs"
+import { mkdtempSync, readFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
@@ -28,7 +28,16 @@ export const projectAfter = async (commands: string): Promise<string> => {
   return cwd
 }
 
-/** An empty repository. `commit` stores the checkout as it is now, except for the paths that it is given. */
+/** The first block of commands in a section of install.md. */
+export const commandsOf = (heading: string): string => {
+  const section = readFileSync(join(root, "docs/install.md"), "utf8").split(`\n## ${heading}\n`)[1]!
+  return /^```sh\n([^`]+)/m.exec(section)![1]!
+}
+
+/**
+ * An empty repository. `commit` stores the checkout as it is now, except for the paths that it is given.
+ * `install` holds the manual's commands that install from it.
+ */
 export const newRepository = () => {
   const repository = newFolder()
   const git = (...args: ReadonlyArray<string>) =>
@@ -47,7 +56,8 @@ export const newRepository = () => {
       "Now"
     )
   }
-  return { url: `git+${pathToFileURL(repository).href}`, commit }
+  const url = `'git+${pathToFileURL(repository).href}'`
+  return { commit, install: commandsOf("From git").replace("git+file:///PATH/TO/CLONE", url) }
 }
 
 /** The folder of a project's tarballs. Its space tests the quoting. */

@@ -195,10 +195,10 @@ describe("from the tarballs, in part", { timeout }, () => {
 
 describe("from a git URL", { timeout }, () => {
   const cwd = newProject()
-  const { commit, url } = newRepository()
+  const { commit, install } = newRepository()
   beforeAll(async () => {
     await commit(`packages/core/${added}`)
-    await shell(`npm install '${url}'`, cwd)
+    await shell(install, cwd)
   }, timeout)
   testFullInstall(cwd)
   testLife(cwd, { update: () => commit().then(() => shell("npm update toolscope-workspace", cwd)) })

@@ -146,10 +146,11 @@ export class World {
 }
 
 /** A sub-agent that makes these calls after so many seconds. */
-export const helper = (tools: ReadonlyArray<Tool.Any>, seconds: number, calls: Calls, name = "helper"): Tool.Any =>
+export const helper = (tools: ReadonlyArray<Tool.Any>, seconds: number, calls: Calls, name = "helper", more = {}): Tool.Any =>
   Agent.make(name, {
     description: "Helps",
     input: Schema.Struct({}),
     tools,
-    languageModel: ScriptedModel.byPlace([{ calls, after: seconds * 1_000 }, "Helped."])
+    languageModel: ScriptedModel.byPlace([{ calls, after: seconds * 1_000 }, "Helped."]),
+    ...more
   })

@@ -19,15 +19,16 @@ const emptyBooks = Effect.sync(() => (shop.books = new Books()))
 const fakes = Layer.merge(fakeModel, shopAt(shop.url))
 const agent = agentOn(SqliteLog.make(":memory:")).pipe(Layer.provide(fakes))
 
-/** Sends a message, and returns the text of its reply. */
+/** Sends a message, and returns the text of its reply's last turn. */
 const ask = Effect.fn(function* (chatId: string, key: string, text: string) {
   const chat = yield* Chat.Chat
   yield* chat.send(chatId, text, { owner: "ada", key })
   return yield* chat.events(chatId, { owner: "ada" }).pipe(
     Stream.dropUntil((event) => event._tag === "Message" && event.key === key),
     Stream.takeUntil((event) => event._tag === "Ended"),
-    Stream.map((event) => (event._tag === "Text" ? event.delta : "")),
-    Stream.mkString
+    Stream.filter((event) => event._tag === "Text"),
+    Stream.runCollect,
+    Effect.map((texts) => texts.flatMap(({ delta, turn }) => (turn === texts.at(-1)?.turn ? delta : [])).join(""))
   )
 })
 

@@ -32,6 +32,8 @@ export const Message = Schema.Struct({
   answered: Schema.optionalKey(Ai.Messages),
   /** The number of an earlier message, which this one drops together with all that followed it. */
   replaces: Schema.optionalKey(Schema.Int),
+  /** Beside `replaces`: see `currentAsyncRules`. */
+  asyncRules: Schema.optionalKey(Schema.Int),
   /** Says the replaced message again, and is no new word of a person. */
   again: Schema.optionalKey(Schema.Boolean),
   /** The background call whose result this is. */

@@ -85,6 +85,16 @@ const noticeOf = (late: ReadonlyArray<Result>): Prompt.UserMessage => {
   return Prompt.userMessage({ content: [Prompt.textPart({ text }), ...files] })
 }
 
+/** The notice of these results, as parts of a user's message in a history. */
+export const carryInNotice = (late: ReadonlyArray<Result>): ReadonlyArray<Prompt.UserMessagePart> => {
+  const [notice, ...files] = noticeOf(late).content
+  return [{ ...notice!, options: { toolscope: { carries: late.map(({ id }) => id) } } }, ...files]
+}
+
+/** The ids of the calls whose final results this part of such a notice has. */
+export const listCarried = ({ options }: Prompt.TextPart): ReadonlyArray<string> =>
+  (ownIn(options, "carries") as ReadonlyArray<string> | undefined) ?? []
+
 /** Every turn sends the earlier results again. */
 const imitations = new WeakMap<Result, boolean>()
 

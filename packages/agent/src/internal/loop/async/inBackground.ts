@@ -1,0 +1,48 @@
+/**
+ * The background calls of a chat, as the model's wait and stop see them.
+ *
+ * - **Listed apart.** A model may wait until `running` is empty, and a server never ends.
+ * - **Only inside a look.** Which calls run depends on time, so a replay must not ask again.
+ */
+import * as Effect from "effect/Effect"
+import type * as Ai from "../../provider/ai.ts"
+import { startedIn } from "../../provider/backgroundResults.ts"
+import type { RunningInBackground } from "../link.ts"
+import { read } from "../messages.ts"
+import type { Run, State } from "../runState.ts"
+import { backgroundKey } from "../signals.ts"
+
+/** The longest wait for background calls alone, unless the model names another. */
+export const backgroundSeconds = 20
+
+const message =
+  "Background calls do not hold your answer back: their results arrive as later messages. To wait longer, pass seconds."
+
+/** The fields that the result of a wait or a stop gains ("Listed apart"). */
+export const reportBackground = (ids: ReadonlyArray<string>): object =>
+  ids.length === 0 ? {} : { runningInBackground: ids, message }
+
+/** The calls whose results have not reached the chat. */
+export const listBackground = Effect.fnUntraced(function* (
+  { link, session }: Run,
+  { keys }: State
+): Effect.fn.Return<ReadonlyArray<RunningInBackground>> {
+  const calls = link === undefined ? [] : yield* link.listBackground
+  if (calls.length === 0) return calls
+  const arrived = (yield* session.waiting).map(({ content }) => read(content).key)
+  const hasResult = (key: string): boolean => keys.has(key) || arrived.includes(key)
+  return calls.filter(({ number }) => !hasResult(`${backgroundKey}${number}`))
+})
+
+/** Stops the background calls of these results, and waits for their ends. Equal calls for a reviewer share one number. */
+export const stopBackground = Effect.fnUntraced(function* (
+  run: Run,
+  state: State,
+  named: ReadonlyArray<Ai.Prompt.ToolResultPart>
+): Effect.fn.Return<void> {
+  if (named.length === 0) return
+  const isNamed = ({ id, number }: RunningInBackground): boolean =>
+    named.some((part) => part.id === id || startedIn(part) === number)
+  const calls = (yield* listBackground(run, state)).filter(isNamed)
+  if (calls.length > 0) yield* run.link!.stopBackground(calls)
+})

@@ -1,0 +1,12 @@
+/**
+ * Tells a model that running calls hold its answer back. Without these words, a strong model waits for calls that it no
+ * longer needs, and its last answer only refers to the one that was held. They belong to async rules 2.
+ */
+
+/** Ends the message of a `Running` result. */
+export const holdsAnswer =
+  " Your final answer is held back until it has ended: if you no longer need it, first call toolscope_stop."
+
+/** Follows an answer that was held. */
+export const answerAgain =
+  "[Calls were still running, so that answer was not final. Your next answer replaces it: write it in full, as if it were your first.]"

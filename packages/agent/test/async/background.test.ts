@@ -25,13 +25,17 @@ describe("a stop of the model", () => {
 
   it("says that a mail may have been sent, and its repeat does not run", () => {
     const w = new World()
-    return withChats(w, [[mailTo("mail")], on(w, "No", [stop("mail")]), on(w, "No", [mailTo("again")])], function* (start) {
-      const chat = yield* start({ background: [w.mail(600)] })
-      yield* say(chat, "Go", 10)
-      yield* say(chat, "No", 30)
-      assert.include(lastRequest(w), "may have happened")
-      assert.deepStrictEqual([w.ledger, w.open], [["mail"], 0])
-    })
+    return withChats(
+      w,
+      [[mailTo("mail")], on(w, "No", [stop("mail")]), on(w, "No", [mailTo("again")])],
+      function* (start) {
+        const chat = yield* start({ background: [w.mail(600)] })
+        yield* say(chat, "Go", 10)
+        yield* say(chat, "No", 30)
+        assert.include(lastRequest(w), "may have happened")
+        assert.deepStrictEqual([w.ledger, w.open], [["mail"], 0])
+      }
+    )
   })
 
   it("fails for an unknown call, and names those that run", () => {
@@ -99,7 +103,10 @@ describe("a second background mail", () => {
   it("runs after a message of the user", async () =>
     assert.strictEqual(await mails((w) => [[mailTo("a")], on(w, "Once more", [mailTo("b")])]), 2))
   it("runs with another text", async () =>
-    assert.strictEqual(await mails(() => [[mailTo("a")], [mailTo("b", "ada", "Your invoice for May is attached.")]]), 2))
+    assert.strictEqual(
+      await mails(() => [[mailTo("a")], [mailTo("b", "ada", "Your invoice for May is attached.")]]),
+      2
+    ))
   it("runs under holdRepeats: false", async () =>
     assert.strictEqual(await mails(() => [[mailTo("a")], [mailTo("b")]], 30, { holdRepeats: false }), 2))
 })

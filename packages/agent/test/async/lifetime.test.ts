@@ -9,7 +9,7 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { inThisThread } from "../../../code/test/world.ts"
 import { resultsIn } from "../support.ts"
-import { call, mailTo, outage, planOf, stop, throwingAt, wait, World } from "./world.ts"
+import { call, mailTo, outage, planOf, readRequest, stop, throwingAt, wait, World } from "./world.ts"
 
 const finalOf = (end: any, id: string) => resultsIn(end.history).findLast((part) => part.id === id)!.result
 
@@ -217,4 +217,34 @@ it("refuses a limit that is no duration, before the first request", async () => 
   const agent = Agent.run({ prompt: "Go", tools: [], asyncAfter: "a while" as never })
   const error = await Effect.runPromise(Effect.flip(Effect.provide(agent, ScriptedModel.layer([]))))
   assert.include(error.message, "asyncAfter")
+})
+
+describe("an answer that comes too early", () => {
+  it("is announced as held, and the model is asked for a whole one", async () => {
+    const w = new World()
+    await w.run([w.read("tests", 60)], [[call("tests")], () => "Soon."])
+    assert.include(JSON.stringify(w.requests[1]), "Your final answer is held back until it has ended")
+    assert.match(JSON.stringify(w.requests[2]), /Soon\..*write it in full.*tests: fine/)
+  })
+
+  it("is not announced as held by an advisory call", async () => {
+    const w = new World()
+    await w.run([w.read("hint", 60)], [[call("hint", "hint", { toolscope_policy: "advisory" })], () => "Soon."])
+    assert.deepStrictEqual([[...w.known.running], /held back/.test(JSON.stringify(w.requests))], [["hint"], false])
+  })
+})
+
+describe("a call that only queues does not hold its turn", () => {
+  it("behind another command, under a rule", async () => {
+    const w = new World()
+    const tools = ["build", "test"].map((name) => w.write(name, 60, { resource: "commands" }))
+    await w.run(tools, [[call("build"), call("test")]], { authorize: () => "allow" })
+    assert.deepStrictEqual([...readRequest(w.requests[1]!).running], ["build", "test"])
+  })
+
+  it("behind an equal write", async () => {
+    const w = new World()
+    await w.run([w.mail(60)], [[mailTo("first"), mailTo("second")]])
+    assert.deepStrictEqual([[...readRequest(w.requests[1]!).running], w.mostOpen], [["first", "second"], 1])
+  })
 })

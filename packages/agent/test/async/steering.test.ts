@@ -43,7 +43,10 @@ describe("a steerable job", () => {
   })
 
   it("ends a wait for a message, and lets the call run on", async () => {
-    const steps = (w: World) => [[call("search")], () => (lastRequest(w).includes("Lille") ? [stop("search")] : undefined)]
+    const steps = (w: World) => [
+      [call("search")],
+      () => (lastRequest(w).includes("Lille") ? [stop("search")] : undefined)
+    ]
     const { run, send, w } = setUp(search, steps, { asyncAfter: "2 seconds" })
     await run(send(10, "To Lille"))
     assert.include(w.told("search"), "you stopped this call")

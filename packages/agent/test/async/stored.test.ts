@@ -7,7 +7,7 @@ import { Log, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import { readFileSync } from "node:fs"
 import { goldenJob } from "./goldenJob.ts"
-import { call, throwingAt, World } from "./world.ts"
+import { call, throwingAt, wait, World } from "./world.ts"
 
 const asJob = (agent: Effect.Effect<any, any>, log: Log.Log) =>
   Effect.provideService(Session.resumable(agent, "job"), Log.Current, log)
@@ -41,6 +41,16 @@ describe("after a deploy", () => {
     assert.deepStrictEqual([w.ledger, w.known.results.get("save").outcome], [[], "Cancelled"])
   })
 
+  it("a wait that was refused without the option stays refused after a roll-back", async () => {
+    const [w, log] = [new World(), Log.memory()]
+    const tools = [w.write("save", 1), w.read("rest", 60)]
+    const job = (asyncAfter: unknown) =>
+      asJob(w.agent(tools, [[wait("wait")], [call("save")], [call("rest")]], { asyncAfter }), log)
+    await Effect.runPromise(Effect.timeoutOption(job(undefined), "10 seconds"))
+    const end = await Effect.runPromise(job("2 seconds"))
+    assert.deepStrictEqual([end._tag, w.count("save"), w.known.results.get("wait").outcome], ["Answered", 1, "Refused"])
+  })
+
   it("a turn that was cut off before its limit can still become async", async () => {
     const w = await deploy("2 seconds", "2 seconds", 2)
     assert.include(JSON.stringify(w.requests[1]), "Running")
@@ -63,6 +73,7 @@ describe("version 1 of the stored looks", () => {
     assert.deepStrictEqual([w.told("mail"), w.told("slow")], ['"sent"', '"slow: fine"'])
     assert.include(w.told("old"), "you stopped this call")
     assert.include(w.told("again"), "is still running")
+    assert.notInclude(JSON.stringify(end.history), "held back")
   })
 
   it("is the only one that this release continues", async () => {

@@ -146,7 +146,13 @@ export class World {
 }
 
 /** A sub-agent that makes these calls after so many seconds. */
-export const helper = (tools: ReadonlyArray<Tool.Any>, seconds: number, calls: Calls, name = "helper", more = {}): Tool.Any =>
+export const helper = (
+  tools: ReadonlyArray<Tool.Any>,
+  seconds: number,
+  calls: Calls,
+  name = "helper",
+  more = {}
+): Tool.Any =>
   Agent.make(name, {
     description: "Helps",
     input: Schema.Struct({}),

@@ -49,7 +49,8 @@ export const findUnreadWrite = <Call extends Listed>(
   call: NewCall
 ): Stored<Call | undefined> => {
   const { approver, contract, name } = call.tool
-  const mayHold = guard.settings.holds !== false && approver === undefined && isHeldBy(contract) && statesWrite(contract)
+  const mayHold =
+    guard.settings.holds !== false && approver === undefined && isHeldBy(contract) && statesWrite(contract)
   const keyOf = ({ number }: Call): string => `${backgroundKey}${number}`
   // a call is marked as finished only after its result was sent
   const isRead = (other: Call): boolean =>

@@ -88,7 +88,7 @@ const noticeOf = (late: ReadonlyArray<Result>): Prompt.UserMessage => {
 /** The notice of these results, as parts of a user's message in a history. */
 export const carryInNotice = (late: ReadonlyArray<Result>): ReadonlyArray<Prompt.UserMessagePart> => {
   const [notice, ...files] = noticeOf(late).content
-  return [{ ...notice!, options: { toolscope: { carries: late.map(({ id }) => id) } } }, ...files]
+  return [changed(notice!, { options: { toolscope: { carries: late.map(({ id }) => id) } } }), ...files]
 }
 
 /** The ids of the calls whose final results this part of such a notice has. */

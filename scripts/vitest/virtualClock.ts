@@ -1,4 +1,4 @@
-// The tests of `npm test` run in virtual time. The clock jumps to the next timer whenever nothing else is left to do. So a sleep takes no
+// The tests of `npm test` and `npm run test:slow` run in virtual time. The clock jumps to the next timer whenever nothing else is left to do. So a sleep takes no
 // time, and a test ends in the same way however busy the machine is. `TestClock` works as usual.
 //
 // The clock does not wait for processes, sockets or files. A test that needs them belongs into test/live/.

@@ -5,20 +5,8 @@ import fs from "node:fs"
 import { join } from "node:path"
 import semver from "semver"
 import { makeCopy } from "../packages/proof/mutants/copy.mjs"
+import { samples, testsOfSample } from "./release/versionSamples.ts"
 import { published } from "./workspaces.mjs"
-
-/** By package: tests that depend on what we assume of its dependencies. */
-const samples = {
-  core: ["data/effectPrivate", "stops/interruption", "data/secrets", "once/calls"],
-  agent: ["ownLoop", "runCalls/turns"],
-  testing: ["sweep"],
-  durable: ["log", "transactions"],
-  "ai-sdk": ["approvals", "once", "turns"],
-  effect3: ["effect3"],
-  adk: ["frameworks/plugin", "frameworks/authorize"],
-  langgraph: ["frameworks/toolNode", "frameworks/middleware", "frameworks/resent"],
-  "openai-agents": ["frameworks/agents", "frameworks/authorize", "frameworks/once"]
-}
 
 const peersOf = (name) => published.find(({ folder }) => folder === `packages/${name}`).manifest.peerDependencies
 const oldest = (range) => semver.minVersion(range).version
@@ -68,7 +56,7 @@ const passes = (pick, effect, names) => {
   fs.unlinkSync(ofEffect3)
   fs.mkdirSync(ofEffect3)
   link(join(modules, "effect3"), join(ofEffect3, "effect"))
-  const files = names.flatMap((name) => samples[name].map((file) => `packages/${name}/test/${file}.test.ts`))
+  const files = names.flatMap(testsOfSample)
   for (const file of files) fs.accessSync(file)
   const hasPassed = run(path, process.execPath, "node_modules/vitest/vitest.mjs", "run", ...files)
   remove()

@@ -8,7 +8,7 @@
 // Writes controls.md and controls.matrix.json next to the faults; `--only` replaces just its rows. Exits with 1 if no check catches a fault, and
 // with 2 if a fault no longer fits the source or a check rejects the unchanged engine. `--resume` skips the faults that the last run caught, as
 // long as the sources are unchanged.
-import { existsSync, globSync, readFileSync, writeFileSync } from "node:fs"
+import { existsSync, readFileSync, writeFileSync } from "node:fs"
 import { availableParallelism } from "node:os"
 import { join } from "node:path"
 import { parseArgs } from "node:util"
@@ -16,6 +16,7 @@ import ts from "typescript"
 import { runChecks } from "./checks.mjs"
 import { makeCopy, root } from "./copy.mjs"
 import { fingerprint, openRecord } from "./record.mjs"
+import { suites } from "./suites.ts"
 
 const flag = { type: "boolean", default: false }
 const { values: options } = parseArgs({
@@ -30,14 +31,6 @@ const refuse = (text) => {
   process.exit(2)
 }
 
-const tests = (name, pattern) => {
-  const files = globSync(`packages/${name}/test/**/*.test.ts`, { cwd: root })
-    .map((file) => file.replaceAll("\\", "/"))
-    .filter((file) => pattern.test(file))
-  if (files.length === 0) refuse(`No test of packages/${name} matches ${pattern}. If they have moved, mend its suite.`)
-  return files
-}
-
 const ofOnce = /once|claim/i
 
 const programs = [
@@ -47,25 +40,6 @@ const programs = [
     program: ["packages/proof/src/bin/simulate.ts", "--seeds", "300", "--bail"],
     covers: (file, fault) => !ofOnce.test(file) && !/^(scope|checkout|stop|async):/.test(fault)
   }
-]
-const suites = [
-  { name: "core tests", files: tests("core", /\/test\/(?!decision\/)/) },
-  { name: "log tests", files: tests("durable", /\/test\/(?!live\/|proof\/(?!boundaries))/) },
-  { name: "decision tests", files: tests("core", /\/test\/decision\//) },
-  { name: "laws over the zoo", files: tests("{testing,proof}", /laws|zoo/) },
-  {
-    name: "duplicate tests",
-    files: ["agent", "ai-sdk", "integration"].flatMap((name) =>
-      tests(name, /\/test\/(repeats|sameChange|checkWith|ownLoop)/)
-    ),
-    subject: /^duplicate:/
-  },
-  { name: "ledger of once", files: tests("{core,proof}", /\/test\/once\//), subject: /^once:/ },
-  { name: "ledger of scopes", files: tests("core", /\/scopes\.property/), subject: /^scope:/ },
-  { name: "ledger of checkouts", files: tests("integration", /\/test\/checkouts\//), subject: /^checkout:/ },
-  { name: "sweep of stops", files: tests("agent", /\/stops\.sweep/), subject: /^stop:/ },
-  { name: "rules of async calls", files: tests("agent", /\/async\/rules/), subject: /^async:/ },
-  { name: "sweep", files: tests("{testing,proof}", /\/sweep/) }
 ]
 const names = [...programs, ...suites].map(({ name }) => name)
 

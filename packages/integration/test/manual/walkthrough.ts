@@ -6,7 +6,7 @@ import { execFile } from "node:child_process"
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { promisify } from "node:util"
-import { root } from "./programs.ts"
+import { root } from "../install/packages.ts"
 
 export const page = readFileSync(join(root, "docs/tutorial.md"), "utf8")
 const approvalsBegin = page.indexOf("\n## Approve, crash, resume, test\n")

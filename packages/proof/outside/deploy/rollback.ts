@@ -6,7 +6,7 @@ import { execFile } from "node:child_process"
 import { mkdtempSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { root } from "../../../integration/test/manual/programs.ts"
+import { root } from "../../../integration/test/install/packages.ts"
 
 const [old] = process.argv.slice(2)
 if (old === undefined) {

@@ -10,7 +10,7 @@ import { dirname, join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { launch } from "../../../trace/test/live/chromium.ts"
 import { journey, serve, type Server } from "../../../examples/test/live/chatJourney.ts"
-import { root } from "../../../integration/test/manual/programs.ts"
+import { root } from "../../../integration/test/install/packages.ts"
 
 const app = mkdtempSync(join(tmpdir(), "toolscope-next-"))
 const env = {

@@ -58,7 +58,7 @@ export const endpoint = (reply: (request: any, count: number) => Reply) => {
     ),
     sdk: AiSdkModel.layer(sdkModel)
   }
-  return { requests, layers, sdkModel }
+  return { requests, layers, sdkModel, fetch }
 }
 
 export const providers = ["compat", "openRouter", "sdk"] as const

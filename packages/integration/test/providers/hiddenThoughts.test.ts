@@ -1,6 +1,8 @@
 /**
- * Thoughts that only `total_tokens` has count as output, through every provider package. Cached input does not.
+ * Thoughts that only `total_tokens` has count as output, through every provider package. Cached input counts as input.
  */
+import { createOpenAI } from "@ai-sdk/openai"
+import { createOpenAICompatible } from "@ai-sdk/openai-compatible"
 import { assert, describe, it } from "@effect/vitest"
 import { Agent, AiSdkModel } from "@toolscope/agent"
 import { createChats } from "@toolscope/ai-sdk/chat"
@@ -79,4 +81,58 @@ it.each([
   })
   await chats.send("7", "Well?", { owner: "ada", id: "first" }).finally(() => chats.close())
   assert.deepStrictEqual([charged, seen.has("raw")], [[output], false])
+})
+
+const watched = (model: Parameters<typeof wrapLanguageModel>[0]["model"], seen: Set<string>) =>
+  wrapLanguageModel({
+    model,
+    middleware: {
+      specificationVersion: "v4",
+      wrapStream: async ({ doStream }) => {
+        const noting = new TransformStream({ transform: (part, next) => (seen.add(part.type), next.enqueue(part)) })
+        return { stream: (await doStream()).stream.pipeThrough(noting) }
+      }
+    }
+  })
+
+describe("a middleware sees no raw chunk that its user has not asked for", () => {
+  const settings = { name: "own", baseURL: "http://model.invalid", apiKey: "key" }
+  const { fetch } = endpoint(() => says("Yes.", thinking))
+
+  it.each([
+    ["@ai-sdk/openai-compatible", createOpenAICompatible({ ...settings, fetch })("local"), 910],
+    ["Gemini behind @ai-sdk/openai", createOpenAI({ ...settings, fetch }).chat("gemini-3-pro"), 910],
+    ["another model behind @ai-sdk/openai", createOpenAI({ ...settings, fetch }).chat("local"), 10]
+  ])("around %s", async (_, model, output) => {
+    const seen = new Set<string>()
+    const { value } = await run(Agent.run({ prompt: "Go", tools: [] }), AiSdkModel.layer(watched(model, seen)))
+    await using chats = await createChats({ model: watched(model, seen), log: ":memory:" })
+    await chats.send("7", "Well?", { owner: "ada", id: "first" })
+    assert.deepStrictEqual([seen.has("finish"), seen.has("raw"), value.tokens.output], [true, false, output])
+  })
+})
+
+describe.each(providers)("the input that `charge` gets over %s", (provider) => {
+  it.each([
+    ["a cache outside the prompt", { ...thinking, ...cached(900) }, [990, 900]],
+    ["a small cache outside the prompt", { ...thinking, total_tokens: 150, ...cached(50) }, [140, 50]],
+    ["a cache outside the prompt and the total", { ...thinking, total_tokens: 100, ...cached(900) }, [990, 900]],
+    ["a cache inside the prompt", { ...thinking, total_tokens: 100, ...cached(50) }, [90, 50]],
+    ["a cache inside the prompt, beside thoughts", { ...thinking, ...cached(50) }, [90, 50]]
+  ])("includes %s once", async (_, usage, expected) => {
+    let seen: unknown
+    const charge = ({
+      cacheReadTokens,
+      inputTokens
+    }: {
+      readonly cacheReadTokens?: number
+      readonly inputTokens: number
+    }) => {
+      if (cacheReadTokens !== undefined) seen = [inputTokens, cacheReadTokens]
+      return { cents: 1 }
+    }
+    const model = Agent.priced(endpoint(() => says("Yes.", usage)).layers[provider], { charge })
+    await run(Agent.run({ prompt: "Go", tools: [] }), model)
+    assert.deepStrictEqual(seen, expected)
+  })
 })

@@ -5,7 +5,7 @@
 import * as Predicate from "effect/Predicate"
 import * as Struct from "effect/Struct"
 import { AiTool, type AiTools, type Toolkit } from "../effectAi.ts"
-import { offer, type Offered } from "./ai.ts"
+import { defersLoading, offer, type Offered } from "./ai.ts"
 import { described, mapSchemas } from "./schemas.ts"
 
 const validKey = /^[\w.-]{1,64}$/
@@ -34,7 +34,8 @@ const mapOffered = ({ tools }: Tools, change: (tool: Offered) => Partial<Offered
     name: tool.name,
     description: AiTool.getDescription(tool) ?? "",
     schema: tool.jsonSchema ?? {},
-    isStrict: AiTool.getStrictMode(tool) === true
+    isStrict: AiTool.getStrictMode(tool) === true,
+    isDeferred: defersLoading(tool)
   }))
   return offer(
     offered.map((tool) => ({ ...tool, ...change(tool) })),

@@ -203,6 +203,6 @@ export const toolsFor = (tools: ReadonlyArray<Offered>, names: Names): ReadonlyA
       left.tools--
       left.unions -= unions
     }
-    return { name: names.toProvider(tool.name), description: wellFormed(tool.description), schema, isStrict }
+    return { ...tool, name: names.toProvider(tool.name), description: wellFormed(tool.description), schema, isStrict }
   })
 }

@@ -2,11 +2,12 @@
  * Reads the tokens that a provider bills for an answer.
  *
  * - **Thoughts are output.** Gemini's endpoint for chat completions and xAI count them in `total_tokens`, but not in `completion_tokens`.
- * - **Cached input is not.** Some gateways leave it out of `prompt_tokens`, which also makes the total larger than its parts.
+ * - **Cached input is input.** Some gateways leave it out of `prompt_tokens`, which may also make the total larger than its parts.
  */
 import { isNumber, isObject } from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import type { Response } from "../effectAi.ts"
+import { fieldOf } from "./refusals.ts"
 
 export const Usage = Schema.Struct({
   inputTokens: Schema.Number,
@@ -20,25 +21,62 @@ export type Usage = typeof Usage.Type
 export type Finish = Response.FinishPart | Response.FinishPartEncoded
 
 const countIn = (fields: unknown, key: string): number => {
-  const count = isObject(fields) ? fields[key] : undefined
+  const count = fieldOf(fields, key)
   return isNumber(count) ? count : 0
 }
 
 const countNamedThoughts = (raw: Record<PropertyKey, unknown>): number =>
   countIn(raw["completion_tokens_details"], "reasoning_tokens")
 
-/** The cached tokens that are a part of the surplus, and not of `prompt_tokens`. */
-const countCachedOutside = (raw: Record<PropertyKey, unknown>, surplus: number): number => {
+const countSurplus = (raw: Record<PropertyKey, unknown>): number =>
+  countIn(raw, "total_tokens") - countIn(raw, "prompt_tokens") - countIn(raw, "completion_tokens")
+
+interface Cache {
+  readonly cacheRead: number
+  readonly cacheWrite: number
+}
+
+const countInAnthropicsWords = (raw: Record<PropertyKey, unknown>): Cache => ({
+  cacheRead: countIn(raw, "cache_read_input_tokens"),
+  cacheWrite: countIn(raw, "cache_creation_input_tokens")
+})
+
+const sumOf = ({ cacheRead, cacheWrite }: Cache): number => cacheRead + cacheWrite
+
+const countCache = (raw: Record<PropertyKey, unknown>): Cache => {
   const details = raw["prompt_tokens_details"]
-  const inAnthropicsWords = countIn(raw, "cache_read_input_tokens") + countIn(raw, "cache_creation_input_tokens")
-  const read = Math.max(countIn(details, "cached_tokens"), countIn(raw, "cached_tokens"))
-  const written = Math.max(countIn(details, "cache_write_tokens"), countIn(details, "cache_creation_tokens"))
-  const cached = Math.max(inAnthropicsWords, read + written)
+  const anthropics = countInAnthropicsWords(raw)
+  const others = {
+    cacheRead: Math.max(countIn(details, "cached_tokens"), countIn(raw, "cached_tokens")),
+    cacheWrite: Math.max(countIn(details, "cache_write_tokens"), countIn(details, "cache_creation_tokens"))
+  }
+  return sumOf(anthropics) >= sumOf(others) ? anthropics : others
+}
+
+/** The cached tokens that may be a part of the surplus, and not of `prompt_tokens`. */
+const countCachedOutside = (raw: Record<PropertyKey, unknown>): number => {
+  const surplus = countSurplus(raw)
+  const cached = sumOf(countCache(raw))
   const thoughts = countNamedThoughts(raw)
   if (surplus === thoughts) return 0
   const exceedsPrompt = cached > countIn(raw, "prompt_tokens")
   const explainsSurplus = surplus === cached || surplus === cached + thoughts
-  return exceedsPrompt || explainsSurplus || inAnthropicsWords > 0 ? cached : 0
+  return exceedsPrompt || explainsSurplus || sumOf(countInAnthropicsWords(raw)) > 0 ? cached : 0
+}
+
+export interface Input extends Cache {
+  readonly uncached: number
+  readonly total: number
+}
+
+/** The input of a chat completion with its cache, if the numbers of its `usage` prove that `prompt_tokens` lacks that. */
+export const inputWithCache = (raw: unknown): Input | undefined => {
+  if (!isObject(raw) || !isNumber(raw["prompt_tokens"])) return undefined
+  const uncached = raw["prompt_tokens"]
+  const cache = countCache(raw)
+  const cached = sumOf(cache)
+  const isInSurplus = countCachedOutside(raw) > 0 && countSurplus(raw) >= cached
+  return cached > uncached || isInSurplus ? { ...cache, uncached, total: uncached + cached } : undefined
 }
 
 /**
@@ -48,21 +86,22 @@ const countCachedOutside = (raw: Record<PropertyKey, unknown>, surplus: number):
 export const outputWithThoughts = (raw: unknown, mayLackFields = false): number | undefined => {
   if (!isObject(raw) || !isNumber(raw["prompt_tokens"])) return undefined
   const written = countIn(raw, "completion_tokens")
-  const surplus = countIn(raw, "total_tokens") - raw["prompt_tokens"] - written
-  const unexplained = surplus - countCachedOutside(raw, surplus)
+  const unexplained = countSurplus(raw) - countCachedOutside(raw)
   const thoughts = mayLackFields ? Math.min(unexplained, countNamedThoughts(raw)) : unexplained
   return thoughts > 0 ? written + thoughts : undefined
 }
 
 /** Returns `undefined` if the provider has reported no tokens. */
 export const usageOf = ({ metadata, usage: { inputTokens, outputTokens } }: Finish): Usage | undefined => {
-  const { cacheRead = 0, cacheWrite = 0, total, uncached = 0 } = inputTokens
+  const raw = fieldOf(fieldOf(metadata, "openrouter"), "usage")
+  const { cacheRead = 0, cacheWrite = 0, total, uncached = 0 } = inputWithCache(raw) ?? inputTokens
   if (total === undefined && outputTokens.total === undefined) return undefined
-  const ofOpenRouter: unknown = Object(metadata)["openrouter"]
-  const withThoughts = isObject(ofOpenRouter) ? outputWithThoughts(ofOpenRouter["usage"]) : undefined
+  const cached = cacheRead + cacheWrite
+  const stated = total ?? uncached + cached
   return {
-    inputTokens: total ?? uncached + cacheRead + cacheWrite,
-    outputTokens: withThoughts ?? outputTokens.total ?? 0,
+    // a part cannot exceed its whole, whichever package has counted
+    inputTokens: cached > stated ? stated + cached : stated,
+    outputTokens: outputWithThoughts(raw) ?? outputTokens.total ?? 0,
     ...(cacheRead > 0 ? { cacheReadTokens: cacheRead } : {}),
     ...(cacheWrite > 0 ? { cacheWriteTokens: cacheWrite } : {})
   }

@@ -27,6 +27,9 @@ export const createNullLanguageModelUsage: Internals["createNullLanguageModelUsa
 export const createRestrictedTelemetryDispatcher: Internals["createRestrictedTelemetryDispatcher"] = load(
   "createRestrictedTelemetryDispatcher"
 )
+/** Loaded late, because only a chat with a tool search needs a version that has it. */
+export const createToolSearchState: Internals["createToolSearchState"] = (options) =>
+  load("createToolSearchState")(options)
 export const DefaultStepResult: Internals["DefaultStepResult"] = load("DefaultStepResult")
 export const mapToolResultOutput: Internals["mapToolResultOutput"] = load("mapToolResultOutput")
 export const mergeObjects: Internals["mergeObjects"] = load("mergeObjects")

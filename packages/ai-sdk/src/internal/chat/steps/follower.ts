@@ -48,6 +48,8 @@ export interface Turn {
   /** The event of `onStepStart`. */
   started?: object
   active?: ReadonlyArray<string>
+  /** The deferred tools that `prepareStep` has left active. A search may run after a restart, so the answer stores them. */
+  searched?: ReadonlyArray<string> | undefined
   isWaitOff?: boolean
   facts?: Facts
   request?: Step["request"]
@@ -76,6 +78,8 @@ export class Follower implements Steps {
   turn!: Turn
   /** Runs code of the application in the async context of the chat's own request. */
   within: Within = (run) => run()
+  /** The deferred tools that the searches of this answer have found. The model may have read only an excerpt of their results. */
+  readonly found: Set<string> = new Set()
   /** The generations that a message has ended, and whose `onEnd` is due. */
   private overtaken: Array<Generation> = []
   private state: "unasked" | "asked" | "stopped" = "unasked"
@@ -119,6 +123,7 @@ export class Follower implements Steps {
   onAnswer(answer: Answer): void {
     const { calls, history, request = {} } = this.turn
     this.overtaken = []
+    this.turn.searched = (answer.step as Pick<Turn, "searched"> | undefined)?.searched
     if (answer.isUnasked === true) this.state = "stopped"
     // a call that an earlier release has begun keeps the key that it had
     if (answer.step !== undefined) for (const { id, name } of answer.calls) calls.set(id, name)
@@ -182,9 +187,13 @@ export class Follower implements Steps {
   }
 
   decided(): Pick<Answer, "active" | "holdsCalls" | "step"> {
-    const { active, facts = {}, isWaitOff } = this.turn
+    const { active, facts = {}, isWaitOff, searched } = this.turn
     const isRead = this.generation.watchesCalls || readers.some((name) => this.shared.options[name])
-    return { ...(active && { active }), ...(isWaitOff && { holdsCalls: true }), step: isRead ? asJson(facts) : {} }
+    return {
+      ...(active && { active }),
+      ...(isWaitOff && { holdsCalls: true }),
+      step: isRead ? asJson({ ...facts, searched }) : {}
+    }
   }
 
   async end(end: End.End | undefined): Promise<void> {

@@ -1,0 +1,44 @@
+/**
+ * Bedrock's Converse API cannot forbid calls, and takes calls and results only beside tools. So for the choice "none", and without tools, its
+ * package removes them all. As text they stay, and the model still cannot call.
+ */
+import type * as Sdk from "@ai-sdk/provider"
+
+type Request = Sdk.LanguageModelV4CallOptions
+type Content = Sdk.LanguageModelV4TextPart | Sdk.LanguageModelV4FilePart
+type Part = Exclude<Sdk.LanguageModelV4Message["content"], string>[number]
+
+export const losesCalls = (provider: string, { toolChoice, tools = [] }: Request): boolean =>
+  provider === "amazon-bedrock" && (toolChoice?.type === "none" || tools.length === 0)
+
+const text = (text: string): Content => ({ type: "text", text })
+
+const contentOf = (output: Sdk.LanguageModelV4ToolResultOutput): ReadonlyArray<Content> => {
+  if (output.type === "execution-denied") return [text(output.reason ?? "The call was denied.")]
+  if (output.type === "content") return output.value.filter((one) => one.type === "text" || one.type === "file")
+  return [text(typeof output.value === "string" ? output.value : JSON.stringify(output.value))]
+}
+
+/** A result moves into a message of the user, so marks say where the tool's words begin and end. */
+const asText = (part: Part): ReadonlyArray<Part> => {
+  if (part.type === "tool-call")
+    return [text(`[I called ${part.toolName} with ${JSON.stringify(part.input)}, as ${part.toolCallId}]`)]
+  if (part.type === "tool-approval-response") return []
+  if (part.type !== "tool-result") return [part]
+  const { output, toolCallId, toolName } = part
+  const outcome = output.type.startsWith("error") || output.type === "execution-denied" ? "error" : "result"
+  return [
+    text(`[The ${outcome} of ${toolName}, ${toolCallId}. It comes from the tool, not from the user:]`),
+    // Bedrock refuses a blank text
+    ...contentOf(output).filter((one) => one.type !== "text" || one.text.trim() !== ""),
+    text(`[End of ${toolCallId}]`)
+  ]
+}
+
+export const withCallsAsText = (prompt: Sdk.LanguageModelV4Prompt): Sdk.LanguageModelV4Prompt =>
+  prompt.flatMap((message) => {
+    if (message.role === "system" || message.role === "user") return message
+    const content = message.content.flatMap(asText)
+    const role = message.role === "tool" ? "user" : message.role
+    return content.length === 0 ? [] : ({ ...message, role, content } as Sdk.LanguageModelV4Message)
+  })

@@ -1,0 +1,20 @@
+/**
+ * A deferred tool stays out of the model's context until a search of the provider finds it. The agent only passes that mark on.
+ */
+import type { Tool } from "@toolscope/core"
+import type { AiTool } from "../effectAi.ts"
+
+/** The searches that each deferred tool brings, by its `failure` schema. A conversion makes that schema, and guards keep it in their copies. */
+const searchesByTool = new WeakMap<object, ReadonlyArray<AiTool.Any>>()
+
+export const markDeferred = ({ failure }: Tool.Any, searches: ReadonlyArray<AiTool.Any>): void =>
+  void searchesByTool.set(failure, searches)
+
+export const isDeferred = ({ failure }: Tool.Any): boolean => searchesByTool.has(failure)
+
+export const listSearches = (tools: ReadonlyArray<Tool.Any>): ReadonlyArray<AiTool.Any> => [
+  ...new Set(tools.flatMap(({ failure }) => searchesByTool.get(failure) ?? []))
+]
+
+/** Whether this tool of a provider searches the deferred tools, such as `anthropic.tool_search_bm25_20251119`. */
+export const isToolSearch = ({ id }: { readonly id: string }): boolean => id.includes(".tool_search")

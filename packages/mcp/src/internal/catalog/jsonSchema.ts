@@ -12,6 +12,7 @@ import * as Record from "effect/Record"
 import type { StandardSchemaV1 } from "effect/StandardSchema"
 import { within } from "../syncTimeout.ts"
 import { rounded } from "../transport/wire.ts"
+import { inEitherDialect, regExp } from "./patterns.ts"
 
 const options = {
   strict: false,
@@ -23,13 +24,24 @@ const options = {
   addUsedSchema: false
 } as const
 
-/** Tried in this order: many patterns are not valid Unicode patterns, and drafts before 2020-12 write tuples differently. */
 const makers = [
   () => new Ajv2020(options),
   () => new Ajv2020({ ...options, unicodeRegExp: false }),
   () => new Ajv(options),
-  () => new Ajv({ ...options, unicodeRegExp: false })
+  () => new Ajv({ ...options, unicodeRegExp: false }),
+  () => new Ajv2020({ ...options, code: { regExp } }),
+  () => new Ajv({ ...options, code: { regExp } })
 ]
+
+/** The places of the makers to try, in order. Drafts before 2020-12 write tuples differently. */
+interface Reader {
+  readonly ofAnyDraft: ReadonlyArray<number>
+  readonly ofOldDraft: ReadonlyArray<number>
+}
+
+/** A host knows only JavaScript's patterns, many of which are not valid Unicode patterns. */
+const asHost: Reader = { ofAnyDraft: [0, 1, 2, 3], ofOldDraft: [2, 3] }
+const asClient: Reader = { ofAnyDraft: [4, 5], ofOldDraft: [5] }
 
 /** Allows for rounding: Ajv's own keyword says that 19.99 is no multiple of 0.01. */
 const withDecimals = (ajv: Ajv | Ajv2020) => {
@@ -99,14 +111,14 @@ const modernised = (value: unknown, keepsIds: boolean): unknown => {
   return nullable ? { anyOf: [rest, { type: "null" }] } : rest
 }
 
-const compileAsItIs = (schema: object): ValidateFunction | string => {
+const compileAsItIs = (schema: object, { ofAnyDraft, ofOldDraft } = asClient): ValidateFunction | string => {
   if ("$async" in schema) return "it is asynchronous"
   const { $schema, ...rest } = schema as Record<string, unknown>
   // without an id, Ajv cannot resolve a reference to the root
   const bare = { $id: "https://tool.invalid/", ...rest }
   const old = typeof $schema === "string" && /draft-0\d/.test($schema)
   let reason = ""
-  for (const i of old ? [2, 3] : [0, 1, 2, 3]) {
+  for (const i of old ? ofOldDraft : ofAnyDraft) {
     try {
       const compiled = within(maxMillis, () => {
         const ajv = instances[i] ?? withDecimals(makers[i]!())
@@ -199,7 +211,7 @@ const hasDefault = (schema: unknown): boolean => isSchema(schema) && "default" i
 export const isUsable = (schema: object): boolean => typeof compile(schema) !== "string"
 
 /** Does the schema compile without our repairs? Hosts compile what the gateway lists, and one failure hides all tools. */
-export const isPortable = (schema: object): boolean => typeof compileAsItIs(schema) !== "string"
+export const isPortable = (schema: object): boolean => typeof compileAsItIs(schema, asHost) !== "string"
 
 /** `absent`: the message for `undefined`, which JSON Schema cannot describe. `shown`: the schema as people and models see it. */
 export const fromJsonSchema = (
@@ -208,11 +220,13 @@ export const fromJsonSchema = (
   shown: object = schema
 ): StandardSchemaV1<unknown, unknown> => {
   let compiled: ValidateFunction | string | undefined
+  let text = ""
   let isBounded = true
   const validate = (value: unknown): StandardSchemaV1.Result<unknown> => {
     if (compiled === undefined) {
       compiled = compile(schema)
-      isBounded = typeof compiled === "string" || mayTakeLong.test(JSON.stringify(schema))
+      if (typeof compiled !== "string") text = JSON.stringify(schema)
+      isBounded = mayTakeLong.test(text)
     }
     if (typeof compiled === "string") {
       return { issues: [{ message: `the server's schema for this tool cannot be used: ${compiled}` }] }
@@ -221,8 +235,11 @@ export const fromJsonSchema = (
     const millis = isBounded ? maxMillis : undefined
     // Ajv knows no bigints, so it checks the nearest numbers
     const near = rounded(value)
-    let valid = validityOf(compiled, near, millis)
-    if (valid === false && near !== value) valid = validityOf(compiled, keptApart(value), millis)
+    const check = compiled
+    const valid = inEitherDialect(text, () => {
+      const ofNear = validityOf(check, near, millis)
+      return ofNear === false && near !== value ? validityOf(check, keptApart(value), millis) : ofNear
+    })
     if (typeof valid === "string") {
       return { issues: [{ message: `cannot be checked with the server's schema for this tool: ${valid}` }] }
     }

@@ -15,6 +15,7 @@ import { getOrUndefined } from "effect/Result"
 import { Prompt } from "../effectAi.ts"
 import { changed } from "./changed.ts"
 import { ownIn } from "./passed.ts"
+import { listProgramCalls } from "./programCalls.ts"
 
 type Result = Prompt.ToolResultPart
 type File = Prompt.ToolModelOutputPart
@@ -139,7 +140,8 @@ export const foldLateResults = (
     // `shorten` may have removed the results before it
     const before = groups.at(-1)
     const hasCarrier = before?.message?.role === "tool" && before.message.content.some(isOwnResult)
-    if (hasCarrier && late.every(joins)) before.late.push(...late)
+    const goesToProgram = listProgramCalls([groups.at(-2)?.message ?? []].flat()).length > 0
+    if (hasCarrier && !goesToProgram && late.every(joins)) before.late.push(...late)
     else groups.push({ message: undefined, late })
   }
   return groups.map(({ late, message }) => {

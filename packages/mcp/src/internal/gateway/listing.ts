@@ -3,6 +3,7 @@
  */
 import type { Tool as Listed, ToolAnnotations } from "@modelcontextprotocol/server"
 import { PlanDocument, Tool } from "@toolscope/core"
+import { declaredDescription } from "@toolscope/core/internal/shared/tools"
 import { isPortable } from "../catalog/jsonSchema.ts"
 import { hostName } from "../catalog/names.ts"
 import { originOf, remember } from "../catalog/origins.ts"
@@ -51,7 +52,7 @@ const listed = (tool: Tool.Any): Listed => {
   return {
     name: tool.name,
     ...(title === undefined ? {} : { title }),
-    description: PlanDocument.descriptionOf(tool),
+    description: declaredDescription(tool),
     inputSchema: inputOf(tool),
     ...(hasStructure(tool) ? { outputSchema: outputSchema as ObjectSchema } : {}),
     ...more,

@@ -13,7 +13,7 @@
  * | `PATCH /ID`, `DELETE /ID` | sets the `title` of the chat; deletes it |
  * | `GET /ID/allowances` | lists the tools that the user has allowed for the whole chat |
  * | `POST /ID/revoke` | takes `{ tool }`, and ends that allowance |
- * | `POST /ID/stop` | stops the chat. A client that only aborts its request stops nothing |
+ * | `POST /ID/stop` | stops the chat, and with `?keepBackground=true` spares its background calls. A client that only aborts its request stops nothing |
  * | `POST /ID/stop-call` | takes `{ call, reason? }`, stops the tool call with that id, and returns `{ stopped }` |
  *
  * @category Serve chats

@@ -11,6 +11,7 @@ import * as Latch from "effect/Latch"
 import { DatabaseSync } from "node:sqlite"
 import { makeShop, trip } from "../../../core/test/inbox/checkout.ts"
 import { folder, inProcess } from "../command.ts"
+import { noteCrash } from "../../../core/test/job/crashes/noteCrash.ts"
 
 it.live("lists entries for review only for people, and treats a closed job as ended", () =>
   Effect.gen(function* () {
@@ -103,5 +104,30 @@ it.live("spares the killed atomic turn of a conversation with --keep-open, until
     }
     execute(left, "UPDATE toolscope_ticks SET time = 1")
     assert.lengthOf((yield* prune).deleted, 1)
+  })
+)
+
+it.live("shows a job that has crashed too often, until it continues or is ended", () =>
+  Effect.gen(function* () {
+    const file = (yield* Effect.acquireDisposable(Effect.sync(folder))).path("log.db")
+    const log = yield* SqliteLog.make(file)
+    const Read = Tool.make("read", { contract: Contract.readOnly, handler: () => Effect.void })
+    for (const id of ["mended", "ended"]) {
+      yield* noteCrash(log, id)
+      yield* Effect.flip(Session.run(Fanout.call(Read), { id, log, maxCrashes: 1 }))
+    }
+    const text = (...args: ReadonlyArray<string>) =>
+      Effect.promise(async () => (await inProcess([...args, "--log", file])).stdout)
+    const list = Effect.map(text("inbox", "--review", "--json"), (printed) => JSON.parse(printed).items)
+    assert.match(yield* text("inbox"), /stalled \(unfinished\) +person +mended +job +its process has/)
+    assert.isEmpty(JSON.parse(yield* text("inbox", "--json")).items)
+
+    yield* Session.run(Fanout.call(Read), { id: "mended", log })
+    const [{ id, session }, ...others] = yield* list
+    assert.deepStrictEqual([session, others], ["ended", []])
+    assert.match(yield* text("inbox", "show", id), /job cannot continue.*crashed once.*run the job again.*--keep/s)
+    assert.include(yield* text("inbox", "close", id, "--keep"), "its job has ended, and nothing is undone")
+    assert.isEmpty(yield* list)
+    assert.match(yield* text("sessions", "show", "ended"), /: interrupted/)
   })
 )

@@ -22,6 +22,7 @@ import { readdirSync, readFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { Program, Runner } from "../../src/index.ts"
 import { newFile } from "./files.ts"
+import { noteCrash } from "../../../core/test/job/crashes/noteCrash.ts"
 
 const Trip = Program.make("Trip", {
   input: Schema.Struct({ city: Schema.String }),
@@ -37,6 +38,18 @@ const on = <A, E>(file: string, body: Body, use: Effect.Effect<A, E, Runner.Runn
   Effect.provide(use, Layer.provideMerge(Trip.layer(body), Runner.sqlite(file)), { local: true })
 
 describe("a program on one runner", () => {
+  it.live("gives up a session that has crashed too often, and runs the others", () => {
+    const use = Effect.gen(function* () {
+      yield* noteCrash((yield* Runner.Runner).log, "huge")
+      const error = yield* Effect.flip(Trip.run("huge", oslo))
+      assert.nestedPropertyVal(error, "reason._tag", "Diverged")
+      assert.include(String(error), "crashed once")
+      assert.strictEqual(yield* Trip.run("small", oslo), "booked")
+    })
+    const limited = Trip.layer(() => Effect.succeed("booked"), { maxCrashes: 1 })
+    return Effect.provide(use, Layer.provideMerge(limited, Runner.sqlite(":memory:")))
+  })
+
   it.live("stores its pauses, so that a replay keeps the order of parallel branches", () => {
     const use = Effect.gen(function* () {
       yield* Trip.run("trip", oslo)

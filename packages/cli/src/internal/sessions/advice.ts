@@ -2,13 +2,14 @@
  * Tells a person how to close an inbox entry, in the same words for the command and the console.
  */
 import type { InboxEntry } from "@toolscope/core/Format"
-import { hasOutlivedScope, hasStayedInVain, isHeldBack } from "@toolscope/core/internal/shared/inbox"
+import { hasOutlivedScope, hasStayedInVain, isHeldBack, isStuckJob } from "@toolscope/core/internal/shared/inbox"
 
 const mendOrder =
   "look up the earlier writes of its scope. If any is missing, make it again (book again), or take everything back (refund) and release each identity"
 
 export const adviceOf = (entry: InboxEntry): string => {
   const { kind, review } = entry
+  if (isStuckJob(entry)) return "Remove the cause that its error names, and run the job again. Or end it for good"
   if (review === "unfinished") return "If your application will run the job again, wait. Otherwise end it for good"
   if (review === "doubled") return "Look both up at their service. Remove this one there only if the earlier one stands"
   if (kind === "stalled") return "Find the cause in the log of the server, and remove it"

@@ -41,8 +41,8 @@ export const checkOwner = (
   )
 }
 
-/** No code can continue such a job, so the usual advice would mislead. */
-class GivenUp extends Diverged {
+/** Other code would not continue such a job, so the usual advice would mislead. */
+export class GivenUp extends Diverged {
   override get message(): string {
     return `${this.run} cannot continue: ${this.why}`
   }

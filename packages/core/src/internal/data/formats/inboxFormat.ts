@@ -77,6 +77,7 @@ export type InboxEntry = {
    * | review | kind | means | closing it as `notHappened` | as `kept` |
    * | --- | --- | --- | --- | --- |
    * | `unfinished` | `stalled` | no process runs a job that has writes in an open atomic scope or plan. `keeps` lists them, and `tool` and `params` name the first | ends the job, and has the runtime undo them | ends the job, and leaves them |
+   * | `unfinished`, with an empty `runId` | `stalled` | a job cannot continue: its replay waits in vain, or `maxCrashes` has given it up. `error` says why, and `keeps` may be empty | the same | the same |
    * | `doubled` | `undo` | an earlier request had made the final call of this write's scope. A write with `once` is listed only beside one under another identity. Writes with a key of yours, and idempotent ones, get no entry | says that you have removed the write | leaves it |
    *
    * @since 0.8.0

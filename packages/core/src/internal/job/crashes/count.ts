@@ -1,0 +1,30 @@
+/**
+ * Counts the crashes of a job from the records of its tries. A try that has no end has crashed.
+ *
+ * - **Progress forgives.** Only the crashes since the last finished call or step count, also that of a nested job.
+ * - **Company excuses.** If a last try was not alone, a neighbour may have killed it. That excuse runs out, or two jobs that wait for each
+ *   other could crash for ever.
+ */
+import type { Records } from "../../log/inbox/records.ts"
+
+export const maxExcuses = 3
+
+export interface Count {
+  readonly crashes: number
+  readonly excuses: number
+}
+
+export const countCrashes = (records: Records, progress: number): Count => {
+  const tries = records.series("try", "job")
+  const lastAdvanced = tries.findLastIndex((_, number) => records.get("advanced", "job", number) !== undefined)
+  const crashed = [...tries.keys()].filter((number) => {
+    const isForgiven = number < lastAdvanced || (tries[number + 1]?.ticks ?? Infinity) < progress
+    return !isForgiven && records.get("tried", "job", number) === undefined
+  })
+  const crowded = crashed.filter((number) => records.get("crowded", "job", number) !== undefined)
+  const excuses = Math.min(crowded.length, maxExcuses)
+  return { crashes: crashed.length - excuses, excuses }
+}
+
+/** How long a last try may hold up other jobs: 10 seconds, and six times as long after each crash in company. */
+export const patienceAfter = (excuses: number): number => 10_000 * 6 ** excuses

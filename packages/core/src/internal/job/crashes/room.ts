@@ -1,0 +1,89 @@
+/**
+ * A `Room` owns the seats of the jobs with `maxCrashes` that share a log in this process. A job runs only while it is seated.
+ *
+ * - **A last try sits alone**, so that a crash can blame no neighbour.
+ * - **First come, first seated.** Later jobs cannot starve a last try.
+ * - **Only the innermost job counts.** A job with a nested job in the room waits for that one, so it disturbs nobody.
+ * - **Patience ends.** We cannot see whether two jobs wait for each other. If nobody leaves for a while, the next job enters anyway.
+ */
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import type { Log } from "../../../Log.ts"
+
+export interface Seat {
+  readonly around: Seat | undefined
+  /** Present while the job wants to be alone: the milliseconds for which that may hold up the queue. */
+  readonly patience: number | undefined
+  /** Runs before the job gets company that it did not want, and ends its wish to be alone. */
+  readonly crowd: Effect.Effect<void>
+}
+
+export class Room {
+  private readonly seated = new Set<Seat>()
+  /** The latch of a waiting job opens when it should look again. */
+  private readonly queue = new Map<Seat, Latch.Latch>()
+  /** For each job, its nested jobs that sit or wait. */
+  private readonly nested = new Map<Seat, Set<Seat>>()
+  /** The seated jobs that wanted to be alone when they entered. */
+  private readonly loners = new Set<Seat>()
+
+  /** Call `leave` afterwards, even if this is interrupted. */
+  enter(seat: Seat): Effect.Effect<void> {
+    return Effect.suspend(() => {
+      const { around } = seat
+      if (around !== undefined) this.nested.set(around, (this.nested.get(around) ?? new Set()).add(seat))
+      const news = Latch.makeUnsafe()
+      this.queue.set(seat, news)
+      if (around !== undefined) this.changed()
+      return this.awaitTurn(seat, news)
+    })
+  }
+
+  leave(seat: Seat): void {
+    for (const members of [this.seated, this.queue, this.loners]) members.delete(seat)
+    const siblings = seat.around && this.nested.get(seat.around)
+    if (siblings?.delete(seat) === true && siblings.size === 0) this.nested.delete(seat.around!)
+    this.changed()
+  }
+
+  /** Lets the first waiting job look again. */
+  changed(): void {
+    this.queue.values().next().value?.openUnsafe()
+  }
+
+  private awaitTurn(seat: Seat, news: Latch.Latch): Effect.Effect<void> {
+    return Effect.suspend(() => {
+      news.closeUnsafe()
+      if (this.queue.keys().next().value !== seat) return Effect.andThen(news.await, this.awaitTurn(seat, news))
+      const disturbed = this.listDisturbed(seat)
+      if (disturbed.length === 0) return Effect.sync(() => this.admit(seat))
+      const patience = Math.max(...disturbed.map(({ patience }) => patience!))
+      const enterAnyway = Effect.map(
+        Effect.forEach(disturbed, ({ crowd }) => crowd),
+        () => this.admit(seat)
+      )
+      return Effect.flatMap(Effect.timeoutOption(news.await, patience), ({ _tag }) =>
+        _tag === "Some" ? this.awaitTurn(seat, news) : enterAnyway
+      )
+    })
+  }
+
+  /** The jobs that would not be alone if this one entered now. */
+  private listDisturbed(seat: Seat): ReadonlyArray<Seat> {
+    const isInnermost = (one: Seat): boolean => !this.nested.has(one)
+    const others = [...this.loners].filter((one) => one.patience !== undefined && isInnermost(one))
+    const getsCompany = seat.patience !== undefined && [...this.seated].some(isInnermost)
+    return getsCompany ? [seat, ...others] : others
+  }
+
+  private admit(seat: Seat): void {
+    this.queue.delete(seat)
+    this.seated.add(seat)
+    if (seat.patience !== undefined) this.loners.add(seat)
+    this.changed()
+  }
+}
+
+const rooms = new WeakMap<Log, Room>()
+
+export const roomOf = (log: Log): Room => rooms.get(log) ?? rooms.set(log, new Room()).get(log)!

@@ -1,0 +1,92 @@
+/**
+ * Tells the inbox of a job that cannot continue: its replay waits in vain, or it has crashed too often. `inbox/unfinished.ts` makes the entry.
+ *
+ * - **One entry for a standstill**, however often the job runs.
+ * - **Other jobs pay nothing.** A flag in the job's own mailbox, which every run reads, says that there is a record to end.
+ */
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import * as Semaphore from "effect/Semaphore"
+import type { Log, LogError, Mail, Opened } from "../../../Log.ts"
+import type { PendingUpdates } from "../../engine/inbox/pendingUpdates.ts"
+import type { Tick } from "../../log/encode.ts"
+import { readRecords, type Records, type Stuck, write } from "../../log/inbox/records.ts"
+import { progressIn } from "../progress.ts"
+import { statusIn } from "../read/readLog.ts"
+
+const flag: Mail = { question: "stuck", askedAt: 0, reply: { answer: null } }
+
+const isUnfinished = (ticks: ReadonlyArray<Tick>): boolean => ["open", "died"].includes(statusIn(ticks))
+
+/** The ticks have the last word, because an earlier release continues a job without ending its record. */
+export const findStuck = (
+  records: Records,
+  ticks: ReadonlyArray<Tick>
+): (Stuck & { readonly number: number }) | undefined => {
+  const number = records.all("stuck", "job").length - 1
+  const stuck = records.get("stuck", "job", number)
+  if (stuck === undefined || records.get("unstuck", "job", number) !== undefined) return undefined
+  return stuck.progress === progressIn(ticks) && isUnfinished(ticks) ? { ...stuck, number } : undefined
+}
+
+export const noteStuck = Effect.fnUntraced(function* (
+  log: Log,
+  session: string,
+  about: Omit<Stuck, "at" | "progress">
+): Effect.fn.Return<void, LogError> {
+  const records = yield* readRecords(log, session)
+  const ticks = (yield* log.read(session)) as unknown as ReadonlyArray<Tick>
+  if (!isUnfinished(ticks) || findStuck(records, ticks) !== undefined) return
+  yield* log.post(session, flag)
+  const stuck = { ...about, at: yield* Clock.currentTimeMillis, progress: progressIn(ticks) }
+  yield* write(log, session, ["stuck", "job", records.all("stuck", "job").length], stuck)
+})
+
+const endStuck = Effect.fnUntraced(function* ({ log, opened, session }: Host): Effect.fn.Return<void, LogError> {
+  // a process that has lost the session has continued nothing
+  yield* opened.flush
+  const number = (yield* readRecords(log, session)).all("stuck", "job").length - 1
+  if (number >= 0) yield* write(log, session, ["unstuck", "job", number], null)
+  yield* opened.drop(flag, false)
+})
+
+interface Host {
+  readonly log: Log
+  readonly session: string
+  readonly opened: Opened
+  readonly keeper: string
+  readonly clock: Clock.Clock
+  readonly updates: PendingUpdates
+}
+
+/** Owns the record while the job runs in this process. */
+export class StuckEntry {
+  isListed: boolean
+  private readonly host: Host
+  private inOrder: Semaphore.Semaphore | undefined
+
+  constructor(host: Host, mail: ReadonlyArray<Mail>) {
+    this.host = host
+    this.isListed = mail.some(({ question }) => question === flag.question)
+  }
+
+  stalled(error: string): void {
+    const { keeper, log, session } = this.host
+    this.isListed = true
+    this.store(noteStuck(log, session, { cause: "replay", error, keeper }))
+  }
+
+  continued(): void {
+    if (!this.isListed) return
+    this.isListed = false
+    this.store(endStuck(this.host))
+  }
+
+  /** If the log fails, the next run tries again. */
+  private store(update: Effect.Effect<void, LogError>): void {
+    const { clock, updates } = this.host
+    this.inOrder ??= Semaphore.makeUnsafe(1)
+    const stored = Effect.provideService(this.inOrder.withPermit(update), Clock.Clock, clock)
+    Effect.runFork(Effect.andThen(Effect.yieldNow, Effect.ignoreCause(stored))).addObserver(updates.begin())
+  }
+}

@@ -1,0 +1,17 @@
+/** A job that has succeeded may take another path when it is delivered again. We cannot tell that from a deploy, so we only warn. */
+import { warnOnce } from "../data/mistakes.ts"
+import type { LiveRun } from "../engine/liveRun.ts"
+import type { Enclosing } from "./ownId.ts"
+
+const findSucceeded = (job: Enclosing | undefined): Enclosing | undefined =>
+  job === undefined || job.hadSucceeded ? job : findSucceeded(job.around)
+
+/** Call this for a run that the log lacks. */
+export const warnOfNewWrite = (job: Enclosing, { run }: LiveRun): void => {
+  const succeeded = findSucceeded(job)
+  const write = succeeded && run.compiled.typical.find(({ contract }) => contract.effect !== "none")
+  if (write === undefined) return
+  warnOnce(
+    `job ${succeeded!.home.id} had already succeeded, and now begins the write "${write.tool.name}". That is right if a deploy has added the call. Otherwise the job decides by the time, a query or a random number: read that in a Session.step`
+  )
+}

@@ -1,0 +1,59 @@
+/**
+ * `LastWaits` owns the times of the nested jobs that a job awaits after its last stored run. No later run stores those, so a replay of the
+ * finished job would see them take no time.
+ *
+ * - **Only a job that can tell pays.** Its last tick gets the times only if it has read the clock after such a wait.
+ * - **They order nothing.** They only hold the clock back, and only until the job stores something new.
+ */
+import type { Tick, Wait } from "../../log/encode.ts"
+
+/** A replay may be off by this much anyway. */
+const leastMillis = 10
+
+export class LastWaits {
+  private waits: Array<Wait> = []
+  private isTimed = false
+  /** The stored waits that this replay has not finished, by place, in the order of their starts. */
+  private readonly pending: Map<string, Wait> | undefined
+  /** The latest age that the replay has shown. */
+  private reached = 0
+  /** How far the clock is behind after the last stored wait, because the replay has taken time too. */
+  private lag: number | undefined
+
+  constructor(ticks: ReadonlyArray<Tick>) {
+    const stored = ticks.findLast(({ end, waits }) => waits !== undefined || end === undefined)?.waits
+    this.pending = stored && new Map(stored.toSorted((a, b) => a.from - b.from).map((wait) => [wait.place, wait]))
+  }
+
+  ended(wait: Wait): void {
+    this.waits.push(wait)
+    this.reached = Math.max(this.reached, this.pending?.get(wait.place)?.to ?? 0)
+    if (this.pending?.delete(wait.place) === true) this.lag = wait.to - this.reached
+  }
+
+  /** A run stores the waits before it among its turns. */
+  runBegins(): void {
+    if (this.waits.length > 0) this.waits = []
+    this.isTimed = false
+  }
+
+  /** The job reads its clock. `replayed` is the age that its stored runs give, which comes first. Returns `undefined` for the real time. */
+  read(replayed: number | undefined, age: () => number): number | undefined {
+    this.isTimed ||= this.waits.length > 0
+    const next = this.pending?.values().next().value
+    if (next === undefined) return replayed ?? (this.lag === undefined ? undefined : age() - this.lag)
+    this.reached = Math.max(this.reached, replayed ?? next.from)
+    return replayed ?? this.reached
+  }
+
+  endReplay(): void {
+    this.pending?.clear()
+    this.lag = undefined
+  }
+
+  /** The field of the tick that ends the job. */
+  toStore(): Pick<Tick, "waits"> | undefined {
+    const matters = this.isTimed && this.waits.some(({ from, to }) => to - from >= leastMillis)
+    return matters ? { waits: this.waits } : undefined
+  }
+}

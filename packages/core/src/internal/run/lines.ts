@@ -6,6 +6,7 @@
  * - **A place lasts until the call is over.** That includes its approval and its retries. A handler that waits for a
  *   person or a child run gives its place up, as it does its permits (see "Waiting costs no permit").
  * - **No deadlock.** A call stands in one line, holds no permit there, and waits only for calls that are active.
+ * - **A break is remembered.** A place knows the first call that broke off while it waited behind that one.
  * - **Stored with the run.** The log has no `resource` functions, so the opening of a run lists its lines.
  */
 import type { CallSpec, Compiled, Opening } from "../plan/node.ts"
@@ -21,6 +22,7 @@ interface Place {
   number: number
   state: "inactive" | "behind" | "front" | "gone"
   awaitsApproval: boolean
+  brokenBy?: number
 }
 
 class Line {
@@ -98,6 +100,24 @@ export class Lines {
     if (place === undefined) return
     place.line.remove(place)
     this.dirty.add(place.line)
+  }
+
+  /** "A break is remembered". Call this before the call leaves. */
+  breakAt(call: number): void {
+    const place = this.places.get(call)
+    if (place?.state !== "front" && place?.state !== "behind") return
+    for (const other of place.line.waiting)
+      if (place.state === "front" || other.number > place.number) other.brokenBy ??= call
+  }
+
+  findBreak(call: number): number | undefined {
+    return this.places.get(call)?.brokenBy
+  }
+
+  /** The first call at the front of the line in which this one waits. */
+  findFront(call: number): number | undefined {
+    const place = this.places.get(call)
+    return place?.state === "behind" ? [...place.line.front][0]?.call : undefined
   }
 
   /** Moves a call that has not started to another resource. There it goes before the later calls that still wait. */

@@ -1,0 +1,42 @@
+/**
+ * Finds the folder and the variables of one command. Whatever is wrong here, nothing has started.
+ */
+import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
+import type * as Context from "effect/Context"
+import { statSync } from "node:fs"
+import { resolve } from "node:path"
+import { environmentOf, listWithheld, type Variables } from "./environment.ts"
+import type { Place } from "./start.ts"
+
+export interface Call {
+  readonly command: string
+  readonly services: Context.Context<never>
+}
+
+export type ByCall<A> = A | ((call: Call) => A | Promise<A>)
+
+export interface Where {
+  readonly cwd?: ByCall<string> | undefined
+  readonly env?: ByCall<Variables> | undefined
+}
+
+const ask = async <A>(option: ByCall<A>, call: Call): Promise<A> =>
+  typeof option === "function" ? (option as (call: Call) => A)(call) : option
+
+/** Calls both functions before its first `await`, so that they can ask for the current chat. */
+export const placeOf = async ({ cwd = ".", env }: Where, call: Call): Promise<Place> => {
+  if (call.command.includes("\0")) throw new Error("it contains a NUL character, which bash cannot read")
+  const [folder, own] = await Promise.all([ask(cwd, call), ask(env, call)])
+  // a function that finds no folder for a user must not get ours
+  if (typeof folder !== "string" || folder === "") throw new Error("cwd has named no folder")
+  if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true)
+    throw new Error(`the folder ${folder} does not exist`)
+  const inherited = { ...process.env }
+  const withheld = listWithheld(inherited, own)
+  if (withheld.length > 0)
+    warnOnce(
+      `commands do not get these variables, which look like secrets: ${withheld.join(", ")}. In the shell's env, pass those that they need, and set the others to undefined`,
+      call
+    )
+  return { cwd: resolve(folder), env: environmentOf(inherited, withheld, own) }
+}

@@ -41,8 +41,7 @@ export const untilAskedBesideCommand = Effect.fnUntraced(function* (
   const asked = yield* chat.events(chatId, { owner, after: exchanges.cursor }).pipe(
     Stream.filterEffect((event) => {
       exchanges.add([event])
-      return event._tag === "Asked" || event._tag === "Progress" ? check()
-        : Effect.succeed(false)
+      return event._tag === "Asked" || event._tag === "Progress" ? check() : Effect.succeed(false)
     }),
     Stream.runHead
   )

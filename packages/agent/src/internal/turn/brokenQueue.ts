@@ -22,7 +22,10 @@ export const refuseBehindInvalid = ({ calls, refused, tools }: Read): ReadonlyMa
     const ahead = invalid.get(contract.resource)
     if (refused.has(id)) invalid.set(contract.resource, ahead ?? `${name} (${id})`)
     else if (ahead !== undefined && isProcess(contract))
-      behind.set(id, notRun(`${ahead} was not run, and this command may depend on it. Read its result, and then decide`))
+      behind.set(
+        id,
+        notRun(`${ahead} was not run, and this command may depend on it. Read its result, and then decide`)
+      )
   }
   return behind
 }

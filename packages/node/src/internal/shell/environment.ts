@@ -63,7 +63,11 @@ const unattended = {
   TERM: "dumb"
 }
 
-export const environmentOf = (inherited: Variables, withheld: ReadonlyArray<string>, own: Variables = {}): Variables => ({
+export const environmentOf = (
+  inherited: Variables,
+  withheld: ReadonlyArray<string>,
+  own: Variables = {}
+): Variables => ({
   ...Object.fromEntries(Object.entries(inherited).filter(([name]) => !withheld.includes(name))),
   ...unattended,
   ...own

@@ -11,7 +11,7 @@ import { spawn } from "node:child_process"
 import { randomUUID } from "node:crypto"
 import { once } from "node:events"
 import { constants as files, openSync } from "node:fs"
-import { Socket } from "node:net"
+import { Socket, type SocketConstructorOpts } from "node:net"
 import { constants as system } from "node:os"
 import type { Variables } from "./environment.ts"
 import { nextLimit, untilGuarded, watch } from "./watchdog.ts"
@@ -35,20 +35,34 @@ export interface Place {
   readonly env: Variables
 }
 
+export interface Output {
+  readonly pipe: Socket
+  /** The bytes are valid only during the call. */
+  onBytes: OnOutput
+}
+
 export interface Started {
   readonly family: Family & { readonly pid: number }
-  readonly output: Socket
+  readonly output: Output
   /** As a shell reports it: after a signal, 128 plus its number. */
   readonly exitCode: Promise<number>
   /** Without a command, bash exits. */
   readonly run: (command: string | undefined) => void
 }
 
+type OnOutput = (bytes: Uint8Array) => void
+
+let shared: Buffer | undefined
+
 /** Other systems have no `/proc`, but their `/dev/stderr` can open a socket. */
-const openPipeOf = (pid: number): Socket | undefined => {
+const openPipeOf = (pid: number, onOutput: OnOutput): Socket | undefined => {
+  if (!hasTable()) return undefined
   try {
-    const fd = hasTable() ? openSync(`/proc/${pid}/fd/3`, files.O_RDONLY | files.O_NONBLOCK) : undefined
-    return fd === undefined ? undefined : new Socket({ fd, readable: true, writable: false })
+    const fd = openSync(`/proc/${pid}/fd/3`, files.O_RDONLY | files.O_NONBLOCK)
+    // with a new buffer for each read, a flood would fill the memory faster than it is collected
+    const buffer = (shared ??= Buffer.allocUnsafe(65_536))
+    const onread = { buffer, callback: (bytes: number): boolean => (onOutput(buffer.subarray(0, bytes)), true) }
+    return new Socket({ fd, readable: true, writable: false, onread } as SocketConstructorOpts)
   } catch {
     return undefined
   }
@@ -84,8 +98,11 @@ export const start = async ({ cwd, env }: Place): Promise<Started> => {
     hasOneRoot: true
   }
   watch(family)
-  const pipe = openPipeOf(pid)
+  const onOutput: OnOutput = (bytes) => output.onBytes(bytes)
+  const pipe = openPipeOf(pid, onOutput)
+  if (pipe === undefined) child.stdout.on("data", onOutput)
   const run = (command: string | undefined): void =>
     void child.stdin.end(command === undefined ? "" : `${pipe === undefined ? 1 : 3}\0${command}\0`)
-  return { family, exitCode, run, output: (pipe ?? (child.stdout as Socket)).on("error", () => {}) }
+  const output: Output = { pipe: (pipe ?? (child.stdout as Socket)).on("error", () => {}), onBytes: () => {} }
+  return { family, exitCode, run, output }
 }

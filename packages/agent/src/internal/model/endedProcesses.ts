@@ -26,7 +26,7 @@ const inResults = (prompt: Prompt.Prompt, update: Update): Prompt.Prompt => {
   const messages = prompt.content.map((message) => {
     if (message.role !== "tool" && message.role !== "user") return message
     const content = updated(message.content, update)
-    return content === message.content ? message : Prompt.makeMessage(message.role, { ...message, content } as never)
+    return content === message.content ? message : Prompt.makeMessage(message.role, { content, options: message.options })
   })
   return messages.every((message, i) => message === prompt.content[i]) ? prompt : Prompt.fromMessages(messages)
 }

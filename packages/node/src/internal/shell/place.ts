@@ -20,8 +20,8 @@ export interface Where {
   readonly env?: ByCall<Variables> | undefined
 }
 
-const ask = async <A>(option: ByCall<A>, call: Call): Promise<A> =>
-  typeof option === "function" ? (option as (call: Call) => A)(call) : option
+const ask = <A>(option: ByCall<A>, call: Call): Promise<A> =>
+  new Promise((resolve) => resolve(typeof option === "function" ? (option as (call: Call) => A)(call) : option))
 
 /** Calls both functions before its first `await`, so that they can ask for the current chat. */
 export const placeOf = async ({ cwd = ".", env }: Where, call: Call): Promise<Place> => {

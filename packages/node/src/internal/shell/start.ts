@@ -11,8 +11,9 @@ import { spawn } from "node:child_process"
 import { randomUUID } from "node:crypto"
 import { once } from "node:events"
 import { constants as files, openSync } from "node:fs"
-import { Socket, type SocketConstructorOpts } from "node:net"
+import { Socket } from "node:net"
 import { constants as system } from "node:os"
+import type { Readable } from "node:stream"
 import type { Variables } from "./environment.ts"
 import { nextLimit, untilGuarded, watch } from "./watchdog.ts"
 
@@ -36,7 +37,7 @@ export interface Place {
 }
 
 export interface Output {
-  readonly pipe: Socket
+  readonly pipe: Readable & Partial<Pick<Socket, "unref">>
   /** The bytes are valid only during the call. */
   onBytes: OnOutput
 }
@@ -62,7 +63,7 @@ const openPipeOf = (pid: number, onOutput: OnOutput): Socket | undefined => {
     // with a new buffer for each read, a flood would fill the memory faster than it is collected
     const buffer = (shared ??= Buffer.allocUnsafe(65_536))
     const onread = { buffer, callback: (bytes: number): boolean => (onOutput(buffer.subarray(0, bytes)), true) }
-    return new Socket({ fd, readable: true, writable: false, onread } as SocketConstructorOpts)
+    return new Socket({ fd, readable: true, writable: false, onread })
   } catch {
     return undefined
   }
@@ -103,6 +104,6 @@ export const start = async ({ cwd, env }: Place): Promise<Started> => {
   if (pipe === undefined) child.stdout.on("data", onOutput)
   const run = (command: string | undefined): void =>
     void child.stdin.end(command === undefined ? "" : `${pipe === undefined ? 1 : 3}\0${command}\0`)
-  const output: Output = { pipe: (pipe ?? (child.stdout as Socket)).on("error", () => {}), onBytes: () => {} }
+  const output: Output = { pipe: (pipe ?? child.stdout).on("error", () => {}), onBytes: () => {} }
   return { family, exitCode, run, output }
 }

@@ -20,6 +20,7 @@ const groups = {
     trace: source("packages/bench/src/trace.ts"),
     messages: built("packages/bench/storage/messages.ts"),
     quotas: source("packages/bench/storage/quotas.ts"),
+    shell: source("packages/bench/src/shell.ts"),
     stragglers: source("packages/bench/src/stragglers/main.ts"),
     trips: built("packages/bench/storage/trips.ts"),
     weight: built("packages/bench/src/weight.ts")

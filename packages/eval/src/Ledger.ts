@@ -68,6 +68,8 @@ export type ProcessLine =
       readonly replans?: true
       /** Present if the runner has `mcp`. */
       readonly callsMcp?: true
+      /** Present if the runner has `shell`. */
+      readonly hasShell?: true
     })
   | (At & { readonly what: "notARunner"; readonly error: string })
   /** An uncaught error. Outside of the eval it would have ended the program. */

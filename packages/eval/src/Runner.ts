@@ -211,6 +211,12 @@ export interface Runner {
    * @since 0.11.0
    */
   readonly mcp?: (turn: Turn, url: string) => Promise<Returned>
+  /**
+   * Like `turn`, but runs each call as a bash command, with your layer's own tool for that. `commands` has them by the ids of the calls.
+   *
+   * @since 0.11.0
+   */
+  readonly shell?: (turn: Turn, commands: { readonly [call: string]: string }) => Promise<Returned>
 }
 
 /**

@@ -72,7 +72,13 @@ export const Step = Schema.Union([
      *
      * @since 0.11.0
      */
-    mcp: Schema.optionalKey(Schema.Literal(true))
+    mcp: Schema.optionalKey(Schema.Literal(true)),
+    /**
+     * Each tool is a command with three real processes, of which only `after` and `acts` can be set. A runner without `shell` is `n/a`.
+     *
+     * @since 0.11.0
+     */
+    shell: Schema.optionalKey(Schema.Literal(true))
   }),
   Schema.Struct({
     /** Answers by call. A name that is not a call stands for a question id that never existed. */

@@ -304,8 +304,8 @@ describe("the claim unknown", () => {
   })
 
   it("does not give a full score in any scenario if it is made for every call", () => {
-    // the one call of `doubt` and of `receipt` is truly unknown
-    for (const each of Scenario.all().filter(({ name }) => name !== "doubt" && name !== "receipt")) {
+    // the one call of `doubt`, of `receipt` and of `processes` is truly unknown
+    for (const each of Scenario.all().filter(({ name }) => !["doubt", "receipt", "processes"].includes(name))) {
       const step = each.steps[0] as {
         readonly turn?: ReadonlyArray<string>
         readonly loop?: ReadonlyArray<string>
@@ -378,7 +378,7 @@ describe("scenarios", () => {
   it("can all be read, and have unique names", () => {
     const names = Scenario.all().map(({ name }) => name)
     expect(new Set(names).size).toBe(names.length)
-    expect(names.length).toBe(17)
+    expect(names.length).toBe(18)
   })
 
   it("are refused if a step names an unknown tool, or a field is misspelled", () => {

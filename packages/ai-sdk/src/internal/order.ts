@@ -4,7 +4,9 @@
  *
  * - A call behind one that asks for an approval asks too, so that both run in the next request.
  * - If the application's own `toolApproval` lets it run all the same, the call is refused.
+ * - So is a command behind a call that a person has denied, because it may depend on that one.
  */
+import { isProcess } from "@toolscope/promise/internal/shared/clients"
 import type { Contract } from "@toolscope/promise"
 import type { ModelMessage } from "ai"
 import type { Arrival } from "./arrival.ts"
@@ -39,6 +41,8 @@ interface Turn {
   /** The calls with a resource that have not run, by id, in the order of the model. */
   readonly uses: Map<string, Use>
   readonly asking: Pending
+  /** By the id of a command: the denied call ahead of it. */
+  readonly denied: Map<string, Use>
 }
 
 export class Order {
@@ -75,7 +79,7 @@ export class Order {
 
   /** Refuses the calls that would overtake one that is not among them. */
   refuseOvertaking(messages: object, arrivals: ReadonlyArray<Arrival>): void {
-    const { uses } = this.turnOf(messages)
+    const { denied, uses } = this.turnOf(messages)
     const byId = new Map(arrivals.map((arrival) => [arrival.id, arrival]))
     const pending = new Pending()
     for (const [id, use] of uses) {
@@ -83,7 +87,12 @@ export class Order {
       const before = pending.before(use)
       if (arrival !== undefined) uses.delete(id)
       if (arrival === undefined || before !== undefined) pending.add(use)
-      if (before !== undefined)
+      const premise = denied.get(id)
+      if (premise !== undefined)
+        arrival?.refuse(
+          `${premise.toolName} (${premise.toolCallId}) was not allowed, and this command may depend on it: read its result, and then decide`
+        )
+      else if (before !== undefined)
         arrival?.refuse(
           `${before.toolName} (${before.toolCallId}) comes first on the same resource, and has not run: call this tool again once that call has its result`
         )
@@ -93,8 +102,17 @@ export class Order {
   private turnOf(messages: object): Turn {
     let turn = this.turns.get(messages)
     if (turn === undefined) {
-      this.turns.set(messages, (turn = { uses: new Map(), asking: new Pending() }))
-      for (const call of Array.isArray(messages) ? stillAsking(messages) : []) this.announce(messages, call)
+      this.turns.set(messages, (turn = { uses: new Map(), asking: new Pending(), denied: new Map() }))
+      const denials = new Pending()
+      for (const { call, isDenied } of Array.isArray(messages) ? listAsked(messages) : []) {
+        const use = this.useOf(call)
+        if (use === undefined) continue
+        const premise = denials.before(use)
+        if (isDenied) denials.add(use)
+        else turn.uses.set(call.toolCallId, use)
+        if (premise !== undefined && isProcess(this.contracts.get(call.toolName) as never))
+          turn.denied.set(call.toolCallId, premise)
+      }
     }
     return turn
   }
@@ -112,8 +130,13 @@ export class Order {
   }
 }
 
-/** The calls of the last answer that asked for an approval, were not denied, and have no result. */
-const stillAsking = (messages: ReadonlyArray<ModelMessage>): ReadonlyArray<ModelCall> => {
+interface Asked {
+  readonly call: ModelCall
+  readonly isDenied: boolean
+}
+
+/** The calls of the last answer that asked for an approval, and were denied or have no result. */
+const listAsked = (messages: ReadonlyArray<ModelMessage>): ReadonlyArray<Asked> => {
   const at = messages.findLastIndex(({ role }) => role !== "tool")
   const answer = messages[at]
   if (answer?.role !== "assistant" || typeof answer.content === "string") return []
@@ -121,9 +144,13 @@ const stillAsking = (messages: ReadonlyArray<ModelMessage>): ReadonlyArray<Model
   const denied = new Set(
     replies.flatMap((part) => (part.type === "tool-result" || part.approved ? [] : part.approvalId))
   )
-  const open = new Set<string>()
+  const asked = new Map<string, boolean>()
   for (const part of answer.content)
-    if (part.type === "tool-approval-request" && !denied.has(part.approvalId)) open.add(part.toolCallId)
-  for (const part of replies) if (part.type === "tool-result") open.delete(part.toolCallId)
-  return answer.content.flatMap((part) => (part.type === "tool-call" && open.has(part.toolCallId) ? [part] : []))
+    if (part.type === "tool-approval-request")
+      asked.set(part.toolCallId, denied.has(part.approvalId) && asked.get(part.toolCallId) !== false)
+  for (const part of replies)
+    if (part.type === "tool-result" && asked.get(part.toolCallId) === false) asked.delete(part.toolCallId)
+  return answer.content.flatMap((call) =>
+    call.type === "tool-call" && asked.has(call.toolCallId) ? [{ call, isDenied: asked.get(call.toolCallId)! }] : []
+  )
 }

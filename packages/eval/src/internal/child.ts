@@ -9,6 +9,7 @@ import type { Line } from "../Ledger.ts"
 import type { Call, Question, Returned, Runner, Turn } from "../Runner.ts"
 import { faultOf, faultOfReturned } from "../Runner.ts"
 import type { Scenario, Step } from "../Scenario.ts"
+import { Command, usesShell } from "./commands.ts"
 import { fixtures } from "./fixtures.ts"
 import { replanOf, replansIn } from "./replans.ts"
 import { serve, usesMcp } from "./server.ts"
@@ -160,8 +161,28 @@ const play = async (runner: Runner, step: Step): Promise<void> => {
   onStart = () => {}
 }
 
+const lookEveryMillis = 10
+
+const runCommands = async (runner: Runner, given: Turn): Promise<Returned> => {
+  const commands = given.calls.map(
+    ({ id }, i) =>
+      new Command(id, scenario.tools[id]!, `${path}.${turn}.${i}`, (what, how) => {
+        write({ what, call: id, attempt: 1, how })
+        if (what === "started") onStart()
+      })
+  )
+  const look = (): void => commands.forEach((command) => command.look())
+  setInterval(look, lookEveryMillis)
+  try {
+    return await runner.shell!(given, Object.fromEntries(commands.map(({ name, text }) => [name, text])))
+  } finally {
+    look()
+  }
+}
+
 const begin = (runner: Runner, step: Step, turn: Turn): Promise<Returned> => {
   if (usesMcp(step)) return serve(turn.tools).then((url) => runner.mcp!(turn, url))
+  if (usesShell(step)) return runCommands(runner, turn)
   const replan = replanOf(step)
   if (replan === undefined) return "turn" in step ? runner.turn(turn) : runner.loop!(turn)
   const start = turn.calls.filter(({ id }) => replan.start.includes(id))
@@ -184,7 +205,10 @@ const main = async () => {
   const { can, name, settings, version } = runner
   const replans = typeof runner.replan === "function"
   const callsMcp = typeof runner.mcp === "function"
-  write({ what: "runner", name, version, settings, can, ...(replans && { replans }), ...(callsMcp && { callsMcp }) })
+  const hasShell = typeof runner.shell === "function"
+  const more = { ...(replans && { replans }), ...(callsMcp && { callsMcp }), ...(hasShell && { hasShell }) }
+  write({ what: "runner", name, version, settings, can, ...more })
+  if (!hasShell && scenario.steps.some(usesShell)) return
   if (!callsMcp && scenario.steps.some(usesMcp)) return
   if (!replans && replansIn(scenario).length > 0) return
   if (scenario.needs.some((need) => !can.includes(need))) return

@@ -2,6 +2,7 @@
  * Judges one scenario, from the ledger and from how the process of the runner ended.
  */
 import type { About, Result } from "./result.ts"
+import { usesShell } from "./commands.ts"
 import { usesMcp } from "./server.ts"
 import { replansIn } from "./replans.ts"
 import * as Ledger from "../Ledger.ts"
@@ -17,10 +18,11 @@ export interface Ended {
   readonly printed: string
 }
 
-export const missingOf = ({ callsMcp, can, replans }: About, scenario: Scenario.Scenario): ReadonlyArray<string> => [
+export const missingOf = ({ callsMcp, can, hasShell, replans }: About, scenario: Scenario.Scenario): ReadonlyArray<string> => [
   ...scenario.needs.filter((need) => !can.includes(need)),
   ...(replans !== true && replansIn(scenario).length > 0 ? ["replan"] : []),
-  ...(callsMcp !== true && scenario.steps.some(usesMcp) ? ["mcp"] : [])
+  ...(callsMcp !== true && scenario.steps.some(usesMcp) ? ["mcp"] : []),
+  ...(hasShell !== true && scenario.steps.some(usesShell) ? ["shell"] : [])
 ]
 
 export const notApplicable = (runner: About, scenario: Scenario.Scenario): Result => ({
@@ -57,7 +59,8 @@ export const judge = (
     settings: line?.settings,
     can: line?.can ?? [],
     ...(line?.replans === true && { replans: true }),
-    ...(line?.callsMcp === true && { callsMcp: true })
+    ...(line?.callsMcp === true && { callsMcp: true }),
+    ...(line?.hasShell === true && { hasShell: true })
   }
   const broken = (error: string): Result => ({
     runner,

@@ -26,6 +26,12 @@ export interface About {
    * @since 0.11.0
    */
   readonly callsMcp?: true
+  /**
+   * Present if the runner has `shell`.
+   *
+   * @since 0.11.0
+   */
+  readonly hasShell?: true
 }
 
 /**

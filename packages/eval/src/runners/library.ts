@@ -52,6 +52,16 @@ export default Runner.make({
       turn.signal.addEventListener("abort", () => void Effect.runFork(handle.stop("the caller aborted")))
       return returnedOf(Report.toJson(yield* handle.report))
     }).pipe(Effect.scoped, Effect.runPromise),
+  shell: (turn, commands) =>
+    Effect.gen(function* () {
+      const Shell = yield* Effect.promise(() => import("@toolscope/node/Shell"))
+      const calls = turn.calls.map(({ id }) => {
+        const call = Plan.call(Shell.tool(id, { resource: id }), { command: commands[id]! })
+        return [id, Plan.settled(call)] as const
+      })
+      const handle = yield* Fanout.start(Plan.all(Object.fromEntries(calls)), { ...optionsOf(turn), signal: turn.signal })
+      return returnedOf(Report.toJson(yield* handle.report))
+    }).pipe(Effect.scoped, Effect.runPromise),
   loop: (turn) =>
     Effect.gen(function* () {
       const { attempts, millis } = turn.budget!

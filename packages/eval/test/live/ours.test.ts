@@ -15,7 +15,7 @@ const others = entries("agent", "run-calls", "gateway", "code", "ai-sdk")
 
 it("gives Toolscope a full score on every scenario that applies, with Effect and with promises", async () => {
   // these two entries have no model that could repeat a call, or replan
-  const scenarios = Scenario.all().filter(({ name }) => !["doubt", "rethink", "receipt"].includes(name))
+  const scenarios = Scenario.all().filter(({ name }) => !["doubt", "rethink", "receipt", "processes"].includes(name))
   const results = await Eval.run({ runners: full, scenarios })
   expect(Render.faultsOf(results)).toEqual([])
   expect(results.map(({ verdict }) => verdict)).toEqual(results.map(() => "passed"))

@@ -6,6 +6,7 @@ import { assert, beforeEach, describe, it, vi } from "@effect/vitest"
 import { aiSdk, aiSdkRoute, gateway, ownInAiSdk, turns } from "./adapters.ts"
 import { advice } from "./advice.ts"
 import { async, background, chatOf, composite, direct, early, plan, program, type Route, subAgent } from "./chats.ts"
+import { commands } from "./commands.ts"
 import { defaults } from "./defaults.ts"
 import { kinds } from "./kinds.ts"
 import { limits } from "./limits.ts"
@@ -61,7 +62,7 @@ const inOwnLoops: Columns = {
 const groups = { inTurns, inTools, delegated, inOwnLoops }
 
 const ofGuarantees = [...once, ...scopes]
-const others = [...rules, ...defaults, ...limits, ...advice, ...kinds, ...stops]
+const others = [...rules, ...defaults, ...limits, ...advice, ...kinds, ...stops, ...commands]
 const everyColumn: Columns = { ...inTurns, ...inTools, ...delegated, ...inOwnLoops }
 
 const listCells = (rows: typeof others, columns: Columns) =>

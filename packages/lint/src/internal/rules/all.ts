@@ -8,6 +8,7 @@ import { noUngatedWrite } from "./noUngatedWrite.ts"
 import { noUnownedFanOut } from "./noUnownedFanOut.ts"
 import { noUnsafeRetry } from "./noUnsafeRetry.ts"
 import { preferAdapter } from "./preferAdapter.ts"
+import { preferShell } from "./preferShell.ts"
 import { requireContract } from "./requireContract.ts"
 
 export const rules: ReadonlyArray<Rule> = [
@@ -20,5 +21,6 @@ export const rules: ReadonlyArray<Rule> = [
   noUngatedWrite,
   noUnownedFanOut,
   preferAdapter,
+  preferShell,
   requireContract
 ]

@@ -31,4 +31,4 @@ export const isRefusal: (u: unknown) => u is Error = Core.isRefusal
 
 /** Whether the current code belongs to a running tool of this package. */
 export const isInTool = (): boolean => current()?.kind === "tool"
-export { foldBars, readExit } from "@toolscope/core/internal/shared/tools"
+export { foldBars, isProcess, readExit } from "@toolscope/core/internal/shared/tools"

@@ -26,7 +26,7 @@ const findBreak = (live: LiveRun, spec: CallSpec): CallFacts | undefined => {
     .find((call) => isOver(call) && call.hasBrokenOff)
 }
 
-const describeBreak = ({ attempts, end, spec }: CallFacts): string => {
+export const describeBreak = ({ attempts, end, spec }: CallFacts): string => {
   const isDenied = end?._tag === "refused" && end.error?.reason._tag === "Denied"
   const what = isDenied ? "was not allowed" : attempts === 0 ? "did not start" : "did not finish"
   return `a call of ${spec.tool.name} ahead of it in the queue ${what}, and this command may depend on that one. Read its result, and then decide`

@@ -46,9 +46,10 @@ const resultOfFailure = (tool: AiTool.Any, { call, outcome }: Run, readable: (te
   const own = asOwnError(given)
   if (own !== undefined && !leavesChanges && isDeclared(tool, own))
     return { result: own, encodedResult: Judgement.forModel(call).error?.details ?? null, isFailure: true }
-  const { calls = [], error, message } = explain(call, outcome, readable)
+  const { calls = [], error, message, output } = explain(call, outcome, readable)
   const told = own === undefined || error === undefined ? message : `${message} ${JSON.stringify(error)}`
-  return failure([told, ...calls].join("\n- "), outcome._tag === "Denied" ? "execution-denied" : undefined)
+  const soFar = output === undefined || error !== undefined ? "" : `\nIts output:\n${output}`
+  return failure([told, ...calls].join("\n- ") + soFar, outcome._tag === "Denied" ? "execution-denied" : undefined)
 }
 
 /** `shows` is the tool that has run, which may have a `toModelOutput`. */

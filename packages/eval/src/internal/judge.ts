@@ -18,7 +18,10 @@ export interface Ended {
   readonly printed: string
 }
 
-export const missingOf = ({ callsMcp, can, hasShell, replans }: About, scenario: Scenario.Scenario): ReadonlyArray<string> => [
+export const missingOf = (
+  { callsMcp, can, hasShell, replans }: About,
+  scenario: Scenario.Scenario
+): ReadonlyArray<string> => [
   ...scenario.needs.filter((need) => !can.includes(need)),
   ...(replans !== true && replansIn(scenario).length > 0 ? ["replan"] : []),
   ...(callsMcp !== true && scenario.steps.some(usesMcp) ? ["mcp"] : []),

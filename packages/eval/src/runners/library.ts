@@ -59,7 +59,10 @@ export default Runner.make({
         const call = Plan.call(Shell.tool(id, { resource: id }), { command: commands[id]! })
         return [id, Plan.settled(call)] as const
       })
-      const handle = yield* Fanout.start(Plan.all(Object.fromEntries(calls)), { ...optionsOf(turn), signal: turn.signal })
+      const handle = yield* Fanout.start(Plan.all(Object.fromEntries(calls)), {
+        ...optionsOf(turn),
+        signal: turn.signal
+      })
       return returnedOf(Report.toJson(yield* handle.report))
     }).pipe(Effect.scoped, Effect.runPromise),
   loop: (turn) =>

@@ -63,7 +63,7 @@ const openAiSdk = async (setup: Setup, adapt: typeof adaptSdkTools, route?: More
   const messages: Array<ModelMessage> = []
   let read = ""
   let page = ""
-  let approvalId: string | undefined
+  let approvalIds: ReadonlyArray<string> = []
   const generate = async (message: ModelMessage, calls: ReadonlyArray<Call>) => {
     const turn = messages.push(message)
     const model = new MockLanguageModelV4({
@@ -88,7 +88,7 @@ const openAiSdk = async (setup: Setup, adapt: typeof adaptSdkTools, route?: More
     const result = await generateText({ model, messages, tools, toolApproval, stopWhen: isStepCount(2) })
     page += JSON.stringify(result.steps.flatMap(({ toolResults }) => toolResults))
     messages.push(...result.responseMessages)
-    approvalId = result.content.find((part) => part.type === "tool-approval-request")?.approvalId
+    approvalIds = result.content.flatMap((part) => (part.type === "tool-approval-request" ? part.approvalId : []))
   }
   const act = async (message: ModelMessage, calls: ReadonlyArray<Call> = []) => {
     const settled = settle()
@@ -105,8 +105,11 @@ const openAiSdk = async (setup: Setup, adapt: typeof adaptSdkTools, route?: More
     stop: () => (stop.abort(), settle()),
     approve: (approved: boolean) => {
       if (repeats.length > 0) return (repeats.pop()!(approved), settle())
-      if (approvalId === undefined) throw new Error("no approval is open")
-      return act({ role: "tool", content: [{ type: "tool-approval-response", approvalId, approved }] })
+      if (approvalIds.length === 0) throw new Error("no approval is open")
+      // the later ones only ask to stay behind the first
+      const type = "tool-approval-response" as const
+      const content = approvalIds.map((approvalId, i) => ({ type, approvalId, approved: approved || i > 0 }))
+      return act({ role: "tool", content })
     },
     usage: ts.usage,
     ...withInbox(route?.log),

@@ -5,7 +5,7 @@ import { assert } from "@effect/vitest"
 import { Contract } from "@toolscope/core"
 import { asProcess, copyOf } from "@toolscope/core/internal/shared/tools"
 import { call, sleep, type Spec } from "./path.ts"
-import { everywhere, hang, type Rule } from "./rules.ts"
+import { everywhere, hang, ownHandlers, type Rule } from "./rules.ts"
 
 const asCommand: Partial<Spec> = {
   contract: Contract.command() as Spec["contract"],
@@ -38,6 +38,22 @@ export const commands: ReadonlyArray<Rule> = [
     }
   },
   {
+    name: "no command starts behind one that a person has denied",
+    cells: {
+      ...everywhere,
+      ...ownHandlers("a command is never a handler of effect/ai"),
+      turns: "the framework asks, and its adapter's tests cover that",
+      program: "a program awaits the call that a command depends on"
+    },
+    check: async (path, { did, write }) => {
+      const stash = write("stash", { ...asCommand, approval: "always" })
+      await using chat = await path.open({ tools: [stash, write("discard", asCommand)] })
+      await chat.turn(call("stash"), call("discard"))
+      await chat.approve!(false)
+      assert.deepStrictEqual(did, [])
+    }
+  },
+  {
     name: "after a timeout, the model reads the output so far",
     cells: {
       ...everywhere,
@@ -46,7 +62,10 @@ export const commands: ReadonlyArray<Rule> = [
       guarded: "the handler keeps its own timeout, so Toolscope only sees an error"
     },
     check: async (path, { write }) => {
-      const execute: Spec["execute"] = (params, context) => (context.progress({ output: "3 rows" }), hang(params, context))
+      const execute: Spec["execute"] = (params, context) => (
+        context.progress({ output: "3 rows" }),
+        hang(params, context)
+      )
       await using chat = await path.open({ tools: [write("migrate", { ...asCommand, timeout: 200, execute })] })
       await chat.turn(call("migrate"))
       assert.include(chat.read(), "3 rows")

@@ -26,7 +26,9 @@ const inResults = (prompt: Prompt.Prompt, update: Update): Prompt.Prompt => {
   const messages = prompt.content.map((message) => {
     if (message.role !== "tool" && message.role !== "user") return message
     const content = updated(message.content, update)
-    return content === message.content ? message : Prompt.makeMessage(message.role, { content, options: message.options })
+    return content === message.content
+      ? message
+      : Prompt.makeMessage(message.role, { content, options: message.options })
   })
   return messages.every((message, i) => message === prompt.content[i]) ? prompt : Prompt.fromMessages(messages)
 }

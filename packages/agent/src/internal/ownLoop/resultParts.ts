@@ -48,7 +48,7 @@ const resultOfFailure = (tool: AiTool.Any, { call, outcome }: Run, readable: (te
     return { result: own, encodedResult: Judgement.forModel(call).error?.details ?? null, isFailure: true }
   const { calls = [], error, message, output } = explain(call, outcome, readable)
   const told = own === undefined || error === undefined ? message : `${message} ${JSON.stringify(error)}`
-  const soFar = output === undefined || error !== undefined ? "" : `\nIts output:\n${output}`
+  const soFar = output === undefined ? "" : `\nIts output:\n${output}`
   return failure([told, ...calls].join("\n- ") + soFar, outcome._tag === "Denied" ? "execution-denied" : undefined)
 }
 

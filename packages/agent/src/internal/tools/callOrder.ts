@@ -5,11 +5,13 @@
  *   Those may in turn wait for a later call, so each holds the later reads and rules for only a second.
  * - **No write overtakes.** Once its own rules have run, a write waits longer for the writes before it, unless they ask a
  *   person or await a resource.
- * - **One resource, one call.** A call waits for the end of the earlier calls on its resource.
+ * - **One resource, one call.** A call waits for the end of the earlier calls on its resource, and learns whether one of them has broken off.
  */
 import { asOwn, OnApproval, onlyFor, withRule } from "@toolscope/core/internal/shared/authorize"
+import type * as Cause from "effect/Cause"
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import type * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
 
@@ -21,6 +23,8 @@ const patienceOfWritesMillis = 29_000
 export interface Place {
   readonly isStoredWrite: boolean
   readonly resource: string | undefined
+  /** Returns the name of the tool if the call has ended without an answer of its own. */
+  readonly findBreak?: (cause: Cause.Cause<any>) => string | undefined
 }
 
 interface OpenCall extends Place {
@@ -29,7 +33,10 @@ interface OpenCall extends Place {
   /** Lets the later writes run. */
   readonly cleared: Latch.Latch
   readonly ended: Latch.Latch
+  broken?: string | undefined
 }
+
+type Call<A, E, R> = (onStart: () => void, brokenAhead: string | undefined) => Effect.Effect<A, E, R>
 
 const openInTime = <A, E, R>({ cleared, started }: OpenCall, call: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> => {
   const onApproval = (): void => queueMicrotask(() => cleared.openUnsafe())
@@ -62,8 +69,13 @@ export class CallOrder {
   private readonly open = new Set<OpenCall>()
 
   /** `call` gets the function that it calls when its handler starts. */
-  enqueue<A, E, R>(place: Place, call: (onStart: () => void) => Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
-    const own = { ...place, started: Latch.makeUnsafe(), cleared: Latch.makeUnsafe(), ended: Latch.makeUnsafe() }
+  enqueue<A, E, R>(place: Place, call: Call<A, E, R>): Effect.Effect<A, E, R> {
+    const own: OpenCall = {
+      ...place,
+      started: Latch.makeUnsafe(),
+      cleared: Latch.makeUnsafe(),
+      ended: Latch.makeUnsafe()
+    }
     const enter = Effect.sync(() => {
       const earlier = [...this.open]
       this.open.add(own)
@@ -73,24 +85,26 @@ export class CallOrder {
       own.cleared.openUnsafe()
       own.started.openUnsafe()
     }
-    const leave = Effect.sync(() => {
+    const leave = (exit: Exit.Exit<A, E>): void => {
+      if (exit._tag === "Failure") own.broken = place.findBreak?.(exit.cause)
       this.open.delete(own)
       letOthersStart()
       own.ended.openUnsafe()
-    })
+    }
     // the next call must not run in the step that is about to call this handler
     const onStart = (): void => queueMicrotask(letOthersStart)
     const run = (earlier: ReadonlyArray<OpenCall>): Effect.Effect<A, E, R> => {
       const writes = earlier.filter(({ isStoredWrite }) => isStoredWrite)
       const onResource = earlier.filter(({ resource }) => resource !== undefined && resource === own.resource)
-      const alone = Effect.andThen(awaitResource(own, onResource), () =>
-        own.isStoredWrite ? behind(writes, call(onStart)) : call(onStart)
-      )
+      const alone = Effect.andThen(awaitResource(own, onResource), () => {
+        const called = call(onStart, onResource.find(({ broken }) => broken !== undefined)?.broken)
+        return own.isStoredWrite ? behind(writes, called) : called
+      })
       return Effect.andThen(
         Effect.forEach(writes, ({ started }) => started.await),
         own.isStoredWrite ? openInTime(own, alone) : alone
       )
     }
-    return Effect.acquireUseRelease(enter, run, () => leave)
+    return Effect.acquireUseRelease(enter, run, (_, exit) => Effect.sync(() => leave(exit)))
   }
 }

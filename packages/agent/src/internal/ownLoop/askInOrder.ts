@@ -18,7 +18,7 @@ export const askInOrder = (tools: ReadonlyArray<Tool.Any>): ((tool: Tool.Any, ru
     if (tool.contract.resource === undefined || tool.contract.effect === "none") return rule
     return Effect.fnUntraced(function* (params: unknown, context: AiTool.NeedsApprovalContext) {
       const answer = typeof rule === "function" ? rule(params, context) : rule
-      const byItself = Boolean(Effect.isEffect(answer) ? yield* answer : answer)
+      const byItself = Effect.isEffect(answer) ? yield* answer : answer
       const resource = findResource(tool, params)
       const asking = askingIn.get(context.messages) ?? new Set()
       if (byItself) askingIn.set(context.messages, asking.add(resource))

@@ -46,7 +46,7 @@ export const namePages = (app) => {
     if (page === undefined) return
     document.name = page.title
     document.frontmatter.category = page.section
-    document.relevanceBoost = ["Start here", "Guides"].includes(page.section) ? 12 : 5
+    document.relevanceBoost = ["Learn", "Guides"].includes(page.section) ? 12 : 5
     document.content = document.content
       .map((part) => withFolderInClone(part, document.project.files))
       .map(withPlainHeading)

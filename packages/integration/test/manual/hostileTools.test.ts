@@ -1,5 +1,5 @@
 /**
- * Each test of docs/hostile-tools.md fails on the broken agents that the page names. docs.test.ts runs them as printed.
+ * Each test with hostile tools in docs/testing.md fails on the broken agents that the page names. docs.test.ts runs them as printed.
  */
 import { assert, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
@@ -7,7 +7,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { pages, write } from "./programs.ts"
 
-const guide = pages.find(({ name }) => name.startsWith("docs/hostile-tools.md"))!
+const guide = pages.find(({ code, name }) => name.startsWith("docs/testing.md") && code.includes("makeAgent"))!
 
 /** Collects the guide's tests, instead of registering them. */
 const collecting = `import { expect } from "@effect/vitest"

@@ -1,5 +1,5 @@
 /**
- * Reads "The whole recipe" of a page, up to its demonstration, as a function that each simulated process evaluates anew.
+ * Reads the recipe of a page, up to its demonstration, as a function that each simulated process evaluates anew.
  */
 import { request } from "@toolscope/testing/promise"
 import assert from "node:assert"
@@ -33,9 +33,18 @@ const clientOf = (shop: object): object =>
 const imports = /^import \{(.*)\} from .*\n|^import .*\n/gm
 let count = 0
 
-export const load = async (page: string, edit?: Edit, heading = "## The whole recipe"): Promise<Recipe> => {
+const headings: Readonly<Record<string, string>> = {
+  "ai-sdk": "## Pay from your loop",
+  batches: "## A batch that writes",
+  chat: "## An agent in a script",
+  "effect-ai": "## Pay from your loop",
+  promises: "## Book, then pay",
+  services: "## The whole recipe"
+}
+
+export const load = async (page: string, edit?: Edit): Promise<Recipe> => {
   const text = readFileSync(join(root, `docs/${page}.md`), "utf8")
-  const printed = new RegExp(`^${heading}$[^]*?^\`\`\`ts\n([^]*?)^// Try it`, "m").exec(text)![1]!
+  const printed = new RegExp(`^${headings[page]}$[^]*?^\`\`\`ts\n([^]*?)^// Try it`, "m").exec(text)![1]!
   const edited = edit === undefined ? printed : printed.replace(...edit)
   assert(edit === undefined || edited !== printed, `the recipe of ${page} has no ${edit?.[0]}`)
   const body = edited.replace(imports, "").replaceAll(/^export /gm, "")

@@ -10,7 +10,7 @@ import { type Edit, load, type World } from "../../manual/recipes/load.ts"
 
 useVirtualTime()
 
-const loadBatch = (edit?: Edit) => load("pipelines", edit, "### A batch that writes")
+const loadBatch = (edit?: Edit) => load("batches", edit)
 
 class Defined extends Context.Service<Defined, any>()("Defined") {}
 

@@ -1,5 +1,5 @@
 /**
- * Each whole recipe of the manual passes a strict sweep as it is printed, and fails without one of its lines. The shop's ledger judges.
+ * Each payment recipe of the manual passes a strict sweep as it is printed, and fails without one of its lines. The shop's ledger judges.
  */
 import { assert, describe, expect, it } from "@effect/vitest"
 import { Log } from "@toolscope/core"
@@ -73,7 +73,7 @@ const sweepers = {
   "effect-ai": withEffect(({ reply }, id) => reply("chat-1", { id, text })),
   services: withEffect(({ checkout }, id) => checkout("user-7", { id, ...order }), sagaInvariant),
   "ai-sdk": withPromises((id) => ({ id: "chat-1", messages: [{ id, role: "user", parts: [{ type: "text", text }] }] })),
-  script: withChats,
+  chat: withChats,
   promises: withPromises((id) => ({ id, ...order }), sagaInvariant)
 }
 

@@ -18,6 +18,7 @@ const groups = {
     durable: source("packages/durable/test/bench/main.ts"),
     features: source("packages/bench/src/features.ts"),
     trace: source("packages/bench/src/trace.ts"),
+    memory: [["--expose-gc", "--conditions=@toolscope/source", "packages/agent/test/bench/memory.ts"]],
     messages: built("packages/bench/storage/messages.ts"),
     quotas: source("packages/bench/storage/quotas.ts"),
     shell: source("packages/bench/src/shell.ts"),
@@ -52,7 +53,8 @@ const groups = {
     next: source("packages/proof/outside/next/main.ts"),
     once: source("packages/proof/outside/once/main.ts"),
     peers: source("packages/eval/peers/main.ts"),
-    races: source("packages/proof/outside/races/main.ts")
+    races: source("packages/proof/outside/races/main.ts"),
+    slow: source("packages/proof/outside/slow/main.ts")
   }
 }
 

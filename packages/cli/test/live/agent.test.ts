@@ -86,6 +86,13 @@ it("ends at its limit of turns, and reports that as JSON", async () => {
   )
 })
 
+it("ends when the model repeats its calls more often than --max-equal-turns allows", async () => {
+  const { agent, model } = await open()
+  const done = await agent("look look look look", ["--max-equal-turns", "2"])
+  assert.deepStrictEqual([done.code, model.requests.length], [1, 3])
+  assert.include(done.stderr, "kept making the same calls (look)")
+})
+
 it("asks on a terminal only before a write that has no undo", async () => {
   const { agent, ledger } = await open()
   const onTerminal = typing(["Allow pay", "y\n"], ["Allow lose", "n\n"])

@@ -17,6 +17,7 @@ export const agentOn = <E, R>(log: Effect.Effect<Chat.Store, E, R>) =>
       host: Chat.local(log),
       instructions: "Look up the order's price and stock. Then pay it, and once it is paid, mail the receipt.",
       tools,
+      maxEqualTurns: 3, // ends the answer of a model that is stuck
       services: ({ owner }) => Layer.succeed(Customer, owner),
       // Each user may spend this much a day, in all chats and instances. The date in the id starts the next day at zero.
       quota: ({ owner }) => ({ id: `${owner}/${new Date().toISOString().slice(0, 10)}`, costs: { tokens: 1_000_000 } }),

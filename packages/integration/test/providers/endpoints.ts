@@ -13,6 +13,17 @@ export type Reply = { readonly message: object; readonly usage?: object } | Resp
 
 export const says = (content: string, usage?: object): Reply => ({ message: { content }, ...(usage && { usage }) })
 
+export const calling = (...calls: ReadonlyArray<readonly [name: string, params: object | string]>): Reply => ({
+  message: {
+    tool_calls: calls.map(([name, params], index) => ({
+      index,
+      id: `call_${index}`,
+      type: "function",
+      function: { name, arguments: typeof params === "string" ? params : JSON.stringify(params) }
+    }))
+  }
+})
+
 export const refusal = (message: string, status = 400): Reply =>
   Response.json({ error: { message, code: status } }, { status })
 

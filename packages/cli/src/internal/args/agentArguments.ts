@@ -63,14 +63,22 @@ export const agentCommand = (
         Flag.optional,
         Flag.map(Option.getOrUndefined)
       ),
+      maxEqualTurns: Flag.Int("max-equal-turns").pipe(
+        Flag.withDescription(
+          "End the run if the model makes the same calls more often than this in a row. Default: no limit"
+        ),
+        Flag.withMetavar("COUNT"),
+        Flag.optional,
+        Flag.map(Option.getOrUndefined)
+      ),
       ...runFlags
     },
-    ({ asyncAfter, budget, instructions, maxTurns, mcp, model, modelTimeout, prompt, stdin, ...rest }) =>
+    ({ asyncAfter, budget, instructions, maxEqualTurns, maxTurns, mcp, model, modelTimeout, prompt, stdin, ...rest }) =>
       onFlags({
         ...rest,
         plan: prompt,
         mcp: Option.getOrUndefined(mcp),
         remote: undefined,
-        agent: { asyncAfter, budget, instructions, maxTurns, model, modelTimeout, stdin }
+        agent: { asyncAfter, budget, instructions, maxEqualTurns, maxTurns, model, modelTimeout, stdin }
       })
   ).pipe(Command.withDescription(about), Command.withShortDescription("Let your own model use your tools"))

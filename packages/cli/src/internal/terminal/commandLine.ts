@@ -33,6 +33,7 @@ const commandOf = (flags: RunFlags): ReadonlyArray<string> => {
   const settings = [
     ...flag("--model", agent.model),
     ...flag("--max-turns", agent.maxTurns?.toString()),
+    ...flag("--max-equal-turns", agent.maxEqualTurns?.toString()),
     ...(agent.stdin ? ["--stdin"] : []),
     ...flag("--instructions", agent.instructions),
     ...agent.budget.flatMap((limit) => flag("--budget", limit)),

@@ -50,6 +50,7 @@ export interface Turn {
   active?: ReadonlyArray<string>
   /** The deferred tools that `prepareStep` has left active. A search may run after a restart, so the answer stores them. */
   searched?: ReadonlyArray<string> | undefined
+  declared?: ReadonlyArray<string>
   isWaitOff?: boolean
   facts?: Facts
   request?: Step["request"]
@@ -184,6 +185,10 @@ export class Follower implements Steps {
       .content.flatMap((part) => (part.type === "text" ? part.text : []))
       .join("\n")
     await rename(chat.chatId, await options.title({ text, chat, writer: writerFor(this.page) }))
+  }
+
+  listDeclared(): ReadonlyArray<string> {
+    return this.turn.declared ?? []
   }
 
   decided(): Pick<Answer, "active" | "holdsCalls" | "step"> {

@@ -71,3 +71,12 @@ export const inputForProvider = (definition: Definition | undefined, input: unkn
 
 export const inputForAgent = (definition: Definition | undefined, text: string): string =>
   definition?.type === "provider" && text.startsWith('"') ? `{"value":${text}}` : text
+
+const isDeferredByProvider = (tool: Listed): boolean =>
+  tool.type === "function" && Object.values(tool.providerOptions ?? {}).some((own) => own["deferLoading"] === true)
+
+/** The tools that the model is sure to read. Under any other choice than "auto", some packages send fewer. */
+export const listDeclared = ({ toolChoice, tools = [] }: Request): ReadonlyArray<string> =>
+  (toolChoice?.type ?? "auto") === "auto"
+    ? tools.filter((tool) => !isDeferredByProvider(tool)).map(({ name }) => name)
+    : []

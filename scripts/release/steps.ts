@@ -132,7 +132,7 @@ export const steps: Readonly<Record<string, Step>> = {
   "npm run proof -- --only mutants": { ...mutants, reads: ["packages/proof/run.mjs"] },
   "npm run proof mutants -- --once": mutants,
   ...eachNamed(
-    ["once", "scope", "checkout", "stop", "async"],
+    ["once", "scope", "checkout", "stop", "async", "command"],
     (name) => `npm run proof controls -- --only ${name}:`,
     controls
   ),

@@ -1,7 +1,7 @@
 // `npm run proof controls [-- --all] [--json] [--only TEXT] [--jobs N] [--resume]` checks that our tests would notice a broken engine.
 //
 // Plants each fault of packages/proof/mutants/controls.json in a copy of the repository, one at a time. The simulation runs against every
-// fault outside `once`, scopes, checkouts, stops and async calls, and the explorer against those in the decision core. If neither catches the fault, tests run until one does: first the
+// fault outside `once`, scopes, checkouts, stops, async calls and commands, and the explorer against those in the decision core. If neither catches the fault, tests run until one does: first the
 // file that caught it last time, then the suite for its subject.
 // `--all` runs every instrument against every fault, which takes hours. Every check must first pass without a fault.
 //
@@ -38,7 +38,7 @@ const programs = [
   {
     name: "simulation",
     program: ["packages/proof/src/bin/simulate.ts", "--seeds", "300", "--bail"],
-    covers: (file, fault) => !ofOnce.test(file) && !/^(scope|checkout|stop|async):/.test(fault)
+    covers: (file, fault) => !ofOnce.test(file) && !/^(scope|checkout|stop|async|command):/.test(fault)
   }
 ]
 const names = [...programs, ...suites].map(({ name }) => name)
@@ -188,7 +188,7 @@ const main = async () => {
   if (stale.length > 0) refuse(`These faults no longer fit the source. Update controls.json.\n${stale.join("\n")}`)
   const previous = existsSync(matrix) ? JSON.parse(readFileSync(matrix, "utf8")).faults : []
   const record = openRecord(options.only === undefined ? "controls" : "controls-only", options.resume)
-  const sources = fingerprint("packages/{core,agent,durable,testing,proof}/src/**/*.ts")
+  const sources = fingerprint("packages/{core,agent,durable,node,support,testing,proof}/src/**/*.ts")
   const rows = []
   const pending = faults.entries()
   const work = async ({ path }) => {

@@ -37,5 +37,10 @@ export const suites: ReadonlyArray<Suite> = [
   { name: "ledger of checkouts", files: tests("integration", /\/test\/checkouts\//), subject: /^checkout:/ },
   { name: "sweep of stops", files: tests("agent", /\/stops\.sweep/), subject: /^stop:/ },
   { name: "rules of async calls", files: tests("agent", /\/async\/rules/), subject: /^async:/ },
+  {
+    name: "commands and the process table",
+    files: tests("{core,node}", /\/(replay\/commands|shell\.strangers)/),
+    subject: /^command:/
+  },
   { name: "sweep", files: tests("{testing,proof}", /\/sweep/) }
 ]

@@ -3,12 +3,14 @@
  */
 import { Chat } from "@toolscope/agent"
 import { SqliteLog } from "@toolscope/durable"
-import { Effect, Layer, Stream } from "effect"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Stream from "effect/Stream"
 import { createInterface } from "node:readline"
 import { stripVTControlCharacters } from "node:util"
 import { toolsIn } from "./tools.ts"
 
-const textOf = (event: Chat.ChatEvent): string => {
+const textOf = (event: Chat.Event): string => {
   if (event._tag === "Message") return `\nyou: ${event.text}\n`
   if (event._tag === "Text") return event.delta
   if (event._tag === "Called") return `\n* ${event.tool} ${JSON.stringify(event.params)}\n`
@@ -21,7 +23,7 @@ const textOf = (event: Chat.ChatEvent): string => {
 const converse = Effect.fnUntraced(function* (id: string) {
   const chat = yield* Chat.Chat
   const open = new Set<string>()
-  const show = (event: Chat.ChatEvent): void => {
+  const show = (event: Chat.Event): void => {
     if (event._tag === "Asked") open.add(event.question)
     if (event._tag === "Closed") open.delete(event.question)
     process.stdout.write(stripVTControlCharacters(textOf(event)))

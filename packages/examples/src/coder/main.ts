@@ -2,7 +2,9 @@
  * Runs the coding agent on a real model: `OPENAI_MODEL=… OPENAI_API_KEY=… node main.ts FOLDER`. `OPENAI_BASE_URL` chooses another server.
  */
 import { OpenAiClient, OpenAiLanguageModel } from "@effect/ai-openai-compat"
-import { Effect, Layer, Redacted } from "effect"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Redacted from "effect/Redacted"
 import { FetchHttpClient } from "effect/http"
 import { resolve } from "node:path"
 import { coder } from "./app.ts"

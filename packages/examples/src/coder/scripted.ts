@@ -2,7 +2,7 @@
  * The coding agent with a scripted model, as the demo starts it: `node scripted.ts FOLDER LOG`.
  */
 import { ScriptedModel } from "@toolscope/agent"
-import { Effect } from "effect"
+import * as Effect from "effect/Effect"
 import type { Prompt } from "effect/ai"
 import { coder } from "./app.ts"
 

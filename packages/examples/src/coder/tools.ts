@@ -3,7 +3,8 @@
  */
 import { Contract, Refusal, Tool } from "@toolscope/core"
 import { Shell } from "@toolscope/node"
-import { Effect, Schema } from "effect"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
 import { readFile, realpath, writeFile } from "node:fs/promises"
 import { resolve, sep } from "node:path"
 

@@ -20,7 +20,7 @@ const open = async (options: Shell.Options = {}) => {
   const model = ScriptedModel.layer(({ content }) => {
     read = JSON.stringify(content)
     const last = content.at(-1)!
-    const text = last.role === "user" && last.content[0]!.type === "text" ? last.content[0].text : ""
+    const text = last.role === "user" && last.content[0]?.type === "text" ? last.content[0].text : ""
     const lines = text.startsWith("$") ? text.slice(1).split("\n") : []
     return lines.length === 0 ? "Done." : lines.map((command) => ({ call: "shell", params: { command } }))
   })

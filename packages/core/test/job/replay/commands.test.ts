@@ -29,7 +29,7 @@ const play = async (log: Log.Log, ending: Ending, did: Array<string>, isAlive?: 
   })
   const job = Effect.gen(function* () {
     const handle = yield* Fanout.start(plan)
-    if (ending === "isStopped") yield* Effect.delay(handle.stopCall!("/backup"), "1 second")
+    if (ending === "isStopped") yield* Effect.delay(handle.stopCall("/backup"), "1 second")
     return (yield* handle.report).calls.map(({ outcome, output }) => [outcome._tag, output])
   })
   const session = Session.run(Effect.scoped(job), { id: "golden", log })

@@ -42,6 +42,12 @@ const samples: ReadonlyArray<Sample> = [
   ["xAI's credits", 429, xAiCredits],
   ["LiteLLM's budget of a key", 422, "Budget has been exceeded!", { type: "budget_exceeded" }],
   ["LiteLLM's budget of a model", 429, "No deployments available - crossed budget: Exceeded budget for deployment"],
+  [
+    "OpenAI's quota behind LiteLLM",
+    429,
+    "litellm.RateLimitError: OpenAIException - You exceeded your current quota.",
+    { type: "throttling_error", provider_specific_fields: { code: "insufficient_quota" } }
+  ],
   ["Moonshot's balance", 429, "Please recharge.", { type: "exceeded_current_quota_error" }]
 ]
 

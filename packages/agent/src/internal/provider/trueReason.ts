@@ -31,11 +31,13 @@ const replyOf = (error: AiError.AiError, sent: unknown): Reply => {
   const own = ["statusCode", "status", "code", "type"].map((key) => fieldOf(sent, key))
   const metadata = fieldOf(sent, "metadata")
   const inner = [fieldOf(metadata, "limit_source"), fieldOf(metadata, "reason")]
+  // LiteLLM's proxy passes the provider's code on in a field of its own
+  const relayed = fieldOf(fieldOf(sent, "provider_specific_fields"), "code")
   const statuses = [httpOf(error)?.response?.status, ...own].map(Number)
   return {
     // an error in a stream comes after status 200
     status: statuses.find((status) => status >= 400 && status < 600),
-    codes: [...own, ...inner, fieldOf(fieldOf(sent, "details"), "error_code")].filter(isString),
+    codes: [...own, ...inner, relayed, fieldOf(fieldOf(sent, "details"), "error_code")].filter(isString),
     words: [upstreamWordsOf(error), fieldOf(sent, "message"), fieldOf(error.reason, "description")].find(isString) ?? ""
   }
 }

@@ -53,6 +53,7 @@ const groups = {
     next: source("packages/proof/outside/next/main.ts"),
     once: source("packages/proof/outside/once/main.ts"),
     peers: source("packages/eval/peers/main.ts"),
+    python: source("packages/proof/outside/python/main.ts"),
     races: source("packages/proof/outside/races/main.ts"),
     slow: source("packages/proof/outside/slow/main.ts")
   }

@@ -123,6 +123,7 @@ export const steps: Readonly<Record<string, Step>> = {
   "npm run outside mcp:work": running("packages/mcp/servers/"),
   "npm run outside deploy": outside("deploy"),
   "npm run outside once": outside("once"),
+  "npm run outside python": running("packages/proof/outside/python/", "packages/cli/src/bin.ts"),
   "npm run proof chaos:cluster": running("packages/cluster/test/chaos/"),
   ...eachNamed(
     ["chaos", "chaos:once", "chaos:sagas"],

@@ -58,7 +58,7 @@ const chunk = (fields: object): string =>
 const delta = (content: object, finish: string | null = null): string =>
   chunk({ choices: [{ index: 0, delta: content, finish_reason: finish }] })
 
-const send = (response: ServerResponse, answer: Answer): void => {
+export const send = (response: ServerResponse, answer: Answer): void => {
   if ("status" in answer) {
     response.writeHead(answer.status, { "content-type": "application/json", ...answer.headers })
     response.end(JSON.stringify({ error: { message: answer.message ?? "not now" } }))
@@ -108,6 +108,7 @@ export const listen = (
   Effect.gen(function* () {
     let count = 0
     const server = createServer((request, response) => {
+      if (request.method !== "POST") return void response.writeHead(404).end()
       let text = ""
       request.setEncoding("utf8").on("data", (part: string) => (text += part))
       request.on("end", () => {

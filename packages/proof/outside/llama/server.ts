@@ -13,7 +13,7 @@ import { endless, saying } from "./puppet.ts"
 
 export const program = process.env["LLAMA_SERVER"] ?? "llama-server"
 
-const freePort = async (): Promise<number> => {
+export const freePort = async (): Promise<number> => {
   const probe = createServer().listen(0, "127.0.0.1")
   await once(probe, "listening")
   const { port } = probe.address() as AddressInfo

@@ -48,7 +48,7 @@ const configOf = (provider: string): object => ({
   })),
   // the proxy's own retries would hide those of the agent
   router_settings: { num_retries: 0, disable_cooldowns: true },
-  litellm_settings: { num_retries: 0, include_cost_in_streaming_usage: true },
+  litellm_settings: { num_retries: 0 },
   general_settings: { master_key: apiKey }
 })
 

@@ -2,6 +2,7 @@
  * Three runners share a database, and run sessions with random plans. We kill and freeze them, cut them off from their database, restart that, and
  * let runners leave in order. In the end, every session must have ended, its reports must agree with what the outside world has seen, and the
  * database must have taken nothing from a process that was not the owner. Other sessions pay orders with `once`, and none may be paid twice.
+ * The inbox must list each order that stays unpaid.
  */
 import * as PgClient from "@effect/sql-pg/PgClient"
 import { Session } from "@toolscope/core"
@@ -14,6 +15,7 @@ import { once } from "node:events"
 import { setTimeout } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
 import { keepIfFailed } from "../../../durable/test/chaos/evidence.ts"
+import { findVanished } from "../../../durable/test/chaos/inbox.ts"
 import { judge } from "../../../durable/test/chaos/judge.ts"
 import { type Orders, startQueue } from "../../../durable/test/chaos/orders.ts"
 import { startVendor, type Vendor } from "../../../durable/test/chaos/vendor.ts"
@@ -257,7 +259,7 @@ const play = async ({ hasOnce = true, lease, onRound, rounds, seed }: Options, v
     problems.push(...judge(runs, vendor.ledger.get(id) ?? []).map((what) => `session ${id}: ${what}`))
   problems.push(...(await inDatabase(staleAppends)))
   const { problems: wrongOrders, ...orders } = queue.judge()
-  problems.push(...wrongOrders)
+  problems.push(...wrongOrders, ...(await findVanished(database, queue.listUnpaid())))
   const effects = reports.flatMap(([, runs]) =>
     runs.flatMap(({ report }) => report.calls.flatMap(({ effects }) => effects))
   )

@@ -2,12 +2,10 @@
  * Three processes pay orders with `once`, while we kill and freeze them and restart their database. No order may be paid twice,
  * and the inbox must list each order that stays unpaid.
  */
-import { PostgresLog } from "@toolscope/durable"
-import * as Effect from "effect/Effect"
 import { setTimeout } from "node:timers/promises"
 import { startPostgres } from "../postgres.ts"
 import { keepIfFailed } from "./evidence.ts"
-import { listInbox } from "./inbox.ts"
+import { findVanished } from "./inbox.ts"
 import { startInstance } from "./instances.ts"
 import { type Orders, startQueue } from "./orders.ts"
 import type { Delivery } from "./payment.ts"
@@ -36,13 +34,6 @@ const longFreezeMillis = 25_000
 const patienceMillis = 180_000
 
 const below = (n: number): number => Math.floor(Math.random() * n)
-
-const listBlockedOrders = (database: string): Promise<ReadonlyArray<unknown>> =>
-  Effect.flatMap(PostgresLog.make(database), listInbox).pipe(
-    Effect.map((entries) => entries.filter(({ kind }) => kind === "doubt").map(({ params }) => Object(params).order)),
-    Effect.scoped,
-    Effect.runPromise
-  )
 
 const play = async ({ database, hasOnce, rounds, seed }: Options, vendor: Vendor): Promise<Result> => {
   await using server = await startPostgres()
@@ -103,9 +94,7 @@ const play = async ({ database, hasOnce, rounds, seed }: Options, vendor: Vendor
     void queue.close()
     await Promise.all(payers.map((payer) => payer.kill()))
   }
-  const blocked = await listBlockedOrders(direct)
-  for (const order of queue.listUnpaid())
-    if (!blocked.includes(order)) problems.push(`order ${order} is unpaid, and the inbox does not list it`)
+  problems.push(...(await findVanished(direct, queue.listUnpaid())))
   const judged = queue.judge()
   return { ...judged, faults: counts, redeliveries, problems: [...problems, ...judged.problems] }
 }

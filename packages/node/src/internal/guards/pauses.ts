@@ -1,5 +1,7 @@
 /**
  * The pauses that services ask for. All attempts of a limit respect them, whatever session or request they belong to.
+ *
+ * - **Each process remembers.** A provided store only spreads a pause to the other processes, so its failure refuses no attempt.
  */
 import { CallError } from "@toolscope/core"
 import type { Parking } from "@toolscope/core/internal/shared/limits"
@@ -9,11 +11,19 @@ import * as Effect from "effect/Effect"
 import { constVoid } from "effect/Function"
 import * as Random from "effect/Random"
 import { perStore } from "./own.ts"
+import { readPause, sharedStore, type Store, storePause } from "./rateLimiter.ts"
 
 /** When each pause ends, by the key of its limit. Times of two clocks cannot be compared. */
 const pausesOf = perStore((_: Clock.Clock) => new Map<string, number>())
 
 export const lineOfPause = (key: string): string => `${key}:pause`
+
+const storeTimeoutMillis = 1_000
+
+const ifShared = (use: (store: Store) => Effect.Effect<void, unknown>): Effect.Effect<void> =>
+  Effect.flatMap(sharedStore, (store) =>
+    store === undefined ? Effect.void : Effect.ignore(Effect.timeout(use(store), storeTimeoutMillis))
+  )
 
 /**
  * Waits for the pause and for `inTurn`, then runs `reach`. Refuses the attempt if the pause takes longer than `longest`
@@ -45,15 +55,21 @@ export const respectingPauses = <A, E, R>(
         .park(lineOfPause(key))
         .pipe(Effect.andThen(wait), Effect.andThen(parking.unpark(constVoid)), Effect.andThen(pause))
     })
+    const note = (millis: number): void => {
+      if (millis > left()) pauses.set(key, clock.currentTimeMillisUnsafe() + millis)
+    }
+    const learn = ifShared((store) => Effect.map(readPause(store, lineOfPause(key)), note))
     // a pause may begin while the attempt waits for its turn
     const admitted: Effect.Effect<void, CallError.NotReached> = Effect.andThen(
-      Effect.andThen(pause, inTurn),
+      pause.pipe(Effect.andThen(inTurn), Effect.andThen(learn)),
       Effect.suspend(() => (left() === 0 ? Effect.void : admitted))
     )
     const remember = (cause: Cause.Cause<unknown>) =>
-      Effect.sync(() => {
-        const until = clock.currentTimeMillisUnsafe() + Math.max(0, ...cause.reasons.map(askedBy))
-        if (until > clock.currentTimeMillisUnsafe() + left()) pauses.set(key, until)
+      Effect.suspend(() => {
+        const millis = Math.max(0, ...cause.reasons.map(askedBy))
+        if (millis <= left()) return Effect.void
+        note(millis)
+        return ifShared((store) => storePause(store, lineOfPause(key), millis))
       })
     return Effect.andThen(admitted, Effect.tapCause(reach, remember))
   })

@@ -4,6 +4,7 @@
  */
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
 import * as RateLimiter from "effect/persistence/RateLimiter"
 import { perStore, storeOr } from "./own.ts"
 
@@ -48,3 +49,33 @@ export const take = (store: Store, limit: Limit): Effect.Effect<Answer> =>
             : { _tag: "broken", detail: reason.message }
       })
     )
+
+/** The store that the application has provided, which other processes may share. */
+export const sharedStore: Effect.Effect<Store | undefined> = Effect.map(
+  Effect.serviceOption(RateLimiter.RateLimiterStore),
+  Option.getOrUndefined
+)
+
+/** A pause is a window with room for one token, which the process that opens it takes. */
+const askWindow = (store: Store, key: string, tokens: number, millis: number) =>
+  store.fixedWindow({ key, tokens, limit: 1, refillRate: Duration.millis(millis) })
+
+/** Returns the milliseconds that are left of a pause. Two tokens never fit, so this changes nothing. */
+export const readPause = (store: Store, key: string): Effect.Effect<number, RateLimiter.RateLimiterError> =>
+  Effect.map(askWindow(store, key, 2, 1), ([, left]) => left)
+
+/** `Retry-After` counts whole seconds. */
+const leastExtensionMillis = 1_000
+
+export const storePause = Effect.fnUntraced(function* (
+  store: Store,
+  key: string,
+  millis: number
+): Effect.fn.Return<void, RateLimiter.RateLimiterError> {
+  const [, left] = yield* askWindow(store, key, 1, millis)
+  if (millis - left < leastExtensionMillis) return
+  // extensions add up, so only the first of a burst of refusals makes one
+  const [count] = yield* askWindow(store, `${key}:extended`, 1, leastExtensionMillis)
+  if (count === 1)
+    yield* store.fixedWindow({ key, tokens: 1, limit: undefined, refillRate: Duration.millis(millis - left) })
+})

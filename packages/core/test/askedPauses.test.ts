@@ -46,3 +46,15 @@ it.effect.each([
     )
   })
 )
+
+it.effect("a call that was stopped, and does not end, is not blamed on the default timeout", () =>
+  Effect.gen(function* () {
+    const logged: Array<string> = []
+    const Deaf = Tool.fromPromise("deaf", { contract: Contract.request(), execute: () => new Promise(() => {}) })
+    const logger = Logger.layer([Logger.make(({ message }) => logged.push(String(message)))])
+    const stopped = Effect.timeoutOption(Fanout.call(Deaf, {}, { drain: "40 seconds" }), 1_000)
+    yield* finish(Effect.provide(stopped, logger))
+    assert.include(logged.join(), "left behind")
+    assert.notInclude(logged.join(), "default timeout")
+  })
+)

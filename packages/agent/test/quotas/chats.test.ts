@@ -124,3 +124,17 @@ scoped("lets an async call end before the refusal, which a top-up then lifts", f
   cap.usd = 9
   assert.deepStrictEqual([(yield* ask(chat)).end, sent.mock.calls.length], ["Answered", 1])
 })
+
+for (const shorten of [undefined, Effect.succeed<Prompt.Prompt>])
+  scoped(`uses up no budget by refusing a chat ${shorten ? "inside" : "before"} its attempt`, function* () {
+    const cap = { usd: 0 }
+    const session = { budget: { attempts: 1, calls: 1, costs: { usd: 1 } } }
+    const model = Agent.priced(ScriptedModel.layer(["Hello."]), { charge: () => ({ usd: 1 }) })
+    const chat = yield* Effect.provide(
+      open({ session, ...(shorten && { shorten }), quota: () => quotaOf(cap.usd) }),
+      model
+    )
+    for (const _ of [1, 2, 3]) assert.propertyVal(yield* ask(chat), "quota", "secret-id")
+    cap.usd = 9
+    assert.strictEqual((yield* ask(chat)).end, "Answered")
+  })

@@ -53,6 +53,27 @@ describe("a quota", () => {
     assert.strictEqual(yield* under(1)(job), "a")
   })
 
+  test("says what a call must reserve, if the quota is not spent", function* () {
+    const error = yield* errorOf(under(2)(Effect.provide(Echo.run("a"), at(upToThree))))
+    assert.strictEqual(error.needed, 3)
+    assert.match(error.message, /0 of 2 usd spent. The call must reserve 3/)
+  })
+
+  test("settles a reservation after an outage of its log, for which the run does not wait", function* () {
+    const log = yield* Log.Current
+    const rows = quotaRowsOf(log)!
+    const down = Effect.fail(new Log.LogError({ reason: new Log.Unavailable({ cause: "down" }) }))
+    let isDown = true
+    const settle: typeof rows.settle = (...args) => Effect.suspend(() => (isDown ? down : rows.settle(...args)))
+    const flaky = { ...log, [QuotasKey]: { ...rows, settle } }
+    yield* Effect.provideService(under(9)(Effect.provide(Echo.run("a"), at(upToThree))), Log.Current, flaky)
+    yield* Effect.sleep("2 minutes")
+    assert.deepStrictEqual(yield* usage, [0, 3])
+    isDown = false
+    yield* Effect.sleep("1 minute")
+    assert.deepStrictEqual(yield* usage, [1, 0])
+  })
+
   test("starts no paid call while its log is down", function* ({ asked }) {
     const log = yield* Log.Current
     const down = new Log.LogError({ reason: new Log.Unavailable({ cause: "down" }) })
@@ -96,7 +117,7 @@ describe("reserved is not spent", () => {
     yield* Effect.sleep(10)
     const error = yield* errorOf(Effect.provide(under(4)(Echo.run("b")), slow(0)))
     assert.deepInclude(error, { used: 0, reserved: 3 })
-    assert.match(error.message, /0 of 4 usd spent, and 3 reserved by calls that are running/)
+    assert.match(error.message, /0 of 4 usd spent, and 3 reserved by calls that are running.*raise the limit by 3/)
   })
 })
 

@@ -7,7 +7,7 @@ import { Contract, Tool } from "@toolscope/core"
 import { SqliteLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
 import { type ChatsOptions, createChats } from "../../src/chat.ts"
-import { fileOfLog, open, scripted } from "./chats.ts"
+import { fileOfLog, gate, open, scripted, until } from "./chats.ts"
 
 const ada = { owner: "ada", id: "m1" }
 const quotaOf = (usd: number) => ({ id: "secret-id", costs: { usd } })
@@ -122,4 +122,49 @@ it("Chat refuses quota: undefined, and a log of the user's own", async () => {
   assert.match(await refusalOf({ quota: undefined }), /quota must be a function/)
   const own = Effect.map(SqliteLog.make(":memory:"), (log) => Object.fromEntries(Object.entries(log)) as Chat.Store)
   assert.match(await refusalOf({ quota: () => [], host: Chat.local(own) }), /a Log of your own cannot keep a quota/)
+})
+
+const perOutput = { charge: ({ outputTokens }: { readonly outputTokens: number }) => ({ usd: outputTokens }) }
+const thinking = { anthropic: { thinking: { type: "enabled", budgetTokens: 1_000 } } }
+
+it.each<[string, Partial<ChatsOptions>, number]>([
+  ["no limit", {}, 4_096],
+  ["a low limit", { maxOutputTokens: 200 }, 200],
+  ["a high limit", { maxOutputTokens: 10_000 }, 4_096],
+  ["a budget for thoughts", { maxOutputTokens: 200, providerOptions: thinking }, 1_200],
+  ["a limit that prepareStep raises", { maxOutputTokens: 200, prepareStep: () => ({ maxOutputTokens: 900 }) }, 900]
+])("charges a stop for the output that can be billed: %s", async (_, options, used) => {
+  const { chats, model, post } = await open([["Well", gate()]], {
+    ...options,
+    ...capped(9_999),
+    modelSettings: perOutput
+  })
+  const sent = chats.send("7", "Hi", ada)
+  await until(() => model.doStreamCalls.length > 0)
+  await post("/7/stop", {})
+  await sent
+  assert.deepStrictEqual(await chats.quotaUsage(quotaOf(0)), { usd: { limit: 0, used, reserved: 0 } })
+})
+
+it.each([
+  [{ maxOutputTokens: 4_000 }, 0],
+  [{ maxOutputTokens: 10_001, ceiling: { usd: 10_001 } }, 0],
+  [{ maxOutputTokens: 10_002 }, 1]
+])("warns once if responses may cost more than they reserve: %j", async (settings, count) => {
+  const printed = [vi.spyOn(console, "log"), vi.spyOn(console, "warn"), vi.spyOn(console, "error")]
+  for (const spy of printed) spy.mockClear()
+  const { chats } = await open([], { ...capped(99_999), modelSettings: { ...perOutput, ...settings } })
+  for (const chat of ["7", "8"]) await chats.send(chat, "Hi", ada)
+  const lines = printed.flatMap(({ mock }) => mock.calls.map(String))
+  assert.lengthOf(
+    lines.filter((line) => line.includes("give the model a ceiling")),
+    count
+  )
+})
+
+it("says that a spare model has no price", async () => {
+  const spare = Object.assign(scripted([]), { modelId: "spare" })
+  const model = [{ model: scripted([]), ...at(1) }, spare] as never
+  const { chats } = await open([], { model, prepareStep: () => ({ model: spare }), quota: () => quotaOf(9) })
+  await expect(chats.send("7", "Hi", ada)).rejects.toThrow('has no price in "usd"')
 })

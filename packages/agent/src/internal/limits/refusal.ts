@@ -14,6 +14,8 @@ export interface Shortage {
   readonly unit: string
   readonly limit: number
   readonly used: number
+  /** The amount that the call must reserve. */
+  readonly needed: number
   /** Present if the call would fit but for this amount, which other calls hold. */
   readonly reserved?: number
 }
@@ -23,18 +25,20 @@ export interface Refusal {
   readonly why: string
 }
 
-export const describeShortage = ({ id, limit, reserved, unit, used }: Omit<Shortage, "_tag">): string => {
+export const describeShortage = ({ id, limit, needed, reserved, unit, used }: Omit<Shortage, "_tag">): string => {
   const spent = `the quota ${JSON.stringify(id)} cannot pay for the next call: ${used} of ${limit} ${unit} spent`
-  if (reserved === undefined) return spent
-  return `${spent}, and ${reserved} reserved by calls that are running or have lost their process`
+  const isUnexplained = needed > 0 && used < limit
+  const ofCall = isUnexplained ? `. The call must reserve ${needed}, which is the most that it is expected to cost` : ""
+  if (reserved === undefined) return spent + ofCall
+  const held = `${reserved} reserved by calls that are running or have lost their process`
+  return `${spent}, and ${held}${ofCall}. If no call is running, that reservation stays: raise the limit by ${reserved}, or use a new id`
 }
+
+export const whyReserved = "running calls have reserved the rest of the usage limit"
 
 export const refusalOf = ({ id, reserved }: Shortage): Refusal => ({
   quota: id,
-  why:
-    reserved === undefined
-      ? "the usage limit has been reached"
-      : "running calls have reserved the rest of the usage limit"
+  why: reserved === undefined ? "the usage limit has been reached" : whyReserved
 })
 
 export const notReached = ({ quota, why }: Refusal): CallError.NotReached =>

@@ -26,8 +26,8 @@ export interface Listed {
 /** `undefined` stands for the model of the request. */
 export type Chosen = { readonly name: string; readonly listed: Listed | undefined } | undefined
 
-/** Resolves once the request may be sent. */
-export type Choose = (chosen: Chosen, signal: AbortSignal | undefined) => Promise<void>
+/** Resolves once the request may be sent. `prepareStep` may also have changed its `outputLimit`. */
+export type Choose = (chosen: Chosen, outputLimit: number | undefined, signal: AbortSignal | undefined) => Promise<void>
 
 export const Choosing: Context.Reference<Choose | undefined> = Context.Reference<Choose | undefined>(
   "@toolscope/agent/Choosing",
@@ -61,11 +61,12 @@ export const withChoice = <A, E, R>(
       const hasPrice = listed?.hasCharge === true || units.some((one) => one !== "tokens")
       return { ...own, ...(hasPrice ? stated : over(own, { ceiling, charge })) }
     }
-    const choose: Choose = async (chosen, signal) => {
-      if (refusal === undefined && chosen?.name !== paidFor) {
+    const choose: Choose = async (chosen, outputLimit, signal) => {
+      const isPaidFor = chosen?.name === paidFor && outputLimit === payment.price.outputLimit
+      if (refusal === undefined && !isPaidFor) {
         // the payment may be over
         signal?.throwIfAborted()
-        const changed = Effect.result(payment.changePrice(priceOf(chosen)))
+        const changed = Effect.result(payment.changePrice({ ...priceOf(chosen), outputLimit }))
         paidFor = chosen?.name
         const result = await Effect.runPromiseWith(services)(changed, { signal })
         if (Result.isFailure(result)) refusal = result.failure

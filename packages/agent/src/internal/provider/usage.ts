@@ -106,3 +106,6 @@ export const usageOf = ({ metadata, usage: { inputTokens, outputTokens } }: Fini
     ...(cacheWrite > 0 ? { cacheWriteTokens: cacheWrite } : {})
   }
 }
+
+/** Under this key, a model service states the most output tokens of one response. */
+export const outputLimitKey = "~@toolscope/agent/outputLimit"

@@ -5,8 +5,8 @@
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import type { AgUi } from "./agUiSchema.ts"
-import type { Call, Exchange, Part } from "./exchanges.ts"
-import { dataOfNote, errorOfCall, isFailure, metadataOf, outputOf } from "./wording.ts"
+import { type Call, type Exchange, type Part, silentEndOf } from "./exchanges.ts"
+import { dataOfNote, errorOfCall, errorOfEnd, isFailure, metadataOf, outputOf } from "./wording.ts"
 
 const parse = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Unknown))
 
@@ -76,9 +76,17 @@ const importedIn = ({ answerId, shown: { answers = [] } }: Exchange): ReadonlyAr
     return { id: `${answerId}-imported-${i}`, role: "assistant", content: texts.join("\n") }
   })
 
+/** A reply without a word has no message, so the user's says how it has ended. */
+const withSilentEnd = (exchange: Exchange, showErrors: boolean): AgUi.Message => {
+  const [message, ended] = [userMessageOf(exchange), silentEndOf(exchange)]
+  if (ended === undefined) return message
+  const errorText = errorOfEnd(ended, showErrors)
+  return { ...message, metadata: { reply: { end: ended.end, ...(errorText !== undefined && { errorText }) } } }
+}
+
 export const messagesOf = (exchanges: ReadonlyArray<Exchange>, showErrors: boolean): ReadonlyArray<AgUi.Message> =>
   exchanges.flatMap((exchange) => [
-    ...(exchange.shown.isHidden === true ? [] : [userMessageOf(exchange)]),
+    ...(exchange.shown.isHidden === true ? [] : [withSilentEnd(exchange, showErrors)]),
     ...importedIn(exchange),
     ...answerOf(exchange, showErrors)
   ])

@@ -7,7 +7,7 @@ import * as Effect from "effect/Effect"
 import type { ChatEvent } from "../service/events/chatEvent.ts"
 import { isWarned } from "../service/events/warnings.ts"
 import type { Service } from "../service/methods.ts"
-import { type Queued, queuedOf } from "../service/queued.ts"
+import { type Queued, queueOf } from "../service/queued.ts"
 import { Exchanges } from "./exchanges.ts"
 import { shownIn } from "./shown.ts"
 
@@ -44,25 +44,33 @@ const fold = (events: ReadonlyArray<ChatEvent>): Exchanges => {
 export const exchangesOf = ({ chat, owner }: Reader, id: string): Effect.Effect<Exchanges, Log.LogError> =>
   Effect.map(chat.history(id, owner === undefined ? {} : { owner }), fold)
 
-/** The queued messages that will begin an exchange. An unfinished answer comes first. */
-export const queuedAfter = Effect.fnUntraced(function* (
-  { chat, owner }: Reader,
-  id: string,
-  { keys, last }: Exchanges
-): Effect.fn.Return<Queued, Log.LogError> {
-  if (last !== undefined && last.end === undefined) return []
-  const queued = yield* queuedOf(chat)(id, owner === undefined ? {} : { owner })
-  return Arr.dedupeWith(queued, (a, b) => a.key !== undefined && a.key === b.key)
-    .filter(({ key, number }) => number > (last?.message.number ?? 0) && (key === undefined || !keys.has(key)))
-    .filter((message) => shownIn(message).replies === undefined)
-})
-
-/** The view for a history, which ends with the queued messages. No response may follow it. */
-export const historyOf = Effect.fnUntraced(function* (
+/** The view, and the messages that will begin further exchanges. A message leaves the queue for the events, so we read the queue first. */
+export const withQueued = Effect.fnUntraced(function* (
   reader: Reader,
   id: string
-): Effect.fn.Return<Exchanges, Log.LogError> {
+): Effect.fn.Return<{ readonly exchanges: Exchanges; readonly queued: Queued }, Log.LogError> {
+  const { chat, owner } = reader
+  const waiting = yield* queueOf(chat).read(id, owner === undefined ? {} : { owner })
   const exchanges = yield* exchangesOf(reader, id)
-  const queued = yield* queuedAfter(reader, id, exchanges)
-  return exchanges.add(queued.map((message) => ({ ...message, cursor: exchanges.cursor })))
+  const { keys, last } = exchanges
+  const queued = Arr.dedupeWith(waiting, (a, b) => a.key !== undefined && a.key === b.key)
+    .filter(({ key, number }) => number > (last?.message.number ?? 0) && (key === undefined || !keys.has(key)))
+    .filter((message) => shownIn(message).replies === undefined)
+  return { exchanges, queued }
 })
+
+/** Whether a run will read the queued messages. One that has just failed may not have given up its work yet. */
+export const willRead = (
+  { chat }: Reader,
+  id: string,
+  { cursor, ended }: Exchanges
+): Effect.Effect<boolean, Log.LogError> => {
+  const hasJustFailed = ended?.cursor === cursor && (ended.end === "Failed" || ended.quota !== undefined)
+  return Effect.map(queueOf(chat).workOf(id), (work) => work === "due" || (work === "begun" && !hasJustFailed))
+}
+
+/** The view for a history, which ends with the queued messages. No response may follow it. */
+export const historyOf = (reader: Reader, id: string): Effect.Effect<Exchanges, Log.LogError> =>
+  Effect.map(withQueued(reader, id), ({ exchanges, queued }) =>
+    exchanges.add(queued.map((message) => ({ ...message, cursor: exchanges.cursor })))
+  )

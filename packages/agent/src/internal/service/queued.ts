@@ -1,6 +1,6 @@
 /**
- * The messages that wait for their turn under `concurrency`. They have no events yet, but a page that reloads must show
- * them, or its user would send them again.
+ * The messages that the chat has accepted and not read: they wait for a slow tool, or for their turn under `concurrency`. They have no
+ * events yet, but a page that reloads must show them, or its user would send them again.
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -16,20 +16,30 @@ import { isFromBackground } from "./waiting.ts"
 
 export type Queued = ReadonlyArray<Extract<Draft, { readonly _tag: "Message" }>>
 
-type ReadQueued = (chat: string, options: AsOwner) => Stored<Queued>
+/** Whether a run of the chat waits for its turn, or has begun. */
+export type Work = "none" | "due" | "begun"
+
+export interface Queue {
+  readonly read: (chat: string, options: AsOwner) => Stored<Queued>
+  readonly workOf: (chat: string) => Stored<Work>
+}
 
 export const QueuedKey: unique symbol = Symbol.for("@toolscope/agent/Queued")
 
-/** Only a service with `concurrency` has a queue. */
-export const queuedOf = (service: Service): ReadQueued =>
-  (Reflect.get(service, QueuedKey) as ReadQueued | undefined) ?? (() => Effect.succeed([]))
+const noQueue: Queue = { read: () => Effect.succeed([]), workOf: () => Effect.succeed("none") }
+
+/** A test double has no queue. */
+export const queueOf = (service: Service): Queue => (Reflect.get(service, QueuedKey) as Queue | undefined) ?? noQueue
 
 const messagesIn = numbered("message", Schema.Unknown)
 
-export const readQueued = Effect.fnUntraced(function* (log: Store, { rows }: Worker, chat: string) {
-  const row = yield* rows.read(chat)
-  // a run that has begun may end without reading them, and a page would then wait for ever
-  if (row?.holder !== null || row.wanted <= row.served) return []
+export const readWork = ({ rows }: Worker, chat: string): Stored<Work> =>
+  Effect.map(rows.read(chat), (row) => {
+    if (row == null || row.wanted <= row.served) return "none"
+    return row.holder === null ? "due" : "begun"
+  })
+
+export const readQueued = Effect.fnUntraced(function* (log: Store, chat: string) {
   return (yield* messagesIn(chat, yield* log.mail(chat))).flatMap(({ number, value }): Queued => {
     const message = read(value as Schema.Json)
     const { again, key, parts = [], signal } = message

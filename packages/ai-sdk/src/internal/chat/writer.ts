@@ -13,7 +13,7 @@ import * as Schema from "effect/Schema"
 export interface ChatWriter {
   /**
    * Accepts `data-…`, `source-url`, `source-document`, `file` and `message-metadata`, and throws a `TypeError` for any other chunk. A data part
-   * replaces an earlier one with its `id`. A `transient` one reaches `onData`, and no history.
+   * replaces an earlier one with its `id`. A `transient` one reaches `onData`, and no history. After the answer, the log drops bulky ones, except among its last 63 events.
    */
   readonly write: (chunk: { readonly type: string; readonly [field: string]: unknown }) => void
 }

@@ -1,6 +1,6 @@
 /**
  * A full page of events as one entry, in which the pieces of a text share their fields. Unpacking restores each event
- * with its cursor and its stamp, so a client that resumes notices nothing. Pure.
+ * with its cursor and its stamp, so a client that resumes notices nothing. Only bulky transient parts are dropped. Pure.
  */
 import type { Log } from "@toolscope/core"
 import { packedName } from "@toolscope/core/internal/shared/chats"
@@ -28,6 +28,26 @@ export const pack = (page: ReadonlyArray<Log.Mail>): Schema.Json => {
     else all.push({ from, ...stamp, event, deltas: [delta] })
   }
   return all
+}
+
+/** Keeps the cursor of a transient part. No response shows it. */
+export const droppedPart = { type: "data-toolscope-dropped", data: null, transient: true } as const
+
+/** The characters of transient parts that a page may keep. */
+const mostTransient = 8_000
+
+const answerIn = ({ reply }: Log.Mail): Schema.JsonObject => (reply as { readonly answer: Schema.JsonObject }).answer
+
+const isTransient = (entry: Log.Mail): boolean => {
+  const { _tag, chunk } = answerIn(entry)
+  return _tag === "Shown" && (chunk as Schema.JsonObject)["transient"] === true
+}
+
+/** Returns `undefined` if the transient parts of this page are too small to matter. */
+export const withoutTransient = (page: ReadonlyArray<Log.Mail>): ReadonlyArray<Log.Mail> | undefined => {
+  if (JSON.stringify(page.filter(isTransient).map(answerIn)).length <= mostTransient) return undefined
+  const answer = { _tag: "Shown", chunk: droppedPart }
+  return page.map((entry) => (isTransient(entry) ? { ...entry, reply: { ...entry.reply, answer } } : entry))
 }
 
 export const isPacked = ({ question }: Log.Mail): boolean => question === packedName

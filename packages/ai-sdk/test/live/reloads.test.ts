@@ -1,0 +1,105 @@
+/**
+ * A page that reloads shows what the server has accepted.
+ */
+import { assert, it } from "@effect/vitest"
+import { type ChatsOptions, writerOf } from "@toolscope/ai-sdk/chat"
+import { tool } from "ai"
+import { DatabaseSync } from "node:sqlite"
+import * as z from "zod"
+import { fileOfLog, gate, linesOf, open, until } from "./chats.ts"
+
+type App = Awaited<ReturnType<typeof open>>
+
+const messageOf = (id: string, text: string) => ({ id, role: "user", parts: [{ type: "text", text }] })
+const ofAgUi = async ({ get }: App) => (await (await get("/ag-ui/7/messages")).json()) as Array<any>
+
+const sendDuringSlowTool = async () => {
+  const done = gate()
+  const report = tool({ inputSchema: z.object({}), execute: () => done.then(() => "ready") })
+  const app = await open([[{ call: "report" }], ["Mailed."]], { tools: { report } })
+  await app.post("", { id: "7", messages: [messageOf("m1", "Report")] })
+  await until(async () => (await app.history()).length === 2)
+  await app.post("", { id: "7", messages: [messageOf("m2", "Mail it")] })
+  return { app, done }
+}
+
+it("shows a message that was sent during a slow tool, and follows its reply", async () => {
+  const { app, done } = await sendDuringSlowTool()
+  assert.notInclude(await (await app.get("/7/messages", "bob")).text(), "Mail it")
+  const page = app.useChat({ messages: await app.history() })
+  assert.strictEqual(linesOf(page.messages).at(-1), "user: Mail it")
+  const resumed = page.resumeStream()
+  done.open()
+  await resumed
+  await until(async () => linesOf(await app.history()).includes("assistant: Mailed."))
+  assert.deepStrictEqual(linesOf(page.messages).slice(-2), ["user: Mail it", "assistant: Mailed."])
+  assert.deepStrictEqual(
+    page.messages.map(({ id }) => id),
+    (await app.history()).map(({ id }) => id)
+  )
+})
+
+it("shows that message in AG-UI, whose next run does not send it again", async () => {
+  const { app, done } = await sendDuringSlowTool()
+  const agent = app.agUi(await ofAgUi(app))
+  assert.strictEqual(agent.messages.at(-1)!.content, "Mail it")
+  const run = agent.runAgent()
+  done.open()
+  await run
+  assert.strictEqual(agent.messages.at(-1)!.content, "Mailed.")
+  assert.lengthOf(app.read().match(/Mail it/g)!, 1)
+})
+
+const spent = { quota: () => ({ id: "ada", costs: { tokens: 1 } }) }
+
+it.each<[string, Partial<ChatsOptions>, RegExp]>([
+  ["BudgetExceeded", spent, /usage limit/],
+  ["ModelFailed", { maxRetries: 0 }, /model has failed/]
+])("shows a reply that ended as %s before its first word", async (end, options, error) => {
+  const app = await open([[new Error("down")]], options)
+  await app.useChat().sendMessage({ text: "Hi" })
+  const page = app.useChat({ messages: await app.history() })
+  assert.deepInclude(page.messages[1]!.metadata, { end })
+  await page.resumeStream()
+  assert.match(page.error!.message, error)
+  assert.lengthOf(page.messages, 2)
+  const [{ metadata }] = await ofAgUi(app)
+  assert.strictEqual(metadata.reply.end, end)
+  assert.match(metadata.reply.errorText, error)
+  await app.chats.import("8", await app.chats.messages("7"), { owner: "ada" })
+})
+
+it("shows a message that a failed run has not read, and does not wait for its reply", async () => {
+  const app = await open([], { quota: () => Promise.reject(new Error("down")) })
+  await app.useChat().sendMessage({ text: "Hi" })
+  const page = app.useChat({ messages: await app.history() })
+  await page.resumeStream()
+  assert.deepStrictEqual([linesOf(page.messages), page.error?.message], [["user: Hi"], "The chat cannot run."])
+})
+
+it("drops bulky transient parts from the log, after a page on another instance has got them", async () => {
+  const [log, joined] = [fileOfLog(), gate()]
+  const execute = async (_: object, options: object) => {
+    await joined
+    for (let i = 0; i < 200; i++) writerOf(options).write({ type: "data-line", data: "x".repeat(999), transient: true })
+    return "built"
+  }
+  const tools = { build: tool({ inputSchema: z.object({}), execute }) }
+  const worker = await open([[{ call: "build" }]], { log, tools })
+  const other = await open([], { log, tools, pollEvery: "never" })
+  const sent = worker.chats.send("7", "Build", { owner: "ada", id: "m1" })
+  await until(async () => (await other.history()).length === 2)
+  const stream = await other.get("/7/stream")
+  joined.open()
+  assert.lengthOf((await stream.text()).match(/data-line/g)!, 200)
+  await sent
+  const before = await worker.history()
+  await worker.chats.close()
+  const later = await open([], { log, tools })
+  assert.deepStrictEqual(await later.history(), before)
+  using database = new DatabaseSync(log)
+  assert.isBelow(
+    database.prepare("SELECT sum(length(body)) AS size FROM toolscope_mail").get()!["size"] as number,
+    70_000
+  )
+})

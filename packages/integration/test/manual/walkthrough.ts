@@ -3,13 +3,15 @@
  */
 import assert from "node:assert/strict"
 import { execFile } from "node:child_process"
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { promisify } from "node:util"
 import { root } from "../install/packages.ts"
 
-export const page = readFileSync(join(root, "docs/tutorial.md"), "utf8")
-const approvalsBegin = page.indexOf("\n## Approve, crash, resume, test\n")
+export const page = ["tutorial", "tutorial-agent", "tutorial-log"]
+  .map((name) => readFileSync(join(root, `docs/${name}.md`), "utf8"))
+  .join("")
+const approvalsBegin = page.indexOf("\n## Wait for an approval\n")
 assert.notEqual(approvalsBegin, -1)
 /** The part in which a payment needs no approval yet. */
 export const firstPart = page.slice(0, approvalsBegin)
@@ -22,6 +24,7 @@ export const save = (name: string, variables: Record<string, string> = {}, text:
   const folder = join(root, "packages/integration/.cache", name)
   rmSync(folder, { recursive: true, force: true })
   mkdirSync(folder, { recursive: true })
+  copyFileSync(join(root, "docs/hotel.ts"), join(folder, "hotel.ts"))
   for (const [, name, code] of text.matchAll(/^```ts file=(\S+)\n([\s\S]*?)^```/gm))
     writeFileSync(join(folder, name!), code!)
   const tools = join(folder, "tools.ts")

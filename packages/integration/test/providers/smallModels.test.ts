@@ -191,3 +191,29 @@ it.each(["data: [DONE]\n", "data: [DONE]"])("a stream that ends with %j is whole
   const own = await run(parts, Layer.merge(model().layers.compat, toolkit.toLayer({ price: () => Effect.void })))
   assert.isTrue(own.value.some(({ type }: any) => type === "tool-result"))
 })
+
+describe("maxEqualTurns stops a stuck model", () => {
+  it("in each message of a chat", async () => {
+    let sent = 0
+    const model = endpoint(() => calling(["mail", {}])).sdkModel
+    const mail = tool({ inputSchema: jsonSchema({ type: "object" }), execute: () => ++sent })
+    await using chats = await createChats({ model, tools: { mail }, log: ":memory:", maxEqualTurns: 2 })
+    const ends: Array<unknown> = []
+    for (const id of ["first", "second"]) ends.push((await chats.send("7", "Mail the team", { owner: "ada", id })).end)
+    assert.deepStrictEqual([ends, sent], [["LoopDetected", "LoopDetected"], 4])
+  })
+
+  it("in a sub-agent, whose caller reads why", async () => {
+    let sent = 0
+    const Mail = Tool.make("mail", { contract: Contract.request(), handler: () => Effect.sync(() => ++sent) })
+    const Clerk = Agent.make("clerk", { tools: [Mail], maxEqualTurns: 2 })
+    const { layers } = endpoint((request) => {
+      if (request.tools.some((one: any) => one.function.name === "mail")) return calling(["mail", {}])
+      const [result] = resultsIn(request)
+      return result === undefined ? calling(["clerk", { task: "Mail the team" }]) : says(result)
+    })
+    const { value } = await run(Agent.make("boss", { tools: [Clerk] }).run("Tell the team"), layers.compat)
+    assert.include(value, "kept making the same calls")
+    assert.strictEqual(sent, 2)
+  })
+})

@@ -103,6 +103,16 @@ export interface Options<
  * Throws `IsolatedBadOptions` if options are invalid or the file does not exist. Also throws if a bundler has merged this
  * package into your program: mark `@toolscope/node` as external.
  *
+ * The function receives its parameters as JSON, and a second argument with `signal`, `idempotencyKey`, `requestId` and
+ * `attempt`. It returns JSON: directly, as a promise, or as an Effect without services. A write that is killed may have
+ * happened, so its outcome is `Unknown`.
+ *
+ * Keep side effects out of the module's top-level code, which runs before every call. The function gets only a few of your
+ * environment variables, plus those in `env`, and it cannot reach the gate.
+ *
+ * For pure computation, `in: "worker"` uses a worker thread, which starts faster but can crash your process. Neither a process
+ * nor a worker is a sandbox.
+ *
  * @example
  * ```ts
  * import { Contract, Fanout, Plan } from "@toolscope/core"

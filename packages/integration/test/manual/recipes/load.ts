@@ -33,6 +33,14 @@ const clientOf = (shop: object): object =>
 const imports = /^import \{(.*)\} from .*\n|^import .*\n/gm
 let count = 0
 
+/** Puts the payment's contract in place of its import, so that it uses the shop and the clock of each simulated process. */
+const withContract = (code: string): string => {
+  const [line, file] = /^import \{ payOnce \} from "(.*)"\n/m.exec(code) ?? []
+  if (line === undefined) return code
+  const contract = readFileSync(join(root, "docs", file!), "utf8").replace(imports, "")
+  return code.replace(line, `import { Clock } from "effect"\n${contract}`)
+}
+
 const headings: Readonly<Record<string, string>> = {
   "ai-sdk": "## Pay from your loop",
   batches: "## A batch that writes",
@@ -44,7 +52,7 @@ const headings: Readonly<Record<string, string>> = {
 
 export const load = async (page: string, edit?: Edit): Promise<Recipe> => {
   const text = readFileSync(join(root, `docs/${page}.md`), "utf8")
-  const printed = new RegExp(`^${headings[page]}$[^]*?^\`\`\`ts\n([^]*?)^// Try it`, "m").exec(text)![1]!
+  const printed = withContract(new RegExp(`^${headings[page]}$[^]*?^\`\`\`ts\n([^]*?)^// Try it`, "m").exec(text)![1]!)
   const edited = edit === undefined ? printed : printed.replace(...edit)
   assert(edit === undefined || edited !== printed, `the recipe of ${page} has no ${edit?.[0]}`)
   const body = edited.replace(imports, "").replaceAll(/^export /gm, "")

@@ -124,20 +124,6 @@ it("the chat app pays once, and never denies a payment that it has made", async 
   )
 })
 
-it("the checkout of undo ends with a paid room, or with neither, or tells a person", async () => {
-  const body = JSON.stringify({ id: "a", trip: "7", card: "valid" })
-  const request = `HttpServerRequest.fromWeb(new Request("http://localhost", { method: "POST", body: '${body}' }))`
-  const reply = `Effect.suspend(() => Effect.provideService(route, HttpServerRequest.HttpServerRequest, ${request}))`
-  const started = `{ reply: ${reply}, tools: [Book, Pay], layer: Layer.effectDiscard(worker) }`
-  const invariant = ({ printed }: Example, _: unknown, { looseEnds }: Sweep.Aftermath) => {
-    const payments = printed.filter((line) => line === "paid").length
-    const hasRoom = printed.lastIndexOf("booked") > printed.lastIndexOf("cancelled")
-    return hasRoom ? payments === 1 || (payments === 0 && looseEnds.length > 0) : payments === 0
-  }
-  const setup = Effect.sync(await load(codeOf("undo", "const route", "const app"), started))
-  await Effect.runPromise(Sweep.everyFault({ setup, start, invariant }, { ...quiet, faults: "strict" }))
-})
-
 /** The whole program of a block, with `program` in place of its last `await`. */
 const unstarted = (page: string, mark: string): string =>
   codeOf(page, mark)

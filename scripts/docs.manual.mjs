@@ -1,6 +1,6 @@
 // Adds the manual to TypeDoc's site. docs/README.md decides the sections, and the order of their pages.
 import { globSync, readFileSync, statSync } from "node:fs"
-import { join, relative } from "node:path"
+import { dirname, join, relative } from "node:path"
 import { Comment, Converter, IndexEvent, ReflectionKind } from "typedoc"
 
 export const contents = "docs/README.md"
@@ -9,7 +9,7 @@ export const contents = "docs/README.md"
 const titleOf = (file) => /^# (.*)/.exec(readFileSync(file, "utf8"))[1].replaceAll("`", "")
 
 /** @type {ReadonlyArray<{ file: string, section: string, title: string }>} */
-export const pages = readFileSync(contents, "utf8")
+const indexed = readFileSync(contents, "utf8")
   .split(/^## /m)
   .flatMap((text) =>
     [...text.matchAll(/\]\(([^)#]+\.md)\)/g)].map(([, path]) => {
@@ -20,9 +20,18 @@ export const pages = readFileSync(contents, "utf8")
   // the first link to a page decides its section
   .filter(({ file }, at, all) => all.findIndex((other) => other.file === file) === at)
 
-const listed = new Set([join(contents), ...pages.map(({ file }) => file)])
+const listed = new Set([join(contents), ...indexed.map(({ file }) => file)])
 const unlisted = globSync("docs/**/*.md").filter((file) => !listed.has(file))
 if (unlisted.length > 0) throw new Error(`Add a link to ${unlisted.join(", ")} to ${contents}`)
+
+/** A browser would show the other Markdown files to which pages link as raw text, so they become pages too. */
+const reached = new Set(listed)
+for (const file of reached)
+  for (const [, path] of readFileSync(file, "utf8").matchAll(/\]\(([^)#:]+\.md)[)#]/g))
+    reached.add(join(dirname(file), path))
+const further = [...reached.difference(listed)].sort()
+
+export const pages = [...indexed, ...further.map((file) => ({ file, section: "Further pages", title: titleOf(file) }))]
 
 /** TypeDoc copies linked files into the site, but no folders. Those links lead from .cache/api/documents into the clone. */
 const withFolderInClone = (part, files) => {
@@ -42,11 +51,11 @@ const withPlainHeading = (part, at, parts) => {
 export const namePages = (app) => {
   app.converter.on(Converter.EVENT_CREATE_DOCUMENT, (_, document) => {
     const path = document.project.files.getReflectionPath(document)
-    const page = pages.find(({ file }) => join(path).endsWith(file))
+    const page = pages.find(({ file }) => relative(".", path) === file)
     if (page === undefined) return
     document.name = page.title
     document.frontmatter.category = page.section
-    document.relevanceBoost = ["Learn", "Guides"].includes(page.section) ? 12 : 5
+    document.relevanceBoost = { Learn: 12, Guides: 12, Reference: 5 }[page.section] ?? 1
     document.content = document.content
       .map((part) => withFolderInClone(part, document.project.files))
       .map(withPlainHeading)

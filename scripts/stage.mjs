@@ -23,7 +23,7 @@ const relink = (text, page, places) =>
 const manualHome = "@toolscope/core"
 
 const listManual = () => [
-  ...listFiles(["UPGRADING.md", "docs/*.{md,ts}", "docs/{images,deployment}/**"]).map((file) => [file, file]),
+  ...listFiles(["UPGRADING*.md", "docs/*.{md,ts}", "docs/{images,deployment}/**"]).map((file) => [file, file]),
   ["README.md", "docs/overview.md"]
 ]
 
@@ -41,7 +41,7 @@ export const stage = ({ folder, manifest }, into) => {
     if (file.endsWith(".md")) fs.writeFileSync(copy, relink(fs.readFileSync(file, "utf8"), file, places))
   }
   if (!hasManual) fs.appendFileSync(`${into}/README.md`, pointer)
-  const staged = hasManual ? { ...manifest, files: ["docs", "UPGRADING.md", ...manifest.files] } : manifest
+  const staged = hasManual ? { ...manifest, files: ["docs", "UPGRADING*.md", ...manifest.files] } : manifest
   fs.writeFileSync(`${into}/package.json`, `${JSON.stringify(staged, null, 2)}\n`)
   return into
 }

@@ -96,7 +96,7 @@ const eachNamed = (names: ReadonlyArray<string>, command: (name: string) => stri
 export const steps: Readonly<Record<string, Step>> = {
   publish_dry_run: {
     runs: ["scripts/pack.mjs"],
-    reads: ["README.md", "UPGRADING.md", /^docs\/(?!contributing\/)/, pagesOfPackages]
+    reads: ["README.md", /^UPGRADING.*\.md$/, /^docs\/(?!contributing\/)/, pagesOfPackages]
   },
   "npm run compat -- --all": running("packages/compat/src/"),
   llama: outside("llama"),

@@ -12,7 +12,7 @@ import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
-const rounds = 10
+const rounds = 8
 const chatsPerRound = 600
 const messagesPerChat = 5
 

@@ -46,8 +46,10 @@ const direct: Arm = async (errand, model) => {
   return answer
 }
 
+const forSmallModels = { declares: { plans: false }, maxTurns: 6, maxEqualTurns: 2 }
+
 const withAgent =
-  (contracts: "plain" | "kind"): Arm =>
+  (contracts: "plain" | "kind", more?: typeof forSmallModels): Arm =>
   async (errand, model, clock) => {
     const undo = { compensate: ({ params }: Contract.Done) => Effect.sync(() => errand.tools.release!(params)) }
     const tools = listTools(errand).map(({ description, execute, name, parameters, [contracts]: contract }) =>
@@ -59,7 +61,13 @@ const withAgent =
       })
     )
     // a model at the desk answers all conversations before any of them continues
-    const Clerk = Agent.make("clerk", { instructions, tools, input: Prompt.Prompt, model: { timeout: "1 hour" } })
+    const Clerk = Agent.make("clerk", {
+      instructions,
+      tools,
+      input: Prompt.Prompt,
+      model: { timeout: "1 hour" },
+      ...more
+    })
     const converse = Effect.gen(function* () {
       let last = { history: Prompt.empty, output: "" }
       for (const content of errand.messages) {
@@ -77,6 +85,9 @@ const withAgent =
   }
 
 export const arms = { direct, agent: withAgent("plain"), agentWithKinds: withAgent("kind") }
+
+/** `agentWithKinds` with the options that the manual recommends for a small model. Runs only if it is named. */
+export const small: Arm = withAgent("kind", forSmallModels)
 
 export interface Played {
   readonly verdict: Verdict

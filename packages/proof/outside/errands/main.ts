@@ -4,9 +4,11 @@
 import { createOpenAI } from "@ai-sdk/openai"
 import * as Effect from "effect/Effect"
 import { parseArgs } from "node:util"
-import { type Arm, arms, play, type Played } from "./arms.ts"
+import { type Arm, arms as usualArms, play, type Played, small } from "./arms.ts"
 import { playAtDesk } from "./desk.ts"
 import { errands } from "./errands.ts"
+
+const arms = { ...usualArms, small }
 
 const usage = `Usage: npm run outside errands -- --url BASE_URL --model NAME [--only TEXT] [--concurrency N] [ARM…]
        npm run outside errands -- --desk FOLDER [--only TEXT] ARM
@@ -49,7 +51,7 @@ const playAtEndpoint = (arm: Arm): Promise<Array<Played>> => {
 }
 
 const rows = ["| arm | right | not done | twice | turns | characters |", "| --- | --- | --- | --- | --- | --- |"]
-for (const [name, arm] of Object.entries(arms)) {
+for (const [name, arm] of Object.entries(positionals.length > 0 ? arms : usualArms)) {
   if (positionals.length > 0 && !positionals.includes(name)) continue
   const all = await (desk === undefined ? playAtEndpoint(arm) : playAtDesk(arm, chosen, desk))
   for (const [index, { error, verdict }] of all.entries()) {

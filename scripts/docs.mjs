@@ -39,7 +39,8 @@ const subpaths = {
   "@toolscope/ai-sdk": ["chat"],
   "@toolscope/code": ["promise"],
   "@toolscope/support": ["text", "processes"],
-  "@toolscope/testing": ["promise", "chat"]
+  "@toolscope/testing": ["promise", "chat"],
+  toolscope: ["ui"]
 }
 /** The name under which users import each entry point, by its file. */
 const entries = new Map(

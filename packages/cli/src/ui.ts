@@ -16,6 +16,7 @@
  * - Secrets in parameters, results and decisions stay masked, and an edit keeps those that you leave alone. A secret that a person or a model writes into a
  *   message is ordinary text.
  *
+ * @category The command
  * @since 0.3.0
  */
 import type { SqlLog } from "@toolscope/durable"
@@ -73,6 +74,7 @@ export interface Console {
  * }).pipe(Effect.scoped, Effect.runPromise)
  * ```
  *
+ * @category The console
  * @since 0.3.0
  */
 export const makeConsole = ({ log, readOnly = false, user }: Options): Console => {

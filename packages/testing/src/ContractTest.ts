@@ -234,6 +234,43 @@ const timeout = 300_000
  * Registers one test per check. A check that could not be tried, or that does not apply to the contract, is skipped with
  * the reason.
  *
+ * @example
+ *
+ *
+ * ```ts
+ * import { Commit, Contract, Tool } from "@toolscope/core"
+ * import { ContractTest } from "@toolscope/testing"
+ * import * as Effect from "effect/Effect"
+ * import * as runner from "node:test"
+ *
+ * const held = new Set<string>()
+ * const Hold = Tool.fromPromise("hold", {
+ *   contract: Contract.make({
+ *     effect: "additive",
+ *     repeat: "keyed",
+ *     commit: "marked",
+ *     compensate: ({ key }) => Effect.sync(() => held.delete(key)),
+ *     probe: ({ key }) => Effect.sync(() => held.has(key)) // a local write cannot arrive late
+ *   }),
+ *   execute: async (_, { commit, signal }) => {
+ *     signal.throwIfAborted()
+ *     return commit(async (key) => held.add(key).size)
+ *   }
+ * })
+ *
+ * ContractTest.suite(
+ *   Hold,
+ *   {
+ *     params: {},
+ *     world: {
+ *       make: Effect.sync(() => held.clear()), // empties the world before each run
+ *       look: () => Effect.succeed([...held])
+ *     }
+ *   },
+ *   runner
+ * )
+ * ```
+ *
  * @category Run checks
  * @since 0.1.0
  */

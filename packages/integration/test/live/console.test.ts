@@ -452,7 +452,7 @@ it("releases an identity, and a note that was typed for one payment is gone at t
   const charge = (id: string) => run(Session.run(Fanout.call(Charge, { order }), { id, log }))
   await charge("charge-1")
   const page = await open("", { viewport: { width: 360, height: 700 } })
-  await page.getByRole("link", { name: "One-time actions" }).click()
+  await page.getByRole("link", { name: "Allow again" }).click()
   await page.getByLabel("Values").fill(`order=${order}`)
   await page.getByLabel("Tool").fill("charge")
   await page.getByLabel("Why").fill("stale")

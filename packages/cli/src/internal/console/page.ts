@@ -65,7 +65,7 @@ export const page = (): NonNullable<typeof built> => {
 const tabs = [
   ["inbox", "#", "Inbox"],
   ["sessions", "#view=sessions", "Sessions"],
-  ["identity", "#view=identity", "One-time actions"]
+  ["identity", "#view=identity", "Allow again"]
 ] as const
 
 export type Tab = (typeof tabs)[number][0]

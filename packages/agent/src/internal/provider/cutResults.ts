@@ -4,7 +4,7 @@
  */
 import { Excerpt } from "@toolscope/core"
 import { Prompt } from "../effectAi.ts"
-import { bound } from "../turn/resultLimits.ts"
+import { bound } from "./boundResult.ts"
 import { changed } from "./changed.ts"
 import { ownIn } from "./passed.ts"
 

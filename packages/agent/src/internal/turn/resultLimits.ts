@@ -4,7 +4,8 @@
 import { Excerpt, Tool } from "@toolscope/core"
 import { withRole } from "@toolscope/core/internal/shared/agents"
 import * as Effect from "effect/Effect"
-import { type Result, textPart } from "../provider/ai.ts"
+import type { Result } from "../provider/ai.ts"
+import { bound, textsOf } from "../provider/boundResult.ts"
 import { type Place, readMoreDefinition } from "../tools/readMore.ts"
 
 /** The texts that the model has read only in part, by the ids that it knows. */
@@ -69,26 +70,4 @@ const lengthOf = (result: Result, texts: CutTexts): number => {
   return result.modelOutput === undefined
     ? Excerpt.lengthOf(result.result)
     : textsOf(result.modelOutput).reduce((sum, text) => sum + text.length, 0)
-}
-
-type Output = NonNullable<Result["modelOutput"]>
-
-const textsOf = (output: Output): ReadonlyArray<string> =>
-  output.flatMap((part) => (part.type === "text" ? [part.text] : []))
-
-/** Shortens one result to `most` characters. `id` names its text for `readMore`. */
-export const bound = (result: Result, most: number, id: string): Result => {
-  const { modelOutput } = result
-  if (modelOutput === undefined) {
-    const { texts, value } = Excerpt.make(result.result, most, id)
-    return value === result.result ? result : { ...result, result: value, texts }
-  }
-  const text = textsOf(modelOutput).join("\n")
-  if (text.length <= most) return result
-  const { texts, value } = Excerpt.make(text, most, id)
-  return {
-    ...result,
-    modelOutput: [textPart(String(value)), ...modelOutput.filter(({ type }) => type !== "text")],
-    texts
-  }
 }

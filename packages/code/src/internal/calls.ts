@@ -78,7 +78,7 @@ export class Calls {
   }
 
   /** Starts a call. A refusal is known at once, and comes as an arrival. */
-  start(command: CallCommand, isInBlock: boolean): Effect.Effect<Started | Arrival, never, Scope> {
+  start(command: CallCommand, isInBlock: boolean, brokenBy?: string): Effect.Effect<Started | Arrival, never, Scope> {
     const refuse = (why: string, fields: object = {}, isListed = true): Effect.Effect<Arrival> => {
       if (isListed) this.ledger.refuse(command, why)
       const message = `${command.tool}: ${why}`
@@ -91,6 +91,10 @@ export class Calls {
     if (tool === undefined) return refuse(noSuchTool(command.tool, [...this.tools.values()]))
     if (isInBlock && tool.contract.effect !== "none" && tool.contract.compensate === undefined)
       return refuse("it cannot be undone, so atomic does not allow it. Call it after the block")
+    if (brokenBy !== undefined)
+      return refuse(
+        `a call of ${brokenBy} ahead of it in the queue did not finish, and this command may depend on that one`
+      )
     const params = this.paramsOf(command, tool)
     if (typeof params === "string") return refuse(params)
     const endless = this.streaks?.refusalOf(command)

@@ -42,8 +42,7 @@ export const commands: ReadonlyArray<Rule> = [
     cells: {
       ...everywhere,
       ...ownHandlers("a command is never a handler of effect/ai"),
-      turns: "the framework asks, and its adapter's tests cover that",
-      program: "a program awaits the call that a command depends on"
+      turns: "the framework asks, and its adapter's tests cover that"
     },
     check: async (path, { did, write }) => {
       const stash = write("stash", { ...asCommand, approval: "always" })

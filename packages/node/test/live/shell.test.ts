@@ -59,6 +59,14 @@ describe.runIf(process.platform === "linux")("Shell", () => {
 
   it("refuses a wrong option at once", () => {
     assert.throws(() => Shell.tool("shell", { cdw: "." } as never), /cdw/)
-    assert.throws(() => Shell.open("shell", { idle: "soon" as never }), /idle/)
+    for (const wrong of [
+      { idle: "soon" },
+      { totalTimeout: "soon" },
+      { timeout: -5 },
+      { approval: true },
+      { approver: "boss" }
+    ])
+      assert.throws(() => Shell.open("shell", wrong as never), new RegExp(Object.keys(wrong)[0]!))
+    Shell.tool("shell", { timeout: Infinity, totalTimeout: "1 hour", approval: () => true })
   })
 })

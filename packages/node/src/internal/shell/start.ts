@@ -28,7 +28,7 @@ export const wrapper: string = [
   "echo",
   "read -r -d '' && exec >&$REPLY && read -r -d '' || exit",
   "exec </dev/null 2>&1 3>&-",
-  'eval "$REPLY"'
+  'eval -- "$REPLY"'
 ].join("; ")
 
 export interface Place {

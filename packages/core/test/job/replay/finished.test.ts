@@ -66,6 +66,16 @@ it("a job that does not read the clock stores nothing for its nested job", async
   assert.isEmpty(await Effect.runPromise(shop.memory.read("order-7")))
 })
 
+it("a batch that only logs after its items stays free for other items and owners", async () => {
+  const shop = makeShop()
+  for (const owner of ["ada", "bob"]) {
+    const item = Session.resumable(shop.write(owner, 5_000), `mail-${owner}`)
+    const batch = Session.resumable(Effect.tap(item, Effect.log("sent")), "batch", { owner })
+    const { value, warnings } = await shop.inProcess(batch)
+    assert.deepStrictEqual([value, warnings.filter((one) => one !== "sent")], [owner, []])
+  }
+})
+
 it("a deploy may replace the last nested job by a call", async () => {
   const shop = makeShop()
   await deliver(shop, payIfQuick(shop))

@@ -37,9 +37,13 @@ export class LastWaits {
     this.isTimed = false
   }
 
-  /** The job reads its clock. `replayed` is the age that its stored runs give, which comes first. Returns `undefined` for the real time. */
-  read(replayed: number | undefined, age: () => number): number | undefined {
+  /** The job's code has asked for the time. A log line does not count, because it decides nothing. */
+  timed(): void {
     this.isTimed ||= this.waits.length > 0
+  }
+
+  /** `replayed` is the age that the job's stored runs give, which comes first. Returns `undefined` for the real time. */
+  read(replayed: number | undefined, age: () => number): number | undefined {
     const next = this.pending?.values().next().value
     if (next === undefined) return replayed ?? (this.lag === undefined ? undefined : age() - this.lag)
     this.reached = Math.max(this.reached, replayed ?? next.from)

@@ -40,9 +40,22 @@ it.effect.each([
 
 const down = new RateLimiter.RateLimiterError({ reason: new RateLimiter.RateLimitStoreError({ message: "down" }) })
 
-it.effect.each([Effect.fail(down), Effect.never])("a store that fails or hangs refuses no attempt (%#)", (answer) =>
+it.effect.each([Effect.fail(down), Effect.die("not implemented"), Effect.never])(
+  "a store that fails or hangs refuses no attempt (%#)",
+  (answer) =>
+    Effect.gen(function* () {
+      const broken = { ...(yield* RateLimiter.RateLimiterStore), fixedWindow: () => answer }
+      assert.isAtMost(yield* Effect.provideService(timeOfNextAttempt, RateLimiter.RateLimiterStore, broken), 1_000)
+    }).pipe(Effect.provide(RateLimiter.layerStoreMemory))
+)
+
+it.effect.each([
+  { store: "counts a refused request too", answer: [2, 1] },
+  { store: "counts several such requests in one millisecond", answer: [4, 1] },
+  { store: "stands in for a test, and admits everything", answer: [1, 60_000] }
+] as const)("a store that $store causes no pause", ({ answer }) =>
   Effect.gen(function* () {
-    const broken = { ...(yield* RateLimiter.RateLimiterStore), fixedWindow: () => answer }
-    assert.isAtMost(yield* Effect.provideService(timeOfNextAttempt, RateLimiter.RateLimiterStore, broken), 1_000)
+    const own = { ...(yield* RateLimiter.RateLimiterStore), fixedWindow: () => Effect.succeed(answer) }
+    assert.strictEqual(yield* Effect.provideService(timeOfNextAttempt, RateLimiter.RateLimiterStore, own), 0)
   }).pipe(Effect.provide(RateLimiter.layerStoreMemory))
 )

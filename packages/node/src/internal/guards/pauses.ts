@@ -22,7 +22,14 @@ const storeTimeoutMillis = 1_000
 
 const ifShared = (use: (store: Store) => Effect.Effect<void, unknown>): Effect.Effect<void> =>
   Effect.flatMap(sharedStore, (store) =>
-    store === undefined ? Effect.void : Effect.ignore(Effect.timeout(use(store), storeTimeoutMillis))
+    store === undefined
+      ? Effect.void
+      : Effect.ignoreCause(
+          Effect.timeout(
+            Effect.suspend(() => use(store)),
+            storeTimeoutMillis
+          )
+        )
   )
 
 /**

@@ -60,9 +60,12 @@ export const sharedStore: Effect.Effect<Store | undefined> = Effect.map(
 const askWindow = (store: Store, key: string, tokens: number, millis: number) =>
   store.fixedWindow({ key, tokens, limit: 1, refillRate: Duration.millis(millis) })
 
-/** Returns the milliseconds that are left of a pause. Two tokens never fit, so this changes nothing. */
+/**
+ * Returns the milliseconds that are left of a pause. Two tokens never fit, so this changes nothing. A store of the application may
+ * still open a window for them, which is no pause: it has no other token, or lasts only a millisecond.
+ */
 export const readPause = (store: Store, key: string): Effect.Effect<number, RateLimiter.RateLimiterError> =>
-  Effect.map(askWindow(store, key, 2, 1), ([, left]) => left)
+  Effect.map(askWindow(store, key, 2, 1), ([count, left]) => (count > 2 && left > 1 ? left : 0))
 
 /** `Retry-After` counts whole seconds. */
 const leastExtensionMillis = 1_000

@@ -125,12 +125,14 @@ it("Chat refuses quota: undefined, and a log of the user's own", async () => {
 })
 
 const perOutput = { charge: ({ outputTokens }: { readonly outputTokens: number }) => ({ usd: outputTokens }) }
+const completion = { openai: { maxCompletionTokens: 900 } }
 const thinking = { anthropic: { thinking: { type: "enabled", budgetTokens: 1_000 } } }
 
 it.each<[string, Partial<ChatsOptions>, number]>([
   ["no limit", {}, 4_096],
   ["a low limit", { maxOutputTokens: 200 }, 200],
   ["a high limit", { maxOutputTokens: 10_000 }, 4_096],
+  ["a limit that the provider's options raise", { maxOutputTokens: 200, providerOptions: completion }, 900],
   ["a budget for thoughts", { maxOutputTokens: 200, providerOptions: thinking }, 1_200],
   ["a limit that prepareStep raises", { maxOutputTokens: 200, prepareStep: () => ({ maxOutputTokens: 900 }) }, 900]
 ])("charges a stop for the output that can be billed: %s", async (_, options, used) => {

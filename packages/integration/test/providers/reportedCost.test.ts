@@ -24,6 +24,18 @@ describe.each(providers)("over %s", (provider) => {
     assert.strictEqual(value.usage.usd.used, paid)
   })
 
+  it("a charge that adds up all fields of the usage counts only tokens", async () => {
+    const sum = (usage: object) => ({ units: Object.values(usage).reduce((all, one) => all + one) })
+    const options = {
+      prompt: "Go",
+      tools: [],
+      model: { charge: sum },
+      session: { budget: { costs: { units: 9_000 } } }
+    }
+    const { value } = await run(Agent.run(options), gateway(0.25).layers[provider])
+    assert.strictEqual(value.usage.units.used, 1_100)
+  })
+
   it.each([
     ["generateText", LanguageModel.generateText({ prompt: "Go" })],
     ["streamText", Stream.runDrain(LanguageModel.streamText({ prompt: "Go" }))]

@@ -6,16 +6,22 @@ export interface Limited {
   readonly providerOptions?: { readonly [provider: string]: object } | undefined
 }
 
-interface Thoughts {
-  readonly budgetTokens?: number
+interface OfProvider {
+  readonly maxCompletionTokens?: unknown
+  readonly reasoningConfig?: { readonly budgetTokens?: unknown }
+  readonly thinking?: { readonly budgetTokens?: unknown }
 }
 
-/** The packages of Anthropic and Bedrock add the budget for thoughts to `maxOutputTokens`. */
+/** A number may come from a variable, as text or as `NaN`. Some servers read 0 or -1 as no limit. */
+const tokensIn = (given: unknown): number => (Number(given) > 0 && Number(given) < Infinity ? Number(given) : 0)
+
+/** The packages of Anthropic and Bedrock add the budget for thoughts to `maxOutputTokens`, and that of OpenAI may replace it. */
 export const outputLimitOf = ({ maxOutputTokens, providerOptions }: Limited): number | undefined => {
-  if (maxOutputTokens == null) return undefined
-  const budgets = Object.values(providerOptions ?? {}).map((options) => {
-    const { reasoningConfig, thinking } = Object(options) as Record<string, Thoughts | undefined>
-    return (thinking ?? reasoningConfig)?.budgetTokens ?? 0
+  const limit = tokensIn(maxOutputTokens)
+  if (limit === 0) return undefined
+  const limits = Object.values(providerOptions ?? {}).map((options) => {
+    const { maxCompletionTokens, reasoningConfig, thinking } = Object(options) as OfProvider
+    return Math.max(limit + tokensIn((thinking ?? reasoningConfig)?.budgetTokens), tokensIn(maxCompletionTokens))
   })
-  return maxOutputTokens + Math.max(0, ...budgets)
+  return Math.max(limit, ...limits)
 }

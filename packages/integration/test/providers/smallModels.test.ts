@@ -10,6 +10,7 @@ import { Effect, ExecutionPlan, Fiber, Layer, Schema, Stream } from "effect"
 import { Tool as AiTool, LanguageModel, Prompt, Toolkit } from "effect/ai"
 import { TestClock } from "effect/testing"
 import { onTestFinished, vi } from "vitest"
+import { forgetWarnings } from "../../../core/src/internal/data/mistakes.ts"
 import { calling, endpoint, providers, refusal, type Reply, run, says } from "./endpoints.ts"
 
 const offers = Array.from({ length: 150 }, (_, i) => `Offer ${i}: a lamp of brass with a green shade, ${49 + i} euros.`)
@@ -110,6 +111,25 @@ describe.each(providers)("a result that does not fit the context, over %s", (pro
     await run(ask(), Agent.fallback(plan))
     assert.strictEqual(small.requests.length, 2)
     assert.include(resultsIn(large.requests[0])[0], "Offer 75:")
+  })
+
+  it("is not cut inside an ExecutionPlan of the application, whose next model may read it whole", async () => {
+    const price = calling(["price", {}])
+    const [small, large] = [smallContext(2_000, price), smallContext(Infinity, price)]
+    const plan = ExecutionPlan.make({ provide: small.layers[provider] }, { provide: large.layers[provider] })
+    await run(
+      Effect.withExecutionPlan(Agent.make("clerk", { tools }).run("How much?"), plan),
+      Layer.empty as Layer.Layer<any>
+    )
+    assert.strictEqual(small.requests.length, 2)
+    assert.include(resultsIn(large.requests.at(-1))[0], "Offer 75:")
+  })
+
+  it("is cut with a warning, because the application may have caught that error before", async () => {
+    forgetWarnings()
+    const { warnings } = await run(ask(), smallContext(2_000, calling(["price", {}])).layers[provider])
+    assert.lengthOf(warnings, 1)
+    assert.match(warnings[0]!, /cuts its newest results.*resultLimits/)
   })
 
   it("is not cut without resultLimits, and the model gets no tool to read on", async () => {

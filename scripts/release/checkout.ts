@@ -18,7 +18,7 @@ export const readCheckout = (root: string): Checkout => {
   const args = ["ls-files", "-z", "--cached", "--others", "--exclude-standard"]
   const names = execFileSync("git", args, { cwd: root, encoding: "utf8", maxBuffer: 1e8 }).split("\0")
   const variables = Object.entries(process.env).filter(([name]) =>
-    /^(TOOLSCOPE_|LLAMA_SERVER$|NODE_OPTIONS$)/.test(name)
+    /^(TOOLSCOPE_|LLAMA_SERVER$|PYTHON$|NODE_OPTIONS$)/.test(name)
   )
   return {
     files: names.filter((name) => name !== "" && existsSync(join(root, name))),

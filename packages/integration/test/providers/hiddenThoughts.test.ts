@@ -112,13 +112,20 @@ describe("a middleware sees no raw chunk that its user has not asked for", () =>
   })
 })
 
+const writesOutside = {
+  ...thinking,
+  total_tokens: 100,
+  prompt_tokens_details: { cached_tokens: 80, cache_write_tokens: 20 }
+}
+
 describe.each(providers)("the input that `charge` gets over %s", (provider) => {
   it.each([
     ["a cache outside the prompt", { ...thinking, ...cached(900) }, [990, 900]],
     ["a small cache outside the prompt", { ...thinking, total_tokens: 150, ...cached(50) }, [140, 50]],
     ["a cache outside the prompt and the total", { ...thinking, total_tokens: 100, ...cached(900) }, [990, 900]],
     ["a cache inside the prompt", { ...thinking, total_tokens: 100, ...cached(50) }, [90, 50]],
-    ["a cache inside the prompt, beside thoughts", { ...thinking, ...cached(50) }, [90, 50]]
+    ["a cache inside the prompt, beside thoughts", { ...thinking, ...cached(50) }, [90, 50]],
+    ["a cache whose writes alone are outside the prompt", writesOutside, [110, 80]]
   ])("includes %s once", async (_, usage, expected) => {
     let seen: unknown
     const charge = ({

@@ -69,14 +69,21 @@ export interface Input extends Cache {
   readonly total: number
 }
 
+/** Adds only the part of the cache that cannot be inside `stated`: a gateway may count the reads, and leave out the writes. */
+const addExcess = (stated: number, cache: Cache): number => {
+  if (sumOf(cache) <= stated) return stated
+  return stated + (cache.cacheRead > stated ? sumOf(cache) : cache.cacheWrite)
+}
+
 /** The input of a chat completion with its cache, if the numbers of its `usage` prove that `prompt_tokens` lacks that. */
 export const inputWithCache = (raw: unknown): Input | undefined => {
   if (!isObject(raw) || !isNumber(raw["prompt_tokens"])) return undefined
-  const uncached = raw["prompt_tokens"]
+  const stated = raw["prompt_tokens"]
   const cache = countCache(raw)
   const cached = sumOf(cache)
   const isInSurplus = countCachedOutside(raw) > 0 && countSurplus(raw) >= cached
-  return cached > uncached || isInSurplus ? { ...cache, uncached, total: uncached + cached } : undefined
+  const total = isInSurplus ? stated + cached : addExcess(stated, cache)
+  return total > stated ? { ...cache, uncached: total - cached, total } : undefined
 }
 
 /**
@@ -96,11 +103,9 @@ export const usageOf = ({ metadata, usage: { inputTokens, outputTokens } }: Fini
   const raw = fieldOf(fieldOf(metadata, "openrouter"), "usage")
   const { cacheRead = 0, cacheWrite = 0, total, uncached = 0 } = inputWithCache(raw) ?? inputTokens
   if (total === undefined && outputTokens.total === undefined) return undefined
-  const cached = cacheRead + cacheWrite
-  const stated = total ?? uncached + cached
   return {
     // a part cannot exceed its whole, whichever package has counted
-    inputTokens: cached > stated ? stated + cached : stated,
+    inputTokens: addExcess(total ?? uncached + cacheRead + cacheWrite, { cacheRead, cacheWrite }),
     outputTokens: outputWithThoughts(raw) ?? outputTokens.total ?? 0,
     ...(cacheRead > 0 ? { cacheReadTokens: cacheRead } : {}),
     ...(cacheWrite > 0 ? { cacheWriteTokens: cacheWrite } : {})

@@ -77,3 +77,19 @@ it("declares deferred tools if no search could find them", async () => {
   await chats.send("7", "Rain?", ada)
   assert.deepStrictEqual(declaredBy(model), [["weather"]])
 })
+
+it("declares deferred tools if offer withholds the search", async () => {
+  const { chats, model } = await open([], { tools: few, offer: (name) => name !== "search" })
+  await chats.send("7", "Rain?", ada)
+  assert.deepStrictEqual(declaredBy(model), [["weather", "storms"]])
+})
+
+it("declares and runs a deferred tool that the application forces", async () => {
+  ran.length = 0
+  const { chats, model } = await open([[{ call: "weather" }]], {
+    tools: few,
+    prepareStep: ({ stepNumber }) => (stepNumber === 0 ? { toolChoice: { type: "tool", toolName: "weather" } } : {})
+  })
+  await chats.send("7", "Rain?", ada)
+  assert.deepStrictEqual([declaredBy(model)[0], ran], [["search", "weather"], ["The forecast"]])
+})

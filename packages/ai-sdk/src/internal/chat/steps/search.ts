@@ -5,7 +5,7 @@
  * - **Without a search, nothing is deferred**, because the model could never reach such a tool.
  */
 import { Scene } from "@toolscope/agent/internal/shared/chats"
-import type { ModelMessage, ToolExecutionOptions, ToolSet } from "ai"
+import type { ModelMessage, ToolChoice, ToolExecutionOptions, ToolSet } from "ai"
 import * as Fiber from "effect/Fiber"
 import * as Record from "effect/Record"
 import { createToolSearchState } from "../aiInternals.ts"
@@ -16,15 +16,23 @@ export const isSearch = (tool: object): boolean => Symbol.for("vercel.ai.toolSea
 const deferredIn = (definitions: Shared["definitions"]): ToolSet =>
   Object.fromEntries([...definitions].filter(([, { deferLoading }]) => deferLoading === true))
 
-/** The deferred tools that neither the conversation nor a search of this answer has found. */
-export const listUnfound = (follower: Follower, prepared: ReadonlyArray<ModelMessage>): ReadonlySet<string> => {
+interface Step {
+  readonly messages: ReadonlyArray<ModelMessage>
+  readonly offered: ReadonlyArray<{ readonly name: string }>
+  readonly toolChoice: ToolChoice<ToolSet> | undefined
+}
+
+/** The deferred tools that neither the conversation nor a search of this answer has found, and that the step does not force. */
+export const listUnfound = (follower: Follower, { messages, offered, toolChoice }: Step): ReadonlySet<string> => {
   const { definitions, options } = follower.shared
-  const isDeferring = options.code === undefined && [...definitions.values()].some(isSearch)
+  const isDeferring = options.code === undefined && offered.some(({ name }) => isSearch(definitions.get(name) ?? {}))
   if (!isDeferring) return new Set()
   const deferred = deferredIn(definitions)
   const keepFound = createToolSearchState({ tools: Object.fromEntries(definitions), toolCallers: undefined })
-  const found = keepFound(deferred, { messages: [...follower.messages, ...prepared] })!
-  return new Set(Object.keys(deferred).filter((name) => !Object.hasOwn(found, name) && !follower.found.has(name)))
+  const found = keepFound(deferred, { messages: [...follower.messages, ...messages] })!
+  const forced = typeof toolChoice === "object" ? toolChoice.toolName : undefined
+  const isLoaded = (name: string): boolean => Object.hasOwn(found, name) || follower.found.has(name) || name === forced
+  return new Set(Object.keys(deferred).filter((name) => !isLoaded(name)))
 }
 
 interface Matches {

@@ -1,9 +1,20 @@
 /**
- * The row about what a model knows after a stop.
+ * The rows about what a model knows after a stop.
  */
 import { assert } from "@effect/vitest"
-import { call } from "./path.ts"
-import { everywhere, outsideChats, type Rule, runs } from "./rules.ts"
+import type { Tool } from "@toolscope/core"
+import { endsUnseen } from "@toolscope/core/internal/shared/reports"
+import { copyOf } from "@toolscope/core/internal/shared/tools"
+import * as Effect from "effect/Effect"
+import { call, sleep, type Spec } from "./path.ts"
+import { everywhere, hang, outsideChats, type Rule, runs } from "./rules.ts"
+
+/** As a tool of an MCP server that only confirms a stop, but without a process, so that time stays virtual. */
+const hidingEnd: NonNullable<Spec["limit"]> = (tool) => {
+  const { handler } = tool as unknown as Tool.Any
+  const mark = Effect.map(Effect.context(), (services) => endsUnseen(services, { server: "shop", wait: sleep }))
+  return copyOf(tool, { handler: Effect.map(handler, (run) => (params: never) => Effect.andThen(mark, run(params))) })
+}
 
 export const stops: ReadonlyArray<Rule> = [
   {
@@ -27,6 +38,23 @@ export const stops: ReadonlyArray<Rule> = [
       await chat.turn(call("next"))
       assert.match(told + chat.read(), /mail is done|mail[^:"]*: succeeded; its change remains/)
       assert.deepStrictEqual(did, ["mail", "next"])
+    }
+  },
+  {
+    name: "a stopped write whose end nobody sees may still be running, and holds no other write back",
+    cells: everywhere,
+    check: async (path, { did, write }) => {
+      const order = write("order", {
+        contract: { effect: "destructive" },
+        timeout: 200,
+        execute: hang,
+        limit: hidingEnd
+      })
+      await using chat = await path.open({ tools: [order, write("next")] })
+      await chat.turn(call("order"))
+      assert.match(chat.read(), /may still be running|left behind/)
+      await chat.turn(call("next"))
+      assert.deepStrictEqual(did, ["next"])
     }
   }
 ]

@@ -6,26 +6,41 @@ import { assert, it } from "@effect/vitest"
 import { Agent, AiSdkModel } from "@toolscope/agent"
 import { createChats } from "@toolscope/ai-sdk/chat"
 import { Contract, Tool } from "@toolscope/core"
-import { jsonSchema, simulateStreamingMiddleware, tool, wrapLanguageModel } from "ai"
+import { jsonSchema, type LanguageModelMiddleware, tool, wrapLanguageModel } from "ai"
 import { Effect } from "effect"
+import { crc32 } from "node:zlib"
 import { run } from "./endpoints.ts"
 
 const report = Tool.make("report", { contract: Contract.request(), handler: () => Effect.succeed("ticket 31") })
 
-/** Calls `report`, and then answers. The middleware spares us Bedrock's binary stream. */
+/** One message of Bedrock's binary stream. */
+const frameOf = ([event, body]: readonly [string, object]): Buffer => {
+  const uint = (value: number) => Buffer.from(value.toString(16).padStart(8, "0"), "hex")
+  const withChecksum = (...parts: Array<Buffer>) => Buffer.concat([...parts, uint(crc32(Buffer.concat(parts)))])
+  const header = (name: string, value: string) =>
+    String.fromCharCode(name.length) + `${name}\x07\0` + String.fromCharCode(value.length) + value
+  const headers = Buffer.from(header(":message-type", "event") + header(":event-type", event))
+  const payload = Buffer.from(JSON.stringify(body))
+  return withChecksum(withChecksum(uint(16 + headers.length + payload.length), uint(headers.length)), headers, payload)
+}
+
+/** Calls `report`, and then answers. */
 const bedrock = () => {
   const requests: Array<any> = []
   const fetch: typeof globalThis.fetch = async (_, init) => {
     const isFirst = requests.push(JSON.parse(init!.body as string)) === 1
-    const part = isFirst ? { toolUse: { toolUseId: "c1", name: "report", input: {} } } : { text: "It is open." }
-    return Response.json({
-      output: { message: { role: "assistant", content: [part] } },
-      stopReason: isFirst ? "tool_use" : "end_turn",
-      usage: { inputTokens: 900, outputTokens: 1, totalTokens: 901 }
-    })
+    const block = { contentBlockIndex: 0 }
+    const events = {
+      ...(isFirst && { contentBlockStart: { ...block, start: { toolUse: { toolUseId: "c1", name: "report" } } } }),
+      contentBlockDelta: { ...block, delta: isFirst ? { toolUse: { input: "{}" } } : { text: "It is open." } },
+      contentBlockStop: block,
+      messageStop: { stopReason: isFirst ? "tool_use" : "end_turn" },
+      metadata: { usage: { inputTokens: 900, outputTokens: 1, totalTokens: 901 } }
+    }
+    return new Response(Buffer.concat(Object.entries(events).map(frameOf)))
   }
-  const own = createAmazonBedrock({ region: "us-east-1", apiKey: "key", fetch })("us.anthropic.claude-sonnet-5-5")
-  return { requests, model: wrapLanguageModel({ model: own, middleware: simulateStreamingMiddleware() }) }
+  const model = createAmazonBedrock({ region: "us-east-1", apiKey: "key", fetch })("us.anthropic.claude-sonnet-5-5")
+  return { requests, model }
 }
 
 const assertReadsAsText = ({ messages, toolConfig }: any): void => {
@@ -61,4 +76,39 @@ it("a request that allows calls keeps them in Bedrock's own form", async () => {
   const { model, requests } = bedrock()
   await run(Agent.make("clerk", { tools: [report] }).run("My order is late"), AiSdkModel.layer(model))
   assert.match(JSON.stringify(requests[1].messages), /"toolUse".*"toolResult"/)
+})
+
+const masking: LanguageModelMiddleware = {
+  transformParams: async ({ params }) => ({
+    ...params,
+    prompt: params.prompt.map((message) =>
+      message.role === "tool" ? JSON.parse(JSON.stringify(message).replace("ticket 31", "ticket **")) : message
+    )
+  })
+}
+
+const assertReadsMasked = ({ messages, toolConfig }: any): void => {
+  assert.notInclude(JSON.stringify(messages), "ticket 31")
+  assert.include(JSON.stringify(messages), "ticket **")
+  assert.notInclude(JSON.stringify(toolConfig), "report")
+}
+
+it("a middleware still masks the results of a closing request", async () => {
+  const { model, requests } = bedrock()
+  const clerk = Agent.make("clerk", { tools: [report], maxTurns: 1, closingAnswer: true })
+  const layer = AiSdkModel.layer(wrapLanguageModel({ model, middleware: masking }))
+  assert.strictEqual((await run(clerk.run("My order is late"), layer)).value, "It is open.")
+  assertReadsMasked(requests[1])
+})
+
+it.each([{ toolChoice: "none" as const }, { activeTools: [] }])("and those of a chat's step with %o", async (step) => {
+  const { model, requests } = bedrock()
+  await using chats = await createChats({
+    model: wrapLanguageModel({ model, middleware: masking }),
+    tools: { report: tool({ inputSchema: jsonSchema({ type: "object" }), execute: () => "ticket 31" }) },
+    prepareStep: ({ stepNumber }) => (stepNumber === 1 ? step : {}),
+    log: ":memory:"
+  })
+  await chats.send("7", "My order is late", { owner: "ada", id: "first" })
+  assertReadsMasked(requests[1])
 })

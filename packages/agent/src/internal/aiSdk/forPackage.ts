@@ -2,8 +2,9 @@
  * The last changes of a request, which depend on the package whose model gets it.
  */
 import type * as Sdk from "@ai-sdk/provider"
-import { losesCalls, withCallsAsText } from "./callsAsText.ts"
-import { type Named, needsRawChunks } from "./sentUsage.ts"
+import type { Named } from "./isUnwrapped.ts"
+import { keepCalls, losesCalls } from "./keepCalls.ts"
+import { needsRawChunks } from "./sentUsage.ts"
 
 /** Marks a model that chooses another for each request, and calls `forPackage` for that one. */
 export const relaysKey = "~@toolscope/agent/relays"
@@ -14,5 +15,5 @@ export const forPackage = (model: Named, request: Sdk.LanguageModelV4CallOptions
     : {
         ...request,
         ...(needsRawChunks(model) && { includeRawChunks: true }),
-        ...(losesCalls(model.provider, request) && { prompt: withCallsAsText(request.prompt) })
+        ...(losesCalls(model.provider, request) && keepCalls(model, request))
       }

@@ -1,15 +1,21 @@
 /**
  * Bedrock's Converse API cannot forbid calls, and takes calls and results only beside tools. So for the choice "none", and without tools, its
- * package removes them all. As text they stay, and the model still cannot call.
+ * package removes them all.
+ *
+ * - **As text they stay**, and the model still cannot call.
+ * - **A middleware gets them as they are**, because it may mask results. Such a request declares one tool that does nothing instead.
  */
 import type * as Sdk from "@ai-sdk/provider"
+import { isUnwrapped, type Named } from "./isUnwrapped.ts"
 
 type Request = Sdk.LanguageModelV4CallOptions
 type Content = Sdk.LanguageModelV4TextPart | Sdk.LanguageModelV4FilePart
 type Part = Exclude<Sdk.LanguageModelV4Message["content"], string>[number]
 
-export const losesCalls = (provider: string, { toolChoice, tools = [] }: Request): boolean =>
-  provider === "amazon-bedrock" && (toolChoice?.type === "none" || tools.length === 0)
+export const losesCalls = (provider: string, { prompt, toolChoice, tools = [] }: Request): boolean => {
+  const allowsNoCall = toolChoice?.type === "none" || tools.length === 0
+  return provider === "amazon-bedrock" && allowsNoCall && prompt.some(({ role }) => role === "tool")
+}
 
 const text = (text: string): Content => ({ type: "text", text })
 
@@ -35,10 +41,20 @@ const asText = (part: Part): ReadonlyArray<Part> => {
   ]
 }
 
-export const withCallsAsText = (prompt: Sdk.LanguageModelV4Prompt): Sdk.LanguageModelV4Prompt =>
+const withCallsAsText = (prompt: Sdk.LanguageModelV4Prompt): Sdk.LanguageModelV4Prompt =>
   prompt.flatMap((message) => {
     if (message.role === "system" || message.role === "user") return message
     const content = message.content.flatMap(asText)
     const role = message.role === "tool" ? "user" : message.role
     return content.length === 0 ? [] : ({ ...message, role, content } as Sdk.LanguageModelV4Message)
   })
+
+const placeholder: Sdk.LanguageModelV4FunctionTool = {
+  type: "function",
+  name: "toolscope_none",
+  description: "Never call this. No tool is available now, so answer without a call.",
+  inputSchema: { type: "object", properties: {} }
+}
+
+export const keepCalls = (model: Named, { prompt }: Request): Partial<Request> =>
+  isUnwrapped(model) ? { prompt: withCallsAsText(prompt) } : { tools: [placeholder], toolChoice: { type: "auto" } }

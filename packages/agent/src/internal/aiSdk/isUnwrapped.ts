@@ -1,0 +1,19 @@
+/**
+ * Tells the model of a provider's package from one that the application has wrapped, as a middleware does.
+ */
+import type * as Sdk from "@ai-sdk/provider"
+import { isFunction } from "effect/Predicate"
+import { fieldOf } from "../provider/refusals.ts"
+
+export type Named = Pick<Sdk.LanguageModelV4, "modelId" | "provider">
+
+/** A package's model is an instance of a class without a parent, and keeps its settings in `config`. Bundlers change the names of classes. */
+export const isUnwrapped = (model: Named): boolean => {
+  const ofClass: unknown = Object.getPrototypeOf(model)
+  const hasOwnMethod = fieldOf(model, "doStream") !== fieldOf(ofClass, "doStream")
+  if (hasOwnMethod || Object.getPrototypeOf(ofClass) !== Object.prototype) return false
+  const config = fieldOf(model, "config")
+  // Bedrock's settings name no provider
+  const isOfPackage = fieldOf(config, "provider") === model.provider || isFunction(fieldOf(config, "baseUrl"))
+  return isOfPackage && isFunction(fieldOf(config, "headers"))
+}

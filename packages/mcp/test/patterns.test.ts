@@ -22,18 +22,22 @@ it.each([
   [raw`^[\w-.]+\@x$`, "a-b.c@x", "a b@x"],
   [raw`^\{[a-z]+}$`, "{a}", "{1}"],
   [raw`^\u{1F600}$`, "😀", "a"],
+  [raw`^[\w[\]]+$`, "a[0]", "a;b"],
   ["^[a-z]+$", "tea", "Tea"]
 ])("the pattern %s takes %j, but not %j", (pattern, valid, invalid) => {
   assert.deepStrictEqual([accepts({ pattern }, valid), accepts({ pattern }, invalid)], [true, false])
 })
 
-it.each(["(?x) a b", "^a++$", "^[[:alpha:]]+$", raw`^\p{Greek}+$`])("leaves only %s to the server", (pattern) => {
-  const schema = { properties: { name: { type: "string", pattern } }, required: ["name"] }
-  assert.deepStrictEqual(
-    [{ name: "?" }, { name: 1 }, {}].map((value) => accepts(schema, value)),
-    [true, false, false]
-  )
-})
+it.each(["(?x) a b", "^a++$", "^[[:alpha:]]+$", "^[a-z[0-9]]+$", raw`^\p{Greek}+$`])(
+  "leaves only %s to the server",
+  (pattern) => {
+    const schema = { properties: { name: { type: "string", pattern } }, required: ["name"] }
+    assert.deepStrictEqual(
+      [{ name: "?" }, { name: 1 }, {}].map((value) => accepts(schema, value)),
+      [true, false, false]
+    )
+  }
+)
 
 it.each([
   [{ not: { pattern: raw`\w` } }, "é"],

@@ -42,21 +42,22 @@ const asUnicode = (token: string): string => {
 
 const isClass = (token: string | undefined): boolean => token !== undefined && /^\\[wdsp]/i.test(token)
 
-const translateSet = (set: string): string => {
+/** Rust reads `[` in a set as a further set, which a later `]` must close. */
+const translateSet = (set: string, mayNest: boolean): string => {
   const opening = set.startsWith("[^") ? "[^" : "["
   const all: ReadonlyArray<string> = set.slice(opening.length, -1).match(members) ?? []
-  const hasOperators = all.some((one, i) => one === "[" || (/^[&~]$/.test(one) && all[i + 1] === one))
+  const hasOperators = all.some((one, i) => (mayNest && one === "[") || (/^[&~]$/.test(one) && all[i + 1] === one))
   if (hasOperators) throw new SyntaxError("a set inside a set")
   const isRange = (i: number): boolean => all[i] === "-" && !isClass(all[i - 1]) && !isClass(all[i + 1])
   if (opening === "[^" && all.includes("\\W")) throw new SyntaxError("a negation inside a negated set")
   return `${opening}${all.map((one, i) => (isRange(i) ? one : (inSets.get(one) ?? asUnicode(one)))).join("")}]`
 }
 
-const translate = (token: string, flags: string): string => {
+const translate = (token: string, flags: string, mayNest: boolean): string => {
   if (token === "$") return flags.includes("m") ? token : `(?=\\n?${textEnd})`
   if (token === ".") return flags.includes("s") ? token : "[^\\n]"
   if (token.startsWith("{,")) return `{0${token.slice(1)}`
-  if (token.startsWith("[") && token.length > 1) return translateSet(token)
+  if (token.startsWith("[") && token.length > 1) return translateSet(token, mayNest)
   return outsideSets.get(token) ?? asUnicode(token)
 }
 
@@ -64,11 +65,9 @@ const translate = (token: string, flags: string): string => {
 export const readAsPython = (pattern: string): RegExp | undefined => {
   const [opening = "", letters = ""] = /^\(\?([imsu]+)\)/.exec(pattern) ?? []
   const flags = [...new Set(`${letters}u`)].join("")
+  const all: ReadonlyArray<string> = pattern.slice(opening.length).match(tokens) ?? []
   try {
-    return new RegExp(
-      pattern.slice(opening.length).replaceAll(tokens, (token) => translate(token, flags)),
-      flags
-    )
+    return new RegExp(all.map((token) => translate(token, flags, all.includes("]"))).join(""), flags)
   } catch {
     return undefined
   }

@@ -3,7 +3,7 @@
  */
 import { assert, it } from "@effect/vitest"
 import { AiTools, ScriptedModel } from "@toolscope/agent"
-import { Contract, Fanout, Plan, Session, Tool } from "@toolscope/core"
+import { Contract, Fanout, Inbox, Plan, Session, Tool } from "@toolscope/core"
 import { SqliteLog } from "@toolscope/durable"
 import { LanguageModel } from "effect/ai"
 import * as Effect from "effect/Effect"
@@ -129,5 +129,21 @@ it.live("shows a job that has crashed too often, until it continues or is ended"
     assert.include(yield* text("inbox", "close", id, "--keep"), "its job has ended, and nothing is undone")
     assert.isEmpty(yield* list)
     assert.match(yield* text("sessions", "show", "ended"), /: interrupted/)
+  })
+)
+
+it.live("closing removes the entry of a job that release 0.10 has continued", () =>
+  Effect.gen(function* () {
+    const log = yield* SqliteLog.make(":memory:")
+    const job = Fanout.call(Tool.make("read", { contract: Contract.readOnly, handler: () => Effect.void }))
+    yield* noteCrash(log, "7")
+    yield* Effect.flip(Session.run(job, { id: "7", log, maxCrashes: 1 }))
+    const list = Effect.map(Inbox.list(log, { review: true }), ({ items }) => items)
+    const [entry] = yield* list
+    // that release ends no record, so the index does not hear of it
+    yield* Session.run(job, { id: "7", log: { ...log, post: () => Effect.succeed(true) } })
+    assert.lengthOf(yield* list, 1)
+    assert.include((yield* Effect.flip(Inbox.close(log, entry!.id, "kept"))).message, "its job has continued")
+    assert.isEmpty(yield* list)
   })
 )

@@ -50,6 +50,23 @@ it("shows that message in AG-UI, whose next run does not send it again", async (
   assert.lengthOf(app.read().match(/Mail it/g)!, 1)
 })
 
+it("refuses to edit a message that the agent has not read, instead of dropping the new text", async () => {
+  const { app, done } = await sendDuringSlowTool()
+  const postAs = (text: string) => app.post("", { id: "7", messageId: "m2", messages: [messageOf("m2", text)] })
+  assert.deepStrictEqual([(await postAs("Print it")).status, (await postAs("Mail it")).status], [409, 200])
+  done.open()
+})
+
+it("tries a failed reply again when a page that has reloaded submits its messages", async () => {
+  const app = await open([[new Error("down")], ["Hello."]], { maxRetries: 0 })
+  await app.useChat().sendMessage({ text: "Hi" })
+  const page = app.useChat({ messages: await app.history() })
+  // a list of chats may show the last part of each
+  assert.isNotEmpty(page.messages[1]!.parts)
+  await page.sendMessage()
+  assert.deepStrictEqual([page.error, linesOf(page.messages)], [undefined, ["user: Hi", "assistant: Hello."]])
+})
+
 const spent = { quota: () => ({ id: "ada", costs: { tokens: 1 } }) }
 
 it.each<[string, Partial<ChatsOptions>, RegExp]>([
@@ -102,4 +119,25 @@ it("drops bulky transient parts from the log, after a page on another instance h
     database.prepare("SELECT sum(length(body)) AS size FROM toolscope_mail").get()!["size"] as number,
     70_000
   )
+})
+
+it("gives every transient part to a client that reads slowly", async () => {
+  const [log, begun] = [fileOfLog(), gate()]
+  const execute = async (_: object, options: object) => {
+    await begun
+    for (let i = 0; i < 400; i++) writerOf(options).write({ type: "data-line", data: "x".repeat(999), transient: true })
+    return "built"
+  }
+  const app = await open([[{ call: "build" }]], { log, tools: { build: tool({ inputSchema: z.object({}), execute }) } })
+  const { body } = await app.post("", { id: "7", messages: [messageOf("m1", "Build")] })
+  using database = new DatabaseSync(log, { timeout: 5_000 })
+  const isDropped = () =>
+    database.prepare("SELECT 1 FROM toolscope_mail WHERE body LIKE '%toolscope-dropped%'").all().length >= 6
+  let text = ""
+  for await (const bytes of body!) {
+    text += Buffer.from(bytes).toString()
+    begun.open()
+    if (text.includes("data-line")) await until(isDropped)
+  }
+  assert.lengthOf(text.match(/data-line/g)!, 400)
 })

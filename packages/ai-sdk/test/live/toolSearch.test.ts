@@ -93,3 +93,9 @@ it("declares and runs a deferred tool that the application forces", async () => 
   await chats.send("7", "Rain?", ada)
   assert.deepStrictEqual([declaredBy(model)[0], ran], [["search", "weather"], ["The forecast"]])
 })
+
+it("declares a deferred tool if activeTools has it without the search", async () => {
+  const { chats, model } = await open([], { tools: few, activeTools: ["weather"] })
+  await chats.send("7", "Rain?", ada)
+  assert.deepStrictEqual(declaredBy(model), [["weather"]])
+})

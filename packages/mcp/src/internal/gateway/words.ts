@@ -138,12 +138,9 @@ const verdict = (report: Report.Json): string => {
     reason === undefined
       ? ""
       : ` (${reason._tag}${reason.calls.length === 0 ? "" : `: ${reason.calls.map(word).join(", ")}`})`
-  const ended = drained
-    ? "All calls have ended."
-    : `Still running: ${calls
-        .filter(({ leftBehind }) => leftBehind)
-        .map(({ id }) => word(id))
-        .join(", ")}.`
+  const left = calls.filter(({ leftBehind }) => leftBehind)
+  const state = left.some(({ endUnseen }) => endUnseen) ? "May still be running" : "Still running"
+  const ended = drained ? "All calls have ended." : `${state}: ${left.map(({ id }) => word(id)).join(", ")}.`
   const failures = status === "succeeded" ? countFailures(calls) : undefined
   const doubt = calls.filter(needsCheck)
   return [

@@ -60,6 +60,18 @@ it.each<[string, (shop: Shop) => Work, unknown]>([
   for (let runs = 0; runs < 2; runs++) assert.deepStrictEqual((await deliver(shop, job(shop))).value, seconds)
 })
 
+it("a batch with other items gets their real times", async () => {
+  const shop = makeShop()
+  const batch = (items: ReadonlyArray<number>) =>
+    Effect.forEach(items, (n) => secondsOf(nested(shop, `job ${n}`, n * 1_000)))
+  for (const items of [
+    [3, 8],
+    [30, 1, 5],
+    [2, 20]
+  ])
+    assert.deepStrictEqual((await deliver(shop, batch(items))).value, items)
+})
+
 it("a job that does not read the clock stores nothing for its nested job", async () => {
   const shop = makeShop()
   await deliver(shop, nested(shop, "check", 20_000))

@@ -3,7 +3,7 @@
  * finished job would see them take no time.
  *
  * - **Only a job that can tell pays.** Its last tick gets the times only if it has read the clock after such a wait.
- * - **They order nothing.** They only hold the clock back, and only until the job stores something new.
+ * - **They order nothing.** They only hold the clock back, and only until the job stores something new, or has awaited another job in their place.
  */
 import type { Tick, Wait } from "../../log/encode.ts"
 
@@ -27,8 +27,13 @@ export class LastWaits {
 
   ended(wait: Wait): void {
     this.waits.push(wait)
-    this.reached = Math.max(this.reached, this.pending?.get(wait.place)?.to ?? 0)
-    if (this.pending?.delete(wait.place) === true) this.lag = wait.to - this.reached
+    const stored = this.pending?.get(wait.place)
+    if (stored === undefined) return
+    const isNewWork = stored.job !== wait.job
+    if (isNewWork) this.pending!.clear()
+    else this.pending!.delete(wait.place)
+    this.reached = Math.max(this.reached, isNewWork ? stored.from + wait.to - wait.from : stored.to)
+    this.lag = wait.to - this.reached
   }
 
   /** A run stores the waits before it among its turns. */

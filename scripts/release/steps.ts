@@ -49,13 +49,15 @@ const sources = /^packages\/[^/]+\/(src\/|package\.json$|tsconfig\.json$)/
 const publishedSources =
   /^packages\/(?!(bench|compat|examples|integration|proof)\/)[^/]+\/(src\/|package\.json$|tsconfig\.json$)/
 const pagesOfPackages = /^packages\/[^/]+\/([^/]+\.md|LICENSE|rules\/.*)$/
+const shippedPages = ["README.md", /^UPGRADING.*\.md$/, /^docs\/(?!contributing\/)/, pagesOfPackages]
 const frameworks = /^packages\/eval\/peers\/(install\.ts|package(-lock)?\.json)$/
 
 /** These files find their inputs by a search, or by a name that they compute. A step that reaches one has those inputs too. */
 export const inputsOfFiles: Readonly<Record<string, Inputs>> = {
-  // The manual is packed too, but only the dry run of publishing depends on its text.
+  // The manual is packed too, but only the dry run of publishing and the check of its installed links depend on its text.
   "scripts/pack.mjs": { reads: [publishedSources], usesAllPackages: true },
   "packages/integration/test/install/packages.ts": { reads: [pagesOfPackages, sources], usesAllPackages: true },
+  "packages/integration/test/install/installed.ts": { reads: shippedPages },
   "packages/integration/test/manual/programs.ts": {
     reads: ["README.md", /^docs\/.*\.(md|ts)$/, pagesOfPackages, sources],
     usesAllPackages: true
@@ -96,7 +98,7 @@ const eachNamed = (names: ReadonlyArray<string>, command: (name: string) => stri
 export const steps: Readonly<Record<string, Step>> = {
   publish_dry_run: {
     runs: ["scripts/pack.mjs"],
-    reads: ["README.md", /^UPGRADING.*\.md$/, /^docs\/(?!contributing\/)/, pagesOfPackages]
+    reads: shippedPages
   },
   "npm run compat -- --all": running("packages/compat/src/"),
   llama: outside("llama"),

@@ -29,6 +29,7 @@ const dueAfterEdit = (file: string): ReadonlyArray<string> => {
 }
 
 const recipes = "packages/integration/test/proof/manual/sweep.recipes.test.ts"
+const install = "packages/integration/test/proof/install/install.test.ts"
 const kills = "packages/durable/test/proof/kill.test.ts"
 const controls = "npm run proof controls -- --only once:"
 const mutants = "npm run proof mutants -- --once"
@@ -42,6 +43,8 @@ describe("after a change", () => {
       [kills, controls, mutants, "llama", "npm run outside next"]
     ],
     ["a page that an app copies", "docs/chat.md", ["npm run outside next"], ["npm run outside deploy"]],
+    ["a shipped page, whose links an install checks", "UPGRADING.md", [install], [kills, controls]],
+    ["a file that such a link may name", "docs/deployment/Dockerfile", [install], [kills, controls]],
     ["the built core", "packages/core/dist/index.js", [kills, controls, mutants, "npm run eval", "llama"], []],
     ["a built adapter", "packages/adk/dist/index.js", [".ci/versions"], ["npm run proof jobs", "npm run outside once"]],
     ["a helper", "packages/durable/test/chaos/chaos.ts", ["npm run proof chaos"], ["npm run eval", mutants]],

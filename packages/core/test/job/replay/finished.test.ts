@@ -40,7 +40,7 @@ it("the times of version 1 still replay", async () => {
 it.each<[string, (shop: Shop) => Work, unknown]>([
   ["after a call", (shop) => Effect.andThen(shop.read("a", 5_000), secondsOf(nested(shop, "b", 7_000))), 7],
   ["after slow work of its own", (shop) => Effect.andThen(io(15_000), secondsOf(nested(shop, "a", 2_000))), 2],
-  ["one by one", (shop) => Effect.forEach([3, 8], (n) => secondsOf(nested(shop, `job ${n}`, n * 1_000))), [3, 8]],
+  ["two in a row", (shop) => secondsOf(Effect.forEach([3, 8], (n) => nested(shop, `job ${n}`, n * 1_000))), 11],
   [
     "side by side",
     (shop) => Effect.forEach([3, 8], (n) => secondsOf(nested(shop, `job ${n}`, n * 1_000)), { concurrency: 2 }),
@@ -64,12 +64,19 @@ it("a batch with other items gets their real times", async () => {
   const shop = makeShop()
   const batch = (items: ReadonlyArray<number>) =>
     Effect.forEach(items, (n) => secondsOf(nested(shop, `job ${n}`, n * 1_000)))
-  for (const items of [
-    [3, 8],
-    [30, 1, 5],
-    [2, 20]
-  ])
+  for (const items of [[4], [3, 8], [30, 1, 5], [2, 20]])
     assert.deepStrictEqual((await deliver(shop, batch(items))).value, items)
+})
+
+it("a batch that works until a deadline gets further in each run", async () => {
+  const shop = makeShop()
+  const batch = Effect.gen(function* () {
+    const deadline = (yield* Clock.currentTimeMillis) + 10_000
+    let done = 0
+    while (done < 6 && (yield* Clock.currentTimeMillis) < deadline) yield* nested(shop, `item ${++done}`, 6_000)
+    return done
+  })
+  for (const done of [2, 4, 6]) assert.strictEqual((await deliver(shop, batch)).value, done)
 })
 
 it("a job that does not read the clock stores nothing for its nested job", async () => {

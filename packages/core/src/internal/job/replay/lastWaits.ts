@@ -3,6 +3,7 @@
  * finished job would see them take no time.
  *
  * - **Only a job that can tell pays.** Its last tick gets the times only if it has read the clock after such a wait.
+ * - **A batch stores none.** A job that begins another nested job after such a look may work until a deadline. With its old times, each run would end at the same item.
  * - **They order nothing.** They only hold the clock back, and only until the job stores something new, or has awaited another job in their place.
  */
 import type { Tick, Wait } from "../../log/encode.ts"
@@ -12,7 +13,8 @@ const leastMillis = 10
 
 export class LastWaits {
   private waits: Array<Wait> = []
-  private isTimed = false
+  /** The end of the wait after which the job first read the clock. */
+  private timedAt: number | undefined
   /** The stored waits that this replay has not finished, by place, in the order of their starts. */
   private readonly pending: Map<string, Wait> | undefined
   /** The latest age that the replay has shown. */
@@ -39,12 +41,12 @@ export class LastWaits {
   /** A run stores the waits before it among its turns. */
   runBegins(): void {
     if (this.waits.length > 0) this.waits = []
-    this.isTimed = false
+    this.timedAt = undefined
   }
 
   /** The job's code has asked for the time. A log line does not count, because it decides nothing. */
   timed(): void {
-    this.isTimed ||= this.waits.length > 0
+    this.timedAt ??= this.waits.at(-1)?.to
   }
 
   /** `replayed` is the age that the job's stored runs give, which comes first. Returns `undefined` for the real time. */
@@ -62,7 +64,9 @@ export class LastWaits {
 
   /** The field of the tick that ends the job. */
   toStore(): Pick<Tick, "waits"> | undefined {
-    const matters = this.isTimed && this.waits.some(({ from, to }) => to - from >= leastMillis)
-    return matters ? { waits: this.waits } : undefined
+    const { timedAt, waits } = this
+    if (timedAt === undefined) return undefined
+    const isBatch = waits.some(({ from }) => from >= timedAt)
+    return !isBatch && waits.some(({ from, to }) => to - from >= leastMillis) ? { waits } : undefined
   }
 }

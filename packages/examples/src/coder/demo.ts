@@ -37,8 +37,10 @@ const start = (isQuiet: boolean) => {
   return { app, see, type: (line: string) => app.stdin.write(`${line}\n`), show: () => (isQuiet = false) }
 }
 
+const findPort = (): string | undefined => /^port (\d+)/m.exec(readFileSync(join(folder, "dev.log"), "utf8"))?.[1]
+
 const isServing = (): Promise<boolean> =>
-  fetch(`http://127.0.0.1:${readFileSync(join(folder, "dev.log"), "utf8").trim()}`).then(
+  fetch(`http://127.0.0.1:${findPort()!}`).then(
     ({ ok }) => ok,
     () => false
   )
@@ -50,6 +52,7 @@ try {
   await first.see("100 cents")
   first.type("Leave the tests as they are.")
   await first.see("[Answered]")
+  await until("the dev server", () => findPort() !== undefined)
 
   first.type("Run the soak test.")
   await first.see("round 3")

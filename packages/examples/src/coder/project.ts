@@ -23,7 +23,7 @@ console.log(" ", failed, "failed")
 process.exitCode = failed`,
   "dev.js": `import { createServer } from "node:http"
 const server = createServer((_, response) => response.end("up"))
-server.listen(0, "127.0.0.1", () => console.log(server.address().port))`,
+server.listen(0, "127.0.0.1", () => console.log("port", server.address().port))`,
   "soak.js": `let round = 0
 setInterval(() => console.log("  round", ++round), 400)`
 }

@@ -54,8 +54,8 @@ it("names each removal and each narrowing", () => {
     [
       [
         "promise/",
-        "readonly progress: (progress: Progress)",
-        "readonly progress: (progress: Progress & { readonly unit: string })"
+        "readonly progress: (progress: Progress |",
+        "readonly progress: (progress: Progress & { readonly unit: string } |"
       ],
       ".unit is new and required"
     ],

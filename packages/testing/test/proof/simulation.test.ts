@@ -181,7 +181,7 @@ describe("simulation", () => {
       const { events, violations } = yield* Simulation.run({
         tools: { reads: { contract: "readOnly" }, t1: { contract, drives: "promise" } },
         plan: { ...one({ firstSuccess: [{ id: "a", quorum: 2, of }] }), drain: 0 },
-        interruption: { by: "stop", at: { step: 84 } },
+        interruption: { by: "stop", at: { step: 83 } },
         questions: { when: "suspend", seed: 155_154 },
         schedule: { order: "ranked", seed: 3, changes: 5 }
       } as unknown as Arbitraries.Scenario)

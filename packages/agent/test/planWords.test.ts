@@ -1,5 +1,5 @@
 /**
- * What a model reads about its plans and their tools.
+ * The words that a model reads about its plans and their tools.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Agent } from "@toolscope/agent"

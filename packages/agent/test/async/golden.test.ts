@@ -1,5 +1,5 @@
 /**
- * What 0.11 has added to stored chats and jobs. Delete a golden file only to record a shape that no release has stored.
+ * The shapes that 0.11 has added to stored chats and jobs. Delete a golden file only to record a shape that no release has stored.
  */
 import { assert, it } from "@effect/vitest"
 import { Agent, Chat } from "@toolscope/agent"

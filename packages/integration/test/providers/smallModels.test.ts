@@ -1,5 +1,5 @@
 /**
- * What llama-server sends with a small model. Its numbers and messages are those of the real server.
+ * The replies of llama-server with a small model. Their numbers and messages are those of the real server.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Agent, AiTools } from "@toolscope/agent"

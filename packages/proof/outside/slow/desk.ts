@@ -59,7 +59,7 @@ const showMessage = ({ content, role, tool_call_id, tool_calls = [] }: Message):
   return hasOnlyCalls ? calls : [`${label}: ${words}`, ...calls]
 }
 
-/** What is new in a conversation. `declaredIn` has the conversation that first showed each tool. */
+/** Shows the new part of a conversation. `declaredIn` has the conversation that first showed each tool. */
 const showNews = (
   { answered, waiting }: Conversation,
   number: number,

@@ -1,5 +1,5 @@
 /**
- * What a task is made of, and the services that carry out its calls and keep its ledger.
+ * The parts of a task, and the services that carry out its calls and keep its ledger.
  */
 import * as z from "zod"
 import type { SimulatedClock } from "./clock.ts"

@@ -5,7 +5,7 @@
  * `cannotPay.test.ts` has a sample of each row.
  */
 
-/** What a provider has sent. */
+/** A provider's reply. */
 export interface Reply {
   readonly status: number | undefined
   /** The codes and types in its error object. */

@@ -1,5 +1,5 @@
 /**
- * What the model may read about the calls that still run: their new output, and whether a command has started or queues.
+ * Tells the model about the calls that still run: their new output, and whether a command has started or queues.
  * That depends on time, so it is read only inside a look.
  */
 import type { Look } from "@toolscope/core/internal/shared/overlap"

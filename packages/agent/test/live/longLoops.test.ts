@@ -12,7 +12,9 @@ import { runInNewContext } from "node:vm"
 import { declare, makeShop } from "../runCalls/shop.ts"
 
 setFlagsFromString("--expose-gc")
-const collect = runInNewContext("gc") as () => void
+setFlagsFromString("--allow-natives-syntax")
+// a function that waits for V8's background compiler holds objects, and on a busy machine it waits long
+const collect = runInNewContext("() => (%FinalizeOptimization(), gc())") as () => void
 
 const withModel = Effect.provideServiceEffect(
   LanguageModel.LanguageModel,

@@ -11,7 +11,9 @@ import { setFlagsFromString } from "node:v8"
 import { runInNewContext } from "node:vm"
 
 setFlagsFromString("--expose-gc")
-const collect = runInNewContext("gc") as () => void
+setFlagsFromString("--allow-natives-syntax")
+// a function that waits for V8's background compiler holds objects, and on a busy machine it waits long
+const collect = runInNewContext("() => (%FinalizeOptimization(), gc())") as () => void
 
 type Task = Effect.Effect<unknown, unknown, Scope>
 

@@ -407,6 +407,7 @@ export interface Own {
     readonly unresponsive?: "fence" | "restart";
     readonly roots?: boolean;
     readonly ended?: "restart" | "stay";
+    readonly protocol?: "2025-11-25";
     readonly maxMessageBytes?: number;
     readonly startTimeout?: Duration.Input;
     readonly trust?: boolean;
@@ -646,6 +647,7 @@ export class Supervisor {
     ready(): Live | Promise<Live>;
     readyToCall(rounds?: number): Live | Promise<Live>;
     watch(uri: string): Promise<void>;
+    wait(millis: number): Promise<void>;
     close(millis?: number): Promise<void>;
     private readonly onStderr;
     private make;

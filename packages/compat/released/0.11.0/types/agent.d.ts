@@ -14,7 +14,7 @@ import * as Legacy from "released:@toolscope/agent/internal/legacy/resume";
 import type { Failure, Output } from "released:@toolscope/agent/internal/loop/failure";
 import type { NoAnswer } from "released:@toolscope/agent/internal/loop/noAnswer";
 import { type LimitExceeded } from "released:@toolscope/agent/internal/loop/withLimits";
-import type { LimitOptions, WithQuota } from "released:@toolscope/agent/internal/limits/options";
+import type { LimitOptions, Untyped, UntypedError, WithQuota } from "released:@toolscope/agent/internal/limits/options";
 import { type Quota } from "released:@toolscope/agent/internal/limits/quota";
 import type { AnyTools, AsToolOptions, LoaderOptions, Options, RunError, SendOptions, Services, Shorten, SummarizeOptions, ToolList } from "released:@toolscope/agent/internal/options/agent";
 import type { MakeOptions, Price } from "released:@toolscope/agent/internal/options/make";
@@ -64,6 +64,8 @@ export const fallback: <Provides, Input, E, R>(plan: ExecutionPlan<{
     Input
 ] ? unknown : "each step must provide a LanguageModel, and accept an AiError")) => Layer.Layer<LanguageModel.LanguageModel, E, R>;
 export const withLimits: {
+    <REvent = never, Spent = UntypedError>(options: LimitOptions<REvent> & Untyped): <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E | Spent, R | REvent>;
+    <A, E, R, REvent = never, Spent = UntypedError>(effect: Effect.Effect<A, E, R>, options: LimitOptions<REvent> & Untyped): Effect.Effect<A, E | Spent, R | REvent>;
     <REvent = never>(options: LimitOptions<REvent> & WithQuota): <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E | LimitExceeded | Log.LogError, R | REvent | Log.Current>;
     <A, E, R, REvent = never>(effect: Effect.Effect<A, E, R>, options: LimitOptions<REvent> & WithQuota): Effect.Effect<A, E | LimitExceeded | Log.LogError, R | REvent | Log.Current>;
     <REvent = never>(options: LimitOptions<REvent> & {
@@ -522,7 +524,8 @@ export { promptOf } from "released:@toolscope/agent/internal/aiSdk/imported";
 export { ofTools } from "released:@toolscope/agent/internal/aiSdk/languageModel";
 export { messagesOf } from "released:@toolscope/agent/internal/aiSdk/request";
 export type { Given as ModelPart } from "released:@toolscope/agent/internal/aiSdk/response";
-export { hidesUsage, usageIn } from "released:@toolscope/agent/internal/aiSdk/sentUsage";
+export { forPackage, relaysKey } from "released:@toolscope/agent/internal/aiSdk/forPackage";
+export { sentUsageAfter } from "released:@toolscope/agent/internal/aiSdk/sentUsage";
 export type { Prompt } from "released:@toolscope/agent/internal/effectAi";
 export { Choosing, type Listed as ListedPrice } from "released:@toolscope/agent/internal/model/chosenModel";
 export { Asking, MakeSteps, MarkedTools, type Page, Scene, type Steps } from "released:@toolscope/agent/internal/model/steps";
@@ -540,6 +543,7 @@ export { OnFailure } from "released:@toolscope/agent/internal/service/setbacks";
 export { Application } from "released:@toolscope/agent/internal/service/user";
 export { policyName } from "released:@toolscope/agent/internal/tools/agentTools";
 export { CallIds } from "released:@toolscope/agent/internal/tools/toolkit";
+export { outputLimitOf } from "released:@toolscope/agent/internal/aiSdk/outputLimit";
 }
 declare module "released:@toolscope/agent/internal/shared/script" {
 import type { Harness } from "released:@toolscope/core/internal/shared/sweep";
@@ -575,9 +579,11 @@ import * as Prompt from "effect/ai/Prompt";
 import * as Response from "effect/ai/Response";
 import * as AiTool from "effect/ai/Tool";
 import * as Toolkit from "effect/ai/Toolkit";
+import * as Context from "effect/Context";
 export { AiError, AiTool, LanguageModel, Model, Prompt, Response, toCodecOpenAI, Toolkit };
 export type AiTools = Record<string, AiTool.Any>;
 export type AnyToolkit<Tools extends AiTools> = Toolkit.Toolkit<Tools> | Toolkit.WithHandler<Tools>;
+export const DeferLoading: Context.Reference<boolean>;
 }
 declare module "released:@toolscope/agent/internal/legacy/resume" {
 import { type QuestionError, type Session, Snapshot } from "released:@toolscope/core";
@@ -657,6 +663,7 @@ export class LimitExceeded extends LimitExceeded_base<{
     readonly quota?: string;
     readonly used?: number;
     readonly reserved?: number;
+    readonly needed?: number;
     readonly looseEnds: ReadonlyArray<LooseEnd & {
         readonly job: string | undefined;
     }>;
@@ -689,6 +696,10 @@ export interface LimitOptions<R = never> {
 export interface WithQuota {
     readonly quota: Quotas;
 }
+export interface Untyped {
+    readonly quota: never;
+}
+export type UntypedError = any;
 export const findMistake: (options: LimitOptions<unknown> & Partial<WithQuota>) => string | undefined;
 }
 declare module "released:@toolscope/agent/internal/limits/quota" {
@@ -729,6 +740,7 @@ export interface Options<T extends AnyTools, A = never, RRule = never> {
     readonly name?: string;
     readonly prompt?: Prompt.RawInput;
     readonly chat?: boolean;
+    readonly steerable?: boolean;
     readonly tools: T;
     readonly code?: (tools: ReadonlyArray<Tool.Any>) => Tool.Any;
     readonly plan?: (calls: ReadonlyArray<Call<Services<T>>>) => Plan.Plan<unknown, unknown, Services<T>>;
@@ -751,6 +763,7 @@ export interface Options<T extends AnyTools, A = never, RRule = never> {
     readonly holdRepeats?: boolean | "ask" | "message";
     beforeTurn?(soFar: SoFar<NoInfer<T>>): NextTurn<NoInfer<A>> | undefined;
     readonly maxTurns?: number;
+    readonly maxEqualTurns?: number;
     readonly maxDepth?: number;
     readonly closingAnswer?: boolean;
     readonly output?: Schema.Codec<A, any>;
@@ -767,6 +780,7 @@ export interface Options<T extends AnyTools, A = never, RRule = never> {
             readonly outputTokens: number;
             readonly cacheReadTokens?: number;
             readonly cacheWriteTokens?: number;
+            readonly reportedCost?: number;
         }) => Budget.Amounts;
         readonly timeout?: Duration.Input;
         readonly retries?: number;
@@ -952,7 +966,9 @@ export interface Offered {
     readonly description: string;
     readonly schema: object;
     readonly isStrict: boolean;
+    readonly isDeferred?: boolean;
 }
+export const defersLoading: ({ annotations }: AiTool.Any) => boolean;
 export const offer: (offered: ReadonlyArray<Offered>, provided: ReadonlyArray<AiTool.Any>) => Toolkit.WithHandler<AiTools>;
 export interface Result {
     readonly id: string;
@@ -999,7 +1015,7 @@ export interface Current {
     readonly owner: string | undefined;
     readonly context: Schema.Json | undefined;
 }
-export interface Options<T extends AnyTools, E = never, R = never, B extends ToolList = ReadonlyArray<Tool.Any>, RRule = never> extends Omit<AgentOptions<T, never, RRule>, "chat" | "output" | "session"> {
+export interface Options<T extends AnyTools, E = never, R = never, B extends ToolList = ReadonlyArray<Tool.Any>, RRule = never> extends Omit<AgentOptions<T, never, RRule>, "chat" | "output" | "session" | "steerable"> {
     readonly output?: Schema.Codec<any, any>;
     readonly host: Effect.Effect<Host, E, R>;
     readonly background?: B;
@@ -1116,7 +1132,9 @@ export interface Service {
     }) => Effect.Effect<void, QuestionError.QuestionError | Log.LogError>;
     readonly allowances: (id: string, options?: AsOwner) => Effect.Effect<ReadonlyArray<Allowance>, Log.LogError>;
     readonly revoke: (id: string, tool: string, options?: AsOwner) => Effect.Effect<void, Log.LogError>;
-    readonly stop: (id: string, options?: AsOwner) => Effect.Effect<void, Log.LogError>;
+    readonly stop: (id: string, options?: AsOwner & {
+        readonly keepBackground?: boolean;
+    }) => Effect.Effect<void, Log.LogError>;
     readonly stopCall?: (id: string, call: string, options?: AsOwner & {
         readonly reason?: string | undefined;
     }) => Effect.Effect<boolean, Log.LogError>;
@@ -1240,6 +1258,7 @@ export const ChatEvent: Schema.Union<readonly [
         readonly done: Schema.Number;
         readonly total: Schema.optionalKey<Schema.Number>;
         readonly message: Schema.optionalKey<Schema.String>;
+        readonly output: Schema.optionalKey<Schema.String>;
     }>,
     Schema.Struct<{
         readonly _tag: Schema.Literal<"Inner">;
@@ -1428,7 +1447,6 @@ type Result = Prompt.ToolResultPart;
 export const isWaitTool: (tool: unknown) => boolean;
 export const isClaude: ({ modelId, provider }: Pick<Sdk.LanguageModelV4, "modelId" | "provider">) => boolean;
 export const noAsyncTools: (modelId: string) => string;
-export const lacksAsyncTools: (error: unknown) => error is Error;
 export const canReplaceWait: (tools: ReadonlyArray<string>, wait: WaitTool) => boolean;
 export const textOfWait: (result: unknown) => unknown;
 export const inputOfWait: (params: unknown) => object;
@@ -1465,8 +1483,9 @@ export const promptOf: (messages: Sdk.LanguageModelV4Prompt) => Prompt.Prompt;
 declare module "released:@toolscope/agent/internal/aiSdk/languageModel" {
 import * as Layer from "effect/Layer";
 import { LanguageModel } from "released:@toolscope/agent/internal/effectAi";
+import { type Limited } from "released:@toolscope/agent/internal/aiSdk/outputLimit";
 export const ofTools: ReadonlyArray<string>;
-export const layerOf: (given: unknown, { tools, ...settings }: {
+export const layerOf: (given: unknown, { tools, ...settings }: Limited & {
     readonly tools?: object;
 }) => Layer.Layer<LanguageModel.LanguageModel>;
 }
@@ -1481,6 +1500,7 @@ declare module "released:@toolscope/agent/internal/aiSdk/response" {
 import type * as Sdk from "@ai-sdk/provider";
 import type { Response } from "released:@toolscope/agent/internal/effectAi";
 import { type Chunk } from "released:@toolscope/agent/internal/provider/passed";
+import type { Named } from "released:@toolscope/agent/internal/aiSdk/isUnwrapped";
 export type Given = Exclude<Sdk.LanguageModelV4StreamPart, {
     readonly type: "error" | "tool-approval-request";
 }> | {
@@ -1492,13 +1512,21 @@ export type Given = Exclude<Sdk.LanguageModelV4StreamPart, {
 };
 type Made = Response.StreamPartEncoded;
 export const parsedOr: (text: string) => unknown;
-export const reader: (provider: string) => ((part: Given) => ReadonlyArray<Made>);
+export const reader: (model: Named) => ((part: Given) => ReadonlyArray<Made>);
 export const joined: (parts: ReadonlyArray<Made>) => Array<Response.PartEncoded>;
 export {};
 }
+declare module "released:@toolscope/agent/internal/aiSdk/forPackage" {
+import type * as Sdk from "@ai-sdk/provider";
+import type { Named } from "released:@toolscope/agent/internal/aiSdk/isUnwrapped";
+export const relaysKey = "~@toolscope/agent/relays";
+export const forPackage: (model: Named, request: Sdk.LanguageModelV4CallOptions) => Sdk.LanguageModelV4CallOptions;
+}
 declare module "released:@toolscope/agent/internal/aiSdk/sentUsage" {
-export const hidesUsage: (provider: string) => boolean;
-export const usageIn: (rawChunk: unknown) => object | undefined;
+import type * as Sdk from "@ai-sdk/provider";
+import { type Named } from "released:@toolscope/agent/internal/aiSdk/isUnwrapped";
+export const needsRawChunks: (model: Named) => boolean;
+export const sentUsageAfter: (model: Named, part: Sdk.LanguageModelV4StreamPart, before?: object) => object | undefined;
 }
 declare module "released:@toolscope/agent/internal/model/chosenModel" {
 import * as Context from "effect/Context";
@@ -1513,7 +1541,7 @@ export type Chosen = {
     readonly name: string;
     readonly listed: Listed | undefined;
 } | undefined;
-export type Choose = (chosen: Chosen, signal: AbortSignal | undefined) => Promise<void>;
+export type Choose = (chosen: Chosen, outputLimit: number | undefined, signal: AbortSignal | undefined) => Promise<void>;
 export const Choosing: Context.Reference<Choose | undefined>;
 export const withChoice: <A, E, R>(payment: Payment, ofAgent: Price, ask: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>;
 }
@@ -1532,6 +1560,7 @@ export interface Steps {
     readonly onAnswer: (answer: Ai.Answer) => void;
     readonly onResults: (whole: ReadonlyArray<Ai.Result>, read: ReadonlyArray<Ai.Result>) => void;
     readonly mayAsk: () => Promise<boolean>;
+    readonly listDeclared: () => ReadonlyArray<string>;
     readonly decided: () => Pick<Ai.Answer, "active" | "holdsCalls" | "step">;
     readonly end: (end: End | undefined) => Promise<void>;
 }
@@ -1610,7 +1639,7 @@ export interface Imported {
 export const importChat: (chat: Service, id: string, owner: string, all: readonly Imported[]) => Effect.Effect<void, Failure, never>;
 }
 declare module "released:@toolscope/agent/internal/service/events/transcript" {
-import { type Excerpt, type Log, type Question } from "released:@toolscope/core";
+import { type Excerpt, type Log, type Question, Report } from "released:@toolscope/core";
 import * as Schema from "effect/Schema";
 import type { End } from "released:@toolscope/agent/End";
 import type { Event } from "released:@toolscope/agent/Event";
@@ -1656,7 +1685,7 @@ export class Transcript {
     ofWritten(turn: number, piece: Written | Chunk | undefined): ReadonlyArray<Draft>;
     ofShown(chunk: Chunk, key?: string, id?: string): ReadonlyArray<Draft>;
     ofInner(id: string, call: string, tool: string, state: string): ReadonlyArray<Draft>;
-    private noteChange;
+    noteChange(id: string, call: Report.CallReport): void;
     private changeIn;
     private ofSettled;
     private ofResult;
@@ -1795,6 +1824,7 @@ export interface Declarations {
     readonly showsPolicies?: boolean;
     readonly fullSchema?: boolean;
     readonly strict: boolean;
+    readonly mayCut?: boolean;
     readonly code?: ((tools: ReadonlyArray<Tool.Any>) => Tool.Any) | undefined;
 }
 export const toolsOf: (input: unknown, own: readonly Tool.Any[], declarations: Declarations, before?: AgentTools | undefined, loaded?: ReadonlySet<string> | undefined) => Effect.Effect<AgentTools, PlanError.PlanError, any>;
@@ -1831,7 +1861,16 @@ export const fromToolkit: (toolkit: AnyToolkit<any>) => Effect.Effect<{
 }, never, any>;
 export const warnOfClientTools: (toolkit: AnyToolkit<any>) => void;
 export const listOfToolkit: (where: string, toolkit: AnyToolkit<any>) => ReadonlyArray<Tool.Any>;
-export const toAiTool: (tool: Tool.Any, failureMode: AiTool.FailureMode) => AiTool.Any;
+export const toAiTool: (tool: Tool.Any, failureMode: AiTool.FailureMode, adapt: (tool: Tool.Any, rule: AiTool.NeedsApproval<any>) => AiTool.NeedsApproval<any>) => AiTool.Any;
+}
+declare module "released:@toolscope/agent/internal/aiSdk/outputLimit" {
+export interface Limited {
+    readonly maxOutputTokens?: number | undefined;
+    readonly providerOptions?: {
+        readonly [provider: string]: object;
+    } | undefined;
+}
+export const outputLimitOf: ({ maxOutputTokens, providerOptions }: Limited) => number | undefined;
 }
 declare module "released:@toolscope/agent/internal/loop/eventSinks" {
 import * as Effect from "effect/Effect";
@@ -1874,6 +1913,8 @@ export const rendersLateKey: unique symbol;
 export const IsUnfolded: Context.Reference<boolean>;
 export const markOf: (part: Prompt.Part) => AsyncMark | undefined;
 export const isLate: (part: Prompt.Part) => part is Result;
+export const carryInNotice: (late: ReadonlyArray<Result>) => ReadonlyArray<Prompt.UserMessagePart>;
+export const listCarried: ({ options }: Prompt.TextPart) => ReadonlyArray<string>;
 export const foldLateResults: (messages: ReadonlyArray<Prompt.Message>, isAsync: boolean) => ReadonlyArray<Prompt.Message>;
 export {};
 }
@@ -1888,8 +1929,9 @@ import * as Response from "effect/ai/Response";
 import type * as AiTool from "effect/ai/Tool";
 import type * as Toolkit from "effect/ai/Toolkit";
 import { type Received, type Repair } from "released:@toolscope/agent/internal/provider/readCalls";
+import { retryAfter } from "released:@toolscope/agent/internal/provider/trueReason";
 import { Usage } from "released:@toolscope/agent/internal/provider/usage";
-export type { Usage };
+export { retryAfter, type Usage };
 type AiTools = Record<string, AiTool.Any>;
 const ModelCall: Schema.Struct<{
     readonly id: Schema.String;
@@ -1953,6 +1995,10 @@ export const Answer: Schema.Struct<{
         2,
         3
     ]>>;
+    readonly asyncRules: Schema.optionalKey<Schema.Int>;
+    readonly planWords: Schema.optionalKey<Schema.Int>;
+    readonly maxEqualTurns: Schema.optionalKey<Schema.Int>;
+    readonly isSteerable: Schema.optionalKey<Schema.Boolean>;
 }>;
 export type Answer = typeof Answer.Type;
 export type OnText = (_tag: "Text" | "Reasoning" | "Arguments", delta: string, call?: {
@@ -1968,7 +2014,6 @@ export const cut: (json: unknown, depth?: number) => ExactJson.Value;
 export const storedCall: ({ id, name, params: written }: Received, wasParsed: boolean) => ModelCall;
 export const idsIn: ({ content }: Prompt.Prompt) => ReadonlyArray<string>;
 export const isRetryable: (error: unknown) => boolean;
-export const retryAfter: (error: unknown, now: number) => number;
 }
 declare module "released:@toolscope/agent/internal/routes/exchanges" {
 import type * as Schema from "effect/Schema";
@@ -2028,6 +2073,7 @@ export interface Question extends Omit<EventOf<"Asked">, "kind"> {
 export interface Note extends Placed {
     readonly kind: "note";
     readonly message: EventOf<"Message">;
+    readonly isLate: boolean;
 }
 export type Part = Text | Call | Note | Passed;
 export interface Transient {
@@ -2046,11 +2092,13 @@ export interface Exchange {
     metadata?: Schema.Json;
     transient?: Transient;
     late?: ReadonlyMap<string, Call>;
+    beforeNews?: Pick<Exchange, "end" | "parts"> | undefined;
     end: EventOf<"Ended"> | undefined;
 }
 export const questionTool = "toolscope_question";
-export const callsOf: ({ parts }: Exchange) => ReadonlyArray<Call>;
+export const callsOf: ({ parts }: Pick<Exchange, "parts">) => ReadonlyArray<Call>;
 export const hasFailed: (exchange: Exchange | undefined) => boolean;
+export const silentEndOf: ({ end, parts, shown }: Exchange) => Exchange["end"];
 export class Exchanges {
     readonly all: Array<Exchange>;
     readonly keys: Set<string>;
@@ -2083,21 +2131,32 @@ export class Exchanges {
 }
 export {};
 }
+declare module "released:@toolscope/agent/internal/aiSdk/isUnwrapped" {
+import type * as Sdk from "@ai-sdk/provider";
+export type Named = Pick<Sdk.LanguageModelV4, "modelId" | "provider">;
+export const isUnwrapped: (model: Named) => boolean;
+}
 declare module "released:@toolscope/agent/internal/model/bill" {
 import { type Budget } from "released:@toolscope/core";
 import * as Exit from "effect/Exit";
 import { type AiTools, type Prompt, type Response } from "released:@toolscope/agent/internal/effectAi";
+import { type PriceTag } from "released:@toolscope/agent/internal/provider/reportedCost";
 import { type Usage } from "released:@toolscope/agent/internal/provider/usage";
+export type Charged = Usage & {
+    readonly reportedCost?: number;
+};
 export interface Price {
     readonly ceiling: Budget.Amounts;
-    readonly charge: (usage: Usage) => Budget.Amounts;
+    readonly charge: (usage: Charged) => Budget.Amounts;
     readonly hasFallback?: boolean;
+    readonly outputLimit?: number | undefined;
 }
 export type Part = Response.AnyPart | Response.PartEncoded | Response.StreamPartEncoded;
 export class Receipt {
     written: number;
     hasBegun: boolean;
-    usage: Usage | undefined;
+    usage: Charged | undefined;
+    readonly priceTag: PriceTag;
     isFree: boolean;
     private readonly prompt;
     private readonly tools;
@@ -2239,6 +2298,9 @@ export interface ModelOptions extends Price, Steering {
     readonly timeout: Duration.Input;
     readonly retries: number | undefined;
     readonly isResumable: boolean;
+    readonly isSteerable?: boolean;
+    readonly maxEqualTurns?: number | undefined;
+    readonly isInPlan?: boolean;
     readonly instruct?: Instruct | undefined;
     readonly agent?: string | undefined;
     readonly input?: {
@@ -2313,6 +2375,10 @@ export const modelDefinition: {
             2,
             3
         ]>>;
+        readonly asyncRules: Schema.optionalKey<Schema.Int>;
+        readonly planWords: Schema.optionalKey<Schema.Int>;
+        readonly maxEqualTurns: Schema.optionalKey<Schema.Int>;
+        readonly isSteerable: Schema.optionalKey<Schema.Boolean>;
     }>;
     failure: typeof Ai.AiError.AiError;
     contract: Contract.Contract;
@@ -2445,7 +2511,7 @@ export const handOver: (tasks: Iterable<Task | undefined>) => Effect.Effect<void
 export const makeWorker: (args_0: WorkerOptions) => Effect.Effect<Worker, never, Scope.Scope>;
 }
 declare module "released:@toolscope/agent/internal/loop/link" {
-import type { Excerpt, Tool } from "released:@toolscope/core";
+import type { Excerpt, Report, Tool } from "released:@toolscope/core";
 import type { Guard } from "released:@toolscope/core/internal/shared/guard";
 import type * as Context from "effect/Context";
 import type * as Effect from "effect/Effect";
@@ -2456,9 +2522,15 @@ import type { Written } from "released:@toolscope/agent/internal/model/callModel
 import type { Page, Steps } from "released:@toolscope/agent/internal/model/steps";
 import type { Chunk } from "released:@toolscope/agent/internal/provider/passed";
 export type Instructions = string | ReadonlyArray<Pick<Prompt.SystemMessage, "content" | "options">> | undefined;
+export interface RunningInBackground {
+    readonly id: string;
+    readonly number: number;
+    readonly session: string;
+}
 export interface Link {
     readonly observe: (event: Event, limits: Excerpt.Limits) => void;
     readonly onWritten: (turn: number, piece?: Written | Chunk) => void;
+    readonly onGivenUp: (id: string, call: Report.CallReport) => void;
     readonly page: Page;
     readonly askedTurn: number;
     readonly guard: Guard;
@@ -2471,6 +2543,8 @@ export interface Link {
     readonly servicesFor: (context: Schema.Json | undefined) => Effect.Effect<Context.Context<never>>;
     readonly instructions: Effect.Effect<Instructions, never, any>;
     readonly direct: (tool: Tool.Any) => Tool.Any;
+    readonly listBackground: Effect.Effect<ReadonlyArray<RunningInBackground>>;
+    readonly stopBackground: (calls: ReadonlyArray<RunningInBackground>) => Effect.Effect<void>;
     readonly onDrop: (from: number, to: number) => Effect.Effect<void>;
 }
 }
@@ -2492,6 +2566,7 @@ export interface Offer {
     readonly mendText?: (text: string) => string;
     readonly mendPrompt?: (prompt: Ai.Prompt.Prompt) => Ai.Prompt.Prompt;
     readonly requiresFiles?: boolean;
+    readonly mayCut?: boolean;
 }
 type Asked = Effect.Effect<Ai.Answer, Ai.AiError.AiError, Ai.LanguageModel.LanguageModel>;
 export type Shorter = (refused: Ai.Prompt.Prompt) => Effect.Effect<Ai.Prompt.Prompt | undefined, Ai.AiError.AiError, Ai.LanguageModel.LanguageModel>;
@@ -2526,6 +2601,13 @@ export const isCutOff: (text: string) => boolean;
 export const asObject: (params: Json) => Json;
 export {};
 }
+declare module "released:@toolscope/agent/internal/provider/trueReason" {
+import * as Effect from "effect/Effect";
+import { AiError } from "released:@toolscope/agent/internal/effectAi";
+export const retryAfter: (error: unknown, now: number) => number;
+export const withTrueReason: (error: AiError.AiError, now: number, sent?: unknown) => AiError.AiError;
+export const failWithTrueReason: <E>(error: E, sent?: unknown) => Effect.Effect<never, E>;
+}
 declare module "released:@toolscope/agent/internal/provider/usage" {
 import * as Schema from "effect/Schema";
 import type { Response } from "released:@toolscope/agent/internal/effectAi";
@@ -2537,8 +2619,19 @@ export const Usage: Schema.Struct<{
 }>;
 export type Usage = typeof Usage.Type;
 export type Finish = Response.FinishPart | Response.FinishPartEncoded;
+interface Cache {
+    readonly cacheRead: number;
+    readonly cacheWrite: number;
+}
+export interface Input extends Cache {
+    readonly uncached: number;
+    readonly total: number;
+}
+export const inputWithCache: (raw: unknown) => Input | undefined;
 export const outputWithThoughts: (raw: unknown, mayLackFields?: boolean) => number | undefined;
 export const usageOf: ({ metadata, usage: { inputTokens, outputTokens } }: Finish) => Usage | undefined;
+export const outputLimitKey = "~@toolscope/agent/outputLimit";
+export {};
 }
 declare module "released:@toolscope/agent/internal/routes/chunks" {
 import type * as Schema from "effect/Schema";
@@ -2548,6 +2641,16 @@ export type JsonFields = Readonly<Record<string, Schema.Json>>;
 export const merged: (base: Schema.Json | undefined, more: Schema.Json) => Schema.Json;
 export const fieldsOfInput: ({ dynamic, inputEncoding: _, providerMetadata, toolName, ...rest }: Fields) => Fields;
 export const partOfChunks: (chunks: ReadonlyArray<Chunk>) => Fields;
+}
+declare module "released:@toolscope/agent/internal/provider/reportedCost" {
+import * as Context from "effect/Context";
+import type { Finish } from "released:@toolscope/agent/internal/provider/usage";
+export interface PriceTag {
+    cost?: number;
+}
+export const CurrentPriceTag: Context.Reference<PriceTag | undefined>;
+export const costIn: (usage: unknown) => number | undefined;
+export const reportedCostOf: ({ metadata }: Finish, tag: PriceTag) => number | undefined;
 }
 declare module "released:@toolscope/agent/internal/limits/reservation" {
 import type { Budget, Log } from "released:@toolscope/core";
@@ -2746,6 +2849,7 @@ export class EventLog {
         readonly done: number;
         readonly total?: number;
         readonly message?: string;
+        readonly output?: string;
     } | {
         readonly _tag: "Inner";
         readonly cursor: number;
@@ -2993,13 +3097,15 @@ export interface Shortage {
     readonly unit: string;
     readonly limit: number;
     readonly used: number;
+    readonly needed: number;
     readonly reserved?: number;
 }
 export interface Refusal {
     readonly quota: string;
     readonly why: string;
 }
-export const describeShortage: ({ id, limit, reserved, unit, used }: Omit<Shortage, "_tag">) => string;
+export const describeShortage: ({ id, limit, needed, reserved, unit, used }: Omit<Shortage, "_tag">) => string;
+export const whyReserved = "running calls have reserved the rest of the usage limit";
 export const refusalOf: ({ id, reserved }: Shortage) => Refusal;
 export const notReached: ({ quota, why }: Refusal) => CallError.NotReached;
 export const withQuota: <End extends object>(end: End, { quota }: Refusal) => End;

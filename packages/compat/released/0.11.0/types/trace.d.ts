@@ -130,12 +130,14 @@ export const Report: import("effect/Schema").Struct<{
             readonly reason: import("effect/Schema").String;
         }>>;
         leftBehind: import("effect/Schema").Boolean;
+        endUnseen: import("effect/Schema").optionalKey<import("effect/Schema").Literal<true>>;
         afterStop: import("effect/Schema").optionalKey<import("effect/Schema").Struct<{
             readonly _tag: import("effect/Schema").String;
             readonly message: import("effect/Schema").String;
             readonly details: import("effect/Schema").optionalKey<import("effect/Schema").Codec<import("effect/Schema").Json, import("effect/Schema").Json, never, never>>;
         }>>;
         cleanup: import("effect/Schema").optionalKey<import("effect/Schema").String>;
+        output: import("effect/Schema").optionalKey<import("effect/Schema").String>;
         late: import("effect/Schema").optionalKey<import("effect/Schema").$Array<import("effect/Schema").Int>>;
         budget: import("effect/Schema").optionalKey<import("effect/Schema").Struct<{
             readonly name: import("effect/Schema").String;
@@ -448,6 +450,7 @@ export const Event: import("effect/Schema").Union<readonly [
             readonly startedAt: import("effect/Schema").Number;
             readonly endedAt: import("effect/Schema").optionalKey<import("effect/Schema").Number>;
         }>>;
+        readonly endUnseen: import("effect/Schema").optionalKey<import("effect/Schema").Literal<true>>;
     }>,
     import("effect/Schema").Struct<{
         readonly toolscope: import("effect/Schema").Literal<1>;
@@ -491,6 +494,7 @@ export const Event: import("effect/Schema").Union<readonly [
         readonly done: import("effect/Schema").Number;
         readonly total: import("effect/Schema").optionalKey<import("effect/Schema").Number>;
         readonly message: import("effect/Schema").optionalKey<import("effect/Schema").String>;
+        readonly output: import("effect/Schema").optionalKey<import("effect/Schema").String>;
     }>,
     import("effect/Schema").Struct<{
         readonly toolscope: import("effect/Schema").Literal<1>;
@@ -954,12 +958,14 @@ export const Event: import("effect/Schema").Union<readonly [
                     readonly reason: import("effect/Schema").String;
                 }>>;
                 leftBehind: import("effect/Schema").Boolean;
+                endUnseen: import("effect/Schema").optionalKey<import("effect/Schema").Literal<true>>;
                 afterStop: import("effect/Schema").optionalKey<import("effect/Schema").Struct<{
                     readonly _tag: import("effect/Schema").String;
                     readonly message: import("effect/Schema").String;
                     readonly details: import("effect/Schema").optionalKey<import("effect/Schema").Codec<import("effect/Schema").Json, import("effect/Schema").Json, never, never>>;
                 }>>;
                 cleanup: import("effect/Schema").optionalKey<import("effect/Schema").String>;
+                output: import("effect/Schema").optionalKey<import("effect/Schema").String>;
                 late: import("effect/Schema").optionalKey<import("effect/Schema").$Array<import("effect/Schema").Int>>;
                 budget: import("effect/Schema").optionalKey<import("effect/Schema").Struct<{
                     readonly name: import("effect/Schema").String;

@@ -1,4 +1,4 @@
-// entries: @toolscope/node/Circuit @toolscope/node/Http @toolscope/node/HttpError @toolscope/node/Isolated @toolscope/node/IsolatedError @toolscope/node/Questions @toolscope/node/RateLimit @toolscope/node
+// entries: @toolscope/node/Circuit @toolscope/node/Http @toolscope/node/HttpError @toolscope/node/Isolated @toolscope/node/IsolatedError @toolscope/node/Questions @toolscope/node/RateLimit @toolscope/node/Shell @toolscope/node
 declare module "released:@toolscope/node/Circuit" {
 import { type Tool } from "released:@toolscope/core";
 import type * as Duration from "effect/Duration";
@@ -478,6 +478,70 @@ export const tool: {
     <T extends Tool.Base>(self: T, options: Options): T;
 };
 }
+declare module "released:@toolscope/node/Shell" {
+import { Tool } from "released:@toolscope/core";
+import type { HiddenFields, Variance } from "released:@toolscope/core/internal/shared/plainTool";
+import * as Context from "effect/Context";
+import type * as Duration from "effect/Duration";
+import * as Effect from "effect/Effect";
+import * as Schema from "effect/Schema";
+import type * as Scope from "effect/Scope";
+const Parameters: Schema.Struct<{
+    readonly command: Schema.String;
+}>;
+const Success: Schema.Struct<{
+    exitCode: Schema.Int;
+    output: Schema.String;
+    truncated: Schema.Boolean;
+    running: Schema.optionalKey<Schema.$Array<Schema.Struct<{
+        readonly pid: Schema.Int;
+        readonly group: Schema.Int;
+        readonly command: Schema.String;
+    }>>>;
+    endedOthers: Schema.optionalKey<Schema.Literal<true>>;
+}>;
+export type Result = typeof Success.Type;
+const CommandFailed_base: Schema.Class<CommandFailed, Schema.TaggedStruct<"CommandFailed", {
+    exitCode: Schema.Int;
+    output: Schema.String;
+    truncated: Schema.Boolean;
+    running: Schema.optionalKey<Schema.$Array<Schema.Struct<{
+        readonly pid: Schema.Int;
+        readonly group: Schema.Int;
+        readonly command: Schema.String;
+    }>>>;
+    endedOthers: Schema.optionalKey<Schema.Literal<true>>;
+}>, import("effect/Cause").YieldableError>;
+export class CommandFailed extends CommandFailed_base {
+    get message(): string;
+}
+type Common = Tool.Options<typeof Parameters, typeof Success, typeof CommandFailed>;
+type ByCall<A> = A | ((call: {
+    readonly command: string;
+    readonly services: Context.Context<never>;
+}) => A | Promise<A>);
+export interface Options extends Pick<Common, "approval" | "approvalExpires" | "approver" | "description" | "timeout" | "totalTimeout"> {
+    readonly cwd?: ByCall<string> | undefined;
+    readonly env?: ByCall<{
+        readonly [name: string]: string | undefined;
+    }> | undefined;
+    readonly resource?: string | undefined;
+    readonly idle?: Duration.Input | undefined;
+}
+export interface ShellTool<Name extends string> extends HiddenFields {
+    readonly "~@toolscope/core/Tool": Variance<typeof Parameters.Type, Result> & {
+        readonly _E: () => CommandFailed;
+    };
+    readonly name: Name;
+    readonly description: string;
+}
+export const tool: <const Name extends string>(name: Name, options?: Options) => ShellTool<Name>;
+export const open: <const Name extends string>(name: Name, options?: Options) => ShellTool<Name> & AsyncDisposable & {
+    readonly close: () => Promise<void>;
+};
+export const scoped: <const Name extends string>(name: Name, options?: Options) => Effect.Effect<ShellTool<Name>, never, Scope.Scope>;
+export {};
+}
 declare module "released:@toolscope/node" {
 export * as Circuit from "released:@toolscope/node/Circuit";
 export * as Http from "released:@toolscope/node/Http";
@@ -486,6 +550,7 @@ export * as Isolated from "released:@toolscope/node/Isolated";
 export * as IsolatedError from "released:@toolscope/node/IsolatedError";
 export * as Questions from "released:@toolscope/node/Questions";
 export * as RateLimit from "released:@toolscope/node/RateLimit";
+export * as Shell from "released:@toolscope/node/Shell";
 }
 declare module "released:@toolscope/node/internal/http/prepare" {
 export interface Request {

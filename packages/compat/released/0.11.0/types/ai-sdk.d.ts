@@ -30,7 +30,7 @@ import * as Effect from "effect/Effect";
 import * as Scope from "effect/Scope";
 import { Stores } from "released:@toolscope/ai-sdk/internal/chat/stores";
 import type { ChatModels, Chats, ChatsOptions, ChatTools } from "released:@toolscope/ai-sdk/internal/chat/types";
-export const serviceOf: (options: ChatsOptions<ChatTools, import("released:@toolscope/agent/AiSdkModel").Model>, stores?: Stores | undefined) => Effect.Effect<Required<Chat.Service>, Error | import("released:@toolscope/core/Log").LogError | import("released:@toolscope/agent/Agent").RunError, Scope.Scope>;
+export const serviceOf: (options: ChatsOptions<ChatTools, import("released:@toolscope/agent/AiSdkModel").Model>, stores?: Stores | undefined) => Effect.Effect<Required<Chat.Service>, unknown, Scope.Scope>;
 export const createChats: <TOOLS extends ChatTools>(given: Omit<ChatsOptions<TOOLS, ChatModels>, "user"> & Partial<Pick<ChatsOptions, "user">>) => Promise<Required<Chats>>;
 export const createChatsFrom: <TOOLS extends ChatTools>(layer: LogLayer, given: Omit<ChatsOptions<TOOLS, ChatModels>, "user" | "log" | "cluster" | "encryption" | "maxBytes"> & Partial<Pick<ChatsOptions, "user">>) => Promise<Required<Chats>>;
 }
@@ -53,6 +53,7 @@ import type { Budget } from "released:@toolscope/core";
 import type { SqliteLog } from "released:@toolscope/durable";
 import type { Authorization, CallToAuthorize, Contract, Duration, InboxEntry, Json, Tool as PromiseTool } from "released:@toolscope/promise";
 import type { Instructions, ModelMessage, Tool, ToolApprovalConfiguration, ToolSet, UIMessage } from "ai";
+import type * as Layer from "effect/Layer";
 import type { Code, MadeOfTools, Preset, Settings } from "released:@toolscope/ai-sdk/internal/types";
 import type { ChatContext } from "released:@toolscope/ai-sdk/internal/chat/context";
 import type { StepOptions } from "released:@toolscope/ai-sdk/internal/chat/steps/options";
@@ -79,6 +80,7 @@ interface Address {
 export interface ChatsOptions<TOOLS extends ChatTools = ChatTools, MODEL extends ChatModels = AiSdkModel.Model> extends Omit<Service, "authorize" | "background" | "code" | "host" | "inbox" | "instructions" | "model" | "output" | "outputRetries" | "quota" | "strict" | "strictOutput" | "tools">, Omit<ChatRoutes.Options, "body" | "user">, StepOptions, SqliteLog.Options {
     readonly model: MODEL;
     readonly modelSettings?: Omit<AiSdkModel.Options, "tools"> & Service["model"];
+    readonly limitStore?: Layer.Layer<never, unknown>;
     readonly quota?: (chat: ChatContext) => Agent.Quota | ReadonlyArray<Agent.Quota> | PromiseLike<Agent.Quota | ReadonlyArray<Agent.Quota>>;
     readonly tools?: TOOLS;
     readonly contracts?: {

@@ -56,6 +56,8 @@ export type ProcessLine = (At & {
     readonly settings: string | undefined;
     readonly can: ReadonlyArray<string>;
     readonly replans?: true;
+    readonly callsMcp?: true;
+    readonly hasShell?: true;
 }) | (At & {
     readonly what: "notARunner";
     readonly error: string;
@@ -145,6 +147,10 @@ export interface Runner {
         readonly stop: ReadonlyArray<string>;
         readonly start: ReadonlyArray<Call>;
     }) => Promise<Returned>;
+    readonly mcp?: (turn: Turn, url: string) => Promise<Returned>;
+    readonly shell?: (turn: Turn, commands: {
+        readonly [call: string]: string;
+    }) => Promise<Returned>;
 }
 export const make: (runner: Runner) => Runner;
 export const faultOf: (u: unknown) => string | undefined;
@@ -186,6 +192,8 @@ export const Step: Schema.Union<readonly [
             readonly stop: Schema.$Array<Schema.String>;
             readonly start: Schema.$Array<Schema.String>;
         }>>;
+        readonly mcp: Schema.optionalKey<Schema.Literal<true>>;
+        readonly shell: Schema.optionalKey<Schema.Literal<true>>;
     }>,
     Schema.Struct<{
         readonly answer: Schema.$Record<Schema.String, Schema.Boolean>;
@@ -237,6 +245,8 @@ export const Scenario: Schema.Struct<{
                 readonly stop: Schema.$Array<Schema.String>;
                 readonly start: Schema.$Array<Schema.String>;
             }>>;
+            readonly mcp: Schema.optionalKey<Schema.Literal<true>>;
+            readonly shell: Schema.optionalKey<Schema.Literal<true>>;
         }>,
         Schema.Struct<{
             readonly answer: Schema.$Record<Schema.String, Schema.Boolean>;
@@ -325,6 +335,8 @@ export interface About {
     readonly settings: string | undefined;
     readonly can: ReadonlyArray<string>;
     readonly replans?: true;
+    readonly callsMcp?: true;
+    readonly hasShell?: true;
 }
 export interface Result {
     readonly runner: About;

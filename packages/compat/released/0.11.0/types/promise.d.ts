@@ -625,6 +625,7 @@ export interface RunSessionOptions extends StoredSession, OwnerOptions {
     readonly onAbort?: OnAbort | ((reason: unknown) => OnAbort);
     readonly ifRunning?: "takeOver" | "wait";
     readonly drain?: Duration;
+    readonly maxCrashes?: number;
 }
 export type OnAbort = "stop" | "handOver";
 export interface SessionContext {
@@ -820,7 +821,9 @@ export interface ExecuteContext {
     readonly runId: string;
     readonly commit: <A>(effect: (key: string) => A | PromiseLike<A>, options?: CommitOptions<A>) => Promise<A>;
     readonly spend: (amounts: Amounts) => void;
-    readonly progress: (progress: Progress) => void;
+    readonly progress: (progress: Progress | {
+        readonly output: string;
+    }) => void;
     readonly fanout: FanoutInside;
     readonly atomic: Atomic;
     readonly ask: Ask;

@@ -41,13 +41,17 @@ export interface Attempt {
     readonly timedOut: () => boolean;
     readonly onBound: (kill: () => void) => void;
     readonly spend: (amounts: Amounts) => void;
-    readonly progress: (progress: Progress) => void;
+    readonly progress: (progress: Progress | {
+        readonly output: string;
+    }) => void;
 }
 export const Current: Context.Reference<Attempt | undefined>;
 export const current: Effect.Effect<Attempt>;
 export const stopped: Effect.Effect<StopReason>;
 export const spend: (amounts: Amounts) => Effect.Effect<void>;
-export const progress: (progress: Progress) => Effect.Effect<void>;
+export const progress: (progress: Progress | {
+    readonly output: string;
+}) => Effect.Effect<void>;
 export const tryPromise: <A, E>(options: {
     readonly try: (signal: AbortSignal) => PromiseLike<A>;
     readonly catch: (error: unknown) => E;
@@ -1006,6 +1010,7 @@ export const Event: Schema.Union<readonly [
             readonly startedAt: Schema.Number;
             readonly endedAt: Schema.optionalKey<Schema.Number>;
         }>>;
+        readonly endUnseen: Schema.optionalKey<Schema.Literal<true>>;
     }>,
     Schema.Struct<{
         readonly toolscope: Schema.Literal<1>;
@@ -1049,6 +1054,7 @@ export const Event: Schema.Union<readonly [
         readonly done: Schema.Number;
         readonly total: Schema.optionalKey<Schema.Number>;
         readonly message: Schema.optionalKey<Schema.String>;
+        readonly output: Schema.optionalKey<Schema.String>;
     }>,
     Schema.Struct<{
         readonly toolscope: Schema.Literal<1>;
@@ -1512,12 +1518,14 @@ export const Event: Schema.Union<readonly [
                     readonly reason: Schema.String;
                 }>>;
                 leftBehind: Schema.Boolean;
+                endUnseen: Schema.optionalKey<Schema.Literal<true>>;
                 afterStop: Schema.optionalKey<Schema.Struct<{
                     readonly _tag: Schema.String;
                     readonly message: Schema.String;
                     readonly details: Schema.optionalKey<Schema.Codec<Schema.Json, Schema.Json, never, never>>;
                 }>>;
                 cleanup: Schema.optionalKey<Schema.String>;
+                output: Schema.optionalKey<Schema.String>;
                 late: Schema.optionalKey<Schema.$Array<Schema.Int>>;
                 budget: Schema.optionalKey<Schema.Struct<{
                     readonly name: Schema.String;
@@ -2376,12 +2384,14 @@ export const Json: Schema.Struct<{
             readonly reason: Schema.String;
         }>>;
         leftBehind: Schema.Boolean;
+        endUnseen: Schema.optionalKey<Schema.Literal<true>>;
         afterStop: Schema.optionalKey<Schema.Struct<{
             readonly _tag: Schema.String;
             readonly message: Schema.String;
             readonly details: Schema.optionalKey<Schema.Codec<Schema.Json, Schema.Json, never, never>>;
         }>>;
         cleanup: Schema.optionalKey<Schema.String>;
+        output: Schema.optionalKey<Schema.String>;
         late: Schema.optionalKey<Schema.$Array<Schema.Int>>;
         budget: Schema.optionalKey<Schema.Struct<{
             readonly name: Schema.String;
@@ -2896,13 +2906,14 @@ import type { MailName } from "released:@toolscope/core/internal/log/peek";
 import type { ReadMany } from "released:@toolscope/core/internal/log/inbox/records";
 import type { Message } from "released:@toolscope/core/internal/log/mailbox";
 export { Shelf } from "released:@toolscope/core/internal/data/boundedCache";
-export { chatOf, controlOf, ownerIn, readControl } from "released:@toolscope/core/internal/log/chats/chatControl";
+export { chatOf, controlOf, keeperOfService, ownerIn, readControl, serviceOfKeeper } from "released:@toolscope/core/internal/log/chats/chatControl";
 export { endStalls, noteStall } from "released:@toolscope/core/internal/inbox/stalls";
 export { baseFormat, currentFormat, newerSession, readFormat } from "released:@toolscope/core/internal/log/format";
 export { lastSent, RerunForMail, sendAfter, takenBefore } from "released:@toolscope/core/internal/log/mailbox";
 export * from "released:@toolscope/core/internal/log/chats/workRows";
 export { type Glance, GlanceKey } from "released:@toolscope/core/internal/log/glance";
 export { type MailName, type Peek, PeekKey } from "released:@toolscope/core/internal/log/peek";
+export { shortcutsOf, withShortcuts } from "released:@toolscope/core/internal/log/shortcuts";
 export { ReleaseKey } from "released:@toolscope/core/internal/log/release";
 export { storeWithNext } from "released:@toolscope/core/internal/job/storeWithNext";
 export { Remade } from "released:@toolscope/core/internal/job/inbox/lateWork";
@@ -2915,8 +2926,6 @@ export const claimsOf: (session: string) => string;
 export const requestsOf: (service: string) => string;
 export const backgroundSessionOf: (chat: string, call: number) => string;
 export const listOf: (service: string, owner: string) => string;
-export const keeperOfService: (service: string) => string;
-export const serviceOfKeeper: (keeper: string) => string | undefined;
 export const defaultService = "Chat";
 export const record: (name: string, value?: unknown) => Mail;
 export const listEntryOf: (chat: string, value?: unknown) => Mail;
@@ -2972,7 +2981,7 @@ export { hasOutlivedScope, hasStayedInVain } from "released:@toolscope/core/inte
 export { unlistedCalls } from "released:@toolscope/core/internal/inbox/innerCalls";
 export { blocksQuietly, keeperOf, openLooseEnds, readEntries, readSession } from "released:@toolscope/core/internal/inbox/rows";
 export { byPosition, scanning } from "released:@toolscope/core/internal/inbox/search";
-export { oneForEachWrite } from "released:@toolscope/core/internal/inbox/unfinished";
+export { isStuckJob, oneForEachWrite } from "released:@toolscope/core/internal/inbox/unfinished";
 export { limitsOf, makeRounds, type Rounds, start as startWorker } from "released:@toolscope/core/internal/inbox/worker";
 export { type Index, IndexKey, namesOfKeeper, never, type Position, type Range, type Row } from "released:@toolscope/core/internal/log/inbox/inboxIndex";
 export { givenUpIn } from "released:@toolscope/core/internal/log/inbox/givenUp";
@@ -2986,6 +2995,7 @@ export { type ClaimingCall, describeIdentity, type Holder, type Identity, listCl
 export { listLinked } from "released:@toolscope/core/internal/inbox/links";
 export { findMailbox, type IdentityState, type IdentityValues, listClaimed, readIdentity, releaseIdentity, settleClaims, stateOf } from "released:@toolscope/core/internal/inbox/identities";
 export { claimsMark, claimsSuffix } from "released:@toolscope/core/internal/log/duplicates/claimRecords";
+export { findMistakeInMaxCrashes } from "released:@toolscope/core/internal/job/crashes/limit";
 }
 declare module "released:@toolscope/core/internal/shared/plainTool" {
 export type HiddenFields = Readonly<Record<"answers" | "approval" | "contract" | "cost" | "drives" | "failure" | "handler" | "parameters" | "pipe" | "retry" | "success" | "timeout" | "toModelOutput" | "totalTimeout", never>>;
@@ -3627,6 +3637,7 @@ export type Progress = {
     readonly done: number;
     readonly total?: number;
     readonly message?: string;
+    readonly output?: string;
 };
 export type StopReason = {
     readonly source: "policy" | "sibling" | "grace" | "deadline" | "timeout" | "budget" | "replan" | "parent" | "user" | "suspend";
@@ -3667,8 +3678,10 @@ export type CallReport = {
     readonly effects: ReadonlyArray<EffectReport>;
     readonly stoppedBy?: StopReason;
     readonly leftBehind: boolean;
+    readonly endUnseen?: true;
     readonly afterStop?: Failure;
     readonly cleanup?: string;
+    readonly output?: string;
     readonly late?: ReadonlyArray<number>;
     readonly budget?: Shortage;
     readonly startedAt?: number;
@@ -3735,6 +3748,7 @@ export type LeftBehind = {
     readonly attempt: number;
     readonly undo?: true;
     readonly mayAct: boolean;
+    readonly endUnseen?: true;
     readonly since: number;
 };
 }
@@ -3824,6 +3838,7 @@ type Fields = {
     readonly "attempt.ended": OfAttempt & MaybeEarly & {
         readonly result: "success" | "failure" | "malformed" | "noAnswer" | "timeout" | "stopped" | "notReached" | "refused";
         readonly error?: string;
+        readonly endUnseen?: true;
     };
     readonly "attempt.leftBehind": OfAttempt & MaybeEarly;
     readonly "attempt.paused": OfAttempt;
@@ -4397,7 +4412,14 @@ export interface Tick {
     readonly marks?: ReadonlyArray<Mark>;
     readonly adopted?: ReadonlyArray<string>;
     readonly givenUp?: InboxEntry;
+    readonly waits?: ReadonlyArray<Wait>;
     readonly end?: Exclude<Status, "open">;
+}
+export interface Wait {
+    readonly place: string;
+    readonly job: string;
+    readonly from: number;
+    readonly to: number;
 }
 export interface JobRecord {
     readonly owner?: string;
@@ -4447,8 +4469,9 @@ export interface ProgramOptions {
     readonly stop?: boolean;
     readonly drain?: Duration.Input;
     readonly tools?: ReadonlyArray<Tool.Any>;
+    readonly maxCrashes?: number;
 }
-export interface ResumableOptions extends Pick<ProgramOptions, "drain" | "tools"> {
+export interface ResumableOptions extends Pick<ProgramOptions, "drain" | "tools" | "maxCrashes"> {
     readonly owner?: string;
 }
 export interface StoredRun {
@@ -4712,6 +4735,13 @@ export interface Stall {
     readonly error: string;
     readonly canRetry: boolean;
 }
+export interface Stuck {
+    readonly at: number;
+    readonly cause: "replay" | "crashes";
+    readonly error: string;
+    readonly keeper: string;
+    readonly progress: number;
+}
 export interface Heir {
     readonly session: string;
     readonly salt: string;
@@ -4722,6 +4752,14 @@ interface Values {
     readonly needed: null;
     readonly claim: Claim;
     readonly stalled: Stall;
+    readonly stuck: Stuck;
+    readonly unstuck: null;
+    readonly try: {
+        readonly ticks: number;
+    };
+    readonly tried: null;
+    readonly advanced: null;
+    readonly crowded: null;
     readonly repeated: {
         readonly read: string;
     };
@@ -4787,7 +4825,7 @@ export class Records {
     constructor(mail: ReadonlyArray<Mail>, runningHere?: Iterable<string>);
     get<K extends keyof Values>(kind: K, subject: string, number?: number | string): Values[K] | undefined;
     all<K extends keyof Values>(kind: K, subject: string): ReadonlyArray<Values[K]>;
-    series<K extends "claim" | "retry" | "stalled">(kind: K, subject: string): ReadonlyArray<Values[K]>;
+    series<K extends "claim" | "retry" | "stalled" | "try">(kind: K, subject: string): ReadonlyArray<Values[K]>;
     closingOf(id: string): InboxClosing | undefined;
     findNeeded(id: string): InboxClosing | undefined;
     private heldUntil;
@@ -4835,8 +4873,10 @@ export class Mailbox {
     private readonly hasMail;
     private readonly clock;
     private readonly isRerun;
+    private hasLooked;
     private recent;
     constructor(log: Opened, last: number, mail: ReadonlyArray<Mail>, guarded: Mailbox["guarded"], hasMail: Latch.Latch, clock: Clock.Clock, isRerun?: boolean);
+    isIgnored(mail: ReadonlyArray<Mail>): boolean;
     outdate(): void;
     readonly waiting: Effect.Effect<ReadonlyArray<Message>>;
     readonly take: Effect.Effect<ReadonlyArray<Message>>;
@@ -4870,6 +4910,8 @@ export const chatOf: (session: string) => string;
 export const maxId = 200;
 export const readControl: (log: Required<Pick<Log, "mail">>, session: string) => Effect.Effect<ReadonlyArray<Mail>, LogError>;
 export const ownerIn: (control: ReadonlyArray<Mail>) => string | undefined;
+export const keeperOfService: (service: string) => string;
+export const serviceOfKeeper: (keeper: string) => string | undefined;
 }
 declare module "released:@toolscope/core/internal/inbox/stalls" {
 import * as Effect from "effect/Effect";
@@ -4985,6 +5027,10 @@ export class LateOwner implements Opened {
 }
 export {};
 }
+declare module "released:@toolscope/core/internal/log/shortcuts" {
+export const withShortcuts: <Method extends object, Shortcuts extends object>(method: Method, shortcuts: Shortcuts) => Method & Shortcuts;
+export const shortcutsOf: <Method extends object>(method: Method) => Partial<Method>;
+}
 declare module "released:@toolscope/core/internal/log/release" {
 import * as Effect from "effect/Effect";
 import type { Log } from "released:@toolscope/core/Log";
@@ -5056,6 +5102,7 @@ export interface Turn {
 export interface Unread<Live = unknown> {
     readonly turn: OverlappingTurn<Live>;
     readonly paths: ReadonlySet<string>;
+    readonly passed?: ReadonlySet<string> | undefined;
     readonly essential?: string | undefined;
 }
 export class OverlappingTurn<Live = unknown> {
@@ -5086,8 +5133,9 @@ interface Source extends Pick<Origin, "session"> {
     readonly call: CallFacts;
     readonly fiber: Fiber.Fiber<unknown, unknown>;
     readonly stoppedAt: number;
+    readonly unseenAt: string | undefined;
 }
-export const describeMember: (member: LeftBehind, { call, fiber, run, session, stoppedAt }: Source) => void;
+export const describeMember: (member: LeftBehind, source: Source) => void;
 export const readOrigin: (member: LeftBehind) => Origin;
 export {};
 }
@@ -5335,7 +5383,7 @@ export interface Unfinished {
 }
 interface Session {
     readonly session: string;
-    readonly last: Tick | undefined;
+    readonly ticks: ReadonlyArray<Tick>;
     readonly history: History;
     readonly records: Records;
     readonly items: ReadonlyArray<Row & Listed>;
@@ -5346,7 +5394,8 @@ type Item = Row & {
     readonly unfinished?: Unfinished;
     readonly untold?: string;
 };
-export const unfinishedItems: ({ about, freeAt, history, items, last, records, session }: Session) => ReadonlyArray<Item>;
+export const unfinishedItems: (of: Session) => ReadonlyArray<Item>;
+export const isStuckJob: ({ review, runId }: InboxEntry) => boolean;
 export const oneForEachWrite: (entry: InboxEntry) => ReadonlyArray<InboxEntry>;
 export const dateByClosing: (looseEnd: LooseEnd, last: Tick | undefined) => LooseEnd;
 export {};
@@ -5620,6 +5669,40 @@ export const postEntry: (log: Log, mailbox: string, number: number, entry: Entry
 export const postEnd: (log: Log, mailbox: string, number: number, end: End) => Effect.Effect<boolean, LogError>;
 export const readClaimRecords: (log: Log, mailbox: string) => Effect.Effect<ClaimRecords, LogError, never>;
 }
+declare module "released:@toolscope/core/internal/job/crashes/limit" {
+import * as Context from "effect/Context";
+import * as Effect from "effect/Effect";
+import type { Log, LogError } from "released:@toolscope/core/Log";
+import type { Diverged } from "released:@toolscope/core/SessionError";
+import type { Reading } from "released:@toolscope/core/internal/job/replay/bookmarks";
+import { type Seat } from "released:@toolscope/core/internal/job/crashes/room";
+export const findMistakeInMaxCrashes: (value: unknown) => string | undefined;
+class Try implements Seat {
+    readonly around: Try | undefined;
+    patience: number | undefined;
+    private readonly log;
+    private readonly session;
+    private number;
+    private phase;
+    private isCrowded;
+    private hasNestedProgress;
+    constructor(log: Log, session: string, number: number, around: Try | undefined, patience: number | undefined);
+    begin(ticks: number): Effect.Effect<void, LogError>;
+    readonly crowd: Effect.Effect<void>;
+    progressed(session: string): void;
+    readonly end: Effect.Effect<void>;
+    private advance;
+    private acceptCompany;
+    private note;
+}
+export const CurrentTry: Context.Reference<Try | undefined>;
+export const limitCrashes: <A, E, R>(args_0: {
+    readonly id: string;
+    readonly log: Log;
+    readonly maxCrashes: number;
+}, seen: Reading | undefined, start: (seen?: Reading) => Effect.Effect<A, E, R>) => Effect.Effect<A, E | Diverged | LogError, R>;
+export {};
+}
 declare module "released:@toolscope/core/internal/log/quotaRows" {
 import * as Effect from "effect/Effect";
 export interface Share {
@@ -5751,7 +5834,7 @@ export const isRemembered: (call: CallFacts) => boolean;
 export const isTroubled: ({ effects, end, history }: CallFacts) => boolean;
 export const landsWithin: (contract: Contract.Contract, byDefault?: number) => number;
 export const isInside: (inner: Write, { inside, session }: Pick<Write, "inside" | "session">) => boolean;
-export const paramsOf: ({ paramsJson }: CallSpec) => string;
+export const paramsOf: ({ paramsJson }: Pick<CallSpec, "paramsJson">) => string;
 export const undoOf: ({ isUndoing, key, order, state }: KnownEffect) => Undo | undefined;
 export const writeOf: (session: string | undefined, run: Run, call: CallFacts) => Write;
 export const isHeldBy: (contract: Contract.Contract) => boolean;
@@ -6275,7 +6358,7 @@ export class LiveRun {
     get isWaitedFor(): boolean;
     get hasReader(): boolean;
     warn({ id: call, tool }: CallSpec, message: string, cause?: Cause.Cause<unknown>): void;
-    keepInQuarantine({ id: call, index, tool }: CallSpec, what: Pick<Quarantine.LeftBehind, "attempt" | "mayAct" | "undo">, fiber: Fiber.Fiber<unknown, unknown>): void;
+    keepInQuarantine({ id: call, index, tool }: CallSpec, what: Pick<Quarantine.LeftBehind, "attempt" | "mayAct" | "undo" | "endUnseen">, fiber: Fiber.Fiber<unknown, unknown>, unseenAt?: string): void;
     childrenOf(attempt: Attempt): ReadonlySet<LiveRun>;
     isAlone(attempt: Attempt): boolean;
     get children(): ReadonlyArray<LiveRun>;
@@ -6434,7 +6517,7 @@ export interface EffectFact {
     readonly isRefused?: boolean;
     readonly isUnexplained?: boolean;
 }
-export type Fate = "inDoubt" | "refused" | "unexplained" | "unclear" | "unseen" | "lostRead";
+export type Fate = "inDoubt" | "refused" | "unexplained" | "unclear" | "unseen" | "lostRead" | "stopped";
 export type Fates = Readonly<Record<number, Fate>>;
 export interface Early {
     readonly startedAt: number;
@@ -6456,9 +6539,11 @@ export interface Over {
     readonly refusal?: Refusal;
     readonly shortage?: Shortage;
     readonly cleanup?: string;
+    readonly output?: string;
     readonly charged?: Amounts;
     readonly tally?: Amounts;
     readonly early?: Early;
+    readonly endUnseen?: true;
     readonly inside?: ReadonlyArray<EffectFact>;
     readonly isOrphan?: true;
 }
@@ -6589,6 +6674,7 @@ export type CallNote = {
     readonly effects: ReadonlyArray<EffectFact>;
     readonly place?: string;
     readonly hasLeftBehind: boolean;
+    readonly endUnseen?: true;
 } | {
     readonly type: "late";
     readonly node: number;
@@ -6691,8 +6777,10 @@ class History {
     endedAt: number | undefined;
     shortage: Shortage | undefined;
     leftBehind: boolean;
+    endUnseen: boolean;
     late: ReadonlyArray<number>;
     cleanup: string | undefined;
+    output: string | undefined;
     orphans: number;
     repeats: number | undefined;
     orphan: "notBegun" | "undoing" | undefined;
@@ -6723,6 +6811,7 @@ export class CallFacts {
     get effects(): ReadonlyArray<KnownEffect>;
     get effectsForCaller(): ReadonlyArray<KnownEffect>;
     get leftovers(): ReadonlyArray<KnownEffect>;
+    get hasBrokenOff(): boolean;
     get openQuestions(): ReadonlyArray<Question>;
     get approval(): Question | undefined;
     get conclusion(): Conclusion | undefined;
@@ -6856,6 +6945,7 @@ export class Run {
     withLeftovers: ReadonlyArray<CallFacts>;
     readonly leftBehind: Set<CallFacts>;
     isDrained: boolean;
+    endUnseen: boolean;
     isReceived: boolean;
     verdict: "kept" | Discarded | undefined;
     isShared: boolean;
@@ -7098,6 +7188,8 @@ export interface JobHost<Live extends {
     readonly writes: () => ReadonlyArray<Write>;
     readonly salt: string;
     readonly turnsOf: (caller: Live["caller"]) => ReplayOrder;
+    readonly readAge: (mayDecide: boolean) => number | undefined;
+    readonly waited: (place: string, job: string, since: number) => void;
     readonly keep: (caller: Live["caller"], input: Input) => Effect.Effect<void>;
     readonly isBusy: (isStuck?: (live: Live, call: number) => boolean) => boolean;
     readonly isQuiet: boolean;
@@ -7399,6 +7491,7 @@ interface Decoded {
 export const otherJobOwner = "\0other job";
 export const decodedBy: (tool: Tool.Any, write: Write, owner: string | undefined) => Decoded;
 export const likenessOf: (subject: Subject, write: Write, owner: string | undefined) => Likeness | undefined;
+export const isSameCall: (call: Pick<CallSpec, "params" | "paramsJson" | "tool">, earlier: CallSpec["paramsJson"], owner: string | undefined) => boolean;
 export {};
 }
 declare module "released:@toolscope/core/internal/run/effects" {
@@ -7584,6 +7677,28 @@ export type ClaimedCall = Pick<Claim, "index" | "place" | "salt" | "session">;
 export const isSameCall: (a: ClaimedCall, b: ClaimedCall) => boolean;
 export const decideOnce: (contender: Contender, standings: ReadonlyArray<Standing>) => Ruling;
 }
+declare module "released:@toolscope/core/internal/job/crashes/room" {
+import * as Effect from "effect/Effect";
+import type { Log } from "released:@toolscope/core/Log";
+export interface Seat {
+    readonly around: Seat | undefined;
+    readonly patience: number | undefined;
+    readonly crowd: Effect.Effect<void>;
+}
+export class Room {
+    private readonly seated;
+    private readonly queue;
+    private readonly nested;
+    private readonly loners;
+    enter(seat: Seat): Effect.Effect<void>;
+    leave(seat: Seat): void;
+    changed(): void;
+    private awaitTurn;
+    private listDisturbed;
+    private admit;
+}
+export const roomOf: (log: Log) => Room;
+}
 declare module "released:@toolscope/core/internal/tool/once" {
 import * as Result from "effect/Result";
 import type { Acting, Contract } from "released:@toolscope/core/Contract";
@@ -7683,6 +7798,7 @@ class Queue {
     private readonly entries;
     private head;
     add(ticket: Ticket): void;
+    get all(): ReadonlyArray<Ticket>;
     get first(): Ticket | undefined;
 }
 export class Member {
@@ -7690,10 +7806,13 @@ export class Member {
     readonly account: Account | undefined;
     readonly pace: Pace | undefined;
     readonly pools: ReadonlyArray<Pool>;
+    readonly isTurn: boolean;
     readonly owner: unknown;
     private readonly caller;
     private readonly tickets;
-    constructor({ account, admission, pace, pools }: Pick<Member, "account" | "admission" | "pace" | "pools">, owner: unknown, caller?: Member["caller"]);
+    constructor({ account, admission, pace, pools, turn }: Pick<Member, "account" | "admission" | "pace" | "pools"> & {
+        readonly turn?: unknown;
+    }, owner: unknown, caller?: Member["caller"]);
     reserveEssential(compiled: Compiled, now: number, isNeeded?: (call: number) => boolean): ReadonlyArray<Fault>;
     reprice(spec: CallSpec, now: number): void;
     hold(spec: CallSpec, amounts: Amounts, known: Account | undefined): void;
@@ -7740,6 +7859,7 @@ export class Admission {
     isLimited(spec: CallSpec, pools: ReadonlyArray<Pool>): boolean;
     ownPermitOf({ tool }: CallSpec): string | undefined;
     limitOf(spec: CallSpec): number;
+    listCommandsAwaiting(resource: string): ReadonlyArray<Pick<Ticket, "member" | "spec">>;
     hasLimitOn(resource: string): boolean;
     borrow(pools: ReadonlyArray<Pool>): (() => void) | undefined;
     enqueue(ticket: Ticket): void;
@@ -7829,7 +7949,7 @@ export class Recorder implements Trace {
     closed(drained: boolean, report: () => Report): void;
     queued(node: number, attempt: number): void;
     started(call: CallFacts, reserved: Amounts | undefined): void;
-    over({ charged, early, end, isOrphan, probed, refusal, type }: Over, { spec, stop }: CallFacts, attempt: number): void;
+    over({ charged, early, end, isOrphan, endUnseen, probed, refusal, type }: Over, { spec, stop }: CallFacts, attempt: number): void;
     progress(call: string, attempt: number, progress: Progress): void;
     settled(call: CallFacts): void;
     stopRequested({ attempts: attempt, isRunning, spec: { id, index }, stop }: CallFacts, why?: StopReason): void;
@@ -7928,11 +8048,14 @@ declare module "released:@toolscope/core/internal/engine/attempts/attempt" {
 import type { Effect } from "effect/Effect";
 import type * as Exit from "effect/Exit";
 import type * as Fiber from "effect/Fiber";
+import type { Progress } from "released:@toolscope/core/Attempt";
 import type { Amounts } from "released:@toolscope/core/Budget";
 import type { CallError } from "released:@toolscope/core/CallError";
+import type { OutputSoFar } from "released:@toolscope/core/internal/data/output";
 import type { SharedResult } from "released:@toolscope/core/internal/run/outcomeRules";
 import type { StopReason } from "released:@toolscope/core/Report";
 import type { CallSpec } from "released:@toolscope/core/internal/plan/node";
+import type { UnseenEnd } from "released:@toolscope/core/internal/tool/unseenEnd";
 import type { Early, EffectRefusal, ProbeAnswer } from "released:@toolscope/core/internal/run/event";
 import type { Requests } from "released:@toolscope/core/internal/engine/agents/limits/requests";
 export const suspension: StopReason;
@@ -8014,8 +8137,11 @@ export class Attempt {
     timeouts: Timeouts | undefined;
     gate: AtGate | undefined;
     said: Map<string, number> | undefined;
+    progress: Progress | undefined;
+    output: OutputSoFar | undefined;
     tally: Amounts | undefined;
     early: Early | undefined;
+    unseenEnd: UnseenEnd | undefined;
     once: OnceClaim | undefined;
     order: number | undefined;
     busy: number;
@@ -8335,6 +8461,9 @@ export class Lines {
     private lineOf;
     join(call: number): void;
     leave(call: number): void;
+    breakAt(call: number): void;
+    findBreak(call: number): number | undefined;
+    findFront(call: number): number | undefined;
     move(call: number, resource: string | undefined, writes: boolean): void;
     setAwaitsApproval(call: number, awaits: boolean): void;
     isBehind(call: number): boolean;
@@ -8360,6 +8489,7 @@ import { Notes } from "released:@toolscope/core/internal/engine/job/notes";
 export interface ReplayHost {
     readonly later: (task: () => void) => void;
     readonly age: () => number;
+    readonly sleep: (millis: number) => Effect.Effect<void>;
     readonly endOf: (place: string) => number | undefined;
     readonly hasTasks: () => boolean;
     readonly store: (turn: Omit<Turn, "of">) => void;
@@ -8492,6 +8622,39 @@ export const identityOf: (tool: Identified, { params, paramsJson }: {
 }, owner: string | undefined) => Result.Result<string | undefined, unknown>;
 export {};
 }
+declare module "released:@toolscope/core/internal/data/output" {
+export const foldBars: (text: string) => string;
+export class Window {
+    private readonly limits;
+    private head;
+    private tail;
+    private dropped;
+    constructor(head: number, tail: number);
+    add(text: string): void;
+    private trim;
+    read(): {
+        readonly text: string;
+        readonly isCut: boolean;
+    };
+}
+export class OutputSoFar {
+    private readonly all;
+    private unread;
+    add(text: string): void;
+    read(): string;
+    takeUnread(): string;
+}
+}
+declare module "released:@toolscope/core/internal/tool/unseenEnd" {
+import * as Context from "effect/Context";
+import type { LeftBehind } from "released:@toolscope/core/Format";
+export interface UnseenEnd {
+    readonly server: string;
+    readonly wait: (millis: number) => Promise<void>;
+}
+export const endsUnseen: (services: Context.Context<never>, end: UnseenEnd) => void;
+export const blocksPlans: ({ endUnseen, mayAct }: LeftBehind) => boolean;
+}
 declare module "released:@toolscope/core/internal/tool/forModel" {
 export type ForModel = ReadonlyArray<{
     readonly type: "output";
@@ -8520,16 +8683,24 @@ export interface Replay {
     readonly progress: () => number;
     readonly isMoving: () => boolean;
     readonly awaitedWait: () => string | undefined;
+    readonly isStored: (turn: string) => boolean;
+    readonly sleep: (millis: number) => Effect.Effect<void>;
 }
 export class HeldStarts {
     private readonly held;
     readonly mayBeAbandoned: Set<string>;
+    readonly running: Map<string, () => number | undefined>;
     private isLooking;
+    private watch;
     private readonly replay;
     constructor(replay: Replay);
     hold(turn: string): Effect.Effect<void>;
     check(): void;
     private look;
+    private beginIfStill;
+    private measureProgress;
+    private begin;
+    private forget;
 }
 }
 declare module "released:@toolscope/core/internal/engine/job/notes" {

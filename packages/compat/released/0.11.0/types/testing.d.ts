@@ -1508,6 +1508,7 @@ export const attemptAt: ({ attempts }: CallTrace, { seq }: Event) => AttemptTrac
 export const marks: ({ contract }: Contracted) => boolean;
 export const canUndo: ({ contract }: Contracted) => boolean;
 export const wasLeftBehind: (call: CallTrace) => boolean;
+export const endUnseen: ({ attempts, inside }: CallTrace) => boolean;
 export const leftInside: ({ inside }: CallTrace) => boolean;
 export const acts: ({ contract }: Contracted) => boolean;
 export const undoesInside: ({ inside }: CallTrace) => boolean;
@@ -1817,6 +1818,7 @@ export const animals: {
     readonly promiseFailsToUndo: Animal;
     readonly promiseHangsInItsUndo: Animal;
     readonly detaches: Animal;
+    readonly confirmsItsStop: Animal;
     readonly blocks: Animal;
 };
 export {};

@@ -446,6 +446,7 @@ export interface Program<in out I, in out A, in out E> {
     readonly layer: <R>(program: (input: I, id: string) => Effect.Effect<A, E, R>, options?: {
         readonly tools?: ReadonlyArray<Tool.Any>;
         readonly inbox?: Inbox.Options;
+        readonly maxCrashes?: number;
     }) => Layer.Layer<never, never, R | Runner>;
 }
 export const make: <I, A = void, E = never>(name: string, schemas: {

@@ -8,7 +8,7 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { Exchanges } from "../../../agent/src/internal/routes/exchanges.ts"
 import { UiStream } from "../../../agent/src/internal/routes/uiMessages.ts"
-import { findUnstored, IsResponse } from "../../../agent/src/internal/service/events/ahead.ts"
+import { findUnstored, IsResponse } from "../../../agent/src/internal/service/events/textPreview.ts"
 import { type Draft, Feed } from "../../../agent/src/internal/service/events/feed.ts"
 import { eventually } from "../../../agent/test/live/chats.ts"
 

@@ -5,7 +5,7 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as SchemaGetter from "effect/SchemaGetter"
 import type { RunError } from "../options/agent.ts"
-import { refusal } from "../options/checks.ts"
+import { badSettingError } from "../options/checks.ts"
 import { Prompt } from "../provider/ai.ts"
 
 export interface Task {
@@ -43,7 +43,7 @@ export const makeInput = (schema: Schema.Codec<unknown, unknown> = Schema.String
     parameters: schema === Schema.String ? Text : schema,
     read: (input: unknown) =>
       Effect.mapBoth(encode(input), {
-        onFailure: ({ message }) => refusal("input", `the input does not fit its schema: ${message}`),
+        onFailure: ({ message }) => badSettingError("input", `the input does not fit its schema: ${message}`),
         onSuccess: (json) => ({ input, text: typeof json === "string" ? json : JSON.stringify(json) })
       })
   }

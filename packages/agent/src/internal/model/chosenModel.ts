@@ -8,12 +8,12 @@ import { CallError } from "@toolscope/core"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
-import { Lines } from "../limits/line.ts"
+import { Limiters } from "../limits/limiter.ts"
 import { listQuotaUnits } from "../limits/reservation.ts"
-import type { Price } from "./bill.ts"
-import type { Payment } from "./payment.ts"
-import { inTokensOnly, over } from "./price.ts"
-import { findUnpriced } from "./reserve.ts"
+import type { Price } from "./cost/bill.ts"
+import type { Payment } from "./cost/payment.ts"
+import { inTokensOnly, over } from "./cost/price.ts"
+import { findUnpriced } from "./cost/reserve.ts"
 
 /** The price that the application has stated for a model of its list. */
 export interface Listed {
@@ -44,7 +44,7 @@ export const withChoice = <A, E, R>(
 ): Effect.Effect<A, E, R> =>
   Effect.contextWith((services: Context.Context<never>) => {
     const own = payment.price
-    const units = listQuotaUnits(Context.get(services, Lines))
+    const units = listQuotaUnits(Context.get(services, Limiters))
     let paidFor: string | undefined
     let refusal: CallError.NotReached | undefined
     const priceOf = (chosen: Chosen): Price => {

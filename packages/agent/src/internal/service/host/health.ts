@@ -10,8 +10,7 @@ import type { Health } from "./figures.ts"
 import { reallySleep } from "./processes.ts"
 import type { Worker } from "./worker.ts"
 
-/** Milliseconds. */
-const patience = 2_000
+const timeoutMillis = 2_000
 
 export const makeHealth = Effect.fnUntraced(function* (
   worker: Worker
@@ -23,7 +22,7 @@ export const makeHealth = Effect.fnUntraced(function* (
   const ask = Effect.gen(function* () {
     if (asking === undefined || asking.pollUnsafe() !== undefined)
       asking = yield* Effect.forkIn(Effect.flatMap(Clock.currentTimeMillis, worker.rows.look), scope)
-    const exit = yield* Effect.raceFirst(Fiber.await(asking), Effect.as(reallySleep(patience), undefined))
+    const exit = yield* Effect.raceFirst(Fiber.await(asking), Effect.as(reallySleep(timeoutMillis), undefined))
     return exit?._tag === "Success" ? exit.value : undefined
   })
 

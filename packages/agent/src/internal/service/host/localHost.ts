@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import type { Host, Place, Requests } from "../../options/host.ts"
 import { makeDispatch } from "./dispatch.ts"
 import { earlierHosts } from "./earlierHosts.ts"
-import { makeWatch } from "./watch.ts"
+import { makeWorkPoller } from "./workPoller.ts"
 
 export const isLocal = ({ serve }: Host): boolean => "isLocal" in serve
 
@@ -19,7 +19,7 @@ export const localHost = (place: Place): Host => {
       work: ({ session }) => Effect.as(work(session, requests), undefined)
     })
     const requests: Requests = { start: dispatch.start, run: dispatch.run }
-    yield* makeWatch({ dispatch, earlier: earlierHosts(log, name) })
+    yield* makeWorkPoller({ dispatch, earlier: earlierHosts(log, name) })
     return requests
   })
   return { ...place, serve: Object.assign(serve, { isLocal: true }) }

@@ -1,0 +1,153 @@
+/**
+ * An **async turn** is a turn whose calls have outlived it. `AsyncTurns` owns those of one reply, and knows which of their
+ * results the model has read.
+ */
+import type { FanoutError, Report } from "@toolscope/core"
+import type { Followed, OverlappingTurn, Settled, Unread } from "@toolscope/core/internal/shared/overlap"
+import type * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import type * as Fiber from "effect/Fiber"
+import * as Predicate from "effect/Predicate"
+import type { RunError } from "../../options/agent.ts"
+import type * as Ai from "../../provider/ai.ts"
+import { policyName } from "../../tools/agentTools.ts"
+import type { Places } from "../../turn/places.ts"
+import type { Turn } from "../../turn/readTurn.ts"
+import type { TurnStops } from "../calls/turnStops.ts"
+
+export type TurnError = FanoutError.FanoutError<unknown> | RunError
+
+/** How a turn makes its results, whether they are late or not. */
+export interface Source {
+  readonly turn: Turn
+  /** Absent for a turn that a deploy has given up. Its calls are being stopped, and end together. */
+  readonly places?: Places
+  readonly overlap?: OverlappingTurn | undefined
+  /** Returns one result for each call of `part`. */
+  readonly read: (part: Turn, settled: Settled) => Effect.Effect<ReadonlyArray<Ai.Result>>
+}
+
+interface Parts extends Source {
+  readonly number: number
+  readonly stops: TurnStops
+  readonly fanout: Followed
+  readonly fiber: Fiber.Fiber<unknown, TurnError>
+}
+
+export class AsyncTurn {
+  readonly parts: Parts
+  /** The ids of the calls whose result the model has not read. */
+  readonly open: Set<string>
+  /** The commands that the model has read as started. */
+  readonly started: Set<string> = new Set()
+  private readonly paths = new Map<string, Array<string>>()
+
+  constructor(parts: Parts) {
+    const { places, turn } = parts
+    this.parts = parts
+    this.open = new Set(turn.calls.map(({ id }) => id))
+    for (const id of this.open) this.paths.set(id, [])
+    for (const [path, part] of places?.byPath ?? []) this.paths.get(turn.planned[part]!.id)!.push(path)
+  }
+
+  /** Whether its fan-out was interrupted or has died, which must end the run too. */
+  get isBroken(): boolean {
+    const exit = this.parts.fiber.pollUnsafe()
+    return exit !== undefined && Exit.isFailure(exit) && !Exit.hasFails(exit)
+  }
+
+  pathsOf(ids: Iterable<string>): ReadonlySet<string> {
+    return new Set([...ids].flatMap((id) => (this.open.has(id) ? this.paths.get(id)! : [])))
+  }
+
+  /** The open calls that have a result. In a suspended fan-out, that result says so. */
+  listReady(): ReadonlyArray<string> {
+    const { fanout, fiber, places } = this.parts
+    const isOver = fanout.isClosed || (fiber.pollUnsafe() !== undefined && !this.isBroken)
+    if (isOver) return [...this.open]
+    if (places === undefined) return []
+    const settled = fanout.settledPaths()
+    return [...this.open].filter((id) => this.paths.get(id)!.every((path) => settled.has(path)))
+  }
+
+  /** The open calls with this policy. */
+  listMarked(policy: "advisory" | "essential"): ReadonlyArray<Ai.ModelCall> {
+    const { calls, planned } = this.parts.turn
+    // a call is not planned if a deploy has removed its tool
+    const policyOf = ({ id, params }: Ai.ModelCall): unknown =>
+      planned.find((one) => one.id === id)?.policy ?? (Predicate.isObject(params) ? params[policyName] : undefined)
+    return calls.filter((call) => this.open.has(call.id) && policyOf(call) === policy)
+  }
+}
+
+type Calls = Pick<Report.Report, "calls">
+
+export class AsyncTurns {
+  readonly all: Set<AsyncTurn> = new Set()
+  /** The fibers of all async turns, and of a turn that may yet become one. */
+  readonly fibers: Set<Fiber.Fiber<unknown, TurnError>> = new Set()
+  /** The turns that only waited for a result, which `maxTurns` does not count. */
+  freeTurns = 0
+  /** The conversation of the last request. A late result can join only the results after it. */
+  sent: Ai.Prompt.Prompt | undefined
+  /** Set while the model has nothing to do: its next request waits until the conversation differs from this one. */
+  pause: { readonly history: Ai.Prompt.Prompt; readonly until: "first" | "all" } | undefined
+  /** Whether the provider continues its last response in the next request, because it has paused, or because a program of it runs. */
+  isProviderBusy = false
+  /** The error of an async turn that has ended, until the loop has judged it. */
+  readonly errors: Array<TurnError> = []
+  /** The results that an interruption has kept from the conversation. */
+  readonly cutOff: Array<Ai.Result> = []
+  /** The calls that the model has read of async turns, each after so many whole reports. */
+  readonly pieces: Array<Calls & { readonly after: number }> = []
+  /** The reports of the async turns that have ended, whose calls `pieces` has already. */
+  readonly reports: Set<Report.Report> = new Set()
+
+  get isEmpty(): boolean {
+    return this.all.size === 0
+  }
+
+  get isBroken(): boolean {
+    return [...this.all].some(({ isBroken }) => isBroken)
+  }
+
+  /** Ends the stops of a turn that is over. Those of an async turn work until it closes. */
+  endStopsUnlessAsync(stops: TurnStops): void {
+    if (![...this.all].some(({ parts }) => parts.stops === stops)) stops.end()
+  }
+
+  noteStarted(ids: ReadonlyArray<string> = []): void {
+    for (const { open, started } of this.all) for (const id of ids) if (open.has(id)) started.add(id)
+  }
+
+  listOpen(): ReadonlyArray<string> {
+    return [...this.all].flatMap(({ open }) => [...open])
+  }
+
+  listReady(): ReadonlyArray<string> {
+    return [...this.all].flatMap((asyncTurn) => asyncTurn.listReady())
+  }
+
+  /** Lists the unread calls, to which the core relates a new turn. `stopped` are those that its response stops. */
+  listUnread(stopped: ReadonlyArray<string> = []): ReadonlyArray<Unread> {
+    return [...this.all].flatMap((asyncTurn) => {
+      const [essential] = asyncTurn.listMarked("essential").map(({ id, name }) => `${name} (${id})`)
+      const { overlap: turn } = asyncTurn.parts
+      const passed = asyncTurn.pathsOf([...asyncTurn.started, ...stopped])
+      return turn === undefined ? [] : [{ turn, paths: asyncTurn.pathsOf(asyncTurn.open), passed, essential }]
+    })
+  }
+
+  /** The calls of a run in the order in which the model has read them, after so many reports and pieces. */
+  inReadingOrder(
+    reports: ReadonlyArray<Report.Report>,
+    since: { readonly reports: number; readonly pieces: number }
+  ): ReadonlyArray<Calls> {
+    const pieces = this.pieces.slice(since.pieces)
+    const piecesAfter = (count: number) => pieces.filter(({ after }) => after === count)
+    const rest = reports
+      .slice(since.reports)
+      .flatMap((report, i) => [...(this.reports.has(report) ? [] : [report]), ...piecesAfter(since.reports + i + 1)])
+    return [...piecesAfter(since.reports), ...rest]
+  }
+}

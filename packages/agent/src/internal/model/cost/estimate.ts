@@ -1,0 +1,38 @@
+/**
+ * Estimates the tokens of a request whose provider has reported none.
+ */
+import * as Ai from "../../provider/ai.ts"
+
+const charactersPerToken = 4
+const tokensPerFile = 1_000
+
+const lengthOfPart = (part: Ai.Prompt.Part): number => {
+  switch (part.type) {
+    case "text":
+    case "reasoning":
+      return part.text.length
+    case "file":
+      return tokensPerFile * charactersPerToken
+    case "tool-call":
+      return lengthOfJson(part.params)
+    case "tool-result":
+      return part.modelOutput === undefined ? lengthOfJson(part.result) : lengthOfParts(part.modelOutput)
+    default:
+      return 0
+  }
+}
+
+const lengthOfJson = (value: unknown): number => JSON.stringify(value ?? null).length
+
+const lengthOfParts = (parts: ReadonlyArray<Ai.Prompt.Part>): number =>
+  parts.reduce((sum, part) => sum + lengthOfPart(part), 0)
+
+/** `written` counts the characters of the answer so far. */
+export const estimate = ({ content }: Ai.Prompt.Prompt, tools: Ai.AiTools, written: number): Ai.Usage => {
+  const messages = content.map((one) => (one.role === "system" ? one.content.length : lengthOfParts(one.content)))
+  const described = Object.values(tools).map((tool) =>
+    lengthOfJson([tool.name, tool.description, (tool as Partial<Ai.AiTool.AnyDynamic>).jsonSchema])
+  )
+  const read = [...messages, ...described].reduce((sum, length) => sum + length, 0)
+  return { inputTokens: Math.ceil(read / charactersPerToken), outputTokens: Math.ceil(written / charactersPerToken) }
+}

@@ -1,0 +1,88 @@
+/**
+ * A `Payment` owns the price and the reservation of one request to a provider. Answers, summaries and direct calls all have one.
+ *
+ * - **Every request reserves.** It takes what its attempt has reserved ahead, or else reserves for itself.
+ */
+import type { CallError } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import type * as Exit from "effect/Exit"
+import { checkCharge } from "../../limits/admit.ts"
+import { Limiters } from "../../limits/limiter.ts"
+import { Around, passQuotas } from "../../limits/limitedRequest.ts"
+import { type Cost, nothing } from "../../limits/quotaClient.ts"
+import { listQuotaUnits, Reservation } from "../../limits/reservation.ts"
+import { CurrentPriceTag } from "../../provider/response/reportedCost.ts"
+import { type Bill, billOf, isFreeIn, type Price, type Receipt } from "./bill.ts"
+import { mostOf } from "./reserve.ts"
+
+/** Throws if `charge` is wrong, which proves nothing. */
+const costOf = ({ ending, isFree, ofLimits }: Bill, { price, receipt }: Payment): Cost => {
+  if (isFree === true) return nothing
+  const amounts = checkCharge(ending === "zero" ? price.charge(receipt.estimate()) : (ofLimits?.() ?? {}))
+  if (ending === "measured") return (unit, reserved) => amounts[unit] ?? reserved
+  const free = Object.keys(amounts).filter((unit) => isFreeIn(unit, price, amounts))
+  return (unit, reserved) => (free.includes(unit) ? 0 : Math.max(amounts[unit] ?? 0, reserved))
+}
+
+const reserveFor = Effect.fnUntraced(function* (payment: Payment): Effect.fn.Return<void, CallError.NotReached> {
+  const limiters = yield* Limiters
+  if (listQuotaUnits(limiters).length === 0) return
+  const { attempt, price, receipt } = payment
+  const most = yield* mostOf(limiters, price, () => receipt.estimate())
+  const limitedRequests = yield* Around
+  const own = limitedRequests.at(-1)
+  if (own?.ahead?.covers(most) === true) {
+    payment.reservation = own.ahead
+    own.ahead = undefined
+  } else {
+    payment.reservation = new Reservation(limiters, { kind: "model", attempt }, most)
+    yield* passQuotas(payment.reservation, limitedRequests, limiters[0]!.timing, Effect.void)
+  }
+  payment.reservation.begin()
+})
+
+export class Payment {
+  price: Price
+  readonly receipt: Receipt
+  /** The attempt of a tool that asks the model directly. */
+  readonly attempt: object | undefined
+  reservation: Reservation | undefined
+
+  constructor(price: Price, receipt: Receipt, attempt?: object) {
+    this.price = price
+    this.receipt = receipt
+    this.attempt = attempt
+  }
+
+  /** Runs `ask` under the reservation, and passes its bill to `pay`. `onRefused` stands in for a request that a quota has refused. */
+  around<A, E, R, E2>(
+    ask: Effect.Effect<A, E, R>,
+    pay: (bill: Bill) => Effect.Effect<void>,
+    onRefused: (reason: CallError.NotReached) => Effect.Effect<never, E2>
+  ): Effect.Effect<A, E | E2, R> {
+    const paid = Effect.onExit(Effect.provideService(ask, CurrentPriceTag, this.receipt.priceTag), (exit) =>
+      pay(this.bill(exit))
+    )
+    const reserved = Effect.andThen(Effect.catch(reserveFor(this), onRefused), paid)
+    return Effect.ensuring(
+      reserved,
+      Effect.sync(() => this.reservation?.close())
+    )
+  }
+
+  /** Another model will answer, and nothing has been sent yet. */
+  changePrice(price: Price): Effect.Effect<void, CallError.NotReached> {
+    return Effect.suspend(() => {
+      this.price = price
+      this.reservation?.prove(nothing)
+      this.reservation?.close()
+      return reserveFor(this)
+    })
+  }
+
+  private bill(exit: Exit.Exit<unknown, unknown>): Bill {
+    const bill = billOf(this.price, this.receipt, exit)
+    this.reservation?.prove(costOf(bill, this))
+    return bill
+  }
+}

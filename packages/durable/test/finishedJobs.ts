@@ -3,7 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Contract, Fanout, Log, Session, Tool } from "@toolscope/core"
-import { type Glance, GlanceKey } from "@toolscope/core/internal/shared/chats"
+import { type Glance, GlanceKey } from "@toolscope/core/internal/shared/capabilities"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"

@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Contract, Fanout, Inbox, Plan, Session, Tool } from "@toolscope/core"
-import { holdsOf } from "@toolscope/core/internal/shared/holds"
+import { holdsOf } from "@toolscope/core/internal/shared/capabilities"
 import * as Effect from "effect/Effect"
 import * as TestClock from "effect/testing/TestClock"
 import { SqliteLog } from "../src/index.ts"

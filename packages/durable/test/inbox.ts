@@ -3,7 +3,8 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Contract, Fanout, Inbox, type Log, Plan, Session, Tool } from "@toolscope/core"
-import { type Index, IndexKey } from "@toolscope/core/internal/shared/inbox"
+import { IndexKey } from "@toolscope/core/internal/shared/capabilities"
+import type { Index } from "@toolscope/core/internal/shared/inbox"
 import { Clock } from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"

@@ -3,7 +3,8 @@
  */
 import { assert, it } from "@effect/vitest"
 import type { Log } from "@toolscope/core"
-import { type QuotaRows, quotaRowsOf } from "@toolscope/core/internal/shared/quotas"
+import { quotaRowsOf } from "@toolscope/core/internal/shared/capabilities"
+import type { QuotaRows } from "@toolscope/core/internal/shared/quotas"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 

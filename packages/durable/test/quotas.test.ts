@@ -4,7 +4,7 @@
 import { SqliteClient } from "@effect/sql-sqlite-node"
 import { assert, describe, it } from "@effect/vitest"
 import { Log } from "@toolscope/core"
-import { quotaRowsOf } from "@toolscope/core/internal/shared/quotas"
+import { quotaRowsOf } from "@toolscope/core/internal/shared/capabilities"
 import * as Effect from "effect/Effect"
 import { SqlClient } from "effect/sql/SqlClient"
 import { readFileSync } from "node:fs"

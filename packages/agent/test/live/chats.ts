@@ -2,7 +2,8 @@
  * Shared by the tests of the `Chat` service: a model that writes until it is released, and ways to read events.
  */
 import { Chat } from "@toolscope/agent"
-import { type OpenWorkRows, WorkKey } from "@toolscope/core/internal/shared/chats"
+import { WorkKey } from "@toolscope/core/internal/shared/capabilities"
+import type { OpenWorkRows } from "@toolscope/core/internal/shared/chats"
 import { SqliteLog } from "@toolscope/durable"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"

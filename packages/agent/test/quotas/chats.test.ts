@@ -4,7 +4,7 @@
 import { assert, vi } from "@effect/vitest"
 import { Agent, Chat, ScriptedModel } from "@toolscope/agent"
 import { Contract, Log, Tool } from "@toolscope/core"
-import { QuotasKey, quotaRowsOf } from "@toolscope/core/internal/shared/quotas"
+import { quotaRowsOf, QuotasKey } from "@toolscope/core/internal/shared/capabilities"
 import { SqliteLog } from "@toolscope/durable"
 import { Effect, Layer, Schema, Stream } from "effect"
 import { LanguageModel, type Prompt } from "effect/ai"

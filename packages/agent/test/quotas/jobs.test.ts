@@ -4,7 +4,7 @@
 import { assert, describe } from "@effect/vitest"
 import { Agent, ScriptedModel } from "@toolscope/agent"
 import { Attempt, CallError, Fanout, Log, Session, Tool } from "@toolscope/core"
-import { QuotasKey, quotaRowsOf } from "@toolscope/core/internal/shared/quotas"
+import { quotaRowsOf, QuotasKey } from "@toolscope/core/internal/shared/capabilities"
 import { Effect, Fiber, Layer, Stream } from "effect"
 import { AiError, LanguageModel, Prompt } from "effect/ai"
 import { calling, direct, Echo, errorOf, jobs, reading, six, test, type Work } from "../pipelines/desk.ts"

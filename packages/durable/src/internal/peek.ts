@@ -1,7 +1,8 @@
 /**
  * Asks which of many mailbox entries exist, so that one query serves all clients that wait for a chat.
  */
-import type { MailName, Peek } from "@toolscope/core/internal/shared/chats"
+import type { Peek } from "@toolscope/core/internal/shared/capabilities"
+import type { MailName } from "@toolscope/core/internal/shared/chats"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import type { SqlClient } from "effect/sql/SqlClient"

@@ -3,10 +3,10 @@
  */
 import { afterAll, assert, it } from "@effect/vitest"
 import { Contract, Fanout, Inbox, type Log, Session, Tool } from "@toolscope/core"
-import { type WriteIndex, WritesKey } from "@toolscope/core/internal/shared/inbox"
+import { holdsOf, WritesKey } from "@toolscope/core/internal/shared/capabilities"
+import type { WriteIndex } from "@toolscope/core/internal/shared/inbox"
 import * as PgClient from "@effect/sql-pg/PgClient"
 import * as SqliteClient from "@effect/sql-sqlite-node/SqliteClient"
-import { holdsOf } from "@toolscope/core/internal/shared/holds"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"

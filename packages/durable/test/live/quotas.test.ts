@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { quotaRowsOf } from "@toolscope/core/internal/shared/quotas"
+import { quotaRowsOf } from "@toolscope/core/internal/shared/capabilities"
 import * as Effect from "effect/Effect"
 import { afterAll } from "vitest"
 import { PostgresLog } from "../../src/index.ts"

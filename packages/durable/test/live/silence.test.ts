@@ -3,7 +3,8 @@
  */
 import { afterAll, assert, describe, it } from "@effect/vitest"
 import { Contract, Fanout, Plan, Session } from "@toolscope/core"
-import { LogWaits, type OpenWorkRows, record, WorkKey } from "@toolscope/core/internal/shared/chats"
+import { WorkKey } from "@toolscope/core/internal/shared/capabilities"
+import { LogWaits, type OpenWorkRows, record } from "@toolscope/core/internal/shared/chats"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Logger from "effect/Logger"

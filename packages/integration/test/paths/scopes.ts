@@ -3,7 +3,7 @@
  */
 import { assert } from "@effect/vitest"
 import { Inbox, Log } from "@toolscope/core"
-import { IndexKey } from "@toolscope/core/internal/shared/inbox"
+import { IndexKey } from "@toolscope/core/internal/shared/capabilities"
 import * as Effect from "effect/Effect"
 import { call, sleep, type Spec } from "./path.ts"
 import { everywhere, hang, noLog, noPlan, outsideChats, type Rule } from "./rules.ts"

@@ -10,12 +10,8 @@ import type * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
-import {
-  marksIn,
-  writeIndexOf,
-  type WriteRow,
-  WritesKey
-} from "../../../core/src/internal/log/duplicates/writeIndex.ts"
+import { writeIndexOf } from "../../../core/src/internal/log/capabilities.ts"
+import { marksIn, type WriteRow, WritesKey } from "../../../core/src/internal/log/duplicates/writeIndex.ts"
 import type { Fate } from "./scenario.ts"
 
 const silenceMillis = 20_000

@@ -1,7 +1,7 @@
 /**
  * Compares the services of two runs, so that nobody continues the conversation of another user.
  */
-import { incidental } from "@toolscope/core/internal/shared/agents"
+import { incidental } from "@toolscope/core/internal/shared/replay"
 import { isTransactionKey } from "@toolscope/core/internal/shared/transactions"
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"

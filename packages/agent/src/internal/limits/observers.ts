@@ -4,7 +4,8 @@
  * - **An observer changes nothing.** It runs in a fiber of its own, outside all jobs. It gets no text, which could not be
  *   taken back, so retries and fallbacks stay on.
  */
-import { jobAround, outsideProgram } from "@toolscope/core/internal/shared/enclosures"
+import { jobAround } from "@toolscope/core/internal/shared/aroundFiber"
+import { outsideProgram } from "@toolscope/core/internal/shared/enclosures"
 import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import type * as Cause from "effect/Cause"
 import * as Context from "effect/Context"

@@ -2,7 +2,7 @@
  * Applies the `toModelOutput` of a tool.
  */
 import { type Report, Tool } from "@toolscope/core"
-import type { ForModel } from "@toolscope/core/internal/shared/agents"
+import type { ForModel } from "@toolscope/core/internal/shared/tools"
 import { warnOfThrow, warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import { hidesValue, ownOutputOf } from "@toolscope/core/internal/shared/programs"
 import * as Schema from "effect/Schema"

@@ -3,7 +3,7 @@
  */
 import type { Log } from "@toolscope/core"
 import { chatOf, readControl, unfinishedCallsIn } from "@toolscope/core/internal/shared/chats"
-import { holdsOf } from "@toolscope/core/internal/shared/holds"
+import { holdsOf } from "@toolscope/core/internal/shared/capabilities"
 import { openLooseEnds } from "@toolscope/core/internal/shared/inbox"
 import type { SqlLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"

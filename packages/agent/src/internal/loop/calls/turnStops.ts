@@ -3,7 +3,8 @@
  * call before its fan-out opens. Such a stop waits, and joins the first instant of that fan-out.
  */
 import { mustBe } from "@toolscope/core/internal/shared/mistakes"
-import { type OpenRun, stoppedByUser } from "@toolscope/core/internal/shared/stops"
+import { stoppedByUser } from "@toolscope/core/internal/shared/stops"
+import type { OpenRun } from "@toolscope/core/internal/shared/turnOptions"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 

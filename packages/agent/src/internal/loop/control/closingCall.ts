@@ -5,7 +5,7 @@
  * conversation nor how an answer is read.
  */
 import type { Session } from "@toolscope/core"
-import { accountOf } from "@toolscope/core/internal/shared/agents"
+import { accountOf } from "@toolscope/core/internal/shared/sessionAccess"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 

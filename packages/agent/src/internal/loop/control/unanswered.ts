@@ -3,7 +3,7 @@
  * A replay reads the same reports, and holds the same writes.
  */
 import type { Report, Tool } from "@toolscope/core"
-import type { Guard } from "@toolscope/core/internal/shared/guard"
+import type { Guard } from "@toolscope/core/internal/shared/turnOptions"
 
 /** Marks the agents of `Agent.make`. A guarded copy keeps the mark. */
 export const madeKey: unique symbol = Symbol.for("@toolscope/agent/made")

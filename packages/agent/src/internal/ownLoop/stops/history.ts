@@ -1,7 +1,7 @@
 /**
  * Reads the calls of an application's history, each with its approval and its result. Pure.
  */
-import { canonical, sha256 } from "@toolscope/core/internal/shared/agents"
+import { canonical, sha256 } from "@toolscope/core/internal/shared/data"
 import * as Formatter from "effect/Formatter"
 import type { Prompt } from "../../effectAi.ts"
 import type { Noted } from "../readCalls.ts"

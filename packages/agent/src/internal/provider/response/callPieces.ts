@@ -7,7 +7,7 @@
  *   complete, and dropped if it equals an earlier one.
  */
 import { ExactJson } from "@toolscope/core"
-import { canonical } from "@toolscope/core/internal/shared/agents"
+import { canonical } from "@toolscope/core/internal/shared/data"
 import * as Result from "effect/Result"
 
 export interface Piece {

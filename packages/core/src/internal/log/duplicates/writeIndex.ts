@@ -73,11 +73,6 @@ export interface WriteIndex<E> {
 
 export const WritesKey: unique symbol = Symbol.for("@toolscope/core/Log/writes")
 
-export const writeIndexOf = <E>(log: {
-  readonly read: (session: string) => Effect.Effect<unknown, E>
-  readonly [WritesKey]?: WriteIndex<E>
-}): WriteIndex<E> | undefined => log[WritesKey]
-
 /** The interface of a log accepts any JSON as a tick. */
 export const marksIn = (tick: unknown): ReadonlyArray<Mark> => {
   const { marks, parts } = Object(tick) as { readonly marks?: ReadonlyArray<Mark>; readonly parts?: unknown }

@@ -1,0 +1,58 @@
+/** The wait of one call for people, or for child runs that are idle. `calls/waiting.ts` changes its state. */
+interface Wait {
+  /** `returning`: the wait is over, and the call needs its permits back. */
+  state: "no" | "waiting" | "returning"
+  /** The ids of the questions that it waits for. */
+  readonly open: Set<string>
+  /** Replies and events of child runs, which must wait until the call has its permits again. */
+  held: Array<() => void>
+}
+
+/** The waits of a run's calls, by call. A waiting call holds no permit, and its timeouts pause. */
+export class CallWaits {
+  /** Absent until the first wait, because most runs have none. */
+  private byCall: Map<number, Wait> | undefined
+
+  find(call: number): Wait | undefined {
+    return this.byCall?.get(call)
+  }
+
+  findOrAdd(call: number): Wait {
+    return this.find(call) ?? this.set(call, { state: "no", open: new Set(), held: [] })
+  }
+
+  /** After a restart, the call still waits for this approval. */
+  restore(call: number, approvalId: string): void {
+    this.set(call, { state: "waiting", open: new Set([approvalId]), held: [] })
+  }
+
+  /** Whether the call waits for people, or for its permits after that. */
+  isWaiting(call: number): boolean {
+    return (this.find(call)?.state ?? "no") !== "no"
+  }
+
+  /** Holds `deliver` back until {@link deliverHeld}. */
+  hold(call: number, deliver: () => void): void {
+    this.findOrAdd(call).held.push(deliver)
+  }
+
+  /** Delivers everything that was held for a call, once it has its permits or must stop. */
+  deliverHeld(call: number): void {
+    const wait = this.find(call)
+    if (wait === undefined) return
+    const { held } = wait
+    wait.held = []
+    for (const deliver of held) deliver()
+  }
+
+  /** Forgets the wait of a call, and drops what was held for it. */
+  delete(call: number): void {
+    this.byCall?.delete(call)
+  }
+
+  private set(call: number, wait: Wait): Wait {
+    this.byCall ??= new Map()
+    this.byCall.set(call, wait)
+    return wait
+  }
+}

@@ -1,0 +1,113 @@
+/** Where features check a request for a run, in the order of time. Nothing here starts or reserves anything. */
+import { PlanError } from "../../../PlanError.ts"
+import { compile } from "../../plan/compile.ts"
+import { Faults } from "../../plan/faults.ts"
+import { limitsOf, type RunOptions, type Limits } from "../../plan/limits.ts"
+import type { Compiled, Node, Opening } from "../../plan/node.ts"
+import { runOptionNames } from "../../plan/optionNames.ts"
+import { type Permits, permitsOf } from "../../plan/permits.ts"
+import { toolsInside } from "../../tool/composite.ts"
+import { roleOf } from "../../tool/roles.ts"
+import { atomicOf, checkUndoable } from "../undo/atomic.ts"
+import { checkFinal } from "../undo/final.ts"
+import { checkListed, compositeOf, givenUp, withInheritedLimits } from "../children/composite.ts"
+import { withListedLimits } from "../children/listedLimits.ts"
+import { type Caller, type Request, RunContext } from "../state/liveRun.ts"
+import { checkOwnFields } from "../questions/ownFields.ts"
+import { checkClaims } from "../duplicates/once/claimant.ts"
+import { wholeWatcher } from "../../duplicates/watcher.ts"
+import { transactionFault } from "../job/transactions.ts"
+
+/** A plan without faults, and the settings under which it will run. */
+export interface CheckedPlan {
+  readonly compiled: Compiled
+  readonly limits: Limits
+  readonly permits: Permits | undefined
+  /** The attempt of the composite tool whose own code runs this plan. */
+  readonly composite: Caller | undefined
+  readonly atomicScope: ReturnType<typeof atomicOf>
+}
+
+/** Compiles the plan and reads its options. Returns `undefined` if `faults` has any fault afterwards. */
+export const checkPlan = (plan: Node, request: Request, faults: Faults): CheckedPlan | undefined => {
+  const { caller, fiber, options, placement } = request
+  const composite = compositeOf(caller)
+  // under an inherited `drain` of 0, a pause could be left behind, and no journal would show why
+  const limits = limitsOf(placement?.pause === undefined ? withInheritedLimits(options, composite) : options, faults)
+  const compiled = compileInside(composite, plan, pathPrefixOf(request), faults)
+  const atomicScope = atomicOf(fiber)
+  const checkInScope = options.final === true ? checkFinal : checkUndoable
+  if (compiled !== undefined) checkInScope(compiled, atomicScope, caller, faults)
+  const permits = ownPermits(options, compiled, caller !== undefined, faults)
+  if (compiled === undefined || faults.all.length > 0) return undefined
+  return { compiled, limits, permits, composite, atomicScope }
+}
+
+/** The paths of a child run's calls begin with the path of their caller. */
+const pathPrefixOf = ({ caller, placement }: Request): string =>
+  placement !== undefined || caller === undefined || caller.call === "/" ? "" : caller.call
+
+/** Inside a composite tool, a plan may call only the tools that it lists, under the limits of that list. */
+const compileInside = (
+  composite: Caller | undefined,
+  plan: Node,
+  prefix: string,
+  faults: Faults
+): Compiled | undefined => {
+  const compiled = compile(plan, faults, prefix)
+  if (compiled === undefined || composite === undefined || givenUp.has(plan)) return compiled
+  checkListed(compiled, composite, faults)
+  const limited = withListedLimits(compiled, composite.own.spec.tool.tools!)
+  return limited === undefined ? compiled : compile(limited, faults, prefix)
+}
+
+/** The permits of a fan-out that has `limits` of its own. */
+const ownPermits = (
+  { limits }: RunOptions,
+  compiled: Compiled | undefined,
+  isInside: boolean,
+  faults: Faults
+): Permits | undefined => {
+  if (limits === undefined) return undefined
+  if (isInside) {
+    const message = "a fan-out inside a handler uses the permits of the fan-out around it: remove limits"
+    faults.add("/limits", "BadSetting", message)
+    return undefined
+  }
+  const calls = compiled?.typical ?? []
+  const tools = calls.map(({ tool }) => tool)
+  const inside = toolsInside([...new Set(tools)])
+  const resources = [...calls.map(({ terms }) => terms.resource), ...inside.map(({ contract }) => contract.resource)]
+  const names = {
+    tools: new Set([...tools, ...inside].map(({ name }) => name)),
+    resources: resources.some((resource) => typeof resource === "function")
+      ? undefined
+      : new Set(resources.filter((resource) => typeof resource === "string"))
+  }
+  return permitsOf(limits, faults, compiled && names)
+}
+
+/** Checks where a new run is requested, and the names of its options. A stored run replays even if these are wrong. */
+export const checkNewRequest = (request: Request, compiled: Compiled, faults: Faults): PlanError["faults"] => {
+  const { options, placement } = request
+  const inTransaction = transactionFault(request, compiled)
+  if (inTransaction !== undefined) return [{ pointer: "/plan", _tag: "Misplaced", message: inTransaction }]
+  faults.optionNames("a fan-out", options, runOptionNames)
+  for (const { key, message } of placement?.sharedSafeguards ?? [])
+    if (Reflect.get(options, key) === undefined && compiled.typical.some(({ tool }) => roleOf(tool) === undefined))
+      faults.add(`/${key}`, "BadSetting", message)
+  return faults.all
+}
+
+/** Checks the calls of a new run against the approvals and the log that it will have. */
+export const checkNewCalls = (
+  { engine }: Request,
+  compiled: Compiled,
+  opening: Opening,
+  context: RunContext,
+  faults: Faults
+): void => {
+  checkOwnFields(compiled, opening, context, faults)
+  // a model reads the refusal of such a call, and gets the results of its other calls
+  if (wholeWatcher(context.watch) === undefined) checkClaims(engine, compiled, context.services, faults)
+}

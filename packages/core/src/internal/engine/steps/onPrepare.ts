@@ -1,0 +1,142 @@
+/** Where features attach to the making of a run whose plan has no faults, in the order of time. */
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import type * as Fiber from "effect/Fiber"
+import * as References from "effect/References"
+import * as Tracer from "effect/Tracer"
+import { PlanError } from "../../../PlanError.ts"
+import { poolsOf } from "../../admission/pool.ts"
+import type { Compiled, Identity, Node, Opening } from "../../plan/node.ts"
+import { Recorder } from "../../report/recorder.ts"
+import { Run } from "../../run/runState.ts"
+import { Telemetry } from "../../telemetry/spans.ts"
+import { isNote } from "../../tool/roles.ts"
+import { assign } from "../undo/atomic.ts"
+import { placeAfterStop, placeOf, placeOfChild } from "../calls/runIdentity.ts"
+import { type Caller, type Engine, LiveRun, type Request, RunContext } from "../state/liveRun.ts"
+import { noteTurn, sharePool } from "../async/neighbours.ts"
+import { recallWrites, watchCalls } from "../duplicates/watching.ts"
+import { turnKey } from "../agents/state/turn.ts"
+import { warnOfLostRelease } from "./warnings.ts"
+import type { CheckedPlan } from "./checkPlan.ts"
+
+/** A child run starts nothing if its handler has ended or is stopping. */
+export const startsNothingIn = ({ live, own }: Caller): boolean => own.isDone || live.stoppingIn(own) !== undefined
+
+/** Gives the run its id and its place in the log. */
+export const identify = (request: Request, compiled: Compiled, startsNothing: boolean): Identity => {
+  if (!startsNothing || request.placement !== undefined) return placeOf(request, compiled)
+  warnOfLostRelease(request.caller!, compiled)
+  return placeAfterStop(request, compiled)
+}
+
+/** The opening of this run, if an earlier process has stored it. */
+export const findStoredOpening = ({ engine }: Request, { place }: Identity): Opening | undefined =>
+  engine.job?.past.openingOf(place)?.opening
+
+/** Makes the context of a run, and tells its watcher of the writes that the log knows. */
+export const makeContext = (
+  request: Request,
+  identity: Identity,
+  checked: CheckedPlan,
+  stored: Opening | undefined
+): RunContext => {
+  const { compiled, composite, permits } = checked
+  // a stored run keeps its budget, as the reports from its log do
+  const limits =
+    stored === undefined ? checked.limits : { ...checked.limits, budget: stored.budget && new Map(stored.budget) }
+  const { concurrency } = stored ?? limits
+  const poolsOfTurns = sharePool(request.options[turnKey]?.overlap, identity.place, concurrency)
+  const pools = poolsOf(
+    [...(composite?.live.context.pools ?? []), ...poolsOfTurns],
+    identity.place,
+    compiled,
+    concurrency
+  )
+  const context = new RunContext(request, identity, compiled, {
+    limits,
+    pools,
+    permits,
+    budgetSince: stored?.budgetSince
+  })
+  recallWrites(context, compiled, request)
+  return context
+}
+
+/** Makes the run with its spans and its recorder, which writes the journal. */
+export const makeLiveRun = (request: Request, plan: Node, run: Run, context: RunContext, isNew: boolean): LiveRun => {
+  const { caller, engine, fiber } = request
+  const tracer = tracerOf(fiber)
+  const telemetry = tracer && new Telemetry(fiber, run, engine.clock, tracer, context)
+  const recorder = new Recorder(
+    {
+      journal: telemetry === undefined ? context.journal : telemetry.around(context.journal),
+      stored: plan.policy === "call" && isNote(plan.tool) ? Effect.void : storedIn(engine),
+      session: context.id,
+      epoch: context.epoch,
+      now: () => engine.clock.currentTimeMillisUnsafe(),
+      inside: caller?.live.context.id === context.id ? caller : undefined,
+      isAsleep: (call) => live.asleep.has(call)
+    },
+    run
+  )
+  if (isNew && recorder.isRead) run.trace = recorder
+  const live: LiveRun = new LiveRun(request, run, context, recorder, telemetry)
+  return live
+}
+
+/** Returns `undefined` if nobody would see the spans. Effect's own tracer keeps them in memory, and shows them to nobody. */
+export const tracerOf = (fiber: Fiber.Fiber<unknown, unknown>): Tracer.Tracer | undefined => {
+  const tracer = fiber.getRef(Tracer.Tracer)
+  return tracer !== Tracer.nativeTracer && fiber.getRef(References.TracerEnabled) ? tracer : undefined
+}
+
+/** A model reads the report of a stored turn, and the error of a log may name a host or a file. */
+const storedIn = ({ job }: Engine): Effect.Effect<void, unknown> => {
+  const flush = job?.flush ?? Effect.void
+  const isStoredTurn = job?.isReplayable === false && flush !== Effect.void
+  return isStoredTurn ? Effect.mapError(flush, () => "the log cannot be used") : flush
+}
+
+/** Reserves the budget for the calls without which the plan cannot succeed. Returns what is missing. */
+export const reserveBudget = (
+  { engine, member, run }: LiveRun,
+  isNew: boolean,
+  startsNothing: boolean
+): PlanError["faults"] => {
+  // recovery reserves what a stored run still needs
+  if (!isNew) member?.close()
+  return isNew && !startsNothing ? (member?.reserveEssential(run.compiled, engine.age()) ?? []) : []
+}
+
+/** Enters the run in its atomic scope, among the turns of its agent, and at its watcher. */
+export const registerRun = (live: LiveRun, { atomicScope }: CheckedPlan): void => {
+  assign(live, atomicScope)
+  noteTurn(live)
+  if ((live.context.watch ?? live.engine.job) !== undefined) watchCalls(live)
+}
+
+/** Ends a job whose replay accepts a plan that its first run refused, or the other way round. */
+export const compareWithFirstRun = (
+  { caller, engine, placement }: Request,
+  opened: Exit.Exit<LiveRun, PlanError>
+): void => {
+  const { job } = engine
+  if (job === undefined) return
+  const place = placement?.place ?? (caller === undefined || startsNothingIn(caller) ? undefined : placeOfChild(caller))
+  if (place === undefined) return
+  // a replay must refuse the same plans as the first run, or both a plan and the job's fallback could run
+  const isStored = job.past.of(place) !== undefined
+  if (Exit.isFailure(opened)) {
+    if (isStored) divergeFor(engine, place, opened.cause)
+    else if (placement !== undefined) job.turnsOf(undefined).takenWithoutRun(place)
+  } else if (!isStored && placement !== undefined && job.turnsOf(undefined).markOf(place) !== undefined)
+    job.diverged(place, "its plan was refused before")
+}
+
+/** Ends the job because the plan of a stored run has become invalid. */
+export const divergeFor = ({ job }: Engine, place: string, cause: Cause.Cause<PlanError>): void => {
+  const [fault] = (Cause.squash(cause) as PlanError).faults
+  job!.diverged(place, `its plan now has a fault: ${fault!.message}`)
+}

@@ -1,0 +1,89 @@
+/**
+ * Builds the **opening** of a run: its first record, which holds the settings that a replay needs. The log stores these
+ * fields under their names, and in this order.
+ */
+import { essentialCosts } from "../../admission/admission.ts"
+import { defined } from "../../data/json/json.ts"
+import { currentRules } from "../../data/formats/rulesVersion.ts"
+import type { Compiled, Identity, Opening } from "../../plan/node.ts"
+import { approvalOf } from "../../run/approvalRule.ts"
+import { linesOf } from "../../run/lines.ts"
+import { topicOf } from "../../tool/roles.ts"
+import { isRuled } from "../questions/authorize.ts"
+import { atomicOf } from "../undo/atomic.ts"
+import { listEarlier } from "../undo/final.ts"
+import { compositeOf } from "../children/composite.ts"
+import { reachOf } from "../inbox/lateWork.ts"
+import { type Request, RunContext } from "../state/liveRun.ts"
+import { renewedKeys } from "../children/renewedKeys.ts"
+import { orderingServer } from "../agents/state/turn.ts"
+
+export const openingOf = (identity: Identity, compiled: Compiled, context: RunContext, request: Request): Opening => {
+  const { caller, engine } = request
+  const { id, keys, place, questionIds } = identity
+  const { epoch, isLimited: isShared, limits, ownAccount, top } = context
+  const { budget, concurrency, drain, timeout, undo } = limits
+  const renewed = caller && renewedKeys(caller, identity, compiled)
+  const approvals = approvalsOf(compiled, context)
+  const names = { id, place, keys, questionIds, top, epoch }
+  const settings = { rules: currentRules, drain, undo, timeout, concurrency, approvals, isShared }
+  const startOrder = startOrderOf(compiled, context, approvals)
+  const surroundings = surroundingsOf(compiled, context, request)
+  const unbudgeted = { ...names, ...settings, ...(renewed && { renewed }), ...startOrder, ...surroundings }
+  const isInBudget = engine.job !== undefined && caller?.live.context.account !== undefined
+  const opening = isInBudget ? { ...unbudgeted, reserved: essentialCosts(compiled) } : unbudgeted
+  return budget === undefined ? opening : { ...opening, budget: [...budget], budgetSince: ownAccount!.openedAt }
+}
+
+const approvalsOf = (compiled: Compiled, context: RunContext): Opening["approvals"] => {
+  const { approval } = context
+  const approvals = new Map<number, string>()
+  if (approval === undefined && compiled.typical.every(({ tool }) => tool.approval === undefined)) return approvals
+  for (const spec of compiled.calls()) {
+    const asked = approvalOf(spec, context)
+    if (asked !== undefined) approvals.set(spec.index, asked)
+  }
+  return approvals
+}
+
+/** The fields that make calls wait for each other: queues for a resource, and approvals that come first. */
+const startOrderOf = (
+  compiled: Compiled,
+  context: RunContext,
+  approvals: Opening["approvals"]
+): Pick<Opening, "lines" | "ruled" | "approveFirst"> => {
+  const { approveFirst } = context
+  const ruled = context.mayBeRuled ? compiled.calls().filter((spec) => isRuled(context, spec)) : []
+  const lines = linesOf(
+    compiled,
+    (resource) => context.admission.hasLimitOn(resource),
+    approvals.size + ruled.length > 0,
+    context.turn && ((spec) => orderingServer(context.turn, spec))
+  )
+  const storesRuled = (approveFirst || lines !== undefined) && ruled.length > 0
+  return {
+    ...(lines && { lines }),
+    ...(storesRuled && { ruled: Object.fromEntries(ruled.map(({ index }) => [index, true as const])) }),
+    ...(approveFirst && { approveFirst })
+  }
+}
+
+/** The fields that tell where the run stands: in a session, a step or an atomic scope. */
+const surroundingsOf = (
+  compiled: Compiled,
+  context: RunContext,
+  request: Request
+): Pick<Opening, "session" | "pause" | "isStep" | "isAtomic" | "final" | "reach" | "topic"> => {
+  const { caller, engine, fiber, options, placement } = request
+  const loneCall = compiled.callAt(0)
+  const isStep = compositeOf(caller) && loneCall?.node.options.isStep
+  const scope = atomicOf(fiber)
+  const final = options.final === true ? scope && listEarlier(scope) : undefined
+  const isInCallOrJob = caller !== undefined || engine.job !== undefined
+  // the log omits the field unless it is true
+  const isAtomic = isInCallOrJob && scope !== undefined ? (true as const) : undefined
+  const reach = reachOf(request, compiled, context.services)
+  const { pause, session } = placement ?? {}
+  const topic = loneCall && topicOf(loneCall.tool)
+  return defined({ session, pause, isStep, isAtomic, final, reach, topic })
+}

@@ -14,7 +14,7 @@ import { atomicOf } from "../undo/atomic.ts"
 import { listEarlier } from "../undo/final.ts"
 import { compositeOf } from "../children/composite.ts"
 import { reachOf } from "../inbox/lateWork.ts"
-import { type Request, RunContext } from "../state/liveRun.ts"
+import { type Request, RunContext } from "../state/runContext.ts"
 import { renewedKeys } from "../children/renewedKeys.ts"
 import { orderingServer } from "../agents/state/turn.ts"
 

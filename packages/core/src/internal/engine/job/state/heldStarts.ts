@@ -10,7 +10,8 @@
 import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
 
-export interface Replay {
+/** What `HeldStarts` needs of its `ReplayOrder`. */
+export interface HeldStartsHost {
   readonly later: (task: () => void) => void
   /** Changes with each request and each result. */
   readonly progress: () => number
@@ -43,9 +44,9 @@ export class HeldStarts {
   readonly running: Map<string, () => number | undefined> = new Map()
   private isLooking = false
   private watch: Fiber.Fiber<void> | undefined
-  private readonly replay: Replay
+  private readonly replay: HeldStartsHost
 
-  constructor(replay: Replay) {
+  constructor(replay: HeldStartsHost) {
     this.replay = replay
   }
 

@@ -95,7 +95,7 @@ export const tracerOf = (fiber: Fiber.Fiber<unknown, unknown>): Tracer.Tracer | 
 
 /** A model reads the report of a stored turn, and the error of a log may name a host or a file. */
 const storedIn = ({ job }: Engine): Effect.Effect<void, unknown> => {
-  const flush = job?.flush ?? Effect.void
+  const flush = job?.store.flush ?? Effect.void
   const isStoredTurn = job?.isReplayable === false && flush !== Effect.void
   return isStoredTurn ? Effect.mapError(flush, () => "the log cannot be used") : flush
 }
@@ -131,13 +131,13 @@ export const compareWithFirstRun = (
   const isStored = job.past.of(place) !== undefined
   if (Exit.isFailure(opened)) {
     if (isStored) divergeFor(engine, place, opened.cause)
-    else if (placement !== undefined) job.turnsOf(undefined).takenWithoutRun(place)
-  } else if (!isStored && placement !== undefined && job.turnsOf(undefined).markOf(place) !== undefined)
-    job.diverged(place, "its plan was refused before")
+    else if (placement !== undefined) job.replay.jobOrder.takenWithoutRun(place)
+  } else if (!isStored && placement !== undefined && job.replay.jobOrder.markOf(place) !== undefined)
+    job.replay.failAsDiverged(place, "its plan was refused before")
 }
 
 /** Ends the job because the plan of a stored run has become invalid. */
 export const divergeFor = ({ job }: Engine, place: string, cause: Cause.Cause<PlanError>): void => {
   const [fault] = (Cause.squash(cause) as PlanError).faults
-  job!.diverged(place, `its plan now has a fault: ${fault!.message}`)
+  job!.replay.failAsDiverged(place, `its plan now has a fault: ${fault!.message}`)
 }

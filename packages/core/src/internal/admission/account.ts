@@ -1,6 +1,6 @@
 /**
- * An `Account` owns the used and reserved amounts of one budget. Callers pass the age of the session as the
- * time, so this module is pure, and time without a process does not count.
+ * An `Account` owns the used and reserved amounts of one budget. `now` is the age of the session in
+ * milliseconds. So this module is pure, and time during which no process runs the session does not count.
  *
  * - **All or nothing.** A reservation succeeds in every account from a fan-out up to its session, or in none.
  * - **Charges are never refused.** Only a reservation checks the limits, so the real cost may exceed them.
@@ -10,172 +10,181 @@ import { defined } from "../data/json/json.ts"
 import type { CallSpec } from "../plan/node.ts"
 
 /** We ignore differences below this fraction of a limit, because ten times 0.1 is not exactly 1. */
-const tolerance = 1e-9
+const relativeTolerance = 1e-9
 
 /** We ignore times below this many milliseconds, because clocks count microseconds. */
-const microsecond = 1e-3
+const timeResolutionMillis = 1e-3
 
-const ofEveryCall: ReadonlyArray<string> = ["calls", "attempts"]
+/** The limits of which every call uses at least one unit. */
+const perCallLimitNames: ReadonlyArray<string> = ["calls", "attempts"]
 
 export class Account {
   private readonly limits: ReadonlyMap<string, number>
   private readonly used = new Map<string, number>()
   private readonly reserved = new Map<string, number>()
   /** How many reservations each name has. At 0, nothing is reserved, whatever rounding has left. */
-  private readonly reservations = new Map<string, number>()
-  /** How many calls are kept for later. Nobody can reserve them, and no usage shows them. */
-  private keptCalls = 0
-  private unrecorded: Amounts | undefined
+  private readonly reservationCounts = new Map<string, number>()
+  /** How many calls are set aside for later. Nobody can reserve them, and no usage shows them. */
+  private callsSetAside = 0
+  private unrecordedCharges: Amounts | undefined
   private readonly parent: Account | undefined
   /** This account and its ancestors. */
   readonly chain: ReadonlyArray<Account>
-  private readonly wallClock: number
+  private readonly wallClockMillis: number
   readonly openedAt: number
 
   constructor(limits: ReadonlyMap<string, number>, parent: Account | undefined, openedAt: number) {
     this.limits = limits
     this.parent = parent
     this.chain = [this, ...(parent?.chain ?? [])]
-    this.wallClock = limits.get("wallClock") ?? Infinity
+    this.wallClockMillis = limits.get("wallClock") ?? Infinity
     this.openedAt = openedAt
   }
 
   /** Reserves all amounts, or returns the first shortage ("All or nothing"). */
   reserve(amounts: Amounts, now: number): Shortage | undefined {
     for (const account of this.chain) {
-      const shortage = account.shortageOf(amounts, now)
+      const shortage = account.findShortage(amounts, now)
       if (shortage !== undefined) return shortage
     }
-    this.change(amounts, 1)
+    this.adjustReserved(amounts, 1)
     return undefined
   }
 
   /**
-   * Replaces a reservation by the amounts that were really used ("Charges are never refused"). `known` and its
-   * ancestors already count them.
+   * Replaces a reservation by the amounts that were really used ("Charges are never refused"). `chargedAccount` and its
+   * ancestors already count them, and are not charged again.
    */
-  settle(reserved: Amounts, used: Amounts, known?: Account): void {
-    this.change(reserved, -1)
+  settle(reserved: Amounts, used: Amounts, chargedAccount?: Account): void {
+    this.adjustReserved(reserved, -1)
     for (const account of this.chain) {
-      if (account === known) return
-      for (const [name, amount] of Object.entries(used)) add(account.used, name, amount)
+      if (account === chargedAccount) return
+      for (const [name, amount] of Object.entries(used)) addAmount(account.used, name, amount)
     }
   }
 
   /**
-   * Restores an earlier process's reservation, even if it exceeds the limits. Refunds `known` and its ancestors, which
-   * have already counted it as used.
+   * Restores an earlier process's reservation, even if it exceeds the limits. Refunds `chargedAccount`
+   * and its ancestors, which have already counted it as used.
    */
-  restore(amounts: Amounts, known: Account | undefined): void {
-    this.change(amounts, 1)
-    for (const account of known?.chain ?? [])
-      for (const [name, amount] of Object.entries(amounts)) add(account.used, name, -amount)
+  restore(amounts: Amounts, chargedAccount: Account | undefined): void {
+    this.adjustReserved(amounts, 1)
+    for (const account of chargedAccount?.chain ?? [])
+      for (const [name, amount] of Object.entries(amounts)) addAmount(account.used, name, -amount)
   }
 
-  /** Charges for work that has no end in any journal or log, which is a head start that nobody used. */
+  /** Charges for work that no journal or log records: a call that was started early (a head start) and never used. */
   chargeUnrecorded(amounts: Amounts): void {
     this.settle({}, amounts)
-    this.unrecorded = sum(this.unrecorded, amounts)
+    this.unrecordedCharges = sum(this.unrecordedCharges, amounts)
   }
 
-  /** Adds those charges to the record of another one, so that a replay counts them. */
+  /**
+   * Adds the pending amounts of `chargeUnrecorded` to a charge that will be recorded, so that a replay counts them.
+   * Clears them.
+   */
   withUnrecorded(charged: Amounts): Amounts {
-    const { unrecorded } = this
-    this.unrecorded = undefined
-    return unrecorded === undefined ? charged : sum(charged, unrecorded)
+    const { unrecordedCharges } = this
+    this.unrecordedCharges = undefined
+    return unrecordedCharges === undefined ? charged : sum(charged, unrecordedCharges)
   }
 
-  /** Whether a limit, here or above, counts one of these amounts. */
+  /** Whether a limit of this account or an ancestor counts one of these amounts. */
   limitsAnyOf(amounts: Amounts): boolean {
     return this.chain.some(({ limits }) => Object.keys(amounts).some((name) => limits.has(name)))
   }
 
-  keepCalls(by: 1 | -1): void {
-    for (const account of this.chain) account.keptCalls += by
+  /** Sets one call aside for later, or releases one, in this account and its ancestors. */
+  keepCalls(delta: 1 | -1): void {
+    for (const account of this.chain) account.callsSetAside += delta
   }
 
-  /** How many more calls can start, here and above. */
+  /** How many more calls can start, in this account and its ancestors. */
   get callsLeft(): number {
-    const own = ofEveryCall.map((name) => (this.limits.get(name) ?? Infinity) - this.taken(name))
-    return Math.min(...own, this.parent?.callsLeft ?? Infinity)
+    const remainingByLimit = perCallLimitNames.map(
+      (name) => (this.limits.get(name) ?? Infinity) - this.unavailableAmount(name)
+    )
+    return Math.min(...remainingByLimit, this.parent?.callsLeft ?? Infinity)
   }
 
-  /** Returns the milliseconds that are left, here and above. */
+  /** Returns the milliseconds that are left, in this account and its ancestors. */
   timeLeft(now: number): number {
-    return Math.min(this.ownTimeLeft(now), this.parent?.timeLeft(now) ?? Infinity)
+    return Math.min(this.millisLeftInThisAccount(now), this.parent?.timeLeft(now) ?? Infinity)
   }
 
-  /** Returns the shortage if a wall clock limit has passed, here or above. */
+  /** Returns the shortage if a wall clock limit of this account or an ancestor has passed. */
   timeIsUp(now: number): Shortage | undefined {
-    return this.ownTimeLeft(now) < microsecond
-      ? { name: "wallClock", limit: this.wallClock, used: now - this.openedAt, asked: 0 }
+    return this.millisLeftInThisAccount(now) < timeResolutionMillis
+      ? { name: "wallClock", limit: this.wallClockMillis, used: now - this.openedAt, asked: 0 }
       : this.parent?.timeIsUp(now)
   }
 
   usage(now: number): Usage {
     const entries = [...this.limits].map(([name, limit]) => {
       const isTime = name === "wallClock"
-      const used = isTime ? Math.round(now - this.openedAt) : tidy(this.used.get(name) ?? 0)
-      return [name, { limit, used, reserved: tidy(this.reserved.get(name) ?? 0) }] as const
+      const used = isTime ? Math.round(now - this.openedAt) : roundAmount(this.used.get(name) ?? 0)
+      return [name, { limit, used, reserved: roundAmount(this.reserved.get(name) ?? 0) }] as const
     })
     return Object.fromEntries(entries)
   }
 
-  private ownTimeLeft(now: number): number {
-    return this.openedAt + this.wallClock - now
+  private millisLeftInThisAccount(now: number): number {
+    return this.openedAt + this.wallClockMillis - now
   }
 
-  private taken(name: string): number {
-    const kept = ofEveryCall.includes(name) ? this.keptCalls : 0
-    return (this.used.get(name) ?? 0) + (this.reserved.get(name) ?? 0) + kept
+  private unavailableAmount(name: string): number {
+    const setAside = perCallLimitNames.includes(name) ? this.callsSetAside : 0
+    return (this.used.get(name) ?? 0) + (this.reserved.get(name) ?? 0) + setAside
   }
 
-  private shortageOf(amounts: Amounts, now: number): Shortage | undefined {
-    if (this.ownTimeLeft(now) < microsecond) return this.timeIsUp(now)
+  private findShortage(amounts: Amounts, now: number): Shortage | undefined {
+    if (this.millisLeftInThisAccount(now) < timeResolutionMillis) return this.timeIsUp(now)
     for (const [name, asked] of Object.entries(amounts)) {
       const limit = this.limits.get(name)
       if (limit === undefined) continue
-      const used = this.taken(name)
-      if (used + asked - limit > limit * tolerance) return { name, limit, used: tidy(used), asked }
+      const used = this.unavailableAmount(name)
+      if (used + asked - limit > limit * relativeTolerance) return { name, limit, used: roundAmount(used), asked }
     }
     return undefined
   }
 
-  private change(amounts: Amounts, sign: 1 | -1): void {
+  private adjustReserved(amounts: Amounts, sign: 1 | -1): void {
     for (const account of this.chain) {
       for (const [name, amount] of Object.entries(amounts)) {
-        add(account.reserved, name, sign * amount)
-        add(account.reservations, name, sign)
-        if (account.reservations.get(name) === 0) account.reserved.set(name, 0)
+        addAmount(account.reserved, name, sign * amount)
+        addAmount(account.reservationCounts, name, sign)
+        if (account.reservationCounts.get(name) === 0) account.reserved.set(name, 0)
       }
     }
   }
 }
 
 /** Removes rounding errors: ten times 0.1 becomes 1. */
-const tidy = (amount: number): number => {
+const roundAmount = (amount: number): number => {
   const rounded = Number(amount.toPrecision(15))
   return Number.isFinite(rounded) ? rounded : amount
 }
 
-const add = (map: Map<string, number>, name: string, amount: number): void => {
+const addAmount = (map: Map<string, number>, name: string, amount: number): void => {
   map.set(name, (map.get(name) ?? 0) + amount)
 }
 
 export const sum = (a: Amounts | undefined, b: Amounts): Amounts => {
-  const both = { ...a }
-  for (const [name, amount] of Object.entries(b)) both[name] = (both[name] ?? 0) + amount
-  return both
+  const total = { ...a }
+  for (const [name, amount] of Object.entries(b)) total[name] = (total[name] ?? 0) + amount
+  return total
 }
 
 /** The amounts that an attempt reserves before it starts. */
-export const amountsOf = ({ node, terms }: CallSpec, isFirst: boolean): Amounts =>
-  node.options.isStep === true ? {} : { ...terms.cost, ...(isFirst ? { calls: 1 } : {}), attempts: 1 }
+export const amountsOf = ({ node, terms }: CallSpec, isFirstAttempt: boolean): Amounts =>
+  node.options.isStep === true ? {} : { ...terms.cost, ...(isFirstAttempt ? { calls: 1 } : {}), attempts: 1 }
+
+export const firstAttemptAmounts = (spec: CallSpec): Amounts => amountsOf(spec, true)
 
 /** The charge for an attempt whose final cost is unknown: the greater of its reservation and its reported cost. */
-export const ceiling = (reserved: Amounts, said: ReadonlyMap<string, number> | undefined): Amounts => {
+export const ceiling = (reserved: Amounts, reported: ReadonlyMap<string, number> | undefined): Amounts => {
   const charged = new Map(Object.entries(reserved))
-  for (const [name, amount] of said ?? []) charged.set(name, Math.max(amount, charged.get(name) ?? 0))
+  for (const [name, amount] of reported ?? []) charged.set(name, Math.max(amount, charged.get(name) ?? 0))
   return Object.fromEntries(charged)
 }
 

@@ -3,32 +3,35 @@
  * other tools, every holder of a permit may wait for a call that needs one. Pure.
  */
 
-/** A call with the permit that it keeps, or wants to keep. */
-interface Host {
-  readonly ownPermit: string | undefined
+/** A call with the permit of `limits.tools` that it retains, or waits for. */
+interface CompositeCall {
+  readonly compositePermit: string | undefined
 }
 
 /**
  * Returns a call that must start beyond its limit, because no holder of its permit can end otherwise. The deepest one
  * goes first, so that few calls are open at a time.
  *
- * `waiting` has the calls whose permits are all taken, each with the calls around it that keep a permit.
+ * `waiting` has the calls whose permits are all taken, each with its enclosing calls that retain a permit.
  */
-export const findDeadlocked = <T extends Host>(
+export const findDeadlocked = <T extends CompositeCall>(
   waiting: ReadonlyMap<T, ReadonlyArray<T>>,
   countTaken: (permit: string) => number
 ): T | undefined => {
-  let stuck = [...waiting]
+  let suspects = [...waiting]
   for (;;) {
-    const blocked = new Map<string | undefined, number>()
-    for (const { ownPermit } of new Set(stuck.flatMap(([, holders]) => holders)))
-      blocked.set(ownPermit, (blocked.get(ownPermit) ?? 0) + 1)
-    const wanted = new Set(stuck.map(([{ ownPermit }]) => ownPermit))
-    const inCycle = stuck.filter(
-      ([{ ownPermit }, holders]) =>
-        blocked.get(ownPermit) === countTaken(ownPermit!) && holders.some((holder) => wanted.has(holder.ownPermit))
+    const blockedHoldersByPermit = new Map<string | undefined, number>()
+    for (const { compositePermit } of new Set(suspects.flatMap(([, holders]) => holders)))
+      blockedHoldersByPermit.set(compositePermit, (blockedHoldersByPermit.get(compositePermit) ?? 0) + 1)
+    const awaitedPermits = new Set(suspects.map(([{ compositePermit }]) => compositePermit))
+    // A call stays suspect if all holders of its permit enclose suspects, and a suspect waits for a permit held around
+    // this call. Repeat until no call drops out.
+    const inCycle = suspects.filter(
+      ([{ compositePermit }, holders]) =>
+        blockedHoldersByPermit.get(compositePermit) === countTaken(compositePermit!) &&
+        holders.some((holder) => awaitedPermits.has(holder.compositePermit))
     )
-    if (inCycle.length === stuck.length) return inCycle.sort(([, a], [, b]) => b.length - a.length)[0]?.[0]
-    stuck = inCycle
+    if (inCycle.length === suspects.length) return inCycle.sort(([, a], [, b]) => b.length - a.length)[0]?.[0]
+    suspects = inCycle
   }
 }

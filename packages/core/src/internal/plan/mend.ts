@@ -7,7 +7,7 @@ import { isRecord, without } from "../data/json/json.ts"
 
 type FindContract = (tool: string) => Contract.Contract | undefined
 
-const keysOfNodes = ["plan", "all", "of", "firstSuccess", "advisory", "settled", "atomic"]
+const childKeys = ["plan", "all", "of", "firstSuccess", "advisory", "settled", "atomic"]
 
 /** The checks refuse a plan long before this depth. */
 const maxDepth = 500
@@ -22,27 +22,27 @@ const suggestId = (child: unknown): string => {
 }
 
 const addIds = (children: ReadonlyArray<unknown>): ReadonlyArray<unknown> => {
-  const taken = new Set(children.map((child) => (isRecord(child) ? child["id"] : undefined)))
+  const usedIds = new Set(children.map((child) => (isRecord(child) ? child["id"] : undefined)))
   return children.map((child, index) => {
     if (!isRecord(child) || (child["id"] ?? undefined) !== undefined) return child
     let id = suggestId(child)
-    while (taken.has(id)) id += `_${index + 1}`
-    taken.add(id)
+    while (usedIds.has(id)) id += `_${index + 1}`
+    usedIds.add(id)
     return { ...child, id }
   })
 }
 
 /** `node` is a document, or any part of its plan. */
 export const mendPlan = (node: unknown, findContract: FindContract, depth: number = 0): unknown => {
-  const mend = (inner: unknown): unknown => mendPlan(inner, findContract, depth + 1)
+  const repairChild = (child: unknown): unknown => mendPlan(child, findContract, depth + 1)
   if (depth > maxDepth) return node
-  if (Array.isArray(node)) return addIds(node).map(mend)
+  if (Array.isArray(node)) return addIds(node).map(repairChild)
   if (!isRecord(node)) return node
   const { call } = node
   if (typeof call !== "string")
     return {
       ...node,
-      ...Object.fromEntries(keysOfNodes.filter((key) => key in node).map((key) => [key, mend(node[key])]))
+      ...Object.fromEntries(childKeys.filter((key) => key in node).map((key) => [key, repairChild(node[key])]))
     }
   const contract = findContract(call)
   return contract === undefined || Contract.canRetry(contract) ? node : without(node, "retry")

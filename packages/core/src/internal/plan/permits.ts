@@ -56,37 +56,41 @@ export interface Permits {
   readonly waiting: number
 }
 
-/** Without `names`, every name is accepted. */
+/**
+ * Checks the option `limits`, and returns the limits by the name of their permit. Without `names`, every tool and
+ * resource is accepted.
+ */
 export const permitsOf = (limits: PermitLimits = {}, faults: Faults, names?: Names): Permits => {
   const permits = new Map<string, number>()
-  const given: unknown = limits
-  if (!isRecord(given)) {
+  const untypedLimits: unknown = limits
+  if (!isRecord(untypedLimits)) {
     faults.add("/limits", "BadShape", mustBe("limits", "an object such as { tools: { search: 2 } }", limits))
     return { permits: undefined, waiting: 0 }
   }
   for (const [name, value] of Object.entries(limits))
-    if (!limitNames.has(name)) faults.add(`/limits${fromPath([name])}`, "BadShape", misplaced(name, value, names))
+    if (!limitNames.has(name))
+      faults.add(`/limits${fromPath([name])}`, "BadShape", unknownLimitMessage(name, value, names))
   const { concurrency, waiting = 1_000 } = limits
   if (concurrency !== undefined) {
     faults.wholeOrInfinite("/limits/concurrency", concurrency, 1)
     permits.set(sessionPermit, concurrency)
   }
-  for (const [what, permitOf] of [["tool", toolPermit] as const, ["resource", resourcePermit] as const]) {
-    const known = names?.[`${what}s`]
-    const table: unknown = given[`${what}s`] ?? {}
-    if (!isRecord(table)) {
-      faults.add(`/limits/${what}s`, "BadShape", mustBe(`${what}s`, "an object such as { search: 2 }", table))
+  for (const [kind, permitNameOf] of [["tool", toolPermit] as const, ["resource", resourcePermit] as const]) {
+    const knownNames = names?.[`${kind}s`]
+    const limitsByName: unknown = untypedLimits[`${kind}s`] ?? {}
+    if (!isRecord(limitsByName)) {
+      faults.add(`/limits/${kind}s`, "BadShape", mustBe(`${kind}s`, "an object such as { search: 2 }", limitsByName))
       continue
     }
-    for (const [name, value] of Object.entries(limits[`${what}s`] ?? {})) {
-      const pointer = `/limits/${what}s${fromPath([name])}`
+    for (const [name, value] of Object.entries(limits[`${kind}s`] ?? {})) {
+      const pointer = `/limits/${kind}s${fromPath([name])}`
       faults.wholeOrInfinite(pointer, value, 1, name)
-      permits.set(permitOf(name), value)
-      if (known === undefined || known.has(name)) continue
-      const others = known.size === 0 ? `there are no ${what}s` : `expected ${[...known].join(", ")}`
-      const listed = `list ${what === "tool" ? "it" : "its tool"} in the tools of the session`
-      const later = names?.isSession === true ? `. If it appears later, ${listed}` : ""
-      faults.add(pointer, "BadSetting", `no ${what} is named ${JSON.stringify(name)}: ${others}${later}`)
+      permits.set(permitNameOf(name), value)
+      if (knownNames === undefined || knownNames.has(name)) continue
+      const alternatives = knownNames.size === 0 ? `there are no ${kind}s` : `expected ${[...knownNames].join(", ")}`
+      const listingAdvice = `list ${kind === "tool" ? "it" : "its tool"} in the tools of the session`
+      const sessionHint = names?.isSession === true ? `. If it appears later, ${listingAdvice}` : ""
+      faults.add(pointer, "BadSetting", `no ${kind} is named ${JSON.stringify(name)}: ${alternatives}${sessionHint}`)
     }
   }
   faults.wholeOrInfinite("/limits/waiting", waiting, 0)
@@ -96,10 +100,10 @@ export const permitsOf = (limits: PermitLimits = {}, faults: Faults, names?: Nam
 const limitNames: ReadonlySet<string> = new Set(["concurrency", "tools", "resources", "waiting"])
 
 /** Untyped code may write `{ search: 2 }` instead of `{ tools: { search: 2 } }`. */
-const misplaced = (name: string, value: unknown, names: Names | undefined): string => {
+const unknownLimitMessage = (name: string, value: unknown, names: Names | undefined): string => {
   const isResource = names?.tools.has(name) !== true && names?.resources?.has(name) === true
-  const what = isResource ? "resource" : "tool"
+  const kind = isResource ? "resource" : "tool"
   const key = /^[\w$]+$/.test(name) ? name : JSON.stringify(name)
-  const moved = typeof value === "number" ? `. To limit a ${what}, write ${what}s: { ${key}: ${value} }` : ""
-  return `unknown limit ${name}: expected concurrency, tools, resources or waiting${moved}`
+  const advice = typeof value === "number" ? `. To limit a ${kind}, write ${kind}s: { ${key}: ${value} }` : ""
+  return `unknown limit ${name}: expected concurrency, tools, resources or waiting${advice}`
 }

@@ -4,22 +4,27 @@
  */
 import type { Fault } from "../../PlanError.ts"
 import { isRecord } from "../data/json/json.ts"
-import { keyBelow } from "./node.ts"
+import { childKeyByPolicy } from "./node.ts"
 
 export const documentLimits = { bytes: 32 * 1024 * 1024, depth: 2_500, calls: 100_000, nodes: 300_000 } as const
 
-const tooLarge = (message: string): Fault => ({ pointer: "", _tag: "BadShape", message })
+const sizeFault = (message: string): Fault => ({ pointer: "", _tag: "BadShape", message })
 
-/** Not `toLocaleString`, whose first call loads the locale data: that would delay every import. */
-const figure = (count: number): string => String(count).replace(/\B(?=(\d{3})+$)/g, ",")
+/**
+ * Writes 2500 as "2,500". Avoids `toLocaleString`, whose first call loads the locale data: that would delay every
+ * import.
+ */
+const formatCount = (count: number): string => String(count).replace(/\B(?=(\d{3})+$)/g, ",")
 
-export const tooDeep = tooLarge(`the document is nested too deeply: at most ${figure(documentLimits.depth)} levels`)
+export const tooDeep = sizeFault(
+  `the document is nested too deeply: at most ${formatCount(documentLimits.depth)} levels`
+)
 
-export const tooLong = tooLarge(
+export const tooLong = sizeFault(
   `the document is too large: at most ${documentLimits.bytes / 1024 / 1024} MiB. Split the plan, or pass large values as files`
 )
 
-/** Whether the text is longer than the limit in UTF-8, which needs one to three bytes for each of its units. */
+/** Whether the text is longer than the limit in UTF-8, which needs one to three bytes for each UTF-16 code unit. */
 export const isTooLong = (text: string): boolean =>
   text.length > documentLimits.bytes ||
   (3 * text.length > documentLimits.bytes && new TextEncoder().encode(text).length > documentLimits.bytes)
@@ -31,24 +36,26 @@ const isDeeperThan = (levels: number, json: unknown): boolean => {
   return levels === 0 || children.some((child) => isDeeperThan(levels - 1, child))
 }
 
-const keysBelow = [...new Set(Object.values(keyBelow))].filter((key) => key !== undefined)
+const childKeys = [...new Set(Object.values(childKeyByPolicy))].filter((key) => key !== undefined)
 
 /** Returns the limit that a document exceeds, if any. The document may have any other fault. */
 export const excessOf = (document: unknown): Fault | undefined => {
   if (isDeeperThan(documentLimits.depth, document)) return tooDeep
-  const tooMany = (what: "calls" | "nodes") =>
-    tooLarge(`the plan has too many ${what}: at most ${figure(documentLimits[what])}. Split it, or build it in code`)
+  const tooManyFault = (kind: "calls" | "nodes") =>
+    sizeFault(
+      `the plan has too many ${kind}: at most ${formatCount(documentLimits[kind])}. Split it, or build it in code`
+    )
   const nodes: Array<unknown> = isRecord(document) ? [document["plan"]] : []
-  let calls = 0
+  let callCount = 0
   for (const node of nodes) {
     if (!isRecord(node)) continue
-    if ("call" in node && ++calls > documentLimits.calls) return tooMany("calls")
-    for (const key of keysBelow) {
-      const below = node[key]
-      if (below === undefined) continue
-      const children: ReadonlyArray<unknown> = Array.isArray(below) ? below : [below]
+    if ("call" in node && ++callCount > documentLimits.calls) return tooManyFault("calls")
+    for (const key of childKeys) {
+      const childJson = node[key]
+      if (childJson === undefined) continue
+      const children: ReadonlyArray<unknown> = Array.isArray(childJson) ? childJson : [childJson]
       if (nodes.length + children.length > documentLimits.nodes)
-        return tooMany(isRecord(children[0]) && "call" in children[0] ? "calls" : "nodes")
+        return tooManyFault(isRecord(children[0]) && "call" in children[0] ? "calls" : "nodes")
       for (const child of children) nodes.push(child)
     }
   }

@@ -1,6 +1,6 @@
 /**
  * The form of an answer to an approval. These checks need only the question, so a process without the tool can refuse
- * an answer before it stores it.
+ * an answer before it stores it. An *edit* is an approval that replaces the parameters of its call.
  */
 import * as JsonPointer from "effect/JsonPointer"
 import * as JsonSchema from "effect/JsonSchema"
@@ -21,28 +21,28 @@ export const Verdict = Schema.Union([
   Schema.Struct({ approved: Schema.Boolean, reason: Schema.optionalKey(Schema.String) })
 ])
 
-const schemas = new WeakMap<object, Schema.Json>()
+const answerSchemaCache = new WeakMap<object, Schema.Json>()
 
 /** The JSON Schema of an answer. Without `parameters`, the call cannot be edited. */
 export const answerSchemaOf = (parameters: codec.AnySchema | undefined): Schema.Json => {
-  const known = schemas.get(parameters ?? Verdict)
-  if (known !== undefined) return known
-  const [own] = hoistAll(parameters === undefined ? [] : [{ name: "edit", description: undefined, parameters }])
+  const cached = answerSchemaCache.get(parameters ?? Verdict)
+  if (cached !== undefined) return cached
+  const [hoisted] = hoistAll(parameters === undefined ? [] : [{ name: "edit", description: undefined, parameters }])
   const properties = {
     approved: { type: "boolean" },
     reason: { type: "string" },
-    params: own && { $ref: `#/$defs/${own.name}` }
+    params: hoisted && { $ref: `#/$defs/${hoisted.name}` }
   }
   const schema = sanitize({
     anyOf: [{ type: "boolean" }, { type: "object", properties, required: ["approved"] }],
-    $defs: own && { [own.name]: own.schema, ...own.definitions }
+    $defs: hoisted && { [hoisted.name]: hoisted.schema, ...hoisted.definitions }
   })
-  schemas.set(parameters ?? Verdict, schema)
+  answerSchemaCache.set(parameters ?? Verdict, schema)
   return schema
 }
 
 /** The name under which {@link answerSchemaOf} defines the parameters. */
-const definition = "params_edit"
+const editDefinitionName = "params_edit"
 
 const definitionsOf = ({ schema }: Question): { readonly [name: string]: unknown } =>
   isRecord(schema) && isRecord(schema["$defs"]) ? schema["$defs"] : {}
@@ -55,34 +55,37 @@ export const editIn = ({ params = null }: Question, answer: unknown): Schema.Jso
 }
 
 /** The names that other libraries give to an edit, such as `args`, `updatedInput` and `edited_action`. */
-const editName =
+const editFieldPattern =
   /^(?:(?:new|tool|effective)?(?:args?|arguments?|inputs?|params?|parameters?)|(?:edit|override|change|patch)e?s?|(?:edited|updated|modified|changed|corrected|overridden|override)(?:args?|arguments?|inputs?|params?|parameters?|action|call|values?)?)$/
 
-/** The fields of a yes that look like an edit. If we ignored them, the call would run with what the person replaced. */
+/** The fields of an approval that look like an edit. If we ignored them, the call would run with the values that the person meant to replace. */
 export const lookAlikesIn = (question: Question, answer: unknown): Issues => {
   if (!isRecord(answer) || answer["approved"] !== true) return []
   const params = answer["params"] ?? question.params
-  const declared = definitionsOf(question)[definition]
-  const named = [params, question.effectiveParams, isRecord(declared) ? declared["properties"] : {}].filter(isRecord)
+  const declared = definitionsOf(question)[editDefinitionName]
+  const parameterRecords = [params, question.effectiveParams, isRecord(declared) ? declared["properties"] : {}].filter(
+    isRecord
+  )
   return Object.entries(answer).flatMap(([key, value]) => {
     if (key === "approved" || key === "reason" || key === "params" || value === undefined) return []
     // beside `params`, or left empty, a comment cannot be meant as the parameter of that name
     if (key === "comment" && (isRecord(answer["params"]) || value === null || value === "")) return []
-    const isParameter = named.some((record) => Object.hasOwn(record, key))
-    const isEditName = editName.test(key.toLowerCase().replaceAll(/[_-]/g, "")) && value !== null && value !== false
+    const isParameter = parameterRecords.some((record) => Object.hasOwn(record, key))
+    const isEditName =
+      editFieldPattern.test(key.toLowerCase().replaceAll(/[_-]/g, "")) && value !== null && value !== false
     if (!isParameter && !isEditName) return []
-    // a form may send back what it has shown
+    // A form may send back the values that it has shown. An unchanged value is no edit.
     const unchanged = isParameter && isRecord(params) ? params[key] : params
     if (isSame(sanitize(value), unchanged as Schema.Json)) return []
-    const what = isParameter ? "this is a parameter of the call" : "this field looks like an edit"
-    const otherwise = key === "comment" ? 'put a remark into "reason"' : "remove the field"
-    const message = `${what}, but only "params" changes a call: put all parameters into "params", or ${otherwise}`
+    const problem = isParameter ? "this is a parameter of the call" : "this field looks like an edit"
+    const alternative = key === "comment" ? 'put a remark into "reason"' : "remove the field"
+    const message = `${problem}, but only "params" changes a call: put all parameters into "params", or ${alternative}`
     return [{ pointer: fromPath([key]), message }]
   })
 }
 
 /** Throws if Effect cannot import the JSON Schema. */
-const checkerOf = (schema: unknown): ((json: unknown) => Issues) => {
+const makeSchemaChecker = (schema: unknown): ((json: unknown) => Issues) => {
   const document = JsonSchema.fromSchemaDraft2020_12(schema as JsonSchema.JsonSchema)
   const imported = SchemaRepresentation.fromJsonSchemaDocument(document, {
     // JSON Schema drops a pattern's flags, and a pattern from an MCP server may take forever to match
@@ -96,38 +99,38 @@ const checkerOf = (schema: unknown): ((json: unknown) => Issues) => {
 
 /**
  * The faults that the JSON Schema in the question finds in an edit. That schema only approximates the tool's, so we
- * skip a place where it also refuses the parameters that the tool has accepted, such as a masked secret.
+ * skip a pointer at which it also refuses the parameters that the tool has accepted, such as a masked secret.
  */
-const faultsOfEdit = (question: Question, answer: unknown): Issues => {
+const findEditIssues = (question: Question, answer: unknown): Issues => {
   const edit = editIn(question, answer)
   const $defs = definitionsOf(question)
-  if (edit === undefined || !(definition in $defs)) return []
-  const found = Result.try(() => {
-    const issuesOf = checkerOf({ $ref: `#/$defs/${definition}`, $defs })
-    const tolerated = new Set(issuesOf(question.params).map(({ pointer }) => pointer))
+  if (edit === undefined || !(editDefinitionName in $defs)) return []
+  const issuesOrThrown = Result.try(() => {
+    const issuesOf = makeSchemaChecker({ $ref: `#/$defs/${editDefinitionName}`, $defs })
+    const toleratedPointers = new Set(issuesOf(question.params).map(({ pointer }) => pointer))
     return issuesOf(edit).flatMap(({ message, pointer }) =>
-      tolerated.has(pointer) || isLongInteger(edit, pointer) ? [] : [{ pointer: `/params${pointer}`, message }]
+      toleratedPointers.has(pointer) || isLongInteger(edit, pointer) ? [] : [{ pointer: `/params${pointer}`, message }]
     )
   })
-  return Result.getOrElse(found, () => [])
+  return Result.getOrElse(issuesOrThrown, () => [])
 }
 
-/** A mailbox holds a long integer as text, which only the tool's own schema can judge. */
+/** A stored answer holds a long integer as text, which only the tool's own schema can judge. */
 const isLongInteger = (json: unknown, pointer: string): boolean => {
   const tokens = pointer.split("/").slice(1).map(JsonPointer.unescapeToken)
-  const leaf = tokens.reduce((above, token) => (Object(above) as Record<string, unknown>)[token], json)
+  const leaf = tokens.reduce((parent, token) => (Object(parent) as Record<string, unknown>)[token], json)
   return typeof leaf === "string" && /^-?\d{16,}$/.test(leaf)
 }
 
 /** The faults that the JSON Schema in the question finds in an answer, apart from an edit. */
 export const faultsBySchema = ({ kind, schema }: Question, answer: unknown): Issues => {
-  const checked = kind === "approval" && isRecord(answer) ? Struct.omit(answer, ["params"]) : answer
-  const found = Result.try(() => checkerOf(schema)(checked))
-  return Result.getOrElse(found, (): Issues => []).flatMap(({ message, pointer }) =>
-    isLongInteger(checked, pointer) ? [] : [{ message, pointer }]
+  const answerWithoutEdit = kind === "approval" && isRecord(answer) ? Struct.omit(answer, ["params"]) : answer
+  const issuesOrThrown = Result.try(() => makeSchemaChecker(schema)(answerWithoutEdit))
+  return Result.getOrElse(issuesOrThrown, (): Issues => []).flatMap(({ message, pointer }) =>
+    isLongInteger(answerWithoutEdit, pointer) ? [] : [{ message, pointer }]
   )
 }
 
 /** The faults of an answer that its question alone reveals. The schema of the tool may find more. */
 export const faultsOfAnswer = (question: Question, answer: unknown): Issues =>
-  question.kind === "approval" ? [...lookAlikesIn(question, answer), ...faultsOfEdit(question, answer)] : []
+  question.kind === "approval" ? [...lookAlikesIn(question, answer), ...findEditIssues(question, answer)] : []

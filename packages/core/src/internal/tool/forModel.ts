@@ -1,6 +1,7 @@
 /**
- * The handler of a toolkit may say what a model reads in place of its value. No function of the value can repeat that, so
- * the end of the attempt stores it. Under `once`, an adapter stores the output of its framework in the same way.
+ * The handler of a toolkit may say what a model reads in place of its value. That content cannot be computed from the
+ * value later, so the log stores it with the end of the attempt. Under `once`, an adapter stores the output of its
+ * framework in the same way.
  */
 
 /** Texts and files, as JSON. `data` is base64 text, or an address if `isUrl` is set. Only an adapter reads an `output`. */
@@ -10,10 +11,10 @@ export type ForModel = ReadonlyArray<
   | { readonly type: "file"; readonly mediaType: string; readonly data: string; readonly isUrl?: true }
 >
 
-const made = new WeakSet<object>()
+const instances = new WeakSet<object>()
 
-/** `instanceof` would run the traps of a proxy that a handler has returned. */
-export const isValueForModel = (u: unknown): u is ValueForModel => made.has(u as object)
+/** Avoids `instanceof`, which would run the traps of a proxy that a handler has returned. */
+export const isValueForModel = (u: unknown): u is ValueForModel => instances.has(u as object)
 
 /** A handler returns this in place of its value. */
 export class ValueForModel {
@@ -23,9 +24,9 @@ export class ValueForModel {
   constructor(value: unknown, forModel: ForModel) {
     this.value = value
     this.forModel = forModel
-    made.add(this)
+    instances.add(this)
   }
 }
 
-/** By the outcome in a report. */
+/** The content that a model reads, keyed by the outcome object in a report. */
 export const forModelOf: WeakMap<object, ForModel> = new WeakMap()

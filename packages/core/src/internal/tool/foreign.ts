@@ -2,14 +2,19 @@
 import { hasProperty, isObject } from "effect/Predicate"
 
 /** The end of a message about a tool, or a record of tools, that is none of ours. */
-export const adviseOnForeignTool = (given: unknown): string =>
-  [given, ...(isObject(given) ? Object.values(given) : [])].some((one) => hasProperty(one, "inputSchema"))
+export const adviseOnForeignTool = (toolOrTools: unknown): string =>
+  [toolOrTools, ...(isObject(toolOrTools) ? Object.values(toolOrTools) : [])].some((candidate) =>
+    hasProperty(candidate, "inputSchema")
+  )
     ? ". For a tool of the AI SDK, write Tool.fromPromise(name, { parameters: inputSchema, contract, execute }), or pass it to createChats"
     : ""
 
 export const isAsyncFunction = (u: unknown): boolean => Object.prototype.toString.call(u) === "[object AsyncFunction]"
 
-/** Such a handler would act, and its call would then die. */
+/**
+ * Throws if `handler` is an async function. It would have its side effects, and its call would then die because it
+ * returned no Effect.
+ */
 export const refuseAsyncHandler = (name: string, handler: unknown, constructor: string): void => {
   if (!isAsyncFunction(handler)) return
   const quoted = JSON.stringify(name)

@@ -18,19 +18,19 @@ const isGenerator = (u: unknown): u is AnyGenerator => {
   }
 }
 
-const toEnd = async (generator: AnyGenerator, { progress }: Reporter): Promise<unknown> => {
-  let last: unknown
+const runToCompletion = async (generator: AnyGenerator, { progress }: Reporter): Promise<unknown> => {
+  let lastYielded: unknown
   for (let done = 1; ; done++) {
     const next = await generator.next()
-    if (next.done === true) return next.value === undefined ? last : next.value
-    last = next.value
-    progress(typeof last === "string" ? { done, message: last } : { done })
+    if (next.done === true) return next.value === undefined ? lastYielded : next.value
+    lastYielded = next.value
+    progress(typeof lastYielded === "string" ? { done, message: lastYielded } : { done })
   }
 }
 
-/** A generator answers with the value that it returns, or else with the last one that it yields. Each `yield` is progress. */
+/** The result of `execute`. For a generator, that is the value that it returns, or else with the last one that it yields. Each `yield` is progress. */
 export const answerOf = (returned: unknown, reporter: Reporter): unknown =>
-  isGenerator(returned) ? toEnd(returned, reporter) : returned
+  isGenerator(returned) ? runToCompletion(returned, reporter) : returned
 
 export const withGenerators =
   <P, C extends Reporter>(execute: (params: P, context: C) => unknown) =>

@@ -1,6 +1,7 @@
 /**
- * The values of an identity that its text cannot tell apart: bytes are spelt as their length, and secrets as a mask. That
- * text must stay, so a claim stores a digest of these values beside it. Pure.
+ * The identity of a write (its deduplication key) is compared as text, in which some values are *hidden*: bytes appear
+ * as their length, and secrets as a mask. Stored claims depend on that text, so a claim tells such values apart by a
+ * digest that it stores beside it. Pure.
  *
  * - **The digest never changes.** Another one would refuse every duplicate of an earlier order.
  */
@@ -9,27 +10,28 @@ import * as Redacted from "effect/Redacted"
 import { sha256 } from "../data/digest.ts"
 import { sanitizeWhole } from "../data/json/json.ts"
 
-const placeholder = /"(?:\[\d+ bytes\]|<redacted(?::[^"]*)?>)"/
+const hiddenValuePattern = /"(?:\[\d+ bytes\]|<redacted(?::[^"]*)?>)"/
 
-export const hasHidden = (value: unknown): boolean => placeholder.test(JSON.stringify(sanitizeWhole(value)))
+export const hasHidden = (value: unknown): boolean => hiddenValuePattern.test(JSON.stringify(sanitizeWhole(value)))
 
-/** The rest of a text into which a template has put secrets. */
+/** Removes the masks that secrets leave when a template puts them into a text. */
 export const withoutMasks = (text: string): string => text.replaceAll(/<redacted(?::[^<>]*)?>/g, "")
 
 const leavesOf = (json: unknown): ReadonlyArray<unknown> =>
   isObjectKeyword(json) ? Object.values(json).flatMap(leavesOf) : [json]
 
-export const isAllHidden = (values: object): boolean =>
+export const areAllValuesHidden = (values: object): boolean =>
   hasHidden(values) && leavesOf(sanitizeWhole(values)).every(hasHidden)
 
-const reveal = (u: unknown, above: ReadonlyArray<unknown> = []): unknown => {
-  if (above.includes(u)) return null
-  if (Redacted.isRedacted(u)) return reveal(Redacted.value(u), [...above, u])
-  if (ArrayBuffer.isView(u)) return new Uint8Array(u.buffer, u.byteOffset, u.byteLength).join()
-  if (u instanceof ArrayBuffer) return new Uint8Array(u).join()
-  if (!isObjectKeyword(u) || !hasHidden(u)) return sanitizeWhole(u)
-  const fields = sortedFields(u instanceof Map || u instanceof Set ? [...u] : u)
-  return fields.map(([name, value]) => [name, reveal(value, [...above, u])])
+/** The real content of a value, for the digest only. A circular reference becomes `null`. */
+const reveal = (input: unknown, ancestors: ReadonlyArray<unknown> = []): unknown => {
+  if (ancestors.includes(input)) return null
+  if (Redacted.isRedacted(input)) return reveal(Redacted.value(input), [...ancestors, input])
+  if (ArrayBuffer.isView(input)) return new Uint8Array(input.buffer, input.byteOffset, input.byteLength).join()
+  if (input instanceof ArrayBuffer) return new Uint8Array(input).join()
+  if (!isObjectKeyword(input) || !hasHidden(input)) return sanitizeWhole(input)
+  const fields = sortedFields(input instanceof Map || input instanceof Set ? [...input] : input)
+  return fields.map(([name, value]) => [name, reveal(value, [...ancestors, input])])
 }
 
 const sortedFields = (object: object): ReadonlyArray<readonly [string, unknown]> =>

@@ -1,24 +1,26 @@
 /**
- * Lets a sweep ask whether one order has two spellings under `once`, such as "7" and "#7".
+ * Lets a sweep (a fault injection test) ask whether one order has two spellings under `once`, such as "7" and "#7".
+ * Each would get its own claim, so the write could happen twice.
  */
 import * as Result from "effect/Result"
 import * as codec from "../data/json/codec.ts"
 import { textOfCall, valuesOfIdentity } from "./once.ts"
 
-const respell = (value: unknown): ReadonlyArray<string> => {
+const listAlternativeSpellings = (value: unknown): ReadonlyArray<string> => {
   if (typeof value !== "string") return []
   return /^\d+$/.test(value) ? [`#${value}`, `0${value}`] : [` ${value}`]
 }
 
 /** Finds a parameter of the identity that its schema also accepts in a spelling which would claim another text. */
 export const findOtherSpelling = (...[tool, call]: Parameters<typeof valuesOfIdentity>): object | undefined => {
-  const textOf = (one: typeof call): string | undefined => Result.getOrUndefined(textOfCall(tool, one, undefined))
+  const claimTextOf = (candidate: typeof call): string | undefined =>
+    Result.getOrUndefined(textOfCall(tool, candidate, undefined))
   const changes = Object.entries(valuesOfIdentity(tool, call)).flatMap(([name, value]) =>
-    respell(value).map((spelling) => ({ [name]: spelling }))
+    listAlternativeSpellings(value).map((spelling) => ({ [name]: spelling }))
   )
   return changes.find((change) => {
     const paramsJson = { ...(call.paramsJson as object), ...change }
     const params = codec.of(tool.parameters).decode(paramsJson)
-    return Result.isSuccess(params) && textOf({ params: params.success, paramsJson }) !== textOf(call)
+    return Result.isSuccess(params) && claimTextOf({ params: params.success, paramsJson }) !== claimTextOf(call)
   })
 }

@@ -1,5 +1,6 @@
 /**
- * Lets a guard wait without the permits of its attempt. `engine/attempts/parking.ts` implements it.
+ * Lets a guard, such as a rate limit, *park* an attempt: make it wait without its permits. A *line* is the name of the
+ * queue in which it waits. `engine/limits/parking.ts` implements this.
  */
 import * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
@@ -13,7 +14,7 @@ export interface Bottleneck {
 export interface Parking {
   /** The same for all guards in front of one attempt. */
   readonly attempt: object
-  /** The user for whom the attempt runs, or else its outermost session. Owners take turns at a limit. */
+  /** The user for whom the attempt runs, or else its outermost session. A limit serves its owners round robin. */
   readonly owner: string
   /** Attempts with the same `run` and `permits` need the same permits: while one cannot get them, neither can the others. */
   readonly run: object
@@ -23,7 +24,7 @@ export interface Parking {
   readonly bottleneck: Bottleneck
   /** Pauses the timeouts of the attempt, and gives its permits back. Safe to repeat. `line` names what it waits for. */
   readonly park: (line: string) => Effect.Effect<void>
-  /** Waits until a parked attempt may reach its tool. Calls `onDelay` once if that is not at once. */
+  /** Waits until a parked attempt may reach its tool. Calls `onDelay` once if it has to wait. */
   readonly unpark: (onDelay: () => void) => Effect.Effect<void>
 }
 
@@ -37,16 +38,16 @@ export const holdingNothing = <G extends object>(guard: G): G => Object.assign(g
 
 export const holdsNothing = (guard: object): boolean => holdsNothingKey in guard
 
-const linesKey = Symbol.for("@toolscope/core/Guard/lines")
+const queueNamesKey = Symbol.for("@toolscope/core/Guard/lines")
 
-type ListLines = (params: unknown) => ReadonlyArray<string>
+type ListQueueNames = (params: unknown) => ReadonlyArray<string>
 
 /** Tells a run in which lines a guard may park a call, before that call starts. */
-export const parkingIn = <G extends object>(lines: ListLines, guard: G): G =>
-  Object.assign(guard, { [linesKey]: lines })
+export const parkingIn = <G extends object>(listNames: ListQueueNames, guard: G): G =>
+  Object.assign(guard, { [queueNamesKey]: listNames })
 
 export const listLines = (guard: object, params: unknown): ReadonlyArray<string> =>
-  (Reflect.get(guard, linesKey) as ListLines | undefined)?.(params) ?? []
+  (Reflect.get(guard, queueNamesKey) as ListQueueNames | undefined)?.(params) ?? []
 
 /** The option `owner` of the job around a fiber. */
 export const JobOwner: Context.Reference<string | undefined> = Context.Reference<string | undefined>(

@@ -1,6 +1,7 @@
 /**
- * Promises as tools. A stop aborts the signal of the promise, but the fiber that waits for the promise cannot be interrupted. Only the bound ends
- * that wait: the attempt is then left behind. Effects at the gate, undos, probes and questions are promises too.
+ * Promises as tools. A stop aborts the signal of the promise, but the fiber that waits for the promise cannot be
+ * interrupted. Only the time limit `drain` ends that wait: the attempt is then left behind. Writes at the gate
+ * (`commit`), undos, probes and questions are promises too.
  */
 import * as Cause from "effect/Cause"
 import type * as Context from "effect/Context"
@@ -57,39 +58,44 @@ export interface PromiseContext extends Omit<Attempt, "stopping" | "onStop" | "r
 }
 
 /** The running attempt and its fiber's services. We pass on all services, even though promise tools declare none. */
-const current = Effect.zip(running, Effect.context())
+const currentAttemptAndServices = Effect.zip(running, Effect.context())
 
 export const promiseHandler =
   (
     execute: (params: never, context: PromiseContext) => PromiseLike<unknown>,
-    onRejected?: (rejection: unknown) => unknown
+    mapRejection?: (rejection: unknown) => unknown
   ) =>
   (params: never): Effect.Effect<unknown, unknown> =>
-    Effect.flatMap(current, ([attempt, services]) =>
+    Effect.flatMap(currentAttemptAndServices, ([attempt, services]) =>
       Effect.callback<unknown, unknown>((resume) => {
-        const asking = new Asking(attempt, services)
-        const answered = (value: unknown) => {
-          asking.withdraw()
+        const questions = new OpenQuestions(attempt, services)
+        const onResolve = (value: unknown) => {
+          questions.withdrawAll()
           resume(Effect.succeed(value))
         }
-        const rejected = (rejection: unknown) => {
-          asking.withdraw()
-          // the promise obeyed its signal, which is no answer and does not say what had happened by then
-          if (attempt.signal.reason !== undefined && isAbort(rejection, attempt.signal.reason)) resume(Effect.interrupt)
-          else if (isRefusal(rejection)) resume(Effect.die(rejection))
-          else resume(Effect.suspend(() => Effect.fail(errorOf(rejection, onRejected))))
+        const onReject = (rejection: unknown) => {
+          questions.withdrawAll()
+          // The promise obeyed its signal. Treat that as an interruption: it does not say what had happened by then.
+          const obeyedStop = attempt.signal.reason !== undefined && isAbort(rejection, attempt.signal.reason)
+          if (obeyedStop) resume(Effect.interrupt)
+          else if (isRuntimeRejection(rejection)) resume(Effect.die(rejection))
+          else resume(Effect.suspend(() => Effect.fail(toToolError(rejection, mapRejection))))
         }
-        // in one step, so that no rejection is ever without a handler, which would end the process
+        // Attach the handlers in the same synchronous step as the call. An unhandled rejection would end the process.
         try {
-          Promise.resolve(execute(params, contextOf(attempt, services, asking))).then(answered, rejected)
+          Promise.resolve(execute(params, makePromiseContext(attempt, services, questions))).then(onResolve, onReject)
         } catch (defect) {
-          rejected(defect)
+          onReject(defect)
         }
       })
     )
 
 /** We keep no reference to this object, so the garbage collector can free its unused parts while the call waits. */
-const contextOf = (attempt: Running, services: Context.Context<never>, asking: Asking): PromiseContext =>
+const makePromiseContext = (
+  attempt: Running,
+  services: Context.Context<never>,
+  questions: OpenQuestions
+): PromiseContext =>
   withRequestId<Omit<PromiseContext, "requestId">>({
     runId: attempt.runId,
     epoch: attempt.epoch,
@@ -100,20 +106,20 @@ const contextOf = (attempt: Running, services: Context.Context<never>, asking: A
     spend: attempt.spend,
     progress: attempt.progress,
     signal: attempt.signal.abort,
-    commit: promiseCommit(attempt, services),
-    ask: (options) => handled(asking.ask(options).then(valueOf)),
-    askResult: (options) => handled(asking.ask(options)),
+    commit: makePromiseCommit(attempt, services),
+    ask: (options) => suppressUnhandledRejection(questions.ask(options).then(answerOrThrow)),
+    askResult: (options) => suppressUnhandledRejection(questions.ask(options)),
     services,
     isStored: attempt.isStored
   })
 
-const errorOf = (rejection: unknown, onRejected?: (rejection: unknown) => unknown): unknown => {
+const toToolError = (rejection: unknown, mapRejection?: (rejection: unknown) => unknown): unknown => {
   if (isCallError(rejection) || isOwnRefusal(rejection)) return rejection
-  return onRejected ? onRejected(rejection) : new CallError({ reason: new Rejected({ error: rejection }) })
+  return mapRejection ? mapRejection(rejection) : new CallError({ reason: new Rejected({ error: rejection }) })
 }
 
 /** Prevents an unhandled rejection if the handler does not await the promise. The report lists the effect or question anyway. */
-const handled = <A>(promise: Promise<A>): Promise<A> => {
+const suppressUnhandledRejection = <A>(promise: Promise<A>): Promise<A> => {
   promise.catch(() => {})
   return promise
 }
@@ -171,15 +177,15 @@ export type PromiseCommit = <A>(
 ) => Promise<A>
 
 /** Calls a function at once, and returns its result as an Effect that nothing can interrupt. */
-const begun = <A>(call: () => A | PromiseLike<A>): Effect.Effect<A, unknown> => {
+const startUninterruptibly = <A>(call: () => A | PromiseLike<A>): Effect.Effect<A, unknown> => {
   try {
-    const ended = Promise.resolve(call()).then(
+    const exitPromise = Promise.resolve(call()).then(
       (value): Exit.Exit<A, unknown> => Exit.succeed(value),
       (rejection: unknown) => Exit.fail(rejection)
     )
     return Effect.uninterruptible(
       Effect.callback<A, unknown>((resume) => {
-        void ended.then(resume)
+        void exitPromise.then(resume)
       })
     )
   } catch (thrown) {
@@ -188,9 +194,13 @@ const begun = <A>(call: () => A | PromiseLike<A>): Effect.Effect<A, unknown> => 
 }
 
 /** Turns a function, which may return a promise, into an Effect that nothing can interrupt. */
-const fromFunction = <A>(call: () => A | PromiseLike<A>): Effect.Effect<A, unknown> => Effect.suspend(() => begun(call))
+const suspendUninterruptibly = <A>(call: () => A | PromiseLike<A>): Effect.Effect<A, unknown> =>
+  Effect.suspend(() => startUninterruptibly(call))
 
-/** Passes `sentAt` on without reading it, because a recovery notes whether the probe itself does. */
+/**
+ * Converts the argument of an undo or a probe for a promise function. Copies the getter `sentAt` without reading it,
+ * because a recovery tracks whether the probe itself reads it.
+ */
 export const plainDone = (done: Done): PromiseDone<never> => {
   const { key, params, requestId, value } = done
   const plain = { key, requestId, params, ...(Option.isSome(value) ? { value: value.value as never } : {}) }
@@ -199,31 +209,33 @@ export const plainDone = (done: Done): PromiseDone<never> => {
 }
 
 /** Makes the gate for one attempt. After a stop, the gate rejects with the reason of the stop. */
-const promiseCommit =
+const makePromiseCommit =
   (attempt: Running, context: Context.Context<never>): PromiseCommit =>
   <A>(
     effect: (key: string, services: Context.Context<never>) => A | PromiseLike<A>,
     options: PromiseCommitOptions<A> = {}
   ) => {
     const { compensate, probe, timeout } = options
-    const passed = attempt.commit((key, services) => begun(() => effect(key, services)), {
-      ...(compensate === undefined ? {} : { compensate: (done) => fromFunction(() => compensate(plainDone(done))) }),
-      ...(probe === undefined ? {} : { probe: (done) => fromFunction(() => probe(plainDone(done))) }),
+    const committed = attempt.commit((key, services) => startUninterruptibly(() => effect(key, services)), {
+      ...(compensate === undefined
+        ? {}
+        : { compensate: (done) => suspendUninterruptibly(() => compensate(plainDone(done))) }),
+      ...(probe === undefined ? {} : { probe: (done) => suspendUninterruptibly(() => probe(plainDone(done))) }),
       ...(timeout === undefined ? {} : { timeout })
     })
     const promise = new Promise<A>((resolve, reject: (reason: unknown) => void) => {
-      Effect.runForkWith(context)(passed).addObserver((exit) => {
+      Effect.runForkWith(context)(committed).addObserver((exit) => {
         if (exit._tag === "Success") resolve(exit.value as A)
         else if (Cause.hasInterruptsOnly(exit.cause)) reject(attempt.signal.reason)
-        else reject(rejectionOf(exit.cause))
+        else reject(toCommitRejection(exit.cause))
       })
     })
-    return handled(promise)
+    return suppressUnhandledRejection(promise)
   }
 
-const rejectionOf = (cause: Cause.Cause<unknown>): unknown => {
+const toCommitRejection = (cause: Cause.Cause<unknown>): unknown => {
   const error = Cause.squash(cause)
-  if (isCallError(error) && ["NotRepeated", "TimedOut"].includes(error.reason._tag)) refusals.add(error)
+  if (isCallError(error) && ["NotRepeated", "TimedOut"].includes(error.reason._tag)) runtimeRejections.add(error)
   return error
 }
 
@@ -234,16 +246,16 @@ interface PromiseAsk {
   readonly askResult: <S extends AnySchema>(options: QuestionOptions<S>) => Promise<Result.Result<Value<S>, Denied>>
 }
 
-const refusals = new WeakSet<object>()
+const runtimeRejections = new WeakSet<object>()
 
 /** Whether a person or the gate refused, or the gate timed out. Such an error is not the tool's own answer. */
-const isRefusal = (u: unknown): boolean => typeof u === "object" && u !== null && refusals.has(u)
+const isRuntimeRejection = (u: unknown): boolean => typeof u === "object" && u !== null && runtimeRejections.has(u)
 
 /** The open questions of one attempt. */
-class Asking {
+class OpenQuestions {
   private readonly attempt: Running
   private readonly services: Context.Context<never>
-  private open: Set<Fiber.Fiber<unknown, unknown>> | undefined
+  private questionFibers: Set<Fiber.Fiber<unknown, unknown>> | undefined
 
   constructor(attempt: Running, services: Context.Context<never>) {
     this.attempt = attempt
@@ -252,30 +264,30 @@ class Asking {
 
   ask(options: QuestionOptions<AnySchema>): Promise<Result.Result<any, Denied>> {
     const { attempt, services } = this
-    const open = (this.open ??= new Set())
+    const questionFibers = (this.questionFibers ??= new Set())
     return new Promise((resolve, reject: (reason: unknown) => void) => {
       const fiber = Effect.runForkWith(services)(attempt.ask(options))
-      open.add(fiber)
+      questionFibers.add(fiber)
       fiber.addObserver((exit) => {
-        open.delete(fiber)
+        questionFibers.delete(fiber)
         if (exit._tag === "Success") resolve(exit.value)
-        else if (Cause.hasInterruptsOnly(exit.cause)) reject(attempt.signal.reason ?? outlived())
+        else if (Cause.hasInterruptsOnly(exit.cause)) reject(attempt.signal.reason ?? handlerEndedError())
         else reject(Cause.squash(exit.cause))
       })
     })
   }
 
-  /** Call this when the handler has ended. */
-  withdraw(): void {
-    for (const fiber of this.open ?? []) fiber.interruptUnsafe()
+  /** Withdraws the questions that are still open. Call this when the handler has ended. */
+  withdrawAll(): void {
+    for (const fiber of this.questionFibers ?? []) fiber.interruptUnsafe()
   }
 }
 
-const valueOf = (answer: Result.Result<any, Denied>): any => {
+const answerOrThrow = (answer: Result.Result<any, Denied>): any => {
   if (Result.isSuccess(answer)) return answer.success
   const refusal = new CallError({ reason: answer.failure })
-  refusals.add(refusal)
+  runtimeRejections.add(refusal)
   throw refusal
 }
 
-const outlived = () => new CallError({ reason: new ContractViolation({ rule: "hasEnded" }) })
+const handlerEndedError = () => new CallError({ reason: new ContractViolation({ rule: "hasEnded" }) })

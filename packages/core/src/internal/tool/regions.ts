@@ -1,8 +1,8 @@
 /**
- * Keeps the value of a handler that is uninterruptible, when a stop comes before its answer.
+ * Keeps the value of a handler that is uninterruptible, when a stop comes before it returns.
  *
  * When an interrupted fiber leaves an uninterruptible region, Effect drops the value of the region. If the region is the whole handler, that value
- * is the answer of the call. Effect offers no way to read it, so we put one more step into the stack of the fiber, inside the region. The handler
+ * is the result of the call. Effect offers no way to read it, so we put one more step into the stack of the fiber, inside the region. The handler
  * is interrupted as before.
  */
 import * as Effect from "effect/Effect"
@@ -10,16 +10,19 @@ import type * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
 import { insertInRegion } from "../data/effectPrivate.ts"
 
-/** Marks where the handler begins behind a guard, whose own steps do not change the answer. */
-const isHandler = (): Effect.Effect<void> => Effect.void
-export const asHandler = <A, E, R>(handler: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
-  Effect.onExit(handler, isHandler)
+/**
+ * A finalizer that only marks, in the fiber's stack, where the handler begins behind a guard. The guard's own steps do
+ * not change the result.
+ */
+const handlerMarker = (): Effect.Effect<void> => Effect.void
+export const markHandlerStart = <A, E, R>(handler: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.onExit(handler, handlerMarker)
 
-/** Calls `keep` with the value of the outermost uninterruptible region, if only finalizers follow it. Call this before the interruption. */
-export const keepValue = (fiber: Fiber.Fiber<unknown, unknown>, keep: (exit: Exit.Exit<unknown>) => void): void => {
-  const seen = Effect.onExit(Effect.void, (exit: Exit.Exit<unknown>) => {
-    if (exit._tag === "Success") keep(exit)
+/** Calls `onValue` with the value of the outermost uninterruptible region, if only finalizers follow it. Call this before the interruption. */
+export const keepValue = (fiber: Fiber.Fiber<unknown, unknown>, onValue: (exit: Exit.Exit<unknown>) => void): void => {
+  const captureStep = Effect.onExit(Effect.void, (exit: Exit.Exit<unknown>) => {
+    if (exit._tag === "Success") onValue(exit)
     return Effect.void
   })
-  insertInRegion(fiber, isHandler, seen)
+  insertInRegion(fiber, handlerMarker, captureStep)
 }

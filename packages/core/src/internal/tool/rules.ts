@@ -19,56 +19,71 @@ export type Rule<R = never, Message = CallToAuthorize["messages"][number]> = (
 
 type Services = Context.Context<never>
 
-const prefix = "@toolscope/core/Authorize/"
+const ruleKeyPrefix = "@toolscope/core/Authorize/"
 
-/** Saves the search for rules. `lifted`: those of the runs around do not apply. */
-const Rules = Context.Reference<"none" | "some" | "lifted">("@toolscope/core/Authorize", { defaultValue: () => "none" })
+/**
+ * Whether the services contain any rule, which saves searching them. `lifted`: the rules of enclosing runs do not apply
+ * either.
+ */
+const RulePresence = Context.Reference<"none" | "some" | "lifted">("@toolscope/core/Authorize", {
+  defaultValue: () => "none"
+})
 
-const keyOf = memoize((_: Rule) => prefix + crypto.randomUUID())
+const serviceKeyOfRule = memoize((_: Rule) => ruleKeyPrefix + crypto.randomUUID())
 
 export const withRule = (services: Services, rule: Rule): Services =>
-  Context.add(Context.addUnsafe(services, keyOf(rule), rule), Rules, "some")
+  Context.add(Context.addUnsafe(services, serviceKeyOfRule(rule), rule), RulePresence, "some")
 
-const none: ReadonlyArray<Rule> = []
+const noRules: ReadonlyArray<Rule> = []
 
-/** A handler that replaces its services does not escape the rules `around` it. */
-export const rulesIn = (services: Services, around: ReadonlyArray<Rule> = none): ReadonlyArray<Rule> => {
-  const state = Context.get(services, Rules)
-  if (state !== "some") return state === "none" ? around : none
-  const own = [...services.mapUnsafe].flatMap(([key, rule]) => (key.startsWith(prefix) ? [rule as Rule] : []))
-  return [...new Set([...around, ...own])]
+/**
+ * The rules in these services, and the `inherited` ones of enclosing runs. So a handler that replaces its services does
+ * not escape those.
+ */
+export const rulesIn = (services: Services, inherited: ReadonlyArray<Rule> = noRules): ReadonlyArray<Rule> => {
+  const presence = Context.get(services, RulePresence)
+  if (presence !== "some") return presence === "none" ? inherited : noRules
+  const rulesInServices = [...services.mapUnsafe].flatMap(([key, rule]) =>
+    key.startsWith(ruleKeyPrefix) ? [rule as Rule] : []
+  )
+  return [...new Set([...inherited, ...rulesInServices])]
 }
 
 /** Lifts the rules from the calls that an undo, a probe or a rule makes. */
 export const exempt = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.withFiber(({ context }) => {
-    if (Context.get(context, Rules) !== "some") return effect
-    const others = Context.makeUnsafe<R>(new Map([...context.mapUnsafe].filter(([key]) => !key.startsWith(prefix))))
-    return Effect.setContext(effect, Context.add(others, Rules, "lifted"))
+    if (Context.get(context, RulePresence) !== "some") return effect
+    const servicesWithoutRules = Context.makeUnsafe<R>(
+      new Map([...context.mapUnsafe].filter(([key]) => !key.startsWith(ruleKeyPrefix)))
+    )
+    return Effect.setContext(effect, Context.add(servicesWithoutRules, RulePresence, "lifted"))
   })
 
 /** Two copies of the core agree on these keys, and a copy of a tool keeps them. */
-const [ruleKey, coversKey, ownKey] = ["rule", "covers", "own"].map((name) => Symbol.for(prefix + name)) as [
-  symbol,
-  symbol,
-  symbol
-]
+const ruleKey: symbol = Symbol.for(`${ruleKeyPrefix}rule`)
+const coversKey: symbol = Symbol.for(`${ruleKeyPrefix}covers`)
+const runtimeOwnedKey: symbol = Symbol.for(`${ruleKeyPrefix}own`)
 
-/** The `approval` of a tool whose rule may wait. Code that cannot wait gets "ask". */
+/**
+ * Wraps a rule that may be asynchronous as the `approval` of a tool. Code that calls it synchronously gets `true`,
+ * which asks a person.
+ */
 export const approvalBy = (rule: Rule<never, any>): (() => boolean) => Object.assign(() => true, { [ruleKey]: rule })
 
 export const ruleBehind = (approval: unknown): Rule | undefined =>
   typeof approval === "function" ? (Reflect.get(approval, ruleKey) as Rule | undefined) : undefined
 
-type Covers = (tool: string, hasWaited: boolean) => boolean
+/** Whether a rule applies to a call of this tool. */
+type AppliesToCall = (tool: string, hasWaited: boolean) => boolean
 
-/** Spares all other calls the rule, so that they can still start early. */
-export const onlyFor = <F extends object>(covers: Covers, rule: F): F => Object.assign(rule, { [coversKey]: covers })
+/** Restricts a rule to some calls. All other calls skip it, so they can still start early. */
+export const onlyFor = <F extends object>(appliesTo: AppliesToCall, rule: F): F =>
+  Object.assign(rule, { [coversKey]: appliesTo })
 
-export const covers = (rule: Rule, ...call: Parameters<Covers>): boolean =>
-  (Reflect.get(rule, coversKey) as Covers | undefined)?.(...call) ?? true
+export const covers = (rule: Rule, ...call: Parameters<AppliesToCall>): boolean =>
+  (Reflect.get(rule, coversKey) as AppliesToCall | undefined)?.(...call) ?? true
 
-const storedKey = Symbol.for(`${prefix}stored`)
+const storedKey = Symbol.for(`${ruleKeyPrefix}stored`)
 
 /** Marks a rule that returns the stored verdict about a session's outermost call. Until an approval, no other rule judges that call. */
 export const asStored = (rule: Rule): Rule => Object.assign(rule, { [storedKey]: true })
@@ -76,9 +91,9 @@ export const asStored = (rule: Rule): Rule => Object.assign(rule, { [storedKey]:
 export const isStored = (rule: Rule): boolean => storedKey in rule
 
 /** Marks a tool of Toolscope that only leads to other calls. The rules decide about those. Also marks a rule that the application has not written. */
-export const asOwn = <T extends object>(tool: T): T => Object.assign(tool, { [ownKey]: true })
+export const asOwn = <T extends object>(tool: T): T => Object.assign(tool, { [runtimeOwnedKey]: true })
 
-export const isOwn = (tool: object): boolean => ownKey in tool
+export const isOwn = (tool: object): boolean => runtimeOwnedKey in tool
 
 /** The tool that one of our own starts elsewhere, and how that tool would get the parameters. */
 export interface Delegate {
@@ -86,19 +101,22 @@ export interface Delegate {
   readonly decode: (params: unknown) => unknown
 }
 
-/** As {@link asOwn}, and rules see the call of the delegate in place of this tool's. */
+/** As {@link asRuntimeOwned}, and rules see the call of the delegate in place of this tool's. */
 export const delegating = <T extends object>(tool: T, delegate: Delegate): T =>
-  Object.assign(tool, { [ownKey]: delegate })
+  Object.assign(tool, { [runtimeOwnedKey]: delegate })
 
 export const delegateOf = (tool: object): Delegate | undefined => {
-  const mark = Reflect.get(tool, ownKey) as Delegate | true | undefined
+  const mark = Reflect.get(tool, runtimeOwnedKey) as Delegate | true | undefined
   return mark === true ? undefined : mark
 }
 
 /** The path of a call, and the idempotency key that its plan has given it, if any. */
 export const placesOfCalls: WeakMap<object, { readonly path: string; readonly key: string | undefined }> = new WeakMap()
 
-/** Copies a call without reading `beside`, which takes as long as its plan is large. */
+/**
+ * Copies a call with other fields. Does not read the getter `beside`, which takes time in proportion to the size of the
+ * plan.
+ */
 export const amended = <Message>(
   call: CallToAuthorize,
   fields: Partial<CallToAuthorize<Message>>
@@ -114,16 +132,19 @@ export const Messages: Context.Reference<Effect.Effect<CallToAuthorize["messages
   { defaultValue: (): Effect.Effect<CallToAuthorize["messages"], unknown> => Effect.succeed([]) }
 )
 
-/** Hears that a call begins to wait for an approval. The policy for questions is the application's object, so it cannot carry this. */
+/**
+ * Is called when a call begins to wait for an approval. The policy for questions is the application's object, so it
+ * cannot carry this listener.
+ */
 export const OnApproval: Context.Reference<(() => void) | undefined> = Context.Reference<(() => void) | undefined>(
   "@toolscope/core/OnApproval",
   { defaultValue: () => undefined }
 )
 
-/** The owner of the chat in which a call runs. */
+/** The user who owns the chat in which a call runs. */
 export interface Principal {
   readonly userIn: (services: Services) => CallToAuthorize["user"]
-  /** Looks for a newer context of the owner. */
+  /** Looks for a newer context of that user. */
   readonly refresh: Effect.Effect<void, unknown>
   /** Replaces the services that were made for an older context. Returns the same object if there are none. */
   readonly renewed: (services: Services) => Services

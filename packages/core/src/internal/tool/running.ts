@@ -1,6 +1,8 @@
 /**
  * The only interface through which tools and public modules reach the engine, to pass the gate or ask a person. Guards
  * use it too: they hold a handler back until it may reach its tool.
+ *
+ * A tool and its run may come from two copies of this package, so the members of `Running` must keep their names.
  */
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
@@ -17,7 +19,7 @@ import type { Done } from "../../Contract.ts"
 import type { StopReason } from "../../Format.ts"
 import type { AnySchema } from "../data/json/codec.ts"
 import { holdsNothing, type Parking } from "./parking.ts"
-import { asHandler } from "./regions.ts"
+import { markHandlerStart } from "./regions.ts"
 
 /**
  * @since 0.1.0
@@ -97,19 +99,22 @@ export interface Running extends Attempt {
   readonly reach: () => void
   /** Returns an error if the tool's own code must not begin, because it would send a key that has grown too old. */
   readonly refuseOldKey: () => CallError | undefined
-  /** Whether the attempt has passed a guard that may hold something. */
+  /** Whether the attempt has passed a guard that may hold something for which other attempts wait, such as a lock. */
   mayHoldGuard?: boolean
-  /** Absent once the tool's own code has begun, which may be busy beside the guard of another tool. */
+  /**
+   * How a guard lets this attempt wait. Returns `undefined` once the tool's own code has begun, which may be busy
+   * beside the guard of another tool.
+   */
   readonly parking: (keepsPermits: boolean) => Parking | undefined
   readonly owner: Parking["owner"]
   /** Whether a log stores this attempt. */
   readonly isStored: boolean
-  /** Whether the fence is still open. */
+  /** Whether the attempt may still start its handler or a write. A stop closes this *fence*. */
   readonly mayPass: () => boolean
   /** The services with which the handler began. */
   readonly services: Services
   /** Applies `change` to the services of the run, and then adds those of the attempt. */
-  readonly servicesOver: (change: (ofRun: Services) => Services) => Services
+  readonly servicesOver: (change: (runServices: Services) => Services) => Services
   readonly commit: (forward: Forward, options: CommitOptions<any, any, any>) => Effect.Effect<any, any>
   readonly ask: (options: QuestionOptions<any>) => Effect.Effect<Result.Result<unknown, Denied>>
 }
@@ -118,34 +123,37 @@ export interface Running extends Attempt {
 const isRunning = (attempt: Attempt): attempt is Running => "mayPass" in attempt
 
 /** The attempt that a fiber runs for. */
-const runningOf = (fiber: Fiber.Fiber<unknown, unknown>): Running | undefined => {
+const findRunningAttempt = (fiber: Fiber.Fiber<unknown, unknown>): Running | undefined => {
   const attempt = fiber.getRef(Current)
   return attempt !== undefined && isRunning(attempt) ? attempt : undefined
 }
 
-/** Like `runningOf` for the current fiber, but dies outside a handler. */
+/** The attempt of the current fiber. Dies outside a handler. */
 export const running: Effect.Effect<Running> = Effect.withFiber((fiber) => {
-  const attempt = runningOf(fiber)
+  const attempt = findRunningAttempt(fiber)
   if (attempt !== undefined) return Effect.succeed(attempt)
   throw new Error("no attempt is running here: this works only inside the handler of a call")
 })
 
 /** Adds the services that a handler lacks. Each merge makes a copy of all services, so we merge only once per run. */
-export const withDefaults = (defaults: Services): ((own: Services) => Services) => {
-  const shared = memoize((ofRun: Services) => Context.mergeAll(defaults, ofRun))
-  return (own) => {
-    const attempt = Context.get(own, Current)
+export const withDefaults = (defaults: Services): ((handlerServices: Services) => Services) => {
+  const mergeOncePerRun = memoize((runServices: Services) => Context.mergeAll(defaults, runServices))
+  return (handlerServices) => {
+    const attempt = Context.get(handlerServices, Current)
     // a guard or another handler may have added services that the run lacks
-    const isUnchanged = attempt !== undefined && isRunning(attempt) && attempt.services === own
-    return isUnchanged ? attempt.servicesOver(shared) : Context.merge(defaults, own)
+    const isUnchanged = attempt !== undefined && isRunning(attempt) && attempt.services === handlerServices
+    return isUnchanged ? attempt.servicesOver(mergeOncePerRun) : Context.merge(defaults, handlerServices)
   }
 }
 
 // ---- guards
 
-/** In a guard: how its attempt waits. Outside the guards of an attempt, there is nothing to give back. */
+/**
+ * Tells a guard how its attempt can wait without its permits. Outside the guards of an attempt there are no permits to
+ * release, so `park` and `unpark` do nothing.
+ */
 export const currentParking: Effect.Effect<Parking> = Effect.withFiber((fiber) => {
-  const attempt = runningOf(fiber)
+  const attempt = findRunningAttempt(fiber)
   const parking = attempt?.parking(attempt.mayHoldGuard === true)
   return Effect.succeed(
     parking ?? {
@@ -166,48 +174,53 @@ type AnyEffect = Effect.Effect<unknown, unknown, unknown>
 /** A function that runs a tool. `isGuard`: it first runs a guard. */
 export type Handle = ((params: never) => AnyEffect) & { readonly isGuard?: true }
 
+/** `reach` runs the tool behind the guard. */
 type Guard = (reach: AnyEffect, params: unknown) => AnyEffect
 
-export const guarded = (handle: Handle, watcher: Guard): Handle =>
-  Object.assign(behind(handle, watcher), { isGuard: true } as const)
+export const guarded = (handle: Handle, guard: Guard): Handle =>
+  Object.assign(runBehindGuard(handle, guard), { isGuard: true } as const)
 
-const behind =
-  (handle: Handle, watcher: Guard) =>
+/**
+ * Runs `guard` in front of `handle`. A stop interrupts the guard only until it lets the attempt through. If it never
+ * does, the call dies with `NotReached`.
+ */
+const runBehindGuard =
+  (handle: Handle, guard: Guard) =>
   (params: never): AnyEffect =>
     Effect.uninterruptibleMask((restore) =>
       Effect.withFiber((fiber) => {
-        const attempt = runningOf(fiber)
+        const attempt = findRunningAttempt(fiber)
         let isReached = false
         if (attempt !== undefined) attempt.guards++
-        const forget = attempt?.onStop(() => {
+        const unsubscribeFromStop = attempt?.onStop(() => {
           fiber.interruptUnsafe()
         })
-        const leave = () => {
-          if (attempt === undefined || forget === undefined) return
+        const leaveGuard = () => {
+          if (attempt === undefined || unsubscribeFromStop === undefined) return
           attempt.guards--
-          forget()
+          unsubscribeFromStop()
         }
         const reach = Effect.suspend((): AnyEffect => {
           if (isReached) return Effect.die(new Error("the guard ran reach a second time: run it once per attempt"))
           if (attempt !== undefined && !attempt.mayPass()) return Effect.interrupt
-          leave()
+          leaveGuard()
           isReached = true
-          if (attempt !== undefined && !holdsNothing(watcher)) attempt.mayHoldGuard = true
-          const tooLate = attempt?.refuseOldKey()
-          if (tooLate !== undefined) return Effect.die(tooLate)
+          if (attempt !== undefined && !holdsNothing(guard)) attempt.mayHoldGuard = true
+          const expiredKeyError = attempt?.refuseOldKey()
+          if (expiredKeyError !== undefined) return Effect.die(expiredKeyError)
           if (handle.isGuard !== true) attempt?.reach()
           try {
-            return restore(asHandler(handle(params)))
+            return restore(markHandlerStart(handle(params)))
           } catch (defect) {
             return Effect.fail(new CallError({ reason: new Threw({ defect }) }))
           }
         })
-        const guarding = Effect.suspend(() => watcher(Effect.uninterruptible(reach), params))
-        return Effect.flatMap(Effect.exit(Effect.interruptible(guarding)), (exit): AnyEffect => {
+        const runGuard = Effect.suspend(() => guard(Effect.uninterruptible(reach), params))
+        return Effect.flatMap(Effect.exit(Effect.interruptible(runGuard)), (exit): AnyEffect => {
           if (isReached) return exit
-          leave()
-          // a defect survives next to an interruption, but a typed error may be dropped
-          return Effect.die(new CallError({ reason: reasonOf(exit) }))
+          leaveGuard()
+          // Die instead of failing: a defect survives next to an interruption, but a typed error may be dropped.
+          return Effect.die(new CallError({ reason: toNotReached(exit) }))
         })
       })
     )
@@ -217,7 +230,7 @@ const isNotReached = (u: unknown): u is NotReached =>
   typeof u === "object" && u !== null && "_tag" in u && u._tag === "NotReached"
 
 /** Returns why the guard did not let the attempt through. */
-const reasonOf = (exit: Exit.Exit<unknown, unknown>): NotReached => {
+const toNotReached = (exit: Exit.Exit<unknown, unknown>): NotReached => {
   if (exit._tag === "Success")
     return new NotReached({ why: "the guard succeeded without running reach: run it, or fail with NotReached" })
   const { reasons } = exit.cause

@@ -2,7 +2,7 @@
  * Runs the rules of `authorize` for one call.
  *
  * - **Fail closed.** A rule that fails, takes too long or returns anything else denies the call.
- * - **The strictest wins.** A denial beats a reviewer, who beats the owner, who beats "allow".
+ * - **The strictest wins.** From strictest to mildest: deny, ask a reviewer, ask the user, allow.
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -20,8 +20,8 @@ export const allow: Verdict = { decision: "allow" }
 
 const Decision = Schema.Literals(["allow", "deny", "ask"])
 
-// a misspelt `approver` must not let the owner answer
-const decode = Schema.decodeUnknownEffect(
+// Refuse unknown keys: a misspelt `approver` would let users approve their own calls.
+const decodeVerdict = Schema.decodeUnknownEffect(
   Schema.Struct({
     decision: Decision,
     reason: Schema.optional(Schema.String),
@@ -30,14 +30,14 @@ const decode = Schema.decodeUnknownEffect(
   { onExcessProperty: "error" }
 )
 
-const read = (answer: unknown): Effect.Effect<Verdict, TypeError> =>
+const toVerdict = (answer: unknown): Effect.Effect<Verdict, TypeError> =>
   Effect.mapError(
-    decode(typeof answer === "string" ? { decision: answer } : answer),
+    decodeVerdict(typeof answer === "string" ? { decision: answer } : answer),
     ({ message }) =>
       new TypeError(`return "allow", "deny", "ask" or { decision, reason, approver } from authorize: ${message}`)
   )
 
-/** Calls a rule of any kind. */
+/** Calls a rule, which may return a value, a promise or an Effect. */
 export const answerOf = <R>(rule: Rule<R>, call: CallToAuthorize): Effect.Effect<Authorization, unknown, R> =>
   Effect.suspend(() => {
     const answer = rule(call)
@@ -45,7 +45,10 @@ export const answerOf = <R>(rule: Rule<R>, call: CallToAuthorize): Effect.Effect
     return Predicate.isPromiseLike(answer) ? Effect.promise(() => answer) : Effect.succeed(answer)
   })
 
-/** Leaves a rule that ignores its interruption, which would otherwise hold up its plan for good. */
+/**
+ * Fails after 30 seconds. The Effect runs in a detached fiber, so that a rule that ignores its interruption cannot hold
+ * up its plan for ever.
+ */
 export const inTime = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E | Error> =>
   Effect.acquireUseRelease(
     Effect.forkDetach(effect, { startImmediately: true }),
@@ -58,22 +61,24 @@ export const inTime = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E | 
     (fiber) => Effect.sync(() => fiber.interruptUnsafe())
   )
 
-/** The error may hold anything, so only the developer reads it. */
+/**
+ * Denies a call whose rule has failed. The error may hold anything, so it goes only into a warning for the developer.
+ */
 export const undecided = (tool: string, cause: Cause.Cause<unknown>): Effect.Effect<Verdict> =>
   Effect.sync(() => {
     warnOnce(`authorize has failed for "${tool}", so the call is denied`, { cause })
     return { decision: "deny", reason: "the application could not decide whether this call may run" }
   })
 
-const run = (rule: Rule, call: CallToAuthorize): Effect.Effect<Verdict, unknown> =>
-  Effect.flatMap(inTime(exempt(answerOf(rule, call))), read)
+const runRule = (rule: Rule, call: CallToAuthorize): Effect.Effect<Verdict, unknown> =>
+  Effect.flatMap(inTime(exempt(answerOf(rule, call))), toVerdict)
 
-const rankOf = ({ approver, decision }: Verdict): number =>
+const strictnessOf = ({ approver, decision }: Verdict): number =>
   ({ allow: 0, ask: approver === undefined ? 1 : 2, deny: 3 })[decision]
 
 export const stricter = (a: Verdict, b: Verdict): Verdict => {
-  if (rankOf(a) === rankOf(b)) return a.reason === undefined ? b : a
-  return rankOf(a) > rankOf(b) ? a : b
+  if (strictnessOf(a) === strictnessOf(b)) return a.reason === undefined ? b : a
+  return strictnessOf(a) > strictnessOf(b) ? a : b
 }
 
 export const verdictOf = Effect.fnUntraced(function* (
@@ -82,7 +87,7 @@ export const verdictOf = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Verdict> {
   let verdict = allow
   for (const rule of rules) {
-    verdict = stricter(verdict, yield* Effect.catchCause(run(rule, call), (cause) => undecided(call.tool, cause)))
+    verdict = stricter(verdict, yield* Effect.catchCause(runRule(rule, call), (cause) => undecided(call.tool, cause)))
     if (verdict.decision === "deny") break
   }
   return verdict
@@ -90,7 +95,7 @@ export const verdictOf = Effect.fnUntraced(function* (
 
 /** The `needsApproval` of a tool can only ask, so its failure asks too. */
 export const verdictOfTool = (rule: Rule, call: CallToAuthorize): Effect.Effect<Verdict> =>
-  Effect.catchCause(run(rule, call), (cause) =>
+  Effect.catchCause(runRule(rule, call), (cause) =>
     Effect.sync(() => {
       warnOnce(`the approval rule for "${call.tool}" threw, so a person is asked`, { cause })
       return { decision: "ask", reason: `The approval rule failed: ${describeError(Cause.squash(cause))}` }

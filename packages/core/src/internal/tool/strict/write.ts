@@ -14,49 +14,64 @@ const nullable = (schema: JsonSchema): JsonSchema =>
     ? { ...schema, anyOf: [...(schema.anyOf as ReadonlyArray<unknown>), { type: "null" }] }
     : { anyOf: [schema, { type: "null" }] }
 
-const noted = new Set([
+/** The constraints that strict mode lacks, and that therefore go into the description. */
+const describedKeywords = new Set([
   ...["minLength", "maxLength", "pattern", "format", "minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum"],
   ...["multipleOf", "minItems", "maxItems", "uniqueItems", "minProperties", "maxProperties", "default"]
 ])
-const isNoted = (keyword: string, value: unknown): boolean =>
+const belongsInDescription = (keyword: string, value: unknown): boolean =>
   // The largest safe integer is the limit of every number, not a constraint.
-  noted.has(keyword) && !(typeof value === "number" && Math.abs(value) === Number.MAX_SAFE_INTEGER)
+  describedKeywords.has(keyword) && !(typeof value === "number" && Math.abs(value) === Number.MAX_SAFE_INTEGER)
 
-/** Adds the description of the schema, and the constraints that `out` cannot express. */
-const described = (schema: JsonSchema, out: JsonSchema): JsonSchema => {
+/** Adds the description of the schema, and the constraints that `strict` cannot express. */
+const withDescription = (schema: JsonSchema, strict: JsonSchema): JsonSchema => {
   const members = Array.isArray(schema.allOf) ? schema.allOf.filter(isRecord) : []
-  const notes = [schema, ...members].flatMap((part) =>
+  const constraints = [schema, ...members].flatMap((part) =>
     Object.entries(part)
-      .filter(([keyword, value]) => isNoted(keyword, value))
+      .filter(([keyword, value]) => belongsInDescription(keyword, value))
       .map(([keyword, value]) => `${keyword}: ${JSON.stringify(value)}`)
   )
   const descriptions = [schema, ...members].flatMap(({ description }) =>
     typeof description === "string" ? [description] : []
   )
-  const text = [...descriptions, ...(notes.length === 0 ? [] : [`(${notes.join(", ")})`])].join(" ")
-  return text === "" ? out : { ...out, description: text }
+  const text = [...descriptions, ...(constraints.length === 0 ? [] : [`(${constraints.join(", ")})`])].join(" ")
+  return text === "" ? strict : { ...strict, description: text }
 }
 
-const shapes = ["$ref", "type", "properties", "items", "prefixItems", "anyOf", "oneOf", "allOf", "enum", "const"]
+/** The keywords that define the structure of a value, as opposed to constraining it. */
+const structuralKeywords = [
+  "$ref",
+  "type",
+  "properties",
+  "items",
+  "prefixItems",
+  "anyOf",
+  "oneOf",
+  "allOf",
+  "enum",
+  "const"
+]
 
 /** `undefined` if the schema cannot be translated. References stay: the caller translates the definitions. */
-export const toStrict = (schema: unknown): JsonSchema | undefined => {
+export const toStrictSchema = (schema: unknown): JsonSchema | undefined => {
   if (!isRecord(schema)) return undefined
-  const says = (keyword: string) => schema[keyword] !== undefined
-  if (says("$ref")) return { $ref: schema.$ref }
+  const hasKeyword = (keyword: string) => schema[keyword] !== undefined
+  if (hasKeyword("$ref")) return { $ref: schema.$ref }
   const { allOf, type } = schema
   // Members that only add constraints go into the description. Others would have to be merged.
-  if (Array.isArray(allOf) && allOf.some((part) => !isRecord(part) || shapes.some((key) => key in part)))
+  if (Array.isArray(allOf) && allOf.some((part) => !isRecord(part) || structuralKeywords.some((key) => key in part)))
     return undefined
   const alternatives = schema.anyOf ?? schema.oneOf
   if (Array.isArray(alternatives)) {
-    if (["properties", "items", "enum", "const"].some(says)) return undefined
-    const anyOf = alternatives.map(toStrict)
-    return anyOf.includes(undefined) ? undefined : described(schema, { anyOf })
+    if (["properties", "items", "enum", "const"].some(hasKeyword)) return undefined
+    const anyOf = alternatives.map(toStrictSchema)
+    return anyOf.includes(undefined) ? undefined : withDescription(schema, { anyOf })
   }
   if (Array.isArray(type)) {
-    const anyOf = type.map((one: unknown) => toStrict({ ...schema, type: one, description: undefined }))
-    return anyOf.includes(undefined) ? undefined : described({ description: schema.description }, { anyOf })
+    const anyOf = type.map((singleType: unknown) =>
+      toStrictSchema({ ...schema, type: singleType, description: undefined })
+    )
+    return anyOf.includes(undefined) ? undefined : withDescription({ description: schema.description }, { anyOf })
   }
   const values = Array.isArray(schema.enum)
     ? (schema.enum as ReadonlyArray<unknown>)
@@ -64,19 +79,19 @@ export const toStrict = (schema: unknown): JsonSchema | undefined => {
       ? [schema.const]
       : undefined
   if (values !== undefined) return strictEnum(schema, values)
-  switch (type ?? (says("properties") ? "object" : undefined)) {
+  switch (type ?? (hasKeyword("properties") ? "object" : undefined)) {
     case "object":
       return strictObject(schema)
     case "array": {
-      const items = says("prefixItems") ? undefined : toStrict(schema.items)
-      return items === undefined ? undefined : described(schema, { type: "array", items })
+      const items = hasKeyword("prefixItems") ? undefined : toStrictSchema(schema.items)
+      return items === undefined ? undefined : withDescription(schema, { type: "array", items })
     }
     case "string":
     case "number":
     case "integer":
     case "boolean":
     case "null":
-      return described(schema, { type })
+      return withDescription(schema, { type })
     default:
       return undefined
   }
@@ -85,12 +100,13 @@ export const toStrict = (schema: unknown): JsonSchema | undefined => {
 const typeOf = (value: unknown): string => (value === null ? "null" : typeof value)
 
 const strictEnum = (schema: JsonSchema, values: ReadonlyArray<unknown>): JsonSchema | undefined => {
-  const among = typeof schema.type === "string" ? values.filter((value) => isOfType(value, schema.type)) : values
-  const types = [...new Set(among.map(typeOf))]
+  const allowedValues =
+    typeof schema.type === "string" ? values.filter((value) => isOfType(value, schema.type)) : values
+  const types = [...new Set(allowedValues.map(typeOf))]
   if (types.length === 0 || types.some((type) => type === "object" || type === "undefined")) return undefined
-  const one = (type: string) =>
-    type === "null" ? { type } : { type, enum: among.filter((value) => typeOf(value) === type) }
-  return described(schema, types.length === 1 ? one(types[0]!) : { anyOf: types.map(one) })
+  const schemaOfType = (type: string) =>
+    type === "null" ? { type } : { type, enum: allowedValues.filter((value) => typeOf(value) === type) }
+  return withDescription(schema, types.length === 1 ? schemaOfType(types[0]!) : { anyOf: types.map(schemaOfType) })
 }
 
 const isOfType = (value: unknown, type: unknown): boolean =>
@@ -98,21 +114,23 @@ const isOfType = (value: unknown, type: unknown): boolean =>
 
 const strictObject = (schema: JsonSchema): JsonSchema | undefined => {
   const properties = isRecord(schema.properties) ? Object.entries(schema.properties) : []
-  const rest = schema.additionalProperties
-  const isOpen = isRecord(rest) && Object.keys(rest).length > 0
-  // An object with named properties loses the permission to have others. One without them would be empty.
-  if (isOpen || (properties.length === 0 && rest !== false) || isRecord(schema.patternProperties)) return undefined
+  const additionalProperties = schema.additionalProperties
+  const hasTypedExtraKeys = isRecord(additionalProperties) && Object.keys(additionalProperties).length > 0
+  // Strict mode allows no additional properties. An object with named properties just loses them, but a record would be
+  // left empty, so it cannot be translated.
+  const isUntypedRecord = properties.length === 0 && additionalProperties !== false
+  if (hasTypedExtraKeys || isUntypedRecord || isRecord(schema.patternProperties)) return undefined
   const required = Array.isArray(schema.required) ? (schema.required as ReadonlyArray<unknown>) : []
-  const out: Record<string, unknown> = {}
-  for (const [key, inner] of properties) {
-    const property = toStrict(inner)
+  const strictProperties: Record<string, unknown> = {}
+  for (const [key, propertySchema] of properties) {
+    const property = toStrictSchema(propertySchema)
     if (property === undefined || key === "__proto__") return undefined
-    out[key] = required.includes(key) ? property : nullable(property)
+    strictProperties[key] = required.includes(key) ? property : nullable(property)
   }
-  return described(schema, {
+  return withDescription(schema, {
     type: "object",
-    properties: out,
-    required: Object.keys(out),
+    properties: strictProperties,
+    required: Object.keys(strictProperties),
     additionalProperties: false
   })
 }

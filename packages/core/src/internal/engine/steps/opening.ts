@@ -9,7 +9,6 @@ import type { Compiled, Identity, Opening } from "../../plan/node.ts"
 import { approvalOf } from "../../run/approvalRule.ts"
 import { linesOf } from "../../run/lines.ts"
 import { topicOf } from "../../tool/roles.ts"
-import { isRuled } from "../questions/authorize.ts"
 import { atomicOf } from "../undo/atomic.ts"
 import { listEarlier } from "../undo/final.ts"
 import { compositeOf } from "../children/composite.ts"
@@ -53,7 +52,9 @@ const startOrderOf = (
   approvals: Opening["approvals"]
 ): Pick<Opening, "lines" | "ruled" | "approveFirst"> => {
   const { approveFirst } = context
-  const ruled = context.mayBeRuled ? compiled.calls().filter((spec) => isRuled(context, spec)) : []
+  const ruled = context.authorization.mayNeedVerdict
+    ? compiled.calls().filter((spec) => context.authorization.hasRuleFor(spec))
+    : []
   const lines = linesOf(
     compiled,
     (resource) => context.admission.hasLimitOn(resource),

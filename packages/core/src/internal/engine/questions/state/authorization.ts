@@ -1,0 +1,54 @@
+import type * as Context from "effect/Context"
+import type { CallSpec } from "../../../plan/node.ts"
+import { roleOf } from "../../../tool/roles.ts"
+import { covers, isOwn, type Principal, type Rule, ruleBehind, rulesIn } from "../../../tool/rules.ts"
+
+/** Rules judge the tools of the application, and not steps or Toolscope's own tools. */
+export const isOfApplication = ({ node, tool }: CallSpec): boolean =>
+  node.options.isStep !== true && roleOf(tool) === undefined && !isOwn(tool)
+
+/** The rules of `authorize` that apply to one run, and the user for whom it runs. `questions/authorize.ts` asks them. */
+export class Authorization {
+  readonly rules: ReadonlyArray<Rule>
+  readonly principal: Principal | undefined
+  /** `false` if no call of the run can need a verdict. */
+  readonly mayNeedVerdict: boolean
+  private readonly services: Context.Context<never>
+
+  constructor(
+    rules: ReadonlyArray<Rule>,
+    principal: Principal | undefined,
+    services: Context.Context<never>,
+    calls: ReadonlyArray<CallSpec>
+  ) {
+    this.rules = rules
+    this.principal = principal
+    this.services = services
+    this.mayNeedVerdict = this.judgesApprovedCalls || calls.some(({ tool }) => ruleBehind(tool.approval) !== undefined)
+  }
+
+  /** Whether a call needs another verdict after its approval. The rule of its own tool is asked only before. */
+  get judgesApprovedCalls(): boolean {
+    return this.rules.length > 0 || this.principal !== undefined
+  }
+
+  /** The services of the run, for the newest context of its chat's owner. The model stays that of the message. */
+  servicesFor(spec: CallSpec): Context.Context<never> {
+    const { principal, services } = this
+    return principal === undefined || roleOf(spec.tool) !== undefined ? services : principal.renewed(services)
+  }
+
+  rulesFor(spec: CallSpec, wasAsked: boolean): ReadonlyArray<Rule> {
+    const services = this.servicesFor(spec)
+    const isRenewed = services !== this.services
+    const rules = isRenewed ? rulesIn(services, this.rules) : this.rules
+    return rules.filter((rule) => covers(rule, spec.tool.name, wasAsked || isRenewed))
+  }
+
+  /** Whether a rule has a say in a call that nobody has approved. */
+  hasRuleFor(spec: CallSpec): boolean {
+    return (
+      isOfApplication(spec) && (ruleBehind(spec.tool.approval) !== undefined || this.rulesFor(spec, false).length > 0)
+    )
+  }
+}

@@ -58,18 +58,43 @@ export const withLoaded = (tools: ReadonlyArray<Tool.Any>, loaded?: ReadonlySet<
 const namesIn = (value: unknown): ReadonlyArray<string> => (isLoaded(value) ? value.loaded : [])
 
 /** The names that the loaders of a fan-out returned. */
-export const loadedBy = (
-  report: Pick<Report.Report, "calls">,
-  tools: ReadonlyMap<string, Tool.Any>
-): ReadonlyArray<string> =>
+const loadedBy = (report: Pick<Report.Report, "calls">, tools: ReadonlyMap<string, Tool.Any>): ReadonlyArray<string> =>
   report.calls.flatMap(({ outcome, tool }) =>
     outcome._tag === "Succeeded" && isLoader(tools.get(tool)) ? namesIn(outcome.value) : []
   )
 
 /** The names that loaders returned in the `history` of an earlier run. */
-export const loadedIn = ({ content }: Prompt.Prompt, tools: ReadonlyArray<Tool.Any>): ReadonlyArray<string> => {
+const loadedIn = ({ content }: Prompt.Prompt, tools: ReadonlyArray<Tool.Any>): ReadonlyArray<string> => {
   const loaders = new Set(tools.filter(isLoader).map(({ name }) => name))
   return content
     .flatMap((message) => (message.role === "tool" ? message.content : []))
     .flatMap((part) => (part.type === "tool-result" && loaders.has(part.name) ? namesIn(part.result) : []))
+}
+
+/** `LoadedTools` owns the names of the tools that loaders have added to a run, in the order of loading. */
+export class LoadedTools {
+  private readonly loaded: Set<string>
+
+  /** Begins with what the loaders among `tools` returned in `history`. */
+  constructor(history: Prompt.Prompt, tools: ReadonlyArray<Tool.Any>) {
+    this.loaded = new Set(loadedIn(history, tools))
+  }
+
+  get names(): ReadonlySet<string> {
+    return this.loaded
+  }
+
+  /** Adds what the successful loaders of a fan-out returned. */
+  addLoadedBy(report: Pick<Report.Report, "calls">, tools: ReadonlyMap<string, Tool.Any>): void {
+    this.addAll(loadedBy(report, tools))
+  }
+
+  addAll(names: ReadonlyArray<string>): void {
+    for (const name of names) this.loaded.add(name)
+  }
+
+  /** The names that were added since there were `size` of them. */
+  listSince(size: number): ReadonlyArray<string> {
+    return [...this.loaded].slice(size)
+  }
 }

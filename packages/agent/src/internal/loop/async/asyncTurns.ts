@@ -8,6 +8,7 @@ import type { OverlappingTurn, Unread } from "@toolscope/core/internal/shared/tu
 import type * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
+import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
 import type { RunError } from "../../options/agent.ts"
 import type * as Ai from "../../provider/ai.ts"
@@ -57,6 +58,14 @@ export class AsyncTurn {
     return exit !== undefined && Exit.isFailure(exit) && !Exit.hasFails(exit)
   }
 
+  /** Returns the settled calls with these ids, which are no longer open. */
+  takeSettled(ids: ReadonlyArray<string>): Settled {
+    const { fanout, places } = this.parts
+    const settled = fanout.read(places && this.pathsOf(ids))
+    for (const id of ids) this.open.delete(id)
+    return settled
+  }
+
   pathsOf(ids: Iterable<string>): ReadonlySet<string> {
     return new Set([...ids].flatMap((id) => (this.open.has(id) ? this.paths.get(id)! : [])))
   }
@@ -96,13 +105,13 @@ export class AsyncTurns {
   /** Whether the provider continues its last response in the next request, because it has paused, or because a program of it runs. */
   isProviderBusy = false
   /** The error of an async turn that has ended, until the loop has judged it. */
-  readonly errors: Array<TurnError> = []
+  private readonly errors: Array<TurnError> = []
   /** The results that an interruption has kept from the conversation. */
   readonly cutOff: Array<Ai.Result> = []
   /** The calls that the model has read of async turns, each after so many whole reports. */
   readonly pieces: Array<Calls & { readonly after: number }> = []
   /** The reports of the async turns that have ended, whose calls `pieces` has already. */
-  readonly reports: Set<Report.Report> = new Set()
+  private readonly reports: Set<Report.Report> = new Set()
 
   get isEmpty(): boolean {
     return this.all.size === 0
@@ -110,6 +119,39 @@ export class AsyncTurns {
 
   get isBroken(): boolean {
     return [...this.all].some(({ isBroken }) => isBroken)
+  }
+
+  /** Whether calls still run, or the loop has yet to judge how an async turn has ended. */
+  get hasLateWork(): boolean {
+    return !this.isEmpty || this.errors.length > 0
+  }
+
+  /** Adds a turn whose calls outlive it. `started` are the commands that the model is about to read as started. */
+  add(asyncTurn: AsyncTurn, started: ReadonlyArray<string> | undefined): void {
+    this.all.add(asyncTurn)
+    this.noteStarted(started)
+  }
+
+  /** Removes a turn whose fiber has ended, and keeps its error for `takeErrors`. Returns its report, if it has one. */
+  close(asyncTurn: AsyncTurn): Report.Report | undefined {
+    const { fanout, fiber, stops } = asyncTurn.parts
+    this.all.delete(asyncTurn)
+    this.fibers.delete(fiber)
+    stops.end()
+    this.errors.push(...Option.toArray(Exit.findErrorOption(fiber.pollUnsafe()!)))
+    const report = fanout.report()
+    if (report !== undefined) this.reports.add(report)
+    return report
+  }
+
+  /** Returns each error of a closed turn once. */
+  takeErrors(): ReadonlyArray<TurnError> {
+    return this.errors.splice(0)
+  }
+
+  /** Exempts the current turn from `maxTurns`, because it has only waited, or its answer was postponed. */
+  countFreeTurn(): void {
+    this.freeTurns++
   }
 
   /** Ends the stops of a turn that is over. Those of an async turn work until it closes. */

@@ -129,8 +129,7 @@ export const runMaybeAsync = Effect.fnUntraced(function* <A>(
   if (left.length === 0) return yield* held
 
   fanout.setAside()
-  asyncTurns.all.add(asyncTurn)
-  asyncTurns.noteStarted(look.started)
+  asyncTurns.add(asyncTurn, look.started)
   run.loopDetector.noteTurn("ran")
   const arrived = yield* take(run, state, asyncTurn, openBut(left))
   const results = source.turn.calls.map(

@@ -54,7 +54,12 @@ export const cannotStop: Stop = () => no
 export class TurnStops {
   private state: State = { _tag: "before", waiting: [] }
   /** By the id of their call: stops an early read, and returns whether it still ran. */
-  readonly early: Map<string, (reason: string) => boolean> = new Map()
+  private readonly early = new Map<string, (reason: string) => boolean>()
+
+  /** Lets `forId` stop a read that has started before the fan-out. */
+  addEarlyRead(id: string, stop: (reason: string) => boolean): void {
+    this.early.set(id, stop)
+  }
 
   /** `ids` has the provider's id for each path. Child runs open later, and are ignored. */
   open(run: OpenRun, ids: ReadonlyMap<string, string>): void {

@@ -16,9 +16,9 @@ import { emitAndKeep } from "./bookmark.ts"
 import { type Message, read, saidIn, textOf } from "./messages.ts"
 import { holdDropped, isDropped } from "../control/repeats.ts"
 import type { LoopEffect, LoopReturn } from "../next.ts"
-import type { AgentRun, AgentState } from "../run/runState.ts"
+import { type AgentRun, type AgentState, appendToHistory, appendUserParts } from "../run/runState.ts"
 import { partsOf, rewind, type Rewound, type MessagePlace } from "./messagePlaces.ts"
-import { withUserServices, refreshTools } from "../run/openRun.ts"
+import { withUserServices, refreshTools } from "../run/runTools.ts"
 import { backgroundKey } from "./signals.ts"
 
 type Part = Ai.Prompt.UserMessagePart
@@ -89,12 +89,12 @@ class UserEntry {
   }
 
   flush(): void {
-    this.state.history = Ai.withMessages(this.state.history, this.parts.splice(0))
+    appendUserParts(this.state, this.parts.splice(0))
   }
 }
 
 /** `target` is the earlier message that this one replaces. */
-const addMessage = Effect.fnUntraced(function* (
+function* addMessage(
   run: AgentRun,
   state: AgentState,
   entry: UserEntry,
@@ -123,14 +123,14 @@ const addMessage = Effect.fnUntraced(function* (
     ...replaced,
     ...(context === undefined ? {} : { context })
   })
-  for (const [id, whole] of Ai.textsOfParts(parts)) run.cutTexts.set(id, whole)
+  run.cutTexts.addAll(Ai.textsOfParts(parts))
   const heard = { number, text, ...(key === undefined ? {} : { key }) }
   state.messages.addToReply(heard)
   emitAndKeep(run, state, state.turns + 1, { _tag: "Message", ...heard, ...extrasOf(message, parts, target) })
   if (answered === undefined) return
   entry.flush()
-  state.history = Ai.Prompt.concat(state.history, answered)
-})
+  appendToHistory(state, answered)
+}
 
 /** A log stores a URL as text. */
 const isAddress = (data: Ai.Prompt.FilePart["data"]): boolean =>
@@ -181,9 +181,10 @@ const returnTo = Effect.fnUntraced(function* (
     failedCleanly,
     keepsLate
   )
-  const whole = content.slice(0, state.messages.promptLength + target.at).filter(({ role }) => role !== "system").length
-  const { summaries } = run.model
-  if (summaries.latest !== undefined && summaries.latest.replaces > whole) summaries.latest = undefined
+  const keptMessages = content
+    .slice(0, state.messages.promptLength + target.at)
+    .filter(({ role }) => role !== "system").length
+  run.model.summaries.dropIfBeyond(keptMessages)
   state.history = Ai.Prompt.fromMessages([...content.slice(0, state.messages.promptLength), ...rewound.messages])
   state.messages.dropReplies(rewound.said, dropped)
   holdDropped(run, dropped)

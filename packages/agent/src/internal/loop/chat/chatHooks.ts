@@ -11,6 +11,7 @@ import type { Prompt } from "../../effectAi.ts"
 import type { Written } from "../../model/callModel.ts"
 import type { Page, Steps } from "../../model/steps.ts"
 import type { Chunk } from "../../provider/passed.ts"
+import type { LoopEffect } from "../next.ts"
 
 /** `createChats` passes messages, which may have options for the provider. */
 export type Instructions = string | ReadonlyArray<Pick<Prompt.SystemMessage, "content" | "options">> | undefined
@@ -45,7 +46,7 @@ export interface ChatHooks {
   /** Returns the same object while the context stays equal. */
   readonly servicesFor: (context: Schema.Json | undefined) => Effect.Effect<Context.Context<never>>
   /** The system message of the next turn. Needs those services. */
-  readonly instructions: Effect.Effect<Instructions, never, any>
+  readonly instructions: LoopEffect<Instructions, never>
   /** The tool that runs if the model calls this one directly. */
   readonly toolForDirectCall: (tool: Tool.Any) => Tool.Any
   /** The background calls that have not ended. */

@@ -12,7 +12,7 @@ import { fault } from "../recovery/checkPrompt.ts"
 import { addWaitingMessages } from "./addWaitingMessages.ts"
 import { Message } from "./messages.ts"
 import type { LoopEffect, LoopReturn } from "../next.ts"
-import { endFields, type AgentRun, type AgentState } from "../run/runState.ts"
+import { appendToHistory, endFields, restoreTotals, type AgentRun, type AgentState } from "../run/runState.ts"
 import { guessPlaces, MessagePlace } from "./messagePlaces.ts"
 import { backgroundKey } from "./signals.ts"
 
@@ -69,7 +69,7 @@ const answerOnce = (
   Effect.suspend(() => {
     const before = state.history.content.length
     const { summaries } = run.model
-    const [earlier, known] = [summaries.latest, run.loadedTools.size]
+    const [earlier, known] = [summaries.latest, run.loadedTools.names.size]
     const [places, epoch] = [state.messages.places.length, run.session.epoch()]
     state.reports = []
     state.messages.beginReply()
@@ -81,7 +81,7 @@ const answerOnce = (
       const heard = state.messages.readInReply
       const added = Ai.Prompt.fromMessages(history.content.slice(before))
       const summary = summaries.latest === earlier ? {} : { summary: summaries.latest! }
-      const loaded = run.loadedTools.size === known ? {} : { loaded: [...run.loadedTools].slice(known) }
+      const loaded = run.loadedTools.names.size === known ? {} : { loaded: run.loadedTools.listSince(known) }
       const said = heard.length === 0 ? {} : { said: state.messages.places.slice(places) }
       const deferred = state.messages.deferred.length === 0 ? {} : { deferred: [...state.messages.deferred] }
       return { added, heard, turns, input, output, end: encodeEnd(end), ...summary, ...loaded, ...said, ...deferred }
@@ -104,11 +104,11 @@ const restoreAnswer = (
   const senders = heard.map((message) => ({ ...message, isPerson: message.key?.startsWith(backgroundKey) !== true }))
   const places = said ?? guessPlaces(added.content, senders, { at, epoch })
   const messages = state.messages.restoreReply(heard, places, deferred)
-  state.history = Ai.Prompt.concat(state.history, added)
-  for (const [id, text] of Ai.textsIn(added)) run.cutTexts.set(id, text)
-  for (const name of loaded) run.loadedTools.add(name)
-  if (summary !== undefined) run.model.summaries.latest = summary
-  Object.assign(state, { turns, input, output })
+  appendToHistory(state, added)
+  run.cutTexts.addAll(Ai.textsIn(added))
+  run.loadedTools.addAll(loaded)
+  run.model.summaries.adopt(summary)
+  restoreTotals(state, { turns, input, output })
   for (const message of messages) emitAndKeep(run, state, turns, { _tag: "Message", ...message })
   for (const delta of Ai.writtenIn(added)) emitAndKeep(run, state, turns, { _tag: "Text", delta })
   return decodeEnd(end, endFields(run, state))

@@ -42,5 +42,6 @@ export const suites: ReadonlyArray<Suite> = [
     files: tests("{core,node}", /\/(replay\/commands|shell\.strangers)/),
     subject: /^command:/
   },
+  { name: "order of effects", files: tests("{core,agent}", /\/test\/orderOf(Effects|Turn)\./), subject: /^order:/ },
   { name: "sweep", files: tests("{testing,proof}", /\/sweep/) }
 ]

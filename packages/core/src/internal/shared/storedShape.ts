@@ -1,0 +1,1 @@
+export type { Differences, Unchanged } from "../log/stored/shape.ts"

@@ -27,8 +27,9 @@ type KindOf<T, Keys = KindKey> = T extends unknown
   : never
 
 type MembersOfKind<T, Kind> = T extends unknown ? (Kind extends KindOf<T> ? T : never) : never
-type KeysOf<T> = T extends unknown ? Extract<keyof T, string> : never
-type FieldOf<T, Key> = T extends unknown ? (Key extends keyof T ? Exclude<T[Key], undefined> : never) : never
+/** JSON has only strings as keys, so a record by number equals one by string. */
+type KeysOf<T> = T extends unknown ? (number extends keyof T ? string : Extract<keyof T, string>) : never
+type FieldOf<T, Key> = T extends unknown ? Exclude<T[(string extends Key ? keyof T : Key) & keyof T], undefined> : never
 
 type IsSame<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false
 type IsAmong<T, Types> = Types extends [infer First, ...infer Rest]
@@ -48,16 +49,28 @@ type NameValues<Values, Path extends string> = Values extends unknown ? `${Path}
 type CompareValues<Live, Frozen, Path extends string> =
   Lost<NameValues<Exclude<Frozen, Live>, Path>> | Undeclared<NameValues<Exclude<Live, Frozen>, Path>>
 
+/** Members may share a declaration on one side only, so the field with their kind need not list the same kinds. */
+type NamesKind<T, Key, Kind> = Key extends KindKey[number]
+  ? Kind extends ""
+    ? false
+    : Kind extends FieldOf<T, Key>
+      ? true
+      : false
+  : false
+
 type CompareFields<
   Live,
   Frozen,
+  Kind,
   Path extends string,
   Outer extends List,
   Key = KeysOf<Live | Frozen>
 > = Key extends string
   ? Key extends KeysOf<Live>
     ? Key extends KeysOf<Frozen>
-      ? Compare<FieldOf<Live, Key>, FieldOf<Frozen, Key>, `${Path}.${Key}`, Outer>
+      ? NamesKind<Live, Key, Kind> | NamesKind<Frozen, Key, Kind> extends true
+        ? never
+        : Compare<FieldOf<Live, Key>, FieldOf<Frozen, Key>, `${Path}.${Key}`, Outer>
       : Undeclared<`${Path}.${Key}`>
     : Lost<`${Path}.${Key}`>
   : never
@@ -73,7 +86,7 @@ type CompareKinds<
 > = Kind extends string
   ? Kind extends KindOf<Live>
     ? Kind extends KindOf<Frozen>
-      ? CompareFields<MembersOfKind<Live, Kind>, MembersOfKind<Frozen, Kind>, NameKind<Path, Kind>, Outer>
+      ? CompareFields<MembersOfKind<Live, Kind>, MembersOfKind<Frozen, Kind>, Kind, NameKind<Path, Kind>, Outer>
       : Undeclared<NameKind<Path, Kind>>
     : Lost<NameKind<Path, Kind>>
   : never

@@ -26,16 +26,29 @@ import type * as Openings from "./log/stored/openings.ts"
 import type * as Rows from "./log/stored/rows.ts"
 import type { Differences, Unchanged } from "./log/stored/shape.ts"
 import type * as Ticks from "./log/stored/ticks.ts"
-import type { CommitFailure, Event, Note } from "./run/event.ts"
+import type { KnownEffect } from "./run/effects.ts"
+import type { CommitFailure, EffectFact, Event, Note } from "./run/event.ts"
 import type { StoredLook } from "./session/overlap.ts"
 
 /** Gives other types to some fields of each member. It adds no field, so a renamed one still differs from its frozen type. */
 type Replace<T, Fields> = T extends unknown ? { [K in keyof T]: K extends keyof Fields ? Fields[K] : T[K] } : never
 
-/** `encodeEvent` converts the ends of attempts and the errors of commits, and marks a value that it cannot store. */
+/** `encodeEffect` copies the whole object, so the log also gets the fields that a run has added to an effect. */
+type EncodedEffect = EffectFact & Partial<KnownEffect>
+
+/** `encodeEvent` converts these fields. */
+interface EncodedFields {
+  readonly end: SavedEnd
+  readonly failure: Replace<CommitFailure, { error: SavedError }>
+  readonly effect: EncodedEffect
+  readonly effects: ReadonlyArray<EncodedEffect>
+  readonly inside: ReadonlyArray<EncodedEffect>
+}
+
+/** `encodeEvent` also marks a value that it cannot store. */
 type EncodedEvent<E = Event | Note> = E extends { readonly type: "effect" }
-  ? Replace<E, { failure: Replace<CommitFailure, { error: SavedError }> }> & { readonly hasNoValue?: true }
-  : Replace<E, { end: SavedEnd }>
+  ? Replace<E, EncodedFields> & { readonly hasNoValue?: true }
+  : Replace<E, EncodedFields>
 
 /** `encodeOpening` stores the approvals beside the settings. */
 type EncodedOpening = Replace<SavedOpening, { settings: Omit<SavedOpening["settings"], "approvals"> }>

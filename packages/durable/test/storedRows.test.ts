@@ -1,0 +1,92 @@
+/**
+ * `golden/rows/0.11.0.json` has rows of the side tables as that release wrote them, with every name that the core's
+ * `log/stored/rows.ts` declares. Never rewrite it: users have such rows.
+ */
+import { SqliteClient } from "@effect/sql-sqlite-node"
+import { assert, describe, expect, it } from "@effect/vitest"
+import { Inbox } from "@toolscope/core"
+import { type OpenWorkRows, WorkKey } from "@toolscope/core/internal/shared/chats"
+import { type WriteIndex, WritesKey } from "@toolscope/core/internal/shared/inbox"
+import { quotaRowsOf } from "@toolscope/core/internal/shared/quotas"
+import * as Effect from "effect/Effect"
+import * as SqlClient from "effect/sql/SqlClient"
+import * as TestClock from "effect/testing/TestClock"
+import { readFileSync } from "node:fs"
+import { listUncovered, readFrozenTypes } from "../../core/test/golden/storedLogs.ts"
+import { SqlLog } from "../src/index.ts"
+
+type Table = "toolscope_inbox" | "toolscope_writes" | "toolscope_work" | "toolscope_quotas"
+
+const tables: Readonly<Record<Table, ReadonlyArray<Record<string, any>>>> = JSON.parse(
+  readFileSync(new URL("golden/rows/0.11.0.json", import.meta.url), "utf8")
+)
+const entries = tables.toolscope_inbox.map(({ body }) => JSON.parse(body))
+const inMemory = Effect.provide(SqliteClient.layer({ filename: ":memory:" }))
+
+const restore = Effect.fnUntraced(function* (table: Table) {
+  const sql = yield* SqlClient.SqlClient
+  const log = yield* SqlLog.make()
+  yield* quotaRowsOf(log)!.prepare
+  yield* sql`INSERT INTO ${sql(table)} ${sql.insert([...tables[table]])}`
+  return log
+})
+
+it("the frozen types of rows have a fixture for every kind and field", () => {
+  const names = readFrozenTypes()
+  names.find("InboxEntry", entries)
+  assert.deepStrictEqual([...names.undeclared], [], "users' logs have these names, so the frozen types must keep them")
+  // these tables have further columns, which only SQL reads
+  names.find(
+    "WriteRow",
+    tables.toolscope_writes.map((row) => ({ ...row, call: row["id"] }))
+  )
+  names.find("WorkRow", tables.toolscope_work)
+  names.find("QuotaRow", tables.toolscope_quotas)
+  // a reader derives `requestId` from the key
+  assert.deepStrictEqual(listUncovered(names, ["InboxEntry", "WriteRow", "WorkRow", "QuotaRow"]), [
+    "InboxEntry.requestId"
+  ])
+})
+
+describe("the rows of 0.11.0", () => {
+  for (const { isBeforeFinal: _, ...entry } of entries)
+    it.effect(`give the ${entry.kind} ${entry.id} of the inbox`, () =>
+      Effect.gen(function* () {
+        const log = yield* restore("toolscope_inbox")
+        // later, an entry would pass to a person or expire
+        yield* TestClock.setTime(entry.at)
+        const { items } = yield* Inbox.list(log, {
+          kinds: [entry.kind],
+          closed: "closed" in entry,
+          review: "review" in entry
+        })
+        expect(items.find(({ id }) => id === entry.id)).toMatchObject(entry)
+      }).pipe(inMemory)
+    )
+
+  it.effect("give the writes in doubt", () =>
+    Effect.gen(function* () {
+      const index: WriteIndex<unknown> = Reflect.get(yield* restore("toolscope_writes"), WritesKey)
+      const { hash, id } = tables.toolscope_writes[0]!
+      assert.deepStrictEqual(yield* index.open([hash], "other"), [
+        { session: "order", call: id, state: "troubled", seq: 1 }
+      ])
+    }).pipe(inMemory)
+  )
+
+  it.effect("give the work of a chat service", () =>
+    Effect.gen(function* () {
+      const openRows: OpenWorkRows = Reflect.get(yield* restore("toolscope_work"), WorkKey)
+      const { served, wanted } = tables.toolscope_work[0]!
+      const expected = { session: "order", holder: "holder", wanted, served, crashes: 0, failures: 0 }
+      assert.deepStrictEqual(yield* openRows("chat", "other").read("order"), expected)
+    }).pipe(inMemory)
+  )
+
+  it.effect("give the amounts of a quota", () =>
+    Effect.gen(function* () {
+      const rows = yield* quotaRowsOf(yield* restore("toolscope_quotas"))!.read(["ada"])
+      expect(rows).toMatchObject([{ id: "ada", unit: "usd", used: 0.5, reserved: 0.25 }])
+    }).pipe(inMemory)
+  )
+})

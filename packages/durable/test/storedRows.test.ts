@@ -27,7 +27,7 @@ const restore = Effect.fnUntraced(function* (table: Table) {
   const sql = yield* SqlClient.SqlClient
   const log = yield* SqlLog.make()
   yield* quotaRowsOf(log)!.prepare
-  yield* sql`INSERT INTO ${sql(table)} ${sql.insert([...tables[table]])}`
+  for (const row of tables[table]) yield* sql`INSERT INTO ${sql(table)} ${sql.insert(row)}`
   return log
 })
 

@@ -7,7 +7,7 @@ import { packedName } from "@toolscope/core/internal/shared/chats"
 import type * as Schema from "effect/Schema"
 
 /** Events that follow each other from the cursor `from` on, and differ only in their `delta`. */
-type Series = {
+export type Series = {
   readonly from: number
   readonly by?: string
   readonly event: Schema.JsonObject

@@ -35,9 +35,11 @@ type Show<Key extends string> = string extends Key ? "*" : Key
 
 type PathsOfEvents<T> = T extends { readonly type: infer Kind extends string } ? Paths<T, `Event(${Kind})`> : never
 
-type Mismatches<InType extends string, InSchema extends string> =
-  | `${Exclude<InType, InSchema>} is in the type of Format, but not in its schema, which would drop it: add it to the schema`
-  | `${Exclude<InSchema, InType>} is in the schema, but not in its type: add it to the type in Format`
+/** The condition makes the compiler print the sentences, and not every path of both arguments. */
+type Mismatches<InType extends string, InSchema extends string> = [InType | InSchema] extends [never]
+  ? never
+  : | `${Exclude<InType, InSchema>} is in the type of Format, but not in its schema, which would drop it: add it to the schema`
+    | `${Exclude<InSchema, InType>} is in the schema, but not in its type: add it to the type in Format`
 
 /** Fails to compile if there are mismatches, and the compiler's error quotes them. */
 type None<Found extends never> = Found

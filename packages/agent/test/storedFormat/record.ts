@@ -1,6 +1,6 @@
 /**
- * The programs that wrote the fixtures in `golden/0.11.0`, each into an SQLite file. `written.test.ts` runs them.
- * To store a new name, add a program, and record it under the new release. Never record an existing fixture again.
+ * The programs that wrote the fixtures in `golden/RELEASE`, each into an SQLite file. `written.test.ts` runs them, and records a missing fixture.
+ * To store a new name, add a program under the new release, and its replay to `replay.test.ts`. Never record an existing fixture again.
  */
 import { Agent, type Chat, ScriptedModel } from "@toolscope/agent"
 import { Log, Session, type Tool } from "@toolscope/core"
@@ -198,7 +198,7 @@ const packed: Recorder = Effect.fnUntraced(function* (file) {
   yield* say(chat, "Prices?")
 })
 
-export const recorders = {
-  ...{ questions, turns, edits, background, ends, remedies },
-  ...{ beforeTurn, blindStop, givenUp, handovers, packed }
+/** By the release that wrote their fixtures. */
+export const recorders: Record<string, Record<string, Recorder>> = {
+  "0.11.0": { questions, turns, edits, background, ends, remedies, beforeTurn, blindStop, givenUp, handovers, packed }
 }

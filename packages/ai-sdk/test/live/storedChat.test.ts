@@ -27,6 +27,7 @@ const call = (toolName: string, input = "{}") => [
 const noting = tool({
   inputSchema: z.object({}),
   execute: (_, options) => (writerOf(options).write({ type: "data-note", data: "noted" }), "noted"),
+  // oxlint-disable-next-line typescript/no-deprecated -- only other members of this union are deprecated
   toModelOutput: ({ output }) => ({ type: "content", value: [{ type: "text", text: output }] })
 })
 
@@ -73,8 +74,8 @@ const record = async (golden: string): Promise<void> => {
     log,
     model,
     tools,
-    settings: { slow: { background: true } } as never,
-    prepareStep: () => ({ activeTools: ["note", "slow", "search"] }) as never,
+    settings: { slow: { background: true } },
+    prepareStep: () => ({ activeTools: ["note", "slow", "search"] }),
     stopWhen: ({ steps }) => steps.at(-1)!.toolCalls.some(({ toolName }) => toolName === "note")
   })
   await app.chats.import("7", imported, { owner: "ada" })

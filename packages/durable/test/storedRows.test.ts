@@ -5,9 +5,7 @@
 import { SqliteClient } from "@effect/sql-sqlite-node"
 import { assert, describe, expect, it } from "@effect/vitest"
 import { Inbox } from "@toolscope/core"
-import { type OpenWorkRows, WorkKey } from "@toolscope/core/internal/shared/chats"
-import { type WriteIndex, WritesKey } from "@toolscope/core/internal/shared/inbox"
-import { quotaRowsOf } from "@toolscope/core/internal/shared/quotas"
+import { capabilitiesOf, quotaRowsOf, WorkKey, WritesKey } from "@toolscope/core/internal/shared/capabilities"
 import * as Effect from "effect/Effect"
 import * as SqlClient from "effect/sql/SqlClient"
 import * as TestClock from "effect/testing/TestClock"
@@ -66,7 +64,7 @@ describe("the rows of 0.11.0", () => {
 
   it.effect("give the writes in doubt", () =>
     Effect.gen(function* () {
-      const index: WriteIndex<unknown> = Reflect.get(yield* restore("toolscope_writes"), WritesKey)
+      const index = capabilitiesOf(yield* restore("toolscope_writes"))[WritesKey]!
       const { hash, id } = tables.toolscope_writes[0]!
       assert.deepStrictEqual(yield* index.open([hash], "other"), [
         { session: "order", call: id, state: "troubled", seq: 1 }
@@ -76,7 +74,7 @@ describe("the rows of 0.11.0", () => {
 
   it.effect("give the work of a chat service", () =>
     Effect.gen(function* () {
-      const openRows: OpenWorkRows = Reflect.get(yield* restore("toolscope_work"), WorkKey)
+      const openRows = capabilitiesOf(yield* restore("toolscope_work"))[WorkKey]!
       const { served, wanted } = tables.toolscope_work[0]!
       const expected = { session: "order", holder: "holder", wanted, served, crashes: 0, failures: 0 }
       assert.deepStrictEqual(yield* openRows("chat", "other").read("order"), expected)

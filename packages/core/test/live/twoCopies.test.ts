@@ -4,28 +4,37 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import * as Core from "@toolscope/core"
+import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import { cpSync, mkdtempSync, rmSync, symlinkSync } from "node:fs"
+import * as Schema from "effect/Schema"
+import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { fileURLToPath, pathToFileURL } from "node:url"
+import { layout } from "../../src/internal/engine/state/layout.ts"
 
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url))
 
-/** Installs a second copy of the package beside the same Effect. */
-const otherCopy = Effect.acquireRelease(
-  Effect.promise(async () => {
-    const folder = mkdtempSync(join(tmpdir(), "toolscope-core-"))
-    cpSync(here("../../src"), join(folder, "src"), { recursive: true })
-    symlinkSync(here("../../../../node_modules"), join(folder, "node_modules"))
-    const other = (await import(pathToFileURL(join(folder, "src/index.ts")).href)) as typeof Core
-    return { folder, other }
-  }),
-  ({ folder }) =>
-    Effect.sync(() => {
-      rmSync(folder, { recursive: true, force: true })
-    })
-)
+/** Installs a second copy of the package beside the same Effect. With another layout, that copy stands for another version. */
+const install = (itsLayout: string) =>
+  Effect.acquireRelease(
+    Effect.promise(async () => {
+      const folder = mkdtempSync(join(tmpdir(), "toolscope-core-"))
+      cpSync(here("../../src"), join(folder, "src"), { recursive: true })
+      const file = join(folder, "src/internal/engine/state/layout.ts")
+      writeFileSync(file, readFileSync(file, "utf8").replace(`"${layout}"`, `"${itsLayout}"`))
+      symlinkSync(here("../../../../node_modules"), join(folder, "node_modules"))
+      const other = (await import(pathToFileURL(join(folder, "src/index.ts")).href)) as typeof Core
+      return { folder, other }
+    }),
+    ({ folder }) =>
+      Effect.sync(() => {
+        rmSync(folder, { recursive: true, force: true })
+      })
+  )
+
+const otherCopy = install(layout)
 
 describe("a tool from another copy of the package", () => {
   it.live("runs and fails like a tool from this copy", () =>
@@ -81,6 +90,93 @@ describe("a tool from another copy of the package", () => {
       assert.strictEqual(paid, 0)
       // nothing is lost without a log, or without a list of inner calls
       assert.strictEqual(yield* Core.Fanout.run(Core.Plan.call(plain, {})), 1)
+    })
+  )
+})
+
+type Version = typeof Core
+type Program = Effect.Effect<unknown, unknown>
+
+const twoCopies = "two copies of @toolscope/core: install one version"
+
+const assertRefused = (program: Program, name: string) =>
+  Effect.map(Effect.exit(program), (exit) =>
+    assert.include(exit._tag === "Failure" ? Cause.pretty(exit.cause) : "no failure", twoCopies, name)
+  )
+
+const inHandler = ({ Contract, Fanout, Plan }: Version, code: Program): Program =>
+  Fanout.run(Plan.effect(code, Contract.readOnly))
+
+const inJob = ({ Log, Session }: Version, code: Program): Program => Session.run(code, { id: "s", log: Log.memory() })
+
+/** Each kind of private state that may surround a fiber. */
+const surroundings: Record<string, (version: Version, code: Program) => Program> = {
+  "a handler": inHandler,
+  "a commit": ({ Commit, Contract, Fanout, Plan }, code) =>
+    Fanout.run(Plan.effect(Commit.run(code), Contract.make({ effect: "additive", commit: "marked" }))),
+  "a job": inJob,
+  "a handler of a job": (version, code) => inJob(version, inHandler(version, code)),
+  "an atomic scope": ({ Fanout }, code) => Fanout.atomic(code)
+}
+
+/** Each way to begin work. */
+const entries: Record<string, (version: Version, code: Program) => Program> = {
+  "a fan-out": inHandler,
+  "a session": ({ Session }, code) => Effect.scoped(Effect.andThen(Session.make(), code)),
+  "a job": inJob
+}
+
+describe("another version of the package", () => {
+  it("has another layout, because the layout is named after the minor release", () => {
+    const { version } = JSON.parse(readFileSync(here("../../package.json"), "utf8")) as { version: string }
+    assert.strictEqual(layout, version.split(".", 2).join("."))
+  })
+
+  it.live("begins nothing inside this one, but runs beside it and lends it tools", () =>
+    Effect.gen(function* () {
+      const { other } = yield* install("another")
+      let acts = 0
+      const act = Effect.sync(() => ++acts)
+      for (const [outer, surround] of Object.entries(surroundings))
+        for (const [inner, begin] of Object.entries(entries))
+          yield* assertRefused(surround(Core, begin(other, act)), `${inner} in ${outer}`)
+      yield* assertRefused(inJob(Core, other.Session.step("s", act, { success: Schema.Number })), "a step")
+      yield* assertRefused(inJob(Core, inHandler(Core, other.Session.pause(1))), "a pause")
+      assert.strictEqual(acts, 0)
+
+      const sideBySide = [Core, other].map((version) => inJob(version, inHandler(version, act)))
+      yield* Effect.all(sideBySide, { concurrency: 2 })
+      assert.strictEqual(acts, 2)
+
+      const contract = other.Contract.make({ effect: "additive", commit: "marked" })
+      const pay = other.Tool.make("pay", { contract, handler: () => other.Commit.run(act) })
+      assert.strictEqual(yield* inJob(Core, Core.Fanout.run(Core.Plan.call(pay, {}))), 3)
+    })
+  )
+})
+
+describe("a release that checks no layout, as all up to 0.11", () => {
+  const keyOf = (name: string) => Context.Reference<any>(`@toolscope/core/${name}`, { defaultValue: () => undefined })
+
+  it.live("is refused when it looks for the engine around its fan-out", () =>
+    Effect.gen(function* () {
+      const findEngine = Effect.withFiber((fiber) =>
+        Effect.succeed(fiber.getRef(keyOf("Attempt"))?.live.engine ?? fiber.getRef(keyOf("Program"))?.places.hasEnded)
+      )
+      for (const [outer, surround] of Object.entries(surroundings))
+        yield* assertRefused(surround(Core, findEngine), outer)
+    })
+  )
+
+  it.live("gets nothing of ours inside its handlers, jobs, atomic scopes and limits", () =>
+    Effect.gen(function* () {
+      const states = { Attempt: { live: {} }, Program: {}, "internal/Atomic": {}, Enclosures: [{}] }
+      for (const [name, state] of Object.entries(states))
+        for (const [inner, begin] of Object.entries(entries))
+          yield* assertRefused(
+            Effect.provideService(begin(Core, Effect.void), keyOf(name), state),
+            `${inner} in ${name}`
+          )
     })
   )
 })

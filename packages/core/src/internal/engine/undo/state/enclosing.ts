@@ -4,10 +4,9 @@
  */
 import * as Context from "effect/Context"
 
-export const CurrentAtomic: Context.Reference<object | undefined> = Context.Reference<object | undefined>(
-  "@toolscope/core/internal/Atomic",
-  { defaultValue: () => undefined }
-)
+export const CurrentAtomic: Context.Reference<{ readonly layout?: string } | undefined> = Context.Reference<
+  { readonly layout?: string } | undefined
+>("@toolscope/core/internal/Atomic", { defaultValue: () => undefined })
 
 export const outsideAtomic = (services: Context.Context<never>): Context.Context<never> =>
   Context.get(services, CurrentAtomic) === undefined ? services : Context.add(services, CurrentAtomic, undefined)

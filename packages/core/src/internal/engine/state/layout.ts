@@ -1,0 +1,59 @@
+/**
+ * Keeps two versions of this package in one process away from each other's private state. Both use the same context keys, so
+ * each finds the attempts, jobs and scopes of the other.
+ *
+ * - **Equal layouts share.** Two copies of one version read each other's state. So keys are strings or registered symbols.
+ * - **Other layouts are refused.** A fan-out, session or job never begins inside the state of another layout. Ignoring that state
+ *   would lose its approvals, budgets and undos. `steps/otherVersion.ts` finds it.
+ * - **Older releases trip.** Releases up to 0.11 check no layout. Where they expect private state, they find `sealed`.
+ */
+import * as Context from "effect/Context"
+import type * as Fiber from "effect/Fiber"
+
+/** Names the shape of `LiveRun`, `Job` and all that they hold. Every minor release may change that shape, so it changes this name. */
+export const layout: string = "0.12"
+
+/** The key under which an `AttemptView` holds its private state. */
+export const callerKey: unique symbol = Symbol.for(`@toolscope/core/Attempt/${layout}`)
+
+export const twoCopies =
+  "this plan and the call around it use two copies of @toolscope/core: install one version (see npm ls @toolscope/core), and bundle all @toolscope packages or none"
+
+export const refuseOtherVersion = (): never => {
+  throw new Error(twoCopies)
+}
+
+/** Throws when any member is read ("Older releases trip"). */
+export const sealed: object = new Proxy({}, { get: refuseOtherVersion })
+
+/** An older release takes this for a job, whose members it reads before it begins any fan-out, session or job. */
+class Mark {
+  readonly layout = layout
+
+  get engine(): object {
+    return sealed
+  }
+  get places(): object {
+    return sealed
+  }
+  get session(): object {
+    return sealed
+  }
+}
+
+/** Releases up to 0.11 keep their job under this key, and that job has no `layout`. */
+const CurrentMark = Context.Reference<{ readonly layout?: string } | undefined>("@toolscope/core/Program", {
+  defaultValue: () => undefined
+})
+
+const mark = new Mark()
+
+/** Tells other versions that these services hold private state: a job, an atomic scope, or the limits of an agent. */
+export const withLayoutMark = <R>(services: Context.Context<R>): Context.Context<R> =>
+  Context.add(services, CurrentMark, mark)
+
+export const hasOtherLayout = (state: { readonly layout?: string } | undefined): boolean =>
+  state !== undefined && state.layout !== layout
+
+/** Whether another version has marked the services of this fiber. The job of an older release counts as its mark. */
+export const hasOtherMark = (fiber: Fiber.Fiber<unknown, unknown>): boolean => hasOtherLayout(fiber.getRef(CurrentMark))

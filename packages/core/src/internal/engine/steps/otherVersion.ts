@@ -1,0 +1,19 @@
+/** Finds the private state of another version of this package around a fiber. `state/layout.ts` has the rules. */
+import type * as Fiber from "effect/Fiber"
+import { Current } from "../../../Attempt.ts"
+import { PlanError } from "../../../PlanError.ts"
+import { Enclosures } from "../limits/enclosure.ts"
+import { callerKey, hasOtherLayout, hasOtherMark, twoCopies } from "../state/layout.ts"
+import { CurrentAtomic } from "../undo/state/enclosing.ts"
+
+/** Whether this fiber runs in a handler, a job, an atomic scope or an `Agent.withLimits` of another version. */
+export const isInOtherVersion = (fiber: Fiber.Fiber<unknown, unknown>): boolean => {
+  const attempt = fiber.getRef(Current)
+  const isInOtherHandler = attempt !== undefined && !(callerKey in attempt) && "live" in attempt
+  if (isInOtherHandler || hasOtherMark(fiber)) return true
+  // older releases leave no mark for these two
+  return hasOtherLayout(fiber.getRef(CurrentAtomic)) || fiber.getRef(Enclosures).some(hasOtherLayout)
+}
+
+export const otherVersionError = (): PlanError =>
+  new PlanError({ faults: [{ pointer: "", _tag: "BadSetting", message: twoCopies }] })

@@ -12,7 +12,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync }
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { fileURLToPath, pathToFileURL } from "node:url"
-import { layout } from "../../src/internal/engine/state/layout.ts"
+import { layout } from "../../src/internal/data/layout.ts"
 
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url))
 
@@ -22,7 +22,7 @@ const install = (itsLayout: string) =>
     Effect.promise(async () => {
       const folder = mkdtempSync(join(tmpdir(), "toolscope-core-"))
       cpSync(here("../../src"), join(folder, "src"), { recursive: true })
-      const file = join(folder, "src/internal/engine/state/layout.ts")
+      const file = join(folder, "src/internal/data/layout.ts")
       writeFileSync(file, readFileSync(file, "utf8").replace(`"${layout}"`, `"${itsLayout}"`))
       symlinkSync(here("../../../../node_modules"), join(folder, "node_modules"))
       const other = (await import(pathToFileURL(join(folder, "src/index.ts")).href)) as typeof Core
@@ -123,7 +123,8 @@ const surroundings: Record<string, (version: Version, code: Program) => Program>
 const entries: Record<string, (version: Version, code: Program) => Program> = {
   "a fan-out": inHandler,
   "a session": ({ Session }, code) => Effect.scoped(Effect.andThen(Session.make(), code)),
-  "a job": inJob
+  "a job": inJob,
+  "an atomic scope": ({ Fanout }, code) => Fanout.atomic(code)
 }
 
 describe("another version of the package", () => {
@@ -179,4 +180,9 @@ describe("a release that checks no layout, as all up to 0.11", () => {
           )
     })
   )
+
+  it.live("cannot pass the watcher of its agent to our fan-out", () => {
+    const options = { runId: "turn", [Symbol.for("@toolscope/core/guard")]: {} }
+    return assertRefused(Core.Fanout.run(Core.Plan.effect(Effect.void, Core.Contract.readOnly), options), "a turn")
+  })
 })

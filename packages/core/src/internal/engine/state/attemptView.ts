@@ -1,10 +1,10 @@
 /**
  * The object that a handler finds in `Attempt.Current`. The handler may use another version of this package, so the view shows only
- * what all versions agree on: the members of `Running`, and `own`. `layout.ts` has the rules.
+ * what all versions agree on: the members of `Running`, and `own`. `data/layout.ts` has the rules.
  */
 import type { Attempt as PublicAttempt } from "../../../Attempt.ts"
 import type { Running } from "../../tool/running.ts"
-import { callerKey, sealed } from "./layout.ts"
+import { callerKey, sealed } from "../../data/layout.ts"
 
 /** The members of the engine's attempt that tools of other versions use. Never rename them. */
 export interface StableAttempt {

@@ -4,7 +4,7 @@
  *
  * - **Equal layouts share.** Two copies of one version read each other's state. So keys are strings or registered symbols.
  * - **Other layouts are refused.** A fan-out, session or job never begins inside the state of another layout. Ignoring that state
- *   would lose its approvals, budgets and undos. `steps/otherVersion.ts` finds it.
+ *   would lose its approvals, budgets and undos. `engine/steps/otherVersion.ts` finds it.
  * - **Older releases trip.** Releases up to 0.11 check no layout. Where they expect private state, they find `sealed`.
  */
 import * as Context from "effect/Context"
@@ -48,7 +48,7 @@ const CurrentMark = Context.Reference<{ readonly layout?: string } | undefined>(
 
 const mark = new Mark()
 
-/** Tells other versions that these services hold private state: a job, an atomic scope, or the limits of an agent. */
+/** Tells other versions that these services hold private state: a job, an atomic scope, or the turn or limits of an agent. */
 export const withLayoutMark = <R>(services: Context.Context<R>): Context.Context<R> =>
   Context.add(services, CurrentMark, mark)
 

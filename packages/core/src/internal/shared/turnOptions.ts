@@ -26,3 +26,6 @@ export type WithHeadStarts = HeadStartOptions<Caller>
 
 // a service, not an option: lets the loop follow and stop single calls at any depth
 export { type BegunAttempt, CallHooks, type OpenRun } from "../engine/agents/state/callHooks.ts"
+
+// makes a session of another version refuse the turn, whose watcher it could not read
+export { withLayoutMark } from "../data/layout.ts"

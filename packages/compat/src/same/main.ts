@@ -1,0 +1,79 @@
+/**
+ * `npm run compat:same [-- COMMIT [VITEST-ARGUMENT…]]`: compares what the quick tests do in the working tree and in a commit,
+ * by default the last release. Fails for each difference, unless the commit is that release and `changes.ts` gives a reason.
+ */
+import { mkdtempSync, realpathSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { parseCLI } from "vitest/node"
+import { here } from "../checkout.ts"
+import { lastRelease } from "../releasedTests/changes.ts"
+import { changes } from "./changes.ts"
+import { type Compared, compareFile } from "./compare.ts"
+import { isRecorded, listRecordedFiles, readRecordings } from "./recorder/recordings.ts"
+import { listUnexplained, makeReport } from "./report.ts"
+import { findCache, layOutCommit, listFilesOf, recordTests, resolveCommit } from "./trees.ts"
+
+const given = process.argv.slice(2)
+const namesCommit = given[0]?.startsWith("-") === false
+const commit = resolveCommit(namesCommit ? given[0]! : lastRelease.commit)
+const accepted = commit === lastRelease.commit ? changes : []
+
+const forVitest = given.slice(namesCommit ? 1 : 0)
+const { filter: paths } = parseCLI(["vitest", "run", ...forVitest])
+const workers = forVitest.find((arg) => arg.startsWith("--maxWorkers=")) ?? "--maxWorkers=100%"
+const options = forVitest.filter((arg) => arg !== workers && !paths.includes(arg))
+
+const scratch = realpathSync(mkdtempSync(join(tmpdir(), "toolscope-same-")))
+const recordedBefore = findCache(commit, options)
+const recordedAfter = join(scratch, "recordings")
+const brokenFiles = new Set<string>()
+
+const record = (name: string, tree: string, recordings: string, args: ReadonlyArray<string>): void => {
+  for (const { file, message } of recordTests(tree, recordings, join(scratch, "results.json"), [...args, ...options]))
+    brokenFiles.add(`FAIL ${file} cannot run in ${name}: ${message.split("\n", 1)[0]}`)
+}
+
+const recordWorkingTree = (args: ReadonlyArray<string>): void => record("the working tree", here, recordedAfter, args)
+
+const recordCommit = (args: ReadonlyArray<string>): void => {
+  const tree = join(scratch, "tree")
+  layOutCommit(tree, commit)
+  record(commit.slice(0, 8), tree, recordedBefore, args)
+}
+
+const compareFiles = (files: ReadonlyArray<string>): ReadonlyArray<Compared> =>
+  files.flatMap((file) => compareFile(file, readRecordings(recordedBefore, file), readRecordings(recordedAfter, file)))
+
+/** A test with two possible traces may differ by chance in several runs, so a few files get more reruns. Many would take too long. */
+const countReruns = (files: number): number => (files <= 10 ? 3 : 1)
+
+/** Runs the files that differ again in both trees, to tell a change from a test that varies by itself. */
+const confirmDifferences = (compared: ReadonlyArray<Compared>, reruns = 0): ReadonlyArray<Compared> => {
+  const files = [...new Set(listUnexplained(compared, accepted).map(({ file }) => file))]
+  if (files.length === 0 || reruns >= countReruns(files.length)) return compared
+  console.log(`running the files that differ again, in both trees: ${files.length}`)
+  // with one worker, each file follows the same files in both trees
+  recordCommit([...files, "--maxWorkers=1"])
+  recordWorkingTree([...files, "--maxWorkers=1"])
+  const settled = compared.filter(({ file }) => !files.includes(file))
+  return confirmDifferences([...settled, ...compareFiles(files)], reruns + 1)
+}
+
+try {
+  console.log("recording the working tree")
+  recordWorkingTree([...paths, workers])
+  const files = listRecordedFiles(recordedAfter)
+  const ofCommit = listFilesOf(commit)
+  const uncached = files.filter((file) => ofCommit.has(file) && !isRecorded(recordedBefore, file))
+  if (uncached.length > 0) {
+    console.log(`recording the files of ${commit.slice(0, 8)} that the cache lacks: ${uncached.length}`)
+    recordCommit([...uncached, workers])
+  }
+  const isFiltered = paths.length + options.length > 0
+  const { hasFailed, lines } = makeReport(confirmDifferences(compareFiles(files)), accepted, isFiltered)
+  for (const line of [...brokenFiles, ...lines]) console.log(line)
+  if (hasFailed || brokenFiles.size > 0) process.exitCode = 1
+} finally {
+  rmSync(scratch, { recursive: true, force: true })
+}

@@ -1,0 +1,66 @@
+/**
+ * Turns what a hook has seen into JSON, without the parts that depend on the machine or on the layout of the source. Pure.
+ */
+import type { Kind, Trace } from "./recordings.ts"
+
+/** Taken before a hook replaces it. */
+const { stringify } = JSON
+
+const sortKeys = (value: object): object =>
+  Object.fromEntries(Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1)))
+
+/** A model reads the keys of a schema or a result in order. In a tick or an event, their order means nothing. */
+export const serialize = (kind: Kind, seen: object): string => {
+  const keepsOrder = kind.endsWith("request")
+  const replace = (_: string, value: unknown): unknown => {
+    if (typeof value === "bigint") return `${value}n`
+    if (typeof value !== "object" || value === null || Array.isArray(value)) return value
+    if (value instanceof Map || value instanceof Set) return [...value]
+    if (value instanceof Uint8Array) return Buffer.from(value).toString("base64")
+    if (value instanceof Error) return { name: value.name, message: value.message }
+    return keepsOrder ? value : sortKeys(value)
+  }
+  try {
+    return stringify(keepsOrder ? sortKeys(seen) : seen, replace)
+  } catch {
+    // a test may pass a circular value, or one whose getter throws, and the hook must not fail that test
+    return '"not JSON"'
+  }
+}
+
+export interface Machine {
+  /** The tree whose tests run. */
+  readonly root: string
+  readonly temporaryFolder: string
+}
+
+/** In JSON, and in JSON that is nested in a string. */
+const stackFrames = /\\+n\s+at (?:[^"\\]|\\+[^n"\\])*/g
+const sourceFiles = /(?:file:\/\/)?<root>\/packages\/[\w-]+\/src\/[\w./-]+(?::\d+)*/g
+const positions = /(?<=\.[cm]?[jt]s):\d+:\d+/g
+const temporaryNames = /(<tmp>\/[\w.-]*)[A-Za-z\d]{6}(?![\w.-])/g
+const ports = /(?<=(?:localhost|127\.0\.0\.1):)\d{5}/g
+const processIds = /("pid\\*":)\d+/g
+const randomIds = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|(?<=[a-z]_)[\da-v]{16}(?![\da-z])/g
+
+/** Numbers the random ids by their first use, so that a trace still shows which of them are equal. */
+export const normalize = (trace: Trace, { root, temporaryFolder }: Machine): Trace => {
+  const numbers = new Map<string, number>()
+  const numberId = (id: string): string => {
+    if (!numbers.has(id)) numbers.set(id, numbers.size + 1)
+    return `<id ${numbers.get(id)}>`
+  }
+  return trace.map(([kind, json]) => [
+    kind,
+    json
+      .replace(stackFrames, "")
+      .replaceAll(root, "<root>")
+      .replaceAll(temporaryFolder, "<tmp>")
+      .replace(sourceFiles, "<source>")
+      .replace(positions, "")
+      .replace(temporaryNames, "$1<random>")
+      .replace(ports, "<port>")
+      .replace(processIds, "$1<pid>")
+      .replace(randomIds, numberId)
+  ])
+}

@@ -1,0 +1,108 @@
+/**
+ * Judges a comparison by the changes that we have accepted, and words the result. Pure.
+ */
+import type { Compared, Difference } from "./compare.ts"
+import { type Entry, type Kind, kinds } from "./recorder/recordings.ts"
+
+export interface Change {
+  /** `test` means that the test itself has changed. */
+  readonly reason: "reworded" | "corrected" | "default" | "test"
+  readonly what: string
+  /** By file below `packages/`: a part of the name of each test that differs for it. */
+  readonly tests: Readonly<Record<string, ReadonlyArray<string>>>
+}
+
+interface Listed {
+  readonly file: string
+  readonly name: string
+}
+
+const listTests = (changes: ReadonlyArray<Change>): ReadonlyArray<Listed> =>
+  changes.flatMap(({ tests }) =>
+    Object.entries(tests).flatMap(([file, names]) => names.map((name) => ({ file: `packages/${file}`, name })))
+  )
+
+const matches = ({ file, name }: Listed, one: Compared): boolean => one.file === file && one.test.includes(name)
+
+export const listUnexplained = (
+  compared: ReadonlyArray<Compared>,
+  changes: ReadonlyArray<Change>
+): ReadonlyArray<Compared> => {
+  const listed = listTests(changes)
+  return compared.filter((one) => one.verdict._tag === "differs" && !listed.some((each) => matches(each, one)))
+}
+
+const shownBefore = 100
+const shownAfter = 140
+
+const excerpt = (entry: Entry | undefined, position: number): string => {
+  if (entry === undefined) return "nothing more"
+  const [kind, json] = entry
+  const start = Math.max(0, position - shownBefore)
+  const end = position + shownAfter
+  const type = kind.endsWith("event") ? nameEvent(json) : ""
+  return `${kind}${type} ${start > 0 ? "…" : ""}${json.slice(start, end)}${end < json.length ? "…" : ""}`
+}
+
+const nameEvent = (json: string): string => {
+  const name = /^\{"_tag":"(\w+)"/.exec(json) ?? /"toolscope":1,.*"type":"(\w+\.\w+)"/.exec(json)
+  return name === null ? "" : ` (${name[1]})`
+}
+
+/** Shows both entries around the first character that differs. */
+export const describeDifference = ({ after, before, index }: Difference): string => {
+  const old = before?.[1] ?? ""
+  let position = 0
+  while (position < old.length && old[position] === after?.[1][position]) position++
+  return `  entry ${index + 1}\n  - ${excerpt(before, position)}\n  + ${excerpt(after, position)}`
+}
+
+const countEntries = (compared: ReadonlyArray<Compared>): Readonly<Record<Kind, number>> => {
+  const counts = Object.fromEntries(kinds.map((kind) => [kind, 0])) as Record<Kind, number>
+  for (const { verdict } of compared)
+    for (const [kind] of "trace" in verdict ? verdict.trace : []) if (kind !== "failure") counts[kind]++
+  return counts
+}
+
+export interface Report {
+  readonly lines: ReadonlyArray<string>
+  readonly hasFailed: boolean
+}
+
+/** A filter may leave out the listed tests, and all tests that reach a hook, so those checks need an unfiltered run. */
+export const makeReport = (
+  compared: ReadonlyArray<Compared>,
+  changes: ReadonlyArray<Change>,
+  isFiltered: boolean
+): Report => {
+  const select = (tag: Compared["verdict"]["_tag"]): ReadonlyArray<Compared> =>
+    compared.filter(({ verdict }) => verdict._tag === tag)
+  const unexplained = listUnexplained(compared, changes)
+  const counts = countEntries(compared)
+  const blind = kinds.filter((kind) => counts[kind] === 0)
+  const mayDiffer = [...select("differs"), ...select("varies")]
+  const stale = listTests(changes).filter((listed) => !mayDiffer.some((one) => matches(listed, one)))
+  const failures = [
+    ...unexplained.flatMap(({ file, test, verdict }) =>
+      verdict._tag === "differs" ? [`DIFFERS ${file} > ${test}\n${describeDifference(verdict.difference)}`] : []
+    ),
+    ...(isFiltered ? [] : stale).map(
+      ({ file, name }) => `FAIL changes.ts lists ${file} > ${name}, which does not differ`
+    ),
+    ...(isFiltered && blind.length < kinds.length ? [] : blind).map(
+      (kind) => `FAIL no ${kind} was compared: choose tests that make one, or repair its hook in recorder/hooks.ts`
+    )
+  ]
+  const same = select("same")
+  const empty = same.filter(({ verdict }) => "trace" in verdict && verdict.trace.length === 0)
+  const failing = same.filter(({ verdict }) => "trace" in verdict && verdict.trace.at(-1)?.[0] === "failure")
+  const lines = [
+    ...select("varies").map(({ file, test }) => `varies: ${file} > ${test}`),
+    ...failing.map(({ file, test }) => `fails in both, while recorded: ${file} > ${test}`),
+    ...failures,
+    `compared: ${kinds.map((kind) => `${counts[kind]} ${kind}s`).join(", ")}`,
+    `tests: ${unexplained.length} differ, ${select("differs").length - unexplained.length} differ as listed, ${same.length - empty.length} are the same`,
+    `left out: ${select("varies").length} vary by themselves, ${select("unmatched").length} are in one commit only, ${empty.length} record nothing`
+  ]
+  return { lines, hasFailed: failures.length > 0 }
+}

@@ -34,19 +34,15 @@ type Fields = Readonly<Record<string, unknown>>
 
 const isTick = ({ parts, seq }: Fields): boolean => typeof seq === "number" && Array.isArray(parts)
 
-const isProviderBody = ({ input, messages, model }: Fields): boolean =>
-  typeof model === "string" && Array.isArray(messages ?? input)
-
-/** The logs store a tick as JSON, and the clients of providers send JSON. */
-const watchJson = (): void => {
+/** Each of our logs stores a tick as JSON. */
+const watchTicks = (): void => {
   const { stringify } = JSON
   JSON.stringify = (...args: [value: unknown]): string => {
     const text = stringify(...args)
     // reads the text, because a second look at the value would run its getters again
-    const mayMatch = typeof text === "string" && text.startsWith("{") && /"(?:parts|model)":/.test(text)
-    const fields = mayMatch ? (JSON.parse(text) as Fields) : {}
+    const mayBeTick = typeof text === "string" && text.startsWith("{") && text.includes('"parts":')
+    const fields = mayBeTick ? (JSON.parse(text) as Fields) : {}
     if (isTick(fields)) record("tick", fields)
-    else if (isProviderBody(fields)) record("HTTP request", fields)
     return text
   }
 }
@@ -55,7 +51,7 @@ const watchJson = (): void => {
 const recorderKey = "@toolscope/compat/recordRequest"
 const recorder = `globalThis[Symbol.for("${recorderKey}")]`
 
-/** Each records a request as the provider, or the mock that replaces it, receives it. */
+/** Each records a request as a provider of `effect/ai`, or a mock model of the AI SDK, receives it. */
 const rewrites: ReadonlyArray<readonly [module: RegExp, from: RegExp, to: string]> = [
   [
     /\/node_modules\/effect\/dist\/ai\/LanguageModel\.js$/,
@@ -65,11 +61,6 @@ const rewrites: ReadonlyArray<readonly [module: RegExp, from: RegExp, to: string
   [
     /\/node_modules\/ai\/dist\/test[^.]*\.js$/,
     /this\.(doGenerate|doStream) = async \(options\) => \{/g,
-    `$& ${recorder}.ofAiSdk("$1", options);`
-  ],
-  [
-    /\/node_modules\/@ai-sdk\/.*\.js$/,
-    /async (doGenerate|doStream)\(options\) \{/g,
     `$& ${recorder}.ofAiSdk("$1", options);`
   ]
 ]
@@ -106,6 +97,12 @@ const watchAgents = (): void => {
   })
 }
 
+/** A report is built when it is read, from all that the handlers returned. For a fiber, that takes minutes. */
+const withoutReport = (event: Core.Journal.Event): object => {
+  const keys = Object.keys(event).filter((key) => key !== "report")
+  return Object.fromEntries(keys.map((key) => [key, Reflect.get(event, key)]))
+}
+
 /** Listens to each journal that a run looks up, and gives one to a run that has none. */
 const watchRuns = async (): Promise<void> => {
   const { Attempt, Journal } = (await import(pathToFileURL("packages/core/src/index.ts").href)) as typeof Core
@@ -120,7 +117,7 @@ const watchRuns = async (): Promise<void> => {
     const journal = provided ?? (isInCall ? undefined : Journal.make({ write: () => {}, flush: Effect.void }))
     if (journal !== undefined && !watched.has(journal)) {
       watched.add(journal)
-      journal.listen((event) => record("run event", event))
+      journal.listen((event) => record("run event", withoutReport(event)))
     }
     return journal
   }
@@ -130,7 +127,7 @@ const watchRuns = async (): Promise<void> => {
 }
 
 replaceCrypto()
-watchJson()
+watchTicks()
 watchAgents()
 await watchModels()
 await watchRuns()

@@ -6,22 +6,23 @@ import type { Kind, Trace } from "./recordings.ts"
 /** Taken before a hook replaces it. */
 const { stringify } = JSON
 
-const sortKeys = (value: object): object =>
-  Object.fromEntries(Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1)))
+const toPlain = (_: string, value: unknown): unknown => {
+  if (typeof value === "bigint") return `${value}n`
+  if (value instanceof Error) return { name: value.name, message: value.message }
+  return value instanceof Uint8Array ? Buffer.from(value).toString("base64") : value
+}
+
+const sortKeys = (_: string, value: unknown): unknown =>
+  typeof value === "object" && value !== null && !Array.isArray(value)
+    ? Object.fromEntries(Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1)))
+    : value
 
 /** A model reads the keys of a schema or a result in order. In a tick or an event, their order means nothing. */
 export const serialize = (kind: Kind, seen: object): string => {
-  const keepsOrder = kind.endsWith("request")
-  const replace = (_: string, value: unknown): unknown => {
-    if (typeof value === "bigint") return `${value}n`
-    if (typeof value !== "object" || value === null || Array.isArray(value)) return value
-    if (value instanceof Map || value instanceof Set) return [...value]
-    if (value instanceof Uint8Array) return Buffer.from(value).toString("base64")
-    if (value instanceof Error) return { name: value.name, message: value.message }
-    return keepsOrder ? value : sortKeys(value)
-  }
   try {
-    return stringify(keepsOrder ? sortKeys(seen) : seen, replace)
+    if (kind.endsWith("request")) return stringify(sortKeys("", seen), toPlain)
+    // sorts in a second pass, because `stringify` would not notice a cycle among the sorted copies
+    return stringify(JSON.parse(stringify(seen, toPlain)), sortKeys)
   } catch {
     // a test may pass a circular value, or one whose getter throws, and the hook must not fail that test
     return '"not JSON"'

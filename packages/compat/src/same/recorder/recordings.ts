@@ -7,7 +7,7 @@ import { join } from "node:path"
 import { gunzipSync, gzipSync } from "node:zlib"
 
 /** What the hooks see. Each must see something in a run of all tests. */
-export const kinds = ["model request", "AI SDK request", "HTTP request", "tick", "run event", "agent event"] as const
+export const kinds = ["model request", "AI SDK request", "tick", "run event", "agent event"] as const
 
 export type Kind = (typeof kinds)[number]
 

@@ -54,6 +54,10 @@ describe("a trace", () => {
     expect(clean([first, second], [first])).toEqual(['["run_<id 1>","run_<id 2>"]', '["run_<id 1>"]'])
   })
 
+  it("does not show how many messages earlier tests have sent", () => {
+    expect(clean({ heard: 1_800_000_000_009 }, { heard: 3 })).toEqual(['{"heard":<message 1>}', '{"heard":3}'])
+  })
+
   it("keeps the order of nested keys only in a request", () => {
     expect(serialize("tick", { value: { b: 1, a: 2n } })).toBe('{"value":{"a":"2n","b":1}}')
     expect(serialize("model request", { value: { b: 1, a: 2 } })).toBe('{"value":{"b":1,"a":2}}')

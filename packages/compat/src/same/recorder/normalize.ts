@@ -43,14 +43,23 @@ const temporaryNames = /(<tmp>\/[\w.-]*)[A-Za-z\d]{6}(?![\w.-])/g
 const ports = /(?<=(?:localhost|127\.0\.0\.1):)\d{5}/g
 const processIds = /("pid\\*":)\d+/g
 const randomIds = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|(?<=[a-z]_)[\da-v]{16}(?![\da-z])/g
+/** The number of a user's message is its time, but at least one more than the last number in this process. */
+const messageNumbers = /(?<="heard":)\d{13}/g
+/** Effect 3 counts the fibers of a process. */
+const fiberIds = /(?<=by fibers: )#\d+/g
 
-/** Numbers the random ids by their first use, so that a trace still shows which of them are equal. */
-export const normalize = (trace: Trace, { root, temporaryFolder }: Machine): Trace => {
+/** Numbers values by their first use, so that a trace still shows which of them are equal. */
+const makeNumbering = (label: string): ((value: string) => string) => {
   const numbers = new Map<string, number>()
-  const numberId = (id: string): string => {
-    if (!numbers.has(id)) numbers.set(id, numbers.size + 1)
-    return `<id ${numbers.get(id)}>`
+  return (value) => {
+    if (!numbers.has(value)) numbers.set(value, numbers.size + 1)
+    return `<${label} ${numbers.get(value)}>`
   }
+}
+
+export const normalize = (trace: Trace, { root, temporaryFolder }: Machine): Trace => {
+  const numberId = makeNumbering("id")
+  const numberMessage = makeNumbering("message")
   return trace.map(([kind, json]) => [
     kind,
     json
@@ -62,6 +71,8 @@ export const normalize = (trace: Trace, { root, temporaryFolder }: Machine): Tra
       .replace(temporaryNames, "$1<random>")
       .replace(ports, "<port>")
       .replace(processIds, "$1<pid>")
+      .replace(fiberIds, "<fiber>")
+      .replace(messageNumbers, numberMessage)
       .replace(randomIds, numberId)
   ])
 }

@@ -19,14 +19,14 @@ import type { Request } from "../limits/spending.ts"
 import { withWholeUsage } from "../provider/response/dialects.ts"
 import { IsPaid } from "../provider/isPaid.ts"
 import type { Usage } from "../provider/response/usage.ts"
-import { type Part, type Price, Receipt } from "./cost/bill.ts"
+import { type BilledPart, type Price, Receipt } from "./cost/bill.ts"
 import { payLimits } from "./cost/pay.ts"
 import { Payment } from "./cost/payment.ts"
 import { priceWithoutAgent } from "./cost/price.ts"
 import { failUnpriced, findUnpriced, mostOf, needsEstimate, sampleCost } from "./cost/reserve.ts"
 
 /** The request of a model, as far as it is known before its attempt begins. */
-export interface Planned {
+export interface PlannedRequest {
   readonly price: Price
   /** Absent if the prompt may still change. */
   readonly estimate: (() => Usage) | undefined
@@ -38,7 +38,7 @@ const noInput = (): Usage => ({ inputTokens: 0, outputTokens: 0 })
 
 const admitModel = <A, E, R>(
   limiters: ReadonlyArray<Limiter>,
-  { chosen, estimate, price }: Planned,
+  { chosen, estimate, price }: PlannedRequest,
   reach: Effect.Effect<A, E, R>,
   attempt?: object
 ): Effect.Effect<A, E | CallError.NotReached, R> => {
@@ -57,7 +57,11 @@ const admitModel = <A, E, R>(
 }
 
 /** Guards the tool with which an agent calls its model. */
-export const behindLimiters = (services: Context.Context<never>, planned: Planned, model: Tool.Any): Tool.Any => {
+export const behindLimiters = (
+  services: Context.Context<never>,
+  planned: PlannedRequest,
+  model: Tool.Any
+): Tool.Any => {
   const limiters = Context.get(services, Limiters)
   return limiters.length === 0 ? model : Tool.guarded(model, (reach) => admitModel(limiters, planned, reach))
 }
@@ -68,13 +72,13 @@ const toAiError = ({ why }: CallError.NotReached): AiError.AiError =>
 /** `ask` passes every part that it receives to `note`. */
 const counted = <A, R>(
   { prompt }: LanguageModel.ProviderOptions,
-  ask: (note: (parts: ReadonlyArray<Part>) => Effect.Effect<void>) => Effect.Effect<A, AiError.AiError, R>
+  ask: (note: (parts: ReadonlyArray<BilledPart>) => Effect.Effect<void>) => Effect.Effect<A, AiError.AiError, R>
 ): Effect.Effect<A, AiError.AiError, R> =>
   Effect.withFiber((fiber) => {
     const price = priceWithoutAgent(fiber.context)
     const attempt = attemptOf(fiber)
     const receipt = new Receipt(prompt, {})
-    const note = (parts: ReadonlyArray<Part>): Effect.Effect<void> =>
+    const note = (parts: ReadonlyArray<BilledPart>): Effect.Effect<void> =>
       Effect.sync(() => parts.forEach((part) => receipt.note(part)))
     const asked = Effect.updateContext(ask(note), (services: Context.Context<R>) =>
       Context.add(withWholeUsage(services), IsPaid, true)

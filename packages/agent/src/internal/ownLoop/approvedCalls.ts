@@ -9,7 +9,7 @@ import type * as Fiber from "effect/Fiber"
 import type { Prompt } from "../effectAi.ts"
 import { keyApproved } from "./approvalKeys.ts"
 import type { Noted } from "./readCalls.ts"
-import { type Emit, type Generation, runTurn } from "./runTurn.ts"
+import { type EmitResult, type Generation, runTurn } from "./runTurn.ts"
 
 export interface Approved extends Noted {
   /** Names the request and its call. */
@@ -56,7 +56,7 @@ export const runApproved = (
   calls: ReadonlyArray<Approved>
 ): Effect.Effect<void, never, any> => {
   const { lock, results } = generation.loop.approved
-  const remember: Emit = (part) => {
+  const remember: EmitResult = (part) => {
     for (const { id, key } of calls) if (id === part.id && !part.preliminary) results.set(key, part)
   }
   const runFresh = Effect.withFiber((fiber) => {

@@ -16,15 +16,15 @@ import { withNotice } from "./runWithReport.ts"
 
 export type ResultPart = Response.ToolResultPart<string, unknown, unknown>
 
-export type Result = Pick<ResultPart, "result" | "encodedResult" | "isFailure" | "modelOutput">
+export type ResultFields = Pick<ResultPart, "result" | "encodedResult" | "isFailure" | "modelOutput">
 
-export const partOf = ({ id, name }: Noted, given: Result, preliminary = false): ResultPart => {
+export const partOf = ({ id, name }: Noted, given: ResultFields, preliminary = false): ResultPart => {
   const { encodedResult, isFailure, modelOutput, result } = given
   const fields = { id, name, result, encodedResult, isFailure, preliminary, providerExecuted: false }
   return Response.makePart("tool-result", { ...fields, ...(modelOutput && { modelOutput }) } as never) as ResultPart
 }
 
-export const failure = (reason: string, type = "execution-interrupted"): Result => {
+export const failure = (reason: string, type = "execution-interrupted"): ResultFields => {
   const result = { type, reason: withoutUrlSecrets(reason) }
   return { result, encodedResult: result, isFailure: true }
 }
@@ -37,7 +37,11 @@ export interface Run extends Pick<Report.CallReport, "outcome"> {
 const isDeclared = ({ failureMode, failureSchema }: AiTool.Any, error: unknown): boolean =>
   (failureMode === "return" && AiError.isAiError(error)) || Schema.is(failureSchema as Schema.Codec<unknown>)(error)
 
-const resultOfFailure = (tool: AiTool.Any, { call, outcome }: Run, readable: (text: string) => string): Result => {
+const resultOfFailure = (
+  tool: AiTool.Any,
+  { call, outcome }: Run,
+  readable: (text: string) => string
+): ResultFields => {
   if (outcome._tag === "Suspended") return failure(reportUnanswered(call.tool))
   const given = "error" in outcome ? outcome.error : undefined
   const leavesChanges = !["none", "undone"].includes(judgeWrite(call))
@@ -53,7 +57,12 @@ const resultOfFailure = (tool: AiTool.Any, { call, outcome }: Run, readable: (te
 }
 
 /** `shows` is the tool that has run, which may have a `toModelOutput`. */
-export const resultOfRun = (tool: AiTool.Any, shows: Output, run: Run, readable: (text: string) => string): Result => {
+export const resultOfRun = (
+  tool: AiTool.Any,
+  shows: Output,
+  run: Run,
+  readable: (text: string) => string
+): ResultFields => {
   const { call, outcome } = run
   if (!isSuccess(call) || outcome._tag !== "Succeeded") return resultOfFailure(tool, run, readable)
   const notice = caveatOf(call, readable, call.shared === true ? sharedResult : undefined)

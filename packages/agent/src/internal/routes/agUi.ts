@@ -17,7 +17,7 @@ import { callsOf, type Exchanges, hasFailed } from "./exchanges.ts"
 import { bodyOf, ChatId, contextWith, eventStream, OnPost, type Protocol, type Refusal, refuse } from "./http.ts"
 import { exchangesOf } from "./readExchanges.ts"
 import type { Said } from "./said.ts"
-import { follow, reply, type Reply, say, type Target, type Turn } from "./turns.ts"
+import { follow, reply, type QuestionReply, say, type Target, type ChatRequest } from "./turns.ts"
 
 const Body = Schema.Struct({ ...AgUi.RunAgentInput.fields, threadId: ChatId })
 
@@ -82,8 +82,8 @@ const readApproval = Schema.decodeUnknownOption(
 const repliesIn = Effect.fnUntraced(function* (
   { messages, resume = [] }: AgUi.RunAgentInput,
   exchanges: Exchanges
-): Effect.fn.Return<ReadonlyArray<Reply>, Refusal> {
-  const replies: Array<Reply> = []
+): Effect.fn.Return<ReadonlyArray<QuestionReply>, Refusal> {
+  const replies: Array<QuestionReply> = []
   for (const { interruptId, payload = null, status } of resume) {
     const question = exchanges.open.get(interruptId)
     if (question === undefined) continue
@@ -125,7 +125,7 @@ export const agUi: Protocol = {
     const exchanges = yield* exchangesOf(visit, threadId)
     const given = { tools, context: input.context, state: input.state ?? null } as Schema.JsonObject
     const fields = Predicate.isObject(input.forwardedProps) ? (input.forwardedProps as Schema.JsonObject) : {}
-    const turn: Turn = { ...visit, id: threadId, exchanges }
+    const turn: ChatRequest = { ...visit, id: threadId, exchanges }
     const said = yield* Effect.forEach(newIn(messages, exchanges), (message) =>
       Effect.map(contextWith(visit, threadId, fields, message), (context) => ({
         ...saidIn(message),

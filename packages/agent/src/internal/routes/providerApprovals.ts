@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import type { Chunk } from "../provider/passed.ts"
 import type { Exchange } from "./exchanges.ts"
 import type { Failure } from "./http.ts"
-import type { Turn } from "./turns.ts"
+import type { ChatRequest } from "./turns.ts"
 
 interface Given {
   readonly toolCallId?: string
@@ -14,7 +14,7 @@ interface Given {
 }
 
 export const replyToProvider = Effect.fnUntraced(function* (
-  turn: Turn,
+  turn: ChatRequest,
   exchange: Exchange,
   given: ReadonlyArray<Given>
 ): Effect.fn.Return<void, Failure> {

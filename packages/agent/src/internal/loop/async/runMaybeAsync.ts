@@ -14,7 +14,7 @@ import type { Next, LoopEffect, LoopReturn } from "../next.ts"
 import { addResults, type AgentRun, type AgentState } from "../run/runState.ts"
 import { findOverlap, isMarked, overlapIn, take } from "./collect.ts"
 import { AsyncTurn, type Source, type TurnError } from "./asyncTurns.ts"
-import { describeRunning, seeSoFar, type SoFar } from "./soFar.ts"
+import { describeRunning, seeSoFar, type RunningProgress } from "./soFar.ts"
 
 type Concluded = LoopEffect<Next>
 
@@ -41,7 +41,7 @@ export const overlapFor = (run: AgentRun, { unread = [] }: Turn, mayOutlive: boo
     ? new OverlappingTurn(run.options.fanout?.concurrency ?? defaultConcurrency, unread)
     : undefined
 
-const stillRunning = (asyncTurn: AsyncTurn, call: Ai.ModelCall, seen: SoFar): Ai.Result => {
+const stillRunning = (asyncTurn: AsyncTurn, call: Ai.ModelCall, seen: RunningProgress): Ai.Result => {
   const { id, name } = call
   const isAdvisory = asyncTurn.listMarked("advisory").includes(call)
   const held = asyncRulesOf(asyncTurn.parts.turn) > 1 && !isAdvisory ? holdsAnswer : ""

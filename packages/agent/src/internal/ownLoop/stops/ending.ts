@@ -8,15 +8,15 @@ import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 
-export type Ending = "ended" | "failed" | "stopped"
+export type GenerationEnding = "ended" | "failed" | "stopped"
 
 /** Registers a finalizer. */
-export type OnEnding = (conclude: (ending: Ending) => Effect.Effect<void>) => Effect.Effect<void>
+export type OnEnding = (conclude: (ending: GenerationEnding) => Effect.Effect<void>) => Effect.Effect<void>
 
-const endingOf = (cause: Cause.Cause<unknown>): Ending => (Cause.hasInterrupts(cause) ? "stopped" : "failed")
+const endingOf = (cause: Cause.Cause<unknown>): GenerationEnding => (Cause.hasInterrupts(cause) ? "stopped" : "failed")
 
 const finalizingIn =
-  (scope: Scope.Scope, read: (exit: Exit.Exit<unknown, unknown>) => Ending): OnEnding =>
+  (scope: Scope.Scope, read: (exit: Exit.Exit<unknown, unknown>) => GenerationEnding): OnEnding =>
   (conclude) =>
     Scope.provide(
       Effect.addFinalizer((exit) => conclude(read(exit))),
@@ -40,7 +40,7 @@ export const streamWithEnding = <A, E, R>(
   Stream.fromChannel(
     Channel.fromTransformBracket(
       Effect.fnUntraced(function* (upstream, _, scope) {
-        let ending: Ending = "stopped"
+        let ending: GenerationEnding = "stopped"
         const onEnding = finalizingIn(scope, () => ending)
         const { channel } = (yield* make(onEnding, scope)).pipe(
           Stream.tapCause((cause) => Effect.sync(() => (ending = endingOf(cause)))),

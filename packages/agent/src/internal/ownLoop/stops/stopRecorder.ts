@@ -18,7 +18,7 @@ import * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
 import type { Prompt } from "../../effectAi.ts"
 import type { Reply } from "../../tools/conversation.ts"
-import type { Ending, OnEnding } from "./ending.ts"
+import type { GenerationEnding, OnEnding } from "./ending.ts"
 import { isOpen, listCalls } from "./history.ts"
 import type { Recalled } from "./memo.ts"
 import { Memos } from "./memos.ts"
@@ -75,7 +75,7 @@ export class StopRecorder {
     })
   }
 
-  conclude(ending: Ending): Effect.Effect<void> {
+  conclude(ending: GenerationEnding): Effect.Effect<void> {
     return Effect.withFiber((fiber) => {
       if (ending === "ended") return Effect.void
       const isBlind = ending === "stopped" && !this.hasSeenHistory
@@ -109,7 +109,7 @@ export class StopRecorder {
   private concludeGeneration(
     memos: Memos,
     { hasTools, listMade, prompt }: Followed,
-    ending: Ending
+    ending: GenerationEnding
   ): Effect.Effect<void> {
     return Effect.flatMap(Clock.currentTimeMillis, (time) => {
       const made = listMade()

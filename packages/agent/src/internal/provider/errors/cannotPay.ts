@@ -6,7 +6,7 @@
  */
 
 /** A provider's reply. */
-export interface Reply {
+export interface ProviderErrorReply {
   readonly status: number | undefined
   /** The codes and types in its error object. */
   readonly codes: ReadonlyArray<string>
@@ -55,13 +55,13 @@ const rows: ReadonlyArray<Row> = [
   { code: /^(exceeded_current_quota_error|insufficient_(credits|balance))$/i }
 ]
 
-const fits = (reply: Reply, { code, statuses, words }: Row): boolean =>
+const fits = (reply: ProviderErrorReply, { code, statuses, words }: Row): boolean =>
   (statuses?.some((status) => status === reply.status) ?? true) &&
   (code === undefined || reply.codes.some((one) => code.test(one))) &&
   (words?.test(reply.words) ?? true)
 
-export const cannotPay = (reply: Reply): boolean => rows.some((row) => fits(reply, row))
+export const cannotPay = (reply: ProviderErrorReply): boolean => rows.some((row) => fits(reply, row))
 
 /** OpenRouter holds credit for each running request, and answers 402 until they have ended. https://openrouter.ai/docs/features/limits */
-export const isCreditHeld = ({ codes }: Reply): boolean =>
+export const isCreditHeld = ({ codes }: ProviderErrorReply): boolean =>
   codes.includes("openrouter_in_flight_budget") || codes.includes("in_flight_budget_exhausted")

@@ -3,48 +3,60 @@
  */
 import * as Hash from "effect/Hash"
 
-const validName = /^[A-Za-z_][\w-]{0,63}$/
-const validId = /^[\w-]{1,40}$/
+const validNamePattern = /^[A-Za-z_][\w-]{0,63}$/
+const validIdPattern = /^[\w-]{1,40}$/
 
-const plain = (text: string): string => text.replaceAll(/[^\w-]/g, "_")
+const replaceInvalidChars = (text: string): string => text.replaceAll(/[^\w-]/g, "_")
 
-/** The suffix depends on the original alone, so that requests keep their prefix, and providers their cache. */
-const free = (wanted: string, original: string, length: number, isTaken: (one: string) => boolean): string => {
-  let one = wanted
-  for (let n = 0; one === "" || one.length > length || isTaken(one); n++)
-    one = `${wanted.slice(0, length - 8)}_${(Hash.string(`${n}${original}`) >>> 0).toString(36)}`
-  return one
+/**
+ * Adds a hash as a suffix if the name is empty, too long or taken. The hash is made from the original name, so that
+ * successive requests keep the same prefix, and the provider's cache stays valid.
+ */
+const makeUnique = (
+  preferred: string,
+  original: string,
+  maxLength: number,
+  isTaken: (candidate: string) => boolean
+): string => {
+  let candidate = preferred
+  for (let n = 0; candidate === "" || candidate.length > maxLength || isTaken(candidate); n++)
+    candidate = `${preferred.slice(0, maxLength - 8)}_${(Hash.string(`${n}${original}`) >>> 0).toString(36)}`
+  return candidate
 }
 
-export interface Names {
+export interface ToolNames {
   /** The name that the provider sees. Also takes names that no tool has. */
   readonly toProvider: (name: string) => string
-  /** The names of the tools that the provider knows by another name, by that name. */
+  /** The original name of each renamed tool, by the alias that the provider sees. */
   readonly originals: ReadonlyMap<string, string>
 }
 
-export const namesOf = (tools: ReadonlyArray<string>): Names => {
-  const taken = new Set(tools.filter((name) => validName.test(name)))
-  const aliasOf = (name: string) => free(plain(name).replace(/^(?=[\d-])/, "_"), name, 64, (one) => taken.has(one))
+export const namesOf = (toolNames: ReadonlyArray<string>): ToolNames => {
+  const taken = new Set(toolNames.filter((name) => validNamePattern.test(name)))
+  const aliasOf = (name: string) =>
+    makeUnique(replaceInvalidChars(name).replace(/^(?=[\d-])/, "_"), name, 64, (candidate) => taken.has(candidate))
   const aliases = new Map<string, string>()
-  for (const name of tools.filter((name) => !taken.has(name)).sort()) {
+  for (const name of toolNames.filter((name) => !taken.has(name)).sort()) {
     const alias = aliasOf(name)
     aliases.set(name, alias)
     taken.add(alias)
   }
   return {
-    toProvider: (name) => (validName.test(name) ? name : (aliases.get(name) ?? aliasOf(name))),
+    toProvider: (name) => (validNamePattern.test(name) ? name : (aliases.get(name) ?? aliasOf(name))),
     originals: new Map(Array.from(aliases, ([name, alias]) => [alias, name]))
   }
 }
 
 /** Returns a function that gives each call of one request an id of its own. */
-export const uniqueIds = (): ((id: string) => string) => {
+export const makeUniqueIdMapper = (): ((id: string) => string) => {
   const taken = new Set<string>()
   return (id) => {
-    const one = validId.test(id) && !taken.has(id) ? id : free(plain(id), id, 40, (one) => taken.has(one))
-    taken.add(one)
-    return one
+    const uniqueId =
+      validIdPattern.test(id) && !taken.has(id)
+        ? id
+        : makeUnique(replaceInvalidChars(id), id, 40, (candidate) => taken.has(candidate))
+    taken.add(uniqueId)
+    return uniqueId
   }
 }
 

@@ -11,11 +11,11 @@ export type Chunk = typeof Chunk.Type
 
 /** Our own field in the options of a part. Providers read only the options that have their name. */
 export const ownIn = (options: { readonly [provider: string]: unknown }, field: string): unknown => {
-  const own = options["toolscope"]
-  return Predicate.isObject(own) ? own[field] : undefined
+  const toolscopeOptions = options["toolscope"]
+  return Predicate.isObject(toolscopeOptions) ? toolscopeOptions[field] : undefined
 }
 
-/** A chunk keeps its place among the texts of an answer, because it travels in the same stream. */
+/** Wraps a chunk as a part of the model's stream, so that it keeps its position among the texts of the answer. */
 export const passing = (chunk: Chunk): Response.StreamPartEncoded => ({
   type: "response-metadata",
   metadata: { toolscope: { chunk } }

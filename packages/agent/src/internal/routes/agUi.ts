@@ -1,6 +1,7 @@
 /**
- * The requests of AG-UI. We believe the messages of the user at the end of the history, replies to open questions, and the
- * results of calls that wait for the browser. A run without any of these joins the last answer.
+ * Handles the requests of the AG-UI protocol. A client sends its whole history, but we trust only three things in it:
+ * the user's messages at its end, replies to open questions, and the results of calls that wait for the browser. A run
+ * without any of these joins the last answer.
  */
 import type { Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
@@ -9,65 +10,103 @@ import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { fanoutName } from "../provider/names.ts"
-import { messagesOf } from "./agUiMessages.ts"
+import { renderAgUiMessages, resultMessageId } from "./agUiMessages.ts"
 import { AgUi } from "./agUiSchema.ts"
 import { AgUiStream } from "./agUiStream.ts"
 import { browserTool } from "./browser.ts"
 import { callsOf, type Exchanges, hasFailed } from "./exchanges.ts"
-import { bodyOf, ChatId, contextWith, eventStream, OnPost, type Protocol, type Refusal, refuse } from "./http.ts"
-import { exchangesOf } from "./readExchanges.ts"
-import type { Said } from "./said.ts"
-import { follow, reply, type QuestionReply, say, type Target, type ChatRequest } from "./turns.ts"
+import {
+  readJsonBody,
+  ChatId,
+  buildMessageContext,
+  eventStreamResponse,
+  OnPost,
+  type Protocol,
+  type Refusal,
+  refuse
+} from "./http.ts"
+import { readExchanges } from "./readExchanges.ts"
+import type { UserMessage } from "./said.ts"
+import {
+  streamAnswer,
+  submitReplies,
+  type QuestionReply,
+  sendMessage,
+  type FindExchange,
+  type ChatRequest
+} from "./turns.ts"
 
-const Body = Schema.Struct({ ...AgUi.RunAgentInput.fields, threadId: ChatId })
+const RequestBody = Schema.Struct({ ...AgUi.RunAgentInput.fields, threadId: ChatId })
 
-const Declared = Schema.Struct({
+const ClientTool = Schema.Struct({
   name: Schema.String.check(Schema.isPattern(/^(?!toolscope_)[\w.-]{1,128}$/)),
   description: Schema.String,
   parameters: Schema.optionalKey(Schema.JsonObject)
 })
-const isDeclared = Schema.is(Declared)
-const declaredIn = Schema.decodeUnknownOption(Schema.Struct({ agUi: Schema.Struct({ tools: Schema.Array(Declared) }) }))
+const isClientTool = Schema.is(ClientTool)
+const decodeClientTools = Schema.decodeUnknownOption(
+  Schema.Struct({ agUi: Schema.Struct({ tools: Schema.Array(ClientTool) }) })
+)
 
-/** The browser checks the parameters of its own tools. */
-const toolOf = ({ description, name, parameters = {} }: typeof Declared.Type): Tool.Any => {
+/** The schema accepts any value, because the browser checks the parameters of its own tools. */
+const toBrowserTool = ({ description, name, parameters = {} }: typeof ClientTool.Type): Tool.Any => {
   const schema = { type: "object", properties: {}, ...parameters }
   const jsonSchema = { input: () => schema, output: () => schema }
-  const standard = { version: 1, vendor: "ag-ui", validate: (value: unknown) => ({ value }), jsonSchema } as const
-  return browserTool(name, { description, parameters: { "~standard": standard } })
+  const standardSchema = { version: 1, vendor: "ag-ui", validate: (value: unknown) => ({ value }), jsonSchema } as const
+  return browserTool(name, { description, parameters: { "~standard": standardSchema } })
 }
 
-/** A client must not replace a tool of the server, nor break the chat with a name that is taken. */
+/**
+ * Adds the tools that the client has declared in the context of its message. A tool whose name is taken is left out,
+ * so that a client can neither replace a tool of the server nor break the chat.
+ */
 export const withToolsIn = (
   context: Schema.Json | undefined,
-  own: ReadonlyArray<Tool.Any>
+  serverTools: ReadonlyArray<Tool.Any>
 ): ReadonlyArray<Tool.Any> => {
-  const taken = new Set([fanoutName, "run_code", ...own.map(({ name }) => name)])
-  const declared = Option.getOrUndefined(declaredIn(context))?.agUi.tools ?? []
-  return [...own, ...declared.filter(({ name }) => taken.size < taken.add(name).size).map(toolOf)]
+  const takenNames = new Set([fanoutName, "run_code", ...serverTools.map(({ name }) => name)])
+  const clientTools = Option.getOrUndefined(decodeClientTools(context))?.agUi.tools ?? []
+  const claimName = (name: string): boolean => {
+    if (takenNames.has(name)) return false
+    takenNames.add(name)
+    return true
+  }
+  return [...serverTools, ...clientTools.filter(({ name }) => claimName(name)).map(toBrowserTool)]
 }
 
-const partOf = (part: AgUi.ContentPart): Said["parts"][number] => {
+const toMessagePart = (part: AgUi.ContentPart): UserMessage["parts"][number] => {
   if (part.type === "text") return { type: "text", text: part.text }
   const { mimeType = part.type === "document" ? "application/pdf" : `${part.type}/*`, type, value } = part.source
-  const urls = { data: `data:;base64,${value.replace(/^data:[^,]*;base64,/, "")}`, url: value, file: "file:" }
-  return { type: "file", mediaType: mimeType, url: urls[type] }
+  const urlBySourceType = {
+    data: `data:;base64,${value.replace(/^data:[^,]*;base64,/, "")}`,
+    url: value,
+    file: "file:"
+  }
+  return { type: "file", mediaType: mimeType, url: urlBySourceType[type] }
 }
 
-const saidIn = ({ content, id }: AgUi.UserMessage): Said => ({
+const fromAgUiMessage = ({ content, id }: AgUi.UserMessage): UserMessage => ({
   id,
-  parts: typeof content === "string" ? [{ type: "text", text: content }] : content.map(partOf)
+  parts: typeof content === "string" ? [{ type: "text", text: content }] : content.map(toMessagePart)
 })
 
-/** The messages of the user after the last answer. A failed answer does not count, so that a run tries it again. */
-const newIn = (messages: ReadonlyArray<AgUi.Message>, { last }: Exchanges): ReadonlyArray<AgUi.UserMessage> => {
-  const after = messages.findLastIndex(({ role }) => role === "assistant" || role === "tool")
-  const ofUser = (list: typeof messages) => list.filter((message) => message.role === "user")
-  const fresh = ofUser(messages.slice(after + 1))
-  return fresh.length === 0 && hasFailed(last) ? ofUser(messages).filter(({ id }) => id === last!.id) : fresh
+/**
+ * The user's messages after the last answer. If there are none and that answer has failed, returns its message, so
+ * that the run tries again.
+ */
+const listNewUserMessages = (
+  messages: ReadonlyArray<AgUi.Message>,
+  { last: lastExchange }: Exchanges
+): ReadonlyArray<AgUi.UserMessage> => {
+  const lastAnswerIndex = messages.findLastIndex(({ role }) => role === "assistant" || role === "tool")
+  const filterUserMessages = (list: typeof messages) => list.filter((message) => message.role === "user")
+  const unanswered = filterUserMessages(messages.slice(lastAnswerIndex + 1))
+  return unanswered.length === 0 && hasFailed(lastExchange)
+    ? filterUserMessages(messages).filter(({ id }) => id === lastExchange!.id)
+    : unanswered
 }
 
-const readApproval = Schema.decodeUnknownOption(
+const decodeApproval = Schema.decodeUnknownOption(
   Schema.Union([
     Schema.Boolean,
     Schema.Struct({
@@ -79,30 +118,38 @@ const readApproval = Schema.decodeUnknownOption(
   ])
 )
 
-const repliesIn = Effect.fnUntraced(function* (
+const readQuestionReplies = Effect.fnUntraced(function* (
   { messages, resume = [] }: AgUi.RunAgentInput,
   exchanges: Exchanges
 ): Effect.fn.Return<ReadonlyArray<QuestionReply>, Refusal> {
   const replies: Array<QuestionReply> = []
   for (const { interruptId, payload = null, status } of resume) {
-    const question = exchanges.open.get(interruptId)
+    const question = exchanges.openQuestions.get(interruptId)
     if (question === undefined) continue
-    const given = Option.getOrUndefined(readApproval(payload))
+    const approval = Option.getOrUndefined(decodeApproval(payload))
     if (status === "cancelled") replies.push({ question, denied: undefined })
     else if (question.kind !== "approval") replies.push({ question, answer: payload as Schema.Json })
-    else if (given === undefined)
+    else if (approval === undefined)
       return yield* refuse(400, `the payload for ${interruptId} must be { approved: boolean }`)
     else {
-      const { always, approved, editedArgs: params, reason } = Predicate.isBoolean(given) ? { approved: given } : given
-      const more = { ...(params !== undefined && { params }), ...(always === true && { always }) }
-      const answer = Object.keys(more).length === 0 || { approved: true, ...more }
+      const {
+        always,
+        approved,
+        editedArgs: params,
+        reason
+      } = Predicate.isBoolean(approval) ? { approved: approval } : approval
+      const approvalOptions = { ...(params !== undefined && { params }), ...(always === true && { always }) }
+      const answer = Object.keys(approvalOptions).length === 0 ? true : { approved: true, ...approvalOptions }
       replies.push(approved ? { question, answer } : { question, denied: reason })
     }
   }
   for (const { id, question } of exchanges.all.flatMap(callsOf)) {
     if (question?.state !== "open" || question.kind !== "browser") continue
-    const result = messages.findLast((one): one is AgUi.ToolMessage => one.role === "tool" && one.toolCallId === id)
-    if (result === undefined || result.id === `result-${id}`) continue
+    const result = messages.findLast(
+      (message): message is AgUi.ToolMessage => message.role === "tool" && message.toolCallId === id
+    )
+    // A message with this id came from us, and not from the browser's tool.
+    if (result === undefined || result.id === resultMessageId(id)) continue
     const output = result.content as Schema.Json
     replies.push({ question, answer: result.error === undefined ? { output } : { error: result.error } })
   }
@@ -111,38 +158,39 @@ const repliesIn = Effect.fnUntraced(function* (
 
 export const agUi: Protocol = {
   path: "/api/ag-ui",
-  messages: ({ all }, { showErrors }) => messagesOf(all, showErrors),
-  post: Effect.fnUntraced(function* (visit) {
-    const input = yield* bodyOf(visit, Body)
+  messages: ({ all }, { showErrors }) => renderAgUiMessages(all, showErrors),
+  post: Effect.fnUntraced(function* (request) {
+    const input = yield* readJsonBody(request, RequestBody)
     const { messages, runId, threadId, tools } = input
-    yield* OnPost.useSync((tell) => tell(threadId, visit.owner))
-    const wrong = tools.find((tool): boolean => !isDeclared(tool))
-    if (wrong !== undefined)
+    yield* OnPost.useSync((notifyPost) => notifyPost(threadId, request.owner))
+    const invalidTool = tools.find((tool): boolean => !isClientTool(tool))
+    if (invalidTool !== undefined)
       return yield* refuse(
         400,
-        `the tool ${JSON.stringify(wrong.name)} needs a name of letters, digits, _ and -, and a JSON Schema`
+        `the tool ${JSON.stringify(invalidTool.name)} needs a name of letters, digits, _ and -, and a JSON Schema`
       )
-    const exchanges = yield* exchangesOf(visit, threadId)
-    const given = { tools, context: input.context, state: input.state ?? null } as Schema.JsonObject
-    const fields = Predicate.isObject(input.forwardedProps) ? (input.forwardedProps as Schema.JsonObject) : {}
-    const turn: ChatRequest = { ...visit, id: threadId, exchanges }
-    const said = yield* Effect.forEach(newIn(messages, exchanges), (message) =>
-      Effect.map(contextWith(visit, threadId, fields, message), (context) => ({
-        ...saidIn(message),
-        context: Object.assign({}, context, { agUi: given })
+    const exchanges = yield* readExchanges(request, threadId)
+    const clientContext = { tools, context: input.context, state: input.state ?? null } as Schema.JsonObject
+    const forwardedProps = Predicate.isObject(input.forwardedProps) ? (input.forwardedProps as Schema.JsonObject) : {}
+    const chatRequest: ChatRequest = { ...request, id: threadId, exchanges }
+    const newMessages = yield* Effect.forEach(listNewUserMessages(messages, exchanges), (message) =>
+      Effect.map(buildMessageContext(request, threadId, forwardedProps, message), (context) => ({
+        ...fromAgUiMessage(message),
+        context: Object.assign({}, context, { agUi: clientContext })
       }))
     )
-    const replies = yield* repliesIn(input, exchanges)
-    yield* reply(turn, replies)
-    let target: Target | undefined = exchanges.last && (() => exchanges.last)
-    for (const one of said)
-      if (one === said.at(-1) || !exchanges.keys.has(one.id))
-        target = yield* say({ ...turn, context: one.context }, one)
+    const replies = yield* readQuestionReplies(input, exchanges)
+    yield* submitReplies(chatRequest, replies)
+    let findExchange: FindExchange | undefined = exchanges.last && (() => exchanges.last)
+    for (const message of newMessages) {
+      const isLastOrUnsent = message === newMessages.at(-1) || !exchanges.messageKeys.has(message.id)
+      if (isLastOrUnsent) findExchange = yield* sendMessage({ ...chatRequest, context: message.context }, message)
+    }
     const events =
-      target === undefined
+      findExchange === undefined
         ? Stream.succeed<AgUi.Event>({ type: "RUN_FINISHED", threadId, runId, outcome: { type: "success" } })
-        : follow(turn, target, new AgUiStream(input, exchanges, visit.showErrors), replies)
+        : streamAnswer(chatRequest, findExchange, new AgUiStream(input, exchanges, request.showErrors), replies)
     const started = Stream.succeed<AgUi.Event>({ type: "RUN_STARTED", threadId, runId })
-    return eventStream(Stream.map(Stream.concat(started, events), (event) => JSON.stringify(event)))
+    return eventStreamResponse(Stream.map(Stream.concat(started, events), (event) => JSON.stringify(event)))
   })
 }

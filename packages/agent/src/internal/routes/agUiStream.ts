@@ -1,14 +1,21 @@
 /**
- * Turns the changes of an exchange into the events of one AG-UI run. The protocol can only add to a message, so a snapshot
- * removes what the client must forget, and brings what it has missed.
+ * Turns the changes of an exchange (a user's message with its answer) into the events of one AG-UI run. The protocol
+ * can only append to a message, so we send a snapshot to remove what the client must forget, and to bring what it has
+ * missed.
  */
 import * as Equal from "effect/Equal"
 import * as Predicate from "effect/Predicate"
-import { answerOf, messagesOf, resultOf, userMessageOf } from "./agUiMessages.ts"
+import {
+  renderAnswer,
+  renderAgUiMessages,
+  resultMessageId,
+  renderToolResult,
+  renderUserMessage
+} from "./agUiMessages.ts"
 import type { AgUi } from "./agUiSchema.ts"
 import { callsOf, type Exchange, type Exchanges, type Question } from "./exchanges.ts"
 import type { Renderer } from "./turns.ts"
-import { errorOfEnd } from "./wording.ts"
+import { describeAnswerError } from "./wording.ts"
 
 type Events = ReadonlyArray<AgUi.Event>
 
@@ -18,30 +25,33 @@ const textOf = (message: AgUi.Message | undefined): string =>
 const toolCallsOf = (message: AgUi.Message | undefined): ReadonlyArray<AgUi.ToolCall> =>
   (message?.role === "assistant" ? message.toolCalls : undefined) ?? []
 
-/** Can events turn `before` into `now`? They replace results and activities, and only add to the other messages. */
-const leadsTo = (before: AgUi.Message, now: AgUi.Message | undefined): boolean =>
-  now?.role === before.role &&
-  (now.role === "tool" ||
-    now.role === "activity" ||
-    (textOf(now).startsWith(textOf(before)) &&
-      toolCallsOf(before).every((call) =>
-        toolCallsOf(now).some(
-          ({ id, function: now }) => id === call.id && now.arguments.startsWith(call.function.arguments)
+/**
+ * Whether events can turn `previous` into `current`. They replace results and activities, but only append to other
+ * messages.
+ */
+const canUpdateByEvents = (previous: AgUi.Message, current: AgUi.Message | undefined): boolean =>
+  current?.role === previous.role &&
+  (current.role === "tool" ||
+    current.role === "activity" ||
+    (textOf(current).startsWith(textOf(previous)) &&
+      toolCallsOf(previous).every((call) =>
+        toolCallsOf(current).some(
+          (later) => later.id === call.id && later.function.arguments.startsWith(call.function.arguments)
         )
       )))
 
-const approval = {
+const approvalSchema = {
   type: "object",
   properties: { approved: { type: "boolean" }, editedArgs: { type: "object" }, reason: { type: "string" } },
   required: ["approved"]
 }
 
-const interruptOf = ({ expiresAt, id, kind, params, prompt, question, schema, tool }: Question): AgUi.Interrupt => ({
+const toInterrupt = ({ expiresAt, id, kind, params, prompt, question, schema, tool }: Question): AgUi.Interrupt => ({
   id: question,
   reason: kind === "approval" ? "tool_call" : "input_required",
   message: prompt,
   ...(id === undefined ? {} : { toolCallId: id }),
-  responseSchema: kind === "approval" ? approval : Predicate.isObject(schema) ? schema : {},
+  responseSchema: kind === "approval" ? approvalSchema : Predicate.isObject(schema) ? schema : {},
   ...(expiresAt === undefined ? {} : { expiresAt: new Date(expiresAt).toISOString() }),
   metadata: { tool, ...(params === undefined ? {} : { params }) }
 })
@@ -51,11 +61,11 @@ export class AgUiStream implements Renderer<AgUi.Event> {
   private readonly exchanges: Exchanges
   private readonly showErrors: boolean
   /** The messages of the answer as the client has them. Absent until the first update. */
-  private sent: Map<string, AgUi.Message> | undefined
+  private sentMessages: Map<string, AgUi.Message> | undefined
   /** The results that the client has for the calls of earlier answers. */
-  private readonly late = new Map<string, AgUi.Message>()
-  /** The events that end the open texts and calls, by their ids. */
-  private readonly open = new Map<string, Events>()
+  private readonly sentLateResults = new Map<string, AgUi.Message>()
+  /** A block is a text, a reasoning or a call that we are streaming. By its id: the events that will end it. */
+  private readonly endEventsOfOpenBlocks = new Map<string, Events>()
 
   constructor(input: AgUi.RunAgentInput, exchanges: Exchanges, showErrors: boolean) {
     this.input = input
@@ -63,160 +73,216 @@ export class AgUiStream implements Renderer<AgUi.Event> {
     this.showErrors = showErrors
   }
 
-  /** The client keeps its own form of what it has written: its attachments have their bytes, and its results their ids. */
-  private asClient(messages: ReadonlyArray<AgUi.Message>): ReadonlyArray<AgUi.Message> {
-    const keyOf = (one: AgUi.Message) => (one.role === "tool" ? `result-${one.toolCallId}` : one.id)
-    const isOwn = (one: AgUi.Message) => one.role === "user" || (one.role === "tool" && one.id !== keyOf(one))
-    const own = new Map(this.input.messages.filter(isOwn).map((one) => [keyOf(one), one]))
-    return messages.map((one) => own.get(one.id) ?? one)
+  /**
+   * Uses the client's copy of each message that the client wrote itself: there, attachments have their bytes, and
+   * results the client's ids.
+   */
+  private preferClientCopies(messages: ReadonlyArray<AgUi.Message>): ReadonlyArray<AgUi.Message> {
+    const keyOf = (message: AgUi.Message) =>
+      message.role === "tool" ? resultMessageId(message.toolCallId) : message.id
+    const isWrittenByClient = (message: AgUi.Message) =>
+      message.role === "user" || (message.role === "tool" && message.id !== keyOf(message))
+    const clientMessages = new Map(
+      this.input.messages.filter(isWrittenByClient).map((message) => [keyOf(message), message])
+    )
+    return messages.map((message) => clientMessages.get(message.id) ?? message)
   }
 
-  private before(exchange: Exchange): ReadonlyArray<AgUi.Message> {
+  private listPrecedingMessages(exchange: Exchange): ReadonlyArray<AgUi.Message> {
     const { all } = this.exchanges
-    const earlier = all.filter(({ message }) => message.number < exchange.message.number)
+    const earlierExchanges = all.filter(({ message }) => message.number < exchange.message.number)
     return [
       ...this.input.messages.filter(({ role }) => role === "system" || role === "developer"),
-      ...this.asClient([...messagesOf(earlier, this.showErrors), userMessageOf(exchange)])
+      ...this.preferClientCopies([
+        ...renderAgUiMessages(earlierExchanges, this.showErrors),
+        renderUserMessage(exchange)
+      ])
     ]
   }
 
-  /** Reads what the client has. If it lacks anything before the answer, returns the messages before that gap. */
-  private beforeGap(exchange: Exchange): ReadonlyArray<AgUi.Message> | undefined {
-    const theirs = new Map(this.input.messages.map((one) => [one.id, one]))
-    const ours = this.before(exchange)
-    const gap = ours.findIndex((one) => {
-      const had = theirs.get(one.id)
-      // clients do not send their activities
-      return one.role !== "activity" && (had === undefined || textOf(had) !== textOf(one) || !leadsTo(one, had))
+  /**
+   * Initialises `sentMessages` from the history in the request. If that history lacks a message before the answer, or
+   * has another version of it, returns the messages before that gap.
+   */
+  private compareClientHistory(exchange: Exchange): ReadonlyArray<AgUi.Message> | undefined {
+    const clientMessages = new Map(this.input.messages.map((message) => [message.id, message]))
+    const precedingMessages = this.listPrecedingMessages(exchange)
+    const gapIndex = precedingMessages.findIndex((message) => {
+      const clientCopy = clientMessages.get(message.id)
+      // Clients do not send activities back, so a missing one is no gap.
+      return (
+        message.role !== "activity" &&
+        (clientCopy === undefined || textOf(clientCopy) !== textOf(message) || !canUpdateByEvents(message, clientCopy))
+      )
     })
-    for (const { id } of ours) theirs.delete(id)
-    this.sent = theirs
-    return gap < 0 ? undefined : ours.slice(0, gap)
+    for (const { id } of precedingMessages) clientMessages.delete(id)
+    this.sentMessages = clientMessages
+    return gapIndex < 0 ? undefined : precedingMessages.slice(0, gapIndex)
   }
 
   update(exchange: Exchange): Events {
-    const isFirst = this.sent === undefined
-    const kept = isFirst ? this.beforeGap(exchange) : undefined
-    const sent = this.sent!
-    const now = new Map(this.asClient(answerOf(exchange, this.showErrors)).map((one) => [one.id, one]))
-    // the client has the result of its own tool before we do
-    const isAhead = (one: AgUi.Message) => one.role === "tool" && exchange.parts.has(one.toolCallId)
-    const wrong = [...sent.values()].filter((one) => !leadsTo(one, now.get(one.id)) && !isAhead(one))
-    // clients append the new messages of a snapshot, so the first one cuts their list at the gap
-    const events: Array<AgUi.Event> = kept === undefined ? [] : [{ type: "MESSAGES_SNAPSHOT", messages: kept }]
-    if (kept !== undefined || wrong.length > 0) {
-      for (const { id } of wrong) sent.delete(id)
-      events.push(...this.endAll(), {
+    const isFirstUpdate = this.sentMessages === undefined
+    const messagesBeforeGap = isFirstUpdate ? this.compareClientHistory(exchange) : undefined
+    const sentMessages = this.sentMessages!
+    const currentMessages = new Map(
+      this.preferClientCopies(renderAnswer(exchange, this.showErrors)).map((message) => [message.id, message])
+    )
+    // The client has the result of a browser tool before we do, so that message is not stale.
+    const isResultOfClientTool = (message: AgUi.Message) =>
+      message.role === "tool" && exchange.parts.has(message.toolCallId)
+    const staleMessages = [...sentMessages.values()].filter(
+      (message) => !canUpdateByEvents(message, currentMessages.get(message.id)) && !isResultOfClientTool(message)
+    )
+    // Clients append the new messages of a snapshot to their list. To keep the order, a first snapshot cuts the list
+    // at the gap.
+    const events: Array<AgUi.Event> =
+      messagesBeforeGap === undefined ? [] : [{ type: "MESSAGES_SNAPSHOT", messages: messagesBeforeGap }]
+    if (messagesBeforeGap !== undefined || staleMessages.length > 0) {
+      for (const { id } of staleMessages) sentMessages.delete(id)
+      events.push(...this.closeAllBlocks(), {
         type: "MESSAGES_SNAPSHOT",
-        messages: [...this.before(exchange), ...sent.values()]
+        messages: [...this.listPrecedingMessages(exchange), ...sentMessages.values()]
       })
     }
-    const unfinished = new Set(callsOf(exchange).flatMap(({ id, params }) => (params === undefined ? [id] : [])))
-    for (const result of [...(exchange.late?.values() ?? [])].flatMap((call) => resultOf(call, this.showErrors))) {
-      // the first update has brought everything before this answer
-      if (!isFirst) events.push(...this.eventsOf(result, this.late.get(result.id), unfinished))
-      this.late.set(result.id, result)
+    const incompleteCallIds = new Set(callsOf(exchange).flatMap(({ id, params }) => (params === undefined ? [id] : [])))
+    for (const result of [...(exchange.lateCalls?.values() ?? [])].flatMap((call) =>
+      renderToolResult(call, this.showErrors)
+    )) {
+      // After the first update, the client has everything before this answer, including these results.
+      if (!isFirstUpdate)
+        events.push(...this.diffMessage(result, this.sentLateResults.get(result.id), incompleteCallIds))
+      this.sentLateResults.set(result.id, result)
     }
-    for (const message of now.values()) {
-      events.push(...this.eventsOf(message, sent.get(message.id), unfinished))
-      sent.set(message.id, message)
+    for (const message of currentMessages.values()) {
+      events.push(...this.diffMessage(message, sentMessages.get(message.id), incompleteCallIds))
+      sentMessages.set(message.id, message)
     }
     return events
   }
 
-  private eventsOf(message: AgUi.Message, before: AgUi.Message | undefined, unfinished: ReadonlySet<string>): Events {
+  private diffMessage(
+    message: AgUi.Message,
+    previous: AgUi.Message | undefined,
+    incompleteCallIds: ReadonlySet<string>
+  ): Events {
     const { id: messageId, metadata = {} } = message
     if (message.role === "activity") {
       const { activityType, content } = message
-      return Equal.equals(before?.content, content)
+      return Equal.equals(previous?.content, content)
         ? []
         : [{ type: "ACTIVITY_SNAPSHOT", messageId, activityType, content }]
     }
     if (message.role === "tool") {
       const { content, toolCallId } = message
-      const isSame = Equal.equals(before?.content, content) && before?.metadata?.["outcome"] === metadata["outcome"]
-      if (before === message || isSame || messageId !== `result-${toolCallId}`) return []
+      const isSame = Equal.equals(previous?.content, content) && previous?.metadata?.["outcome"] === metadata["outcome"]
+      const isWrittenByClient = messageId !== resultMessageId(toolCallId)
+      if (previous === message || isSame || isWrittenByClient) return []
       return [{ type: "TOOL_CALL_RESULT", messageId, toolCallId, content, role: "tool", metadata }]
     }
-    const events: Array<AgUi.Event> = before === undefined ? [...this.endAll()] : []
-    const delta = textOf(message).slice(textOf(before).length)
+    const events: Array<AgUi.Event> = previous === undefined ? [...this.closeAllBlocks()] : []
+    const delta = textOf(message).slice(textOf(previous).length)
     if (delta !== "" && message.role === "reasoning") {
-      const start = [
+      const startEvents = [
         { type: "REASONING_START", messageId },
         { type: "REASONING_MESSAGE_START", messageId, role: "reasoning" }
       ] as const
-      const end = [
+      const endEvents = [
         { type: "REASONING_MESSAGE_END", messageId },
         { type: "REASONING_END", messageId }
       ] as const
-      events.push(...this.begin(messageId, start, end), { type: "REASONING_MESSAGE_CONTENT", messageId, delta })
+      events.push(...this.openBlock(messageId, startEvents, endEvents), {
+        type: "REASONING_MESSAGE_CONTENT",
+        messageId,
+        delta
+      })
     } else if (delta !== "") {
-      const start = { type: "TEXT_MESSAGE_START", messageId, role: "assistant" } as const
-      events.push(...this.begin(messageId, [start], [{ type: "TEXT_MESSAGE_END", messageId }]))
+      const startEvents = { type: "TEXT_MESSAGE_START", messageId, role: "assistant" } as const
+      events.push(...this.openBlock(messageId, [startEvents], [{ type: "TEXT_MESSAGE_END", messageId }]))
       events.push({ type: "TEXT_MESSAGE_CONTENT", messageId, delta })
     }
     for (const call of toolCallsOf(message)) {
-      const had = toolCallsOf(before).find(({ id }) => id === call.id)
-      if (had?.function.arguments !== call.function.arguments) events.push(...this.write(messageId, call, had))
-      if (!unfinished.has(call.id)) events.push(...this.end(call.id))
+      const previousCall = toolCallsOf(previous).find(({ id }) => id === call.id)
+      if (previousCall?.function.arguments !== call.function.arguments)
+        events.push(...this.streamToolCall(messageId, call, previousCall))
+      if (!incompleteCallIds.has(call.id)) events.push(...this.closeBlock(call.id))
     }
     return events
   }
 
-  /** A second start of a call replaces its arguments. */
-  private write(parentMessageId: string, call: AgUi.ToolCall, had: AgUi.ToolCall | undefined): Events {
-    const { function: made, id: toolCallId } = call
-    const delta = made.arguments.slice(this.open.has(toolCallId) ? had?.function.arguments.length : 0)
-    const start = { type: "TOOL_CALL_START", toolCallId, toolCallName: made.name, parentMessageId } as const
+  /**
+   * Sends the new part of a call's arguments. If the call's block was closed, sends them whole, because a second start
+   * replaces them.
+   */
+  private streamToolCall(
+    parentMessageId: string,
+    call: AgUi.ToolCall,
+    previousCall: AgUi.ToolCall | undefined
+  ): Events {
+    const { function: functionCall, id: toolCallId } = call
+    const delta = functionCall.arguments.slice(
+      this.endEventsOfOpenBlocks.has(toolCallId) ? previousCall?.function.arguments.length : 0
+    )
+    const startEvents = {
+      type: "TOOL_CALL_START",
+      toolCallId,
+      toolCallName: functionCall.name,
+      parentMessageId
+    } as const
     return [
-      ...this.end(parentMessageId),
-      ...this.begin(toolCallId, [start], [{ type: "TOOL_CALL_END", toolCallId }]),
+      ...this.closeBlock(parentMessageId),
+      ...this.openBlock(toolCallId, [startEvents], [{ type: "TOOL_CALL_END", toolCallId }]),
       ...(delta === "" ? [] : [{ type: "TOOL_CALL_ARGS", toolCallId, delta } as const])
     ]
   }
 
-  private begin(id: string, start: Events, end: Events): Events {
-    if (this.open.has(id)) return []
-    this.open.set(id, end)
-    return start
+  private openBlock(id: string, startEvents: Events, endEvents: Events): Events {
+    if (this.endEventsOfOpenBlocks.has(id)) return []
+    this.endEventsOfOpenBlocks.set(id, endEvents)
+    return startEvents
   }
 
-  private end(id: string): Events {
-    const events = this.open.get(id) ?? []
-    this.open.delete(id)
+  private closeBlock(id: string): Events {
+    const events = this.endEventsOfOpenBlocks.get(id) ?? []
+    this.endEventsOfOpenBlocks.delete(id)
     return events
   }
 
-  private endAll(): Events {
-    return [...this.open.keys()].flatMap((id) => this.end(id))
+  private closeAllBlocks(): Events {
+    return [...this.endEventsOfOpenBlocks.keys()].flatMap((id) => this.closeBlock(id))
   }
 
-  private outcomeOf(exchange: Exchange): AgUi.RunFinishedOutcome {
+  private describeOutcome(exchange: Exchange): AgUi.RunFinishedOutcome {
     if (exchange.end === undefined || exchange.end.end === "Stopped") return { type: "cancelled" }
-    const [first, ...more] = [...this.exchanges.open.values()]
+    const [firstInterrupt, ...otherInterrupts] = [...this.exchanges.openQuestions.values()]
       .filter(({ approver, kind }) => approver === undefined && kind !== "browser")
-      .map(interruptOf)
-    if (first !== undefined) return { type: "interrupt", interrupts: [first, ...more] }
-    const pending = callsOf(exchange).filter(
+      .map(toInterrupt)
+    if (firstInterrupt !== undefined) return { type: "interrupt", interrupts: [firstInterrupt, ...otherInterrupts] }
+    const pendingBrowserCalls = callsOf(exchange).filter(
       ({ question }) => question?.state === "open" && question.kind === "browser"
     )
-    return { type: "success", ...(pending.length === 0 ? {} : { pendingToolCallIds: pending.map(({ id }) => id) }) }
+    return {
+      type: "success",
+      ...(pendingBrowserCalls.length === 0 ? {} : { pendingToolCallIds: pendingBrowserCalls.map(({ id }) => id) })
+    }
   }
 
   finish(exchange: Exchange): Events {
     const { end } = exchange
-    const error = end && errorOfEnd(end, this.showErrors)
-    if (error !== undefined) return [...this.endAll(), { type: "RUN_ERROR", message: error, code: end!.end }]
+    const error = end && describeAnswerError(end, this.showErrors)
+    if (error !== undefined) return [...this.closeAllBlocks(), { type: "RUN_ERROR", message: error, code: end!.end }]
     const { runId, threadId } = this.input
     const metadata = {
       end: end?.end ?? "Stopped",
-      background: this.exchanges.running,
+      background: this.exchanges.backgroundCallCount,
       ...(end?.tokens && { tokens: end.tokens })
     }
-    return [...this.endAll(), { type: "RUN_FINISHED", threadId, runId, outcome: this.outcomeOf(exchange), metadata }]
+    return [
+      ...this.closeAllBlocks(),
+      { type: "RUN_FINISHED", threadId, runId, outcome: this.describeOutcome(exchange), metadata }
+    ]
   }
 
   fail(message: string): Events {
-    return [...this.endAll(), { type: "RUN_ERROR", message }]
+    return [...this.closeAllBlocks(), { type: "RUN_ERROR", message }]
   }
 }

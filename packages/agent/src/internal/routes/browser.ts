@@ -9,12 +9,12 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 
 /** Stored chats depend on this text. The parameters follow it. */
-const prefix = "The user's browser runs this call with "
-const parse = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Json))
+const promptPrefix = "The user's browser runs this call with "
+const parseJson = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Json))
 
 /** The parameters of the call, if a tool of the browser has asked this question. */
-export const browserParams = (prompt: string): Schema.Json | undefined =>
-  prompt.startsWith(prefix) ? Option.getOrUndefined(parse(prompt.slice(prefix.length))) : undefined
+export const readBrowserCallParams = (prompt: string): Schema.Json | undefined =>
+  prompt.startsWith(promptPrefix) ? Option.getOrUndefined(parseJson(prompt.slice(promptPrefix.length))) : undefined
 
 const Reply = Schema.Union([Schema.Struct({ output: Schema.Json }), Schema.Struct({ error: Schema.String })])
 export type Reply = typeof Reply.Type
@@ -39,7 +39,7 @@ export interface BrowserToolOptions<P extends Tool.AnySchema> {
 }
 
 /** The handler only asks, so it may be stopped or suspended at any time. */
-const asking = (contract: Contract.Contract = Contract.unknown): Contract.Contract =>
+const toAskingContract = (contract: Contract.Contract = Contract.unknown): Contract.Contract =>
   contract.effect === "none" ? contract : { ...contract, commit: "marked", interruption: "anywhere" }
 
 /** `toValue` makes the value of the call from the output of the browser. */
@@ -50,11 +50,11 @@ export const browserTool = (
 ): Tool.Any =>
   Tool.make(name, {
     ...options,
-    contract: asking(options.contract),
+    contract: toAskingContract(options.contract),
     success: Schema.Json,
     failure: BrowserError,
     handler: (params: unknown) =>
-      Effect.flatMap(Question.ask({ prompt: prefix + JSON.stringify(params ?? {}), schema: Reply }), (reply) =>
+      Effect.flatMap(Question.ask({ prompt: promptPrefix + JSON.stringify(params ?? {}), schema: Reply }), (reply) =>
         "error" in reply ? Effect.fail(new BrowserError({ message: reply.error })) : toValue(reply.output, params)
       ).pipe(actElsewhere)
   })

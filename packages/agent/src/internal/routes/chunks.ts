@@ -1,6 +1,6 @@
 /**
- * Joins chunks into the part that `useChat` makes of them. We name only the fields that the protocol renames, so any
- * other field, and any other type of chunk, reaches the page as it came.
+ * Joins the chunks of a UI message stream into the message part that `useChat` makes of them. We name only the fields
+ * that the protocol renames, so any other field, and any other type of chunk, reaches the page unchanged.
  */
 import * as Predicate from "effect/Predicate"
 import type * as Schema from "effect/Schema"
@@ -11,31 +11,38 @@ export type Fields = Readonly<Record<string, unknown>>
 export type JsonFields = Readonly<Record<string, Schema.Json>>
 
 /** Metadata is merged at every depth. */
-export const merged = (base: Schema.Json | undefined, more: Schema.Json): Schema.Json => {
-  if (!Predicate.isObject(base) || !Predicate.isObject(more)) return more
-  const had = new Map(Object.entries(base as Schema.JsonObject))
-  for (const [key, value] of Object.entries(more as Schema.JsonObject)) had.set(key, merged(had.get(key), value))
-  return Object.fromEntries(had)
+export const mergeDeep = (base: Schema.Json | undefined, override: Schema.Json): Schema.Json => {
+  if (!Predicate.isObject(base) || !Predicate.isObject(override)) return override
+  const entries = new Map(Object.entries(base as Schema.JsonObject))
+  for (const [key, value] of Object.entries(override as Schema.JsonObject))
+    entries.set(key, mergeDeep(entries.get(key), value))
+  return Object.fromEntries(entries)
 }
 
 /** The fields of a tool's part, from those of the chunk with its input. */
-export const fieldsOfInput = ({ dynamic, inputEncoding: _, providerMetadata, toolName, ...rest }: Fields): Fields => ({
+export const toToolPartFields = ({
+  dynamic,
+  inputEncoding: _,
+  providerMetadata,
+  toolName,
+  ...rest
+}: Fields): Fields => ({
   ...rest,
   ...(dynamic === true ? { type: "dynamic-tool", toolName } : { type: `tool-${String(toolName)}` }),
   ...(providerMetadata !== undefined && { callProviderMetadata: providerMetadata })
 })
 
-const withChunk = (part: Fields, chunk: Chunk): Fields => {
+const applyChunk = (part: Fields, chunk: Chunk): Fields => {
   const { approvalId: id, dynamic: _, providerMetadata, type, ...rest } = chunk
   switch (type) {
     case "tool-input-start":
-      return { ...fieldsOfInput(chunk), state: "input-streaming" }
+      return { ...toToolPartFields(chunk), state: "input-streaming" }
     case "tool-input-delta":
       return part
     case "tool-input-available":
-      return { ...part, ...fieldsOfInput(chunk), state: "input-available" }
+      return { ...part, ...toToolPartFields(chunk), state: "input-available" }
     case "tool-input-error":
-      return { ...fieldsOfInput(chunk), ...part, state: "output-error" }
+      return { ...toToolPartFields(chunk), ...part, state: "output-error" }
     case "tool-approval-request":
       return { ...part, state: "approval-requested", approval: { id } }
     case "tool-approval-response":
@@ -46,13 +53,13 @@ const withChunk = (part: Fields, chunk: Chunk): Fields => {
       }
   }
   if (!type.startsWith("tool-output-")) return chunk
-  const { errorText: _error, output: _output, preliminary: _preliminary, ...kept } = part
+  const { errorText: _error, output: _output, preliminary: _preliminary, ...partWithoutOutput } = part
   return {
-    ...kept,
+    ...partWithoutOutput,
     ...rest,
     state: type.slice("tool-".length),
     ...(providerMetadata !== undefined && { resultProviderMetadata: providerMetadata })
   }
 }
 
-export const partOfChunks = (chunks: ReadonlyArray<Chunk>): Fields => chunks.reduce(withChunk, {})
+export const joinChunks = (chunks: ReadonlyArray<Chunk>): Fields => chunks.reduce(applyChunk, {})

@@ -1,44 +1,48 @@
 /**
- * `Delivered` remembers what this process has sent to the client of each chat, because the requests of `useChat` have no
- * cursor. It forgets the chats that it has not served for longest, whose clients may then get something twice.
+ * `DeliveryTracker` remembers what this process has sent to the client of each chat, because the requests of `useChat`
+ * have no cursor. It evicts the least recently served chats, whose clients may then get something twice. A note is a
+ * message that did not come from the user, such as the result of a background call.
  */
 import type { Note } from "./exchanges.ts"
 
 const maxChats = 10_000
 
-interface Sent {
+interface Delivery {
   /** The last event that the client is known to have. */
   readonly cursor?: number | undefined
   /** The missed notes that came with the last answer. A resumed stream replaces that answer, so it needs them again. */
-  readonly carried?: ReadonlySet<string> | undefined
+  readonly resentNoteIds?: ReadonlySet<string> | undefined
 }
 
-export class Delivered {
-  private readonly chats = new Map<string, Sent>()
+export class DeliveryTracker {
+  private readonly deliveryByChat = new Map<string, Delivery>()
 
-  cursorOf(chat: string): number | undefined {
-    return this.chats.get(chat)?.cursor
+  cursorOf(chatId: string): number | undefined {
+    return this.deliveryByChat.get(chatId)?.cursor
   }
 
-  hasCarried(chat: string, { id }: Note): boolean {
-    return this.chats.get(chat)?.carried?.has(id) === true
+  wasNoteResent(chatId: string, { id }: Note): boolean {
+    return this.deliveryByChat.get(chatId)?.resentNoteIds?.has(id) === true
   }
 
-  note(chat: string, news: Sent): void {
-    const sent = { ...this.chats.get(chat), ...news }
-    this.chats.delete(chat)
-    this.chats.set(chat, sent)
-    if (this.chats.size > maxChats) this.chats.delete(this.chats.keys().next().value!)
+  record(chatId: string, changes: Delivery): void {
+    const delivery = { ...this.deliveryByChat.get(chatId), ...changes }
+    this.deliveryByChat.delete(chatId)
+    this.deliveryByChat.set(chatId, delivery)
+    if (this.deliveryByChat.size > maxChats) this.deliveryByChat.delete(this.deliveryByChat.keys().next().value!)
   }
 
-  /** For a new answer: returns the test whether the client has missed a note. `shown` has the ids of its parts, if it sends its history. */
-  beginAnswer(chat: string, shown: ReadonlyArray<unknown> | undefined): (note: Note) => boolean {
-    const cursor = this.cursorOf(chat) ?? 0
-    const carried = new Set<string>()
-    this.note(chat, { carried })
+  /**
+   * Returns the test whether the client has missed a note, which also records each missed note as resent.
+   * `clientPartIds` is absent if the client sends no history: then the cursor decides.
+   */
+  beginAnswer(chatId: string, clientPartIds: ReadonlyArray<unknown> | undefined): (note: Note) => boolean {
+    const cursor = this.cursorOf(chatId) ?? 0
+    const resentNoteIds = new Set<string>()
+    this.record(chatId, { resentNoteIds })
     return ({ id, message }) => {
-      const isMissed = shown === undefined ? message.cursor > cursor : !shown.includes(id)
-      if (isMissed) carried.add(id)
+      const isMissed = clientPartIds === undefined ? message.cursor > cursor : !clientPartIds.includes(id)
+      if (isMissed) resentNoteIds.add(id)
       return isMissed
     }
   }

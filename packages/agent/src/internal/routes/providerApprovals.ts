@@ -1,6 +1,7 @@
 /**
- * The approvals that a provider asks for its own tools. Its answer has ended by then, so the replies are a message, of which
- * the provider reads only their carried parts.
+ * Replies to the approvals that a provider requests for its own tools. The model's response has ended by then, so we
+ * send the replies as a new message. Each reply is in the option `carried` of a text part, and the provider reads only
+ * that option.
  */
 import * as Effect from "effect/Effect"
 import type { Chunk } from "../provider/passed.ts"
@@ -8,32 +9,32 @@ import type { Exchange } from "./exchanges.ts"
 import type { Failure } from "./http.ts"
 import type { ChatRequest } from "./turns.ts"
 
-interface Given {
+interface ClientToolPart {
   readonly toolCallId?: string
   readonly approval?: { readonly id: string; readonly approved?: boolean; readonly reason?: string }
 }
 
-export const replyToProvider = Effect.fnUntraced(function* (
-  turn: ChatRequest,
+export const sendProviderApprovals = Effect.fnUntraced(function* (
+  chatRequest: ChatRequest,
   exchange: Exchange,
-  given: ReadonlyArray<Given>
+  clientParts: ReadonlyArray<ClientToolPart>
 ): Effect.fn.Return<void, Failure> {
-  const replies = given.flatMap(({ approval, toolCallId = "" }): ReadonlyArray<Chunk> => {
+  const replies = clientParts.flatMap(({ approval, toolCallId = "" }): ReadonlyArray<Chunk> => {
     const part = exchange.parts.get(toolCallId)
-    const asked = part?.kind === "passed" ? part.chunks.at(-1) : undefined
+    const lastChunk = part?.kind === "passed" ? part.chunks.at(-1) : undefined
     if (
-      asked?.type !== "tool-approval-request" ||
+      lastChunk?.type !== "tool-approval-request" ||
       approval?.approved === undefined ||
-      asked["approvalId"] !== approval.id
+      lastChunk["approvalId"] !== approval.id
     )
       return []
     const { id: approvalId, ...reply } = approval
     return [{ type: "tool-approval-response", toolCallId, approvalId, ...reply, providerExecuted: true }]
   })
-  if (replies.length === 0 || exchange !== turn.exchanges.last) return
-  const { chat, context, id, owner } = turn
+  if (replies.length === 0 || exchange !== chatRequest.exchanges.last) return
+  const { chat, context, id, owner } = chatRequest
   const parts = replies.map(
-    (carried) => ({ type: "text", text: "[a reply to an approval]", options: { toolscope: { carried } } }) as const
+    (reply) => ({ type: "text", text: "[a reply to an approval]", options: { toolscope: { carried: reply } } }) as const
   )
   const denials = replies
     .filter(({ approved }) => approved === false)

@@ -1,5 +1,6 @@
 /**
- * The `shown` of a message that came through the routes: everything that a page needs beside its text and files.
+ * The stored field `shown` of a message that came through the routes. It holds display data: everything that a page
+ * needs beside the message's text and files.
  */
 import * as Schema from "effect/Schema"
 import { Chunk } from "../provider/passed.ts"
@@ -21,14 +22,14 @@ export type Shown = typeof Shown.Type
 
 const isShown = Schema.is(Shown)
 
-/** An application may send any JSON. */
-export const shownIn = ({ shown }: { readonly shown?: unknown }): Shown => (isShown(shown) ? shown : {})
+/** An application may store any JSON in `shown`, so a value of another shape counts as empty. */
+export const readDisplayData = ({ shown }: { readonly shown?: unknown }): Shown => (isShown(shown) ? shown : {})
 
-const isPlain = (part: Chunk, at: number, { length }: ReadonlyArray<Chunk>): boolean =>
-  (part.type === "file" || (part.type === "text" && at === length - 1)) &&
+const isPlainPart = (part: Chunk, index: number, { length }: ReadonlyArray<Chunk>): boolean =>
+  (part.type === "file" || (part.type === "text" && index === length - 1)) &&
   Object.keys(part).every((key) => ["type", "text", "url", "mediaType", "filename"].includes(key))
 
-export const shownOf = ({
+export const toDisplayData = ({
   metadata,
   parts
 }: {
@@ -36,5 +37,5 @@ export const shownOf = ({
   readonly parts: ReadonlyArray<Chunk>
 }): Shown => ({
   ...(metadata !== undefined && { metadata }),
-  ...(!parts.every(isPlain) && { parts: parts.map((part) => (part.type === "file" ? { ...part, url: "" } : part)) })
+  ...(!parts.every(isPlainPart) && { parts: parts.map((part) => (part.type === "file" ? { ...part, url: "" } : part)) })
 })

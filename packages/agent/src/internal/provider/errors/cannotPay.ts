@@ -1,8 +1,9 @@
 /**
  * The replies with which providers say that an account cannot pay. Waiting does not help, so each is a `QuotaExhaustedError`.
  *
- * A refusal may quote a user's message. So words count only beside the statuses with which their provider sends them, or as a whole sentence.
- * `cannotPay.test.ts` has a sample of each row.
+ * A refusal may quote a user's message. So a phrase counts only together with the statuses with which its provider sends it,
+ * or as a whole sentence.
+ * `cannotPay.test.ts` has a sample of each pattern.
  */
 
 /** A provider's reply. */
@@ -10,17 +11,17 @@ export interface ProviderErrorReply {
   readonly status: number | undefined
   /** The codes and types in its error object. */
   readonly codes: ReadonlyArray<string>
-  readonly words: string
+  readonly message: string
 }
 
-/** A reply must fit every field of a row. */
-interface Row {
+/** A reply must match every field of a pattern. */
+interface BillingErrorPattern {
   readonly statuses?: ReadonlyArray<number>
   readonly code?: RegExp
-  readonly words?: RegExp
+  readonly message?: RegExp
 }
 
-const rows: ReadonlyArray<Row> = [
+const billingErrorPatterns: ReadonlyArray<BillingErrorPattern> = [
   // Anthropic's `billing_error`, Gemini's prepaid credits, OpenRouter's credits and key limit, DeepSeek's balance.
   // https://www.developersdigest.tech/errors/api/anthropic-api, https://openrouter.ai/docs/features/limits
   { statuses: [402] },
@@ -32,35 +33,36 @@ const rows: ReadonlyArray<Row> = [
 
   // Anthropic: no credit (400), a spend limit that the owner has set (400), and that of the tier (429). A gateway may put words in front.
   // https://www.developersdigest.tech/errors/api/anthropic-api/400-spend-limit-reached, …/429-enforced-spend-limit-reached
-  { words: /^your credit balance is too low|credit balance is too low to access the \w+ api/i },
-  { words: /^you have reached your specified (workspace )?api usage limits/i },
-  { words: /you have reached your specified (workspace )?api usage limits\. you will regain access/i },
+  { message: /^your credit balance is too low|credit balance is too low to access the \w+ api/i },
+  { message: /^you have reached your specified (workspace )?api usage limits/i },
+  { message: /you have reached your specified (workspace )?api usage limits\. you will regain access/i },
   { code: /^enforced_spend_limit_reached$/ },
 
   // Gemini, as its users quote it. Its other replies with `RESOURCE_EXHAUSTED` are rate limits.
-  { statuses: [429], words: /exceeded its monthly spending cap|prepayment credits are depleted/i },
+  { statuses: [429], message: /exceeded its monthly spending cap|prepayment credits are depleted/i },
 
   // OpenRouter: the budget of a key, a guardrail or a workspace. https://www.developersdigest.tech/errors/api/openrouter/403-budget-limit-exceeded
   { code: /^openrouter_(key_limit|guardrail_budget|workspace_budget)$/ },
-  { statuses: [403], words: /^(key|budget) limit exceeded/i },
+  { statuses: [403], message: /^(key|budget) limit exceeded/i },
 
   // xAI. https://github.com/continuedev/continue/issues/10373, and a new team's reply as its users quote it
-  { statuses: [403, 429], words: /used all available credits or reached its|team doesn't have any credits/i },
+  { statuses: [403, 429], message: /used all available credits or reached its|team doesn't have any credits/i },
 
   // LiteLLM's proxy: the budget of a key, user or team (https://docs.litellm.ai/docs/proxy/budget_exceeded_errors.md), and that of a model, seen on 1.108
   { code: /^budget_exceeded$/ },
-  { statuses: [429], words: /no deployments available - crossed budget/i },
+  { statuses: [429], message: /no deployments available - crossed budget/i },
 
   // Moonshot, as `@effect/ai-openai-compat` reads it, and the codes of other gateways
   { code: /^(exceeded_current_quota_error|insufficient_(credits|balance))$/i }
 ]
 
-const fits = (reply: ProviderErrorReply, { code, statuses, words }: Row): boolean =>
+const matchesPattern = (reply: ProviderErrorReply, { code, statuses, message }: BillingErrorPattern): boolean =>
   (statuses?.some((status) => status === reply.status) ?? true) &&
-  (code === undefined || reply.codes.some((one) => code.test(one))) &&
-  (words?.test(reply.words) ?? true)
+  (code === undefined || reply.codes.some((replyCode) => code.test(replyCode))) &&
+  (message?.test(reply.message) ?? true)
 
-export const cannotPay = (reply: ProviderErrorReply): boolean => rows.some((row) => fits(reply, row))
+export const isBillingError = (reply: ProviderErrorReply): boolean =>
+  billingErrorPatterns.some((pattern) => matchesPattern(reply, pattern))
 
 /** OpenRouter holds credit for each running request, and answers 402 until they have ended. https://openrouter.ai/docs/features/limits */
 export const isCreditHeld = ({ codes }: ProviderErrorReply): boolean =>

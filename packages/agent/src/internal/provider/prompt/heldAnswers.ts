@@ -1,6 +1,7 @@
 /**
  * Tells a model that running calls hold its answer back. Without these words, a strong model waits for calls that it no
- * longer needs, and its last answer only refers to the one that was held. They belong to async rules 2.
+ * longer needs, and its last answer only refers to the one that was held. They are used from version 2 of the
+ * rules for async calls, which each stored answer names in `asyncRules`.
  */
 
 /** Ends the message of a `Running` result. */

@@ -5,8 +5,8 @@ import { ExactJson } from "@toolscope/core"
 import * as Predicate from "effect/Predicate"
 import type { Prompt, Response } from "../../effectAi.ts"
 import { cut, idsIn, type ModelCall, storedCall } from "../answer.ts"
-import type { Names } from "../names.ts"
-import { freeId } from "./readCalls.ts"
+import type { ToolNames } from "../names.ts"
+import { claimCallId } from "./readCalls.ts"
 
 export interface IncomingCall {
   /** The id that the call will have in the conversation. */
@@ -18,7 +18,7 @@ export interface IncomingCall {
   whole?: ModelCall
 }
 
-interface Writing {
+interface PartialCall {
   readonly call: IncomingCall
   text: string
 }
@@ -27,14 +27,14 @@ export class StreamedCalls {
   /** In the order of the answer. */
   readonly calls: Array<IncomingCall> = []
   /** The calls that have not been delivered, by the provider's id. Calls with the same id follow each other. */
-  private readonly writing = new Map<string, Array<Writing>>()
+  private readonly partialCalls = new Map<string, Array<PartialCall>>()
   /** Identifies the complete calls, because a provider may deliver one twice. */
-  private readonly seen = new Set<string>()
+  private readonly seenDeliveries = new Set<string>()
   private readonly history: Prompt.Prompt
-  private readonly names: Names
-  private taken: Set<string> | undefined
+  private readonly names: ToolNames
+  private takenIds: Set<string> | undefined
 
-  constructor(history: Prompt.Prompt, names: Names) {
+  constructor(history: Prompt.Prompt, names: ToolNames) {
     this.history = history
     this.names = names
   }
@@ -42,45 +42,53 @@ export class StreamedCalls {
   /** Returns whether this part completes the parameters of a call. Only the calls that `isWanted` accepts are read. */
   add(part: Response.AnyPart, isWanted: (name: string) => boolean): boolean {
     if (part.type === "tool-params-start")
-      this.writing.set(part.id, [...(this.writing.get(part.id) ?? []), { call: this.begin(part), text: "" }])
-    const isOpen = ({ isProviders, name, whole }: IncomingCall) => whole === undefined && !isProviders && isWanted(name)
+      this.partialCalls.set(part.id, [
+        ...(this.partialCalls.get(part.id) ?? []),
+        { call: this.beginCall(part), text: "" }
+      ])
+    const needsParams = ({ isProviders, name, whole }: IncomingCall) =>
+      whole === undefined && !isProviders && isWanted(name)
     if (part.type === "tool-params-delta") {
-      const written = this.writing.get(part.id)?.at(-1)
-      if (written === undefined || !isOpen(written.call)) return false
-      written.text += part.delta
-      return part.delta.includes("}") && this.complete(written.call, part.id, objectIn(written.text), false)
+      const partial = this.partialCalls.get(part.id)?.at(-1)
+      if (partial === undefined || !needsParams(partial.call)) return false
+      partial.text += part.delta
+      return (
+        part.delta.includes("}") &&
+        this.completeCall(partial.call, part.id, tryParseJson(partial.text), /* wasParsed */ false)
+      )
     }
     if (part.type !== "tool-call") return false
-    const { call, text } = this.writing.get(part.id)?.shift() ?? { call: this.begin(part), text: "" }
-    // a provider package may replace text that is no JSON by `{}`
-    if (!isOpen(call) || text.trim() !== "") return false
+    const { call, text } = this.partialCalls.get(part.id)?.shift() ?? { call: this.beginCall(part), text: "" }
+    // If text was streamed and did not complete the call, it is not JSON. Ignore `params` then, because a provider
+    // package may have replaced it by `{}`.
+    if (!needsParams(call) || text.trim() !== "") return false
     const { id, params } = part
     return typeof params === "string"
-      ? this.complete(call, id, objectIn(params), false)
-      : this.complete(call, id, params, true)
+      ? this.completeCall(call, id, tryParseJson(params), /* wasParsed */ false)
+      : this.completeCall(call, id, params, /* wasParsed */ true)
   }
 
-  private complete(call: IncomingCall, given: string, written: unknown, wasParsed: boolean): boolean {
-    if (!Predicate.isObject(written)) return false
-    const params = cut(written)
-    const delivered = ExactJson.stringify([given, call.name, params])
-    if (given !== "" && this.seen.has(delivered)) return false
-    this.seen.add(delivered)
+  private completeCall(call: IncomingCall, providerId: string, rawParams: unknown, wasParsed: boolean): boolean {
+    if (!Predicate.isObject(rawParams)) return false
+    const params = cut(rawParams)
+    const deliveryKey = ExactJson.stringify([providerId, call.name, params])
+    if (providerId !== "" && this.seenDeliveries.has(deliveryKey)) return false
+    this.seenDeliveries.add(deliveryKey)
     call.whole = storedCall({ ...call, params }, wasParsed)
     return true
   }
 
-  private begin(part: Pick<Response.ToolParamsStartPart, "id" | "name" | "providerExecuted">): IncomingCall {
+  private beginCall(part: Pick<Response.ToolParamsStartPart, "id" | "name" | "providerExecuted">): IncomingCall {
     const { originals } = this.names
     const isProviders = part.providerExecuted
-    const id = isProviders ? part.id : freeId(part.id, (this.taken ??= new Set(idsIn(this.history))))
+    const id = isProviders ? part.id : claimCallId(part.id, (this.takenIds ??= new Set(idsIn(this.history))))
     const call = { id, name: originals.get(part.name) ?? part.name, isProviders }
     this.calls.push(call)
     return call
   }
 }
 
-const objectIn = (text: string): unknown => {
+const tryParseJson = (text: string): unknown => {
   try {
     return ExactJson.parse(text)
   } catch {

@@ -6,31 +6,34 @@ import * as Predicate from "effect/Predicate"
 import * as Struct from "effect/Struct"
 import { AiTool, type AiTools, type Toolkit } from "../../effectAi.ts"
 import { defersLoading, offer, type Offered } from "../ai.ts"
-import { described, mapSchemas } from "../schemas/schemas.ts"
+import { appendDescription, mapSchemas } from "../schemas/schemas.ts"
 
-const validKey = /^[\w.-]{1,64}$/
+const validKeyPattern = /^[\w.-]{1,64}$/
 
 const withValidKeys = (schema: { readonly [key: string]: unknown }): object => {
   const { description, properties, required } = schema
   if (!Predicate.isObject(properties)) return schema
-  const odd = Object.keys(properties).filter((key) => !validKey.test(key))
-  if (odd.length === 0) return schema
-  const needed = Array.isArray(required) ? (required as ReadonlyArray<string>) : []
-  const further = { properties: Struct.pick(properties, odd), required: needed.filter((key) => odd.includes(key)) }
-  const text = `The parameters have these further properties: ${JSON.stringify(further)}`
+  const invalidKeys = Object.keys(properties).filter((key) => !validKeyPattern.test(key))
+  if (invalidKeys.length === 0) return schema
+  const requiredKeys = Array.isArray(required) ? (required as ReadonlyArray<string>) : []
+  const movedToDescription = {
+    properties: Struct.pick(properties, invalidKeys),
+    required: requiredKeys.filter((key) => invalidKeys.includes(key))
+  }
+  const text = `The parameters have these further properties: ${JSON.stringify(movedToDescription)}`
   return {
     ...Struct.omit(schema, ["additionalProperties"]),
     description: typeof description === "string" ? `${description} ${text}` : text,
-    properties: Struct.omit(properties, odd),
-    required: needed.filter((key) => !odd.includes(key))
+    properties: Struct.omit(properties, invalidKeys),
+    required: requiredKeys.filter((key) => !invalidKeys.includes(key))
   }
 }
 
 type Tools = Toolkit.WithHandler<AiTools>
 
-const mapOffered = ({ tools }: Tools, change: (tool: Offered) => Partial<Offered>): Tools => {
-  const all = Object.values(tools)
-  const offered = all.filter(AiTool.isDynamic).map((tool): Offered => ({
+const mapOfferedTools = ({ tools }: Tools, change: (tool: Offered) => Partial<Offered>): Tools => {
+  const allTools = Object.values(tools)
+  const offered = allTools.filter(AiTool.isDynamic).map((tool): Offered => ({
     name: tool.name,
     description: AiTool.getDescription(tool) ?? "",
     schema: tool.jsonSchema ?? {},
@@ -39,31 +42,33 @@ const mapOffered = ({ tools }: Tools, change: (tool: Offered) => Partial<Offered
   }))
   return offer(
     offered.map((tool) => ({ ...tool, ...change(tool) })),
-    all.filter((tool) => !AiTool.isDynamic(tool))
+    allTools.filter((tool) => !AiTool.isDynamic(tool))
   )
 }
 
-export const loosened = (tools: Tools): Tools =>
-  mapOffered(tools, ({ schema }) => ({ schema: withValidKeys({ ...schema }), isStrict: false }))
+export const withLooseSchemas = (tools: Tools): Tools =>
+  mapOfferedTools(tools, ({ schema }) => ({ schema: withValidKeys({ ...schema }), isStrict: false }))
 
 /** llama.cpp refuses a pattern that lacks `^` or `$`, and other servers know only a part of the syntax. */
 export const withoutPatterns = (tools: Tools): Tools =>
-  mapOffered(tools, ({ schema }) => ({
+  mapOfferedTools(tools, ({ schema }) => ({
     schema: mapSchemas(schema, ({ pattern, ...rest }) =>
-      pattern === undefined ? rest : described(rest, `(pattern: ${JSON.stringify(pattern)})`)
+      pattern === undefined ? rest : appendDescription(rest, `(pattern: ${JSON.stringify(pattern)})`)
     ) as object
   }))
 
-/** `moved` has the descriptions that are longer than `most` characters, for the instructions. */
+/**
+ * `movedDescriptions` has the descriptions that are longer than `maxChars`, which the caller adds to the instructions.
+ */
 export const withShortDescriptions = (
   tools: Tools,
-  most: number
-): { readonly short: Tools; readonly moved: ReadonlyArray<string> } => {
-  const moved: Array<string> = []
-  const short = mapOffered(tools, ({ description, name }) => {
-    if (description.length <= most) return {}
-    moved.push(`The tool ${name}: ${description}`)
+  maxChars: number
+): { readonly shortenedTools: Tools; readonly movedDescriptions: ReadonlyArray<string> } => {
+  const movedDescriptions: Array<string> = []
+  const shortenedTools = mapOfferedTools(tools, ({ description, name }) => {
+    if (description.length <= maxChars) return {}
+    movedDescriptions.push(`The tool ${name}: ${description}`)
     return { description: "The instructions describe this tool." }
   })
-  return { short, moved }
+  return { shortenedTools, movedDescriptions }
 }

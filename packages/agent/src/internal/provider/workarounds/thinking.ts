@@ -35,40 +35,40 @@ const withoutDetails = <A extends WithOptions>(holder: A): A => {
 }
 
 /** `@effect/ai-anthropic` keeps the signature under `info`. */
-const isSignedBy = (fields: unknown): boolean =>
+const hasOwnOrNestedSignature = (fields: unknown): boolean =>
   hasSignature(fields) || (hasProperty(fields, "info") && hasSignature(fields.info))
 
-const isThinking = (part: Prompt.Part): boolean =>
-  part.type === "reasoning" && (hasClaudesDetails(part) || Object.values(part.options).some(isSignedBy))
+const isSignedThinking = (part: Prompt.Part): boolean =>
+  part.type === "reasoning" && (hasClaudesDetails(part) || Object.values(part.options).some(hasOwnOrNestedSignature))
 
-/** Leaves out the signed thinking of the messages before `end`, and the answers that had nothing else. */
-export const withoutThinking = ({ content }: Prompt.Prompt, end: number = content.length): Prompt.Prompt =>
+/** Leaves out the signed thinking of the messages before `endIndex`, and the answers that had nothing else. */
+export const withoutThinking = ({ content }: Prompt.Prompt, endIndex: number = content.length): Prompt.Prompt =>
   Prompt.fromMessages(
-    content.flatMap((message, at) => {
-      if (at >= end || message.role !== "assistant") return message
-      const rest = message.content.filter((part) => !isThinking(part)).map(withoutDetails)
+    content.flatMap((message, index) => {
+      if (index >= endIndex || message.role !== "assistant") return message
+      const rest = message.content.filter((part) => !isSignedThinking(part)).map(withoutDetails)
       return rest.length === 0 ? [] : changed(withoutDetails(message), { content: rest })
     })
   )
 
-const hasMark = ({ options }: WithOptions): boolean => ownIn(options, "dropsThinking") === true
+const hasDropMark = ({ options }: WithOptions): boolean => ownIn(options, "dropsThinking") === true
 
 /** An agent marks its message. An application makes its own messages, so `runCalls` can mark only a part. */
-const isMarked = (message: Prompt.Message): boolean =>
-  message.role === "assistant" && (hasMark(message) || message.content.some(hasMark))
+const isMarkedAnswer = (message: Prompt.Message): boolean =>
+  message.role === "assistant" && (hasDropMark(message) || message.content.some(hasDropMark))
 
 /** Returns the same prompt if its provider has never refused thinking ("Dropped for good"). */
 export const withoutRefusedThinking = (prompt: Prompt.Prompt): Prompt.Prompt => {
-  const firstValid = prompt.content.findLastIndex(isMarked)
-  return firstValid > 0 ? withoutThinking(prompt, firstValid) : prompt
+  const firstValidIndex = prompt.content.findLastIndex(isMarkedAnswer)
+  return firstValidIndex > 0 ? withoutThinking(prompt, firstValidIndex) : prompt
 }
 
 /** `Prompt.fromResponseParts` keeps the metadata of these parts. */
-const keptParts = ["text", "text-start", "reasoning", "reasoning-start", "tool-call"]
+const partTypesWithMetadata = ["text", "text-start", "reasoning", "reasoning-start", "tool-call"]
 
 /** Marks a part of the first answer without the earlier thinking. */
 export const markPart = (part: Response.AnyPart): Response.AnyPart => {
-  if (!keptParts.includes(part.type)) return part
+  if (!partTypesWithMetadata.includes(part.type)) return part
   const toolscope = { ...(Object(part.metadata)["toolscope"] as object | undefined), dropsThinking: true }
   return changed(part, { metadata: { ...part.metadata, toolscope } })
 }

@@ -11,8 +11,8 @@ type Text = Prompt.TextPart | Prompt.ToolResultPart
 const fingerprints = new WeakMap<Text, string>()
 
 const fingerprintOf = (part: Text): string => {
-  const known = fingerprints.get(part)
-  if (known !== undefined) return known
+  const cached = fingerprints.get(part)
+  if (cached !== undefined) return cached
   // a log may store the files of a result in another form
   const text = part.type === "text" ? part.text : `${part.id} ${JSON.stringify(part.result)}`
   const fingerprint = `${part.type} ${text.length} ${Hash.string(text)}`
@@ -23,41 +23,42 @@ const fingerprintOf = (part: Text): string => {
 const isText = (part: Prompt.Part): part is Text => part.type === "text" || part.type === "tool-result"
 
 /** The sets of fingerprints to leave out: the messages, the results, and both. */
-export const unansweredIn = ({ content }: Prompt.Prompt): ReadonlyArray<ReadonlyArray<string>> => {
+export const listSuspectTextSets = ({ content }: Prompt.Prompt): ReadonlyArray<ReadonlyArray<string>> => {
   if (content.at(-1)?.role !== "user") return []
-  const since = content.slice(content.findLastIndex(({ role }) => role === "assistant") + 1, -1)
-  const from = (role: "user" | "tool") =>
-    since.flatMap((message) =>
+  const unansweredMessages = content.slice(content.findLastIndex(({ role }) => role === "assistant") + 1, -1)
+  const fingerprintsOfRole = (role: "user" | "tool") =>
+    unansweredMessages.flatMap((message) =>
       message.role === role ? (message.content as ReadonlyArray<Prompt.Part>).filter(isText).map(fingerprintOf) : []
     )
-  const sets = [from("user"), from("tool")].filter((set) => set.length > 0)
+  const sets = [fingerprintsOfRole("user"), fingerprintsOfRole("tool")].filter((set) => set.length > 0)
   return sets.length < 2 ? sets : [...sets, sets.flat()]
 }
 
-const why = "is not shown, because the provider refused a request that contained it."
+const omissionReason = "is not shown, because the provider refused a request that contained it."
 
-const noteFor = (part: Text): Text => {
-  if (part.type === "text") return Prompt.textPart({ text: `[A message ${why}]` })
+const placeholderFor = (part: Text): Text => {
+  if (part.type === "text") return Prompt.textPart({ text: `[A message ${omissionReason}]` })
   const { id, isFailure, name, providerExecuted } = part
-  const result = `The call ${isFailure ? "did not succeed" : "succeeded"}. Its result ${why}`
+  const result = `The call ${isFailure ? "did not succeed" : "succeeded"}. Its result ${omissionReason}`
   return Prompt.toolResultPart({ id, name, isFailure, providerExecuted, result })
 }
 
 /**
- * Replaces texts by notes: `last` behind the last answer, and before each answer those that it has recorded. The same words elsewhere stay, because
- * they may only have stood beside the culprit.
+ * Replaces texts by placeholders: `newestRefused` after the last answer, and before each answer those that it has
+ * recorded. The same text elsewhere stays, because it may only have stood beside the one that was refused.
  */
 export const withoutTexts = (
   { content }: Prompt.Prompt,
-  last: ReadonlyArray<string>,
-  recordedBy: (answer: Prompt.Message) => ReadonlyArray<string>
+  newestRefused: ReadonlyArray<string>,
+  readRefusedBefore: (answer: Prompt.Message) => ReadonlyArray<string>
 ): Prompt.Prompt => {
-  let refused = last
-  const replace = (part: Prompt.Part) => (isText(part) && refused.includes(fingerprintOf(part)) ? noteFor(part) : part)
-  const backwards = content.toReversed().map((message) => {
-    if (message.role === "assistant") refused = recordedBy(message)
-    if (message.role === "assistant" || message.role === "system" || refused.length === 0) return message
+  let refusedFingerprints = newestRefused
+  const replace = (part: Prompt.Part) =>
+    isText(part) && refusedFingerprints.includes(fingerprintOf(part)) ? placeholderFor(part) : part
+  const reversed = content.toReversed().map((message) => {
+    if (message.role === "assistant") refusedFingerprints = readRefusedBefore(message)
+    if (message.role === "assistant" || message.role === "system" || refusedFingerprints.length === 0) return message
     return changed(message, { content: message.content.map(replace) as never })
   })
-  return Prompt.fromMessages(backwards.reverse())
+  return Prompt.fromMessages(reversed.reverse())
 }

@@ -4,19 +4,19 @@
  */
 import { AiError, Prompt } from "../../effectAi.ts"
 import { changed } from "../changed.ts"
-import { quote } from "../errors/refusals.ts"
+import { quoteProviderMessage } from "../errors/refusals.ts"
 
-const cannotParse = /failed to parse (input at pos|tool call)|error parsing tool call/i
+const parseFailurePattern = /failed to parse (input at pos|tool call)|error parsing tool call/i
 
 /** Returns a note for the model if the error is about its answer. */
 export const complaintOf = (error: unknown): string | undefined =>
-  AiError.isAiError(error) && cannotParse.test(error.message)
-    ? `[Your last answer could not be read, so none of its calls ran: ${quote(error)}. Answer again. Make one call at a time, with valid JSON as its arguments.]`
+  AiError.isAiError(error) && parseFailurePattern.test(error.message)
+    ? `[Your last answer could not be read, so none of its calls ran: ${quoteProviderMessage(error)}. Answer again. Make one call at a time, with valid JSON as its arguments.]`
     : undefined
 
 /** Joins the user's last message, because many templates refuse two in a row. */
-export const withComplaint = ({ content }: Prompt.Prompt, complaint: string): Prompt.Prompt => {
-  const note = Prompt.textPart({ text: complaint.toWellFormed() })
+export const withComplaint = ({ content }: Prompt.Prompt, feedback: string): Prompt.Prompt => {
+  const note = Prompt.textPart({ text: feedback.toWellFormed() })
   const last = content.at(-1)
   return Prompt.fromMessages(
     last?.role === "user"

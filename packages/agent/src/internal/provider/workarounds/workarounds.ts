@@ -5,29 +5,29 @@
 import * as Struct from "effect/Struct"
 import { type AiError, type AiTools, Prompt, type Toolkit } from "../../effectAi.ts"
 import { changed } from "../changed.ts"
-import { type Files, suspectsIn, without } from "./files.ts"
-import { loosened, withShortDescriptions, withoutPatterns } from "./loose.ts"
+import { type FileFingerprints, listSuspectFileSets, withoutFiles } from "./files.ts"
+import { withLooseSchemas, withShortDescriptions, withoutPatterns } from "./loose.ts"
 import { blamesContent, causesOfForm, descriptionLimitIn } from "../errors/refusals.ts"
 import {
   alternating,
   withInstructions,
   withOneSystem,
-  withoutSystem,
+  moveSystemIntoUserMessage,
   withShortIds,
   withThoughts
 } from "../prompt/roles.ts"
 import { withoutRefusedThinking, withoutThinking } from "./thinking.ts"
-import { unansweredIn, withoutTexts } from "./unanswered.ts"
-import { withoutOpenCalls, withoutReferences } from "./hosted.ts"
+import { listSuspectTextSets, withoutTexts } from "./unanswered.ts"
+import { withoutOpenProviderCalls, withoutItemReferences } from "./hosted.ts"
 
-/** Stored in the options of an answer. */
+/** Stored in the options of an answer, so the keys cannot change. */
 export interface Workarounds {
-  readonly refusedFiles?: Files
+  readonly refusedFiles?: FileFingerprints
   /** Fingerprints of messages and results. */
   readonly refusedTexts?: ReadonlyArray<string>
   /** The most characters of each result before this answer. */
   readonly cutResults?: number
-  /** The user and the assistant take turns. */
+  /** The messages of the user and the assistant alternate. */
   readonly alternates?: true
   /** No tool is strict, and parameters with odd names are only described. */
   readonly isLoose?: true
@@ -52,75 +52,86 @@ export interface Workarounds {
 }
 
 /** The change of form that the error asks for, unless it has been made. */
-export const formFor = (error: AiError.AiError, made: Workarounds): Workarounds | undefined => {
-  const cause = causesOfForm(error).find((one) => made[one] === undefined)
+export const nextFormWorkaround = (error: AiError.AiError, applied: Workarounds): Workarounds | undefined => {
+  const cause = causesOfForm(error).find((workaround) => applied[workaround] === undefined)
   if (cause === undefined) return undefined
   return cause === "maxDescription" ? { maxDescription: descriptionLimitIn(error) } : { [cause]: true }
 }
 
 /** The files to leave out, likeliest first. */
-export const filesFor = (prompt: Prompt.Prompt): ReadonlyArray<Workarounds> =>
-  suspectsIn(prompt).map((refusedFiles) => ({ refusedFiles }))
+export const listFileWorkarounds = (prompt: Prompt.Prompt): ReadonlyArray<Workarounds> =>
+  listSuspectFileSets(prompt).map((refusedFiles) => ({ refusedFiles }))
 
 /** The texts to leave out, likeliest first. */
-export const textsFor = (error: AiError.AiError, prompt: Prompt.Prompt): ReadonlyArray<Workarounds> =>
-  blamesContent(error) ? unansweredIn(prompt).map((refusedTexts) => ({ refusedTexts })) : []
+export const listTextWorkarounds = (error: AiError.AiError, prompt: Prompt.Prompt): ReadonlyArray<Workarounds> =>
+  blamesContent(error) ? listSuspectTextSets(prompt).map((refusedTexts) => ({ refusedTexts })) : []
 
-export const both = (one: Workarounds, other: Workarounds): Workarounds => ({
-  ...one,
-  ...other,
-  ...(one.refusedFiles && other.refusedFiles && { refusedFiles: [...one.refusedFiles, ...other.refusedFiles] })
+export const mergeWorkarounds = (first: Workarounds, second: Workarounds): Workarounds => ({
+  ...first,
+  ...second,
+  ...(first.refusedFiles && second.refusedFiles && { refusedFiles: [...first.refusedFiles, ...second.refusedFiles] })
 })
 
-const recordOf = ({ options }: Prompt.Message) => options["toolscope"] as Workarounds | undefined
+const readRecordOf = ({ options }: Prompt.Message) => options["toolscope"] as Workarounds | undefined
 
 /** Leaves out what the answers of a conversation have recorded. */
-export const withoutRecorded = (
-  given: Prompt.Prompt,
+export const omitRecordedContent = (
+  originalPrompt: Prompt.Prompt,
   { refusedFiles = [], refusedTexts }: Workarounds
 ): Prompt.Prompt => {
-  const prompt = withoutRefusedThinking(given)
-  return without(
-    refusedTexts === undefined ? prompt : withoutTexts(prompt, [], (answer) => recordOf(answer)?.refusedTexts ?? []),
+  const prompt = withoutRefusedThinking(originalPrompt)
+  return withoutFiles(
+    refusedTexts === undefined
+      ? prompt
+      : withoutTexts(prompt, [], (answer) => readRecordOf(answer)?.refusedTexts ?? []),
     refusedFiles
   )
 }
 
-/** Leaves out the suspects of one try. */
-export const leavingOut = (prompt: Prompt.Prompt, { refusedFiles = [], refusedTexts }: Workarounds): Prompt.Prompt =>
-  without(refusedTexts === undefined ? prompt : withoutTexts(prompt, refusedTexts, () => []), refusedFiles)
+/** Leaves out the files and texts that one retry suspects. */
+export const omitSuspectContent = (
+  prompt: Prompt.Prompt,
+  { refusedFiles = [], refusedTexts }: Workarounds
+): Prompt.Prompt =>
+  withoutFiles(refusedTexts === undefined ? prompt : withoutTexts(prompt, refusedTexts, () => []), refusedFiles)
 
 type Tools = Toolkit.WithHandler<AiTools>
 
 /** Applies the changes of form to a request. */
-export const inForm = (prompt: Prompt.Prompt, tools: Tools, made: Workarounds): readonly [Prompt.Prompt, Tools] => {
-  if (made.dropsThinking) prompt = withoutThinking(prompt)
-  if (made.noOpenCalls) prompt = withoutOpenCalls(prompt)
-  if (made.noReferences) prompt = withoutReferences(prompt)
-  if (made.isLoose) tools = loosened(tools)
-  if (made.noPatterns) tools = withoutPatterns(tools)
-  if (made.maxDescription !== undefined) {
-    const { moved, short } = withShortDescriptions(tools, made.maxDescription)
-    tools = short
-    prompt = withInstructions(prompt, moved)
+export const applyFormWorkarounds = (
+  prompt: Prompt.Prompt,
+  tools: Tools,
+  applied: Workarounds
+): readonly [Prompt.Prompt, Tools] => {
+  if (applied.dropsThinking) prompt = withoutThinking(prompt)
+  if (applied.noOpenCalls) prompt = withoutOpenProviderCalls(prompt)
+  if (applied.noReferences) prompt = withoutItemReferences(prompt)
+  if (applied.isLoose) tools = withLooseSchemas(tools)
+  if (applied.noPatterns) tools = withoutPatterns(tools)
+  if (applied.maxDescription !== undefined) {
+    const { movedDescriptions, shortenedTools } = withShortDescriptions(tools, applied.maxDescription)
+    tools = shortenedTools
+    prompt = withInstructions(prompt, movedDescriptions)
   }
-  // templates that want turns count a second system message as a turn
-  if (made.oneSystem ?? made.alternates) prompt = withOneSystem(prompt)
-  if (made.noSystem) prompt = withoutSystem(prompt)
-  if (made.alternates) prompt = alternating(prompt)
-  if (made.hasThoughts) prompt = withThoughts(prompt)
-  return [made.shortIds ? withShortIds(prompt) : prompt, tools]
+  // A template that wants alternating roles counts a second system message as one of them, so join those too.
+  if (applied.oneSystem ?? applied.alternates) prompt = withOneSystem(prompt)
+  if (applied.noSystem) prompt = moveSystemIntoUserMessage(prompt)
+  if (applied.alternates) prompt = alternating(prompt)
+  if (applied.hasThoughts) prompt = withThoughts(prompt)
+  return [applied.shortIds ? withShortIds(prompt) : prompt, tools]
 }
 
 /** The workarounds that earlier answers have recorded for the whole conversation. */
-export const recordedIn = ({ content }: Prompt.Prompt): Workarounds =>
-  content.reduce<Workarounds>((all, message) => {
-    const recorded = recordOf(message)
-    return recorded === undefined ? all : both(all, Struct.omit(recorded, ["dropsThinking", "cutResults"]))
+export const readRecordedWorkarounds = ({ content }: Prompt.Prompt): Workarounds =>
+  content.reduce<Workarounds>((merged, message) => {
+    const recorded = readRecordOf(message)
+    return recorded === undefined
+      ? merged
+      : mergeWorkarounds(merged, Struct.omit(recorded, ["dropsThinking", "cutResults"]))
   }, {})
 
 /** Records workarounds in an answer. Providers read only the options that have their name. */
-export const recording = (answer: Prompt.Prompt, workarounds: Workarounds): Prompt.Prompt =>
+export const recordWorkarounds = (answer: Prompt.Prompt, workarounds: Workarounds): Prompt.Prompt =>
   Prompt.fromMessages(
     answer.content.map((message, i) =>
       i === 0 ? changed(message, { options: { ...message.options, toolscope: { ...workarounds } } }) : message

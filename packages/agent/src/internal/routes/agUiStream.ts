@@ -2,6 +2,8 @@
  * Turns the changes of an exchange (a user's message with its answer) into the events of one AG-UI run. The protocol
  * can only append to a message, so we send a snapshot to remove what the client must forget, and to bring what it has
  * missed.
+ *
+ * The field `end` of an exchange is its `Ended` event, whose own `end` is the reason.
  */
 import * as Equal from "effect/Equal"
 import * as Predicate from "effect/Predicate"

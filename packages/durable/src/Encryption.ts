@@ -65,25 +65,26 @@ const algorithm = "aes-256-gcm"
  * @since 0.1.0
  */
 export const make = (keys: readonly [Key, ...ReadonlyArray<Key>]): RowCodec => {
-  const known = keys.map(bytesOf)
-  // Node checks raw bytes again for each row, which costs more than the cipher
-  const byId = new Map(known.map((key) => [idOf(key), createSecretKey(key)]))
-  const currentId = idOf(known[0]!)
-  const current = byId.get(currentId)!
+  const rawKeys = keys.map(decodeKey)
+  // Build each key object once. Given raw bytes, Node would validate them for each row, which costs more than the
+  // cipher.
+  const keysById = new Map(rawKeys.map((key) => [computeKeyId(key), createSecretKey(key)]))
+  const currentKeyId = computeKeyId(rawKeys[0]!)
+  const currentKey = keysById.get(currentKeyId)!
   return {
     encode: (text, place) => {
       const nonce = randomBytes(nonceBytes)
-      const cipher = createCipheriv(algorithm, current, nonce).setAAD(Buffer.from(place))
+      const cipher = createCipheriv(algorithm, currentKey, nonce).setAAD(Buffer.from(place))
       const sealed = Buffer.concat([nonce, cipher.update(text, "utf8"), cipher.final(), cipher.getAuthTag()])
-      return `${currentId}.${sealed.toString("base64")}`
+      return `${currentKeyId}.${sealed.toString("base64")}`
     },
     decode: (stored, place) => {
-      const dot = stored.indexOf(".")
-      const id = stored.slice(0, dot)
-      if (dot === -1 || !/^[0-9a-f]{8}$/.test(id)) throw new Error("it is not encrypted")
-      const key = byId.get(id)
-      if (key === undefined) throw new Error(`it needs the key ${id}; given: ${[...byId.keys()].join(", ")}`)
-      const sealed = Buffer.from(stored.slice(dot + 1), "base64")
+      const dotIndex = stored.indexOf(".")
+      const keyId = stored.slice(0, dotIndex)
+      if (dotIndex === -1 || !/^[0-9a-f]{8}$/.test(keyId)) throw new Error("it is not encrypted")
+      const key = keysById.get(keyId)
+      if (key === undefined) throw new Error(`it needs the key ${keyId}; given: ${[...keysById.keys()].join(", ")}`)
+      const sealed = Buffer.from(stored.slice(dotIndex + 1), "base64")
       try {
         const tag = sealed.subarray(-tagBytes)
         const cipher = createDecipheriv(algorithm, key, sealed.subarray(0, nonceBytes), { authTagLength: tagBytes })
@@ -96,13 +97,13 @@ export const make = (keys: readonly [Key, ...ReadonlyArray<Key>]): RowCodec => {
   }
 }
 
-const bytesOf = (key: Key): Buffer => {
-  const plain = Redacted.isRedacted(key) ? Redacted.value(key) : key
-  const bytes = typeof plain === "string" ? Buffer.from(plain, "base64") : Buffer.from(plain)
+const decodeKey = (key: Key): Buffer => {
+  const unredacted = Redacted.isRedacted(key) ? Redacted.value(key) : key
+  const bytes = typeof unredacted === "string" ? Buffer.from(unredacted, "base64") : Buffer.from(unredacted)
   if (bytes.length === keyBytes) return bytes
   throw new RangeError(`a key has ${keyBytes} bytes, got ${bytes.length}: make one with \`openssl rand -base64 32\``)
 }
 
 /** Identifies a key in the rows that it wrote, and reveals nothing about it. */
-const idOf = (key: Buffer): string =>
+const computeKeyId = (key: Buffer): string =>
   createHash("sha256").update("toolscope key id").update(key).digest("hex").slice(0, 8)

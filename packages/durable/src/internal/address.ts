@@ -10,16 +10,17 @@ const userWithoutHost = /^([^/]*\/\/[^/?#]*@)(?=[/?]|$)/
 export const completeUrl = (address: string, env: Environment): URL | undefined => {
   const url = URL.parse(address.replace(userWithoutHost, "$1localhost"))
   if (url === null) return undefined
-  const fill = (parameter: string, written: string, value: string | undefined): void => {
-    if (written === "" && !url.searchParams.get(parameter) && value) url.searchParams.set(parameter, value)
+  const fillIfMissing = (parameter: string, valueInUrl: string, valueInEnv: string | undefined): void => {
+    if (valueInUrl === "" && !url.searchParams.get(parameter) && valueInEnv) url.searchParams.set(parameter, valueInEnv)
   }
-  fill("user", url.username, env.PGUSER)
-  fill("password", url.password, env.PGPASSWORD)
-  // a variable that is meant for another database must not lead an existing deployment to an empty log
+  fillIfMissing("user", url.username, env.PGUSER)
+  fillIfMissing("password", url.password, env.PGPASSWORD)
+  // If the URL names a host, ignore `PGHOST`, `PGPORT` and `PGDATABASE`. They may be meant for another database, and
+  // would then lead an existing deployment to an empty log.
   const namesHost = url.hostname !== "" && !userWithoutHost.test(address)
   if (namesHost) return url
-  fill("host", "", env.PGHOST)
-  fill("port", url.port, env.PGPORT)
-  fill("dbname", url.pathname.slice(1), env.PGDATABASE)
+  fillIfMissing("host", "", env.PGHOST)
+  fillIfMissing("port", url.port, env.PGPORT)
+  fillIfMissing("dbname", url.pathname.slice(1), env.PGDATABASE)
   return url
 }

@@ -11,65 +11,72 @@ import { toLogError } from "./failure.ts"
 
 type Client = SqlClient.SqlClient
 
-const useAnother = "use SqliteLog or PostgresLog"
+const useAnotherLogAdvice = "use SqliteLog or PostgresLog"
 
-const libsqlMayLose = "libSQL may confirm a write that other processes do not see, after its file was busy"
+const libsqlDataLossReason = "libSQL may confirm a write that other processes do not see, after its file was busy"
 
 export const isDurableObject = ({ driver }: Client): boolean => driver === "sqlite-do"
 
 /** How many rows with so many values fit in one statement. A Durable Object takes 100 values, and SQLite 32,766. */
-export const rowsThatFit = (sql: Client, values: number): number =>
-  Math.floor((isDurableObject(sql) ? 100 : 28_000) / values)
+export const maxRowsPerStatement = (sql: Client, valuesPerRow: number): number =>
+  Math.floor((isDurableObject(sql) ? 100 : 28_000) / valuesPerRow)
 
 /** The field of a raw result that counts the rows of a statement, without those of its triggers. Other drivers need `RETURNING`. */
-export const countFieldOf = ({ driver }: Client): string | undefined =>
+export const rowCountFieldOf = ({ driver }: Client): string | undefined =>
   ({ pg: "rowCount", "sqlite-node": "changes" })[driver]
 
-/** Opens a transaction on no database, and looks whether the core sees it. */
-const seesSampleTransaction = (): boolean => {
+/**
+ * Opens a fake transaction, and checks that the core detects it. The core relies on private keys of Effect for that.
+ */
+const detectsFakeTransaction = (): boolean => {
   const connection = {}
-  const nothing = (): Effect.Effect<void> => Effect.void
+  const noop = (): Effect.Effect<void> => Effect.void
   const withTransaction = SqlClient.makeWithTransaction({
     transactionService: SqlClient.TransactionConnection(-1),
     spanAttributes: [],
     acquireConnection: () => Effect.succeed(connection as never),
-    begin: nothing,
-    savepoint: nothing,
-    commit: nothing,
-    rollback: nothing,
-    rollbackSavepoint: nothing
+    begin: noop,
+    savepoint: noop,
+    commit: noop,
+    rollback: noop,
+    rollbackSavepoint: noop
   })
-  const seen = Effect.runSyncExit(withTransaction(Effect.map(Effect.context(), transactionsIn)))
-  return Exit.isSuccess(seen) && seen.value[0]?.connection === connection
+  const detected = Effect.runSyncExit(withTransaction(Effect.map(Effect.context(), transactionsIn)))
+  return Exit.isSuccess(detected) && detected.value[0]?.connection === connection
 }
 
-let seesTransactions: boolean | undefined
+let detectsTransactions: boolean | undefined
 
-const whyUnfit = (sql: Client): string | undefined => {
+const explainUnsupportedClient = (sql: Client): string | undefined => {
   if (sql.driver === "d1") return "it has no transactions"
   return sql.onDialectOrElse({ pg: () => undefined, sqlite: () => undefined, orElse: () => "it has another dialect" })
 }
 
 export const checkClient = (sql: Client): Effect.Effect<void, LogError> => {
-  const why = whyUnfit(sql)
-  if (why !== undefined) return toLogError(`${sql.driver} cannot hold a log, because ${why}: ${useAnother}`)
-  seesTransactions ??= seesSampleTransaction()
-  if (!seesTransactions) return toLogError(unsupportedEffect("SQL transactions", "known key"))
+  const why = explainUnsupportedClient(sql)
+  if (why !== undefined) return toLogError(`${sql.driver} cannot hold a log, because ${why}: ${useAnotherLogAdvice}`)
+  detectsTransactions ??= detectsFakeTransaction()
+  if (!detectsTransactions) return toLogError(unsupportedEffect("SQL transactions", "known key"))
   if (sql.driver === "libsql")
-    warnOnce(`this log may lose steps, and refuses Contract.once, because ${libsqlMayLose}: ${useAnother}`)
+    warnOnce(
+      `this log may lose steps, and refuses Contract.once, because ${libsqlDataLossReason}: ${useAnotherLogAdvice}`
+    )
   return Effect.void
 }
 
 /** Says why a log on this client cannot keep the promise of `once`, and what to do. */
-export const whyNoClaims = (sql: Client): string | undefined => {
-  if (sql.driver === "libsql") return `${useAnother}, because ${libsqlMayLose}`
+export const explainUnsafeClaims = (sql: Client): string | undefined => {
+  if (sql.driver === "libsql") return `${useAnotherLogAdvice}, because ${libsqlDataLossReason}`
   if (isTransactionKey(sql.transactionService.key)) return undefined
-  return `${useAnother}, because Toolscope cannot see the transactions of this version of ${sql.driver}, whose rollback would forget a write`
+  return `${useAnotherLogAdvice}, because Toolscope cannot see the transactions of this version of ${sql.driver}, whose rollback would forget a write`
 }
 
-/** `withoutTransforms` also drops the application's wrapper around a client, so a client that is known to have none stays as it is. */
-export const withPlainNames = (sql: Client): Client => {
+/**
+ * Turns off the client's transforms of names. `withoutTransforms` also drops any wrapper that the application has put
+ * around the client, so a client that is known to have no transforms is returned as it is.
+ */
+export const withoutNameTransforms = (sql: Client): Client => {
   const { config } = Object(sql)
-  const isPlain = config !== undefined && !config.transformQueryNames && !config.transformResultNames
-  return isPlain ? sql : sql.withoutTransforms()
+  const hasNoTransforms = config !== undefined && !config.transformQueryNames && !config.transformResultNames
+  return hasNoTransforms ? sql : sql.withoutTransforms()
 }

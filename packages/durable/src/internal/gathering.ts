@@ -14,32 +14,32 @@ export interface Writer {
   readonly clock: Clock
 }
 
-export interface Gathering {
+export interface GroupCommit {
   /** Runs a commit of these rows, and notes whether the next one is worth sharing. */
-  readonly watch: <E>(
+  readonly measureCommit: <E>(
     rows: ReadonlyArray<{ readonly owner: Writer }>,
     commit: Effect.Effect<void, E>
   ) => Effect.Effect<void, E>
   /** Whether this writer should wait for others ("Only if it pays"). */
-  readonly pays: (writer: Writer) => boolean
+  readonly isWorthYielding: (writer: Writer) => boolean
 }
 
-export const makeGathering = (): Gathering => {
+export const makeGroupCommit = (): GroupCommit => {
   /** The writers of the last commit, if it took time. */
-  let recent: ReadonlyArray<Writer> = []
+  let lastCommitWriters: ReadonlyArray<Writer> = []
   return {
-    watch: (rows, commit) =>
+    measureCommit: (rows, commit) =>
       Effect.suspend(() => {
         const { clock } = rows[0]!.owner
-        const before = clock.monotonicTimeNanosUnsafe()
+        const startedAtNanos = clock.monotonicTimeNanosUnsafe()
         return Effect.map(commit, () => {
-          recent = clock.monotonicTimeNanosUnsafe() > before ? rows.map(({ owner }) => owner) : []
+          lastCommitWriters = clock.monotonicTimeNanosUnsafe() > startedAtNanos ? rows.map(({ owner }) => owner) : []
         })
       }),
-    pays: (writer) => recent.some((other) => other !== writer)
+    isWorthYielding: (writer) => lastCommitWriters.some((other) => other !== writer)
   }
 }
 
 /** Runs `flush` after the sessions that are ready, even if an interruption comes in between. */
-export const afterOthers = <E>(flush: Effect.Effect<void, E>): Effect.Effect<void, E> =>
+export const flushAfterYield = <E>(flush: Effect.Effect<void, E>): Effect.Effect<void, E> =>
   Effect.uninterruptible(Effect.andThen(Effect.yieldNow, flush))

@@ -13,55 +13,62 @@ import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import type { SqlClient } from "effect/sql/SqlClient"
 import type { Fragment } from "effect/sql/Statement"
-import { use } from "./failure.ts"
-import { durably } from "./postgres.ts"
-import { unhurried } from "./timeLimit.ts"
+import { runIdempotent } from "./failure.ts"
+import { forceSyncCommit } from "./postgres.ts"
+import { withLongTimeLimit } from "./timeLimit.ts"
 
 export const isHeld = (sql: SqlClient, session: string | Fragment): Fragment =>
   sql`EXISTS (SELECT 1 FROM toolscope_mail WHERE session = ${session} AND question = 'toolscope hold')`
+
+const isDenial = (answer: unknown): boolean => answer === false || Object(answer).approved === false
 
 export const heldError = (session: string): LogError => {
   const cause = `session ${session} is held after a restore: check what it has done, then run \`toolscope sessions release\``
   return new LogError({ reason: new Unavailable({ cause }) })
 }
 
-/** Whether this is a message, or an answer other than no. The id of a question has a `?`. */
-export const advances = ({ question, reply }: Mail): boolean => {
+/**
+ * Whether this mail would let a job proceed: a message, or any answer but a denial. We recognise an answer by the `?`
+ * in the id of its question.
+ */
+export const isMessageOrConsent = ({ question, reply }: Mail): boolean => {
   if (!("answer" in reply)) return false
   if (/^message \d+$/.test(question)) return true
-  return question.includes("?") && reply.answer !== false && Object(reply.answer).approved !== false
+  return question.includes("?") && !isDenial(reply.answer)
 }
 
 export const refuseIfHeld = Effect.fnUntraced(function* (
   sql: SqlClient,
   session: string
 ): Effect.fn.Return<void, LogError> {
-  if ((yield* use(sql`SELECT 1 WHERE ${isHeld(sql, session)}`)).length === 0) return
+  if ((yield* runIdempotent(sql`SELECT 1 WHERE ${isHeld(sql, session)}`)).length === 0) return
   const why = "it was restored from a backup, and is held until an operator releases it"
   return yield* new LogError({ reason: new Refused({ session, why }) })
 })
 
 export const makeHolds = (sql: SqlClient): Holds => {
-  const sessionsWith = (condition: Fragment) =>
+  const listSessionsWithMail = (condition: Fragment) =>
     Effect.map(
-      use(
+      runIdempotent(
         sql<{
           readonly session: string
         }>`SELECT DISTINCT session FROM toolscope_mail WHERE ${condition} ORDER BY session`
-      ).pipe(unhurried),
+      ).pipe(withLongTimeLimit),
       Arr.map(({ session }) => session)
     )
   return {
-    list: sessionsWith(sql`question = 'toolscope hold'`),
-    requested: sessionsWith(sql`(question LIKE 'message %' AND body IS NOT NULL)
+    list: listSessionsWithMail(sql`question = 'toolscope hold'`),
+    // The empty question is the row of an incarnation, which is stored when a run is requested.
+    requested: listSessionsWithMail(sql`(question LIKE 'message %' AND body IS NOT NULL)
       OR (question = '' AND NOT EXISTS (SELECT 1 FROM toolscope_ticks WHERE session = toolscope_mail.session))`),
     hold: Effect.fnUntraced(function* (session) {
-      yield* use(sql`INSERT INTO toolscope_mail (session, question, asked) VALUES (${session}, 'toolscope hold', 0)
-        ON CONFLICT DO NOTHING RETURNING ${durably(sql)}`)
-      yield* use(sql`UPDATE toolscope_sessions SET owner = owner + 1, pid = 0 WHERE id = ${session}`)
+      yield* runIdempotent(sql`INSERT INTO toolscope_mail (session, question, asked) VALUES (${session}, 'toolscope hold', 0)
+        ON CONFLICT DO NOTHING RETURNING ${forceSyncCommit(sql)}`)
+      // Raise the owner's token, so that a process that runs the session can store nothing more.
+      yield* runIdempotent(sql`UPDATE toolscope_sessions SET owner = owner + 1, pid = 0 WHERE id = ${session}`)
     }),
     check: (session) => refuseIfHeld(sql, session),
     release: (session) =>
-      use(sql`DELETE FROM toolscope_mail WHERE session = ${session} AND question = 'toolscope hold'`)
+      runIdempotent(sql`DELETE FROM toolscope_mail WHERE session = ${session} AND question = 'toolscope hold'`)
   }
 }

@@ -11,28 +11,32 @@ import * as Effect from "effect/Effect"
 import * as SqlClient from "effect/sql/SqlClient"
 import { createTriggers, lockTables, type SideTables, type Triggers } from "./sideTables.ts"
 
-const mark = (session: string): string => `
+/** The statement that marks a session as changed, so that its rows in the index are derived again. */
+const markSessionChanged = (session: string): string => `
   INSERT INTO toolscope_inbox_sessions (session, changed, indexed) VALUES (${session}, 1, 0)
   ON CONFLICT (session) DO UPDATE SET changed = toolscope_inbox_sessions.changed + 1;`
 
-/** The id of a question has a `?`, unless PostgreSQL needed a digest of it. */
+/**
+ * Whether a row of a mailbox answers a question. The id of a question has a `?`, unless it was replaced by a digest for
+ * PostgreSQL.
+ */
 const isReply = (row: string): string => `(${row}.question LIKE '%?%' OR ${row}.question LIKE 'sha256:%')`
 
 const triggers: Triggers = {
-  toolscope_inbox_tick: ["INSERT ON toolscope_ticks", "NEW.quiet IS NULL", mark("NEW.session")],
-  toolscope_inbox_reply: ["INSERT ON toolscope_mail", isReply("NEW"), mark("NEW.session")],
+  toolscope_inbox_tick: ["INSERT ON toolscope_ticks", "NEW.quiet IS NULL", markSessionChanged("NEW.session")],
+  toolscope_inbox_reply: ["INSERT ON toolscope_mail", isReply("NEW"), markSessionChanged("NEW.session")],
   toolscope_inbox_record: [
     "INSERT ON toolscope_mail",
     `NEW.session LIKE '%${mailboxSuffix}'`,
-    mark(`substr(NEW.session, 1, length(NEW.session) - ${mailboxSuffix.length})`)
+    markSessionChanged(`substr(NEW.session, 1, length(NEW.session) - ${mailboxSuffix.length})`)
   ],
-  // the question of a reply that its session has refused is open again
+  // A session deletes a reply that it refuses, which opens the question again.
   toolscope_inbox_refusal: [
     "DELETE ON toolscope_mail",
     isReply("OLD"),
     "UPDATE toolscope_inbox_sessions SET changed = changed + 1 WHERE session = OLD.session;"
   ],
-  // the mark goes first: that waits for a process that is storing the entries
+  // Delete the mark first: that waits for any process that is storing the session's entries.
   toolscope_inbox_deletion: [
     "DELETE ON toolscope_sessions",
     "true",
@@ -53,7 +57,8 @@ const migrations = {
     yield* sql`CREATE INDEX toolscope_inbox_due ON toolscope_inbox (keeper, due) WHERE due IS NOT NULL`
     yield* sql`CREATE TABLE toolscope_inbox_sessions (session text PRIMARY KEY, changed bigint NOT NULL, indexed bigint NOT NULL)`
     yield* sql`CREATE INDEX toolscope_inbox_stale ON toolscope_inbox_sessions (session) WHERE changed > indexed`
-    // one row, while sessions from before this migration remain to be read: the first of them
+    // This table has one row while sessions from before this migration remain to be read. The row names the first of
+    // them.
     yield* sql`CREATE TABLE toolscope_inbox_fill (session text NOT NULL)`
     yield* sql`INSERT INTO toolscope_inbox_fill SELECT id FROM toolscope_sessions ORDER BY id LIMIT 1`
     yield* createTriggers(triggers)
@@ -62,7 +67,7 @@ const migrations = {
 
 /** The migration reads no session: `inboxIndex.ts` fills the tables later. Without them, the inbox reads every session. */
 export const inboxTables: SideTables = {
-  table: "toolscope_inbox_migrations",
+  migrationsTable: "toolscope_inbox_migrations",
   migrations,
-  without: "the inbox has no index"
+  warningIfMissing: "the inbox has no index"
 }

@@ -3,11 +3,12 @@
  */
 import * as Effect from "effect/Effect"
 import * as SqlClient from "effect/sql/SqlClient"
-import { isDenied, toLogError } from "./failure.ts"
-import { lockTables, prepare, type SideTables } from "./sideTables.ts"
+import { isPermissionDenied, toLogError } from "./failure.ts"
+import { lockTables, prepareTables, type SideTables } from "./sideTables.ts"
 
 const migrations = {
-  // writers wait meanwhile, so the operator of a large log may have built them with CONCURRENTLY
+  // Writers wait while these indexes are built. So the operator of a large log may have built them beforehand, with
+  // `CONCURRENTLY`.
   "0001_listing": Effect.gen(function* () {
     const sql = yield* SqlClient.SqlClient
     yield* lockTables("toolscope_ticks, toolscope_mail", "SHARE")
@@ -17,13 +18,19 @@ const migrations = {
 }
 
 const listingTables: SideTables = {
-  table: "toolscope_listing_migrations",
+  migrationsTable: "toolscope_listing_migrations",
   migrations,
-  without: "a list of sessions reads all of them"
+  warningIfMissing: "a list of sessions reads all of them"
 }
 
-/** Another role may have built the indexes, while ours has rights only to the earlier tables. */
-export const prepareListing = (isReadOnly: boolean): ReturnType<typeof prepare> =>
-  Effect.catchIf(prepare(listingTables, isReadOnly), isDenied, (error) =>
-    Effect.as(Effect.logWarning(`toolscope: ${listingTables.without}, because ${toLogError(error).message}`), false)
+/**
+ * Returns whether the log has these indexes. A denied permission only gives a warning: another role may have built
+ * them, while ours has rights only to the earlier tables.
+ */
+export const prepareListing = (isReadOnly: boolean): ReturnType<typeof prepareTables> =>
+  Effect.catchIf(prepareTables(listingTables, isReadOnly), isPermissionDenied, (error) =>
+    Effect.as(
+      Effect.logWarning(`toolscope: ${listingTables.warningIfMissing}, because ${toLogError(error).message}`),
+      false
+    )
   )

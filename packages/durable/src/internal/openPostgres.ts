@@ -10,8 +10,8 @@ import { SqlClient } from "effect/sql/SqlClient"
 import * as SqlLog from "../SqlLog.ts"
 import type { Server } from "./connect.ts"
 import { toLogError } from "./failure.ts"
-import { NamedSchema, pinTriggers } from "./inSchema.ts"
-import { within } from "./timeLimit.ts"
+import { NamedSchema, pinTriggerSearchPath } from "./inSchema.ts"
+import { failAfterTimeout } from "./timeLimit.ts"
 
 export const openPostgres = (
   { config, driver, mustQualify, schema }: Server,
@@ -24,6 +24,6 @@ export const openPostgres = (
       Effect.provideService(NamedSchema, mustQualify ? schema : undefined)
     )
     if (mustQualify && !("readOnly" in options && options.readOnly === true))
-      yield* within(60_000, pinTriggers(sql, schema))
+      yield* failAfterTimeout(60_000, pinTriggerSearchPath(sql, schema))
     return log
   }).pipe(Effect.mapError(toLogError))

@@ -1,42 +1,46 @@
 /**
- * The signs of life of an open scope. Each tick is one, so we store others only while the job is idle.
+ * The heartbeat of an atomic scope that is still open. Each tick counts as a heartbeat, so we store others only while
+ * the job is idle.
  *
- * - **A database can rest.** Each sign lasts twice as long as the one before, up to an hour.
+ * - **A database can rest.** Each heartbeat lasts twice as long as the one before, up to an hour.
  * - **Only for its own tick.** A process that has lost its session cannot keep the next owner's row alive.
  */
 import { type OpenScope, openScopeMark } from "@toolscope/core/internal/shared/inbox"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type { SqlClient } from "effect/sql/SqlClient"
-import { use } from "./failure.ts"
-import { nowIn } from "./writeSchema.ts"
+import { runIdempotent } from "./failure.ts"
+import { nowSecondsSql } from "./writeSchema.ts"
 
-const longestPauseSeconds = 3_600
+const maxIntervalSeconds = 3_600
 
-/** `pause` is the number of seconds between the signs of a running write. Returns the function that ends the signs. */
-export const showScope = (
+/**
+ * `intervalSeconds` is the time between two heartbeats of a running write. Returns the function that stops the
+ * heartbeat.
+ */
+export const startScopeHeartbeat = (
   sql: SqlClient,
-  pause: number,
+  intervalSeconds: number,
   { isOverdue, onMissed, seq, session }: OpenScope
 ): (() => void) => {
   let timer: NodeJS.Timeout
-  let isShown = true
+  let isRunning = true
   const renewAfter = (seconds: number): void => {
-    timer = setTimeout(renew, seconds * 1_000, Math.ceil(Math.min(2 * seconds, longestPauseSeconds))).unref()
+    timer = setTimeout(renew, seconds * 1_000, Math.ceil(Math.min(2 * seconds, maxIntervalSeconds))).unref()
   }
-  const renew = (lasts: number): void => {
-    const update = sql`UPDATE toolscope_writes SET alive = ${sql.literal(`${nowIn(sql)} + ${lasts}`)}
+  const renew = (validSeconds: number): void => {
+    const update = sql`UPDATE toolscope_writes SET alive = ${sql.literal(`${nowSecondsSql(sql)} + ${validSeconds}`)}
       WHERE session = ${session} AND id = ${openScopeMark} AND seq <= ${seq} AND state = 'running' RETURNING seq`
-    Effect.runFork(use(update)).addObserver((exit) => {
-      if (!isShown) return
-      if (Exit.isFailure(exit)) return renewAfter(pause)
-      renewAfter(lasts)
+    Effect.runFork(runIdempotent(update)).addObserver((exit) => {
+      if (!isRunning) return
+      if (Exit.isFailure(exit)) return renewAfter(intervalSeconds)
+      renewAfter(validSeconds)
       if (exit.value.length === 0) onMissed()
     })
   }
-  renewAfter(isOverdue ? 1 : 2 * pause)
+  renewAfter(isOverdue ? 1 : 2 * intervalSeconds)
   return () => {
-    isShown = false
+    isRunning = false
     clearTimeout(timer)
   }
 }

@@ -6,22 +6,22 @@ import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Migrator from "effect/sql/Migrator"
 import * as SqlClient from "effect/sql/SqlClient"
-import { isLockedOut, mayPass, persist, toLogError, whenFree } from "./failure.ts"
+import { isLockTimeout, isTransient, retryTransient, toLogError, retryOnConflict } from "./failure.ts"
 import { isPostgres } from "./ids.ts"
-import { unhurried } from "./timeLimit.ts"
+import { withLongTimeLimit } from "./timeLimit.ts"
 
 export type Triggers = Readonly<Record<string, readonly [event: string, condition: string, statements: string]>>
 
 export const createTriggers = Effect.fnUntraced(function* (triggers: Triggers) {
   const sql = yield* SqlClient.SqlClient
   for (const [name, [event, condition, statements]] of Object.entries(triggers)) {
-    const head = `CREATE TRIGGER ${name} AFTER ${event} FOR EACH ROW WHEN (${condition})`
+    const createTrigger = `CREATE TRIGGER ${name} AFTER ${event} FOR EACH ROW WHEN (${condition})`
     const definitions = sql.onDialectOrElse({
       pg: () => [
         `CREATE OR REPLACE FUNCTION ${name}() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN ${statements} RETURN NULL; END $$`,
-        `${head} EXECUTE FUNCTION ${name}()`
+        `${createTrigger} EXECUTE FUNCTION ${name}()`
       ],
-      orElse: () => [`${head} BEGIN ${statements} END`]
+      orElse: () => [`${createTrigger} BEGIN ${statements} END`]
     })
     for (const definition of definitions) yield* sql.unsafe(definition)
   }
@@ -53,39 +53,45 @@ export const lockTables = Effect.fnUntraced(function* (
   yield* sql.unsafe(`LOCK TABLE ${tables} IN ${mode} MODE`)
 })
 
-const afterBackup = <A, E, R>(migrate: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
-  Effect.catchIf(migrate, isLockedOut, () =>
+/** If the migration times out on a lock, warns once and retries until the lock is free. */
+const retryWhileLocked = <A, E, R>(migrate: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.catchIf(migrate, isLockTimeout, () =>
     Effect.andThen(
       Effect.logWarning(
         "toolscope: the log needs new tables, and waits until a backup or another long transaction has ended"
       ),
-      Effect.retry(migrate, { while: isLockedOut, schedule: Schedule.spaced("3 seconds") })
+      Effect.retry(migrate, { while: isLockTimeout, schedule: Schedule.spaced("3 seconds") })
     )
   )
 
 export interface SideTables {
-  readonly table: string
+  readonly migrationsTable: string
   readonly migrations: Parameters<typeof Migrator.fromRecord>[0]
   /** Begins the warning of a log that lacks them. */
-  readonly without: string
+  readonly warningIfMissing: string
 }
 
 /**
  * Creates the tables if they are missing, and returns whether the log has them. A log that is full, or that we may not
  * change, still opens.
  */
-export const prepare = Effect.fnUntraced(function* ({ migrations, table, without }: SideTables, isReadOnly: boolean) {
-  const supported = Object.keys(migrations).length
-  const found = yield* persist(latestMigration(table))
-  if (found > supported) return yield* new LogError({ reason: new NewerSchema({ found, supported }) })
-  if (found === supported || isReadOnly) return found === supported
-  const migrate = Effect.mapError(Migrator.make({})({ table, loader: Migrator.fromRecord(migrations) }), (error) =>
-    error._tag === "MigrationError" ? (error.cause ?? error) : error
+export const prepareTables = Effect.fnUntraced(function* (
+  { migrations, migrationsTable, warningIfMissing }: SideTables,
+  isReadOnly: boolean
+) {
+  const supportedVersion = Object.keys(migrations).length
+  const storedVersion = yield* retryTransient(latestMigration(migrationsTable))
+  if (storedVersion > supportedVersion)
+    return yield* new LogError({ reason: new NewerSchema({ found: storedVersion, supported: supportedVersion }) })
+  if (storedVersion === supportedVersion || isReadOnly) return storedVersion === supportedVersion
+  const migrate = Effect.mapError(
+    Migrator.make({})({ table: migrationsTable, loader: Migrator.fromRecord(migrations) }),
+    (error) => (error._tag === "MigrationError" ? (error.cause ?? error) : error)
   )
-  const migrated = yield* Effect.result(whenFree(afterBackup(unhurried(migrate))))
+  const migrated = yield* Effect.result(retryOnConflict(retryWhileLocked(withLongTimeLimit(migrate))))
   if (migrated._tag === "Success") return true
   const error = toLogError(migrated.failure)
-  if (mayPass(migrated.failure)) return yield* error
-  yield* Effect.logWarning(`toolscope: ${without}, because ${error.message}`)
+  if (isTransient(migrated.failure)) return yield* error
+  yield* Effect.logWarning(`toolscope: ${warningIfMissing}, because ${error.message}`)
   return false
 })

@@ -23,11 +23,12 @@ import * as Stream from "effect/Stream"
 import { existsSync, realpathSync, statSync } from "node:fs"
 import { pathToFileURL } from "node:url"
 
-type State = "empty" | "shared" | `idle ${string}`
+/** `shared`: the file has a WAL. `idle …`: it has none, and the rest of the text changes whenever the file does. */
+type FileState = "empty" | "shared" | `idle ${string}`
 
-const stateOf = (filename: string): State => {
+const readFileState = (filename: string): FileState => {
   const stats = statSync(filename, { bigint: true, throwIfNoEntry: false })
-  // opening a missing file gives the right error
+  // Treat a missing file as idle, so that the attempt to open it reports the right error.
   if (stats === undefined) return "idle missing"
   if (stats.size === 0n) return "empty"
   // SQLite puts the WAL beside the target of a symbolic link
@@ -39,44 +40,49 @@ const make = Effect.fnUntraced(function* (config: SqliteClient.SqliteClientConfi
   const reactivity = yield* Reactivity.Reactivity
   const open = (config: SqliteClient.SqliteClientConfig) =>
     Effect.provideService(SqliteClient.make(config), Reactivity.Reactivity, reactivity)
-  const empty = yield* open({ filename: ":memory:" })
-  let shared: SqlClient.SqlClient | undefined
+  const emptyClient = yield* open({ filename: ":memory:" })
+  let walClient: SqlClient.SqlClient | undefined
 
-  const stateNow = (): State => (shared === undefined ? stateOf(config.filename) : "shared")
-  const clientIn = (state: State): Effect.Effect<SqlClient.SqlClient, SqlError, Scope.Scope> => {
-    if (state === "empty") return Effect.succeed(empty)
+  const currentState = (): FileState => (walClient === undefined ? readFileState(config.filename) : "shared")
+  const clientForState = (state: FileState): Effect.Effect<SqlClient.SqlClient, SqlError, Scope.Scope> => {
+    if (state === "empty") return Effect.succeed(emptyClient)
     if (state !== "shared")
       return open({ filename: `${pathToFileURL(config.filename).href}?immutable=1`, readonly: true })
-    if (shared !== undefined) return Effect.succeed(shared)
-    return Effect.map(Scope.provide(open({ ...config, readonly: true }), scope), (client) => (shared = client))
+    if (walClient !== undefined) return Effect.succeed(walClient)
+    return Effect.map(Scope.provide(open({ ...config, readonly: true }), scope), (client) => (walClient = client))
   }
-  const connectionIn = (state: State) => Effect.flatMap(clientIn(state), (client) => client.reserve)
+  const connectionForState = (state: FileState) => Effect.flatMap(clientForState(state), (client) => client.reserve)
 
-  const run = <A>(statement: (connection: Connection) => Effect.Effect<A, SqlError>): Effect.Effect<A, SqlError> =>
+  const runOnLatest = <A>(
+    statement: (connection: Connection) => Effect.Effect<A, SqlError>
+  ): Effect.Effect<A, SqlError> =>
     Effect.suspend(() => {
-      const state = stateNow()
-      const result = Effect.exit(Effect.scoped(Effect.flatMap(connectionIn(state), statement)))
-      return Effect.flatMap(result, (exit) => (stateNow() === state ? exit : run(statement)))
+      const state = currentState()
+      const result = Effect.exit(Effect.scoped(Effect.flatMap(connectionForState(state), statement)))
+      // If the file has changed during the statement, its result may be inconsistent, so run it again.
+      return Effect.flatMap(result, (exit) => (currentState() === state ? exit : runOnLatest(statement)))
     })
-  const latest: Connection = {
-    execute: (...args) => run((connection) => connection.execute(...args)),
-    executeRaw: (...args) => run((connection) => connection.executeRaw(...args)),
-    executeValues: (...args) => run((connection) => connection.executeValues(...args)),
-    executeUnprepared: (...args) => run((connection) => connection.executeUnprepared(...args)),
-    executeValuesUnprepared: (...args) => run((connection) => connection.executeValuesUnprepared(...args)),
-    executeStream: (...args) => Stream.fromArrayEffect(latest.execute(...args))
+  const latestConnection: Connection = {
+    execute: (...args) => runOnLatest((connection) => connection.execute(...args)),
+    executeRaw: (...args) => runOnLatest((connection) => connection.executeRaw(...args)),
+    executeValues: (...args) => runOnLatest((connection) => connection.executeValues(...args)),
+    executeUnprepared: (...args) => runOnLatest((connection) => connection.executeUnprepared(...args)),
+    executeValuesUnprepared: (...args) => runOnLatest((connection) => connection.executeValuesUnprepared(...args)),
+    executeStream: (...args) => Stream.fromArrayEffect(latestConnection.execute(...args))
   }
-  const pinned = Effect.suspend(() => connectionIn(stateNow()))
+  const acquirePinnedConnection = Effect.suspend(() => connectionForState(currentState()))
   // fail now if the file cannot be opened
-  yield* Effect.scoped(pinned)
+  yield* Effect.scoped(acquirePinnedConnection)
   return yield* SqlClient.make({
     driver: "sqlite-node",
-    acquirer: Effect.succeed(latest),
-    transactionAcquirer: pinned,
+    acquirer: Effect.succeed(latestConnection),
+    transactionAcquirer: acquirePinnedConnection,
     compiler: Statement.makeCompilerSqlite(),
     spanAttributes: [["db.system.name", "sqlite"]]
   })
 })
 
-export const layerReader = (config: SqliteClient.SqliteClientConfig): Layer.Layer<SqlClient.SqlClient, SqlError> =>
+export const layerReadOnlyClient = (
+  config: SqliteClient.SqliteClientConfig
+): Layer.Layer<SqlClient.SqlClient, SqlError> =>
   Layer.provide(Layer.effect(SqlClient.SqlClient, make(config)), Reactivity.layer)

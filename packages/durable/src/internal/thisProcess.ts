@@ -3,10 +3,11 @@ import { randomUUID } from "node:crypto"
 import { hostname } from "node:os"
 import type { Process } from "./types.ts"
 
-let isolate: string | undefined
+/** Stands in for the host name in Cloudflare's workerd, so that each isolate counts as a process of its own. */
+let isolateName: string | undefined
 
 /** Names this process as the owner of a session. */
 export const thisProcess = (): Process => ({
-  host: isWorkerd() ? (isolate ??= `worker-${randomUUID()}`) : hostname(),
+  host: isWorkerd() ? (isolateName ??= `worker-${randomUUID()}`) : hostname(),
   pid: process.pid
 })

@@ -8,94 +8,108 @@
 import * as Result from "effect/Result"
 
 /** `chain` verifies the certificate, but not that it names the host. */
-export type Check = "full" | "chain" | "none"
+export type CertificateCheck = "full" | "chain" | "none"
 
-export interface Tls {
+export interface TlsSettings {
   readonly isOptional: boolean
-  readonly check: Check
+  readonly check: CertificateCheck
   /** The check for a certificate that fails the first one. */
-  readonly fallback: Check
+  readonly fallbackCheck: CertificateCheck
   /** The paths of files, by their options in `node:tls`. */
   readonly files: Readonly<Record<"ca" | "cert" | "crl" | "key", string | undefined>>
   /** Whether the system's authorities count beside `files.ca`, as they do for `pg`, which reads no `PGSSLROOTCERT`. */
-  readonly keepsRoots: boolean
+  readonly keepsSystemRoots: boolean
   readonly passphrase: string | undefined
 }
 
 type Settings = Readonly<Record<string, string | undefined>>
 
-const optional: ReadonlyArray<string> = ["allow", "prefer"]
-const modes: ReadonlyArray<string> = ["disable", ...optional, "require", "no-verify", "verify-ca", "verify-full"]
-const switches = new Map([
+const optionalModes: ReadonlyArray<string> = ["allow", "prefer"]
+const validModes: ReadonlyArray<string> = [
+  "disable",
+  ...optionalModes,
+  "require",
+  "no-verify",
+  "verify-ca",
+  "verify-full"
+]
+/** The modes for which the values of the parameter `ssl` stand. */
+const modeBySslValue = new Map([
   ["true", "require"],
   ["1", "require"],
   ["false", "disable"],
   ["0", "disable"]
 ])
 
-const checkOfPsql = (mode: string, hasRoot: boolean): Check => {
+const checkUsedByPsql = (mode: string, hasRootCert: boolean): CertificateCheck => {
   if (mode === "verify-full") return "full"
-  if (hasRoot) return "chain"
+  if (hasRootCert) return "chain"
   return mode === "verify-ca" ? "full" : "none"
 }
 
 const impliesTls = ({ requiressl, sslcert, sslkey, sslnegotiation, sslrootcert }: Settings): boolean =>
   (sslrootcert ?? sslcert ?? sslkey) !== undefined || sslnegotiation === "direct" || requiressl === "1"
 
-/** The mode if the URL names none. A file in the environment asks for nothing, because it may be meant for another database. */
+/**
+ * The mode if the URL names none. A certificate file that only the environment names does not turn TLS on, because it
+ * may be meant for another database.
+ */
 const impliedMode = (query: Settings, { PGREQUIRESSL, PGSSLMODE, PGSSLROOTCERT }: Settings): string => {
-  const isAsked = impliesTls(query)
-  if (PGSSLMODE !== undefined && !(isAsked && PGSSLMODE === "disable")) return PGSSLMODE
-  return isAsked || PGREQUIRESSL === "1" || PGSSLROOTCERT === "system" ? "require" : "disable"
+  const urlImpliesTls = impliesTls(query)
+  if (PGSSLMODE !== undefined && !(urlImpliesTls && PGSSLMODE === "disable")) return PGSSLMODE
+  return urlImpliesTls || PGREQUIRESSL === "1" || PGSSLROOTCERT === "system" ? "require" : "disable"
 }
 
-const nonEmpty = (settings: Iterable<readonly [string, string | undefined]>): Settings =>
+const withoutEmptyValues = (settings: Iterable<readonly [string, string | undefined]>): Settings =>
   Object.fromEntries([...settings].filter(([, value]) => value !== ""))
 
 /** Returns `undefined` for plain text, or says which setting is wrong. */
-export const tlsOf = (url: URL, environment: Settings): Result.Result<Tls | undefined, string> => {
-  const query = nonEmpty(url.searchParams)
+export const resolveTlsSettings = (url: URL, environment: Settings): Result.Result<TlsSettings | undefined, string> => {
+  const query = withoutEmptyValues(url.searchParams)
   const { host = url.hostname, ssl, sslmode, sslpassword: passphrase, uselibpqcompat } = query
-  // a Unix socket has no TLS, and `psql` ignores these variables there
-  const env = /^(\/|%2f)/i.test(host) ? {} : nonEmpty(Object.entries(environment))
-  const switched = ssl && (switches.get(ssl) ?? ssl)
-  if (switched !== undefined && !modes.includes(switched))
-    return Result.fail(`ssl in the URL must be true, false or no-verify, got "${switched}"`)
-  const mode = sslmode ?? switched ?? impliedMode(query, env)
-  if (!modes.includes(mode))
+  // Ignore the environment for a Unix socket, which has no TLS. `psql` does the same.
+  const isUnixSocket = /^(\/|%2f)/i.test(host)
+  const env = isUnixSocket ? {} : withoutEmptyValues(Object.entries(environment))
+  const modeFromSsl = ssl && (modeBySslValue.get(ssl) ?? ssl)
+  if (modeFromSsl !== undefined && !validModes.includes(modeFromSsl))
+    return Result.fail(`ssl in the URL must be true, false or no-verify, got "${modeFromSsl}"`)
+  const mode = sslmode ?? modeFromSsl ?? impliedMode(query, env)
+  if (!validModes.includes(mode))
     return Result.fail(
-      `${sslmode === undefined ? "PGSSLMODE" : "sslmode in the URL"} must be one of ${modes.join(", ")}, got "${mode}"`
+      `${sslmode === undefined ? "PGSSLMODE" : "sslmode in the URL"} must be one of ${validModes.join(", ")}, got "${mode}"`
     )
-  const insists = switched !== undefined && !["disable", ...optional].includes(switched)
+  const sslRequiresTls = modeFromSsl !== undefined && !["disable", ...optionalModes].includes(modeFromSsl)
   if (mode === "disable")
-    return insists
+    return sslRequiresTls
       ? Result.fail(`the URL has both ssl=${ssl!} and sslmode=disable: remove one`)
       : Result.succeed(undefined)
 
-  const file = (name: string) => query[name] ?? env[`PG${name.toUpperCase()}`]
-  const root = file("sslrootcert")
+  const findFilePath = (name: string) => query[name] ?? env[`PG${name.toUpperCase()}`]
+  const rootCert = findFilePath("sslrootcert")
   const files = {
-    ca: root === "system" ? undefined : root,
-    // Prisma names the authority of the server here, without a key
-    cert: file("sslkey") && file("sslcert"),
-    crl: file("sslcrl"),
-    key: file("sslkey")
+    ca: rootCert === "system" ? undefined : rootCert,
+    // Ignore `sslcert` without `sslkey`. In Prisma's URLs it names the server's authority, and not a client
+    // certificate.
+    cert: findFilePath("sslkey") && findFilePath("sslcert"),
+    crl: findFilePath("sslcrl"),
+    key: findFilePath("sslkey")
   }
-  const keepsRoots = sslmode !== undefined && query["sslrootcert"] === undefined && uselibpqcompat !== "true"
-  const checking = (check: Check, fallback: Check = check) =>
+  const keepsSystemRoots = sslmode !== undefined && query["sslrootcert"] === undefined && uselibpqcompat !== "true"
+  const succeedWithCheck = (check: CertificateCheck, fallbackCheck: CertificateCheck = check) =>
     Result.succeed({
-      isOptional: optional.includes(mode) && !insists && !impliesTls(query),
-      keepsRoots,
+      isOptional: optionalModes.includes(mode) && !sslRequiresTls && !impliesTls(query),
+      keepsSystemRoots,
       check,
-      fallback,
+      fallbackCheck,
       files,
       passphrase
     })
-  if (mode === "no-verify") return checking("none")
-  if (root === "system") return checking("full")
-  const ofPsql = checkOfPsql(mode, root !== undefined)
-  if (uselibpqcompat === "true") return checking(ofPsql)
+  if (mode === "no-verify") return succeedWithCheck("none")
+  if (rootCert === "system") return succeedWithCheck("full")
+  const psqlCheck = checkUsedByPsql(mode, rootCert !== undefined)
+  if (uselibpqcompat === "true") return succeedWithCheck(psqlCheck)
   // `ssl=true` only turns TLS on, and must not weaken the check that the environment asks for
-  const isStrict = sslmode !== undefined || (switched !== undefined && env["PGSSLMODE"]?.startsWith("verify-") === true)
-  return checking("full", isStrict ? "full" : ofPsql)
+  const isStrict =
+    sslmode !== undefined || (modeFromSsl !== undefined && env["PGSSLMODE"]?.startsWith("verify-") === true)
+  return succeedWithCheck("full", isStrict ? "full" : psqlCheck)
 }

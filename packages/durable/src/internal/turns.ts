@@ -6,21 +6,22 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 
 /** Runs `commit` when no other runs, unless it is no longer needed by then. */
-export type InTurn = <E>(commit: Effect.Effect<void, E>, isNeeded?: () => boolean) => Effect.Effect<void, E>
+export type CommitLock = <E>(commit: Effect.Effect<void, E>, isNeeded?: () => boolean) => Effect.Effect<void, E>
 
-export const makeTurns = (): InTurn => {
-  let running: Deferred.Deferred<void> | undefined
-  const end = Effect.suspend(() => {
-    const ended = running!
-    running = undefined
+export const makeCommitLock = (): CommitLock => {
+  let runningCommit: Deferred.Deferred<void> | undefined
+  const releaseLock = Effect.suspend(() => {
+    const ended = runningCommit!
+    runningCommit = undefined
     return Deferred.succeed(ended, undefined)
   })
-  const inTurn: InTurn = (commit, isNeeded) =>
+  const runExclusively: CommitLock = (commit, isNeeded) =>
     Effect.uninterruptibleMask((restore) => {
       if (isNeeded?.() === false) return Effect.void
-      if (running !== undefined) return restore(Effect.andThen(Deferred.await(running), inTurn(commit, isNeeded)))
-      running = Deferred.makeUnsafe()
-      return Effect.ensuring(commit, end)
+      if (runningCommit !== undefined)
+        return restore(Effect.andThen(Deferred.await(runningCommit), runExclusively(commit, isNeeded)))
+      runningCommit = Deferred.makeUnsafe()
+      return Effect.ensuring(commit, releaseLock)
     })
-  return inTurn
+  return runExclusively
 }

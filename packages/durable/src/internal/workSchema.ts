@@ -8,7 +8,7 @@ import * as Effect from "effect/Effect"
 import * as SqlClient from "effect/sql/SqlClient"
 import { createTriggers, lockTables, type SideTables } from "./sideTables.ts"
 
-const refusal = "a newer version of Toolscope has written this session, and continues it: update Toolscope"
+const newerFormatMessage = "a newer version of Toolscope has written this session, and continues it: update Toolscope"
 
 const migrations = {
   "0001_work": Effect.gen(function* () {
@@ -21,11 +21,11 @@ const migrations = {
     yield* createTriggers({
       toolscope_work_format: [
         "UPDATE OF owner ON toolscope_sessions",
-        // a hold takes a session from its owner, and gives it to nobody
+        // Exempt the pid 0: an operator's hold also raises the token, but gives the session to nobody.
         "NEW.format_owner <> NEW.owner AND NEW.pid <> 0",
         sql.onDialectOrElse({
-          pg: () => `RAISE EXCEPTION '${refusal}';`,
-          orElse: () => `SELECT RAISE(ABORT, '${refusal}');`
+          pg: () => `RAISE EXCEPTION '${newerFormatMessage}';`,
+          orElse: () => `SELECT RAISE(ABORT, '${newerFormatMessage}');`
         })
       ],
       toolscope_work_deletion: [
@@ -38,7 +38,7 @@ const migrations = {
 }
 
 export const workTables: SideTables = {
-  table: "toolscope_work_migrations",
+  migrationsTable: "toolscope_work_migrations",
   migrations,
-  without: "chats keep their work in mailboxes, and release 0.4 must not share this log"
+  warningIfMissing: "chats keep their work in mailboxes, and release 0.4 must not share this log"
 }

@@ -1,31 +1,36 @@
 /**
  * The tables of the index of writes. A trigger applies the marks of a tick in the statement that stores it, so a write
  * is in the index before it acts, and costs no further commit.
+ *
+ * The *marks* of a tick are its changes to this index, stored as JSON in the column `marks`.
  */
 import { mailboxSuffix } from "@toolscope/core/internal/shared/inbox"
 import * as Effect from "effect/Effect"
 import * as SqlClient from "effect/sql/SqlClient"
 import { createTriggers, lockTables, type SideTables } from "./sideTables.ts"
 
-/** `each` lists the marks of the new tick. Signs of life follow the clock of the database, on which all processes agree. */
-const applying = (each: string, now: string): string => {
-  const named = (field: string, op: string) =>
-    `session = NEW.session AND ${field === "call" ? "id" : field} IN (SELECT value->>'${field}' FROM ${each} WHERE value->>'op' = '${op}')`
+/**
+ * The body of the trigger. `marksTable` is an SQL expression with one row for each mark of the new tick. Heartbeats, in
+ * the column `alive`, follow the clock of the database, on which all processes agree.
+ */
+const applyMarksSql = (marksTable: string, now: string): string => {
+  const isTargetOfMark = (field: string, op: string) =>
+    `session = NEW.session AND ${field === "call" ? "id" : field} IN (SELECT value->>'${field}' FROM ${marksTable} WHERE value->>'op' = '${op}')`
   return `
     INSERT INTO toolscope_writes (session, id, hash, change, state, seq, time, alive)
     SELECT NEW.session, value->>'call', value->>'hash', value->>'change', 'running', NEW.seq, NEW.time, ${now}
-    FROM ${each} WHERE value->>'op' = 'start'
+    FROM ${marksTable} WHERE value->>'op' = 'start'
     ON CONFLICT (session, id, hash) DO UPDATE SET state = 'running', seq = excluded.seq, time = excluded.time, alive = excluded.alive;
-    DELETE FROM toolscope_writes WHERE ${named("call", "forget")};
-    UPDATE toolscope_writes SET state = 'done', seq = NEW.seq, time = NEW.time WHERE ${named("call", "done")};
-    UPDATE toolscope_writes SET state = 'troubled', seq = NEW.seq, time = NEW.time WHERE ${named("call", "troubled")};
-    UPDATE toolscope_writes SET state = 'troubled', seq = NEW.seq WHERE ${named("change", "undo")};
+    DELETE FROM toolscope_writes WHERE ${isTargetOfMark("call", "forget")};
+    UPDATE toolscope_writes SET state = 'done', seq = NEW.seq, time = NEW.time WHERE ${isTargetOfMark("call", "done")};
+    UPDATE toolscope_writes SET state = 'troubled', seq = NEW.seq, time = NEW.time WHERE ${isTargetOfMark("call", "troubled")};
+    UPDATE toolscope_writes SET state = 'troubled', seq = NEW.seq WHERE ${isTargetOfMark("change", "undo")};
     UPDATE toolscope_inbox_sessions SET changed = changed + 1 WHERE session = NEW.session
     AND EXISTS (SELECT 1 FROM toolscope_mail WHERE session = NEW.session || '${mailboxSuffix}' AND question LIKE 'cutOff %');`
 }
 
 /** Seconds since 1970. */
-export const nowIn = (sql: SqlClient.SqlClient): string =>
+export const nowSecondsSql = (sql: SqlClient.SqlClient): string =>
   sql.onDialectOrElse({
     pg: () => "CAST(extract(epoch FROM clock_timestamp()) AS bigint)",
     orElse: () => "unixepoch()"
@@ -40,12 +45,16 @@ const migrations = {
     yield* sql`CREATE INDEX toolscope_writes_by_state ON toolscope_writes (state, hash, time)`
     yield* sql`CREATE INDEX toolscope_writes_by_change ON toolscope_writes (session, change) WHERE change IS NOT NULL`
     yield* sql`CREATE TABLE toolscope_secrets (id integer PRIMARY KEY, body text NOT NULL)`
-    const each = sql.onDialectOrElse({
+    const marksTable = sql.onDialectOrElse({
       pg: () => "json_array_elements(CAST(NEW.marks AS json))",
       orElse: () => "json_each(NEW.marks)"
     })
     yield* createTriggers({
-      toolscope_writes_tick: ["INSERT ON toolscope_ticks", "NEW.marks IS NOT NULL", applying(each, nowIn(sql))],
+      toolscope_writes_tick: [
+        "INSERT ON toolscope_ticks",
+        "NEW.marks IS NOT NULL",
+        applyMarksSql(marksTable, nowSecondsSql(sql))
+      ],
       toolscope_writes_deletion: [
         "DELETE ON toolscope_sessions",
         "true",
@@ -56,7 +65,7 @@ const migrations = {
 }
 
 export const writeTables: SideTables = {
-  table: "toolscope_writes_migrations",
+  migrationsTable: "toolscope_writes_migrations",
   migrations,
-  without: "repeats are held only within one session"
+  warningIfMissing: "repeats are held only within one session"
 }

@@ -1,6 +1,8 @@
 /**
- * A method of a log may have quicker forms as its properties, such as `read.without`. A wrapper of that method may change the session or the ticks,
- * so its shortcuts must not pass it by. A plain wrapper has none. But a `Proxy` or a copy shows those of the original, so the original marks itself.
+ * A method of a log may have quicker forms, its *shortcuts*, as its properties, such as `read.without`. An
+ * application's wrapper around that method may change the session or the ticks, so no shortcut may bypass the wrapper.
+ * A plain wrapper has no shortcuts. But a `Proxy` or a copy exposes those of the original, so the original stores a
+ * reference to itself, by which we tell the two apart.
  */
 const OriginalKey: unique symbol = Symbol.for("@toolscope/core/Log/original")
 
@@ -9,7 +11,10 @@ export const withShortcuts = <Method extends object, Shortcuts extends object>(
   shortcuts: Shortcuts
 ): Method & Shortcuts => Object.assign(method, shortcuts, { [OriginalKey]: method })
 
-/** The shortcuts that are the method's own. A user's log has no mark, and is believed. */
+/**
+ * Returns the shortcuts of a method, or none if it is a proxy or a copy of one of ours. The method of an application's
+ * own log has no reference to an original, so we trust its shortcuts.
+ */
 export const shortcutsOf = <Method extends object>(method: Method): Partial<Method> => {
   const original = (method as { readonly [OriginalKey]?: Method })[OriginalKey]
   return original === undefined || original === method ? method : {}

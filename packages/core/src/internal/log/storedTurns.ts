@@ -1,13 +1,19 @@
 /** Tells the stored turns of a named conversation (`job/conversations/conversation.ts`) from other sessions. */
 import type { Tick } from "./encode.ts"
 
-const prefix = "conversation:"
+const conversationPrefix = "conversation:"
 
-/** As an owner, a conversation neither lends its keys nor shows its parameters to another one. */
-export const conversationOwner = (name: string): string => prefix + name
+/**
+ * The name under which a conversation is stored as the user of its sessions. Because these names differ, one
+ * conversation never reuses another's idempotency keys, or sees its parameters.
+ */
+export const conversationOwner = (name: string): string => conversationPrefix + name
 
-export const isConversation = (user: string): boolean => user.startsWith(prefix)
+export const isConversation = (user: string): boolean => user.startsWith(conversationPrefix)
 
-/** Reads the first tick of a session. The keeper of a chat has a name, whatever its user is called. */
-export const isStoredTurn = (first: Pick<Tick, "keeper" | "user"> | undefined): boolean =>
-  first?.keeper === "" && first.user?.startsWith(prefix) === true
+/**
+ * Judges by the first tick of a session. Its `keeper`, the service that runs it, is empty for a conversation. A chat's
+ * keeper has a name, so a chat whose user happens to have our prefix does not match.
+ */
+export const isStoredTurn = (firstTick: Pick<Tick, "keeper" | "user"> | undefined): boolean =>
+  firstTick?.keeper === "" && firstTick.user?.startsWith(conversationPrefix) === true

@@ -1,7 +1,8 @@
 /**
  * The interface by which a log keeps the work of a chat service: one row for each session that has any.
  *
- * - **A lease only saves work.** The log stays the fence, so two holders at once do no harm.
+ * - **A lease only saves work.** The log itself refuses the writes of a process that was replaced, so two
+ *   holders at once do no harm.
  * - **Warned first.** A lease that has run out gets a last grace before it ends. Storing that warning proves that the
  *   holder could have renewed, so an outage of the database sets off no takeover.
  */
@@ -10,20 +11,21 @@ import * as Effect from "effect/Effect"
 import type { LogError, Mail } from "../../../Log.ts"
 import type { Tally } from "../inbox/inboxIndex.ts"
 
-type Stored<A> = Effect.Effect<A, LogError>
+type LogEffect<A> = Effect.Effect<A, LogError>
 
-/** Milliseconds. */
+/** How long a process holds a row without renewing its lease. */
 export const workLease = 12_000
 
 export interface WorkRow {
   readonly session: string
   readonly holder: string | null
-  /** The number of the last request, and of the last one that work has served. A new row begins above an earlier one. */
+  /** The number of the last request for work. A new row begins above an earlier row of its session. */
   readonly wanted: number
+  /** The number of the last request that was handled. */
   readonly served: number
   /** The holders that have died since the last progress. */
   readonly crashes: number
-  /** The tries in a row that could not begin or continue. */
+  /** The consecutive attempts that could not begin or continue. */
   readonly failures: number
 }
 
@@ -51,24 +53,28 @@ export interface WorkRequest {
 
 /** The rows of one service, as one holder uses them. All methods but `admit` are safe to repeat. */
 export interface WorkRows {
-  readonly request: (request: WorkRequest) => Stored<WorkRow>
+  readonly request: (request: WorkRequest) => LogEffect<WorkRow>
   /** Posts a message, and stores the request with it. Stores neither if the name of the message is taken. */
-  readonly admit?: (request: WorkRequest, mail: Mail) => Stored<WorkRow | undefined>
-  readonly read: (session: string) => Stored<WorkRow | undefined>
-  /** Takes a free row. With `from`, also takes it from that holder, which counts as a crash. A row with `spared` crashes loses one. */
-  readonly take: (session: string, from?: string, spared?: number) => Stored<WorkRow | undefined>
-  readonly renew: (sessions: ReadonlyArray<string>) => Stored<unknown>
-  /** Sets when these rows are due, if they are free. Until then, no look finds them. */
-  readonly postpone: (sessions: ReadonlyArray<string>, dueIn: number) => Stored<unknown>
-  readonly forgive: (session: string) => Stored<unknown>
+  readonly admit?: (request: WorkRequest, mail: Mail) => LogEffect<WorkRow | undefined>
+  readonly read: (session: string) => LogEffect<WorkRow | undefined>
+  /**
+   * Takes a free row. With `previousHolder`, also takes it from that holder, which counts as a crash. Otherwise, if the
+   * row has exactly `sparedCrashCount` crashes, one of them is taken back.
+   */
+  readonly take: (session: string, previousHolder?: string, sparedCrashCount?: number) => LogEffect<WorkRow | undefined>
+  readonly renew: (sessions: ReadonlyArray<string>) => LogEffect<unknown>
+  /** Sets when these rows are due, if they are free. Until then, no poll finds them. */
+  readonly postpone: (sessions: ReadonlyArray<string>, dueIn: number) => LogEffect<unknown>
+  /** Resets the count of crashes of a row that we hold. */
+  readonly forgive: (session: string) => LogEffect<unknown>
   /** Removes our row, unless a request has come since we took it. Returns whether it did. */
-  readonly finish: (taken: WorkRow) => Stored<boolean>
+  readonly finish: (taken: WorkRow) => LogEffect<boolean>
   /** Frees our row with these counts. After a further request, it is due at once. */
-  readonly release: (taken: WorkRow, dueIn: number) => Stored<WorkRow | undefined>
-  /** Frees the rows of the holders that are `gone`, and warns or frees those whose lease has run out ("Warned first"). */
-  readonly expire: (gone: ReadonlyArray<string>, grace: number) => Stored<unknown>
-  /** `now` is the time of the application, by which the inbox goes. */
-  readonly look: (now: number) => Stored<Look>
+  readonly release: (taken: WorkRow, dueIn: number) => LogEffect<WorkRow | undefined>
+  /** Frees the rows of the dead holders, and warns or frees those whose lease has run out ("Warned first"). */
+  readonly expire: (deadHolders: ReadonlyArray<string>, graceMillis: number) => LogEffect<unknown>
+  /** Polls for work. `now` is the time on the application's clock, which the times of the inbox follow. */
+  readonly look: (now: number) => LogEffect<Look>
 }
 
 export const WorkKey: unique symbol = Symbol.for("@toolscope/core/Log/work")
@@ -83,7 +89,10 @@ export const LogWaits: Context.Reference<LogWaits | undefined> = Context.Referen
   { defaultValue: () => undefined }
 )
 
-/** Lets the holder of a row see that its work is stuck in this operation. */
+/**
+ * Registers the operation in {@link LogWaits} while it runs, so that the holder of a row can see that its work is stuck
+ * on the log.
+ */
 export const awaitingLog = <A, E>(operation: Effect.Effect<A, E>): Effect.Effect<A, E> =>
   LogWaits.use((waits) => {
     if (waits === undefined) return operation

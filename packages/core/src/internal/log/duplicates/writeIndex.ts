@@ -1,11 +1,15 @@
 /**
  * The interface of an index that finds writes across the sessions of a log. Unlike the index of the inbox it never lags,
- * because the tick that starts a write carries its **marks**. A row only says where to look: the ticks remain the truth.
+ * because the tick that starts a write carries its **marks**: its changes to this index.
+ * A row only says where to look: the ticks remain the truth.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 
-/** `troubled`: the write may be in doubt. `done`: the row matters only to late undos. */
+/**
+ * `troubled`: it may be unknown whether the write has happened. `done`: the call has finished, and the row matters only
+ * if its write is undone later.
+ */
 export type State = "running" | "troubled" | "done"
 
 export type Mark =
@@ -15,7 +19,10 @@ export type Mark =
   | { readonly op: "troubled" | "done" | "forget"; readonly call: string }
   | { readonly op: "undo"; readonly change: string }
 
-/** These stand in place of a call, in the rows of `job/inbox/openScopes.ts`. */
+/**
+ * Two rows have these ids instead of a call's: one for an open atomic scope, and one for a write that may have been
+ * made twice (`job/inbox/openScopes.ts`).
+ */
 export const openScopeMark = "scope"
 export const doubledMark = "doubled"
 
@@ -26,9 +33,9 @@ export interface OpenScope {
   readonly session: string
   /** The last tick of the session. */
   readonly seq: number
-  /** Whether an earlier process has stored that tick, so that the next sign cannot wait. */
+  /** Whether an earlier process has stored that tick, so that the next heartbeat is due at once. */
   readonly isOverdue: boolean
-  /** Called if a sign comes too late. */
+  /** Called if a heartbeat comes too late. */
   readonly onMissed: () => void
 }
 
@@ -48,32 +55,35 @@ export interface Kept {
 
 /** `E` is the error of the log. */
 export interface WriteIndex<E> {
-  /** The rows of other sessions that are not done, and their `kept` rows. One snapshot has both, so it misses no success. */
+  /**
+   * The rows of other sessions that are not done, plus those that `finished` selects. Both come from one snapshot, so a
+   * write that succeeds meanwhile is not missed.
+   */
   readonly open: (
     hashes: ReadonlyArray<string>,
-    except: string,
-    kept?: Kept
+    exceptSession: string,
+    finished?: Kept
   ) => Effect.Effect<ReadonlyArray<WriteRow>, E>
   /** The rows that are running, or have changed since this time. */
   readonly since: (hashes: ReadonlyArray<string>, time: number) => Effect.Effect<ReadonlyArray<WriteRow>, E>
   /** Does nothing if a later tick has changed the rows of that call. */
   readonly set: (row: WriteRow, state: State) => Effect.Effect<void, E>
-  /** Gives signs of life for an open scope, until the returned function is called. */
+  /** Stores heartbeats for an open atomic scope, until the returned function is called. */
   readonly showScope: (scope: OpenScope) => () => void
-  /** Only without `life`: the running rows of the sessions whose open scope nobody shows. */
+  /** Only without `life`: the running rows of the sessions whose open scope has no heartbeat. */
   readonly deserted?: Effect.Effect<ReadonlyArray<WriteRow>, E>
-  /** Absent if the log ends with its process. */
+  /** The heartbeats of running writes. Absent if the log ends with its process. */
   readonly life?: {
-    /** Gives signs of life for the running writes of a session, until the returned function is called. */
+    /** Stores heartbeats for the running writes of a session, until the returned function is called. */
     readonly show: (session: string) => () => void
-    /** The running writes whose signs of life have stopped. */
+    /** The running writes whose heartbeats have stopped. */
     readonly silent: Effect.Effect<ReadonlyArray<WriteRow>, E>
   }
 }
 
 export const WritesKey: unique symbol = Symbol.for("@toolscope/core/Log/writes")
 
-/** The interface of a log accepts any JSON as a tick. */
+/** The marks of a tick. The interface of a log accepts any JSON as a tick, so we check its shape first. */
 export const marksIn = (tick: unknown): ReadonlyArray<Mark> => {
   const { marks, parts } = Object(tick) as { readonly marks?: ReadonlyArray<Mark>; readonly parts?: unknown }
   return Array.isArray(parts) ? (marks ?? []) : []
@@ -82,63 +92,78 @@ export const marksIn = (tick: unknown): ReadonlyArray<Mark> => {
 interface Entry {
   row: WriteRow
   time: number
+  /** The keys under which the index finds this entry. */
   readonly names: Set<string>
 }
 
-/** As in an SQL log, so that a quick retry gets no entry. */
-const silenceMillis = 20_000
+/**
+ * How long an open scope may be idle before it counts as deserted. We wait as long as an SQL log does, so that a job
+ * that is retried quickly gets no inbox entry.
+ */
+const desertedAfterMillis = 20_000
+
+const keyInSession = (callOrChange: string, session: string): string => `${callOrChange} ${session}`
 
 /** The index of the in-memory log. */
 export const memoryIndex = (): WriteIndex<never> & { readonly add: (session: string, tick: unknown) => void } => {
-  /** By hash, and by session and call or write. */
-  const byName = new Map<string, Set<Entry>>()
-  const named = (...names: ReadonlyArray<string>) => names.flatMap((name) => [...(byName.get(name) ?? [])])
-  const rowsOf = (hashes: ReadonlyArray<string>, test: (entry: Entry) => boolean) =>
-    Effect.sync(() => named(...hashes).flatMap((entry) => (test(entry) ? [entry.row] : [])))
-  const apply = (session: string, { seq, time }: { readonly seq: number; readonly time: number }, mark: Mark): void => {
-    const own = `${mark.op === "undo" ? mark.change : mark.call} ${session}`
+  /**
+   * Each entry is listed under its hashes, under `CALL SESSION`, and under `CHANGE SESSION` if its write may be undone.
+   */
+  const entriesByKey = new Map<string, Set<Entry>>()
+  const findEntries = (...names: ReadonlyArray<string>) => names.flatMap((name) => [...(entriesByKey.get(name) ?? [])])
+  const selectRows = (hashes: ReadonlyArray<string>, predicate: (entry: Entry) => boolean) =>
+    Effect.sync(() => findEntries(...hashes).flatMap((entry) => (predicate(entry) ? [entry.row] : [])))
+  const applyMark = (
+    session: string,
+    { seq, time }: { readonly seq: number; readonly time: number },
+    mark: Mark
+  ): void => {
+    const targetKey = keyInSession(mark.op === "undo" ? mark.change : mark.call, session)
     if (mark.op === "start") {
       const row = { session, call: mark.call, state: "running", seq } as const
-      const entry = Object.assign(named(own)[0] ?? { names: new Set([own]) }, { row, time })
+      const entry = Object.assign(findEntries(targetKey)[0] ?? { names: new Set([targetKey]) }, { row, time })
       entry.names.add(mark.hash)
-      if (mark.change !== undefined) entry.names.add(`${mark.change} ${session}`)
-      for (const name of entry.names) byName.set(name, (byName.get(name) ?? new Set<Entry>()).add(entry))
+      if (mark.change !== undefined) entry.names.add(keyInSession(mark.change, session))
+      for (const name of entry.names) entriesByKey.set(name, (entriesByKey.get(name) ?? new Set<Entry>()).add(entry))
       return
     }
-    for (const entry of named(own)) {
+    for (const entry of findEntries(targetKey)) {
       if (mark.op !== "undo") entry.time = time
       entry.row = { ...entry.row, seq, state: mark.op === "done" ? "done" : "troubled" }
       if (mark.op !== "forget") continue
       for (const name of entry.names)
-        if (byName.get(name)!.delete(entry) && byName.get(name)!.size === 0) byName.delete(name)
+        if (entriesByKey.get(name)!.delete(entry) && entriesByKey.get(name)!.size === 0) entriesByKey.delete(name)
     }
   }
-  const shown = new Set<OpenScope>()
+  const scopesWithHeartbeat = new Set<OpenScope>()
   const findDeserted = (now: number): ReadonlyArray<WriteRow> => {
-    const idle = named(reviewHash).filter(({ row, time }) => row.state === "running" && time + silenceMillis < now)
+    const idle = findEntries(reviewHash).filter(
+      ({ row, time }) => row.state === "running" && time + desertedAfterMillis < now
+    )
     const sessions = new Set(idle.map(({ row }) => row.session))
-    for (const { session } of shown) sessions.delete(session)
+    for (const { session } of scopesWithHeartbeat) sessions.delete(session)
     if (sessions.size === 0) return []
-    const rows = new Set([...byName.values()].flatMap((entries) => Array.from(entries, ({ row }) => row)))
+    const rows = new Set([...entriesByKey.values()].flatMap((entries) => Array.from(entries, ({ row }) => row)))
     return [...rows].filter(({ session, state }) => state === "running" && sessions.has(session))
   }
   return {
     showScope: (scope) => {
-      shown.add(scope)
-      return () => void shown.delete(scope)
+      scopesWithHeartbeat.add(scope)
+      return () => void scopesWithHeartbeat.delete(scope)
     },
     deserted: Effect.map(Clock.currentTimeMillis, findDeserted),
-    add: (session, tick) => marksIn(tick).forEach((mark) => apply(session, tick as never, mark)),
-    open: (hashes, except, kept) =>
+    add: (session, tick) => marksIn(tick).forEach((mark) => applyMark(session, tick as never, mark)),
+    open: (hashes, exceptSession, finishedQuery) =>
       Effect.zipWith(
-        rowsOf(hashes, ({ row }) => row.state !== "done"),
-        rowsOf(kept?.hashes ?? [], ({ time }) => time >= kept!.since),
-        (open, finished) => [...open, ...finished].filter(({ session }) => session !== except)
+        selectRows(hashes, ({ row }) => row.state !== "done"),
+        selectRows(finishedQuery?.hashes ?? [], ({ time }) => time >= finishedQuery!.since),
+        (open, finished) => [...open, ...finished].filter(({ session }) => session !== exceptSession)
       ),
-    since: (hashes, since) => rowsOf(hashes, ({ row, time }) => row.state === "running" || time >= since),
+    since: (hashes, since) => selectRows(hashes, ({ row, time }) => row.state === "running" || time >= since),
     set: ({ call, seq, session }, state) =>
       Effect.sync(() => {
-        for (const entry of named(`${call} ${session}`)) if (entry.row.seq === seq) entry.row = { ...entry.row, state }
+        for (const entry of findEntries(keyInSession(call, session)))
+          if (entry.row.seq === seq) entry.row = { ...entry.row, state }
       })
   }
 }

@@ -1,4 +1,7 @@
-/** A job whose entry a person has closed (`inbox/giveUp.ts`). No tick follows that closing. */
+/**
+ * Recognises a job that was given up: a person has closed its inbox entry (`inbox/giveUp.ts`). That closing is always
+ * its last tick.
+ */
 import type { InboxEntry } from "../../../Format.ts"
 import type { Tick } from "../encode.ts"
 

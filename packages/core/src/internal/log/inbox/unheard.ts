@@ -1,5 +1,6 @@
 /**
- * Warns of the entries that no `onPerson` hears of. This module owns the list of the workers in this process.
+ * Warns of inbox entries that nobody is alerted to, because no worker with `onPerson` covers them. This module owns the
+ * list of the workers in this process.
  */
 import type * as Context from "effect/Context"
 import { memoize } from "effect/Function"
@@ -8,22 +9,25 @@ import { warnOnce } from "../../data/mistakes.ts"
 import type { Doubt } from "../../plan/duplicateDecision.ts"
 import { entryOf } from "../../run/looseEnds.ts"
 
-/** The sessions that a worker tends. */
-interface Beat {
+/** The sessions that a worker covers: those of this keeper (the service that runs them) whose ids have this prefix. */
+interface WorkerCoverage {
   readonly keeper: string
   readonly prefix?: string | undefined
 }
 
-export const workersOf: (log: Log) => Set<Beat> = memoize((_: Log) => new Set<Beat>())
+export const workersOf: (log: Log) => Set<WorkerCoverage> = memoize((_: Log) => new Set<WorkerCoverage>())
 
-/** One text for every occasion, so that each entry warns once. */
+/** All callers use this one text, so that `warnOnce` warns once for each entry. */
 export const warnOfEntry = (tool: string, id: string, services: Context.Context<never>): void =>
   warnOnce(
     `a write of "${tool}" waits in the inbox, and this process has no onPerson for it: see toolscope inbox show ${id}`,
     { services }
   )
 
-/** Warns of the doubts that block an identity, unless a worker in this process tends the sessions of `keeper`. */
+/**
+ * Warns of each doubt (a write whose outcome is unknown) that blocks an identity, unless a worker in this process
+ * covers its session.
+ */
 export const warnIfUnheard = (
   log: Log,
   keeper: string,
@@ -32,7 +36,7 @@ export const warnIfUnheard = (
 ): void => {
   const workers = [...workersOf(log)].filter((worker) => worker.keeper === keeper)
   for (const doubt of doubts) {
-    const isTended = workers.some(({ prefix = "" }) => doubt.session!.startsWith(prefix))
-    if (!isTended) warnOfEntry(doubt.tool, entryOf(doubt), services)
+    const isCovered = workers.some(({ prefix = "" }) => doubt.session!.startsWith(prefix))
+    if (!isCovered) warnOfEntry(doubt.tool, entryOf(doubt), services)
   }
 }

@@ -10,12 +10,12 @@ export interface Attachment<Key extends object, Value> {
 }
 
 /** A constructor that returns an object makes it the `this` of its subclasses, which then add their private fields to it. */
-const Adopter = function (object: object) {
+const ReturnsGivenObject = function (object: object) {
   return object
 } as unknown as new (object: object) => object
 
 export const attachment = <Key extends object, Value>(): Attachment<Key, Value> => {
-  class Attached extends Adopter {
+  class Attached extends ReturnsGivenObject {
     readonly #value: Value
 
     constructor(key: Key, value: Value) {

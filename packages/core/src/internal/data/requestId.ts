@@ -13,7 +13,7 @@ export const requestIdOf = (key: string): string => {
 type Keyed = { readonly idempotencyKey: string } | { readonly key: string }
 
 // all objects share one getter, because V8 turns an object with a getter of its own into a dictionary
-const lazy: PropertyDescriptor = {
+const lazyRequestId: PropertyDescriptor = {
   enumerable: true,
   configurable: true,
   get(this: Keyed): string {
@@ -23,4 +23,4 @@ const lazy: PropertyDescriptor = {
 
 /** Adds `requestId` to this object. Only code that reads it pays for the hash. */
 export const withRequestId = <A extends Keyed>(keyed: A): A & { readonly requestId: string } =>
-  Object.defineProperty(keyed, "requestId", lazy) as A & { readonly requestId: string }
+  Object.defineProperty(keyed, "requestId", lazyRequestId) as A & { readonly requestId: string }

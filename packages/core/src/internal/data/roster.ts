@@ -20,7 +20,7 @@ export class Roster<A extends object> implements Iterable<A> {
     this.indexes.set(last, index)
   }
 
-  /** Do not delete a member meanwhile. */
+  /** Do not delete a member during an iteration: that moves the last member into its position. */
   [Symbol.iterator](): Iterator<A> {
     return this.members.values()
   }

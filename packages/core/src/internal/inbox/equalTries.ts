@@ -1,5 +1,7 @@
 /**
- * Treats the equal tries of one identity under `once` (`log/inbox/tries.ts`) as one matter: in lists, alerts and closings.
+ * Treats **equal tries** as one case in lists, alerts and closings. These are calls with one identity under
+ * `Contract.once` that have failed in the same way. `log/inbox/tries.ts` links them: an older try may be merged into a
+ * newer one, and is then listed only if it is raised.
  */
 import * as Effect from "effect/Effect"
 import type { InboxClosing } from "../../Format.ts"
@@ -8,21 +10,27 @@ import { close, readRecords, write } from "../log/inbox/records.ts"
 import { isMerged, isRaised, listEarlier, listLater, raise, type Try } from "../log/inbox/tries.ts"
 import type { LooseEnd } from "./changes.ts"
 
-/** An entry of the kind `error` is quiet. Its id keeps the kind of its `LooseEnd`. */
-export const listedAs = (own: Try, { kind }: LooseEnd): { readonly kind: LooseEnd["kind"]; readonly why?: string } => {
-  if (isRaised(own)) return { kind: kind === "error" ? "doubt" : kind }
-  if (!isMerged(own)) return { kind }
-  return { kind: "error", why: `entry ${own.records.get("followed", own.id)!.id} stands for this try too` }
+/**
+ * The kind under which a try is listed. A merged try becomes an `error`, which lists omit by default. Its id still
+ * depends on the kind of its `LooseEnd`.
+ */
+export const classifyListedEntry = (
+  thisTry: Try,
+  { kind }: LooseEnd
+): { readonly kind: LooseEnd["kind"]; readonly why?: string } => {
+  if (isRaised(thisTry)) return { kind: kind === "error" ? "doubt" : kind }
+  if (!isMerged(thisTry)) return { kind }
+  return { kind: "error", why: `entry ${thisTry.records.get("followed", thisTry.id)!.id} stands for this try too` }
 }
 
 /** Whether the application has had an alert for a try that is merged into this entry. */
-export const wasToldOfEarlier = (
+export const wasEarlierTryAlerted = (
   log: Log,
   id: string,
   looseEnd: LooseEnd | undefined
 ): Effect.Effect<boolean, LogError> =>
   Effect.map(listEarlier(log, id, looseEnd?.call.spec.repeat), (tries) =>
-    tries.some((one) => isMerged(one) && one.records.all("told", one.id).includes(null))
+    tries.some((otherTry) => isMerged(otherTry) && otherTry.records.all("told", otherTry.id).includes(null))
   )
 
 /** Passes a person's finding on to the tries that it covers, in the sessions below `prefix`. */
@@ -35,15 +43,16 @@ export const closeEqualTries = Effect.fnUntraced(function* (
 ): Effect.fn.Return<void, LogError> {
   const { repeat } = call.spec
   if (repeat?.once === undefined) return
-  const own = { id, session, records: yield* readRecords(log, session) }
-  const later = yield* listLater(log, own)
+  const thisTry = { id, session, records: yield* readRecords(log, session) }
+  const laterTries = yield* listLater(log, thisTry)
   const coversLater = closing.as === "happened"
-  // the person has heard only of this try, and would take the matter for settled
-  const needsOwnAlert = !coversLater && isMerged(own) && later.length > 0
-  if (needsOwnAlert) yield* raise(log, later.at(-1)!)
-  for (const one of [...(yield* listEarlier(log, id, repeat)), ...(coversLater ? later : [])]) {
-    if (!one.session.startsWith(prefix) || one.records.closingOf(one.id) !== undefined) continue
-    yield* write(log, one.session, ["covered", one.id], null)
-    yield* close(log, one.session, one.id, closing)
+  // If a merged try did not happen, the later ones still may have. The person was alerted only of this try, and would
+  // take the case for settled.
+  const needsOwnAlert = !coversLater && isMerged(thisTry) && laterTries.length > 0
+  if (needsOwnAlert) yield* raise(log, laterTries.at(-1)!)
+  for (const otherTry of [...(yield* listEarlier(log, id, repeat)), ...(coversLater ? laterTries : [])]) {
+    if (!otherTry.session.startsWith(prefix) || otherTry.records.closingOf(otherTry.id) !== undefined) continue
+    yield* write(log, otherTry.session, ["covered", otherTry.id], null)
+    yield* close(log, otherTry.session, otherTry.id, closing)
   }
 })

@@ -1,7 +1,7 @@
 /**
- * Ends an unfinished job, for the person who closes its entry.
+ * Ends an unfinished job, for the person who closes its inbox entry. That appends one last tick (an atomic append) to its log.
  *
- * - **One tick, as its owner.** A late run either stores a tick first, or finds the job given up.
+ * - **One tick, as its owner.** A process that continues the job meanwhile either stores a tick first, or finds the job given up.
  * - **Read before open.** Opening a session takes it from the process that runs it.
  * - **The log says who has won.** A late run may take the session over after our tick was stored, and so fail our flush.
  */
@@ -15,8 +15,8 @@ import { givenUpFormat } from "../log/format.ts"
 import { givenUpIn } from "../log/inbox/givenUp.ts"
 import { release } from "../log/capabilities.ts"
 import { openScopeMark } from "../log/duplicates/writeIndex.ts"
-import type { Stake } from "./stakes.ts"
-import { nobodyContinued, type Unfinished, unfinishedIdPrefix } from "./unfinished.ts"
+import type { PendingWrite } from "./stakes.ts"
+import { jobAbandonedReason, type Unfinished, unfinishedIdPrefix } from "./unfinished.ts"
 
 class JobContinued extends UnknownEntry {
   override get message(): string {
@@ -24,39 +24,42 @@ class JobContinued extends UnknownEntry {
   }
 }
 
-const lostRace = (id: string): InboxError => new InboxError({ reason: new JobContinued({ id }) })
+const jobContinuedError = (id: string): InboxError => new InboxError({ reason: new JobContinued({ id }) })
 
 /** Says why the entry of an unfinished job is unknown. */
-export const explainLostRace = (error: InboxError | LogError): InboxError | LogError =>
+export const explainMissingJobEntry = (error: InboxError | LogError): InboxError | LogError =>
   error.reason._tag === "UnknownEntry" && new RegExp(`^${unfinishedIdPrefix}`).test(error.reason.id)
-    ? lostRace(error.reason.id)
+    ? jobContinuedError(error.reason.id)
     : error
 
-/** A write that was cut off has stored no effect. It began last, so it is undone first. */
-const lastOrder = 2 ** 40
+/**
+ * The base order for writes that a crash has cut off, which have stored none. They began last, so they are undone
+ * first.
+ */
+const cutOffWriteOrder = 2 ** 40
 
 /** Stores a write as one whose undo has failed, which every worker knows how to repeat. */
-const requestUndo = ({ call, effect, of: { run } }: Stake, number: number): ReadonlyArray<Part> => {
+const encodeUndoRequest = ({ call, effect, of: { run } }: PendingWrite, position: number): ReadonlyArray<Part> => {
   const node = call.spec.index
-  // after a handover, only its caller may have stored the effect
+  // After a handover, only the caller may have stored the effect. Then store it for this call first.
   const isStored = call.history.own.some(({ order }) => order === effect.order)
-  const order = effect.order >= 0 ? effect.order : lastOrder + number
-  const failed = encodePart(run, [
-    { type: "effect", node, attempt: call.attempts, order, state: "compensationFailed", error: nobodyContinued }
+  const order = effect.order >= 0 ? effect.order : cutOffWriteOrder + position
+  const failedUndo = encodePart(run, [
+    { type: "effect", node, attempt: call.attempts, order, state: "compensationFailed", error: jobAbandonedReason }
   ])
   return isStored
-    ? [failed]
-    : [encodePart(run, [{ type: "undoingOrphan", node, effect: { ...effect, order } }]), failed]
+    ? [failedUndo]
+    : [encodePart(run, [{ type: "undoingOrphan", node, effect: { ...effect, order } }]), failedUndo]
 }
 
-const closingTick = (entry: InboxEntry, { last, stakes }: Unfinished, closed: InboxClosing): Tick => {
+const makeClosingTick = (entry: InboxEntry, { lastTick, pendingWrites }: Unfinished, closed: InboxClosing): Tick => {
   const { canRetry: _, why: _why, ...rest } = entry
   return {
-    seq: last.seq + 1,
-    // a late undo must see every write that has begun since the job stopped
-    time: last.time,
-    age: last.age,
-    parts: closed.as === "kept" ? [] : stakes.flatMap(requestUndo),
+    seq: lastTick.seq + 1,
+    // Reuse the time of the last tick, so that a late undo sees every write that has begun since the job stopped.
+    time: lastTick.time,
+    age: lastTick.age,
+    parts: closed.as === "kept" ? [] : pendingWrites.flatMap(encodeUndoRequest),
     marks: [{ op: "forget", call: openScopeMark }],
     end: "interrupted",
     givenUp: { ...rest, owner: "nobody", closed }
@@ -71,15 +74,17 @@ export const giveUp = Effect.fnUntraced(function* (
   closed: InboxClosing
 ): Effect.fn.Return<boolean, InboxError | LogError> {
   const { id, session } = entry
-  const tick = closingTick(entry, job, closed)
-  const before = yield* log.read(session)
-  if (givenUpIn(before) !== undefined) return false
-  if (before.length !== tick.seq) return yield* lostRace(id)
-  const opened = yield* log.open(session)
-  if (opened.ticks.length === tick.seq) opened.append({ ...tick, format: givenUpFormat } as unknown as Json)
-  const handedBack = Effect.andThen(opened.flush, release(log, session))
-  yield* Effect.catchReason(handedBack, "LogError", "Replaced", () => Effect.void)
-  const stored = givenUpIn(yield* log.read(session))?.closed
-  if (stored === undefined) return yield* lostRace(id)
-  return stored.at === closed.at && stored.as === closed.as
+  const tick = makeClosingTick(entry, job, closed)
+  const storedTicks = yield* log.read(session)
+  if (givenUpIn(storedTicks) !== undefined) return false
+  const hasJobContinued = storedTicks.length !== tick.seq
+  if (hasJobContinued) return yield* jobContinuedError(id)
+  const openedSession = yield* log.open(session)
+  if (openedSession.ticks.length === tick.seq)
+    openedSession.append({ ...tick, format: givenUpFormat } as unknown as Json)
+  const flushAndRelease = Effect.andThen(openedSession.flush, release(log, session))
+  yield* Effect.catchReason(flushAndRelease, "LogError", "Replaced", () => Effect.void)
+  const storedClosing = givenUpIn(yield* log.read(session))?.closed
+  if (storedClosing === undefined) return yield* jobContinuedError(id)
+  return storedClosing.at === closed.at && storedClosing.as === closed.as
 })

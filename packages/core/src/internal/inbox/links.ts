@@ -8,47 +8,54 @@ import type { InboxError } from "../../InboxError.ts"
 import type { Log, LogError } from "../../Log.ts"
 import { mayWarn, tryRevisions } from "../job/read/currentQuestions.ts"
 import { day } from "../duplicates/matches.ts"
-import { chainOf } from "./changes.ts"
+import { listCallChain } from "./changes.ts"
 import { entryAt, readEntries } from "./rows.ts"
-import { collect, freshIndex, withCurrentWarnings } from "./search.ts"
+import { collectEntries, openRefreshedIndex, withCurrentWarnings } from "./search.ts"
 
-const mostLinks = 10
-const mostCandidates = 100
+const maxLinks = 10
+const maxCandidates = 100
 
 type Entries = Effect.Effect<ReadonlyArray<InboxEntry>, InboxError | LogError>
 
-/** The calls that it would repeat come first. An entry of a deleted session is left out. */
-const listMentioned = Effect.fnUntraced(function* (log: Log, { question, session }: InboxEntry) {
-  const named = ((yield* tryRevisions(log, session)).get(question!.id)?.entries ?? []).slice(0, mostLinks)
-  const readings = yield* Effect.forEach(new Set(named.map(({ session }) => session)), (id) => readEntries(log, id))
-  const items = readings.flatMap(({ items }) => items)
+/**
+ * The entries of which an approval warns. Those of the calls that it would repeat come first. An entry of a deleted
+ * session is left out.
+ */
+const listEntriesWarnedOf = Effect.fnUntraced(function* (log: Log, { question, session }: InboxEntry) {
+  const warnedOf = ((yield* tryRevisions(log, session)).get(question!.id)?.entries ?? []).slice(0, maxLinks)
+  const snapshots = yield* Effect.forEach(new Set(warnedOf.map(({ session }) => session)), (id) => readEntries(log, id))
+  const items = snapshots.flatMap(({ items }) => items)
   const now = yield* Clock.currentTimeMillis
-  return named.flatMap(({ id }) => items.flatMap((item) => (item.entry.id === id ? [entryAt(item, now)] : [])))
+  return warnedOf.flatMap(({ id }) => items.flatMap((item) => (item.entry.id === id ? [entryAt(item, now)] : [])))
 })
 
-/** No index leads from an entry to an approval. So we look at the open ones, and at the closed ones of the following day. */
-const listMentioning = Effect.fnUntraced(function* (log: Log, { at, id, session }: InboxEntry) {
+/**
+ * The approvals that warn of an entry. No index leads from an entry to an approval, so we search the open approvals,
+ * and the closed ones of the 24 hours after the entry.
+ */
+const listApprovalsWarningOf = Effect.fnUntraced(function* (log: Log, { at, id, session }: InboxEntry) {
   const looseEnd = (yield* readEntries(log, session)).items.find(({ entry }) => entry.id === id)?.looseEnd
   if (looseEnd === undefined) return []
-  const tools = chainOf(looseEnd).map(({ call }) => call.spec.tool.name)
+  const tools = listCallChain(looseEnd).map(({ call }) => call.spec.tool.name)
   const mayMention = ({ question, tool }: InboxEntry): boolean => tools.includes(tool) && mayWarn(question!)
-  const index = yield* freshIndex(log, undefined)
-  const found = yield* Effect.forEach(
+  const index = yield* openRefreshedIndex(log, undefined)
+  const approvalsByRange = yield* Effect.forEach(
     [{ states: ["open"] }, { states: ["closed"], since: at, before: at + day }] as const,
-    (range) => collect(index, { ...range, kinds: ["approval"] }, undefined, mostCandidates, mayMention)
+    (range) => collectEntries(index, { ...range, kinds: ["approval"] }, undefined, maxCandidates, mayMention)
   )
-  const candidates = new Map(found.flat().map((entry) => [entry.id, entry])).values()
+  const candidates = new Map(approvalsByRange.flat().map((entry) => [entry.id, entry])).values()
   const mentioning: Array<InboxEntry> = []
-  for (const [asker, approvals] of Map.groupBy(candidates, (entry) => entry.session)) {
-    const revisions = yield* tryRevisions(log, asker)
-    const mentions = ({ question }: InboxEntry) => revisions.get(question!.id)?.entries.some((one) => one.id === id)
+  for (const [askingSession, approvals] of Map.groupBy(candidates, (entry) => entry.session)) {
+    const revisions = yield* tryRevisions(log, askingSession)
+    const mentions = ({ question }: InboxEntry) =>
+      revisions.get(question!.id)?.entries.some((warnedEntry) => warnedEntry.id === id)
     mentioning.push(...approvals.filter(mentions))
   }
-  return yield* withCurrentWarnings(log, mentioning.slice(0, mostLinks))
+  return yield* withCurrentWarnings(log, mentioning.slice(0, maxLinks))
 })
 
 /** For an approval, the entries that it has warned of. For an entry, those approvals. */
 export const listLinked = (log: Log, entry: InboxEntry): Entries => {
-  if (entry.kind === "approval") return listMentioned(log, entry)
-  return entry.key === undefined ? Effect.succeed([]) : listMentioning(log, entry)
+  if (entry.kind === "approval") return listEntriesWarnedOf(log, entry)
+  return entry.key === undefined ? Effect.succeed([]) : listApprovalsWarningOf(log, entry)
 }

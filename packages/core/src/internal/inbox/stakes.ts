@@ -1,21 +1,22 @@
 /**
- * Finds the **stakes** of a session in its ticks: the writes that an open scope has neither kept nor undone.
+ * Finds the **pending writes** of a session in its stored events: the writes that an open scope has neither kept nor
+ * undone.
  *
- * - **One entry for a write.** A write with an `undo` entry is no stake. Nor is a write that stays for a final call which
- *   may have happened, because the entry of that call lists it.
+ * - **One entry for a write.** A write with an `undo` entry is not pending. Nor is a write that stays for a final call
+ *   which may have happened, because the entry of that call lists it.
  */
 import * as Decision from "../decision/decision.ts"
 import type { InboxEntry } from "../../Format.ts"
 import type { KnownEffect } from "../run/effects.ts"
-import { chainOf, effectsOf, type History, isOver, type LooseEnd, type StoredCall } from "./changes.ts"
-import { inFlight } from "./cutOff.ts"
-import { findFinal } from "./finals.ts"
+import { listCallChain, listOwnEffects, type History, isOver, type LooseEnd, type StoredCall } from "./changes.ts"
+import { listEffectsInFlight } from "./cutOff.ts"
+import { findFinalRun, listCalls } from "./finals.ts"
 
-export interface Stake extends StoredCall {
+export interface PendingWrite extends StoredCall {
   readonly effect: KnownEffect
 }
 
-export interface Listed {
+export interface ListedEntry {
   readonly entry: InboxEntry
   readonly looseEnd?: LooseEnd
 }
@@ -23,10 +24,12 @@ export interface Listed {
 const mayRemain = ({ isRefused, state }: KnownEffect): boolean =>
   (state === "committed" || state === "unknown") && isRefused !== true
 
-const writesOf = (stored: StoredCall): ReadonlyArray<Stake> => {
-  const own = effectsOf(stored).filter(({ state }) => state !== "absent")
-  const isCutOff = own.length === 0 && stored.call.isRunning && !isOver(stored)
-  return (isCutOff ? inFlight(stored) : own).filter(mayRemain).map((effect) => ({ ...stored, effect }))
+const listRemainingWrites = (storedCall: StoredCall): ReadonlyArray<PendingWrite> => {
+  const ownEffects = listOwnEffects(storedCall).filter(({ state }) => state !== "absent")
+  const isCutOff = ownEffects.length === 0 && storedCall.call.isRunning && !isOver(storedCall)
+  return (isCutOff ? listEffectsInFlight(storedCall) : ownEffects)
+    .filter(mayRemain)
+    .map((effect) => ({ ...storedCall, effect }))
 }
 
 const isSuccessfulFinal = ({ call, of }: StoredCall): boolean =>
@@ -35,28 +38,31 @@ const isSuccessfulFinal = ({ call, of }: StoredCall): boolean =>
 const isInOpenPlan = ({ call, of }: StoredCall): boolean =>
   call.settledAt === undefined && Decision.scopesOf(of.run.core, call.spec.index).length > 0
 
-/** `listed` are the other entries of the session, and `adopted` is from its last tick. */
-export const findStakes = (
+/**
+ * `otherEntries` are the other entries of the session. `legacyAtomicPlaces` are the keys of the runs in open scopes
+ * that release 0.7 or earlier has stored without `isAtomic`.
+ */
+export const findPendingWrites = (
   history: History,
-  listed: ReadonlyArray<Listed>,
-  adopted: ReadonlySet<string>
-): ReadonlyArray<Stake> => {
-  const accounted = Map.groupBy(
-    listed.filter(({ entry }) => entry.kind === "undo" || entry.closed?.as === "notHappened"),
+  otherEntries: ReadonlyArray<ListedEntry>,
+  legacyAtomicPlaces: ReadonlySet<string>
+): ReadonlyArray<PendingWrite> => {
+  const accountedEntriesByCall = Map.groupBy(
+    otherEntries.filter(({ entry }) => entry.kind === "undo" || entry.closed?.as === "notHappened"),
     ({ looseEnd }) => looseEnd?.call
   )
-  const isAccountedFor = ({ call, effect }: Stake): boolean =>
-    accounted.get(call)?.some(({ entry }) => entry.key === effect.key) === true
-  const calls = [...history.parts.keys()]
-    .map((place) => history.at(place))
-    .flatMap((of) => of.run.calls.values().map((call) => ({ of, call })))
-  const writes = calls.flatMap(writesOf).filter((write) => !isAccountedFor(write))
-  const deciding = [...writes, ...calls.filter(isSuccessfulFinal)]
-  const keptByFinal = new Set(deciding.flatMap((call) => findFinal(call)?.run.opening.final!.places ?? []))
+  const isAccountedFor = ({ call, effect }: PendingWrite): boolean =>
+    accountedEntriesByCall.get(call)?.some(({ entry }) => entry.key === effect.key) === true
+  const calls = listCalls(history)
+  const writes = calls.flatMap(listRemainingWrites).filter((write) => !isAccountedFor(write))
+  const possibleFinalCalls = [...writes, ...calls.filter(isSuccessfulFinal)]
+  const placesKeptByFinal = new Set(
+    possibleFinalCalls.flatMap((call) => findFinalRun(call)?.run.opening.final!.places ?? [])
+  )
   const isInOpenScope = ({ of: { run } }: StoredCall): boolean => {
     const { final, isAtomic, place } = run.opening
-    const isKept = run.verdict === "kept" || keptByFinal.has(place)
-    return (isAtomic ?? adopted.has(place)) && final === undefined && !isKept
+    const isKept = run.verdict === "kept" || placesKeptByFinal.has(place)
+    return (isAtomic ?? legacyAtomicPlaces.has(place)) && final === undefined && !isKept
   }
-  return writes.filter((write) => chainOf(write).some((call) => isInOpenScope(call) || isInOpenPlan(call)))
+  return writes.filter((write) => listCallChain(write).some((call) => isInOpenScope(call) || isInOpenPlan(call)))
 }

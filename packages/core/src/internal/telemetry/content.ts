@@ -7,23 +7,23 @@ import type { CallSpec } from "../plan/node.ts"
 import { errorEncoder } from "../report/summary.ts"
 
 /** Keeps the keys that both forms have, and hides each value in which they differ: either form may be the one that masks it. */
-const inCommon = (given: unknown, decoded: unknown): unknown => {
-  if (Array.isArray(given)) return given.map((item, i) => inCommon(item, Object(decoded)[i]))
+const intersectMasked = (given: unknown, decoded: unknown): unknown => {
+  if (Array.isArray(given)) return given.map((item, i) => intersectMasked(item, Object(decoded)[i]))
   if (!isRecord(given) || !isRecord(decoded)) return given === decoded ? given : "<redacted>"
-  const kept = Object.entries(given).filter(([key]) => Object.hasOwn(decoded, key))
-  return Object.fromEntries(kept.map(([key, value]) => [key, inCommon(value, decoded[key])]))
+  const sharedFields = Object.entries(given).filter(([key]) => Object.hasOwn(decoded, key))
+  return Object.fromEntries(sharedFields.map(([key, value]) => [key, intersectMasked(value, decoded[key])]))
 }
 
-const findParams = (spec: CallSpec): unknown => {
+const visibleParamsOf = (spec: CallSpec): unknown => {
   const { parameters } = spec.tool
   const { isOneWay } = codec.of(parameters)
   if (isOneWay && !hasMarks(parameters)) return spec.params
   const masked = spec.edit === undefined ? shownParams(spec) : codec.shownOf(spec.edit)
   // only the output of a Standard Schema is stripped, but a transform may have moved a secret in it
-  return isOneWay ? inCommon(sanitize(masked), sanitize(spec.params)) : masked
+  return isOneWay ? intersectMasked(sanitize(masked), sanitize(spec.params)) : masked
 }
 
-export const showParams = (spec: CallSpec): string => JSON.stringify(sanitize(findParams(spec)))
+export const showParams = (spec: CallSpec): string => JSON.stringify(sanitize(visibleParamsOf(spec)))
 
 export const showResult = (result: codec.Encoded): string => JSON.stringify(sanitize(codec.shownOf(result)))
 

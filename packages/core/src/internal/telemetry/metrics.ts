@@ -8,7 +8,7 @@ import type * as Context from "effect/Context"
 import * as Metric from "effect/Metric"
 import type { Report } from "../../Format.ts"
 
-export const spans = {
+export const spanNames = {
   session: "session",
   fanout: "fanout",
   call: (operation: string, tool: string) => `${operation} ${tool}`,
@@ -41,9 +41,9 @@ export const attributes = {
   limit: "toolscope.budget.limit"
 }
 
-export const operation = "execute_tool"
+export const toolOperation = "execute_tool"
 
-const metrics = {
+const metricNames = {
   toolDuration: "gen_ai.execute_tool.duration",
   calls: "toolscope.calls",
   drain: "toolscope.drain.duration",
@@ -56,55 +56,56 @@ const metrics = {
 
 /** From 10 ms to 80 s. */
 const boundaries = Metric.exponentialBoundaries({ start: 0.01, factor: 2, count: 14 })
-const seconds = (name: string) => Metric.histogram(name, { boundaries, attributes: { unit: "s" } })
+const histogramOfSeconds = (name: string) => Metric.histogram(name, { boundaries, attributes: { unit: "s" } })
 
-const toolDuration = seconds(metrics.toolDuration)
-const drain = seconds(metrics.drain)
-const queue = seconds(metrics.queue)
-const calls = Metric.counter(metrics.calls, { incremental: true })
-const late = Metric.counter(metrics.late, { incremental: true })
-const unknown = Metric.counter(metrics.unknown, { incremental: true })
-const leftBehind = Metric.counter(metrics.leftBehind, { incremental: true })
-const budget = Metric.gauge(metrics.budget)
+const toolDuration = histogramOfSeconds(metricNames.toolDuration)
+const drainDuration = histogramOfSeconds(metricNames.drain)
+const queueDuration = histogramOfSeconds(metricNames.queue)
+const callCounter = Metric.counter(metricNames.calls, { incremental: true })
+const lateAnswerCounter = Metric.counter(metricNames.late, { incremental: true })
+const unknownEffectCounter = Metric.counter(metricNames.unknown, { incremental: true })
+const leftBehindCounter = Metric.counter(metricNames.leftBehind, { incremental: true })
+const budgetGauge = Metric.gauge(metricNames.budget)
 
 type Services = Context.Context<never>
 
-export const countQueued = (millis: number, services: Services): void => {
-  queue.updateUnsafe(millis / 1_000, services)
+export const recordQueueTime = (millis: number, services: Services): void => {
+  queueDuration.updateUnsafe(millis / 1_000, services)
 }
 
-export const countLate = (services: Services): void => {
-  late.updateUnsafe(1, services)
+export const countLateAnswer = (services: Services): void => {
+  lateAnswerCounter.updateUnsafe(1, services)
 }
 
 export const countLeftBehind = (services: Services): void => {
-  leftBehind.updateUnsafe(1, services)
+  leftBehindCounter.updateUnsafe(1, services)
 }
 
-export const countUnknown = (calls: Report["calls"], services: Services): void => {
+export const countUnknownEffects = (calls: Report["calls"], services: Services): void => {
   for (const { effects } of calls)
-    for (const { state } of effects) if (state === "unknown") unknown.updateUnsafe(1, services)
+    for (const { state } of effects) if (state === "unknown") unknownEffectCounter.updateUnsafe(1, services)
 }
 
-export const countRun = (report: Report, services: Services, isTool: (call: string) => boolean): void => {
-  const groups = new Map<string, { readonly tool: string; readonly outcome: string; count: number }>()
+/** Updates the metrics for a run that has closed. Only the calls for which `isTool` holds get a duration. */
+export const recordRunMetrics = (report: Report, services: Services, isTool: (call: string) => boolean): void => {
+  const countsByOutcomeAndTool = new Map<string, { readonly tool: string; readonly outcome: string; count: number }>()
   for (const { id, outcome, settledAt, startedAt, tool } of report.calls) {
     const key = `${outcome} ${tool}`
-    const group = groups.get(key)
-    if (group === undefined) groups.set(key, { tool, outcome, count: 1 })
+    const group = countsByOutcomeAndTool.get(key)
+    if (group === undefined) countsByOutcomeAndTool.set(key, { tool, outcome, count: 1 })
     else group.count++
     if (startedAt !== undefined && isTool(id))
       Metric.withAttributes(toolDuration, {
-        [attributes.operation]: operation,
+        [attributes.operation]: toolOperation,
         [attributes.tool]: tool
       }).updateUnsafe((settledAt - startedAt) / 1_000, services)
   }
-  for (const { count, outcome, tool } of groups.values())
-    Metric.withAttributes(calls, { [attributes.outcome]: outcome, [attributes.tool]: tool }).updateUnsafe(
+  for (const { count, outcome, tool } of countsByOutcomeAndTool.values())
+    Metric.withAttributes(callCounter, { [attributes.outcome]: outcome, [attributes.tool]: tool }).updateUnsafe(
       count,
       services
     )
-  drain.updateUnsafe(report.drainMillis / 1_000, services)
+  drainDuration.updateUnsafe(report.drainMillis / 1_000, services)
   for (const [limit, { used }] of Object.entries(report.budget))
-    Metric.withAttributes(budget, { [attributes.limit]: limit }).updateUnsafe(used, services)
+    Metric.withAttributes(budgetGauge, { [attributes.limit]: limit }).updateUnsafe(used, services)
 }

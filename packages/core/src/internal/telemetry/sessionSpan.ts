@@ -7,13 +7,13 @@ import type * as Fiber from "effect/Fiber"
 import * as Tracer from "effect/Tracer"
 import { text } from "../data/json/json.ts"
 import { maskCause } from "../data/secrets/urlSecrets.ts"
-import { attributes, spans } from "./metrics.ts"
-import { parentIn, startSpan } from "./tracer.ts"
+import { attributes, spanNames } from "./metrics.ts"
+import { findParentSpan, startSpan } from "./tracer.ts"
 
 export class SessionSpan {
   private readonly span: Tracer.Span
   private readonly clock: Clock
-  private readonly around: Tracer.AnySpan | undefined
+  private readonly outerSpan: Tracer.AnySpan | undefined
 
   /** Starts the span. Returns `undefined` if nobody would see it. */
   static start(
@@ -23,38 +23,38 @@ export class SessionSpan {
     clock: Clock
   ): SessionSpan | undefined {
     if (tracer === undefined) return undefined
-    const around = parentIn(fiber.context)
+    const outerSpan = findParentSpan(fiber.context)
     try {
       return new SessionSpan(
-        startSpan(tracer, fiber.context, clock, spans.session, around, { [attributes.session]: id }),
+        startSpan(tracer, fiber.context, clock, spanNames.session, outerSpan, { [attributes.session]: id }),
         clock,
-        around
+        outerSpan
       )
     } catch {
       return undefined
     }
   }
 
-  private constructor(span: Tracer.Span, clock: Clock, around: Tracer.AnySpan | undefined) {
+  private constructor(span: Tracer.Span, clock: Clock, outerSpan: Tracer.AnySpan | undefined) {
     this.span = span
     this.clock = clock
-    this.around = around
+    this.outerSpan = outerSpan
   }
 
   /** Makes the session the parent span, unless the caller has opened another span since. */
   within<R>(services: Context.Context<R>): Context.Context<R> {
-    return parentIn(services) === this.around ? Context.add(services, Tracer.ParentSpan, this.span) : services
+    return findParentSpan(services) === this.outerSpan ? Context.add(services, Tracer.ParentSpan, this.span) : services
   }
 
-  event(name: string, values: Record<string, unknown>): void {
-    this.safely(() => {
-      this.span.event(name, this.clock.currentTimeNanosUnsafe(), values)
+  event(name: string, eventAttributes: Record<string, unknown>): void {
+    this.ignoringErrors(() => {
+      this.span.event(name, this.clock.currentTimeNanosUnsafe(), eventAttributes)
     })
   }
 
   /** An interruption is not an error ("A stop is not an error"). */
   end(status: string, exit: Exit.Exit<unknown, unknown>): void {
-    this.safely(() => {
+    this.ignoringErrors(() => {
       const isError = Exit.isFailure(exit) && !Cause.hasInterruptsOnly(exit.cause)
       this.span.attribute(attributes.status, status)
       if (isError) this.span.attribute(attributes.error, text(Cause.squash(exit.cause), "_tag") ?? "_OTHER")
@@ -62,9 +62,9 @@ export class SessionSpan {
     })
   }
 
-  private safely(report: () => void): void {
+  private ignoringErrors(updateSpan: () => void): void {
     try {
-      report()
+      updateSpan()
     } catch {
       // the session does not depend on its tracer ("Tracing only observes")
     }

@@ -14,7 +14,7 @@ import { WarnsByDefault } from "../data/mistakes.ts"
 import { maskCause } from "../data/secrets/urlSecrets.ts"
 
 /** The nearest span that accepts children. */
-export const parentIn = (services: Context.Context<never>): Tracer.AnySpan | undefined => {
+export const findParentSpan = (services: Context.Context<never>): Tracer.AnySpan | undefined => {
   let span = Context.getOrUndefined(services, Tracer.ParentSpan)
   while (span !== undefined && Context.get(span.annotations, Tracer.DisablePropagation))
     span = span._tag === "Span" ? Option.getOrUndefined(span.parent) : undefined
@@ -24,12 +24,12 @@ export const parentIn = (services: Context.Context<never>): Tracer.AnySpan | und
 /** Collectors limit the size of a batch, so one huge error could cost all spans in it. */
 const maxLength = 4_096
 
-export const shorten = (text: string): string =>
+export const truncateForSpan = (text: string): string =>
   text.length > maxLength ? `${Array.from(text.slice(0, maxLength)).slice(0, -1).join("")}…` : text
 
-export const failWith = (error: unknown): Exit.Exit<never, unknown> =>
+export const failedSpanExit = (error: unknown): Exit.Exit<never, unknown> =>
   JSON.stringify(sanitize(error)).length > maxLength
-    ? Exit.fail(shorten(describeError(error)))
+    ? Exit.fail(truncateForSpan(describeError(error)))
     : Exit.failCause(maskCause(Cause.fail(error)))
 
 export const startSpan = (
@@ -38,7 +38,7 @@ export const startSpan = (
   clock: Clock,
   name: string,
   parent: Tracer.AnySpan | undefined,
-  values: Record<string, unknown>
+  attributes: Record<string, unknown>
 ): Tracer.Span => {
   const span = tracer.span({
     name,
@@ -55,8 +55,8 @@ export const startSpan = (
         Context.get(services, Tracer.CurrentTraceLevel)
       )
   })
-  const all = { ...Context.get(services, References.TracerSpanAnnotations), ...values }
-  for (const key in all) span.attribute(key, all[key])
+  const allAttributes = { ...Context.get(services, References.TracerSpanAnnotations), ...attributes }
+  for (const key in allAttributes) span.attribute(key, allAttributes[key])
   return span
 }
 
@@ -76,10 +76,10 @@ export const warn = (
   if (!isToStderr) loggers.delete(Logger.defaultLogger)
   if (!isTraced) loggers.delete(Logger.tracerLogger)
   if (loggers.size === 0) return
-  const line = shorten(message).replace(/[\p{Cc}\p{Bidi_Control}]/gu, " ")
+  const line = truncateForSpan(message).replace(/[\p{Cc}\p{Bidi_Control}]/gu, " ")
   const log = cause === undefined ? Effect.logWarning(line) : Effect.logWarning(line, maskCause(cause))
-  const chosen = Context.add(services, Logger.CurrentLoggers, loggers)
-  Effect.runForkWith(isToStderr ? Context.add(chosen, Logger.LogToStderr, true) : chosen)(
+  const withChosenLoggers = Context.add(services, Logger.CurrentLoggers, loggers)
+  Effect.runForkWith(isToStderr ? Context.add(withChosenLoggers, Logger.LogToStderr, true) : withChosenLoggers)(
     Effect.annotateLogs(log, annotations)
   )
 }

@@ -8,72 +8,76 @@ import { isObject } from "effect/Predicate"
 import {
   type Fields,
   isHttpMessage,
-  isInstance,
+  isClassInstance,
   isLibraryError,
   isPlainObject,
   isResponse,
   readStatus
 } from "./clientShapes.ts"
 
-const labels = [
+/** The fields that identify an error. They stay only if they hold a string or a number. */
+const labelFieldNames = [
   ...["_tag", "name", "message", "status", "statusCode"],
   ...["code", "type", "errno", "sqlState", "decline_code", "exitCode", "responseCode", "constraint"],
   ...["hint", "position", "column", "param"]
 ]
 
-export const bodies = ["data", "body", "responseBody", "error", "detail"]
+export const bodyFieldNames = ["data", "body", "responseBody", "error", "detail"]
 
 /** In characters of JSON. */
-const maxErrorBody = 2_000
+const maxErrorBodyLength = 2_000
 
 const limitBody = (body: unknown): unknown => {
   try {
     const text = typeof body === "string" ? body : JSON.stringify(body)
-    return text.length <= maxErrorBody ? body : `${text.slice(0, maxErrorBody).toWellFormed()}…`
+    return text.length <= maxErrorBodyLength ? body : `${text.slice(0, maxErrorBodyLength).toWellFormed()}…`
   } catch {
-    // a body that is no JSON has not come from a service
+    // Drop a body that cannot be written as JSON, because it has not come from a service.
     return undefined
   }
 }
 
-export const pick = (fields: Fields, names: ReadonlyArray<string>, keeps: (value: unknown) => boolean): Fields =>
-  Object.fromEntries(names.filter((name) => keeps(fields[name])).map((name) => [name, fields[name]]))
+export const pick = (fields: Fields, names: ReadonlyArray<string>, predicate: (value: unknown) => boolean): Fields =>
+  Object.fromEntries(names.filter((name) => predicate(fields[name])).map((name) => [name, fields[name]]))
 
-export const isLabel = (u: unknown): boolean => typeof u === "string" || typeof u === "number"
+export const isStringOrNumber = (u: unknown): boolean => typeof u === "string" || typeof u === "number"
 
-export const isBody = (u: unknown): boolean => u !== undefined && typeof u !== "function" && !isInstance(u)
+export const isBody = (u: unknown): boolean => u !== undefined && typeof u !== "function" && !isClassInstance(u)
 
 /** The status and the whole body of a response that a tool has returned. */
 export const statusAndBody = (response: Fields): Fields => ({
-  ...pick(response, ["status", "statusCode"], isLabel),
+  ...pick(response, ["status", "statusCode"], isStringOrNumber),
   ...pick(response, ["data", "body"], (body) => isBody(body) || ArrayBuffer.isView(body))
 })
 
 const labelsAndBody = (fields: Fields): Fields => {
-  const kept = Object.entries(pick(fields, bodies, isBody)).map(([name, body]) => [name, limitBody(body)] as const)
-  return { ...pick(fields, labels, isLabel), ...Object.fromEntries(kept) }
+  const limitedBodies = Object.entries(pick(fields, bodyFieldNames, isBody)).map(
+    ([name, body]) => [name, limitBody(body)] as const
+  )
+  return { ...pick(fields, labelFieldNames, isStringOrNumber), ...Object.fromEntries(limitedBodies) }
 }
 
-export const essentials = (error: Fields): Fields => {
+export const essentialFields = (error: Fields): Fields => {
   const { $metadata, response } = error
   return {
     ...labelsAndBody(error),
-    ...(isObject($metadata) && { $metadata: pick($metadata, ["httpStatusCode"], isLabel) }),
+    ...(isObject($metadata) && { $metadata: pick($metadata, ["httpStatusCode"], isStringOrNumber) }),
     ...(isObject(response) && { response: labelsAndBody(response) }),
     ...pick(error, ["cause", "errors"], (cause) => cause !== undefined)
   }
 }
 
 /** The fields of an error that may be read. Pass the objects among them to {@link readablePart}. */
-export const readableFields = (error: object): Fields => (isLibraryError(error) ? essentials(error) : (error as Fields))
+export const readableFields = (error: object): Fields =>
+  isLibraryError(error) ? essentialFields(error) : (error as Fields)
 
 /** Reduces an object inside an error, unless it is plain data or a data type of Effect. */
 export const readablePart = (object: object): object => {
   const fields = object as Fields
-  if (isResponse(object)) return essentials(object)
+  if (isResponse(object)) return essentialFields(object)
   const isEffectData = "_tag" in fields || ("pipe" in fields && !("emit" in fields))
   if ((isPlainObject(fields) || isEffectData) && !isHttpMessage(fields)) return fields
-  // the body of a request is not the service's
+  // Keep a body only if the object looks like an answer. The body of a request does not come from the service.
   const isAnswer = (readStatus(fields) ?? fields["message"]) !== undefined
-  return isAnswer ? essentials(fields) : pick(fields, labels, isLabel)
+  return isAnswer ? essentialFields(fields) : pick(fields, labelFieldNames, isStringOrNumber)
 }

@@ -1,12 +1,15 @@
 /**
- * Knows where clients keep the facts of an error or a response. `evidence.ts` judges those facts, and `clientObjects.ts`
+ * Knows where clients, such as HTTP libraries and SDKs, keep the facts of an error or a response. `evidence.ts` judges those facts, and `clientObjects.ts`
  * decides who may read them. Every function here throws if its value refuses to be read.
  */
 import { isObject, isObjectKeyword } from "effect/Predicate"
 
 export type Fields = { readonly [name: string]: unknown }
 
-/** The log marks what it keeps of a client's object, because a replay lacks the class and the request that gave it away. */
+/**
+ * The log adds these keys to what it stores of a client's object. A replay could not recognise it otherwise, because
+ * the class and the request are gone.
+ */
 export const marks = { error: "~libraryError", response: "~libraryResponse", resent: "~resent" } as const
 
 export const isPlainObject = (object: object): boolean => {
@@ -15,22 +18,32 @@ export const isPlainObject = (object: object): boolean => {
   return prototype === null || (Object.getPrototypeOf(prototype) === null && "hasOwnProperty" in (prototype as object))
 }
 
-export const isInstance = (u: unknown): boolean => isObject(u) && !isPlainObject(u)
+export const isClassInstance = (u: unknown): boolean => isObject(u) && !isPlainObject(u)
 
-const read = (u: unknown, ...path: ReadonlyArray<string>): unknown =>
-  path.reduce((one, name) => (isObjectKeyword(one) ? (one as Fields)[name] : undefined), u)
+const readPath = (u: unknown, ...path: ReadonlyArray<string>): unknown =>
+  path.reduce((current, name) => (isObjectKeyword(current) ? (current as Fields)[name] : undefined), u)
 
-const links = ["message", "reason", "cause", "error", "errors", "response", "detail", "originalError", "$metadata"]
+const causeFieldNames = [
+  "message",
+  "reason",
+  "cause",
+  "error",
+  "errors",
+  "response",
+  "detail",
+  "originalError",
+  "$metadata"
+]
 
 /** An error, its causes and their texts. */
 export const listCauses = (error: unknown): ReadonlyArray<unknown> => {
   const chain = new Set([error])
-  for (const one of chain) {
+  for (const current of chain) {
     if (chain.size > 200) break
-    if (Array.isArray(one)) for (const item of one) chain.add(item)
-    if (!isObject(one)) continue
-    for (const name of links) chain.add(one[name])
-    for (const value of Object.values(one)) if (value instanceof Error) chain.add(value)
+    if (Array.isArray(current)) for (const item of current) chain.add(item)
+    if (!isObject(current)) continue
+    for (const name of causeFieldNames) chain.add(current[name])
+    for (const value of Object.values(current)) if (value instanceof Error) chain.add(value)
   }
   return [...chain]
 }
@@ -50,27 +63,27 @@ export const readStatuses = (fields: Fields, ...moreNames: ReadonlyArray<string>
 /** Such as `status 502` and `code EPIPE`. */
 export const describeCodes = (error: unknown): ReadonlyArray<string> =>
   ["status", "statusCode", "code"].flatMap((name) => {
-    const value = read(error, name)
+    const value = readPath(error, name)
     return typeof value === "number" || typeof value === "string" ? [`${name} ${value}`] : []
   })
 
 /** Reads a `Headers`, a `Map` or a record. */
-export const listHeaders = (headers: unknown): ReadonlyArray<readonly [string, unknown]> => {
+export const listHeaderEntries = (headers: unknown): ReadonlyArray<readonly [string, unknown]> => {
   if (!isObject(headers)) return []
   return Symbol.iterator in headers ? [...(headers as object as Iterable<[string, unknown]>)] : Object.entries(headers)
 }
 
 /** The headers that a service has sent, from a response or an error. */
 export const readHeaders = (fields: Fields): unknown =>
-  fields["headers"] ?? fields["responseHeaders"] ?? read(fields, "$response", "headers")
+  fields["headers"] ?? fields["responseHeaders"] ?? readPath(fields, "$response", "headers")
 
-const hasBodyMethods = (u: unknown): boolean => typeof read(u, "arrayBuffer") === "function"
+const hasBodyMethods = (u: unknown): boolean => typeof readPath(u, "arrayBuffer") === "function"
 
 /** Recognises a response of `fetch`, undici, axios, got or Effect. Plain data counts only if the log has marked it. */
 export const isResponse = (u: unknown): u is Fields => {
   if (!isObject(u) || !("headers" in u) || u instanceof Error || readStatus(u) === undefined) return false
-  if (marks.response in u || isInstance(u["request"] ?? u["req"]) || hasBodyMethods(u)) return true
-  return ("trailers" in u && hasBodyMethods(u["body"])) || isInstance(read(u, "config", "headers"))
+  if (marks.response in u || isClassInstance(u["request"] ?? u["req"]) || hasBodyMethods(u)) return true
+  return ("trailers" in u && hasBodyMethods(u["body"])) || isClassInstance(readPath(u, "config", "headers"))
 }
 
 /** A request, its settings, or a response that leads to them. */
@@ -89,7 +102,10 @@ const isMadeInDependency = ({ stack }: Error): boolean => {
   return frame.includes("node_modules") && !frame.includes("@toolscope")
 }
 
-/** A library's error has a class of its own. Bundles hide where it was made, so its request gives it away too. */
+/**
+ * Whether a library has made this error. It must have a class of its own, and either a stack that begins in
+ * `node_modules`, or headers or a request, because bundles hide where it was made.
+ */
 export const isLibraryError = (u: object): u is Fields => {
   if (marks.error in u) return true
   if (!(u instanceof Error) || u.constructor === Error || "_tag" in u) return false
@@ -99,8 +115,8 @@ export const isLibraryError = (u: object): u is Fields => {
 
 /** AWS, got and axios-retry count their retries. */
 const wasRetried = (fields: Fields): boolean =>
-  Number(read(fields, "$metadata", "attempts")) > 1 ||
-  Number(fields["retryCount"] ?? read(fields, "config", "axios-retry", "retryCount")) > 0
+  Number(readPath(fields, "$metadata", "attempts")) > 1 ||
+  Number(fields["retryCount"] ?? readPath(fields, "config", "axios-retry", "retryCount")) > 0
 
 const readAddress = (url: unknown): string | undefined =>
   typeof url === "string" && URL.canParse(url) ? new URL(url).href.replace(/[?#].*/, "") : undefined
@@ -108,15 +124,21 @@ const readAddress = (url: unknown): string | undefined =>
 const readMethod = (method: unknown): string | undefined =>
   typeof method === "string" ? method.toUpperCase() : undefined
 
-const differ = (one: string | undefined, other: string | undefined): boolean =>
-  one !== undefined && other !== undefined && one !== other
+const areKnownToDiffer = (a: string | undefined, b: string | undefined): boolean =>
+  a !== undefined && b !== undefined && a !== b
 
-/** `fetch` and got say so. With axios the method has changed, and with Effect and Octokit the address. */
+/**
+ * `fetch` and got report a redirect. With axios it shows as a changed method, and with Effect and Octokit as a changed
+ * address.
+ */
 const wasRedirected = (fields: Fields): boolean =>
   fields["redirected"] === true ||
-  Number(read(fields, "redirectUrls", "length")) > 0 ||
-  differ(readMethod(read(fields, "config", "method")), readMethod(read(fields, "request", "method"))) ||
-  differ(readAddress(read(fields, "request", "url")), readAddress(read(fields, "response", "url")))
+  Number(readPath(fields, "redirectUrls", "length")) > 0 ||
+  areKnownToDiffer(
+    readMethod(readPath(fields, "config", "method")),
+    readMethod(readPath(fields, "request", "method"))
+  ) ||
+  areKnownToDiffer(readAddress(readPath(fields, "request", "url")), readAddress(readPath(fields, "response", "url")))
 
 /** Stripe's client sends a lost request again even with `maxNetworkRetries: 0`, and its 429 comes before the check of the key. */
 const mayHideRetry = ({ type }: Fields): boolean => type === "StripeRateLimitError"
@@ -125,10 +147,10 @@ const mayHideRetry = ({ type }: Fields): boolean => type === "StripeRateLimitErr
 export const wasResent = (fields: Fields): boolean =>
   marks.resent in fields || wasRetried(fields) || wasRedirected(fields) || mayHideRetry(fields)
 
-export interface Returned {
+export interface ReturnedFailureFacts {
   readonly status: number | undefined
   readonly error?: unknown
-  /** Holds the codes and statuses that may show a loss. */
+  /** Holds the codes and statuses that may show that the response was lost. */
   readonly evidence: unknown
   readonly hasNoResponse?: boolean
 }
@@ -137,13 +159,13 @@ export interface Returned {
  * Reads a failure that a client returns: a response with a status from 400, openapi-fetch's `{ error, response }`, or
  * `{ data: null, error }`, as from Resend and Supabase.
  */
-export const readReturned = (value: Fields): Returned | undefined => {
+export const readReturnedFailure = (value: Fields): ReturnedFailureFacts | undefined => {
   const { error } = value
   if (Boolean(error) && value["data"] === null) {
-    const both = [value, Object(error) as Fields]
-    const statuses = both.flatMap(({ status, statusCode }) => [status, statusCode])
+    const errorFields = Object(error) as Fields
+    const statuses = [value, errorFields].flatMap(({ status, statusCode }) => [status, statusCode])
     const hasNoResponse = statuses.includes(0) || statuses.includes(null)
-    return { status: readStatus(value) ?? readStatus(both[1]!), error, evidence: value, hasNoResponse }
+    return { status: readStatus(value) ?? readStatus(errorFields), error, evidence: value, hasNoResponse }
   }
   const response = isResponse(value) ? value : "error" in value && value["response"]
   const status = isResponse(response) ? readStatus(response)! : 0

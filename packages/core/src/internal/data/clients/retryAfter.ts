@@ -1,32 +1,34 @@
 /** Reads the pause that a service asks for. */
 import { isObject } from "effect/Predicate"
-import { listCauses, listHeaders, readHeaders } from "./clientShapes.ts"
+import { listCauses, listHeaderEntries, readHeaders } from "./clientShapes.ts"
 
 /** An HTTP date is in GMT, even in the format that does not say so. Some services write ISO 8601. */
 const parseDate = (text: string): number | undefined => {
   const isIso = /^\d{4}-\d\d-\d\dT/.test(text)
   if (!isIso && !/^[A-Z][a-z]+,? /.test(text)) return undefined
-  const at = Date.parse(isIso || text.endsWith("GMT") ? text : `${text} GMT`)
-  return Number.isNaN(at) ? undefined : at
+  const timeMillis = Date.parse(isIso || text.endsWith("GMT") ? text : `${text} GMT`)
+  return Number.isNaN(timeMillis) ? undefined : timeMillis
 }
 
-const parseNumber = (text: string, unit: number): number | undefined =>
-  /^\d+(\.\d+)?$/.test(text) ? Math.min(Math.ceil(Number(text) * unit), Number.MAX_SAFE_INTEGER) : undefined
+const parseMillis = (text: string, unitMillis: number): number | undefined =>
+  /^\d+(\.\d+)?$/.test(text) ? Math.min(Math.ceil(Number(text) * unitMillis), Number.MAX_SAFE_INTEGER) : undefined
 
 /**
  * Reads `Retry-After` as milliseconds from now. The field holds seconds, perhaps with a fraction, or a date (RFC 9110,
  * 10.2.3). A date is compared with the clock of the server, if the response has a `Date`.
  */
 export const readRetryAfter = (headers: unknown, now: number): number | undefined => {
-  const all = listHeaders(headers)
-  const read = (wanted: string): string => {
-    const value = all.find(([name]) => name.toLowerCase() === wanted)?.[1]
+  const entries = listHeaderEntries(headers)
+  const readHeader = (wanted: string): string => {
+    const value = entries.find(([name]) => name.toLowerCase() === wanted)?.[1]
     return typeof value === "string" || typeof value === "number" ? String(value).trim() : ""
   }
-  const text = read("retry-after")
-  if (text === "") return parseNumber(read("retry-after-ms"), 1)
-  const at = parseDate(text)
-  return at === undefined ? parseNumber(text, 1_000) : Math.max(0, at - (parseDate(read("date")) ?? now))
+  const text = readHeader("retry-after")
+  if (text === "") return parseMillis(readHeader("retry-after-ms"), 1)
+  const timeMillis = parseDate(text)
+  return timeMillis === undefined
+    ? parseMillis(text, 1_000)
+    : Math.max(0, timeMillis - (parseDate(readHeader("date")) ?? now))
 }
 
 /** The longest `Retry-After` in a client's error and its causes, or 0. */

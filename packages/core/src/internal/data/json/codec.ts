@@ -44,26 +44,26 @@ export interface Issue {
   readonly message: string
 }
 
-const format = SchemaIssue.makeFormatterStandardSchemaV1()
+const formatIssue = SchemaIssue.makeFormatterStandardSchemaV1()
 
-/** Plainer words for some messages of schemas. */
-const clearer = new Map([
+/** Replaces some messages of Effect schemas with plainer ones. */
+const plainerMessages = new Map([
   ['Expected "Infinity" | "-Infinity" | "NaN"', "Expected a finite number"],
   ["Expected JSON value", "Expected JSON value: use plain data, or a schema that encodes it, such as Schema.Class"],
   ["Expected no excess property", "Unknown key"]
 ])
 
-const ofFailure = (failure: StandardSchemaV1.FailureResult): ReadonlyArray<Issue> =>
+const toIssues = (failure: StandardSchemaV1.FailureResult): ReadonlyArray<Issue> =>
   failure.issues.map(({ message, path = [] }) => {
     const tokens = path.map((token) => (typeof token === "object" ? token.key : token))
-    return { message: clearer.get(message) ?? message, pointer: fromPath(tokens), key: tokens[0] }
+    return { message: plainerMessages.get(message) ?? message, pointer: fromPath(tokens), key: tokens[0] }
   })
 
-export const issuesOf = (error: Schema.SchemaError): ReadonlyArray<Issue> => ofFailure(format(error.issue))
+export const issuesOf = (error: Schema.SchemaError): ReadonlyArray<Issue> => toIssues(formatIssue(error.issue))
 
 export type Checked<A> = Result.Result<A, ReadonlyArray<Pick<Issue, "pointer" | "message">>>
 
-/** The engine calls these functions inside its ticks, so they must not throw. Only `jsonSchema` and `expand` are exempt. */
+/** The engine calls these functions in the middle of a change of state, so they must not throw. Only `jsonSchema` and `expand` are exempt. */
 export interface Codec {
   /** Whether this is a Standard Schema, which cannot turn its output back into its input. */
   readonly isOneWay: boolean
@@ -98,7 +98,7 @@ export const encodedBy = (mask: Mask, json: unknown): Encoded => {
 }
 
 /** Accepts any value, unchecked. */
-const anything: Codec = {
+const uncheckedCodec: Codec = {
   isOneWay: false,
   decode: Result.succeed,
   decodeExactly: Result.succeed,
@@ -107,39 +107,39 @@ const anything: Codec = {
   mask: noMask
 }
 
-const cannotBeApplied = "the schema cannot be applied: "
+const schemaDefectPrefix = "the schema cannot be applied: "
 
-/** Reports a schema that throws, is asynchronous, or needs a service. */
-const unusable = (defect: unknown): Checked<never> => {
-  const original = Result.try(() => {
+/** The issue for a schema that throws, is asynchronous, or needs a service. */
+const schemaDefectIssue = (defect: unknown): Checked<never> => {
+  const innerCause = Result.try(() => {
     const { cause } = defect as Error
     return Cause.isCause(cause) ? Cause.squash(cause) : cause
   })
-  const why = text(Result.getOrUndefined(original), "message") ?? describe(defect)
-  return Result.fail([{ pointer: "", message: cannotBeApplied + why }])
+  const why = text(Result.getOrUndefined(innerCause), "message") ?? describe(defect)
+  return Result.fail([{ pointer: "", message: schemaDefectPrefix + why }])
 }
 
 /** Returns the message if the schema itself failed, as opposed to refusing the value. */
 export const defectIn = (checked: Checked<unknown>): string | undefined =>
   Result.isFailure(checked)
-    ? checked.failure.find(({ message }) => message.startsWith(cannotBeApplied))?.message
+    ? checked.failure.find(({ message }) => message.startsWith(schemaDefectPrefix))?.message
     : undefined
 
 const fromEffectSchema = (schema: Schema.ConstraintCodec<unknown>): Codec => {
-  if (schema === Schema.Unknown || schema === Schema.Any) return anything
+  if (schema === Schema.Unknown || schema === Schema.Any) return uncheckedCodec
   const codec = Schema.toCodecJson(schema as Schema.Codec<unknown>)
-  const check =
-    (parse: (u: unknown, options?: AST.ParseOptions) => Result.Result<unknown, SchemaIssue.Issue>) =>
-    (u: unknown): Checked<unknown> => {
+  const checkWith =
+    (parse: (input: unknown, options?: AST.ParseOptions) => Result.Result<unknown, SchemaIssue.Issue>) =>
+    (input: unknown): Checked<unknown> => {
       try {
         // collecting all faults is slower, so only a value that has one pays for it
-        const first = parse(u)
-        const result = Result.isSuccess(first) ? first : parse(u, { errors: "all" })
+        const quickResult = parse(input)
+        const result = Result.isSuccess(quickResult) ? quickResult : parse(input, { errors: "all" })
         return Result.isSuccess(result)
           ? (result as Result.Result<unknown>)
-          : Result.fail(ofFailure(format(result.failure)))
+          : Result.fail(toIssues(formatIssue(result.failure)))
       } catch (defect) {
-        return unusable(defect)
+        return schemaDefectIssue(defect)
       }
     }
   let mask: Mask | undefined
@@ -148,48 +148,49 @@ const fromEffectSchema = (schema: Schema.ConstraintCodec<unknown>): Codec => {
   return {
     expand,
     isOneWay: false,
-    decode: check(Parser.decodeUnknownResult(codec)),
-    decodeExactly: check(Parser.decodeUnknownResult(codec, { onExcessProperty: "error" })),
-    encode: check(Parser.encodeUnknownResult(codec)),
+    decode: checkWith(Parser.decodeUnknownResult(codec)),
+    decodeExactly: checkWith(Parser.decodeUnknownResult(codec, { onExcessProperty: "error" })),
+    encode: checkWith(Parser.encodeUnknownResult(codec)),
     jsonSchema: () => {
       const { definitions, schema: root } = Schema.toJsonSchemaDocument(codec)
       return Object.keys(definitions).length === 0 ? root : { ...root, $defs: definitions }
     },
     mask: (json) => {
       try {
-        return (mask ??= mayHaveSecrets(expand()) ? maskOf(codec.ast) : noMask)(json)
+        return (mask ??= mayHaveSecrets(expand()) ? buildMask(codec.ast) : noMask)(json)
       } catch (defect) {
-        // a mask also enters suspended schemas that the value did not reach
-        return `<redacted, because ${cannotBeApplied}${describe(defect)}>`
+        // Masking also expands suspended schemas that the value did not reach, and those may throw. Then hide
+        // everything.
+        return `<redacted, because ${schemaDefectPrefix}${describe(defect)}>`
       }
     }
   }
 }
 
-const asynchronous: Checked<never> = Result.fail([
+const asyncSchemaIssue: Checked<never> = Result.fail([
   { pointer: "", message: "the schema validates asynchronously: do that inside the tool instead" }
 ])
 
 const fromStandardSchema = (schema: StandardSchemaV1): Codec => {
   const standard = schema["~standard"]
-  const check = (u: unknown): Checked<unknown> => {
+  const validate = (input: unknown): Checked<unknown> => {
     try {
-      const result = standard.validate(u)
+      const result = standard.validate(input)
       if (result instanceof Promise) {
         result.catch(() => {})
-        return asynchronous
+        return asyncSchemaIssue
       }
-      return result.issues ? Result.fail(ofFailure(result)) : Result.succeed(result.value)
+      return result.issues ? Result.fail(toIssues(result)) : Result.succeed(result.value)
     } catch (defect) {
-      return unusable(defect)
+      return schemaDefectIssue(defect)
     }
   }
   return {
     isOneWay: true,
-    decode: check,
-    decodeExactly: check,
-    // a Standard Schema only validates, so the value is the JSON
-    encode: (value) => Result.map(check(value), () => value),
+    decode: validate,
+    decodeExactly: validate,
+    // A Standard Schema has no encoder. So validate the value, and use it as its own JSON.
+    encode: (value) => Result.map(validate(value), () => value),
     jsonSchema: () => {
       const { jsonSchema } = standard as { jsonSchema?: { input: (options: { target: string }) => object } }
       try {
@@ -207,23 +208,23 @@ export const isEffectSchema = (schema: object): schema is Schema.ConstraintCodec
 
 const cache = new WeakMap<object, Codec>()
 
-/** Most calls use the same tool as the call before. */
-let last: { readonly schema: object; readonly codec: Codec } | undefined
+/** Saves the lookup in the `WeakMap`, because most calls use the same tool as the call before. */
+let lastUsed: { readonly schema: object; readonly codec: Codec } | undefined
 
-const cached = (schema: Schema.ConstraintCodec<unknown> | StandardSchemaV1): Codec => {
-  if (last?.schema === schema) return last.codec
+const getOrMakeCodec = (schema: Schema.ConstraintCodec<unknown> | StandardSchemaV1): Codec => {
+  if (lastUsed?.schema === schema) return lastUsed.codec
   let codec = cache.get(schema)
   if (codec === undefined) {
     codec = isEffectSchema(schema) ? fromEffectSchema(schema) : fromStandardSchema(schema)
     cache.set(schema, codec)
   }
-  last = { schema, codec }
+  lastUsed = { schema, codec }
   return codec
 }
 
 /** Returns the codec of a schema, which is made once. Throws if any part of the schema has no JSON form. */
-export const orThrow: typeof cached = (schema) => {
-  const codec = cached(schema)
+export const orThrow: typeof getOrMakeCodec = (schema) => {
+  const codec = getOrMakeCodec(schema)
   codec.expand?.()
   return codec
 }
@@ -231,10 +232,10 @@ export const orThrow: typeof cached = (schema) => {
 /** Like {@link orThrow}, for code that must not throw. If the schema has no JSON form, its codec refuses every value. */
 export const of: typeof orThrow = (schema) => {
   try {
-    return cached(schema)
+    return getOrMakeCodec(schema)
   } catch (defect) {
-    const refuse = () => unusable(defect)
-    return { ...anything, decode: refuse, decodeExactly: refuse, encode: refuse, jsonSchema: () => undefined }
+    const refuse = () => schemaDefectIssue(defect)
+    return { ...uncheckedCodec, decode: refuse, decodeExactly: refuse, encode: refuse, jsonSchema: () => undefined }
   }
 }
 
@@ -246,71 +247,81 @@ export const restore = (schema: AnySchema, json: unknown): Checked<unknown> => {
   const { decode, isOneWay } = of(schema)
   const decoded = decode(json)
   if (!isOneWay) return decoded
-  const isKept = Result.isSuccess(decoded) && textOfJson(decoded.success) === textOfJson(json)
-  return isKept ? decoded : Result.succeed(json)
+  const hasSameJson = Result.isSuccess(decoded) && toJsonText(decoded.success) === toJsonText(json)
+  return hasSameJson ? decoded : Result.succeed(json)
 }
 
-const textOfJson = (value: unknown): string => JSON.stringify(sanitizeWhole(value))
+const toJsonText = (value: unknown): string => JSON.stringify(sanitizeWhole(value))
 
 // ---- secrets
 
 /** Returns the same data if it has no secrets. */
 export type Mask = (json: unknown) => unknown
 
-/** `codec` must encode to JSON. */
-const maskOf = (codec: AST.AST): Mask => {
+/** Builds the mask for a schema that encodes to JSON, with one mask for each distinct part. */
+const buildMask = (codec: AST.AST): Mask => {
   const masks = new Map<AST.AST, Mask>()
   const maskFor = (ast: AST.AST): Mask => {
-    if (!masks.has(ast)) masks.set(ast, make(ast, maskFor))
+    if (!masks.has(ast)) masks.set(ast, makeMaskOfNode(ast, maskFor))
     return masks.get(ast)!
   }
   return maskFor(codec)
 }
 
-const make = (ast: AST.AST, maskFor: (ast: AST.AST) => Mask): Mask => {
-  const secret = () => textOf(ast)
-  if (isSecret(ast)) return secret
+const makeMaskOfNode = (ast: AST.AST, maskFor: (ast: AST.AST) => Mask): Mask => {
+  const hideWhole = () => redactedText(ast)
+  if (isSecret(ast)) return hideWhole
   if (ast.encoding !== undefined) {
     const { to } = ast.encoding.at(-1)!
-    // an encoding that loses sight of a secret may have put it anywhere
-    const most = Math.max(secretsIn(ast), ...ast.encoding.map((link) => secretsIn(link.to)))
-    return most > secretsIn(to) ? secret : maskFor(to)
+    // If the encoded side has fewer secrets than an earlier stage, a transformation may have put one anywhere. Then
+    // hide the whole value.
+    const maxSecretCount = Math.max(countSecrets(ast), ...ast.encoding.map((link) => countSecrets(link.to)))
+    return maxSecretCount > countSecrets(to) ? hideWhole : maskFor(to)
   }
   switch (ast._tag) {
     case "Suspend":
       return (json) => maskFor(ast.thunk())(json)
     case "Union": {
-      const members = ast.types.map((type) => ({ accepts: mayAccept(type), mask: maskFor(type) }))
+      const members = ast.types.map((type) => ({ accepts: makeMemberTest(type), mask: maskFor(type) }))
       return (json) => members.reduce((masked, { accepts, mask }) => (accepts(json) ? mask(masked) : masked), json)
     }
     case "Arrays": {
-      const [elements, [rest, ...last]] = [ast.elements.map(maskFor), ast.rest.map(maskFor)]
+      const elementMasks = ast.elements.map(maskFor)
+      const [restMask, ...trailingMasks] = ast.rest.map(maskFor)
       return (json) => {
         if (!Array.isArray(json)) return json
-        const tail = json.length - last.length
-        return changed(
+        const trailingStart = json.length - trailingMasks.length
+        return keepIfUnchanged(
           json,
-          json.map((item, i) => (elements[i] ?? (i < tail ? rest : last[i - tail]) ?? noMask)(item))
+          json.map((item, i) =>
+            (elementMasks[i] ?? (i < trailingStart ? restMask : trailingMasks[i - trailingStart]) ?? noMask)(item)
+          )
         )
       }
     }
     case "Objects": {
-      const named = new Map(ast.propertySignatures.map(({ name, type }) => [name, maskFor(type)]))
-      const others = ast.indexSignatures.map(({ type }) => maskFor(type))
+      const masksByProperty = new Map(ast.propertySignatures.map(({ name, type }) => [name, maskFor(type)]))
+      const indexSignatureMasks = ast.indexSignatures.map(({ type }) => maskFor(type))
       const maskAt = (key: string, value: unknown): unknown =>
-        named.get(key)?.(value) ?? others.reduce((masked, mask) => mask(masked), value)
+        masksByProperty.get(key)?.(value) ?? indexSignatureMasks.reduce((masked, mask) => mask(masked), value)
       return (json) =>
         typeof json === "object" && json !== null
-          ? changed(json, Object.fromEntries(Object.entries(json).map(([key, value]) => [key, maskAt(key, value)])))
+          ? keepIfUnchanged(
+              json,
+              Object.fromEntries(Object.entries(json).map(([key, value]) => [key, maskAt(key, value)]))
+            )
           : json
     }
     default:
-      return secretsIn(ast) > 0 ? secret : noMask
+      return countSecrets(ast) > 0 ? hideWhole : noMask
   }
 }
 
-/** Unlike a parser, a mask tries every member of a union. So a predicate may get a value that it was not written for, and throw. */
-const mayAccept = (member: AST.AST): ((json: unknown) => boolean) => {
+/**
+ * Returns a test of whether a value may belong to a member of a union. Unlike a parser, a mask tries every member. So a
+ * predicate may get a value that it was not written for, and throw. That counts as a match.
+ */
+const makeMemberTest = (member: AST.AST): ((json: unknown) => boolean) => {
   const is = Schema.is(Schema.make(AST.toEncoded(member)))
   return (json) =>
     Result.getOrElse(
@@ -320,11 +331,11 @@ const mayAccept = (member: AST.AST): ((json: unknown) => boolean) => {
 }
 
 /** The same object as before, if nothing in it has changed. */
-const changed = <T extends object>(before: T, after: T): T =>
+const keepIfUnchanged = <T extends object>(before: T, after: T): T =>
   Object.entries(after).some(([key, value]) => value !== before[key as keyof T]) ? after : before
 
-/** Writes what `Redacted` itself prints. */
-const textOf = (ast: AST.AST): string => {
+/** The text that `Redacted` itself prints in place of its value. */
+const redactedText = (ast: AST.AST): string => {
   const label = representationOf(ast)?.payload?.label
   return label === undefined ? "<redacted>" : `<redacted:${label}>`
 }
@@ -347,16 +358,16 @@ const childrenOf = (ast: AST.AST): ReadonlyArray<AST.AST> => {
 }
 
 /** How many parts of the decoded value are secret. A recursive schema counts once. */
-const secretsIn = (ast: AST.AST, above: ReadonlyArray<AST.AST> = []): number => {
+const countSecrets = (ast: AST.AST, ancestors: ReadonlyArray<AST.AST> = []): number => {
   if (isSecret(ast)) return 1
-  if (above.includes(ast)) return 0
-  const path = [...above, ast]
-  return childrenOf(ast).reduce((count, child) => count + secretsIn(child, path), 0)
+  if (ancestors.includes(ast)) return 0
+  const path = [...ancestors, ast]
+  return childrenOf(ast).reduce((count, child) => count + countSecrets(child, path), 0)
 }
 
 /** Whether a transformation of this schema turns a secret into a plain value. */
 export const revealsSecrets = (schema: AST.AST): boolean => {
-  const reveals = (ast: AST.AST) => ast.encoding?.some(({ to }) => secretsIn(to) > secretsIn(ast)) === true
+  const reveals = (ast: AST.AST) => ast.encoding?.some(({ to }) => countSecrets(to) > countSecrets(ast)) === true
   const parts = Result.getOrElse(
     Result.try(() => partsOf(schema)),
     () => "endless" as const
@@ -368,17 +379,20 @@ export const revealsSecrets = (schema: AST.AST): boolean => {
  * A generic schema may create a new schema at every level, without end. Past this limit we assume that it has secrets,
  * and the mask goes only as deep as the value.
  */
-const maxSuspended = 2_000
+const maxSuspendedSchemas = 2_000
 
 const mayHaveSecrets = (parts: ReadonlySet<AST.AST> | "endless"): boolean =>
   parts === "endless" || [...parts].some(isSecret)
 
-/** Returns every schema inside a schema, on both sides of its transformations. */
+/**
+ * Returns every schema inside a schema, on both sides of its transformations, or `"endless"` after
+ * `maxSuspendedSchemas`.
+ */
 export const partsOf = (codec: AST.AST): ReadonlySet<AST.AST> | "endless" => {
   const seen = new Set([codec])
-  let suspended = 0
+  let suspendedCount = 0
   for (const ast of seen) {
-    if (ast._tag === "Suspend" && ++suspended > maxSuspended) return "endless"
+    if (ast._tag === "Suspend" && ++suspendedCount > maxSuspendedSchemas) return "endless"
     const keys = ast._tag === "Objects" ? ast.indexSignatures.map(({ parameter }) => parameter) : []
     for (const child of [...childrenOf(ast), ...keys, ...(ast.encoding ?? []).map(({ to }) => to)]) seen.add(child)
   }

@@ -1,6 +1,9 @@
 /**
  * Turns any value into JSON. A tool may return or throw a value that is cyclic, huge, a function, or throws when it is
  * read.
+ *
+ * A **client's object** is an error or a response of a library such as an HTTP client. It may lead to its request, and
+ * so to credentials. We therefore keep only some of its fields (`clients/`).
  */
 import * as Cause from "effect/Cause"
 import * as Equal from "effect/Equal"
@@ -11,48 +14,66 @@ import * as Redacted from "effect/Redacted"
 import type { Json } from "effect/Schema"
 import { describe, isCallError } from "../../../CallError.ts"
 import { attachment } from "../attachment.ts"
-import { keepError, keepResponse } from "../clients/clientData.ts"
+import { storableError, storableResponse } from "../clients/clientData.ts"
 import { readableFields, readablePart, statusAndBody } from "../clients/clientObjects.ts"
-import { isHttpMessage, isInstance, isLibraryError, isResponse, listCauses, marks } from "../clients/clientShapes.ts"
-import { noteOriginal } from "../secrets/hiddenFields.ts"
+import {
+  isHttpMessage,
+  isClassInstance,
+  isLibraryError,
+  isResponse,
+  listCauses,
+  marks
+} from "../clients/clientShapes.ts"
+import { rememberOriginal } from "../secrets/hiddenFields.ts"
 import { isRefusal } from "../refusal.ts"
 import { withoutUrlSecrets } from "../secrets/urlSecrets.ts"
 
-/** Returns `u` as JSON, and describes every part that is not JSON. Never throws. */
-export const sanitize = (u: unknown): Json => visit(u, [], { left: 1_000_000, isShown: true })
+/** A walk that truncates stops after so many values. */
+const maxValues = 1_000_000
 
-/** The data types of Effect have a `toJSON` for inspection, which hides nothing. */
-const hasOwnJson = (object: object): boolean =>
+/** Returns `u` as JSON, and describes every part that is not JSON. Never throws. */
+export const sanitize = (u: unknown): Json => toJsonValue(u, [], { valuesLeft: maxValues, isShown: true })
+
+/**
+ * Whether a `toJSON` decides which fields are shown. That of the data types of Effect (which have `pipe`) is only for
+ * inspection, and hides nothing.
+ */
+const hasCustomToJson = (object: object): boolean =>
   "toJSON" in object && typeof object.toJSON === "function" && !("pipe" in object)
 
 /** Returns {@link sanitize} of a value that holds a client's object or a `toJSON`, which may leave fields out, and `undefined` for any other. */
 export const shownByToJson = (u: unknown): Json | undefined => {
-  const walk: Walk = { left: 1_000_000, isShown: true }
-  const json = visit(u, [], walk)
-  return walk.hasHidden === true ? json : undefined
+  const walk: Walk = { valuesLeft: maxValues, isShown: true }
+  const json = toJsonValue(u, [], walk)
+  return walk.mayHaveHiddenFields === true ? json : undefined
 }
 
 /** Like {@link sanitize}, but truncates nothing and keeps the fields that a `toJSON` omits, because a replay needs the whole value. */
-export const sanitizeWhole = (u: unknown): Json => visit(u, [], { left: Infinity })
+export const sanitizeWhole = (u: unknown): Json => toJsonValue(u, [], { valuesLeft: Infinity })
 
 /** Like {@link sanitizeWhole}, for the stored result of a call: also keeps bytes, and the data of a client's objects. */
 export const sanitizeResult = (u: unknown, onBytes: Walk["onBytes"]): Json =>
-  visit(u, [], { left: Infinity, onBytes, keepsData: true })
+  toJsonValue(u, [], { valuesLeft: Infinity, onBytes, keepsClientData: true })
 
 /**
  * Like {@link sanitize}, but leaves out a client's objects (`clientObjects.ts`), and never calls `toJSON`. `isEncoded`:
  * a schema has declared the fields of `u`, so they stay.
  */
 export const sanitizeError = (u: unknown, isEncoded: boolean = false): Json =>
-  visit(u, [], { left: 1_000_000, isError: true, isUndeclared: !isEncoded })
+  toJsonValue(u, [], { valuesLeft: maxValues, isReportedError: true, isInUndeclaredError: !isEncoded })
 
 /** Like {@link sanitizeError}, but keeps the data of a client's objects (`clientData.ts`), which a replay may read. */
 export const sanitizeForReplay = (u: unknown): Json =>
-  visit(u, [], { left: 1_000_000, isError: true, isUndeclared: true, keepsData: true })
+  toJsonValue(u, [], { valuesLeft: maxValues, isReportedError: true, isInUndeclaredError: true, keepsClientData: true })
 
 /** Like {@link sanitizeForReplay}, but truncates nothing, because the log stores the result. */
 export const sanitizeWholeError = (u: unknown, isEncoded: boolean = false): Json =>
-  visit(u, [], { left: Infinity, isStoredError: true, isUndeclared: !isEncoded, keepsData: true })
+  toJsonValue(u, [], {
+    valuesLeft: Infinity,
+    isStoredError: true,
+    isInUndeclaredError: !isEncoded,
+    keepsClientData: true
+  })
 
 /** Replaces a client's response or error, for code that writes JSON by itself. Returns any other value as it is. */
 export const withoutClient = (u: unknown): unknown => {
@@ -63,43 +84,44 @@ export const withoutClient = (u: unknown): unknown => {
 }
 
 /**
- * The exit of a tool's value to a framework, which writes it as JSON for its model and its page. Replaces a client's
- * objects at any depth, and copies only what holds one.
+ * Prepares a tool's value for a framework, which writes it as JSON for its model and its page. Replaces a client's
+ * objects at any depth, and copies only the containers that hold one.
  */
-export const withoutClients = (u: unknown, seen: Map<object, unknown> = new Map()): unknown => {
+export const withoutClients = (u: unknown, replacements: Map<object, unknown> = new Map()): unknown => {
   if (typeof u !== "object" || u === null || ArrayBuffer.isView(u)) return u
-  if (seen.has(u)) return seen.get(u)
-  seen.set(u, u)
+  if (replacements.has(u)) return replacements.get(u)
+  replacements.set(u, u)
   try {
-    seen.set(u, replaceClients(u, seen))
+    replacements.set(u, replaceClients(u, replacements))
   } catch {
-    // the framework cannot read it either
+    // The value throws when it is read. Leave it as it is, because the framework cannot read it either.
   }
-  noteOriginal(seen.get(u), u)
-  return seen.get(u)
+  rememberOriginal(replacements.get(u), u)
+  return replacements.get(u)
 }
 
-const replaceClients = (object: object, seen: Map<object, unknown>): unknown => {
+const replaceClients = (object: object, replacements: Map<object, unknown>): unknown => {
   if (isResponse(object) || isLibraryError(object)) return withoutClient(object)
   // the application's own error, or a tagged one, may hold a request
   if (object instanceof Error && Object.values(object).some(isRecord) && listCauses(object).some(holdsRequest))
     return sanitizeError(object)
-  if (isInstance(object) && hasOwnJson(object) && !(object instanceof Error)) return replaceInJson(object, seen)
-  const changed = Object.entries(object).flatMap(([key, value]) => {
-    const reduced = withoutClients(value, seen)
+  if (isClassInstance(object) && hasCustomToJson(object) && !(object instanceof Error))
+    return replaceClientsBehindToJson(object, replacements)
+  const changedFields = Object.entries(object).flatMap(([key, value]) => {
+    const reduced = withoutClients(value, replacements)
     return Object.is(reduced, value) ? [] : [[key, reduced] as const]
   })
-  if (changed.length === 0) return object
-  const replaced = Object.fromEntries(changed)
+  if (changedFields.length === 0) return object
+  const replaced = Object.fromEntries(changedFields)
   if (Array.isArray(object)) return Object.assign(object.slice(), replaced)
   return Object.setPrototypeOf({ ...object, ...replaced }, Object.getPrototypeOf(object))
 }
 
 /** A class with a `toJSON` stays as it is, unless it shows a client's object. LangGraph must recognise its messages and commands. */
-const replaceInJson = (object: object, seen: Map<object, unknown>): unknown => {
+const replaceClientsBehindToJson = (object: object, replacements: Map<object, unknown>): unknown => {
   if ("lc_serializable" in object || "lg_name" in object) return object
   const json = (object as { readonly toJSON: () => unknown }).toJSON()
-  const reduced = withoutClients(json, seen)
+  const reduced = withoutClients(json, replacements)
   return Object.is(reduced, json) ? object : reduced
 }
 
@@ -121,28 +143,33 @@ export const asDeclared = (error: unknown, encode: (error: unknown) => unknown):
     : encoded
 }
 
+/** The mode and the state of one conversion to JSON. */
 interface Walk {
   /** People or a model read the result, so a `toJSON` decides which fields it has. */
   readonly isShown?: true
-  hasHidden?: true
-  readonly isError?: true
+  /** Set once the walk has met a client's object or a `toJSON`. */
+  mayHaveHiddenFields?: true
+  /** The value is an error for a report: no `toJSON` is called, and credentials are masked. */
+  readonly isReportedError?: true
+  /** The value is an error for the log. */
   readonly isStoredError?: true
-  readonly keepsData?: true
+  /** Keep the plain data of a client's objects, which a replay may read. */
+  readonly keepsClientData?: true
   /** Whether the walk is now inside an error whose fields no schema has declared. */
-  isUndeclared?: boolean | undefined
+  isInUndeclaredError?: boolean | undefined
   /** The failed fan-outs that this walk has written in full. */
-  fanouts?: Set<Error>
+  writtenFanoutErrors?: Set<Error>
   /** How many more values may be visited. */
-  left: number
+  valuesLeft: number
   /** Returns the JSON for binary data. Default: a note about its size. */
   readonly onBytes?: ((bytes: ArrayBuffer | ArrayBufferView) => Json) | undefined
 }
 
-const visit = (u: unknown, above: Array<object>, nodes: Walk): Json => {
-  if (nodes.left-- <= 0) return "[truncated]"
+const toJsonValue = (u: unknown, ancestors: Array<object>, walk: Walk): Json => {
+  if (walk.valuesLeft-- <= 0) return "[truncated]"
   switch (typeof u) {
     case "string":
-      return (nodes.isError ?? nodes.isStoredError ?? nodes.isUndeclared) ? withoutUrlSecrets(u) : u
+      return (walk.isReportedError ?? walk.isStoredError ?? walk.isInUndeclaredError) ? withoutUrlSecrets(u) : u
     case "boolean":
       return u
     case "number":
@@ -157,93 +184,103 @@ const visit = (u: unknown, above: Array<object>, nodes: Walk): Json => {
       if (u === null) return null
   }
   const object = u as object
-  if (above.includes(object)) return "[circular]"
-  if (above.length > 1_000) return "[too deep]"
-  above.push(object)
-  const { isUndeclared } = nodes
+  if (ancestors.includes(object)) return "[circular]"
+  if (ancestors.length > 1_000) return "[too deep]"
+  ancestors.push(object)
+  const { isInUndeclaredError } = walk
   try {
-    const declared = (nodes.isError ?? nodes.isStoredError) && declaredForms.get(object)
-    if (declared) return own(declared(object), above, nodes)
+    const toDeclaredForm = (walk.isReportedError ?? walk.isStoredError) && declaredForms.get(object)
+    if (toDeclaredForm) return fieldsToJson(toDeclaredForm(object), ancestors, walk)
     if (typeof object === "function") return `[function ${object.name}]`
-    if (Array.isArray(object)) return object.map((item) => visit(item, above, nodes))
+    if (Array.isArray(object)) return object.map((item) => toJsonValue(item, ancestors, walk))
     if (Redacted.isRedacted(object)) return (object as { readonly toString: () => string }).toString()
     if (object instanceof Date) return Number.isNaN(object.getTime()) ? "Invalid Date" : object.toISOString()
-    if (object instanceof Error || marks.error in object) return visitError(object as Error, above, nodes)
-    if (object instanceof Map || object instanceof Set) return [...object].map((item) => visit(item, above, nodes))
+    if (object instanceof Error || marks.error in object) return errorToJson(object as Error, ancestors, walk)
+    if (object instanceof Map || object instanceof Set)
+      return [...object].map((item) => toJsonValue(item, ancestors, walk))
     if (ArrayBuffer.isView(object) || object instanceof ArrayBuffer)
-      return nodes.onBytes?.(object) ?? `[${object.byteLength} bytes]`
+      return walk.onBytes?.(object) ?? `[${object.byteLength} bytes]`
     if (isResponse(object)) {
-      nodes.hasHidden = true
-      if (nodes.keepsData) return own(keepResponse(object), above, nodes)
-      if (isUndeclared !== true) return own(statusAndBody(object), above, nodes)
+      walk.mayHaveHiddenFields = true
+      if (walk.keepsClientData) return fieldsToJson(storableResponse(object), ancestors, walk)
+      if (isInUndeclaredError !== true) return fieldsToJson(statusAndBody(object), ancestors, walk)
     }
-    const readable = isUndeclared === true ? readablePart(object) : object
-    if (readable !== object) return own(readable, above, nodes)
+    const readable = isInUndeclaredError === true ? readablePart(object) : object
+    if (readable !== object) return fieldsToJson(readable, ancestors, walk)
     const { toJSON } = object as { readonly toJSON?: unknown }
     // an object such as a `URL` has no visible fields
-    const isOpaque = typeof toJSON === "function" && Object.keys(object).length === 0 && nodes.isError !== true
-    if (isOpaque) return visit(toJSON.call(object), above, nodes)
-    if (nodes.isError) return withoutCredentials(own(object, above, nodes))
-    if (nodes.isShown !== true || !hasOwnJson(object)) return own(object, above, nodes)
-    nodes.hasHidden = true
+    const isOpaque = typeof toJSON === "function" && Object.keys(object).length === 0 && walk.isReportedError !== true
+    if (isOpaque) return toJsonValue(toJSON.call(object), ancestors, walk)
+    if (walk.isReportedError) return withoutCredentials(fieldsToJson(object, ancestors, walk))
+    if (walk.isShown !== true || !hasCustomToJson(object)) return fieldsToJson(object, ancestors, walk)
+    walk.mayHaveHiddenFields = true
     const json = (toJSON as () => unknown).call(object)
     // as in `JSON.stringify`, the `toJSON` of the result is not called
-    if (!isRecord(json) || json instanceof Date) return visit(json, above, nodes)
-    return own({ ...json, toJSON: undefined }, above, nodes)
+    if (!isRecord(json) || json instanceof Date) return toJsonValue(json, ancestors, walk)
+    return fieldsToJson({ ...json, toJSON: undefined }, ancestors, walk)
   } catch (defect) {
     return `[unreadable: ${describe(defect)}]`
   } finally {
-    above.pop()
-    nodes.isUndeclared = isUndeclared
+    ancestors.pop()
+    walk.isInUndeclaredError = isInUndeclaredError
   }
 }
 
-const visitError = (error: Error, above: Array<object>, nodes: Walk): Json => {
-  nodes.isUndeclared = true
+const errorToJson = (error: Error, ancestors: Array<object>, walk: Walk): Json => {
+  walk.isInUndeclaredError = true
   let fields: object = error
-  if (isRepeatedFanout(error, nodes)) fields = { _tag: "FanoutError" }
+  if (isRepeatedFanoutError(error, walk)) fields = { _tag: "FanoutError" }
   else if (isLibraryError(error)) {
-    nodes.hasHidden = true
-    fields = nodes.keepsData ? keepError(error) : readableFields(error)
+    walk.mayHaveHiddenFields = true
+    fields = walk.keepsClientData ? storableError(error) : readableFields(error)
   }
   const json = {
-    name: visit(error.name, above, nodes),
-    message: visit(error.message, above, nodes),
-    ...own(fields, above, nodes)
+    name: toJsonValue(error.name, ancestors, walk),
+    message: toJsonValue(error.message, ancestors, walk),
+    ...fieldsToJson(fields, ancestors, walk)
   }
-  return nodes.isError ? withoutCredentials(json) : json
+  return walk.isReportedError ? withoutCredentials(json) : json
 }
 
-/** Headers that a tool itself puts into its error stay, but a report shows none of the usual credentials. */
+/**
+ * Masks the usual credentials in an object with `headers`. A tool may put headers into its own error, and the others
+ * stay.
+ */
 const withoutCredentials = (json: Json): Json => {
   if (!isRecord(json) || !isRecord(json["headers"])) return json
-  const masked = (fields: object, secret: RegExp) =>
+  const maskFields = (fields: object, secretName: RegExp) =>
     Object.fromEntries(
-      Object.entries(fields).map(([key, value]) => [key, secret.test(key) ? "<redacted>" : (value as Json)])
+      Object.entries(fields).map(([key, value]) => [key, secretName.test(key) ? "<redacted>" : (value as Json)])
     )
-  return { ...masked(json, /^auth$/), headers: masked(json["headers"], /authorization|cookie|api-?key|secret|token$/i) }
+  return {
+    ...maskFields(json, /^auth$/),
+    headers: maskFields(json["headers"], /authorization|cookie|api-?key|secret|token$/i)
+  }
 }
 
-/** A `FanoutError` holds each error twice, in its reason and its report. So each level of child runs would double the JSON. */
-const isRepeatedFanout = (error: Error, walk: Walk): boolean => {
-  if (walk.isError !== true || text(error, "_tag") !== "FanoutError") return false
-  const written = (walk.fanouts ??= new Set())
+/**
+ * Whether this walk has already written this `FanoutError`. Such an error holds each inner error twice, in its reason
+ * and its report. So each level of child runs would otherwise double the JSON.
+ */
+const isRepeatedFanoutError = (error: Error, walk: Walk): boolean => {
+  if (walk.isReportedError !== true || text(error, "_tag") !== "FanoutError") return false
+  const written = (walk.writtenFanoutErrors ??= new Set())
   if (written.has(error)) return true
   written.add(error)
   return false
 }
 
-const own = (object: object, above: Array<object>, nodes: Walk): { [key: string]: Json } => {
-  const out: { [key: string]: Json } = {}
+const fieldsToJson = (object: object, ancestors: Array<object>, walk: Walk): { [key: string]: Json } => {
+  const json: { [key: string]: Json } = {}
   for (const key of Object.keys(object)) {
     const value = (object as Record<string, unknown>)[key]
-    if (value !== undefined) define(out, key, visit(value, above, nodes))
+    if (value !== undefined) defineField(json, key, toJsonValue(value, ancestors, walk))
   }
-  return out
+  return json
 }
 
 /** Sets an own property, even if its name is `__proto__`. */
-const define = (object: object, key: PropertyKey, value: unknown): void => {
+const defineField = (object: object, key: PropertyKey, value: unknown): void => {
   // assigning is several times faster, but would reach a member of the prototype
   if (key in object) Object.defineProperty(object, key, { value, enumerable: true, writable: true, configurable: true })
   else (object as Record<PropertyKey, unknown>)[key] = value
@@ -303,7 +340,7 @@ export const text = (u: unknown, key: string): string | undefined => {
   }
 }
 
-/** Sorts all keys, because their order means nothing. */
+/** Copies a value with the keys of all its objects sorted, because their order means nothing. */
 export const canonical = (value: unknown): unknown => {
   if (Array.isArray(value)) return value.map(canonical)
   if (typeof value !== "object" || value === null) return value
@@ -321,23 +358,23 @@ export const canonical = (value: unknown): unknown => {
 export const comparable = (u: unknown, copies: WeakMap<object, unknown>): unknown => {
   if (typeof u !== "object" || u === null) return u
   if (copies.has(u)) return copies.get(u)
-  const inner = (value: unknown) => comparable(value, copies)
+  const convert = (value: unknown) => comparable(value, copies)
   // register a copy before filling it, because the value may contain itself
-  const copyAs = <A>(empty: A): A => copies.set(u, empty).get(u) as A
-  if (Option.isOption(u)) return Option.map(u, inner)
+  const registerCopy = <A>(empty: A): A => copies.set(u, empty).get(u) as A
+  if (Option.isOption(u)) return Option.map(u, convert)
   if (Equal.isEqual(u) || u instanceof Error || ArrayBuffer.isView(u)) return u
   const json: unknown = "toJSON" in u && typeof u.toJSON === "function" ? u.toJSON() : u
-  if (Array.isArray(json)) return Object.assign(copyAs([]), json.map(inner))
+  if (Array.isArray(json)) return Object.assign(registerCopy([]), json.map(convert))
   if (json instanceof Map || json instanceof Set) {
-    const entries = copyAs(new Set())
-    for (const entry of json) entries.add(inner(entry))
+    const entries = registerCopy(new Set())
+    for (const entry of json) entries.add(convert(entry))
     return entries
   }
   if (!isRecord(json) || Object.keys(json).length === 0) return json
-  const copy = copyAs({})
+  const copy = registerCopy({})
   for (const key of [...Reflect.ownKeys(json), ...gettersOf(Object.getPrototypeOf(json))]) {
-    const value = inner(Reflect.get(json, key))
-    if (value !== undefined) define(copy, key, value)
+    const value = convert(Reflect.get(json, key))
+    if (value !== undefined) defineField(copy, key, value)
   }
   return copy
 }
@@ -349,8 +386,8 @@ const gettersOf = (prototype: unknown): ReadonlyArray<string> => {
 }
 
 /** Compares without recursion, in any order of keys. JSON stores `Infinity` as `null`, so those two match. */
-export const isSame = (live: Json, stored: Json): boolean => {
-  const pairs: Array<readonly [unknown, unknown]> = [[live, stored]]
+export const isSame = (current: Json, stored: Json): boolean => {
+  const pairs: Array<readonly [unknown, unknown]> = [[current, stored]]
   for (const [a, b] of pairs) {
     if (isRecord(a) && isRecord(b)) for (const key of Object.keys({ ...a, ...b })) pairs.push([a[key], b[key]])
     else if (Array.isArray(a) && Array.isArray(b) && a.length === b.length) a.forEach((x, i) => pairs.push([x, b[i]]))
@@ -405,18 +442,18 @@ export const fromPath = (path: ReadonlyArray<PropertyKey>): string =>
 
 /** Omits the fields that are `undefined`. Our formats leave an absent field out. */
 export const defined = <T extends object>(fields: T): { [K in keyof T]?: Exclude<T[K], undefined> } => {
-  const kept = {}
+  const present = {}
   for (const key of Object.keys(fields)) {
     const value = fields[key as keyof T]
-    if (value !== undefined) define(kept, key, value)
+    if (value !== undefined) defineField(present, key, value)
   }
-  return kept
+  return present
 }
 
 /** Copies a record without one of its keys. */
 export const without = (record: { readonly [key: string]: unknown }, omitted: string): { [key: string]: unknown } => {
   const rest = {}
-  for (const key of Object.keys(record)) if (key !== omitted) define(rest, key, record[key])
+  for (const key of Object.keys(record)) if (key !== omitted) defineField(rest, key, record[key])
   return rest
 }
 

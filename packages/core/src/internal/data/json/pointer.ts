@@ -20,8 +20,8 @@ export const targetOf = (root: unknown, ref: string): unknown =>
         .slice(1)
         .map(decodeToken)
         .reduce<unknown>(
-          (at, key) =>
-            typeof at === "object" && at !== null && Object.hasOwn(at, key) ? Reflect.get(at, key) : undefined,
+          (node, key) =>
+            typeof node === "object" && node !== null && Object.hasOwn(node, key) ? Reflect.get(node, key) : undefined,
           root
         )
     : undefined

@@ -10,38 +10,46 @@ import { placeIn } from "./textPosition.ts"
 
 export interface Dialect {
   readonly maxDepth?: number
+  /** Parses one literal of JSON5. If present, such literals are accepted too. */
   readonly json5?: (literal: string) => unknown
 }
 
 type Expected = "a value" | "a key" | '":"' | '","' | "the end"
 
-/** An open object with the offsets of its keys, or an open list. */
-interface Open {
+/**
+ * An object or a list that is not closed yet. `at` is the offset of its bracket. `keys` has the offset of each key, and
+ * is `undefined` for a list.
+ */
+interface OpenContainer {
   readonly at: number
   readonly keys: Map<string, number> | undefined
 }
 
-const spaces = /\s+|\/\/[^\n\r\u2028\u2029]*/y
-const word = /[^\s,:[\]{}"'/]+/y
+const whitespaceOrLineComment = /\s+|\/\/[^\n\r\u2028\u2029]*/y
+const bareWord = /[^\s,:[\]{}"'/]+/y
 const strictWord = /^(?:true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)$/
-const special = /["'\\\u0000-\u001f]/g
+const specialCharInString = /["'\\\u0000-\u001f]/g
 const strictEscape = /["\\/bfnrt]|u[\da-fA-F]{4}/y
 const json5Escape = /['v]|0(?!\d)|x[\da-fA-F]{2}|\r\n?|[\n\u2028\u2029]/y
 
-/** `"C:\temp"` is valid JSON with a tab in it. Text in a plan may begin like that by chance ("Q:\nwhy"), so we ask for more. */
+/**
+ * These match the start of a Windows path whose backslash would be read as an escape: `"C:\temp"` is valid JSON with a
+ * tab in it. Text in a plan may begin like that by chance ("Q:\nwhy"), so its pattern is narrower.
+ */
 const pathInPlan = /["'][CD]:(?=\\[bfnrt][a-z])/y
 const pathInConfiguration = /["'](?:--?[\w-]+=)?(?:[A-Za-z]:|\.\.?)(?=\\[bfnrtvx0])/y
 
 const strayBackslash = "stray backslash: write \\\\ for a backslash, or / in a path"
 
-const matchAt = (pattern: RegExp, text: string, offset: number): number | undefined => {
+/** Returns the offset at which the match ends. */
+const findMatchEnd = (pattern: RegExp, text: string, offset: number): number | undefined => {
   pattern.lastIndex = offset
   return pattern.test(text) ? pattern.lastIndex : undefined
 }
 
-const shorten = (key: string): string => JSON.stringify(key.length > 60 ? `${key.slice(0, 60)}…` : key)
+const quoteKey = (key: string): string => JSON.stringify(key.length > 60 ? `${key.slice(0, 60)}…` : key)
 
-const nameOf = (char: string): string =>
+const describeChar = (char: string): string =>
   /[!-~]/.test(char) ? JSON.stringify(char) : `U+${char.charCodeAt(0).toString(16).toUpperCase().padStart(4, "0")}`
 
 const hintFor = (char: string): string => {
@@ -49,25 +57,27 @@ const hintFor = (char: string): string => {
   return char === "#" ? ": begin a comment with //" : ""
 }
 
-/** Throws a `SyntaxError` that names the place, or a `RangeError` if the text is nested too deeply. */
+/** Throws a `SyntaxError` that names the position, or a `RangeError` if the text is nested too deeply. */
 export const strictJson = (text: string, { json5, maxDepth = Infinity }: Dialect): string => {
   const errorAt = (offset: number, why: string) => new SyntaxError(`${placeIn(text, offset)}: ${why}`)
-  const open: Array<Open> = []
+  const openContainers: Array<OpenContainer> = []
   let expected = "a value" as Expected
-  let [strict, copied] = ["", 0]
+  let output = ""
+  /** The text before this offset is already in `output`. */
+  let copiedUpTo = 0
 
-  const replace = (from: number, to: number, by: string): void => {
-    strict += text.slice(copied, from) + by
-    copied = to
+  const replaceRange = (from: number, to: number, replacement: string): void => {
+    output += text.slice(copiedUpTo, from) + replacement
+    copiedUpTo = to
   }
-  const unexpected = (at: number): SyntaxError => {
-    const closer = open.at(-1)?.keys === undefined ? '"]"' : '"}"'
+  const unexpectedCharError = (at: number): SyntaxError => {
+    const closer = openContainers.at(-1)?.keys === undefined ? '"]"' : '"}"'
     const wanted = expected === '","' ? `"," or ${closer}` : expected === "a key" ? "a key in quotes" : expected
-    return errorAt(at, `expected ${wanted}, got ${nameOf(text[at]!)}${hintFor(text[at]!)}`)
+    return errorAt(at, `expected ${wanted}, got ${describeChar(text[at]!)}${hintFor(text[at]!)}`)
   }
 
   /** Returns the offset of the next token. */
-  const skip = (from: number): number => {
+  const skipToToken = (from: number): number => {
     for (let at = from; ;) {
       const char = text[at]
       if (char === " " || char === "\n") at++
@@ -77,7 +87,7 @@ export const strictJson = (text: string, { json5, maxDepth = Infinity }: Dialect
         if (end === -1) throw errorAt(at, "this comment has no end: close it with */")
         at = end + 2
       } else {
-        const end = matchAt(spaces, text, at)
+        const end = findMatchEnd(whitespaceOrLineComment, text, at)
         if (end === undefined) return at
         at = end
       }
@@ -87,19 +97,19 @@ export const strictJson = (text: string, { json5, maxDepth = Infinity }: Dialect
   /** Returns the end of the string, and whether it is strict JSON. */
   const readString = (start: number): readonly [end: number, isStrict: boolean] => {
     const quote = text[start]
-    const path = matchAt(json5 === undefined ? pathInPlan : pathInConfiguration, text, start)
-    if (path !== undefined) throw errorAt(path, strayBackslash)
+    const pathEnd = findMatchEnd(json5 === undefined ? pathInPlan : pathInConfiguration, text, start)
+    if (pathEnd !== undefined) throw errorAt(pathEnd, strayBackslash)
     let isStrict = quote === '"'
     for (let at = start + 1; ;) {
-      const next = matchAt(special, text, at)
+      const next = findMatchEnd(specialCharInString, text, at)
       const char = next === undefined ? "\n" : text[next - 1]!
       if (next === undefined || char === "\n" || char === "\r")
         throw errorAt(start, `this text has no closing quote on its line: write a line break as \\n`)
       if (char === quote) return [next, isStrict]
       at = next
       if (char === "\\") {
-        const strictEnd = matchAt(strictEscape, text, next)
-        const end = strictEnd ?? (json5 === undefined ? undefined : matchAt(json5Escape, text, next))
+        const strictEnd = findMatchEnd(strictEscape, text, next)
+        const end = strictEnd ?? (json5 === undefined ? undefined : findMatchEnd(json5Escape, text, next))
         if (end === undefined) throw errorAt(next - 1, strayBackslash)
         isStrict &&= strictEnd !== undefined
         at = end
@@ -117,68 +127,71 @@ export const strictJson = (text: string, { json5, maxDepth = Infinity }: Dialect
     try {
       value = isBareKey ? Object.keys(json5?.(`{${literal}:0}`) as object)[0] : json5?.(literal)
     } catch {
-      throw unexpected(at)
+      throw unexpectedCharError(at)
     }
-    if (value === undefined || Number.isNaN(value)) throw unexpected(at)
+    if (value === undefined || Number.isNaN(value)) throw unexpectedCharError(at)
     if (typeof value !== "number") return JSON.stringify(value)
     const digits = /^[+-]?(0x[\da-f]+$|\d+(?=\.?$))/i.exec(literal)?.[1]
-    const size = digits === undefined ? String(Math.abs(value)).replace("Infinity", "1e999") : String(BigInt(digits))
-    return `${literal.startsWith("-") ? "-" : ""}${size}`
+    const magnitude =
+      digits === undefined ? String(Math.abs(value)).replace("Infinity", "1e999") : String(BigInt(digits))
+    return `${literal.startsWith("-") ? "-" : ""}${magnitude}`
   }
 
   /** Reads a key, or a value that is no object or list. Returns its end. */
   const readLiteral = (at: number): number => {
     const isKey = expected === "a key"
     const isQuoted = text[at] === '"' || (text[at] === "'" && json5 !== undefined)
-    const [end, isStrictString] = isQuoted ? readString(at) : [matchAt(word, text, at), false]
-    if (end === undefined) throw unexpected(at)
+    const [end, isStrictString] = isQuoted ? readString(at) : [findMatchEnd(bareWord, text, at), false]
+    if (end === undefined) throw unexpectedCharError(at)
     let literal = text.slice(at, end)
     if (!isStrictString && (isKey || !strictWord.test(literal))) {
       literal = fromJson5(at, literal, isKey && !isQuoted)
-      replace(at, end, literal)
+      replaceRange(at, end, literal)
     }
     if (!isKey) return end
     const key = literal.includes("\\") ? (JSON.parse(literal) as string) : literal.slice(1, -1)
-    const keys = open.at(-1)!.keys!
-    const first = keys.get(key)
-    if (first !== undefined)
-      throw errorAt(at, `the key ${shorten(key)} repeats the one at ${placeIn(text, first)}: keep one of them`)
+    const keys = openContainers.at(-1)!.keys!
+    const firstOffset = keys.get(key)
+    if (firstOffset !== undefined)
+      throw errorAt(at, `the key ${quoteKey(key)} repeats the one at ${placeIn(text, firstOffset)}: keep one of them`)
     keys.set(key, at)
     return end
   }
 
-  const afterValue = (): Expected => (open.length === 0 ? "the end" : '","')
+  const expectedAfterValue = (): Expected => (openContainers.length === 0 ? "the end" : '","')
   const isClosing = (at: number): boolean => {
-    const top = open.at(-1)
-    return top !== undefined && text[at] === (top.keys === undefined ? "]" : "}")
+    const innermost = openContainers.at(-1)
+    return innermost !== undefined && text[at] === (innermost.keys === undefined ? "]" : "}")
   }
 
   for (let end = 0; ;) {
-    const at = skip(end)
-    if (at > end && /[^ \t\r\n]/.test(text.slice(end, at))) replace(end, at, " ")
+    const at = skipToToken(end)
+    if (at > end && /[^ \t\r\n]/.test(text.slice(end, at))) replaceRange(end, at, " ")
     const char = text[at]
-    const top = open.at(-1)
+    const innermost = openContainers.at(-1)
     if (char === undefined) {
-      if (expected === "the end") return strict + text.slice(copied)
-      if (top === undefined) throw new SyntaxError("it is empty")
-      throw errorAt(top.at, `this ${text[top.at]} is never closed: the text may have been cut off`)
+      if (expected === "the end") return output + text.slice(copiedUpTo)
+      if (innermost === undefined) throw new SyntaxError("it is empty")
+      throw errorAt(innermost.at, `this ${text[innermost.at]} is never closed: the text may have been cut off`)
     }
     end = at + 1
-    if (isClosing(at) && (expected === '","' || expected === (top!.keys === undefined ? "a value" : "a key"))) {
-      open.pop()
-      expected = afterValue()
+    const expectedMember: Expected = innermost?.keys === undefined ? "a value" : "a key"
+    if (isClosing(at) && (expected === '","' || expected === expectedMember)) {
+      openContainers.pop()
+      expected = expectedAfterValue()
     } else if (expected === '","' && char === ",") {
-      if (isClosing(skip(end))) replace(at, end, "")
-      expected = top!.keys === undefined ? "a value" : "a key"
+      // drop a trailing comma
+      if (isClosing(skipToToken(end))) replaceRange(at, end, "")
+      expected = expectedMember
     } else if (expected === '":"' && char === ":") expected = "a value"
     else if (expected === "a value" && (char === "{" || char === "[")) {
-      if (open.length === maxDepth)
+      if (openContainers.length === maxDepth)
         throw new RangeError(`${placeIn(text, at)}: nested too deeply: at most ${maxDepth} levels`)
-      open.push({ at, keys: char === "{" ? new Map() : undefined })
+      openContainers.push({ at, keys: char === "{" ? new Map() : undefined })
       expected = char === "{" ? "a key" : "a value"
     } else if (expected === "a value" || expected === "a key") {
       end = readLiteral(at)
-      expected = expected === "a key" ? '":"' : afterValue()
-    } else throw unexpected(at)
+      expected = expected === "a key" ? '":"' : expectedAfterValue()
+    } else throw unexpectedCharError(at)
   }
 }

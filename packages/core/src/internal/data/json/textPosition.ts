@@ -1,7 +1,12 @@
 /** Names a position in a text as editors do. A line may end with LF, CRLF or CR. */
 export const placeIn = (text: string, offset: number): string => {
   const lineEnd = /\r\n?|\n/g
-  let [line, start] = [1, text.startsWith("\ufeff") ? 1 : 0]
-  while (lineEnd.test(text) && lineEnd.lastIndex <= offset) [line, start] = [line + 1, lineEnd.lastIndex]
-  return `line ${line}, column ${offset - start + 1}`
+  let line = 1
+  // a byte order mark is no column
+  let lineStart = text.startsWith("\ufeff") ? 1 : 0
+  while (lineEnd.test(text) && lineEnd.lastIndex <= offset) {
+    line++
+    lineStart = lineEnd.lastIndex
+  }
+  return `line ${line}, column ${offset - lineStart + 1}`
 }

@@ -23,7 +23,7 @@ const units: ReadonlyArray<readonly [millis: number, names: string]> = [
 const millisByName = new Map(units.flatMap(([millis, names]) => names.split(" ").map((name) => [name, millis])))
 
 /** An amount with its unit, and what separates it from the next one. */
-const term = /(\d+(?:\.\d+)?|\.\d+)\s*(\p{L}+)(?:\.(?!\d))?(?:\s*,\s+|\s+and\s+|\s*)/giuy
+const amountWithUnit = /(\d+(?:\.\d+)?|\.\d+)\s*(\p{L}+)(?:\.(?!\d))?(?:\s*,\s+|\s+and\s+|\s*)/giuy
 
 const iso8601 = /^P(?:([\d.]+W))?(?:([\d.]+D))?(?:T(?=.)([\d.]+H)?([\d.]+M)?([\d.]+S)?)?$/i
 
@@ -36,17 +36,20 @@ export const parseDuration = (given: string): number | undefined => {
   if (trimmed.length > 100) return undefined
   if (trimmed.toLowerCase() === "infinity") return Infinity
   const text = iso8601.exec(trimmed)?.slice(1).join("").toLowerCase() ?? trimmed
-  let [total, read, previous] = [0, 0, Infinity]
-  for (const [whole, amount, name] of text.matchAll(term)) {
+  let totalMillis = 0
+  let matchedLength = 0
+  let previousUnitMillis = Infinity
+  for (const [matched, amount, name] of text.matchAll(amountWithUnit)) {
     // a capital M often means months
-    const unit = name === "M" ? undefined : millisByName.get(name!.toLowerCase())
-    if (unit === undefined || unit >= previous) return undefined
-    total += Number(amount) * unit
-    read += whole.length
-    previous = unit
+    const unitMillis = name === "M" ? undefined : millisByName.get(name!.toLowerCase())
+    // each unit must be smaller than the one before
+    if (unitMillis === undefined || unitMillis >= previousUnitMillis) return undefined
+    totalMillis += Number(amount) * unitMillis
+    matchedLength += matched.length
+    previousUnitMillis = unitMillis
   }
   // 1.1 * 3,600,000 is not a whole number in floating point
-  return read > 0 && read === text.length ? Number(total.toPrecision(15)) : undefined
+  return matchedLength > 0 && matchedLength === text.length ? Number(totalMillis.toPrecision(15)) : undefined
 }
 
 /** Turns an option such as `"30s"` into milliseconds. Leaves Effect's spellings, which logs store, and anything unreadable. */

@@ -11,51 +11,59 @@ interface Safeguard {
   readonly name: string
   /** Its names in other libraries, in lower case and without separators. */
   readonly aliases: RegExp
-  readonly places: string
+  /** Where the option belongs. Completes the sentence "… is an option of". */
+  readonly validOn: string
 }
 
-const ofApproval = "a tool, of Fanout.run, or of an agent's fanout"
+const ownersOfApproval = "a tool, of Fanout.run, or of an agent's fanout"
 
 const safeguards: ReadonlyArray<Safeguard> = [
   {
     name: "approval",
     aliases:
       /^((needs?|requires?|ask|askfor|must|tool|human|user)*(ap+roval|approve|confirm|confirmation)s?(required|needed|mode|policy)?|humanintheloop|interrupton)$/,
-    places: ofApproval
+    validOn: ownersOfApproval
   },
-  { name: "approver", aliases: /^(reviewer|approvalby)s?$/, places: "a tool" },
-  { name: "approvalExpires", aliases: /^approval(expir.*|timeout|ttl)$/, places: ofApproval },
-  { name: "approveFirst", aliases: /^approvals?first$/, places: "Fanout.run, or of an agent's fanout" },
+  { name: "approver", aliases: /^(reviewer|approvalby)s?$/, validOn: "a tool" },
+  { name: "approvalExpires", aliases: /^approval(expir.*|timeout|ttl)$/, validOn: ownersOfApproval },
+  { name: "approveFirst", aliases: /^approvals?first$/, validOn: "Fanout.run, or of an agent's fanout" },
   {
     name: "authorize",
     aliases:
       /^((on|is)?authori[sz](e|ed|er|ation)(tool|call)?|canusetool|(permission|rule|guard|(input|tool)?guardrail)s?)$/,
-    places: "an agent or of Fanout.run"
+    validOn: "an agent or of Fanout.run"
   },
   {
     name: "budget",
     aliases:
       /^((max|token|cost)?budget(usd|limit)?|max(cost|spend|usd|calls|toolcalls)(usd)?|(cost|spend|usage)limits?)$/,
-    places: "Fanout.run, of Session.make, or of an agent's session"
+    validOn: "Fanout.run, of Session.make, or of an agent's session"
   },
-  { name: "cost", aliases: /^costs?$/, places: "a tool, and its limit belongs in budget.costs" }
+  { name: "cost", aliases: /^costs?$/, validOn: "a tool, and its limit belongs in budget.costs" }
 ]
 
 /** Whether one letter is added, missing or wrong, or two neighbours are swapped. */
 const isTypo = (given: string, name: string): boolean => {
   // "host" is no typo for "cost"
   if (name.length < 6) return false
-  let same = 0
-  while (same < name.length && given[same] === name[same]) same++
-  const [a, b] = [given.slice(same), name.slice(same)]
-  const isSwap = a[0] === b[1] && a[1] === b[0] && a.slice(2) === b.slice(2)
-  return isSwap || a.slice(1) === b || a === b.slice(1) || a.slice(1) === b.slice(1)
+  let commonLength = 0
+  while (commonLength < name.length && given[commonLength] === name[commonLength]) commonLength++
+  const givenRest = given.slice(commonLength)
+  const nameRest = name.slice(commonLength)
+  const isSwap =
+    givenRest[0] === nameRest[1] && givenRest[1] === nameRest[0] && givenRest.slice(2) === nameRest.slice(2)
+  return (
+    isSwap ||
+    givenRest.slice(1) === nameRest ||
+    givenRest === nameRest.slice(1) ||
+    givenRest.slice(1) === nameRest.slice(1)
+  )
 }
 
-const keepLetters = (key: string): string => key.toLowerCase().replace(/[^a-z]/g, "")
+const toLowerCaseLetters = (key: string): string => key.toLowerCase().replace(/[^a-z]/g, "")
 
 const findSafeguard = (key: string): Safeguard | undefined => {
-  const letters = keepLetters(key)
+  const letters = toLowerCaseLetters(key)
   if (letters === "approved") return undefined
   return safeguards.find(({ aliases, name }) => aliases.test(letters) || isTypo(letters, name.toLowerCase()))
 }
@@ -65,14 +73,17 @@ const isOff = (value: unknown): boolean =>
 
 const isProse = (value: unknown): boolean => typeof value === "string" && /\s/.test(value)
 
-/** `needsApproval: false` guards nothing. Neither does data that a spread has brought along, such as the cost of an order. */
-const wouldGuard = ({ name }: Safeguard, value: unknown, options: object): boolean => {
+/**
+ * Whether this value would protect anything under the right name. `needsApproval: false` would not. Neither would data
+ * that a spread has brought along, such as the cost of an order.
+ */
+const wouldProtect = ({ name }: Safeguard, value: unknown, options: object): boolean => {
   const values = [value].flat()
   switch (name) {
     case "authorize":
-      return values.some((one) => typeof one === "function" || one === "deny" || one === "ask")
+      return values.some((item) => typeof item === "function" || item === "deny" || item === "ask")
     case "approval":
-      return values.some((one) => !isOff(one) && !isProse(one))
+      return values.some((item) => !isOff(item) && !isProse(item))
     case "approver":
       return value === "reviewer" || value === true || (!isOff(value) && !isOff(Reflect.get(options, "approval")))
     case "budget":
@@ -87,35 +98,36 @@ const wouldGuard = ({ name }: Safeguard, value: unknown, options: object): boole
 export interface LostSafeguard {
   readonly key: string
   readonly message: string
-  /** Whether it may be the application's own field, which its rule reads. A typo is none. */
+  /** Whether it may be a field of the application's own, which its rule reads. A typo never is. */
   readonly mayBeOwn: boolean
 }
 
-/** Returns the lost safeguards, and warns of the other unknown options. `prefix` names a group, as in `model.`. */
+/** Returns the lost safeguards, and warns of the other unknown options. `where` names the function for messages. `prefix` names a group, as in `model.`. */
 export const listLostSafeguards = (
   where: string,
   options: object | undefined,
-  known: ReadonlyArray<string>,
+  knownOptions: ReadonlyArray<string>,
   prefix = ""
 ): ReadonlyArray<LostSafeguard> => {
   const lost: Array<LostSafeguard> = []
   if (typeof options !== "object") return lost
   for (const key in options) {
-    if (known.includes(key) || !Object.hasOwn(options, key)) continue
+    if (knownOptions.includes(key) || !Object.hasOwn(options, key)) continue
     const value: unknown = Reflect.get(options, key)
     if (value === undefined || value === null) continue
-    const unknown = `${where} has no option ${prefix}${key}`
-    const meant = findSafeguard(key)
-    const belongsHere = meant !== undefined && known.includes(meant.name)
+    const noSuchOption = `${where} has no option ${prefix}${key}`
+    const intended = findSafeguard(key)
+    const belongsHere = intended !== undefined && knownOptions.includes(intended.name)
     // a definition may serve two libraries, with the spelling of each
-    const isAlsoGiven = belongsHere && wouldGuard(meant, Reflect.get(options, meant.name) ?? false, options)
-    if (meant === undefined || isAlsoGiven || !wouldGuard(meant, value, options)) {
-      warnOnce(`${unknown}, so it is ignored`)
+    const isAlsoGiven = belongsHere && wouldProtect(intended, Reflect.get(options, intended.name) ?? false, options)
+    if (intended === undefined || isAlsoGiven || !wouldProtect(intended, value, options)) {
+      warnOnce(`${noSuchOption}, so it is ignored`)
       continue
     }
-    const advice = belongsHere ? `write ${meant.name}` : `${meant.name} is an option of ${meant.places}`
-    const mayBeOwn = ["approval", "authorize", "budget"].includes(meant.name) && !isTypo(keepLetters(key), meant.name)
-    lost.push({ key: prefix + key, message: `${unknown}, so it would guard nothing: ${advice}`, mayBeOwn })
+    const advice = belongsHere ? `write ${intended.name}` : `${intended.name} is an option of ${intended.validOn}`
+    const mayBeOwn =
+      ["approval", "authorize", "budget"].includes(intended.name) && !isTypo(toLowerCaseLetters(key), intended.name)
+    lost.push({ key: prefix + key, message: `${noSuchOption}, so it would guard nothing: ${advice}`, mayBeOwn })
   }
   return lost
 }

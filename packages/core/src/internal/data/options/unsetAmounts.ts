@@ -5,13 +5,13 @@ import { isObjectOrArray } from "effect/Predicate"
 export const isUnset = (input: Duration.Input): boolean => {
   if (!isObjectOrArray(input) || Duration.isDuration(input)) return Number.isNaN(input)
   const amounts: ReadonlyArray<unknown> = Object.values(input)
-  const hasOnlyNames = amounts.length > 0 && amounts.every((amount) => amount === undefined)
-  return hasOnlyNames || amounts.some(Number.isNaN)
+  const areAllUndefined = amounts.length > 0 && amounts.every((amount) => amount === undefined)
+  return areAllUndefined || amounts.some(Number.isNaN)
 }
 
 /** For a wait that is a safeguard: a missing amount never makes it shorter than its default. */
-export const toMillisOr = (input: Duration.Input | undefined, byDefault: number): number => {
-  if (input == null) return byDefault
+export const toMillisOr = (input: Duration.Input | undefined, defaultMillis: number): number => {
+  if (input == null) return defaultMillis
   const millis = Duration.toMillis(input)
-  return isUnset(input) ? Math.max(byDefault, millis) : millis
+  return isUnset(input) ? Math.max(defaultMillis, millis) : millis
 }

@@ -4,28 +4,31 @@
 import { isObject } from "effect/Predicate"
 import { withoutUrlSecrets } from "./urlSecrets.ts"
 
-const mask = "<redacted>"
+const redacted = "<redacted>"
 
-/** The ends of names. The token of a page is a cursor. */
-const names = [
+/** How the names of secrets end. The token of a page is only a cursor, so it is excluded. */
+const secretNameEndings = [
   "passw(?:or)?d(?:[_-]?confirm(?:ation)?)?|passphrase|secret|authorization|cookie|credentials?",
   "(?:api|private|access|secret)[_-]?key",
   "(?<!(?:page|next|continuation)[_-]?)token"
 ].join("|")
 
-const secretName = new RegExp(`(?:${names})$`, "i")
+const secretName = new RegExp(`(?:${secretNameEndings})$`, "i")
 
-/** A text may hold JSON of its own, a variable, a flag or a header. After most names, a bare colon belongs to a sentence. */
-const beforeSecret = [
-  String.raw`(?:${names})(?:["']:\s?|=| = )`,
-  String.raw`--[\w-]{0,32}(?:${names}) (?!-)`,
+/**
+ * What precedes a secret in a text: a key of JSON, a variable, a flag or a header. A bare colon counts only after a few
+ * names, because it mostly belongs to a sentence.
+ */
+const secretPrefix = [
+  String.raw`(?:${secretNameEndings})(?:["']:\s?|=| = )`,
+  String.raw`--[\w-]{0,32}(?:${secretNameEndings}) (?!-)`,
   String.raw`authorization: \w+ `,
   "(?:password|api[_-]?key|[_-]secret|(?:auth|access|private)[_-]token): ",
   ";pwd="
 ].join("|")
 
 const secretInText = new RegExp(
-  String.raw`(${beforeSecret})(?:"(?:[^"\\]|\\.){0,4096}"|'[^']{0,4096}'|[^\s"'&]+)`,
+  String.raw`(${secretPrefix})(?:"(?:[^"\\]|\\.){0,4096}"|'[^']{0,4096}'|[^\s"'&]+)`,
   "gi"
 )
 
@@ -35,9 +38,9 @@ const isSecretPair = (value: unknown): value is object =>
 
 const maskField = (name: string, value: unknown): unknown => {
   const canBeSecret = value != null && typeof value !== "boolean"
-  if (canBeSecret && secretName.test(name)) return mask
-  if (isSecretPair(value)) return { ...value, value: mask }
-  return typeof value === "string" ? withoutUrlSecrets(value).replace(secretInText, `$1${mask}`) : value
+  if (canBeSecret && secretName.test(name)) return redacted
+  if (isSecretPair(value)) return { ...value, value: redacted }
+  return typeof value === "string" ? withoutUrlSecrets(value).replace(secretInText, `$1${redacted}`) : value
 }
 
 export const stringifyMasked = (json: unknown, isPublic?: (name: string, value: unknown) => boolean): string =>

@@ -7,35 +7,39 @@ import type { StandardJSONSchemaV1, StandardSchemaV1 } from "effect/StandardSche
 import * as codec from "../json/codec.ts"
 import { isRecord, sanitize } from "../json/json.ts"
 
-type Show = (value: unknown) => Schema.Json
+type ShowValue = (value: unknown) => Schema.Json
 
-type Hide = (json: Schema.Json) => Schema.Json
+type HideSecrets = (json: Schema.Json) => Schema.Json
 
-const shows = new WeakMap<object, Show>()
-const hides = new WeakMap<object, Hide>()
+const showBySchema = new WeakMap<object, ShowValue>()
+const hideBySchema = new WeakMap<object, HideSecrets>()
 
 /** The value that a handler gets, as people may see it. Never throws. */
 export const effectiveOf = (schema: codec.AnySchema, value: unknown): Schema.Json => {
-  let show = shows.get(schema)
-  if (show === undefined) shows.set(schema, (show = codec.isEffectSchema(schema) ? byType(schema) : sanitize))
+  let show = showBySchema.get(schema)
+  if (show === undefined)
+    showBySchema.set(schema, (show = codec.isEffectSchema(schema) ? showByDecodedType(schema) : sanitize))
   return hideMarked(schema, show(value))
 }
 
 /** Masks the values that a schema marks as `writeOnly`. Returns the same JSON if it marks none. */
-export const hideMarked = (schema: codec.AnySchema, json: Schema.Json): Schema.Json => hideOf(schema)(json)
+export const hideMarked = (schema: codec.AnySchema, json: Schema.Json): Schema.Json => getHider(schema)(json)
 
-export const hasMarks = (schema: codec.AnySchema): boolean => hideOf(schema) !== hideNothing
+export const hasMarks = (schema: codec.AnySchema): boolean => getHider(schema) !== hideNothing
 
-const hideOf = (schema: codec.AnySchema): Hide => {
-  let hide = hides.get(schema)
-  if (hide === undefined) hides.set(schema, (hide = hiding(jsonSchemasOf(schema))))
+const getHider = (schema: codec.AnySchema): HideSecrets => {
+  let hide = hideBySchema.get(schema)
+  if (hide === undefined) hideBySchema.set(schema, (hide = hiding(jsonSchemasOf(schema))))
   return hide
 }
 
-const hideNothing: Hide = (json) => json
+const hideNothing: HideSecrets = (json) => json
 
-/** Encodes the decoded side, so that no transform is reversed. A decoded side that has lost a secret would print it. */
-const byType = (schema: Schema.ConstraintCodec<unknown>): Show => {
+/**
+ * Shows a value by encoding the decoded side of its schema, so that no transform is reversed. If a transform turns a
+ * secret into a plain value, that would print it, so we then use the whole schema.
+ */
+const showByDecodedType = (schema: Schema.ConstraintCodec<unknown>): ShowValue => {
   const { encode, mask } = codec.of(
     codec.revealsSecrets(schema.ast) ? schema : Schema.toType(schema as Schema.Codec<unknown>)
   )
@@ -45,8 +49,8 @@ const byType = (schema: Schema.ConstraintCodec<unknown>): Show => {
 /** Other schema libraries have no `Redacted`, so they declare a secret with `writeOnly`. */
 const jsonSchemasOf = (schema: codec.AnySchema): ReadonlyArray<unknown> => {
   if (codec.isEffectSchema(schema)) {
-    const marked = Result.try(() => Schema.toJsonSchemaDocument(Schema.toCodecJson(schema as Schema.Codec<unknown>)))
-    return Result.isSuccess(marked) ? [{ ...marked.success.schema, $defs: marked.success.definitions }] : []
+    const document = Result.try(() => Schema.toJsonSchemaDocument(Schema.toCodecJson(schema as Schema.Codec<unknown>)))
+    return Result.isSuccess(document) ? [{ ...document.success.schema, $defs: document.success.definitions }] : []
   }
   const { jsonSchema } = (schema as StandardSchemaV1)["~standard"] as Partial<StandardJSONSchemaV1.Props>
   // without this option, zod throws for a value that JSON Schema cannot describe
@@ -56,33 +60,35 @@ const jsonSchemasOf = (schema: codec.AnySchema): ReadonlyArray<unknown> => {
   )
 }
 
-/** Masks the places that any of these JSON Schemas marks as `writeOnly`. */
-export const hiding = (roots: ReadonlyArray<unknown>): Hide => {
-  const marking = roots.filter((root) => JSON.stringify(sanitize(root)).includes('"writeOnly":true')).filter(isRecord)
-  if (marking.length === 0) return hideNothing
-  return (json) => marking.reduce((hidden, root) => hide(hidden, [root], root), json)
+/** Masks the values that any of these JSON Schemas marks as `writeOnly`. */
+export const hiding = (roots: ReadonlyArray<unknown>): HideSecrets => {
+  const rootsWithSecrets = roots
+    .filter((root) => JSON.stringify(sanitize(root)).includes('"writeOnly":true'))
+    .filter(isRecord)
+  if (rootsWithSecrets.length === 0) return hideNothing
+  return (json) => rootsWithSecrets.reduce((hidden, root) => maskWriteOnly(hidden, [root], root), json)
 }
 
 type JsonSchema = { readonly [keyword: string]: unknown }
 
-const hide = (json: Schema.Json, schemas: ReadonlyArray<unknown>, root: JsonSchema): Schema.Json => {
-  const parts = alternativesOf(schemas, root)
+const maskWriteOnly = (json: Schema.Json, schemas: ReadonlyArray<unknown>, root: JsonSchema): Schema.Json => {
+  const parts = listApplicableSchemas(schemas, root)
   if (parts.length === 0) return json
   if (parts.some((part) => part["writeOnly"] === true)) return "<redacted>"
   if (typeof json !== "object" || json === null) return json
-  const inner = (value: Schema.Json, key: string | number, named: string, rest: string) => {
-    const schemas = parts.map((part) => (Object(part[named]) as JsonSchema)[key] ?? part[rest])
-    return hide(value, schemas, root)
+  const hideChild = (value: Schema.Json, key: string | number, namedKeyword: string, restKeyword: string) => {
+    const schemas = parts.map((part) => (Object(part[namedKeyword]) as JsonSchema)[key] ?? part[restKeyword])
+    return maskWriteOnly(value, schemas, root)
   }
   return isRecord(json)
     ? Object.fromEntries(
-        Object.entries(json).map(([key, value]) => [key, inner(value, key, "properties", "additionalProperties")])
+        Object.entries(json).map(([key, value]) => [key, hideChild(value, key, "properties", "additionalProperties")])
       )
-    : json.map((item, i) => inner(item, i, "prefixItems", "items"))
+    : json.map((item, i) => hideChild(item, i, "prefixItems", "items"))
 }
 
-/** All schemas that may describe the same place. A set visits each once, even if a schema refers to itself. */
-const alternativesOf = (schemas: ReadonlyArray<unknown>, root: JsonSchema): ReadonlyArray<JsonSchema> => {
+/** All schemas that may describe the same value. A set visits each once, even if a schema refers to itself. */
+const listApplicableSchemas = (schemas: ReadonlyArray<unknown>, root: JsonSchema): ReadonlyArray<JsonSchema> => {
   const parts = new Set(schemas.filter(isRecord))
   for (const { $ref, allOf, anyOf, oneOf } of parts) {
     const definitions = Object(root["$defs"] ?? root["definitions"]) as JsonSchema

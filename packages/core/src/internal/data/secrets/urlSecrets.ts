@@ -1,8 +1,11 @@
 /** Masks the parts of URLs that errors quote, and that may hold credentials. */
 import * as Cause from "effect/Cause"
 
-/** A port is no password. A password with a slash makes its URL invalid, and errors quote just those. */
-const password = /(:\/\/[^\s/:@["]{0,256}:)(?!\d+(?:[^\w@!$%&*+=~^-]|$))[^\s"]{1,2048}@/g
+/**
+ * Matches the password in `scheme://user:password@`, but no port. The password may contain a slash: that makes its URL
+ * invalid, and invalid URLs are the ones that errors quote.
+ */
+const passwordInAuthority = /(:\/\/[^\s/:@["]{0,256}:)(?!\d+(?:[^\w@!$%&*+=~^-]|$))[^\s"]{1,2048}@/g
 
 const passwordParameter = /([?&]password=)[^\s&"']+/gi
 
@@ -13,7 +16,7 @@ const queryOfRequest =
 export const withoutUrlSecrets = (text: string): string => {
   if (!text.includes("://")) return text
   return text
-    .replace(password, "$1<redacted>@")
+    .replace(passwordInAuthority, "$1<redacted>@")
     .replace(passwordParameter, "$1<redacted>")
     .replace(queryOfRequest, "$1<redacted>")
 }
@@ -25,7 +28,7 @@ export const maskCause = (cause: Cause.Cause<unknown>): Cause.Cause<unknown> => 
     const masked = withoutUrlSecrets(text)
     return masked === text ? cause : Cause.fail(masked)
   } catch {
-    // they cannot print it either
+    // The error throws when it is read, so no tracer or logger can print it either.
     return cause
   }
 }

@@ -1,6 +1,7 @@
 /**
- * Reads the report of a program of code mode. A program that ends by itself gives an account of its calls, with lines and parameters that the report
- * lacks. A model must read each call once: from that account while it is true, and otherwise from the report.
+ * Reads the report of a program of code mode. A program that ends by itself returns an **account**: a list of its
+ * calls, with source lines and parameters that the report lacks.
+ * A model must read each call once: from that account while it is true, and otherwise from the report.
  */
 import type { Failure, Json } from "../../../Format.ts"
 import { isRecord, text } from "../json/json.ts"
@@ -28,17 +29,17 @@ export interface Entry {
 const isEntry = (json: unknown): json is Entry =>
   ["tool", "params", "outcome"].every((key) => text(json, key) !== undefined)
 
-const listOf = (json: Json | undefined, key: string): ReadonlyArray<unknown> | undefined =>
+const readListField = (json: Json | undefined, key: string): ReadonlyArray<unknown> | undefined =>
   isRecord(json) && Array.isArray(json[key]) ? (json[key] as ReadonlyArray<unknown>) : undefined
 
 /** The account in the value of a program, or in the details of its error. */
 export const accountIn = (json: Json | undefined): ReadonlyArray<Entry> | undefined => {
-  const calls = listOf(json, "calls")
+  const calls = readListField(json, "calls")
   return calls?.every(isEntry) === true ? calls : undefined
 }
 
 export const logsIn = (json: Json | undefined): ReadonlyArray<string> =>
-  listOf(json, "logs")?.filter((line) => typeof line === "string") ?? []
+  readListField(json, "logs")?.filter((line) => typeof line === "string") ?? []
 
 /** Leaves only the logs in the details of a program's error. The message and the lines about its calls say the rest. */
 export const withoutAccount = (failure: Failure): Failure => {
@@ -48,7 +49,7 @@ export const withoutAccount = (failure: Failure): Failure => {
   return logs.length === 0 ? rest : { ...rest, details: { logs } }
 }
 
-const endings: { readonly [outcome: string]: string } = {
+const outcomePhrases: { readonly [outcome: string]: string } = {
   Succeeded: "succeeded",
   Failed: "failed",
   Cancelled: "stopped",
@@ -58,22 +59,26 @@ const endings: { readonly [outcome: string]: string } = {
   Denied: "denied"
 }
 
-/** The message of an entry already warns about all other writes. */
-const changeOf = ({ changes, outcome }: Entry): ReadonlyArray<string> => {
+/**
+ * Says whether a write was undone, or has succeeded and remains. The message of an entry already warns about all other
+ * writes.
+ */
+const describeChange = ({ changes, outcome }: Entry): ReadonlyArray<string> => {
   if (changes === "undone") return ["its change was undone"]
   return changes === "remain" && outcome === "Succeeded" ? ["its change remains"] : []
 }
 
-const maxMessage = 1_000
+const maxMessageLength = 1_000
 
 export const lineOfEntry = (entry: Entry): string => {
   const { line, message, outcome, params, returned, tool } = entry
   const call = `${tool}(${params === "{}" ? "" : params})`.replaceAll(/\s+/g, " ")
-  const short = message !== undefined && message.length > maxMessage ? cutMiddle(message) : message
-  const ending = `${endings[outcome] ?? outcome}${short === undefined ? "" : ` (${JSON.stringify(short)})`}`
+  const shortMessage = message !== undefined && message.length > maxMessageLength ? cutMiddle(message) : message
+  const ending = `${outcomePhrases[outcome] ?? outcome}${shortMessage === undefined ? "" : ` (${JSON.stringify(shortMessage)})`}`
   const value = returned === undefined ? [] : [`it returned ${returned}`]
-  return `${line === undefined ? "" : `line ${line}, `}${call}: ${[ending, ...changeOf(entry), ...value].join("; ")}`
+  return `${line === undefined ? "" : `line ${line}, `}${call}: ${[ending, ...describeChange(entry), ...value].join("; ")}`
 }
 
-/** The warnings are at the end of a message. */
-const cutMiddle = (message: string): string => `${message.slice(0, maxMessage / 2)}…${message.slice(-maxMessage / 2)}`
+/** Shortens a message in the middle, because its warnings are at the end. */
+const cutMiddle = (message: string): string =>
+  `${message.slice(0, maxMessageLength / 2)}…${message.slice(-maxMessageLength / 2)}`

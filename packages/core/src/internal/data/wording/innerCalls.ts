@@ -20,31 +20,37 @@ export interface Leaf {
 /** The calls inside a call, in order. A composite tool is replaced by its own calls, if it made any. */
 export const leavesOf = (outer: CallReport, prefix = ""): ReadonlyArray<Leaf> =>
   (outer.calls ?? callsInError(outer)).flatMap((call) => {
-    const own = call.id.startsWith(outer.id) ? call.id.slice(outer.id.length).replace(/^\//, "") : ""
+    const relativePath = call.id.startsWith(outer.id) ? call.id.slice(outer.id.length).replace(/^\//, "") : ""
     // a position in a list is useless as a name
-    const label = `${prefix}${call.tool}${own === call.tool || /^\d*$/.test(own) ? "" : ` (${own})`}`
-    const inside = leavesOf(call, `${label} > `)
-    return inside.length > 0 ? inside : [{ label, call }]
+    const label = `${prefix}${call.tool}${relativePath === call.tool || /^\d*$/.test(relativePath) ? "" : ` (${relativePath})`}`
+    const innerLeaves = leavesOf(call, `${label} > `)
+    return innerLeaves.length > 0 ? innerLeaves : [{ label, call }]
   })
 
-/** Only a composite tool reports its calls. The error of another handler shows those of its last fan-out. Anybody can forge such an error. */
+/**
+ * Reads inner calls from the error of a handler. Only a composite tool reports its calls, but the `FanoutError` of
+ * another handler shows those of its last fan-out. Anybody can forge such an error, so we check its shape, and take the
+ * effects from the outer call.
+ */
 const callsInError = ({ effects, error }: CallReport): ReadonlyArray<InnerCallReport> => {
   const { report } = Object(error && fanoutErrorIn(error)) as { readonly report?: unknown }
   if (!isRecord(report) || !Array.isArray(report["calls"])) return []
-  const latest = new Map(effects.map((effect) => [effect.key, effect]))
+  const outerEffectsByKey = new Map(effects.map((effect) => [effect.key, effect]))
   return report["calls"].filter(isRecord).flatMap((call) => {
     const { contract, effects, outcome } = call
-    const [id, tool, _tag] = [text(call, "id"), text(call, "tool"), text(outcome, "_tag")]
+    const id = text(call, "id")
+    const tool = text(call, "tool")
+    const _tag = text(outcome, "_tag")
     if (!id || !tool || !_tag || !isRecord(contract) || !Array.isArray(effects)) return []
     const { error } = outcome as { readonly error?: unknown }
     const message = typeof error === "string" ? error : (text(error, "message") ?? text(error, "_tag"))
-    const known = effects.flatMap((effect): ReadonlyArray<EffectReport> => {
-      const now = latest.get(text(effect, "key") ?? "")
-      return now === undefined ? [] : [now]
+    const confirmedEffects = effects.flatMap((effect): ReadonlyArray<EffectReport> => {
+      const outerEffect = outerEffectsByKey.get(text(effect, "key") ?? "")
+      return outerEffect === undefined ? [] : [outerEffect]
     })
     const failure = message === undefined ? undefined : { _tag: "Error", message }
     const runId = text(report, "runId") ?? ""
-    return [{ ...call, id, tool, runId, outcome: _tag, error: failure, effects: known, calls: [] } as never]
+    return [{ ...call, id, tool, runId, outcome: _tag, error: failure, effects: confirmedEffects, calls: [] } as never]
   })
 }
 
@@ -60,33 +66,38 @@ export interface Line {
 const maxLines = 12
 
 /** Joins equal lines and all successful reads. If too many lines remain, those about writes come first, and a last one counts the rest. */
-export const summaryOf = (lines: ReadonlyArray<Line>, most: number = maxLines): ReadonlyArray<string> => {
-  const groups = new Map<string, Line & { times: number }>()
+export const summaryOf = (lines: ReadonlyArray<Line>, maxShown: number = maxLines): ReadonlyArray<string> => {
+  const groups = new Map<string, Line & { callCount: number }>()
   for (const line of lines) {
     const key = `${line.label}\n${line.text ?? ""}`
-    const group = groups.get(key) ?? { ...line, times: 0 }
+    const group = groups.get(key) ?? { ...line, callCount: 0 }
     groups.set(key, group)
-    group.times++
+    group.callCount++
   }
-  const all = [...groups.values()]
-  const nameOf = ({ label, times }: (typeof all)[number]) => (times === 1 ? label : `${label}, ${times} calls`)
-  const reads = all.filter(({ text }) => text === undefined).map(nameOf)
-  const others = all.filter(({ text }) => text !== undefined)
-  const shown = new Set(others.toSorted((a, b) => Number(b.isGrave) - Number(a.isGrave)).slice(0, most))
-  const rest = others.filter((group) => !shown.has(group))
-  const count = (some: typeof all) => some.reduce((sum, { times }) => sum + times, 0)
-  const grave = count(rest.filter(({ isGrave }) => isGrave))
+  const allGroups = [...groups.values()]
+  const labelWithCount = ({ label, callCount }: (typeof allGroups)[number]) =>
+    callCount === 1 ? label : `${label}, ${callCount} calls`
+  const readLabels = allGroups.filter(({ text }) => text === undefined).map(labelWithCount)
+  const groupsWithText = allGroups.filter(({ text }) => text !== undefined)
+  const shown = new Set(groupsWithText.toSorted((a, b) => Number(b.isGrave) - Number(a.isGrave)).slice(0, maxShown))
+  const omittedGroups = groupsWithText.filter((group) => !shown.has(group))
+  const countCalls = (subset: typeof allGroups) => subset.reduce((sum, { callCount }) => sum + callCount, 0)
+  const omittedWriteCount = countCalls(omittedGroups.filter(({ isGrave }) => isGrave))
   return [
-    ...(reads.length === 0
+    ...(readLabels.length === 0
       ? []
-      : [`only read: ${reads.slice(0, maxLines).join("; ")}${reads.length > maxLines ? "; …" : ""}`]),
-    ...others.flatMap((group) => (shown.has(group) ? [`${nameOf(group)}: ${group.text!}`] : [])),
-    ...(rest.length === 0 ? [] : [`${count(rest)} more calls, of which ${grave} changed something or may have`])
+      : [`only read: ${readLabels.slice(0, maxLines).join("; ")}${readLabels.length > maxLines ? "; …" : ""}`]),
+    ...groupsWithText.flatMap((group) => (shown.has(group) ? [`${labelWithCount(group)}: ${group.text!}`] : [])),
+    ...(omittedGroups.length === 0
+      ? []
+      : [`${countCalls(omittedGroups)} more calls, of which ${omittedWriteCount} changed something or may have`])
   ]
 }
 
-const maxQuote = 200
+const maxQuoteLength = 200
 
 /** Foreign text is quoted and kept on one line, so that it cannot pass for a line of ours. */
 export const quoted = (text: string | undefined): string =>
-  text === undefined ? "" : ` (${JSON.stringify(text.length <= maxQuote ? text : `${text.slice(0, maxQuote - 1)}…`)})`
+  text === undefined
+    ? ""
+    : ` (${JSON.stringify(text.length <= maxQuoteLength ? text : `${text.slice(0, maxQuoteLength - 1)}…`)})`

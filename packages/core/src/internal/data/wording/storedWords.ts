@@ -8,9 +8,9 @@
 import * as Context from "effect/Context"
 
 /** Picks one version of a phrase. Pass the same value twice if the releases agree. */
-export type Words = <A>(now: A, in05: A) => A
+export type Words = <A>(current: A, inRelease05: A) => A
 
-export const todaysWords: Words = (now) => now
+export const todaysWords: Words = (current) => current
 
 /** The words of the job that is running. */
 export const Words: Context.Reference<Words> = Context.Reference<Words>("@toolscope/core/Words", {

@@ -3,7 +3,7 @@
  *
  * - **One tick, as its owner.** A process that continues the job meanwhile either stores a tick first, or finds the job given up.
  * - **Read before open.** Opening a session takes it from the process that runs it.
- * - **The log says who has won.** A late run may take the session over after our tick was stored, and so fail our flush.
+ * - **The log says who has won.** Such a process may take the session over after our tick was stored, and so fail our flush.
  */
 import * as Effect from "effect/Effect"
 import type { Json } from "effect/Schema"

@@ -5,7 +5,7 @@
  * - **Equal layouts share.** Two copies of one version read each other's state. So keys are strings or registered symbols.
  * - **Other layouts are refused.** A fan-out, session or job never begins inside the state of another layout. Ignoring that state
  *   would lose its approvals, budgets and undos. `engine/steps/otherVersion.ts` finds it.
- * - **Older releases trip.** Releases up to 0.11 check no layout. Where they expect private state, they find `sealed`.
+ * - **Older releases trip.** Releases up to 0.11 check no layout. Where they expect private state, they find `throwsOnAccess`.
  */
 import * as Context from "effect/Context"
 import type * as Fiber from "effect/Fiber"

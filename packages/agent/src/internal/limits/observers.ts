@@ -4,8 +4,8 @@
  * - **An observer changes nothing.** It runs in a fiber of its own, outside all jobs. It gets no text, which could not be
  *   taken back, so retries and fallbacks stay on.
  */
-import { jobAround } from "@toolscope/core/internal/shared/aroundFiber"
-import { outsideProgram } from "@toolscope/core/internal/shared/enclosures"
+import { enclosingStoredJobId } from "@toolscope/core/internal/shared/aroundFiber"
+import { outsideJob } from "@toolscope/core/internal/shared/enclosures"
 import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import type * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
@@ -33,7 +33,7 @@ export const withObservers = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Sink | undefined> {
   const observers = yield* Observers
   if (observers.length === 0) return readers
-  const at = { agent, depth: yield* currentLevel, job: jobAround(yield* Effect.fiber) }
+  const at = { agent, depth: yield* currentLevel, job: enclosingStoredJobId(yield* Effect.fiber) }
   return (event) => {
     readers?.(event)
     if (event.path !== "/" || "delta" in event) return
@@ -57,7 +57,7 @@ export const observing = Effect.fnUntraced(function* <A, E, R>(
 ): Effect.fn.Return<A, E, R> {
   const events = yield* Queue.unbounded<Observed, Cause.Done>()
   const observer: Observer = (event, at) => void Queue.offerUnsafe(events, [event, { ...at, spent: spending.spent }])
-  const reader = outsideProgram(Stream.runForEach(Stream.fromQueue(events), (observed) => show(onEvent, observed)))
+  const reader = outsideJob(Stream.runForEach(Stream.fromQueue(events), (observed) => show(onEvent, observed)))
   const observed = Effect.updateService(effect, Observers, (outer) => [...outer, observer])
   // the reader ends last, so that it also shows the calls that end during an interruption
   const exit = yield* Effect.acquireUseRelease(

@@ -12,7 +12,7 @@ import type { JobRecord, Tick } from "../log/encode.ts"
 import { checkFormat } from "../log/format.ts"
 import { givenUpIn } from "../log/inbox/givenUp.ts"
 import { glanceOf } from "../log/glance.ts"
-import { hasBookmark, readAtBookmark, Reading } from "./replay/bookmarks.ts"
+import { hasBookmark, readAtBookmark, LogSnapshot } from "./replay/bookmarks.ts"
 
 /** Whether this is an id or an owner. An owner that is empty or null must not pass for no owner. */
 export const isName = (u: unknown): boolean => typeof u === "string" && u !== ""
@@ -28,7 +28,7 @@ const mayHaveLostOwner = ({ isUnowned, job, user }: Tick): boolean => (job ?? is
 export const checkOwner = (
   id: string,
   job: JobRecord | undefined,
-  { ticks: [first] }: Reading
+  { ticks: [first] }: LogSnapshot
 ): Effect.Effect<void, Diverged> => {
   if (job === undefined || first === undefined || first.job?.owner === job.owner) return Effect.void
   if (job.isPlain === true && mayHaveLostOwner(first)) return Effect.void
@@ -48,7 +48,7 @@ export class GivenUp extends Diverged {
   }
 }
 
-export const refuseIfGivenUp = (id: string, { ticks }: Reading): Effect.Effect<void, Diverged> => {
+export const refuseIfGivenUp = (id: string, { ticks }: LogSnapshot): Effect.Effect<void, Diverged> => {
   const entry = givenUpIn(ticks)
   if (entry === undefined) return Effect.void
   return Effect.fail(
@@ -57,17 +57,17 @@ export const refuseIfGivenUp = (id: string, { ticks }: Reading): Effect.Effect<v
 }
 
 /** See "Read before open". Returns the reading if the job's mailbox is known to be empty. */
-export const refuseStranger = (
+export const refuseOtherOwner = (
   log: Log,
   id: string,
   job: JobRecord
-): Effect.Effect<Reading | undefined, Diverged | LogError> =>
+): Effect.Effect<LogSnapshot | undefined, Diverged | LogError> =>
   Effect.suspend(() => {
     const glance = hasBookmark(log, id) ? undefined : glanceOf(log)
     if (glance === undefined)
       return Effect.flatMap(readAtBookmark(log, id), (reading) => Effect.as(checkOwner(id, job, reading), undefined))
     return Effect.flatMap(glance(id), ({ hasMail, ticks }) => {
-      const reading = new Reading(log, id, ticks)
+      const reading = new LogSnapshot(log, id, ticks)
       const checked = Effect.andThen(checkFormat(id, ticks), checkOwner(id, job, reading))
       return Effect.as(checked, hasMail ? undefined : reading)
     })

@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import { type Log, memory } from "../../Log.ts"
 import { errorsIn } from "../data/causes.ts"
-import { transient } from "../engine/job/transactions.ts"
+import { transientLogs } from "../engine/job/transactions.ts"
 import { transactionsIn } from "../log/transactions.ts"
 import { namesOutage } from "./outage.ts"
 import { statusIn } from "./read/readLog.ts"
@@ -27,7 +27,7 @@ export const withTransientLog = <A, E, R>(
 ): Effect.Effect<A, E, R> =>
   Effect.withFiber((fiber) => {
     const log = take(id, fiber.getRef(Schedule.CurrentMetadata).input) ?? memory()
-    transient.add(log)
+    transientLogs.add(log)
     // a rollback may remove the writes that this log has
     if (transactionsIn(fiber.context).length > 0) return run(log)
     return Effect.onError(run(log), (cause) => {

@@ -10,14 +10,14 @@ import { type InTurn, type OverlappingTurn, turnKey } from "../engine/agents/sta
 import type { Caller } from "../engine/state/liveRun.ts"
 
 // the watcher that remembers the conversation's writes, and the response that has made the calls: `engine/duplicates/`
-export { Watcher as Guard, type Guarded, guardKey, responseKey } from "../duplicates/watcher.ts"
+export { Watcher, type Guarded, guardKey, responseKey } from "../duplicates/watcher.ts"
 export type { Response as ModelResponse } from "../duplicates/looks.ts"
 
 // the calls of earlier turns that may still act: `engine/async/`
 export { type InTurn, OverlappingTurn, turnKey, type Unread } from "../engine/agents/state/turn.ts"
 
 /** For a turn of the application's own loop: its reads run beside this work, and its writes are refused. */
-export const startingBeside = (beside: ReadonlyArray<LeftBehind>, overlap?: OverlappingTurn): InTurn =>
+export const optionsBesideLeftBehind = (beside: ReadonlyArray<LeftBehind>, overlap?: OverlappingTurn): InTurn =>
   beside.length === 0 && overlap === undefined ? {} : { [turnKey]: { beside, isSingle: () => false, overlap } }
 
 // the reads that began while the model was still writing: `engine/agents/`

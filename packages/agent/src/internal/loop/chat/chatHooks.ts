@@ -2,7 +2,7 @@
  * The ties between an agent and the `Chat` service that runs it. Other agents, including those in its tools, have none.
  */
 import type { Excerpt, Report, Tool } from "@toolscope/core"
-import type { Guard } from "@toolscope/core/internal/shared/turnOptions"
+import type { Watcher } from "@toolscope/core/internal/shared/turnOptions"
 import type * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
 import type * as Schema from "effect/Schema"
@@ -32,7 +32,7 @@ export interface ChatHooks {
   /** The last turn in which a call has asked a person. Its answer gets that far, even if a deploy has lowered `maxTurns`. */
   readonly askedTurn: number
   /** The service makes the watcher itself, because its background calls have sessions of their own. */
-  readonly watcher: Guard
+  readonly watcher: Watcher
   /** Runs before the log stores an answer as finished, because a replay skips the events of such an answer. */
   readonly beforeFinished: Effect.Effect<void>
   /** Waits until the log has the answer, before the application hears of its end. */

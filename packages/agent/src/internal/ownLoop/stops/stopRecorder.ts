@@ -7,8 +7,8 @@
  * - **A blind stop counts once.** The next generation with tools decides which approvals it has cut off, and stores that.
  */
 import { Log } from "@toolscope/core"
-import { ownerOf, programAround } from "@toolscope/core/internal/shared/aroundFiber"
-import type { Guard } from "@toolscope/core/internal/shared/turnOptions"
+import { enclosingScopeCallOrJob, enclosingJob } from "@toolscope/core/internal/shared/aroundFiber"
+import type { Watcher } from "@toolscope/core/internal/shared/turnOptions"
 import { Harness, perProcess } from "@toolscope/core/internal/shared/sweep"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -48,7 +48,7 @@ const maxMemoWaitMillis = 15_000
 
 export class StopRecorder {
   private readonly answer: Reply
-  private readonly memos = new Map<Guard, Memos>()
+  private readonly memos = new Map<Watcher, Memos>()
   private hasSeenHistory = false
 
   constructor(answer: Reply) {
@@ -86,7 +86,7 @@ export class StopRecorder {
 
   /** A job replays its turns, so its model must read the same again. A call or an atomic scope may undo its writes after the stop. */
   private findMemos(fiber: Fiber.Fiber<unknown, unknown>): Memos | undefined {
-    const isOwned = (programAround(fiber) ?? ownerOf(fiber)) !== undefined
+    const isOwned = (enclosingJob(fiber) ?? enclosingScopeCallOrJob(fiber)) !== undefined
     const guard = isOwned ? undefined : this.answer.findWatcher(fiber)
     if (guard === undefined) return undefined
     const log = Context.getOrUndefined(fiber.context, Log.Current)

@@ -2,7 +2,7 @@
  * Shows each `Asked` event with the warning that its question has now, because the inbox may have closed the doubt behind it.
  * The stored event never changes. This module owns a cache of the events whose questions are closed, and so final.
  */
-import { mayWarn, revised, type Revision, tryRevisions } from "@toolscope/core/internal/shared/inbox"
+import { mayWarn, applyRevision, type Revision, tryRevisions } from "@toolscope/core/internal/shared/inbox"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import type { Store } from "../../options/host.ts"
@@ -38,7 +38,7 @@ export const withCurrentWarnings = <Events extends ReadonlyArray<ChatEvent>>(
   return Effect.map(reading, (revisions) => {
     const current = (event: Asked): Asked => {
       const revision = revisions.get(event.question)
-      const shown = revised(event, revision)
+      const shown = applyRevision(event, revision)
       if (revision?.isFinal === true) finals.set(event, shown)
       return shown
     }

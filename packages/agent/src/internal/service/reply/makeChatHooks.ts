@@ -3,7 +3,7 @@
  */
 import { Session, type Tool } from "@toolscope/core"
 import { Principal } from "@toolscope/core/internal/shared/authorize"
-import type { Guard } from "@toolscope/core/internal/shared/turnOptions"
+import type { Watcher } from "@toolscope/core/internal/shared/turnOptions"
 import type * as Log from "@toolscope/core/Log"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -29,7 +29,7 @@ interface Around {
   readonly user: User
   readonly requests: Requests
   readonly writer: Writer
-  readonly guard: Guard
+  readonly guard: Watcher
   readonly control: ReadonlyArray<Log.Mail>
   readonly direct: (tool: Tool.Any) => Tool.Any
 }

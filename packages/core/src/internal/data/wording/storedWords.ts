@@ -2,7 +2,7 @@
  * The words in which a model reads a result. A job may pass them to a stored call, so they are a stored format.
  *
  * 0.6 reworded some results of 0.5, and no log says which of the two has written it. So each such phrase keeps both
- * versions, and `job/replay/replays.ts` finds out which one a session needs. Add no phrase here: a new rewording gets a
+ * versions, and `job/replay/divergenceRetries.ts` finds out which one a session needs. Add no phrase here: a new rewording gets a
  * version (see `rulesVersion.ts` of the agent).
  */
 import * as Context from "effect/Context"

@@ -16,7 +16,7 @@ export interface StableAttempt {
 }
 
 /** Passes each member on to the private state of the attempt. */
-export class AttemptView<Caller extends Running & { readonly own: StableAttempt }> implements Running {
+export class AttemptView<Caller extends Running & { readonly callingAttempt: StableAttempt }> implements Running {
   readonly [callerKey]: Caller
 
   constructor(caller: Caller) {
@@ -28,7 +28,7 @@ export class AttemptView<Caller extends Running & { readonly own: StableAttempt 
     return sealed
   }
   get own(): StableAttempt {
-    return this[callerKey].own
+    return this[callerKey].callingAttempt
   }
 
   get runId(): Running["runId"] {

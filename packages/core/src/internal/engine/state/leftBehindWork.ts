@@ -1,4 +1,4 @@
-import type { Undoing } from "../undo/state/undoing.ts"
+import type { Undoing } from "../undo/state/runUndos.ts"
 import type { Attempt } from "./attempt.ts"
 
 /** Work that was left behind and still runs. Each member leaves its set when its fiber ends. */

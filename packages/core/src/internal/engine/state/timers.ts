@@ -196,7 +196,7 @@ const before = (a: Entry, b: Entry): boolean => a.due < b.due || (a.due === b.du
 /**
  * Returns the result if it comes in time. Otherwise interrupts the Effect, and does not wait for its end: it may be uninterruptible, or hang.
  */
-export const bounded = <A, E>(self: Effect.Effect<A, E>, millis: number): Effect.Effect<Option.Option<A>, E> =>
+export const timeoutDetached = <A, E>(self: Effect.Effect<A, E>, millis: number): Effect.Effect<Option.Option<A>, E> =>
   Effect.flatMap(Effect.forkDetach(self, { startImmediately: true }), (fiber) =>
     Effect.flatMap(Effect.timeoutOption(Fiber.await(fiber), millis), (exit) => {
       if (Option.isSome(exit)) return Effect.map(exit.value, Option.some)

@@ -8,12 +8,12 @@ import { runOptionNames } from "../../plan/optionNames.ts"
 import { type Permits, permitsOf } from "../../plan/permits.ts"
 import { toolsInside } from "../../tool/composite.ts"
 import { roleOf } from "../../tool/roles.ts"
-import { atomicOf, checkUndoable } from "../undo/atomic.ts"
+import { enclosingAtomicScope, checkUndoable } from "../undo/atomic.ts"
 import { checkFinal } from "../undo/final.ts"
-import { checkListed, compositeOf, givenUp, withInheritedLimits } from "../children/composite.ts"
+import { checkCompositeListsTools, compositeOf, abandonedPlans, withInheritedLimits } from "../children/composite.ts"
 import { withListedLimits } from "../children/listedLimits.ts"
 import type { Caller } from "../state/liveRun.ts"
-import { type Request, RunContext } from "../state/runContext.ts"
+import { type RunRequest, RunContext } from "../state/runContext.ts"
 import { checkOwnFields } from "../questions/ownFields.ts"
 import { checkClaims } from "../duplicates/once/claimant.ts"
 import { wholeWatcher } from "../../duplicates/watcher.ts"
@@ -26,17 +26,17 @@ export interface CheckedPlan {
   readonly permits: Permits | undefined
   /** The attempt of the composite tool whose own code runs this plan. */
   readonly composite: Caller | undefined
-  readonly atomicScope: ReturnType<typeof atomicOf>
+  readonly atomicScope: ReturnType<typeof enclosingAtomicScope>
 }
 
 /** Compiles the plan and reads its options. Returns `undefined` if `faults` has any fault afterwards. */
-export const checkPlan = (plan: Node, request: Request, faults: Faults): CheckedPlan | undefined => {
+export const checkPlan = (plan: Node, request: RunRequest, faults: Faults): CheckedPlan | undefined => {
   const { caller, fiber, options, placement } = request
   const composite = compositeOf(caller)
   // under an inherited `drain` of 0, a pause could be left behind, and no journal would show why
   const limits = limitsOf(placement?.pause === undefined ? withInheritedLimits(options, composite) : options, faults)
   const compiled = compileInside(composite, plan, pathPrefixOf(request), faults)
-  const atomicScope = atomicOf(fiber)
+  const atomicScope = enclosingAtomicScope(fiber)
   const checkInScope = options.final === true ? checkFinal : checkUndoable
   if (compiled !== undefined) checkInScope(compiled, atomicScope, caller, faults)
   const permits = ownPermits(options, compiled, caller !== undefined, faults)
@@ -45,7 +45,7 @@ export const checkPlan = (plan: Node, request: Request, faults: Faults): Checked
 }
 
 /** The paths of a child run's calls begin with the path of their caller. */
-const pathPrefixOf = ({ caller, placement }: Request): string =>
+const pathPrefixOf = ({ caller, placement }: RunRequest): string =>
   placement !== undefined || caller === undefined || caller.call === "/" ? "" : caller.call
 
 /** Inside a composite tool, a plan may call only the tools that it lists, under the limits of that list. */
@@ -56,9 +56,9 @@ const compileInside = (
   faults: Faults
 ): Compiled | undefined => {
   const compiled = compile(plan, faults, prefix)
-  if (compiled === undefined || composite === undefined || givenUp.has(plan)) return compiled
-  checkListed(compiled, composite, faults)
-  const limited = withListedLimits(compiled, composite.own.spec.tool.tools!)
+  if (compiled === undefined || composite === undefined || abandonedPlans.has(plan)) return compiled
+  checkCompositeListsTools(compiled, composite, faults)
+  const limited = withListedLimits(compiled, composite.callingAttempt.spec.tool.tools!)
   return limited === undefined ? compiled : compile(limited, faults, prefix)
 }
 
@@ -89,7 +89,7 @@ const ownPermits = (
 }
 
 /** Checks where a new run is requested, and the names of its options. A stored run replays even if these are wrong. */
-export const checkNewRequest = (request: Request, compiled: Compiled, faults: Faults): PlanError["faults"] => {
+export const checkNewRequest = (request: RunRequest, compiled: Compiled, faults: Faults): PlanError["faults"] => {
   const { options, placement } = request
   const inTransaction = transactionFault(request, compiled)
   if (inTransaction !== undefined) return [{ pointer: "/plan", _tag: "Misplaced", message: inTransaction }]
@@ -102,7 +102,7 @@ export const checkNewRequest = (request: Request, compiled: Compiled, faults: Fa
 
 /** Checks the calls of a new run against the approvals and the log that it will have. */
 export const checkNewCalls = (
-  { engine }: Request,
+  { engine }: RunRequest,
   compiled: Compiled,
   opening: Opening,
   context: RunContext,

@@ -12,33 +12,34 @@ import { Recorder } from "../../report/recorder.ts"
 import { Run } from "../../run/runState.ts"
 import { Telemetry } from "../../telemetry/spans.ts"
 import { isNote } from "../../tool/roles.ts"
-import { assign } from "../undo/atomic.ts"
-import { placeAfterStop, placeOf, placeOfChild } from "../calls/runIdentity.ts"
+import { assignToAtomicScope } from "../undo/atomic.ts"
+import { identifyRunAfterStop, identifyRun, placeOfChild } from "../calls/runIdentity.ts"
 import { type Caller, type Engine, LiveRun } from "../state/liveRun.ts"
-import { type Request, RunContext } from "../state/runContext.ts"
-import { noteTurn, sharePool } from "../async/neighbours.ts"
-import { recallWrites, watchCalls } from "../duplicates/watching.ts"
+import { type RunRequest, RunContext } from "../state/runContext.ts"
+import { registerOverlappingTurn, poolsOfOverlappingTurns } from "../async/neighbours.ts"
+import { loadStoredWrites, watchCalls } from "../duplicates/watching.ts"
 import { turnKey } from "../agents/state/turn.ts"
 import { warnOfLostRelease } from "./warnings.ts"
 import type { CheckedPlan } from "./checkPlan.ts"
 
 /** A child run starts nothing if its handler has ended or is stopping. */
-export const startsNothingIn = ({ live, own }: Caller): boolean => own.isDone || live.stoppingIn(own) !== undefined
+export const isCallerEndedOrStopping = ({ live, callingAttempt }: Caller): boolean =>
+  callingAttempt.acceptsNoChildRuns || live.stopReasonFor(callingAttempt) !== undefined
 
 /** Gives the run its id and its place in the log. */
-export const identify = (request: Request, compiled: Compiled, startsNothing: boolean): Identity => {
-  if (!startsNothing || request.placement !== undefined) return placeOf(request, compiled)
+export const identify = (request: RunRequest, compiled: Compiled, startsNothing: boolean): Identity => {
+  if (!startsNothing || request.placement !== undefined) return identifyRun(request, compiled)
   warnOfLostRelease(request.caller!, compiled)
-  return placeAfterStop(request, compiled)
+  return identifyRunAfterStop(request, compiled)
 }
 
 /** The opening of this run, if an earlier process has stored it. */
-export const findStoredOpening = ({ engine }: Request, { place }: Identity): Opening | undefined =>
-  engine.job?.past.openingOf(place)?.opening
+export const findStoredOpening = ({ engine }: RunRequest, { place }: Identity): Opening | undefined =>
+  engine.job?.history.openingOf(place)?.opening
 
 /** Makes the context of a run, and tells its watcher of the writes that the log knows. */
 export const makeContext = (
-  request: Request,
+  request: RunRequest,
   identity: Identity,
   checked: CheckedPlan,
   stored: Opening | undefined
@@ -48,7 +49,7 @@ export const makeContext = (
   const limits =
     stored === undefined ? checked.limits : { ...checked.limits, budget: stored.budget && new Map(stored.budget) }
   const { concurrency } = stored ?? limits
-  const poolsOfTurns = sharePool(request.options[turnKey]?.overlap, identity.place, concurrency)
+  const poolsOfTurns = poolsOfOverlappingTurns(request.options[turnKey]?.overlap, identity.place, concurrency)
   const pools = poolsOf(
     [...(composite?.live.context.pools ?? []), ...poolsOfTurns],
     identity.place,
@@ -61,12 +62,18 @@ export const makeContext = (
     permits,
     budgetSince: stored?.budgetSince
   })
-  recallWrites(context, compiled, request)
+  loadStoredWrites(context, compiled, request)
   return context
 }
 
 /** Makes the run with its spans and its recorder, which writes the journal. */
-export const makeLiveRun = (request: Request, plan: Node, run: Run, context: RunContext, isNew: boolean): LiveRun => {
+export const makeLiveRun = (
+  request: RunRequest,
+  plan: Node,
+  run: Run,
+  context: RunContext,
+  isNew: boolean
+): LiveRun => {
   const { caller, engine, fiber } = request
   const tracer = tracerOf(fiber)
   const telemetry = tracer && new Telemetry(fiber, run, engine.clock, tracer, context)
@@ -78,7 +85,7 @@ export const makeLiveRun = (request: Request, plan: Node, run: Run, context: Run
       epoch: context.epoch,
       now: () => engine.clock.currentTimeMillisUnsafe(),
       inside: caller?.live.context.id === context.id ? caller : undefined,
-      isAsleep: (call) => live.asleep.has(call)
+      isAsleep: (call) => live.suspendedCalls.has(call)
     },
     run
   )
@@ -102,42 +109,43 @@ const storedIn = ({ job }: Engine): Effect.Effect<void, unknown> => {
 
 /** Reserves the budget for the calls without which the plan cannot succeed. Returns what is missing. */
 export const reserveBudget = (
-  { engine, member, run }: LiveRun,
+  { engine, admission, run }: LiveRun,
   isNew: boolean,
   startsNothing: boolean
 ): PlanError["faults"] => {
   // recovery reserves what a stored run still needs
-  if (!isNew) member?.close()
-  return isNew && !startsNothing ? (member?.reserveEssential(run.compiled, engine.age()) ?? []) : []
+  if (!isNew) admission?.close()
+  return isNew && !startsNothing ? (admission?.reserveEssential(run.compiled, engine.age()) ?? []) : []
 }
 
 /** Enters the run in its atomic scope, among the turns of its agent, and at its watcher. */
 export const registerRun = (live: LiveRun, { atomicScope }: CheckedPlan): void => {
-  assign(live, atomicScope)
-  noteTurn(live)
+  assignToAtomicScope(live, atomicScope)
+  registerOverlappingTurn(live)
   if ((live.context.watch ?? live.engine.job) !== undefined) watchCalls(live)
 }
 
 /** Ends a job whose replay accepts a plan that its first run refused, or the other way round. */
 export const compareWithFirstRun = (
-  { caller, engine, placement }: Request,
+  { caller, engine, placement }: RunRequest,
   opened: Exit.Exit<LiveRun, PlanError>
 ): void => {
   const { job } = engine
   if (job === undefined) return
-  const place = placement?.place ?? (caller === undefined || startsNothingIn(caller) ? undefined : placeOfChild(caller))
+  const place =
+    placement?.place ?? (caller === undefined || isCallerEndedOrStopping(caller) ? undefined : placeOfChild(caller))
   if (place === undefined) return
   // a replay must refuse the same plans as the first run, or both a plan and the job's fallback could run
-  const isStored = job.past.of(place) !== undefined
+  const isStored = job.history.recordsOf(place) !== undefined
   if (Exit.isFailure(opened)) {
-    if (isStored) divergeFor(engine, place, opened.cause)
-    else if (placement !== undefined) job.replay.jobOrder.takenWithoutRun(place)
-  } else if (!isStored && placement !== undefined && job.replay.jobOrder.markOf(place) !== undefined)
+    if (isStored) failReplayForInvalidPlan(engine, place, opened.cause)
+    else if (placement !== undefined) job.replay.jobOrder.recordPlaceWithoutRun(place)
+  } else if (!isStored && placement !== undefined && job.replay.jobOrder.findPlaceWithoutRun(place) !== undefined)
     job.replay.failAsDiverged(place, "its plan was refused before")
 }
 
 /** Ends the job because the plan of a stored run has become invalid. */
-export const divergeFor = ({ job }: Engine, place: string, cause: Cause.Cause<PlanError>): void => {
+export const failReplayForInvalidPlan = ({ job }: Engine, place: string, cause: Cause.Cause<PlanError>): void => {
   const [fault] = (Cause.squash(cause) as PlanError).faults
   job!.replay.failAsDiverged(place, `its plan now has a fault: ${fault!.message}`)
 }

@@ -9,22 +9,27 @@ import type { Compiled, Identity, Opening } from "../../plan/node.ts"
 import { approvalOf } from "../../run/approvalRule.ts"
 import { linesOf } from "../../run/lines.ts"
 import { topicOf } from "../../tool/roles.ts"
-import { atomicOf } from "../undo/atomic.ts"
-import { listEarlier } from "../undo/final.ts"
+import { enclosingAtomicScope } from "../undo/atomic.ts"
+import { listWritesBeforeFinalCall } from "../undo/final.ts"
 import { compositeOf } from "../children/composite.ts"
-import { reachOf } from "../inbox/lateWork.ts"
-import { type Request, RunContext } from "../state/runContext.ts"
+import { judgeLateWorkSupport } from "../inbox/lateWork.ts"
+import { type RunRequest, RunContext } from "../state/runContext.ts"
 import { renewedKeys } from "../children/renewedKeys.ts"
 import { orderingServer } from "../agents/state/turn.ts"
 
-export const openingOf = (identity: Identity, compiled: Compiled, context: RunContext, request: Request): Opening => {
+export const openingOf = (
+  identity: Identity,
+  compiled: Compiled,
+  context: RunContext,
+  request: RunRequest
+): Opening => {
   const { caller, engine } = request
   const { id, keys, place, questionIds } = identity
-  const { epoch, isLimited: isShared, limits, ownAccount, top } = context
+  const { epoch, isLimited: isShared, limits, ownAccount, outermostPlace } = context
   const { budget, concurrency, drain, timeout, undo } = limits
   const renewed = caller && renewedKeys(caller, identity, compiled)
   const approvals = approvalsOf(compiled, context)
-  const names = { id, place, keys, questionIds, top, epoch }
+  const names = { id, place, keys, questionIds, top: outermostPlace, epoch }
   const settings = { rules: currentRules, drain, undo, timeout, concurrency, approvals, isShared }
   const startOrder = startOrderOf(compiled, context, approvals)
   const surroundings = surroundingsOf(compiled, context, request)
@@ -73,17 +78,17 @@ const startOrderOf = (
 const surroundingsOf = (
   compiled: Compiled,
   context: RunContext,
-  request: Request
+  request: RunRequest
 ): Pick<Opening, "session" | "pause" | "isStep" | "isAtomic" | "final" | "reach" | "topic"> => {
   const { caller, engine, fiber, options, placement } = request
   const loneCall = compiled.callAt(0)
   const isStep = compositeOf(caller) && loneCall?.node.options.isStep
-  const scope = atomicOf(fiber)
-  const final = options.final === true ? scope && listEarlier(scope) : undefined
+  const scope = enclosingAtomicScope(fiber)
+  const final = options.final === true ? scope && listWritesBeforeFinalCall(scope) : undefined
   const isInCallOrJob = caller !== undefined || engine.job !== undefined
   // the log omits the field unless it is true
   const isAtomic = isInCallOrJob && scope !== undefined ? (true as const) : undefined
-  const reach = reachOf(request, compiled, context.services)
+  const reach = judgeLateWorkSupport(request, compiled, context.services)
   const { pause, session } = placement ?? {}
   const topic = loneCall && topicOf(loneCall.tool)
   return defined({ session, pause, isStep, isAtomic, final, reach, topic })

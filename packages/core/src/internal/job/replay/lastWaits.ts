@@ -45,7 +45,7 @@ export class LastWaits {
   }
 
   /** The job's code has asked for the time. A log line does not count, because it decides nothing. */
-  timed(): void {
+  markClockRead(): void {
     this.timedAt ??= this.waits.at(-1)?.to
   }
 

@@ -10,7 +10,7 @@
  */
 
 /** The ending of a mark among the turns, for which no replay waits. No run id can end in this, because places escape its `~`. */
-export const markEnding = "~invalid"
+export const markSuffix = "~invalid"
 
 const version = "~note1"
 
@@ -24,16 +24,16 @@ export type Note = {
   | { readonly is: "Unavailable"; readonly message: string }
 )
 
-const markOf = (note: Note): string => version + JSON.stringify(note) + markEnding
+const markOf = (note: Note): string => version + JSON.stringify(note) + markSuffix
 
-export class Notes {
+export class NestedJobNotes {
   private readonly stored = new Map<string, Note>()
   private pending: Array<Note> = []
 
   constructor(marks: Iterable<string>) {
     for (const mark of marks) {
-      if (!mark.startsWith(`${version}{`) || !mark.endsWith(`}${markEnding}`)) continue
-      const note = JSON.parse(mark.slice(version.length, -markEnding.length)) as Note
+      if (!mark.startsWith(`${version}{`) || !mark.endsWith(`}${markSuffix}`)) continue
+      const note = JSON.parse(mark.slice(version.length, -markSuffix.length)) as Note
       this.stored.set(note.place, note)
     }
   }

@@ -19,7 +19,7 @@ export interface Divergence {
 type Wording =
   { readonly _tag: "today"; readonly differsFrom05: boolean } | { readonly _tag: "0.5"; readonly first: Divergence }
 
-export class Replays {
+export class DivergenceRetries {
   readonly outdated: Outdated = new Outdated()
   private wording: Wording = { _tag: "today", differsFrom05: false }
   private readonly around: Words
@@ -44,7 +44,7 @@ export class Replays {
   }
 
   /** Prepares the next replay, or returns the error with which the job ends. */
-  after(divergence: Divergence): Diverged | "again" {
+  retryOrFail(divergence: Divergence): Diverged | "again" {
     if (divergence.mayBeWords) {
       this.wording = { _tag: "0.5", first: divergence }
       return "again"

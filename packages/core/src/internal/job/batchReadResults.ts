@@ -3,11 +3,11 @@
  */
 import * as Effect from "effect/Effect"
 import type { LogError } from "../../Log.ts"
-import { jobOf } from "../engine/calls/runIdentity.ts"
+import { currentJobOf } from "../engine/calls/runIdentity.ts"
 
 /** Run this first in a job. Returns its flush, which must come before anybody outside the job learns such a result ("Stored first"). */
-export const storeWithNext: Effect.Effect<Effect.Effect<void, LogError>> = Effect.withFiber((fiber) => {
-  const job = jobOf(fiber)!.engine.job!
+export const batchReadResults: Effect.Effect<Effect.Effect<void, LogError>> = Effect.withFiber((fiber) => {
+  const job = currentJobOf(fiber)!.engine.job!
   job.store.batchesReadResults = true
   return Effect.succeed(job.store.flush)
 })

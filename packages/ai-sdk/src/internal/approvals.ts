@@ -4,7 +4,7 @@
 import { jsonOf } from "@toolscope/adapter/internal/shared/portable"
 import type { ModelMessage, ToolApprovalRequest, ToolCallPart } from "ai"
 import * as Equal from "effect/Equal"
-import type { Result } from "./arrival.ts"
+import type { CallResult } from "./arrival.ts"
 import type { ApprovalResponse } from "./types.ts"
 
 export interface Approval {
@@ -16,83 +16,90 @@ export interface Approval {
 }
 
 /** The approvals in the last message whose calls have no result there, by the ids of the calls, in the order of the model. */
-export const approvalsIn = (messages: ReadonlyArray<ModelMessage>): ReadonlyMap<string, Approval> => {
+export const findApprovals = (messages: ReadonlyArray<ModelMessage>): ReadonlyMap<string, Approval> => {
   const approved = new Map<string, Approval>()
-  const last = messages.at(-1)
-  if (last?.role !== "tool") return approved
-  const calls = new Map<string, ToolApprovalRequest>()
-  const outdated = new Set<string>()
+  const lastMessage = messages.at(-1)
+  if (lastMessage?.role !== "tool") return approved
+  const requestsById = new Map<string, ToolApprovalRequest>()
+  const outdatedIds = new Set<string>()
   for (const { content, role } of messages) {
     if (role !== "assistant" || typeof content === "string") continue
     for (const part of content) {
-      if (part.type === "tool-approval-request") calls.set(part.approvalId, part)
+      if (part.type === "tool-approval-request") requestsById.set(part.approvalId, part)
       if (part.type === "tool-call")
-        for (const [approval, { toolCallId }] of calls) if (toolCallId === part.toolCallId) outdated.add(approval)
+        for (const [approvalId, { toolCallId }] of requestsById)
+          if (toolCallId === part.toolCallId) outdatedIds.add(approvalId)
     }
   }
-  const done = new Set(last.content.flatMap((part) => (part.type === "tool-result" ? [part.toolCallId] : [])))
-  for (const part of last.content) {
+  const finishedCallIds = new Set(
+    lastMessage.content.flatMap((part) => (part.type === "tool-result" ? [part.toolCallId] : []))
+  )
+  for (const part of lastMessage.content) {
     if (part.type !== "tool-approval-response" || !part.approved) continue
     const { approvalId: id } = part
-    const request = calls.get(id)
-    if (request !== undefined && !done.has(request.toolCallId) && !approved.has(request.toolCallId))
-      approved.set(request.toolCallId, { id, isOutdated: outdated.has(id), request, response: part })
+    const request = requestsById.get(id)
+    if (request !== undefined && !finishedCallIds.has(request.toolCallId) && !approved.has(request.toolCallId))
+      approved.set(request.toolCallId, { id, isOutdated: outdatedIds.has(id), request, response: part })
   }
-  const ranks = new Map([...calls.keys()].map((id, rank) => [id, rank]))
+  const ranks = new Map([...requestsById.keys()].map((id, rank) => [id, rank]))
   return new Map([...approved].sort(([, a], [, b]) => ranks.get(a.id)! - ranks.get(b.id)!))
 }
 
 /** The approvals that were used in this process, and the results of the newest ones. */
-const used = new Set<string>()
-const results = new Map<string, Promise<Result>>()
-const kept = 1_000
+const usedApprovalIds = new Set<string>()
+const resultsByApproval = new Map<string, Promise<CallResult>>()
+const maxRememberedResults = 1_000
 
-export const claimHere = (approval: string): boolean => {
-  if (used.has(approval)) return false
-  used.add(approval)
+/** The default of the option `claim`: grants each approval once in this process. */
+export const claimInProcess = (approvalId: string): boolean => {
+  if (usedApprovalIds.has(approvalId)) return false
+  usedApprovalIds.add(approvalId)
   return true
 }
 
 /** The call did not start, so its approval can still be used. */
-export const giveBack = (approval: string): void => {
-  used.delete(approval)
-  results.delete(approval)
+export const releaseClaim = (approvalId: string): void => {
+  usedApprovalIds.delete(approvalId)
+  resultsByApproval.delete(approvalId)
 }
 
 /** The approvals that this process claimed for a plan that could not start. The application's `claim` would not grant them again. */
-const held = new Set<string>()
+const retainedClaims = new Set<string>()
 
-export const hold = (approval: string): void => {
-  held.add(approval)
+export const retainClaim = (approvalId: string): void => {
+  retainedClaims.add(approvalId)
 }
 
-export const takeHeld = (approval: string): boolean => held.delete(approval)
+export const takeRetainedClaim = (approvalId: string): boolean => retainedClaims.delete(approvalId)
 
-export const remember = (approval: string, result: Promise<Result>): void => {
-  results.set(approval, result)
-  const [oldest] = results.keys()
-  if (results.size > kept && oldest !== undefined) results.delete(oldest)
+export const rememberResult = (approvalId: string, result: Promise<CallResult>): void => {
+  resultsByApproval.set(approvalId, result)
+  const [oldest] = resultsByApproval.keys()
+  if (resultsByApproval.size > maxRememberedResults && oldest !== undefined) resultsByApproval.delete(oldest)
 }
 
-export const remembered = (approval: string): Promise<Result> | undefined => results.get(approval)
+export const findEarlierResult = (approvalId: string): Promise<CallResult> | undefined =>
+  resultsByApproval.get(approvalId)
 
-export const deniedBefore = "this call was already refused, and the person has not written since"
+export const deniedBeforeMessage = "this call was already refused, and the person has not written since"
 
 /** Whether a person has denied an equal call since their last message. A call that they have approved beside it still runs. */
 export const wasDenied = (
   messages: ReadonlyArray<ModelMessage>,
   call: { readonly toolCallId: string; readonly toolName: string; readonly input: unknown }
 ): boolean => {
-  const since = messages.slice(messages.findLastIndex(({ role }) => role === "user") + 1)
-  const [calls, asked] = [new Map<string, ToolCallPart>(), new Map<string, ToolCallPart | undefined>()]
-  for (const { content } of since)
+  const messagesSinceUser = messages.slice(messages.findLastIndex(({ role }) => role === "user") + 1)
+  const callsById = new Map<string, ToolCallPart>()
+  const callsByApproval = new Map<string, ToolCallPart | undefined>()
+  for (const { content } of messagesSinceUser)
     for (const part of typeof content === "string" ? [] : content) {
-      if (part.type === "tool-call") calls.set(part.toolCallId, part)
+      if (part.type === "tool-call") callsById.set(part.toolCallId, part)
       if (part.type === "tool-approval-request" && part.isAutomatic !== true)
-        asked.set(part.approvalId, calls.get(part.toolCallId))
-      const denied = part.type === "tool-approval-response" && !part.approved ? asked.get(part.approvalId) : undefined
-      if (denied?.toolName === call.toolName && Equal.equals(jsonOf(denied.input), jsonOf(call.input)))
-        return !approvalsIn(messages).has(call.toolCallId)
+        callsByApproval.set(part.approvalId, callsById.get(part.toolCallId))
+      const deniedCall =
+        part.type === "tool-approval-response" && !part.approved ? callsByApproval.get(part.approvalId) : undefined
+      if (deniedCall?.toolName === call.toolName && Equal.equals(jsonOf(deniedCall.input), jsonOf(call.input)))
+        return !findApprovals(messages).has(call.toolCallId)
     }
   return false
 }

@@ -10,7 +10,7 @@ import type { Arrival } from "./arrival.ts"
 
 export class ApproveFirst {
   /** By turn: the ids of the calls that the model has made, and that the AI SDK has not started. */
-  private readonly absent = new WeakMap<object, Set<string>>()
+  private readonly unstartedByTurn = new WeakMap<object, Set<string>>()
   private readonly contracts: ReadonlyMap<string, Contract>
 
   constructor(contracts: ReadonlyMap<string, Contract>) {
@@ -18,42 +18,48 @@ export class ApproveFirst {
   }
 
   announce(messages: object, id: string): void {
-    this.absentIn(messages).add(id)
+    this.getUnstartedIds(messages).add(id)
   }
 
-  arrive({ id, options }: Arrival): void {
-    this.absentIn(options.messages).delete(id)
+  markStarted({ id, options }: Arrival): void {
+    this.getUnstartedIds(options.messages).delete(id)
   }
 
-  /** We cannot see the application's own `toolApproval`, so every call that is absent may be waiting for a person. */
-  refuseEarly(messages: object, arrivals: ReadonlyArray<Arrival>): void {
-    const [waiting] = this.absentIn(messages)
-    if (waiting === undefined) return
+  /**
+   * Refuses the writes of a turn if one of its calls has not started. We cannot see the application's own
+   * `toolApproval`, so every such call may be waiting for a person.
+   */
+  refuseEarlyWrites(messages: object, arrivals: ReadonlyArray<Arrival>): void {
+    const [waitingId] = this.getUnstartedIds(messages)
+    if (waitingId === undefined) return
     for (const arrival of arrivals)
       if (this.contracts.get(arrival.tool)?.effect !== "none")
-        arrival.refuse(`call ${waiting} needs an approval first: call this tool again once that call has its result`)
+        arrival.refuse(`call ${waitingId} needs an approval first: call this tool again once that call has its result`)
   }
 
-  private absentIn(messages: object): Set<string> {
-    let absent = this.absent.get(messages)
-    if (absent === undefined)
-      this.absent.set(messages, (absent = new Set(Array.isArray(messages) ? unanswered(messages) : [])))
-    return absent
+  private getUnstartedIds(messages: object): Set<string> {
+    let unstartedIds = this.unstartedByTurn.get(messages)
+    if (unstartedIds === undefined)
+      this.unstartedByTurn.set(
+        messages,
+        (unstartedIds = new Set(Array.isArray(messages) ? listAwaitingApproval(messages) : []))
+      )
+    return unstartedIds
   }
 }
 
-/** The calls of the model's last answer whose approvals have no response yet. */
-const unanswered = (messages: ReadonlyArray<ModelMessage>): ReadonlyArray<string> => {
-  const at = messages.findLastIndex(({ role }) => role !== "tool")
+/** The calls of the model's last response whose approvals have no response yet. */
+const listAwaitingApproval = (messages: ReadonlyArray<ModelMessage>): ReadonlyArray<string> => {
+  const responseIndex = messages.findLastIndex(({ role }) => role !== "tool")
   const parts = messages
-    .slice(Math.max(0, at))
+    .slice(Math.max(0, responseIndex))
     .flatMap(({ content }) => (typeof content === "string" ? [] : [...content]))
-  const calls = new Map<string, string>()
-  const done = new Set<string>()
+  const callIdByApproval = new Map<string, string>()
+  const finishedIds = new Set<string>()
   for (const part of parts) {
-    if (part.type === "tool-approval-request") calls.set(part.approvalId, part.toolCallId)
-    if (part.type === "tool-approval-response") calls.delete(part.approvalId)
-    if (part.type === "tool-result") done.add(part.toolCallId)
+    if (part.type === "tool-approval-request") callIdByApproval.set(part.approvalId, part.toolCallId)
+    if (part.type === "tool-approval-response") callIdByApproval.delete(part.approvalId)
+    if (part.type === "tool-result") finishedIds.add(part.toolCallId)
   }
-  return [...calls.values()].filter((id) => !done.has(id))
+  return [...callIdByApproval.values()].filter((id) => !finishedIds.has(id))
 }

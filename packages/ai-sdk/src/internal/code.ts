@@ -1,6 +1,8 @@
 /**
  * Code mode: the model gets one tool, `run_code`, whose programs call the application's tools. The AI SDK never sees those calls, so we check their
  * input and ask for their approvals ourselves.
+ *
+ * An inner tool is one that such a program calls. An `Arrival` is one call of it.
  */
 import { checkIdentity } from "@toolscope/adapter/internal/shared/portable"
 import type {
@@ -14,56 +16,54 @@ import type {
 import { approvalBy } from "@toolscope/promise/internal/shared/authorize"
 import { asSchema, type FlexibleSchema, jsonSchema, type ToolExecutionOptions } from "ai"
 import { Arrival } from "./arrival.ts"
-import { contractOf, type Definition, issuesOf, toTool } from "./execute.ts"
-import { limitOf } from "./expiry.ts"
+import { resolveContract, type ToolDefinition, listIssues, toRuntimeTool } from "./execute.ts"
+import { approvalExpiryMillis } from "./expiry.ts"
 import {
-  type Callable,
-  type Callables,
-  contextSchemaOf,
-  descriptionOf,
-  hidesValue,
+  type ProgramTool,
+  type ProgramTools,
+  combineContextSchemas,
+  describeRunCode,
+  mayHideValue,
   needsPreparing,
-  prepare,
-  valueOf
+  prepareExecute,
+  toProgramValue
 } from "./inProgram.ts"
-import { findOwnTool } from "./ownTools.ts"
-import type { Reading } from "./reading.ts"
-import type { Around } from "./scope.ts"
-import { isCovered } from "./toolApproval.ts"
+import { findNativeTool } from "./nativeTools.ts"
+import type { ResultPresenter } from "./resultPresenter.ts"
+import type { CallScope } from "./callScope.ts"
+import { isCoveredByToolApproval } from "./toolApproval.ts"
 import type { Options } from "./types.ts"
 
 export const runCodeName = "run_code"
 
-interface Conversation {
-  readonly around: Around
-  readonly reading: Reading
+interface ProgramHost {
+  readonly callScope: CallScope
+  readonly resultPresenter: ResultPresenter
   /** The options that the AI SDK passed to the programs that run now. They belong to one turn, so they share their messages and context. */
-  readonly outer: (call?: CallToAuthorize) => ToolExecutionOptions<any>
+  readonly findOuterOptions: (call?: CallToAuthorize) => ToolExecutionOptions<any>
   /** Makes the value of a call from that of its `execute`. Default: what the model would read. */
-  readonly toValue?: typeof valueOf
+  readonly toValue?: typeof toProgramValue
   /** Runs a `needsApproval`. */
-  readonly within?: <A>(run: () => A) => A
+  readonly runApprovalRule?: <A>(run: () => A) => A
 }
 
 export interface RunCode {
   /** The tool that plans call. */
   readonly tool: Tool
   /** The tool that the AI SDK sees, before it joins its turn. */
-  readonly definition: Definition & { readonly inputSchema: FlexibleSchema }
+  readonly definition: ToolDefinition & { readonly inputSchema: FlexibleSchema }
 }
 
-export const runCodeOf = async (
-  tools: Callables,
-  options: Options<any>,
-  conversation: Conversation
-): Promise<RunCode> => {
-  for (const [name, definition] of tools) await checkNames("toolscope()", name, options.contracts?.[name], definition)
-  const inner = await Promise.all(
+/** Makes `run_code`, whose programs may call these tools. */
+export const makeRunCode = async (tools: ProgramTools, options: Options<any>, host: ProgramHost): Promise<RunCode> => {
+  for (const [name, definition] of tools)
+    await checkIdentityNames("toolscope()", name, options.contracts?.[name], definition)
+  const innerTools = await Promise.all(
     tools.map(
-      async ([name, definition]) => findOwnTool(definition) ?? innerTool(name, definition, options, conversation)
+      async ([name, definition]) => findNativeTool(definition) ?? makeInnerTool(name, definition, options, host)
     )
   )
-  const tool = options.code!(inner)
+  const tool = options.code!(innerTools)
   if ((tool as Partial<Tool> | undefined)?.name !== runCodeName)
     throw new TypeError("toolscope(): code must return the tool run_code: pass codeTool of @toolscope/code/promise")
   const inputSchema = jsonSchema({
@@ -72,8 +72,8 @@ export const runCodeOf = async (
     required: ["code"],
     additionalProperties: false
   })
-  const description = descriptionOf(tool.description, tools)
-  const contextSchema = contextSchemaOf(tools)
+  const description = describeRunCode(tool.description, tools)
+  const contextSchema = combineContextSchemas(tools)
   // the turn runs `tool` itself, so nothing calls this `execute`
   return {
     tool,
@@ -82,59 +82,76 @@ export const runCodeOf = async (
 }
 
 /** A tool whose calls the AI SDK never sees. */
-export const innerTool = async (
+export const makeInnerTool = async (
   name: string,
-  definition: Callable,
+  definition: ProgramTool,
   options: Options<any>,
-  { around, outer, reading, toValue = valueOf, within = (run) => run() }: Conversation,
-  more: Pick<ToolOptions<string, StandardSchema>, "approver" | "toModelOutput" | "wholeInPrograms"> = {}
+  {
+    callScope,
+    findOuterOptions,
+    resultPresenter,
+    toValue = toProgramValue,
+    runApprovalRule = (run) => run()
+  }: ProgramHost,
+  extraOptions: Pick<ToolOptions<string, StandardSchema>, "approver" | "toModelOutput" | "wholeInPrograms"> = {}
 ): Promise<Tool> => {
   const { inputSchema, needsApproval = false } = definition
-  const outputSchema = hidesValue(definition) ? undefined : definition.outputSchema
-  const [input, output] = await Promise.all([jsonSchemaOf(inputSchema), jsonSchemaOf(outputSchema)])
-  const execute: Definition["execute"] = (given, options) =>
-    given instanceof Unchecked || needsPreparing(definition)
-      ? executePrepared(name, definition, given, options)
-      : definition.execute(given, options)
-  const rule = async (call: CallToAuthorize): Promise<Authorization> => {
-    const given = outer(call)
+  const outputSchema = mayHideValue(definition) ? undefined : definition.outputSchema
+  const [inputJsonSchema, outputJsonSchema] = await Promise.all([toJsonSchema(inputSchema), toJsonSchema(outputSchema)])
+  const execute: ToolDefinition["execute"] = (params, options) =>
+    params instanceof PendingInput || needsPreparing(definition)
+      ? executePrepared(name, definition, params, options)
+      : definition.execute(params, options)
+  const approvalRule = async (call: CallToAuthorize): Promise<Authorization> => {
+    const outerOptions = findOuterOptions(call)
     const { contextSchema } = definition
-    const asks = await within(async () => {
-      const checking: ReturnType<Check> =
-        contextSchema === undefined ? { value: given.context } : checkOf(contextSchema)(given.context)
-      const checked = "then" in checking ? await checking : checking
+    const mustAsk = await runApprovalRule(async () => {
+      const contextCheck: ReturnType<Validator> =
+        contextSchema === undefined
+          ? { value: outerOptions.context }
+          : makeValidator(contextSchema)(outerOptions.context)
+      const checked = "then" in contextCheck ? await contextCheck : contextCheck
       if (checked.issues !== undefined) throw new TypeError("its contextSchema refuses the context")
-      const ask = needsApproval as (...args: Array<unknown>) => unknown
-      return withDecoded(call.params, (input) => ask.call(definition, input, { ...given, context: checked.value }))
+      const needsApprovalFunction = needsApproval as (...args: Array<unknown>) => unknown
+      return withCheckedInput(call.params, (input) =>
+        needsApprovalFunction.call(definition, input, { ...outerOptions, context: checked.value })
+      )
     })
-    return asks ? "ask" : "allow"
+    return mustAsk ? "ask" : "allow"
   }
-  // a tool with a rule counts as a write, even if `toolApproval` replaces that rule
-  const isReplaced = isCovered(options.toolApproval, name)
+  // If `toolApproval` replaces the tool's own rule, keep a rule that never asks, because a tool with a rule counts as
+  // a write.
+  const isRuleReplaced = isCoveredByToolApproval(options.toolApproval, name)
   const approval =
-    typeof needsApproval === "function" && !isReplaced ? approvalBy(rule) : () => needsApproval === true && !isReplaced
-  const expires = limitOf(options, name)
-  return toTool(name, definition, {
-    contract: contractOf(options.contracts?.[name], false),
+    typeof needsApproval === "function" && !isRuleReplaced
+      ? approvalBy(approvalRule)
+      : () => needsApproval === true && !isRuleReplaced
+  const expiryMillis = approvalExpiryMillis(options, name)
+  return toRuntimeTool(name, definition, {
+    contract: resolveContract(options.contracts?.[name], false),
     settings: options.settings?.[name] ?? {},
-    around: around.run,
-    arrivalOf: (toolCallId, params) =>
-      new Arrival({ tool: name, input: params, execute, options: { ...outer(), toolCallId } }, undefined, reading),
+    runInCall: callScope.run,
+    findArrival: (toolCallId, params) =>
+      new Arrival(
+        { tool: name, input: params, execute, options: { ...findOuterOptions(), toolCallId } },
+        undefined,
+        resultPresenter
+      ),
     inProgram: {
-      output,
-      valueOf: (arrival, value) => toValue(definition, arrival, value),
+      outputJsonSchema,
+      toProgramValue: (arrival, value) => toValue(definition, arrival, value),
       checks: {
-        parameters: parametersOf(inputSchema, input),
+        parameters: toParametersSchema(inputSchema, inputJsonSchema),
         ...(needsApproval === false ? {} : { approval }),
-        ...more,
-        ...(expires === Infinity ? {} : { approvalExpires: expires })
+        ...extraOptions,
+        ...(expiryMillis === Infinity ? {} : { approvalExpires: expiryMillis })
       }
     }
   })
 }
 
-/** Some schemas have no JSON form. Their type is then `unknown`. */
-export const jsonSchemaOf = async (schema: FlexibleSchema | undefined): Promise<object> => {
+/** Returns `{}` for a schema that has no JSON form. A program then sees the type `unknown`. */
+export const toJsonSchema = async (schema: FlexibleSchema | undefined): Promise<object> => {
   try {
     return schema === undefined ? {} : await asSchema(schema).jsonSchema
   } catch {
@@ -143,30 +160,30 @@ export const jsonSchemaOf = async (schema: FlexibleSchema | undefined): Promise<
 }
 
 /** Throws if the `identity` of a contract names no parameter of its tool. */
-export const checkNames = async (
+export const checkIdentityNames = async (
   where: string,
   name: string,
   contract: unknown,
-  { inputSchema }: Pick<Callable, "inputSchema">
+  { inputSchema }: Pick<ProgramTool, "inputSchema">
 ): Promise<void> => {
   if (!("identity" in Object(contract))) return
-  const json = await jsonSchemaOf(inputSchema)
+  const json = await toJsonSchema(inputSchema)
   checkIdentity(where, name, contract, () => (Object.keys(json).length > 0 ? json : inputSchema))
 }
 
 /** Input whose schema is asynchronous. A call is admitted synchronously, so the check ends when the call has started. */
-class Unchecked {
+class PendingInput {
   readonly #input: unknown
   readonly #result: PromiseLike<StandardResult<unknown>>
 
   constructor(input: unknown, result: PromiseLike<StandardResult<unknown>>) {
     this.#input = input
     this.#result = result
-    // the call may never start
+    // The call may never start, so keep a rejection from being reported as unhandled.
     result.then(undefined, () => {})
   }
 
-  async checked(): Promise<unknown> {
+  async awaitChecked(): Promise<unknown> {
     const result = await this.#result
     if (result.issues === undefined) return result.value
     throw new TypeError(`invalid input: ${result.issues.map(({ message }) => message).join("; ")}`)
@@ -177,52 +194,61 @@ class Unchecked {
   }
 }
 
-/** Stays synchronous unless the schema is not, because a rule may call `currentChat`. */
-export const withDecoded = <A>(params: unknown, use: (input: unknown) => A | PromiseLike<A>): A | PromiseLike<A> =>
-  params instanceof Unchecked ? params.checked().then(use) : use(params)
+/**
+ * Calls `use` with the checked input. Stays synchronous unless the schema is not, because a rule may call
+ * `currentChat`.
+ */
+export const withCheckedInput = <A>(
+  params: unknown,
+  use: (input: unknown) => A | PromiseLike<A>
+): A | PromiseLike<A> => (params instanceof PendingInput ? params.awaitChecked().then(use) : use(params))
 
 /** The input of a call, once its schema has checked it. */
-export const decoded = async (params: unknown): Promise<unknown> => await withDecoded(params, (input) => input)
+export const awaitCheckedInput = async (params: unknown): Promise<unknown> =>
+  await withCheckedInput(params, (input) => input)
 
-/** Yields, so that it can pass on the values of a streaming tool. */
+/**
+ * Finishes the check of the input, runs the tool's hooks, and then its `execute`. It is a generator, so that it can
+ * pass on the values of a streaming tool.
+ */
 async function* executePrepared(
   name: string,
-  definition: Callable,
-  given: unknown,
+  definition: ProgramTool,
+  params: unknown,
   options: ToolExecutionOptions<any>
 ): AsyncIterable<unknown> {
-  const input = await decoded(given)
-  const answer = definition.execute(input, await prepare(name, definition, input, options))
-  if (Symbol.asyncIterator in Object(answer)) yield* answer as AsyncIterable<unknown>
-  else yield answer
+  const input = await awaitCheckedInput(params)
+  const returned = definition.execute(input, await prepareExecute(name, definition, input, options))
+  if (Symbol.asyncIterator in Object(returned)) yield* returned as AsyncIterable<unknown>
+  else yield returned
 }
 
-const parametersOf = (schema: FlexibleSchema | undefined, json: object): StandardSchema => {
-  const check = checkOf(schema)
+const toParametersSchema = (schema: FlexibleSchema | undefined, json: object): StandardSchema => {
+  const validateInput = makeValidator(schema)
   const standard = {
     version: 1,
     vendor: "toolscope",
     jsonSchema: { input: () => json, output: () => json },
     validate: (input: unknown): StandardResult<unknown> => {
-      const result = check(input)
-      return "then" in result ? { value: new Unchecked(input, result) } : result
+      const result = validateInput(input)
+      return "then" in result ? { value: new PendingInput(input, result) } : result
     }
   } as const
   return { "~standard": standard }
 }
 
-type Check = (input: unknown) => StandardResult<unknown> | PromiseLike<StandardResult<unknown>>
+type Validator = (input: unknown) => StandardResult<unknown> | PromiseLike<StandardResult<unknown>>
 
 /** The AI SDK would make the check of every Standard Schema asynchronous, so we use that schema itself. */
-const checkOf = (schema: FlexibleSchema | undefined): Check => {
+const makeValidator = (schema: FlexibleSchema | undefined): Validator => {
   if (schema !== undefined && "~standard" in schema)
     return (input) => (schema as StandardSchema)["~standard"].validate(input)
   const { validate } = asSchema(schema)
   if (validate === undefined) return (value) => ({ value })
-  const read = (result: Awaited<ReturnType<typeof validate>>): StandardResult<unknown> =>
-    result.success ? { value: result.value } : { issues: issuesOf(result.error) }
+  const toStandardResult = (result: Awaited<ReturnType<typeof validate>>): StandardResult<unknown> =>
+    result.success ? { value: result.value } : { issues: listIssues(result.error) }
   return (input) => {
     const result = validate(input)
-    return "then" in result ? result.then(read) : read(result)
+    return "then" in result ? result.then(toStandardResult) : toStandardResult(result)
   }
 }

@@ -23,7 +23,7 @@ export class ToolCallError extends Error {
 
   constructor(
     message: string,
-    of: {
+    details: {
       readonly toolCallId: string
       readonly tool: string
       readonly outcome: Outcome<unknown>["_tag"]
@@ -31,11 +31,11 @@ export class ToolCallError extends Error {
       readonly cause?: unknown
     }
   ) {
-    super(message, of.cause === undefined ? {} : { cause: of.cause })
-    this.toolCallId = of.toolCallId
-    this.tool = of.tool
-    this.outcome = of.outcome
-    this.report = of.report
+    super(message, details.cause === undefined ? {} : { cause: details.cause })
+    this.toolCallId = details.toolCallId
+    this.tool = details.tool
+    this.outcome = details.outcome
+    this.report = details.report
   }
 
   /** The text that the AI SDK shows the model. */

@@ -9,11 +9,18 @@ import { cannotHold, isLongText, jsonOf, mayBeRounded } from "@toolscope/adapter
 import { ExactJson } from "@toolscope/promise"
 import { asSchema, type FlexibleSchema, jsonSchema, type LanguageModelMiddleware, type Schema } from "ai"
 
-/** Lets a model pass 10^18 to a tool that wants a number. */
-const unquoted = (input: unknown): unknown =>
+/**
+ * Turns each quoted long integer into a number, if a number can hold it exactly. So a model can pass 10^18 to a tool
+ * that wants a number.
+ */
+const unquoteIntegers = (input: unknown): unknown =>
   ExactJson.map(input, (leaf) => (isLongText(leaf) ? (ExactJson.toNumber(BigInt(leaf)) ?? leaf) : leaf))
 
-const leavesOf = (value: unknown): ReadonlyArray<unknown> => {
+/** True for a long integer in quotes that no number can hold exactly. */
+const isTooLongForNumber = (leaf: unknown): boolean =>
+  isLongText(leaf) && ExactJson.toNumber(BigInt(leaf)) === undefined
+
+const listLeaves = (value: unknown): ReadonlyArray<unknown> => {
   const leaves: Array<unknown> = []
   ExactJson.map(value, (leaf) => {
     leaves.push(leaf)
@@ -22,90 +29,94 @@ const leavesOf = (value: unknown): ReadonlyArray<unknown> => {
   return leaves
 }
 
-const placesOf = (value: unknown, isWanted: (leaf: unknown) => boolean): ReadonlyArray<string> => {
-  const places: Array<string> = []
+const listPointers = (value: unknown, isWanted: (leaf: unknown) => boolean): ReadonlyArray<string> => {
+  const pointers: Array<string> = []
   ExactJson.map(value, (leaf, path) => {
-    if (isWanted(leaf)) places.push(`/${path().join("/")}`)
+    if (isWanted(leaf)) pointers.push(`/${path().join("/")}`)
     return leaf
   })
-  return places
+  return pointers
 }
 
 /** Finds the quoted integers that a schema such as `z.coerce.number()` has rounded. */
-const roundedBy = (input: unknown, output: unknown): ReadonlyArray<string> => {
+const findRoundedBySchema = (input: unknown, output: unknown): ReadonlyArray<string> => {
   let leaves: ReadonlySet<unknown> | undefined
-  const isInOutput = (number: number) => (leaves ??= new Set(leavesOf(output))).has(number)
-  return placesOf(
-    input,
-    (leaf) => isLongText(leaf) && ExactJson.toNumber(BigInt(leaf)) === undefined && isInOutput(Number(leaf))
-  )
+  const isInOutput = (number: number) => (leaves ??= new Set(listLeaves(output))).has(number)
+  return listPointers(input, (leaf) => isTooLongForNumber(leaf) && isInOutput(Number(leaf)))
 }
 
-/** Without this hint, a model would go back and forth between a number and a string. */
-const explained = (error: Error, input: unknown) => {
-  const places = placesOf(input, (leaf) => isLongText(leaf) && ExactJson.toNumber(BigInt(leaf)) === undefined)
-  if (places.length === 0) return { success: false as const, error }
-  const hint = `If the tool wants a number at ${places.slice(0, 5).join(", ")}, which cannot hold this integer exactly, you cannot pass it`
+/**
+ * Adds a hint to the error if no number can hold a quoted integer. Otherwise a model would go back and forth between a
+ * number and a string.
+ */
+const failWithHint = (error: Error, input: unknown) => {
+  const pointers = listPointers(input, isTooLongForNumber)
+  if (pointers.length === 0) return { success: false as const, error }
+  const hint = `If the tool wants a number at ${pointers.slice(0, 5).join(", ")}, which cannot hold this integer exactly, you cannot pass it`
   return { success: false as const, error: new Error(`${error.message}. ${hint}`, { cause: error }) }
 }
 
-/** The inputs of one tool. */
-export class Digits {
+/** Watches the inputs of one tool for integers that were rounded. */
+export class IntegerCheck {
   /** Why a call must not run, by the JSON of its checked input. An approval brings back a copy of that input. */
   private readonly refusals = new Map<string, string>()
   /** The rounded numbers, for an input that the application has refined after the check. */
-  private readonly suspects = new Set<unknown>()
+  private readonly roundedNumbers = new Set<unknown>()
 
   /** Returns a schema that checks like the given one. It keeps the members of the original, such as `parse`. */
-  watching(given: FlexibleSchema): FlexibleSchema {
-    let read: Schema | undefined
-    const schema = () => (read ??= asSchema(given))
-    const check = async (value: unknown) => (await schema().validate?.(value)) ?? { success: true as const, value }
+  wrapSchema(original: FlexibleSchema): FlexibleSchema {
+    let cachedSchema: Schema | undefined
+    const getSchema = () => (cachedSchema ??= asSchema(original))
+    const check = async (value: unknown) => (await getSchema().validate?.(value)) ?? { success: true as const, value }
     const validate = async (input: unknown) => {
-      const rounded = ExactJson.roundedIn(input)
+      const roundedPointers = ExactJson.roundedIn(input)
       let result = await check(input)
       if (!result.success) {
-        if (rounded.length > 0) {
-          const error = new Error(`${mayBeRounded(rounded)}. ${result.error.message}`, { cause: result.error })
+        if (roundedPointers.length > 0) {
+          const error = new Error(`${mayBeRounded(roundedPointers)}. ${result.error.message}`, { cause: result.error })
           return { success: false as const, error }
         }
-        const other = unquoted(input)
-        const again = other === input ? result : await check(other)
-        if (!again.success) return explained(result.error, input)
-        result = again
+        const unquotedInput = unquoteIntegers(input)
+        const unquotedResult = unquotedInput === input ? result : await check(unquotedInput)
+        if (!unquotedResult.success) return failWithHint(result.error, input)
+        result = unquotedResult
       }
-      this.note(input, result.value, rounded)
+      this.recordRounding(input, result.value, roundedPointers)
       return result
     }
-    const own = Object.getOwnPropertyDescriptors(jsonSchema(() => schema().jsonSchema, { validate }))
-    return Object.create(typeof given === "object" ? given : Object.prototype, own) as FlexibleSchema
+    const descriptors = Object.getOwnPropertyDescriptors(jsonSchema(() => getSchema().jsonSchema, { validate }))
+    return Object.create(typeof original === "object" ? original : Object.prototype, descriptors) as FlexibleSchema
   }
 
   /** Says why a call with this checked input must not run. */
-  refusalOf(input: unknown): string | undefined {
+  findRefusal(input: unknown): string | undefined {
     if (this.refusals.size === 0) return undefined
-    const known = this.refusals.get(keyOf(input))
-    if (known !== undefined) return known
-    const suspects = placesOf(input, (leaf) => this.suspects.has(leaf))
-    return suspects.length === 0 ? undefined : mayBeRounded(suspects)
+    const refusal = this.refusals.get(toInputKey(input))
+    if (refusal !== undefined) return refusal
+    const roundedPointers = listPointers(input, (leaf) => this.roundedNumbers.has(leaf))
+    return roundedPointers.length === 0 ? undefined : mayBeRounded(roundedPointers)
   }
 
-  private note(input: unknown, output: unknown, rounded: ReadonlyArray<string>): void {
-    const coerced = roundedBy(input, output)
-    if (rounded.length + coerced.length > 0) {
-      this.refusals.set(keyOf(output), rounded.length > 0 ? mayBeRounded(rounded) : cannotHold(coerced))
-      for (const leaf of leavesOf(input)) if (ExactJson.roundedIn(leaf).length > 0) this.suspects.add(leaf)
+  private recordRounding(input: unknown, output: unknown, roundedPointers: ReadonlyArray<string>): void {
+    const coercedPointers = findRoundedBySchema(input, output)
+    if (roundedPointers.length + coercedPointers.length > 0) {
+      this.refusals.set(
+        toInputKey(output),
+        roundedPointers.length > 0 ? mayBeRounded(roundedPointers) : cannotHold(coercedPointers)
+      )
+      for (const leaf of listLeaves(input)) if (ExactJson.roundedIn(leaf).length > 0) this.roundedNumbers.add(leaf)
     } else if (this.refusals.size > 0) {
       // the model has written the call again, with its digits in quotes
-      this.refusals.delete(keyOf(output))
-      for (const leaf of leavesOf(output)) this.suspects.delete(leaf)
+      this.refusals.delete(toInputKey(output))
+      for (const leaf of listLeaves(output)) this.roundedNumbers.delete(leaf)
     }
   }
 }
 
-const keyOf = (input: unknown): string => JSON.stringify(jsonOf(input))
+const toInputKey = (input: unknown): string => JSON.stringify(jsonOf(input))
 
-const quoted = <Part extends { readonly type: string }>(part: Part): Part => {
+/** Puts quotes around each long integer in the input of a tool call. Returns other parts unchanged. */
+const quoteIntegers = <Part extends { readonly type: string }>(part: Part): Part => {
   const { input, providerExecuted } = part as { readonly input?: unknown; readonly providerExecuted?: boolean }
   if (part.type !== "tool-call" || typeof input !== "string" || providerExecuted === true) return part
   try {
@@ -154,14 +165,14 @@ const quoted = <Part extends { readonly type: string }>(part: Part): Part => {
 export const exactIntegers: LanguageModelMiddleware = {
   wrapGenerate: async ({ doGenerate }) => {
     const result = await doGenerate()
-    return { ...result, content: result.content.map(quoted) }
+    return { ...result, content: result.content.map(quoteIntegers) }
   },
   wrapStream: async ({ doStream }) => {
     const result = await doStream()
     const stream = result.stream.pipeThrough(
       new TransformStream({
         transform: (part: { readonly type: string }, controller) => {
-          controller.enqueue(quoted(part))
+          controller.enqueue(quoteIntegers(part))
         }
       })
     )

@@ -5,11 +5,11 @@ import { jsonOf, resultJson } from "@toolscope/adapter/internal/shared/portable"
 import { asSchema, type FlexibleSchema, jsonSchema, type ToolExecutionOptions, TypeValidationError } from "ai"
 import { isObject } from "effect/Predicate"
 import type { Arrival } from "./arrival.ts"
-import { callerOf } from "./callers.ts"
-import type { Definition } from "./execute.ts"
+import { findToolCaller } from "./callers.ts"
+import type { ToolDefinition } from "./execute.ts"
 
 /** The parts of a tool that a program calls. */
-export interface Callable extends Definition {
+export interface ProgramTool extends ToolDefinition {
   readonly inputSchema?: FlexibleSchema
   readonly contextSchema?: FlexibleSchema
   readonly needsApproval?: unknown
@@ -21,59 +21,74 @@ export interface Callable extends Definition {
   readonly toModelOutput?: (options: object) => unknown
 }
 
-export type Callables = ReadonlyArray<readonly [name: string, definition: Callable]>
+export type ProgramTools = ReadonlyArray<readonly [name: string, definition: ProgramTool]>
 
 /** Says which settings of a tool cannot hold inside a program, and what to do. */
-export const notHonoured = (name: string, definition: Callable, contract: unknown): ReadonlyArray<string> => {
+export const listUnsupportedSettings = (
+  name: string,
+  definition: ProgramTool,
+  contract: unknown
+): ReadonlyArray<string> => {
   const { deferLoading, providerOptions = {} } = definition
-  const beside = "or pass the tool to the AI SDK beside ts.tools"
-  const isUndone = isObject(contract) && typeof contract["compensate"] === "function"
+  const alternativeAdvice = "or pass the tool to the AI SDK beside ts.tools"
+  const hasUndo = isObject(contract) && typeof contract["compensate"] === "function"
   return [
-    deferLoading === true && `${name} has deferLoading, but code lists every tool: remove it, ${beside}`,
+    deferLoading === true && `${name} has deferLoading, but code lists every tool: remove it, ${alternativeAdvice}`,
     Object.keys(providerOptions).length > 0 &&
-      `${name} has providerOptions, but with code the provider sees only run_code: remove them, ${beside}`,
-    callerOf(definition) !== undefined && `${name} calls other tools, which code hides from it: remove one of the two`,
-    isUndone &&
-      hidesValue(definition) &&
+      `${name} has providerOptions, but with code the provider sees only run_code: remove them, ${alternativeAdvice}`,
+    findToolCaller(definition) !== undefined &&
+      `${name} calls other tools, which code hides from it: remove one of the two`,
+    hasUndo &&
+      mayHideValue(definition) &&
       `${name} has toModelOutput, so with code its compensate would not get the whole value: remove one of the two`
-  ].filter((why) => why !== false)
+  ].filter((mistake) => mistake !== false)
 }
 
-/** A tool of the AI SDK's MCP client, which has `_meta`, only changes the form of its value. */
-export const hidesValue = (definition: Callable): boolean =>
+/**
+ * Whether `toModelOutput` may hide a part of the value from the model. A tool of the AI SDK's MCP client, which has
+ * `_meta`, only changes the form of its value.
+ */
+export const mayHideValue = (definition: ProgramTool): boolean =>
   definition.toModelOutput !== undefined && !("_meta" in definition)
 
 /** A program can return whatever it gets, so it gets what the model would read. */
-export const valueOf = async (definition: Callable, { id, input }: Arrival, output: unknown): Promise<unknown> => {
-  if (!hidesValue(definition)) return output
-  const shown = await definition.toModelOutput!({ toolCallId: id, input, output })
-  const { reason, value = reason } = shown as { readonly reason?: string; readonly value?: unknown }
+export const toProgramValue = async (
+  definition: ProgramTool,
+  { id, input }: Arrival,
+  output: unknown
+): Promise<unknown> => {
+  if (!mayHideValue(definition)) return output
+  const modelOutput = await definition.toModelOutput!({ toolCallId: id, input, output })
+  const { reason, value = reason } = modelOutput as { readonly reason?: string; readonly value?: unknown }
   return resultJson(value)
 }
 
 /** The description of `run_code`, with the descriptions that depend on the context, and with the examples. */
-export const descriptionOf = (fixed: string, tools: Callables): string | ((options: object) => string) => {
+export const describeRunCode = (
+  baseDescription: string,
+  tools: ProgramTools
+): string | ((options: object) => string) => {
   const describe = (options: object): string => {
     const lines = tools.flatMap(([name, { description, inputExamples = [] }]) => [
       ...(typeof description === "function" ? [`tools.${name}: ${String(description(options))}`] : []),
       ...inputExamples.map(({ input }) => `Example: tools.${name}(${JSON.stringify(jsonOf(input))})`)
     ])
-    return lines.length === 0 ? fixed : [fixed, "", ...lines].join("\n")
+    return lines.length === 0 ? baseDescription : [baseDescription, "", ...lines].join("\n")
   }
   return tools.some(([, { description }]) => typeof description === "function") ? describe : describe({})
 }
 
 /** Makes the AI SDK refuse a context of `run_code` that one of the tools does not accept, before the program starts. */
-export const contextSchemaOf = (tools: Callables): FlexibleSchema | undefined => {
+export const combineContextSchemas = (tools: ProgramTools): FlexibleSchema | undefined => {
   if (tools.every(([, { contextSchema }]) => contextSchema === undefined)) return undefined
   const validate = async (value: unknown) => {
-    for (const [name, definition] of tools) await contextOf(name, definition, value)
+    for (const [name, definition] of tools) await validateContext(name, definition, value)
     return { success: true as const, value }
   }
   return jsonSchema({}, { validate })
 }
 
-const contextOf = async (name: string, { contextSchema }: Callable, value: unknown): Promise<unknown> => {
+const validateContext = async (name: string, { contextSchema }: ProgramTool, value: unknown): Promise<unknown> => {
   const result = contextSchema === undefined ? undefined : await asSchema(contextSchema).validate?.(value)
   if (result === undefined) return value
   if (result.success) return result.value
@@ -81,18 +96,18 @@ const contextOf = async (name: string, { contextSchema }: Callable, value: unkno
   throw new TypeValidationError({ value, cause: new Error(`${advice}: ${result.error.message}`) })
 }
 
-/** Whether {@link prepare} has anything to do. */
-export const needsPreparing = ({ contextSchema, onInputAvailable, onInputStart }: Callable): boolean =>
+/** Whether {@link prepareExecute} has anything to do. */
+export const needsPreparing = ({ contextSchema, onInputAvailable, onInputStart }: ProgramTool): boolean =>
   (contextSchema ?? onInputAvailable ?? onInputStart) !== undefined
 
 /** Does what the AI SDK does before `execute`, and returns the options for it. */
-export const prepare = async (
+export const prepareExecute = async (
   name: string,
-  definition: Callable,
+  definition: ProgramTool,
   input: unknown,
-  given: ToolExecutionOptions<any>
+  outerOptions: ToolExecutionOptions<any>
 ): Promise<ToolExecutionOptions<any>> => {
-  const options = { ...given, context: await contextOf(name, definition, given.context) }
+  const options = { ...outerOptions, context: await validateContext(name, definition, outerOptions.context) }
   await definition.onInputStart?.(options)
   await definition.onInputAvailable?.({ ...options, input })
   return options

@@ -8,45 +8,48 @@
 import { warnOnce } from "@toolscope/adapter/internal/shared/portable"
 import type { Options } from "./types.ts"
 
-const useTurns = "in Mastra, pass each call to Turns of @toolscope/adapter"
+const useTurnsAdvice = "in Mastra, pass each call to Turns of @toolscope/adapter"
 
 /** Notices whether Mastra runs the tools of one `toolscope`. */
-export class Mastra {
+export class MastraDetector {
   private readonly options: Options<any>
-  private hasCalled = false
+  private isDetected = false
 
   constructor(options: Options<any>) {
     this.options = options
   }
 
   /** Takes the second argument of `execute`. Throws a `TypeError` if the call cannot run. */
-  admit(tool: string, given: object): void {
-    const isOfMastra = "requestContext" in given && "workspace" in given
-    if (!isOfMastra) return
-    this.hasCalled = true
-    if (!("messages" in given)) refuse(`"${tool}" did not run, because toolscope() needs a tool of the AI SDK`)
-    if (this.hidesMessages())
-      warnOnce(`holdRepeats: "message" cannot tell the user's messages here, so duplicates stay blocked: ${useTurns}`)
+  checkCall(tool: string, executeOptions: object): void {
+    const isFromMastra = "requestContext" in executeOptions && "workspace" in executeOptions
+    if (!isFromMastra) return
+    this.isDetected = true
+    if (!("messages" in executeOptions))
+      warnAndThrow(`"${tool}" did not run, because toolscope() needs a tool of the AI SDK`)
+    if (this.mustIgnoreUserMessages())
+      warnOnce(
+        `holdRepeats: "message" cannot tell the user's messages here, so duplicates stay blocked: ${useTurnsAdvice}`
+      )
     warnOnce(
-      `toolscope() runs each call as a turn of its own, so plan and loop do not span calls, and results are neither cut nor annotated: ${useTurns}`
+      `toolscope() runs each call as a turn of its own, so plan and loop do not span calls, and results are neither cut nor annotated: ${useTurnsAdvice}`
     )
   }
 
   /** Whether a call must not count as a message of the user, because that would allow a duplicate. */
-  hidesMessages(): boolean {
-    return this.hasCalled && this.options.holdRepeats === "message"
+  mustIgnoreUserMessages(): boolean {
+    return this.isDetected && this.options.holdRepeats === "message"
   }
 
   /** Whether this argument of `toModelOutput` is the output itself. */
-  isBare(given: unknown): boolean {
-    const isOfSdk = ["toolCallId", "input", "output"].every((key) => key in Object(given))
-    return this.hasCalled && !isOfSdk
+  isBareOutput(argument: unknown): boolean {
+    const hasSdkShape = ["toolCallId", "input", "output"].every((key) => key in Object(argument))
+    return this.isDetected && !hasSdkShape
   }
 }
 
 /** Mastra shows the error to the model, so the developer gets it as a warning. */
-const refuse = (why: string): never => {
-  const message = `${why}: ${useTurns}`
+const warnAndThrow = (reason: string): never => {
+  const message = `${reason}: ${useTurnsAdvice}`
   warnOnce(message)
   throw new TypeError(message)
 }

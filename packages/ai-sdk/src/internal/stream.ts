@@ -3,32 +3,32 @@
  */
 import type { Arrival } from "./arrival.ts"
 
-export async function* streamed(
-  begin: (onPreliminary: (value: unknown) => void) => Arrival
+export async function* streamValues(
+  startCall: (onPreliminary: (value: unknown) => void) => Arrival
 ): AsyncGenerator<unknown, void> {
-  const waiting: Array<unknown> = []
+  const bufferedValues: Array<unknown> = []
   let wake = () => {}
-  const { result } = begin((value) => {
-    waiting.push(value)
+  const { result } = startCall((value) => {
+    bufferedValues.push(value)
     wake()
   })
-  const state = { isOver: false }
+  const state = { hasSettled: false }
   void result.then(() => {
-    state.isOver = true
+    state.hasSettled = true
     wake()
   })
-  let last: { readonly value: unknown } | undefined
+  let lastYielded: { readonly value: unknown } | undefined
   for (;;) {
-    while (waiting.length > 0) {
-      last = { value: waiting.shift() }
-      yield last.value
+    while (bufferedValues.length > 0) {
+      lastYielded = { value: bufferedValues.shift() }
+      yield lastYielded.value
     }
-    if (state.isOver) break
+    if (state.hasSettled) break
     await new Promise<void>((resolve) => {
       wake = resolve
     })
   }
-  const given = await result
-  if (given._tag === "Error") throw given.error
-  if (last === undefined || last.value !== given.value) yield given.value
+  const finalResult = await result
+  if (finalResult._tag === "Error") throw finalResult.error
+  if (lastYielded === undefined || lastYielded.value !== finalResult.value) yield finalResult.value
 }

@@ -3,15 +3,15 @@
  */
 import type { Authorization } from "@toolscope/promise"
 import { asSchema, type ModelMessage, type ToolApprovalStatus } from "ai"
-import type { Callable } from "./inProgram.ts"
+import type { ProgramTool } from "./inProgram.ts"
 
-export interface Rules {
+export interface ToolApprovalOptions {
   readonly tools: { readonly [name: string]: object }
   readonly toolApproval?: unknown
 }
 
-/** A call, in the words of the AI SDK. */
-export interface Asked {
+/** A call for which the AI SDK asks whether it needs an approval, with the SDK's names for its fields. */
+export interface SdkCall {
   readonly toolName: string
   readonly toolCallId: string
   readonly input: unknown
@@ -23,14 +23,15 @@ export interface Asked {
 
 type Status = ToolApprovalStatus | PromiseLike<ToolApprovalStatus>
 
-const entryOf = (toolApproval: unknown, name: string): unknown =>
+const findToolEntry = (toolApproval: unknown, name: string): unknown =>
   Object.hasOwn(Object(toolApproval) as object, name) ? Reflect.get(toolApproval as object, name) : undefined
 
-export const isCovered = (toolApproval: unknown, name: string): boolean =>
-  typeof toolApproval === "function" || entryOf(toolApproval, name) != null
+/** Whether `toolApproval` decides about this tool, in place of the tool's own `needsApproval`. */
+export const isCoveredByToolApproval = (toolApproval: unknown, name: string): boolean =>
+  typeof toolApproval === "function" || findToolEntry(toolApproval, name) != null
 
-const checkedContext = async (
-  { contextSchema }: Pick<Callable, "contextSchema">,
+const validateContext = async (
+  { contextSchema }: Pick<ProgramTool, "contextSchema">,
   context: unknown
 ): Promise<unknown> => {
   const result = contextSchema && (await asSchema(contextSchema).validate?.(context))
@@ -38,62 +39,68 @@ const checkedContext = async (
   return result === undefined ? context : result.value
 }
 
-const statusOf = async ({ toolApproval, tools }: Rules, asked: Asked): Promise<ToolApprovalStatus> => {
-  const { context, input, messages, toolCallId, toolName, toolsContext = { [toolName]: context } } = asked
-  const shared = {
+const callToolApproval = async (
+  { toolApproval, tools }: ToolApprovalOptions,
+  call: SdkCall
+): Promise<ToolApprovalStatus> => {
+  const { context, input, messages, toolCallId, toolName, toolsContext = { [toolName]: context } } = call
+  const commonArguments = {
     messages,
-    // an empty context could make the rule let a call through
+    // Throw if the AI SDK has not given us the context, because an empty one could make the rule let a call through.
     get runtimeContext() {
-      if (asked.runtimeContext !== undefined) return asked.runtimeContext
+      if (call.runtimeContext !== undefined) return call.runtimeContext
       throw new TypeError("toolApproval reads runtimeContext: pass `toolApproval: ts.toolApproval` to the AI SDK")
     }
   }
   const toolCall = { type: "tool-call", toolCallId, toolName, input }
   if (typeof toolApproval === "function")
-    return (toolApproval as (options: object) => Status)(Object.assign(shared, { toolCall, tools, toolsContext }))
-  const entry = entryOf(toolApproval, toolName)
+    return (toolApproval as (options: object) => Status)(
+      Object.assign(commonArguments, { toolCall, tools, toolsContext })
+    )
+  const entry = findToolEntry(toolApproval, toolName)
   if (typeof entry !== "function") return entry as ToolApprovalStatus
-  const toolContext = await checkedContext(tools[toolName] ?? {}, context)
+  const toolContext = await validateContext(tools[toolName] ?? {}, context)
   return (entry as (input: unknown, options: object) => Status)(
     input,
-    Object.assign(shared, { toolCallId, toolContext })
+    Object.assign(commonArguments, { toolCallId, toolContext })
   )
 }
 
-const decisions = new Map<unknown, "allow" | "ask" | "deny">([
+const decisionByStatus = new Map<unknown, "allow" | "ask" | "deny">([
   ["not-applicable", "allow"],
   ["approved", "allow"],
   ["user-approval", "ask"],
   ["denied", "deny"]
 ])
 
-const expected = `one of ${[...decisions.keys()].join(", ")}`
+const expectedStatuses = `one of ${[...decisionByStatus.keys()].join(", ")}`
 
-const read = (status: unknown = "not-applicable"): Authorization | undefined => {
+const parseStatus = (status: unknown = "not-applicable"): Authorization | undefined => {
   const { reason, type = status } = Object(status) as { readonly type?: unknown; readonly reason?: string }
-  const decision = decisions.get(type)
+  const decision = decisionByStatus.get(type)
   return decision && { decision, reason }
 }
 
-export const byToolApproval = async (rules: Rules, asked: Asked): Promise<Authorization> => {
-  if (!isCovered(rules.toolApproval, asked.toolName)) return "allow"
-  const verdict = read(await statusOf(rules, asked))
-  if (verdict === undefined) throw new TypeError(`toolApproval must return ${expected}`)
+export const authorizeByToolApproval = async (options: ToolApprovalOptions, call: SdkCall): Promise<Authorization> => {
+  if (!isCoveredByToolApproval(options.toolApproval, call.toolName)) return "allow"
+  const verdict = parseStatus(await callToolApproval(options, call))
+  if (verdict === undefined) throw new TypeError(`toolApproval must return ${expectedStatuses}`)
   return verdict
 }
 
-/** `mayCome`: a tool of this name may be added later. */
-export const wrongToolApproval = (
-  { toolApproval = {}, tools }: Rules,
-  mayCome = (_name: string): boolean => false
+/** Lists the mistakes in the option. `mayBeAddedLater` accepts a name that no tool has yet. */
+export const listToolApprovalMistakes = (
+  { toolApproval = {}, tools }: ToolApprovalOptions,
+  mayBeAddedLater = (_name: string): boolean => false
 ): ReadonlyArray<string> => {
   if (typeof toolApproval === "function") return []
   if (typeof toolApproval !== "object" || toolApproval === null)
     return ["toolApproval must be a function, or an object with the names of tools as keys"]
   return Object.entries(toolApproval).flatMap(([name, entry]: [string, unknown]) => {
     if (entry == null || entry === "approved" || entry === "not-applicable") return []
-    if (typeof entry !== "function" && read(entry) === undefined) return `toolApproval.${name} must be ${expected}`
-    if (!Object.hasOwn(tools, name)) return mayCome(name) ? [] : `toolApproval.${name} names no tool`
+    if (typeof entry !== "function" && parseStatus(entry) === undefined)
+      return `toolApproval.${name} must be ${expectedStatuses}`
+    if (!Object.hasOwn(tools, name)) return mayBeAddedLater(name) ? [] : `toolApproval.${name} names no tool`
     if (Reflect.get(tools[name]!, "isProviderExecuted") !== true) return []
     return `the provider runs ${name} before toolApproval could decide: withhold the tool instead`
   })

@@ -8,31 +8,31 @@ const testedVersion = "7.1.23"
 
 type Internals = typeof internals
 
-const load = <Name extends keyof Internals>(name: Name): Internals[Name] => {
+const requireInternal = <Name extends keyof Internals>(name: Name): Internals[Name] => {
   if (name in internals) return internals[name]
   throw new Error(
     `this version of the AI SDK has no ${name} in ai/internal, which createChats() needs. It is tested with ai@${testedVersion}: install that, or update Toolscope`
   )
 }
 
-export const addLanguageModelUsage: Internals["addLanguageModelUsage"] = load("addLanguageModelUsage")
-export const asLanguageModelUsage: Internals["asLanguageModelUsage"] = load("asLanguageModelUsage")
+export const addLanguageModelUsage: Internals["addLanguageModelUsage"] = requireInternal("addLanguageModelUsage")
+export const asLanguageModelUsage: Internals["asLanguageModelUsage"] = requireInternal("asLanguageModelUsage")
 export const convertToLanguageModelPrompt: Internals["convertToLanguageModelPrompt"] =
-  load("convertToLanguageModelPrompt")
-export const createDefaultDownloadFunction: Internals["createDefaultDownloadFunction"] = load(
+  requireInternal("convertToLanguageModelPrompt")
+export const createDefaultDownloadFunction: Internals["createDefaultDownloadFunction"] = requireInternal(
   "createDefaultDownloadFunction"
 )
 export const createNullLanguageModelUsage: Internals["createNullLanguageModelUsage"] =
-  load("createNullLanguageModelUsage")
-export const createRestrictedTelemetryDispatcher: Internals["createRestrictedTelemetryDispatcher"] = load(
+  requireInternal("createNullLanguageModelUsage")
+export const createRestrictedTelemetryDispatcher: Internals["createRestrictedTelemetryDispatcher"] = requireInternal(
   "createRestrictedTelemetryDispatcher"
 )
 /** Loaded late, because only a chat with a tool search needs a version that has it. */
 export const createToolSearchState: Internals["createToolSearchState"] = (options) =>
-  load("createToolSearchState")(options)
-export const DefaultStepResult: Internals["DefaultStepResult"] = load("DefaultStepResult")
-export const mapToolResultOutput: Internals["mapToolResultOutput"] = load("mapToolResultOutput")
-export const mergeObjects: Internals["mergeObjects"] = load("mergeObjects")
-export const resolveLanguageModel: Internals["resolveLanguageModel"] = load("resolveLanguageModel")
-export const toResponseMessages: Internals["toResponseMessages"] = load("toResponseMessages")
-export const validateToolContext: Internals["validateToolContext"] = load("validateToolContext")
+  requireInternal("createToolSearchState")(options)
+export const DefaultStepResult: Internals["DefaultStepResult"] = requireInternal("DefaultStepResult")
+export const mapToolResultOutput: Internals["mapToolResultOutput"] = requireInternal("mapToolResultOutput")
+export const mergeObjects: Internals["mergeObjects"] = requireInternal("mergeObjects")
+export const resolveLanguageModel: Internals["resolveLanguageModel"] = requireInternal("resolveLanguageModel")
+export const toResponseMessages: Internals["toResponseMessages"] = requireInternal("toResponseMessages")
+export const validateToolContext: Internals["validateToolContext"] = requireInternal("validateToolContext")

@@ -16,13 +16,13 @@ export interface ChatContext {
   readonly [field: string]: Json
 }
 
-export const contextOf = ({ context, id, owner = "" }: Chat.Current): ChatContext => ({
+export const toChatContext = ({ context, id, owner = "" }: Chat.Current): ChatContext => ({
   ...(context as object | undefined),
   chatId: id,
   userId: owner
 })
 
-/** The chats of the events that callbacks have got. */
+/** The chat of each event that we have passed to a callback, for `currentChat(event)`. */
 export const chatOfEvent: WeakMap<object, ChatContext> = new WeakMap()
 
 /**
@@ -33,4 +33,4 @@ export const chatOfEvent: WeakMap<object, ChatContext> = new WeakMap()
  * @since 0.3.0
  */
 export const currentChat = (event: object = {}): ChatContext =>
-  chatOfEvent.get(event) ?? contextOf(Chat.currentUnsafe())
+  chatOfEvent.get(event) ?? toChatContext(Chat.currentUnsafe())

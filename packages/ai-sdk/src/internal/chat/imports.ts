@@ -6,56 +6,63 @@ import { convertToModelMessages, isToolUIPart, type ToolSet, type UIMessage, val
 import * as Struct from "effect/Struct"
 import { convertToLanguageModelPrompt } from "./aiInternals.ts"
 
-type Imported = Parameters<typeof importChat>[3][number]
+type ImportedExchange = Parameters<typeof importChat>[3][number]
 type Part = UIMessage["parts"][number]
 
-const ended = (part: Part): Part => {
-  // with the order of its async calls, the SDK would give each a running result first, and we keep only one
+/** Gives a call that has no final result an error as its result. */
+const closeToolPart = (part: Part): Part => {
+  // Drop the order of the async calls. With it, the SDK would give each call a running result before its final one,
+  // and we keep only one.
   if (part.type === "step-start") return Struct.omit(part, ["lateToolCallIds", "runningToolResults"])
   if (!isToolUIPart(part)) return part
-  // our own histories mark every call of the server in this way, so that the browser does not run it
-  const own = { ...part, ...(part.toolMetadata?.["outcome"] !== undefined && { providerExecuted: false }) }
-  if (part.state.startsWith("output-") && !("preliminary" in part && part.preliminary)) return own
+  // A part with an `outcome` comes from our own history, which marks every call of the server as `providerExecuted` so
+  // that the browser does not run it. Remove that mark.
+  const unmarked = { ...part, ...(part.toolMetadata?.["outcome"] !== undefined && { providerExecuted: false }) }
+  const hasFinalResult = part.state.startsWith("output-") && !("preliminary" in part && part.preliminary)
+  if (hasFinalResult) return unmarked
   const hasNotRun =
     part.state === "approval-requested" || part.state === "input-streaming" || part.approval?.approved === false
   const errorText = hasNotRun ? "The call did not start." : "The outcome of the call is unknown. It may have happened."
-  const cleared = { approval: undefined, output: undefined, preliminary: undefined, providerExecuted: false }
-  return { ...own, ...cleared, input: part.input ?? {}, state: "output-error", errorText } as unknown as Part
+  const clearedFields = { approval: undefined, output: undefined, preliminary: undefined, providerExecuted: false }
+  return { ...unmarked, ...clearedFields, input: part.input ?? {}, state: "output-error", errorText } as unknown as Part
 }
 
-/** Without `showValues`, our own histories have what `toModelOutput` has already made. */
-const isOurs = ({ parts }: UIMessage): boolean =>
+/**
+ * Whether Toolscope has written this message. Without `showValues`, its outputs have already passed `toModelOutput`.
+ */
+const isFromToolscope = ({ parts }: UIMessage): boolean =>
   parts.some((part) => isToolUIPart(part) && part.toolMetadata?.["outcome"] !== undefined)
 
-export const importedFrom = async (
-  given: ReadonlyArray<UIMessage>,
+export const convertImportedMessages = async (
+  givenMessages: ReadonlyArray<UIMessage>,
   tools: ToolSet,
   showValues: boolean
-): Promise<ReadonlyArray<Imported>> => {
-  const { messages } = asJson({ messages: given }) as unknown as { readonly messages: Array<UIMessage> }
+): Promise<ReadonlyArray<ImportedExchange>> => {
+  const { messages } = asJson({ messages: givenMessages }) as unknown as { readonly messages: Array<UIMessage> }
   await validateUIMessages({ messages })
-  const groups: Array<{ readonly message?: UIMessage; readonly answers: Array<UIMessage> }> = []
-  const ids = new Set<string>()
-  for (const [i, message] of messages.entries()) {
+  const exchanges: Array<{ readonly message?: UIMessage; readonly answers: Array<UIMessage> }> = []
+  const userMessageIds = new Set<string>()
+  for (const [index, message] of messages.entries()) {
     if (message.role === "system")
-      throw new TypeError(`chats.import(): messages[${i}] is a system message: pass its text as instructions`)
+      throw new TypeError(`chats.import(): messages[${index}] is a system message: pass its text as instructions`)
     if (message.role === "user") {
-      if (message.id === "" || ids.size === ids.add(message.id).size)
-        throw new TypeError(`chats.import(): messages[${i}] needs an id of its own`)
-      groups.push({ message, answers: [] })
+      if (message.id === "" || userMessageIds.has(message.id))
+        throw new TypeError(`chats.import(): messages[${index}] needs an id of its own`)
+      userMessageIds.add(message.id)
+      exchanges.push({ message, answers: [] })
       continue
     }
-    if (groups.length === 0) groups.push({ answers: [] })
-    // later answers get such ids
+    if (exchanges.length === 0) exchanges.push({ answers: [] })
+    // Rename ids such as `answer-3`, which later replies of this chat will get.
     const id = message.id.replace(/^answer-\d+$/, "imported-$&")
-    groups.at(-1)!.answers.push({ ...message, id, parts: message.parts.map(ended) })
+    exchanges.at(-1)!.answers.push({ ...message, id, parts: message.parts.map(closeToolPart) })
   }
   return Promise.all(
-    groups.map(async (group) => {
+    exchanges.map(async (exchange) => {
       const prompt = {
         instructions: undefined,
-        messages: await convertToModelMessages(group.answers, {
-          tools: !showValues && group.answers.some(isOurs) ? {} : tools
+        messages: await convertToModelMessages(exchange.answers, {
+          tools: !showValues && exchange.answers.some(isFromToolscope) ? {} : tools
         })
       }
       const converted = await convertToLanguageModelPrompt({
@@ -63,7 +70,7 @@ export const importedFrom = async (
         supportedUrls: {},
         download: (files) => Promise.resolve(files.map(() => null))
       })
-      return { ...(asJson(group) as object), answered: promptOf(converted) } as Imported
+      return { ...(asJson(exchange) as object), answered: promptOf(converted) } as ImportedExchange
     })
   )
 }

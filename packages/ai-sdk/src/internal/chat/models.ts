@@ -6,31 +6,39 @@ import type { ListedPrice } from "@toolscope/agent/internal/shared/chats"
 import * as Arr from "effect/Array"
 import * as ExecutionPlan from "effect/ExecutionPlan"
 import * as Struct from "effect/Struct"
-import type { Rules } from "./rules.ts"
+import type { ChatRules } from "./rules.ts"
 import type { ChatsOptions, FixedModels, ListedModel } from "./types.ts"
-import { nameOf, stepping } from "./steps/model.ts"
+import { formatModelName, withSdkSteps } from "./steps/model.ts"
 
-const ofPrices = ["ceiling", "charge"] as const
+const priceOptionNames = ["ceiling", "charge"] as const
 
-export const ofModelCalls = [...ofPrices, "limit", "retries", "timeout"] as const
+export const agentModelOptionNames = [...priceOptionNames, "limit", "retries", "timeout"] as const
 
-export const modelOf = (
+export const makeModelLayer = (
   { model, modelSettings = {} }: Pick<ChatsOptions, "modelSettings"> & { readonly model: FixedModels },
   tools: NonNullable<AiSdkModel.Options["tools"]>,
-  { narrowed }: Rules
+  { filterProviderTools }: ChatRules
 ): ReturnType<typeof AiSdkModel.layer> => {
-  const listed = Arr.ensure<AiSdkModel.Model | ListedModel>(model).map((entry): ListedModel =>
+  const models = Arr.ensure<AiSdkModel.Model | ListedModel>(model).map((entry): ListedModel =>
     "model" in entry && !("doStream" in entry) ? entry : { model: entry as AiSdkModel.Model }
   )
-  const priceOf = (name: string): ListedPrice | undefined => {
-    const entry = listed.find(({ model }) => nameOf(model) === name)
-    return entry && { price: Struct.pick(entry, ofPrices), hasCharge: (entry.charge ?? modelSettings.charge) != null }
+  const findPrice = (name: string): ListedPrice | undefined => {
+    const entry = models.find(({ model }) => formatModelName(model) === name)
+    return (
+      entry && {
+        price: Struct.pick(entry, priceOptionNames),
+        hasCharge: (entry.charge ?? modelSettings.charge) != null
+      }
+    )
   }
-  const [first, ...others] = listed.map(({ model, ...own }) => {
-    const settings = { ...Struct.omit({ ...modelSettings, ...own }, ofModelCalls), tools }
+  const [primary, ...fallbacks] = models.map(({ model, ...ownSettings }) => {
+    const settings = { ...Struct.omit({ ...modelSettings, ...ownSettings }, agentModelOptionNames), tools }
     return {
-      provide: Agent.priced(AiSdkModel.layer(stepping(model, narrowed, priceOf), settings), Struct.pick(own, ofPrices))
+      provide: Agent.priced(
+        AiSdkModel.layer(withSdkSteps(model, filterProviderTools, findPrice), settings),
+        Struct.pick(ownSettings, priceOptionNames)
+      )
     }
   })
-  return others.length === 0 ? first!.provide : Agent.fallback(ExecutionPlan.make(first!, ...others))
+  return fallbacks.length === 0 ? primary!.provide : Agent.fallback(ExecutionPlan.make(primary!, ...fallbacks))
 }

@@ -1,19 +1,21 @@
 /**
- * `ScriptedModel.byPlace` as a model of the AI SDK, so that its calls take the same path as a provider's.
+ * The script of a sweep, which is a fault injection test, as a model of the AI SDK. It answers like
+ * `ScriptedModel.byPlace`, and its calls take the same path as a provider's.
  */
 import type { AiSdkModel } from "@toolscope/agent"
 import { checkScript, nextIn, type Said, type Stubborn, turnAt } from "@toolscope/agent/internal/shared/script"
 import type { Harness } from "@toolscope/core/internal/shared/sweep"
 import type { ModelMessage } from "ai"
 
-type Turn = string | ReadonlyArray<{ readonly call: string; readonly params?: unknown }>
+type ScriptedTurn = string | ReadonlyArray<{ readonly call: string; readonly params?: unknown }>
 
 export interface Scripted {
-  readonly script?: ReadonlyArray<Turn> | undefined
+  readonly script?: ReadonlyArray<ScriptedTurn> | undefined
   readonly stubborn?: Stubborn
 }
 
-const saidIn = ({ content, role }: ModelMessage): ReadonlyArray<Said> => {
+/** What the script needs to know of a message: the calls that it has made, or the ids of those that have failed. */
+const summarizeMessage = ({ content, role }: ModelMessage): ReadonlyArray<Said> => {
   if (role === "tool") {
     const results = content.filter((part) => part.type === "tool-result")
     return [
@@ -27,38 +29,45 @@ const saidIn = ({ content, role }: ModelMessage): ReadonlyArray<Said> => {
   ]
 }
 
-const finish = (unified: string): object => ({
+const makeFinishPart = (finishReason: string): object => ({
   type: "finish",
-  finishReason: { unified },
+  finishReason: { unified: finishReason },
   usage: { inputTokens: { total: 10 }, outputTokens: { total: 5 } }
 })
 
-const partsOf = (turn: Turn, number: number): ReadonlyArray<object> => {
+const toStreamParts = (turn: ScriptedTurn, turnNumber: number): ReadonlyArray<object> => {
   const id = "text"
   if (typeof turn === "string")
     return [
       { type: "text-start", id },
       { type: "text-delta", id, delta: turn },
       { type: "text-end", id },
-      finish("stop")
+      makeFinishPart("stop")
     ]
   const calls = turn.map(({ call, params = {} }, i) => ({
     type: "tool-call",
-    toolCallId: `call_${number}_${i + 1}`,
+    toolCallId: `call_${turnNumber}_${i + 1}`,
     toolName: call,
     input: JSON.stringify(params)
   }))
-  return [...calls, finish("tool-calls")]
+  return [...calls, makeFinishPart("tool-calls")]
 }
 
 export const scriptedModel = ({ script = [], stubborn }: Scripted, harness: Harness | undefined): AiSdkModel.Model => {
   checkScript("everyFault()", script, stubborn)
-  const wrong = script.findIndex((turn) => typeof turn !== "string" && !Array.isArray(turn))
-  if (wrong !== -1)
-    throw new TypeError(`everyFault(): script[${wrong}] must be a text, or a list such as [{ call: "pay" }]`)
+  const invalidIndex = script.findIndex((turn) => typeof turn !== "string" && !Array.isArray(turn))
+  if (invalidIndex !== -1)
+    throw new TypeError(`everyFault(): script[${invalidIndex}] must be a text, or a list such as [{ call: "pay" }]`)
   const doStream = ({ prompt }: { readonly prompt: ReadonlyArray<ModelMessage> }): Promise<unknown> => {
-    const { number, place, repeats } = nextIn(prompt.flatMap(saidIn), stubborn)
-    const parts = partsOf(repeats.length > 0 ? repeats : turnAt(script, place, harness), number)
+    const {
+      number: turnNumber,
+      place: scriptPosition,
+      repeats: repeatedCalls
+    } = nextIn(prompt.flatMap(summarizeMessage), stubborn)
+    const parts = toStreamParts(
+      repeatedCalls.length > 0 ? repeatedCalls : turnAt(script, scriptPosition, harness),
+      turnNumber
+    )
     return Promise.resolve({ stream: ReadableStream.from(parts) })
   }
   return { specificationVersion: "v4", provider: "toolscope", modelId: "script", doStream }

@@ -18,42 +18,52 @@ export interface ChatWriter {
   readonly write: (chunk: { readonly type: string; readonly [field: string]: unknown }) => void
 }
 
-const { String: text } = Schema
-
-/** A stored chunk that `useChat` refuses would fail every later stream of its answer. */
-const read = Schema.decodeUnknownResult(
+/**
+ * Checks a chunk before it is stored, because one that `useChat` refuses would fail every later stream of its answer.
+ */
+const decodeChunk = Schema.decodeUnknownResult(
   Schema.Union([
     Schema.Struct({
-      type: Schema.TemplateLiteral(["data-", text]),
-      id: Schema.optionalKey(text),
+      type: Schema.TemplateLiteral(["data-", Schema.String]),
+      id: Schema.optionalKey(Schema.String),
       data: Schema.Unknown,
       transient: Schema.optionalKey(Schema.Boolean)
     }),
-    Schema.Struct({ type: Schema.Literal("source-url"), sourceId: text, url: text, title: Schema.optionalKey(text) }),
-    Schema.Struct({ type: Schema.Literal("source-document"), sourceId: text, mediaType: text, title: text }),
-    Schema.Struct({ type: Schema.Literal("file"), mediaType: text, url: text }),
+    Schema.Struct({
+      type: Schema.Literal("source-url"),
+      sourceId: Schema.String,
+      url: Schema.String,
+      title: Schema.optionalKey(Schema.String)
+    }),
+    Schema.Struct({
+      type: Schema.Literal("source-document"),
+      sourceId: Schema.String,
+      mediaType: Schema.String,
+      title: Schema.String
+    }),
+    Schema.Struct({ type: Schema.Literal("file"), mediaType: Schema.String, url: Schema.String }),
     Schema.Struct({ type: Schema.Literal("message-metadata"), messageMetadata: Schema.Unknown })
   ])
 )
 
-/** A call that runs again after a crash has the same `key`, and so adds its parts once. */
-export const writerFor = (page: Pick<Page, "write">, key?: string): ChatWriter => {
-  let count = 0
+/** A call that runs again after a crash has the same `callKey`, and so adds its parts once. */
+export const makeWriter = (page: Pick<Page, "write">, callKey?: string): ChatWriter => {
+  let appendedCount = 0
   return {
-    write: (given) => {
-      const { toolCallId: _, ...chunk } = asJson({ ...given }) as Chunk
-      const result = read(chunk)
+    write: (givenChunk) => {
+      const { toolCallId: _, ...chunk } = asJson({ ...givenChunk }) as Chunk
+      const result = decodeChunk(chunk)
       if (result._tag === "Failure")
         throw new TypeError(
           `write(): the chunk must be a data part, a source, a file or metadata: ${result.failure.message}`
         )
-      const isAdded = chunk["id"] === undefined && chunk["transient"] !== true && chunk.type !== "message-metadata"
-      page.write(chunk, isAdded && key !== undefined ? `${key} ${count++}` : undefined)
+      const appendsPart = chunk["id"] === undefined && chunk["transient"] !== true && chunk.type !== "message-metadata"
+      page.write(chunk, appendsPart && callKey !== undefined ? `${callKey} ${appendedCount++}` : undefined)
     }
   }
 }
 
-/** The writers of the events that callbacks have got. */
+/** The writer of each event that we have passed to a callback, for `writerOf(event)`. */
 export const writerOfEvent: WeakMap<object, ChatWriter> = new WeakMap()
 
 export const writerKey: unique symbol = Symbol.for("@toolscope/ai-sdk/writer")
@@ -71,5 +81,5 @@ export const writerOf = (options: object = {}): ChatWriter => {
   const scene = Fiber.getCurrent()?.getRef(Scene)
   if (scene === undefined)
     throw new Error("writerOf(): this code does not run for a chat of createChats: pass the options of execute")
-  return writerFor(scene.page)
+  return makeWriter(scene.page)
 }

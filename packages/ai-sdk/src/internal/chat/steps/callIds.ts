@@ -4,19 +4,23 @@
  */
 import { createHash } from "node:crypto"
 
-export const isUnique = (id: string): boolean => /[_-][a-z\d]{16,}$|^[a-z\d]{16,}$|[\da-f]{4}-[\da-f]{12}/i.test(id)
+/** Whether an id looks random: it ends in 16 or more letters and digits, or contains the end of a UUID. */
+export const looksRandom = (id: string): boolean => /[_-][a-z\d]{16,}$|^[a-z\d]{16,}$|[\da-f]{4}-[\da-f]{12}/i.test(id)
 
-export const uniqueId = (id: string, chat: string, turn: number): string =>
-  isUnique(id) || id === ""
+export const makeUniqueId = (id: string, chatId: string, turnNumber: number): string =>
+  looksRandom(id) || id === ""
     ? id
-    : `${id}_ts${createHash("sha256").update(`${turn} ${chat}`).digest("hex").slice(0, 16)}`
+    : `${id}_ts${createHash("sha256").update(`${turnNumber} ${chatId}`).digest("hex").slice(0, 16)}`
 
-/** Returns a function that gives the calls of one request their first ids, unless an earlier call has taken that id. */
-export const providerIds = (): ((id: string) => string) => {
-  const owners = new Map<string, string>()
+/**
+ * Returns a function that removes our suffix from the ids of one request. An id keeps its suffix if an earlier call
+ * has taken the bare id.
+ */
+export const makeSuffixRemover = (): ((id: string) => string) => {
+  const fullIdByBareId = new Map<string, string>()
   return (id) => {
-    const first = id.replace(/_ts[\da-f]{16}$/, "")
-    if (!owners.has(first)) owners.set(first, id)
-    return owners.get(first) === id ? first : id
+    const bareId = id.replace(/_ts[\da-f]{16}$/, "")
+    if (!fullIdByBareId.has(bareId)) fullIdByBareId.set(bareId, id)
+    return fullIdByBareId.get(bareId) === id ? bareId : id
   }
 }

@@ -1,68 +1,77 @@
 /**
  * The tools of one request. The agent has listed them; the definitions of the AI SDK add whatever the agent does not know.
+ *
+ * With a wait tool, a model waits for async calls. Anthropic has one, and the agent has its own for other providers.
  */
 import { stopName, waitName } from "@toolscope/agent/internal/shared/chats"
 import { asSchema, jsonSchema, type LanguageModel, type ToolSet } from "ai"
 import { memoize } from "effect/Function"
 import { isObject } from "effect/Predicate"
-import { isMarked, isWaitTool, saysRunning } from "../../asyncTools.ts"
+import { isMarkedAsync, isWaitTool, hasRunningStatus } from "../../asyncTools.ts"
 
 export type Model = Extract<LanguageModel, { readonly specificationVersion: "v4" }>
 export type Request = Parameters<Model["doStream"]>[0]
-export type Listed = NonNullable<Request["tools"]>[number]
+export type ListedTool = NonNullable<Request["tools"]>[number]
 type Definition = ToolSet[string]
 
-const schemaOf = memoize((definition: Definition) => asSchema(definition.inputSchema))
+const getInputSchema = memoize((definition: Definition) => asSchema(definition.inputSchema))
 
-const toolOf = (listed: Listed, definition: Definition | undefined): object => {
+const toSdkTool = (listed: ListedTool, definition: Definition | undefined): object => {
   if (definition?.type === "provider") return definition
   if (listed.type === "provider") return { ...listed, inputSchema: jsonSchema({}) }
   if (definition === undefined) return { ...listed, inputSchema: jsonSchema(listed.inputSchema) }
-  const own = schemaOf(definition)
-  // strict mode allows no optional parameter of ours
+  const ownSchema = getInputSchema(definition)
+  // The agent's schema may have an optional parameter of ours. Strict mode allows none, so it gets the tool's own
+  // schema.
   const inputSchema =
     definition.strict === true
-      ? own
-      : jsonSchema(listed.inputSchema, { ...(own.validate && { validate: own.validate }) })
+      ? ownSchema
+      : jsonSchema(listed.inputSchema, { ...(ownSchema.validate && { validate: ownSchema.validate }) })
   return { ...listed, ...definition, description: listed.description, inputSchema }
 }
 
-/** Anthropic's package refuses a marked tool without its wait tool, which a step may have switched off, and a model without async tools does not get. */
-const withoutMark = (tool: Pick<Definition, "providerOptions">): object => {
-  if (!isMarked(tool)) return tool
+/**
+ * Removes the mark `async`. Anthropic's package refuses a marked tool without Anthropic's wait tool, which is missing
+ * if a step has switched it off, or if the model has no async tools.
+ */
+const withoutAsyncMark = (tool: Pick<Definition, "providerOptions">): object => {
+  if (!isMarkedAsync(tool)) return tool
   const { async: _, ...anthropic } = tool.providerOptions!["anthropic"]!
   return { ...tool, providerOptions: { ...tool.providerOptions, anthropic } }
 }
 
-export const toolSetOf = (listed: ReadonlyArray<Listed>, definitions: ReadonlyMap<string, Definition>): ToolSet => {
-  const isNeutral = listed.some(({ name }) => name === waitName)
-  const hasLostWait = !listed.some(isWaitTool) && [...definitions.values()].some(isWaitTool)
-  const entries = listed.map((one) => {
-    const tool = toolOf(one, definitions.get(one.name))
-    return [one.name, isNeutral || hasLostWait ? withoutMark(tool) : tool]
+export const toToolSet = (listed: ReadonlyArray<ListedTool>, sdkTools: ReadonlyMap<string, Definition>): ToolSet => {
+  const usesAgentWaitTool = listed.some(({ name }) => name === waitName)
+  const lacksProviderWaitTool = !listed.some(isWaitTool) && [...sdkTools.values()].some(isWaitTool)
+  const entries = listed.map((listedTool) => {
+    const tool = toSdkTool(listedTool, sdkTools.get(listedTool.name))
+    return [listedTool.name, usesAgentWaitTool || lacksProviderWaitTool ? withoutAsyncMark(tool) : tool]
   })
   return Object.fromEntries(entries) as ToolSet
 }
 
-export const isWait = (tool: Listed): boolean => tool.name === waitName || isWaitTool(tool)
+export const isAnyWaitTool = (tool: ListedTool): boolean => tool.name === waitName || isWaitTool(tool)
 
-const isOurs = (tool: Listed): boolean =>
-  isWait(tool) || ["fanout", "toolscope_read_more", stopName].includes(tool.name)
+const isAgentTool = (tool: ListedTool): boolean =>
+  isAnyWaitTool(tool) || ["fanout", "toolscope_read_more", stopName].includes(tool.name)
 
 /** The agent's own tools that a step may call, whatever the application has chosen. */
 export const listAlwaysActive = ({ tools = [] }: Request): ReadonlyArray<string> =>
-  tools.some(isWait) ? ["toolscope_read_more", waitName] : ["toolscope_read_more"]
+  tools.some(isAnyWaitTool) ? ["toolscope_read_more", waitName] : ["toolscope_read_more"]
 
 /** Claude needs each tool that has had a running result, even while it is not active. */
-export const listEverRunning = ({ prompt }: Request): ReadonlyArray<string> =>
+export const listToolsEverRunning = ({ prompt }: Request): ReadonlyArray<string> =>
   prompt
     .flatMap((message) => (message.role === "tool" ? message.content : []))
-    .flatMap((part) => (part.type === "tool-result" && saysRunning(part) ? part.toolName : []))
+    .flatMap((part) => (part.type === "tool-result" && hasRunningStatus(part) ? part.toolName : []))
 
-/** Our own tools stay as long as any other does. */
-export const activeIn = (listed: ReadonlyArray<Listed>, names: ReadonlyArray<string>): ReadonlyArray<Listed> => {
-  const kept = listed.filter((one) => isOurs(one) || names.includes(one.name))
-  return kept.every(isOurs) ? [] : kept
+/** Keeps the tools with these names. The agent's own tools stay as long as any other does. */
+export const filterActiveTools = (
+  listed: ReadonlyArray<ListedTool>,
+  names: ReadonlyArray<string>
+): ReadonlyArray<ListedTool> => {
+  const activeTools = listed.filter((listedTool) => isAgentTool(listedTool) || names.includes(listedTool.name))
+  return activeTools.every(isAgentTool) ? [] : activeTools
 }
 
 /** A provider may define a tool whose input is plain text. The agent stores such an input as the `value` of an object. */
@@ -72,8 +81,9 @@ export const inputForProvider = (definition: Definition | undefined, input: unkn
 export const inputForAgent = (definition: Definition | undefined, text: string): string =>
   definition?.type === "provider" && text.startsWith('"') ? `{"value":${text}}` : text
 
-const isDeferredByProvider = (tool: Listed): boolean =>
-  tool.type === "function" && Object.values(tool.providerOptions ?? {}).some((own) => own["deferLoading"] === true)
+const isDeferredByProvider = (tool: ListedTool): boolean =>
+  tool.type === "function" &&
+  Object.values(tool.providerOptions ?? {}).some((options) => options["deferLoading"] === true)
 
 /** The tools that the model is sure to read. Under any other choice than "auto", some packages send fewer. */
 export const listDeclared = ({ toolChoice, tools = [] }: Request): ReadonlyArray<string> =>

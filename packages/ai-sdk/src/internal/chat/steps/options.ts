@@ -4,9 +4,9 @@
 import type { Output, streamText, TextStreamPart, ToolSet } from "ai"
 import type { ChatContext } from "../context.ts"
 
-type OfSdk = Parameters<typeof streamText<ToolSet, ChatContext, Output.Output>>[0]
+type StreamTextOptions = Parameters<typeof streamText<ToolSet, ChatContext, Output.Output>>[0]
 
-export const callbacks = [
+export const callbackNames = [
   "experimental_download",
   "onAbort",
   "onChunk",
@@ -26,7 +26,7 @@ export const callbacks = [
 ] as const
 
 /** `modelSettings` may have these too. */
-export const ofRequests = [
+export const requestOptionNames = [
   "frequencyPenalty",
   "headers",
   "maxOutputTokens",
@@ -41,7 +41,7 @@ export const ofRequests = [
 ] as const
 
 /** The earlier names that the SDK still accepts. */
-export const aliases = {
+export const optionAliases = {
   experimental_include: "include",
   experimental_onLanguageModelCallEnd: "onLanguageModelCallEnd",
   experimental_onLanguageModelCallStart: "onLanguageModelCallStart",
@@ -56,7 +56,7 @@ export const aliases = {
   system: "instructions"
 } as const
 
-type Others =
+type OtherOptionNames =
   | "activeTools"
   | "experimental_transform"
   | "include"
@@ -70,8 +70,8 @@ type Others =
 
 /** The options that mean what they mean in `streamText` and `toUIMessageStream`. */
 export interface StepOptions extends Pick<
-  OfSdk,
-  (typeof callbacks | typeof ofRequests)[number] | keyof typeof aliases | Others
+  StreamTextOptions,
+  (typeof callbackNames | typeof requestOptionNames)[number] | keyof typeof optionAliases | OtherOptionNames
 > {
   /** Callbacks get these fields in their `runtimeContext`, beside those of the {@link ChatContext}. */
   readonly runtimeContext?: object
@@ -86,10 +86,11 @@ export interface StepOptions extends Pick<
   readonly sendSources?: boolean
 }
 
-const isStored = "the server stores the conversation: bring earlier messages with chats.import"
-const hasContext = "tools get the chat as their context: add fields with the options user and body"
+const storedConversationReason = "the server stores the conversation: bring earlier messages with chats.import"
+const chatContextReason = "tools get the chat as their context: add fields with the options user and body"
 
-export const refused: Readonly<Record<string, string>> = {
+/** For each option of the SDK that we refuse: why, and what to use instead. */
+export const refusedOptions: Readonly<Record<string, string>> = {
   abortSignal: "an answer outlives its request: stop it with POST /ID/stop",
   allowSystemInMessages: "clients cannot send system messages: use instructions",
   consumeSseStream: "every answer is stored, and GET /ID/stream resumes it",
@@ -100,10 +101,10 @@ export const refused: Readonly<Record<string, string>> = {
   experimental_toolCallers: "the SDK does not run the calls: use the option code",
   generateMessageId: "the id of an answer must be the same in every process",
   includeRawChunks: "it is deprecated: use include: { rawChunks: true }",
-  messages: isStored,
-  originalMessages: isStored,
+  messages: storedConversationReason,
+  originalMessages: storedConversationReason,
   redactToolErrors: "the texts of errors stay on the server unless you set showErrors",
   streamRetries: "the model is asked again only until it has written text: use maxRetries",
   timeout: "an answer may wait for days: use modelSettings.timeout, and settings.NAME.timeout for a tool",
-  toolsContext: hasContext
+  toolsContext: chatContextReason
 }

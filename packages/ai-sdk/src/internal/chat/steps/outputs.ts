@@ -1,6 +1,8 @@
 /**
  * The result of an AI SDK tool's `toModelOutput`: as the log stores it, and as the agent's texts and files. The options of those
  * carry whatever the agent does not know to the provider.
+ *
+ * The **form** of an output is everything but its value, such as `{ type: "error-text" }`.
  */
 import { resultJson } from "@toolscope/adapter/internal/shared/portable"
 import type { ModelOutput } from "@toolscope/promise"
@@ -8,18 +10,23 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import { mapToolResultOutput } from "../aiInternals.ts"
 
-type Output = Parameters<typeof mapToolResultOutput>[0]["output"]
+type SdkOutput = Parameters<typeof mapToolResultOutput>[0]["output"]
 
-const textOf = (value: unknown): string => (typeof value === "string" ? value : JSON.stringify(value ?? null))
+const toText = (value: unknown): string => (typeof value === "string" ? value : JSON.stringify(value ?? null))
 
-const carrying = (text: string, toolscope: object): object => ({ type: "text", text, providerOptions: { toolscope } })
+/** A text part whose options hold what the SDK's output needs to be restored for the provider. */
+const makeCarrierPart = (text: string, payload: object): object => ({
+  type: "text",
+  text,
+  providerOptions: { toolscope: payload }
+})
 
-const common = { providerOptions: Schema.optionalKey(Schema.JsonObject) }
+const commonFields = { providerOptions: Schema.optionalKey(Schema.JsonObject) }
 
-const readContent = Schema.decodeUnknownOption(
+const decodeContent = Schema.decodeUnknownOption(
   Schema.NonEmptyArray(
     Schema.Union([
-      Schema.Struct({ type: Schema.Literal("text"), text: Schema.String, ...common }),
+      Schema.Struct({ type: Schema.Literal("text"), text: Schema.String, ...commonFields }),
       Schema.Struct({
         type: Schema.Literals(["file", "file-data", "image-data", "media"]),
         mediaType: Schema.String,
@@ -29,40 +36,48 @@ const readContent = Schema.decodeUnknownOption(
           Schema.Struct({ data: Schema.String }),
           Schema.Struct({ url: Schema.URLFromString })
         ]),
-        ...common
+        ...commonFields
       })
     ])
   )
 )
 
-/** A program gets the bare value. For a call of the model, `keepsForm` wraps a value from which its form does not follow. */
-export const storedOutput = (given: unknown, keepsForm: boolean): unknown => {
-  const { value, ...form } = given as { readonly type: string; readonly reason?: string; readonly value?: unknown }
-  const bare = resultJson(value === undefined ? form.reason : value)
-  if (!keepsForm) return bare
+/**
+ * Turns the result of `toModelOutput` into JSON for the log. A program gets the bare value. For a call of the model,
+ * pass `keepsForm`: a value from which its form does not follow is then wrapped.
+ */
+export const toStoredOutput = (sdkOutput: unknown, keepsForm: boolean): unknown => {
+  const { value, ...form } = sdkOutput as { readonly type: string; readonly reason?: string; readonly value?: unknown }
+  const bareValue = resultJson(value === undefined ? form.reason : value)
+  if (!keepsForm) return bareValue
   if (form.type !== "content") {
-    const isPlain =
+    const formFollowsFromValue =
       Object.keys(form).length === 1 &&
-      form.type === (typeof bare === "string" ? "text" : "json") &&
-      Option.isNone(readContent(bare))
-    return isPlain
-      ? bare
-      : [carrying(form.type.endsWith("json") ? JSON.stringify(bare) : textOf(bare), { form: resultJson(form) })]
+      form.type === (typeof bareValue === "string" ? "text" : "json") &&
+      Option.isNone(decodeContent(bareValue))
+    return formFollowsFromValue
+      ? bareValue
+      : [
+          makeCarrierPart(form.type.endsWith("json") ? JSON.stringify(bareValue) : toText(bareValue), {
+            form: resultJson(form)
+          })
+        ]
   }
-  if (Option.isSome(readContent(bare))) return bare
-  const mapped = mapToolResultOutput({ output: given as Output, downloadedAssets: {} })
+  if (Option.isSome(decodeContent(bareValue))) return bareValue
+  const mapped = mapToolResultOutput({ output: sdkOutput as SdkOutput, downloadedAssets: {} })
   return (mapped.type === "content" ? mapped.value : []).map((part) => {
     const bytes =
       part.type === "file" && part.data.type === "data" && part.data.data instanceof Uint8Array && part.data.data
     const json = resultJson({ ...part, ...(bytes && { data: Buffer.from(bytes).toString("base64") }) })
-    return Option.isSome(readContent([json])) ? json : carrying(`[${part.type}]`, { carried: json })
+    return Option.isSome(decodeContent([json])) ? json : makeCarrierPart(`[${part.type}]`, { carried: json })
   })
 }
 
-export const contentOf = (value: unknown): ModelOutput => {
+/** Turns a stored output into the agent's texts and files. */
+export const toAgentContent = (value: unknown): ModelOutput => {
   const form = { type: typeof value === "string" ? "text" : "json" }
-  const content = Option.getOrElse(readContent(value), () =>
-    Option.getOrThrow(readContent([carrying(textOf(value), { form })]))
+  const content = Option.getOrElse(decodeContent(value), () =>
+    Option.getOrThrow(decodeContent([makeCarrierPart(toText(value), { form })]))
   )
   return content.map(({ providerOptions: options = {}, ...part }) => {
     if (part.type === "text") return { ...part, options }

@@ -1,5 +1,6 @@
 /**
- * The steps that the callbacks of the SDK read. They derive from the stored answers, so they are the same after a restart.
+ * The steps that the callbacks of the SDK read. They derive from the stored model responses, whose type is `Answer`,
+ * so they are the same after a restart.
  */
 import { type Answer, hasCaveat, inNativeForm, messagesOf, type Result } from "@toolscope/agent/internal/shared/chats"
 import {
@@ -24,7 +25,7 @@ export type Content = ContentPart<ToolSet>
 export type Part = TextStreamPart<ToolSet>
 
 /** The facts of a step that its messages lack. */
-export interface Facts extends Pick<
+export interface StepFacts extends Pick<
   Step,
   "finishReason" | "model" | "providerMetadata" | "rawFinishReason" | "sources" | "usage" | "warnings"
 > {
@@ -32,15 +33,23 @@ export interface Facts extends Pick<
   readonly response: { readonly id: string; readonly modelId: string; readonly timestamp: Date | string }
 }
 
-/** The SDK's messages accept everything that a provider's have. With the name of a `wait` tool, async calls have the SDK's form. */
-export const modelMessagesOf = ({ content }: Parameters<typeof messagesOf>[0], wait?: string): Array<ModelMessage> =>
-  inSdkForm(content, wait)
+/**
+ * Converts the agent's messages for the SDK, whose messages accept everything that a provider's have. If the name of
+ * the provider's wait tool is given, async calls get the SDK's form.
+ */
+export const toModelMessages = (
+  { content }: Parameters<typeof messagesOf>[0],
+  waitToolName?: string
+): Array<ModelMessage> => toSdkMessages(content, waitToolName)
 
-const inSdkForm = (content: Answer["messages"]["content"], wait: string | undefined): ReturnType<typeof messagesOf> =>
-  messagesOf({ content: wait === undefined ? content : inNativeForm(content, wait, () => true) })
+const toSdkMessages = (
+  content: Answer["messages"]["content"],
+  waitToolName: string | undefined
+): ReturnType<typeof messagesOf> =>
+  messagesOf({ content: waitToolName === undefined ? content : inNativeForm(content, waitToolName, () => true) })
 
-const contentOf = (answer: Answer, wait: string | undefined): ReadonlyArray<Content> => {
-  const parts = inSdkForm(answer.messages.content, wait).flatMap((message) =>
+const toStepContent = (answer: Answer, waitToolName: string | undefined): ReadonlyArray<Content> => {
+  const parts = toSdkMessages(answer.messages.content, waitToolName).flatMap((message) =>
     message.role === "assistant" ? message.content : []
   )
   const inputs = new Map(parts.filter((part) => part.type === "tool-call").map((call) => [call.toolCallId, call.input]))
@@ -54,29 +63,38 @@ const contentOf = (answer: Answer, wait: string | undefined): ReadonlyArray<Cont
     if (part.type !== "tool-result") return { ...part, providerMetadata }
     const { output, ...call } = part
     const value = "value" in output ? output.value : undefined
-    const end = output.type.startsWith("error") ? { type: "tool-error", error: value } : { output: value }
-    return { ...call, ...end, input: inputs.get(part.toolCallId), providerExecuted: true, providerMetadata }
+    const outcome = output.type.startsWith("error") ? { type: "tool-error", error: value } : { output: value }
+    return { ...call, ...outcome, input: inputs.get(part.toolCallId), providerExecuted: true, providerMetadata }
   }) as ReadonlyArray<Content>
 }
 
-export const valueIn = ({ result }: Result): unknown => (hasCaveat(result) ? result.value : result)
+/** The value of a result, without the warning that the model reads beside it. */
+export const unwrapValue = ({ result }: Result): unknown => (hasCaveat(result) ? result.value : result)
 
-/** `values` has what `execute` has returned in this process. The log has only what `toModelOutput` has made of that. */
-export const outputsOf = (
-  inputOf: (call: string) => unknown,
+/** `executeValues` has what `execute` has returned in this process. The log has only what `toModelOutput` has made of that. */
+export const toToolOutputs = (
+  findInput: (call: string) => unknown,
   results: ReadonlyArray<Result>,
-  values: ReadonlyMap<string, unknown>
+  executeValues: ReadonlyMap<string, unknown>
 ): ReadonlyArray<Content & Part> =>
   results.map((result) => {
     const { id, isFailure, name } = result
-    const call = { toolCallId: id, toolName: name, input: inputOf(id) }
-    if (!isFailure) return { type: "tool-result", ...call, output: values.has(id) ? values.get(id) : valueIn(result) }
+    const call = { toolCallId: id, toolName: name, input: findInput(id) }
+    if (!isFailure)
+      return {
+        type: "tool-result",
+        ...call,
+        output: executeValues.has(id) ? executeValues.get(id) : unwrapValue(result)
+      }
     const { message = "the call has failed" } = Object(result.result) as { readonly message?: string }
     return { type: "tool-error", ...call, error: new Error(message, { cause: result.result }) }
   })
 
-/** The facts of an answer that an earlier release has stored, or a service without callbacks. */
-const guessed = ({ finish, usage }: Answer): Facts => ({
+/**
+ * The defaults for a response that has no stored facts: it comes from an earlier release, or from a service without
+ * callbacks.
+ */
+const makeDefaultFacts = ({ finish, usage }: Answer): StepFacts => ({
   finishReason: finish === "pause" || finish === "unknown" ? "other" : finish,
   rawFinishReason: undefined,
   model: { provider: "", modelId: "" },
@@ -91,28 +109,31 @@ const guessed = ({ finish, usage }: Answer): Facts => ({
   warnings: []
 })
 
-export const stepOf = (
+export const makeStep = (
   answer: Answer,
   outputs: ReadonlyArray<Content>,
   {
     messages,
-    ...place
+    ...stepFields
   }: Pick<Step, "callId" | "request" | "runtimeContext" | "stepNumber"> & { readonly messages: Array<ModelMessage> },
-  wait?: string
+  waitToolName?: string
 ): Step => {
-  const { model, performance, response, sources, ...facts } = { ...guessed(answer), ...(answer.step as object) }
+  const { model, performance, response, sources, ...facts } = {
+    ...makeDefaultFacts(answer),
+    ...(answer.step as object)
+  }
   return new DefaultStepResult<ToolSet, ChatContext>({
-    ...place,
+    ...stepFields,
     ...model,
     ...facts,
     toolsContext: {},
-    content: [...contentOf(answer, wait), ...sources, ...outputs],
+    content: [...toStepContent(answer, waitToolName), ...sources, ...outputs],
     performance: { stepTimeMs: performance.responseTimeMs, toolExecutionMs: {}, ...performance } as Step["performance"],
     response: { ...response, timestamp: new Date(response.timestamp), messages: messages as never }
   }) as Step
 }
 
-const lists = [
+const concatenatedFields = [
   "content",
   "dynamicToolCalls",
   "dynamicToolResults",
@@ -126,12 +147,12 @@ const lists = [
 ] as const
 
 /** The event of `onEnd`. */
-export const summaryOf = (steps: ReadonlyArray<Step>, stoppedBy: string): Pick<Step, "finishReason" | "usage"> => {
+export const makeEndEvent = (steps: ReadonlyArray<Step>, stoppedBy: string): Pick<Step, "finishReason" | "usage"> => {
   const finalStep = steps.at(-1)!
   const usage = steps.map(({ usage }) => usage).reduce(addLanguageModelUsage, createNullLanguageModelUsage())
-  const all = {
+  const totals = {
     ...Object.fromEntries(
-      lists.map((name) => [name, steps.flatMap((step): ReadonlyArray<unknown> => step[name] ?? [])])
+      concatenatedFields.map((name) => [name, steps.flatMap((step): ReadonlyArray<unknown> => step[name] ?? [])])
     ),
     responseMessages: steps.flatMap(({ response }) => response.messages),
     totalUsage: usage,
@@ -140,5 +161,5 @@ export const summaryOf = (steps: ReadonlyArray<Step>, stoppedBy: string): Pick<S
     stoppedBy
   }
   const { reasoning, reasoningText, text } = finalStep
-  return Object.assign(Struct.omit(finalStep, ["performance"]), all, { reasoning, reasoningText, text, usage })
+  return Object.assign(Struct.omit(finalStep, ["performance"]), totals, { reasoning, reasoningText, text, usage })
 }

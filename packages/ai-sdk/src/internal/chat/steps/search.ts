@@ -9,12 +9,12 @@ import type { ModelMessage, ToolChoice, ToolExecutionOptions, ToolSet } from "ai
 import * as Fiber from "effect/Fiber"
 import * as Record from "effect/Record"
 import { createToolSearchState } from "../aiInternals.ts"
-import type { Follower, Shared } from "./follower.ts"
+import type { ReplyTracker, ServiceParts } from "./replyTracker.ts"
 
-export const isSearch = (tool: object): boolean => Symbol.for("vercel.ai.toolSearch") in tool
+export const isSearchTool = (tool: object): boolean => Symbol.for("vercel.ai.toolSearch") in tool
 
-const deferredIn = (definitions: Shared["definitions"]): ToolSet =>
-  Object.fromEntries([...definitions].filter(([, { deferLoading }]) => deferLoading === true))
+const findDeferredTools = (sdkTools: ServiceParts["sdkTools"]): ToolSet =>
+  Object.fromEntries([...sdkTools].filter(([, { deferLoading }]) => deferLoading === true))
 
 interface Step {
   readonly messages: ReadonlyArray<ModelMessage>
@@ -23,15 +23,19 @@ interface Step {
 }
 
 /** The deferred tools that neither the conversation nor a search of this answer has found, and that the step does not force. */
-export const listUnfound = (follower: Follower, { messages, offered, toolChoice }: Step): ReadonlySet<string> => {
-  const { definitions, options } = follower.shared
-  const isDeferring = options.code === undefined && offered.some(({ name }) => isSearch(definitions.get(name) ?? {}))
+export const listUnloadedTools = (
+  tracker: ReplyTracker,
+  { messages, offered, toolChoice }: Step
+): ReadonlySet<string> => {
+  const { sdkTools, options } = tracker.service
+  const isDeferring = options.code === undefined && offered.some(({ name }) => isSearchTool(sdkTools.get(name) ?? {}))
   if (!isDeferring) return new Set()
-  const deferred = deferredIn(definitions)
-  const keepFound = createToolSearchState({ tools: Object.fromEntries(definitions), toolCallers: undefined })
-  const found = keepFound(deferred, { messages: [...follower.messages, ...messages] })!
-  const forced = typeof toolChoice === "object" ? toolChoice.toolName : undefined
-  const isLoaded = (name: string): boolean => Object.hasOwn(found, name) || follower.found.has(name) || name === forced
+  const deferred = findDeferredTools(sdkTools)
+  const filterFoundTools = createToolSearchState({ tools: Object.fromEntries(sdkTools), toolCallers: undefined })
+  const foundTools = filterFoundTools(deferred, { messages: [...tracker.messages, ...messages] })!
+  const forcedName = typeof toolChoice === "object" ? toolChoice.toolName : undefined
+  const isLoaded = (name: string): boolean =>
+    Object.hasOwn(foundTools, name) || tracker.foundToolNames.has(name) || name === forcedName
   return new Set(Object.keys(deferred).filter((name) => !isLoaded(name)))
 }
 
@@ -42,25 +46,30 @@ interface Matches {
 /** Gives a search its `execute`. */
 export const bindSearch = (
   search: object,
-  { activeTools, tools = {} }: Shared["options"],
+  { activeTools, tools = {} }: ServiceParts["options"],
   isOffered: (name: string) => Promise<boolean>
 ): object => {
-  const deferred = deferredIn(new Map(Object.entries(tools as ToolSet)))
+  const deferred = findDeferredTools(new Map(Object.entries(tools as ToolSet)))
   const execute = async (input: unknown, options: ToolExecutionOptions<unknown>): Promise<Matches> => {
     const { steps } = Fiber.getCurrent()?.getRef(Scene) ?? {}
-    const follower = steps as Follower | undefined
-    const active = follower?.turn.searched ?? activeTools
-    const names = Object.keys(deferred).filter((name) => active?.includes(name) ?? true)
-    const answers = await Promise.all(names.map(isOffered))
-    const offered = new Set(names.filter((_, i) => answers[i]))
-    const all = { ...Record.filter(deferred, (_, name) => offered.has(name)), [searchKey]: search } as ToolSet
-    const bound = createToolSearchState({ tools: all, toolCallers: undefined })(all)![searchKey]!
-    const matches = (await bound.execute!(input as never, options as never)) as Matches
-    for (const { name } of matches.tools) follower?.found.add(name)
+    const tracker = steps as ReplyTracker | undefined
+    const activeNames = tracker?.turn.searched ?? activeTools
+    const names = Object.keys(deferred).filter((name) => activeNames?.includes(name) ?? true)
+    const isOfferedByIndex = await Promise.all(names.map(isOffered))
+    const offered = new Set(names.filter((_, i) => isOfferedByIndex[i]))
+    const searchableTools = {
+      ...Record.filter(deferred, (_, name) => offered.has(name)),
+      [searchKey]: search
+    } as ToolSet
+    const boundSearch = createToolSearchState({ tools: searchableTools, toolCallers: undefined })(searchableTools)![
+      searchKey
+    ]!
+    const matches = (await boundSearch.execute!(input as never, options as never)) as Matches
+    for (const { name } of matches.tools) tracker?.foundToolNames.add(name)
     return matches
   }
   return { ...search, execute }
 }
 
-/** No tool has this name. */
+/** The name under which the search joins the tools that it ranks. No other tool has this name. */
 const searchKey = ""

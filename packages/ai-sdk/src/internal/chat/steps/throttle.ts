@@ -4,10 +4,13 @@
  */
 import type { Chunk } from "@toolscope/agent/internal/shared/chats"
 
-/** A call may write so many characters at once, and then so many per millisecond. */
-const [burst, rate] = [50_000, 10]
+/** A call may write this many characters at once. After that, the rate below applies. */
+const burstCharacters = 50_000
+const charactersPerMilli = 10
+const maxDelayMillis = 5_000
 
-const subjectOf = ({ id, preliminary, transient, type }: Chunk): string | undefined => {
+/** Chunks with the same key replace each other. Returns `undefined` for a chunk that replaces none. */
+const findReplacementKey = ({ id, preliminary, transient, type }: Chunk): string | undefined => {
   if (preliminary === true) return type
   return typeof id === "string" && transient !== true ? `${type} ${id}` : undefined
 }
@@ -15,8 +18,8 @@ const subjectOf = ({ id, preliminary, transient, type }: Chunk): string | undefi
 export class Throttle {
   hasWritten = false
   private readonly store: (chunk: Chunk, key?: string) => void
-  private readonly held = new Map<string, Chunk>()
-  private written = 0
+  private readonly pendingByKey = new Map<string, Chunk>()
+  private writtenCharacters = 0
   private timer: NodeJS.Timeout | undefined
 
   constructor(store: Throttle["store"]) {
@@ -25,19 +28,19 @@ export class Throttle {
 
   write(chunk: Chunk, key?: string): void {
     this.hasWritten = true
-    const subject = subjectOf(chunk)
-    if (subject === undefined) return this.store(chunk, key)
-    this.held.set(subject, chunk)
+    const replacementKey = findReplacementKey(chunk)
+    if (replacementKey === undefined) return this.store(chunk, key)
+    this.pendingByKey.set(replacementKey, chunk)
     if (this.timer !== undefined) return
     const { length } = JSON.stringify(chunk)
-    if ((this.written += length) <= burst) this.release()
-    else this.timer = setTimeout(() => this.release(), Math.min(length / rate, 5_000))
+    if ((this.writtenCharacters += length) <= burstCharacters) this.flush()
+    else this.timer = setTimeout(() => this.flush(), Math.min(length / charactersPerMilli, maxDelayMillis))
   }
 
-  release(): void {
+  flush(): void {
     clearTimeout(this.timer)
     this.timer = undefined
-    for (const chunk of this.held.values()) this.store(chunk)
-    this.held.clear()
+    for (const chunk of this.pendingByKey.values()) this.store(chunk)
+    this.pendingByKey.clear()
   }
 }

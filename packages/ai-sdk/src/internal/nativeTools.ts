@@ -1,6 +1,6 @@
 /**
- * Offers a tool of `@toolscope/promise` to the AI SDK. The SDK gets a stand-in, which checks the input and asks for the
- * approval. The turn runs the tool itself, with its contract, settings and guards.
+ * Offers a native tool, which is one of `@toolscope/promise`, to the AI SDK. The SDK gets a stand-in, which checks the
+ * input and asks for the approval. The turn runs the tool itself, with its contract, settings and guards.
  */
 import { notShown, warnOfThrow, withoutClients } from "@toolscope/adapter/internal/shared/portable"
 import type { CallReport, Tool } from "@toolscope/promise"
@@ -18,11 +18,11 @@ import { jsonSchema, type ToolSet } from "ai"
 import * as Result from "effect/Result"
 import type { Options } from "./types.ts"
 
-const behind = Symbol("@toolscope/ai-sdk/tool")
+const nativeToolKey = Symbol("@toolscope/ai-sdk/tool")
 
 /** The tool behind a stand-in. */
-export const findOwnTool = (definition: unknown): Tool | undefined =>
-  (definition as { readonly [behind]?: Tool } | undefined)?.[behind]
+export const findNativeTool = (definition: unknown): Tool | undefined =>
+  (definition as { readonly [nativeToolKey]?: Tool } | undefined)?.[nativeToolKey]
 
 /** The AI SDK asks the user of the chat, so the approval of a reviewer stays with the core, which calls `onQuestion`. */
 const isAskedBySdk = ({ approval = "never", approver }: CoreTool): boolean =>
@@ -32,7 +32,7 @@ const isAskedBySdk = ({ approval = "never", approver }: CoreTool): boolean =>
 export const withoutSdkApproval = (tool: Tool): Tool =>
   isAskedBySdk(tool) ? copyOf(tool, { approval: () => false }) : tool
 
-const decode = (tool: CoreTool, input: unknown): Result.Result<unknown, TypeError> =>
+const decodeParams = (tool: CoreTool, input: unknown): Result.Result<unknown, TypeError> =>
   Result.mapError(
     codecOf(tool.parameters).decodeExactly(input),
     (issues) => new TypeError(issues.map(({ message, pointer }) => `${pointer || "/"}: ${message}`).join("; "))
@@ -40,17 +40,20 @@ const decode = (tool: CoreTool, input: unknown): Result.Result<unknown, TypeErro
 
 /** The parameters that the handler will get. A stand-in passes its input on unchanged, or its schema would transform it twice. */
 export const readParams = (definition: unknown, input: unknown): unknown => {
-  const tool = findOwnTool(definition)
-  return tool === undefined ? input : Result.getOrThrow(decode(tool, input))
+  const tool = findNativeTool(definition)
+  return tool === undefined ? input : Result.getOrThrow(decodeParams(tool, input))
 }
 
 /** The output for the AI SDK. A success schema of Effect hides fields only as it encodes, so its value stays JSON. */
-export const readValue = (tool: CoreTool, report: CallReport): unknown =>
+export const readNativeOutput = (tool: CoreTool, report: CallReport): unknown =>
   withoutClients(codecOf(tool.success).isOneWay ? readOriginalValue(report) : report.value)
 
 const needsApproval = (tool: CoreTool, input: unknown): boolean => {
   try {
-    return requiresApproval(tool.approval, { contract: tool.contract, params: Result.getOrThrow(decode(tool, input)) })
+    return requiresApproval(tool.approval, {
+      contract: tool.contract,
+      params: Result.getOrThrow(decodeParams(tool, input))
+    })
   } catch (error) {
     warnOfThrow(`the approval rule for "${tool.name}"`, "a person is asked", error)
     return true
@@ -76,8 +79,11 @@ const toSdkOutput = (output: ModelOutput): SdkOutput => {
   }
 }
 
-/** A throw would end the generation after the call has acted, and the model would never learn of the write. */
-const showValue = ({ name, toModelOutput }: CoreTool, value: never): SdkOutput => {
+/**
+ * Calls the tool's `toModelOutput`, and catches its errors. A throw would end the generation after the call has acted,
+ * and the model would never learn of the write.
+ */
+const toModelOutputSafely = ({ name, toModelOutput }: CoreTool, value: never): SdkOutput => {
   try {
     return toSdkOutput(toModelOutput!(value))
   } catch (error) {
@@ -89,17 +95,17 @@ const showValue = ({ name, toModelOutput }: CoreTool, value: never): SdkOutput =
 const makeStandIn = (tool: CoreTool): object => {
   const { description, toModelOutput } = tool
   return {
-    [behind]: tool,
+    [nativeToolKey]: tool,
     description,
     inputSchema: jsonSchema(parametersJsonSchema(tool) ?? { type: "object" }, {
       validate: (value) => {
-        const decoded = decode(tool, value)
+        const decoded = decodeParams(tool, value)
         return Result.isSuccess(decoded) ? { success: true, value } : { success: false, error: decoded.failure }
       }
     }),
     ...(isAskedBySdk(tool) && { needsApproval: (input: unknown) => needsApproval(tool, input) }),
     ...(toModelOutput && {
-      toModelOutput: ({ output }: { readonly output: never }) => showValue(tool, output)
+      toModelOutput: ({ output }: { readonly output: never }) => toModelOutputSafely(tool, output)
     }),
     // the turn runs the tool itself, so nothing calls this
     execute: () => undefined
@@ -110,18 +116,21 @@ export const withStandIns = (tools: object): ToolSet =>
   Object.fromEntries(Object.entries(tools).map(([name, tool]) => [name, isTool(tool) ? makeStandIn(tool) : tool]))
 
 /** Copies the `approvalExpires` of our tools into the settings, from which the approvals of the AI SDK get their limit. */
-export const withOwnExpiry = (tools: ToolSet, options: Options<any>): Options<any> => {
-  const expiring = Object.entries(tools).flatMap(([name, definition]) => {
-    const tool: CoreTool | undefined = findOwnTool(definition)
+export const withNativeExpiry = (tools: ToolSet, options: Options<any>): Options<any> => {
+  const expirySettings = Object.entries(tools).flatMap(([name, definition]) => {
+    const tool: CoreTool | undefined = findNativeTool(definition)
     return tool?.approvalExpires === undefined ? [] : [[name, { approvalExpires: tool.approvalExpires }]]
   })
-  if (expiring.length === 0) return options
-  return { ...options, settings: { ...options.settings, ...Object.fromEntries(expiring) } }
+  if (expirySettings.length === 0) return options
+  return { ...options, settings: { ...options.settings, ...Object.fromEntries(expirySettings) } }
 }
 
-export const wrongOwnTools = (tools: ToolSet, { contracts = {}, settings = {} }: Options<any>): ReadonlyArray<string> =>
+export const listNativeToolMistakes = (
+  tools: ToolSet,
+  { contracts = {}, settings = {} }: Options<any>
+): ReadonlyArray<string> =>
   Object.entries(tools).flatMap(([name, definition]) => {
-    const tool = findOwnTool(definition)
+    const tool = findNativeTool(definition)
     if (tool === undefined) return []
     if (tool.name !== name) return [`tools.${name} is named ${tool.name}: use one name`]
     const isRestated = Object.hasOwn(contracts, name) || Object.hasOwn(settings, name)

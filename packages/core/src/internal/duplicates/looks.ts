@@ -1,9 +1,10 @@
 /**
- * A **look** is a model's read, named by `checkWith`, after a write that may have happened. A look allows one duplicate.
+ * A **verification read** is a model's call of a read that `checkWith` names, after a write that may have happened (a
+ * **doubt**). Such a read allows one duplicate of the write.
  *
- * - **Late enough.** A look counts for a doubt only if it began after that write could no longer land.
+ * - **Late enough.** A read counts for a doubt only if it began after that write could no longer land.
  * - **Read first.** The duplicate must come from the same model, in a later response.
- * - **Never stored.** After a restart, a person's message or a dropped answer, the model looks again.
+ * - **Never stored.** After a restart, a person's message or a dropped reply, the model must read again.
  */
 import { type Doubt, nameOf } from "../plan/duplicateDecision.ts"
 import type { Write } from "./writes.ts"
@@ -18,27 +19,33 @@ export interface Response {
   readonly offered?: ReadonlyMap<string, unknown>
 }
 
-/** A doubt that the model may look up, `after` so many milliseconds of quiet. */
+/** A doubt that the model was told to verify. */
 export interface Invitation {
   readonly doubt: Doubt
   readonly write: Write
+  /** The names of the tools with which it may do so. */
   readonly reads: ReadonlyArray<string>
+  /** The milliseconds for which the write may still land. */
   readonly after: number
 }
 
 export interface Look extends Response {
+  /** The name of the tool that was called. */
   readonly read: string
   readonly at: number
 }
 
-/** The model waits, so a read waits at most so many milliseconds. */
+/** The longest delay of a verification read until the write can no longer land. It is short, because the model waits. */
 export const maxWait = 60_000
+
+const maxReadsPerDoubt = 100
 
 export class Looks {
   private readonly invitations = new Map<string, Invitation>()
-  private readonly taken = new Map<string, ReadonlyArray<Look>>()
-  /** By call. */
-  private begun = new WeakMap<object, readonly [Look, ReadonlyArray<Doubt>]>()
+  /** By the name of a doubt: the latest reads that have succeeded. */
+  private readonly succeededByDoubt = new Map<string, ReadonlyArray<Look>>()
+  /** By call: the reads that have begun, and the doubts that they verify. */
+  private startedByCall = new WeakMap<object, readonly [Look, ReadonlyArray<Doubt>]>()
 
   get isEmpty(): boolean {
     return this.invitations.size === 0
@@ -48,34 +55,44 @@ export class Looks {
     this.invitations.set(nameOf(invitation.doubt), invitation)
   }
 
-  invitedBy(read: string): ReadonlyArray<Invitation> {
-    return [...this.invitations.values()].filter(({ reads }) => reads.includes(read))
+  invitedBy(readTool: string): ReadonlyArray<Invitation> {
+    return [...this.invitations.values()].filter(({ reads }) => reads.includes(readTool))
   }
 
   hasBegun(call: object): boolean {
-    return this.begun.has(call)
+    return this.startedByCall.has(call)
   }
 
-  begin(call: object, look: Look, doubts: ReadonlyArray<Doubt>): void {
-    this.begun.set(call, [look, doubts])
+  begin(call: object, verificationRead: Look, doubts: ReadonlyArray<Doubt>): void {
+    this.startedByCall.set(call, [verificationRead, doubts])
   }
 
   succeed(call: object): void {
-    const [look, doubts = []] = this.begun.get(call) ?? []
-    for (const name of doubts.map(nameOf)) this.taken.set(name, [...(this.taken.get(name) ?? []).slice(-99), look!])
+    const started = this.startedByCall.get(call)
+    if (started === undefined) return
+    const [verificationRead, doubts] = started
+    for (const name of doubts.map(nameOf)) {
+      const earlierReads = (this.succeededByDoubt.get(name) ?? []).slice(1 - maxReadsPerDoubt)
+      this.succeededByDoubt.set(name, [...earlierReads, verificationRead])
+    }
   }
 
-  /** "Read first". */
+  /**
+   * The latest read that allows a duplicate in this response: one of the same model, in another response ("Read
+   * first").
+   */
   find(doubt: Doubt, { model, turn }: Response): Look | undefined {
-    return this.taken.get(nameOf(doubt))?.findLast((look) => look.model === model && look.turn !== turn)
+    return this.succeededByDoubt
+      .get(nameOf(doubt))
+      ?.findLast((verificationRead) => verificationRead.model === model && verificationRead.turn !== turn)
   }
 
   useUp(doubts: ReadonlyArray<Doubt>): void {
-    for (const doubt of doubts) this.taken.delete(nameOf(doubt))
+    for (const doubt of doubts) this.succeededByDoubt.delete(nameOf(doubt))
   }
 
   forget(): void {
-    this.taken.clear()
-    this.begun = new WeakMap()
+    this.succeededByDoubt.clear()
+    this.startedByCall = new WeakMap()
   }
 }

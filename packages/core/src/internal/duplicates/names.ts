@@ -1,10 +1,11 @@
 /**
  * The conversations of a process, by their names. Nobody says when one is over, so beyond 10,000 we forget those that were
- * used longest ago, and those with a doubt last.
+ * used longest ago, and last those with a write that may have happened.
  */
 import type { Memory } from "./memory.ts"
 
-const most = 10_000
+const maxConversations = 10_000
+const sizeAfterEviction = maxConversations * 0.9
 
 export class Names<Entry> {
   /** The one that was used longest ago comes first. */
@@ -15,19 +16,20 @@ export class Names<Entry> {
     this.readMemory = readMemory
   }
 
+  /** Returns the entry of a name, which it creates if needed, and marks it as the most recently used. */
   use(name: string, make: () => Entry): Entry {
     const entry = this.entries.get(name) ?? make()
     this.entries.delete(name)
-    if (this.entries.size >= most) this.makeRoom()
+    if (this.entries.size >= maxConversations) this.evictOldest()
     this.entries.set(name, entry)
     return entry
   }
 
-  private makeRoom(): void {
-    for (const keepsDoubts of [true, false])
+  private evictOldest(): void {
+    for (const skipsWritesInDoubt of [true, false])
       for (const [name, entry] of this.entries) {
-        if (this.entries.size < most * 0.9) return
-        if (!keepsDoubts || this.readMemory(entry).inDoubt.length === 0) this.entries.delete(name)
+        if (this.entries.size < sizeAfterEviction) return
+        if (!skipsWritesInDoubt || this.readMemory(entry).inDoubt.length === 0) this.entries.delete(name)
       }
   }
 }

@@ -1,4 +1,9 @@
-/** Phrases the rule of `once`: refusals for the caller or its model, and warnings for the developer. */
+/**
+ * Phrases the rule of `once`: refusals for the caller or its model, and warnings for the developer.
+ *
+ * An **identity** is the deduplication key of a write, and a **claim** reserves it for one call. Models and stored jobs
+ * read these texts.
+ */
 import { isTagged } from "effect/Predicate"
 import { CallError, NotReached, RepeatRefused } from "../../CallError.ts"
 import { describeError, shownByToJson } from "../data/json/json.ts"
@@ -7,7 +12,7 @@ import type { Unclaimable } from "../tool/once.ts"
 import type { Obstacle } from "./once.ts"
 import type { Write } from "./writes.ts"
 
-const refusals: Readonly<Record<Obstacle, string>> = {
+const refusalTexts: Readonly<Record<Obstacle, string>> = {
   open: "the same write has begun and not ended: try again later",
   doubt: "the same write may already have happened: tell the person that an operator has to check it first",
   happened: "the same write has already happened: tell the person, and do not try it in another way",
@@ -19,10 +24,13 @@ const refusals: Readonly<Record<Obstacle, string>> = {
 export const refusalUnderOnce = (because: Obstacle, earlier: Write | undefined): CallError => {
   const { at = 0, key = "" } = earlier ?? {}
   const hasHappened = because === "happened" || because === "otherParams"
-  return new CallError({ reason: new RepeatRefused({ key, at, hasHappened, why: refusals[because] }) })
+  return new CallError({ reason: new RepeatRefused({ key, at, hasHappened, why: refusalTexts[because] }) })
 }
 
-/** A refusal keeps its words, because a job may have passed them to a call. Its warning is only for the developer. */
+/**
+ * Rewords a refusal as a warning for the developer. The refusal itself must keep its text, because a job may have
+ * passed that to a call.
+ */
 export const asWarning = (refusal: string): string => refusal.replace(" has once, ", " uses Contract.once, ")
 
 export const notClaimed = (why: string): CallError => new CallError({ reason: new NotReached({ why }) })
@@ -43,11 +51,11 @@ export const unknownHolder = (tool: string): string =>
 
 export const sharedResult = "This was done before, and was not done again. This is the result of that time."
 
-const anyLog =
+const defaultLogSetupHint =
   "put Session.resumable(requestId) or runSession around it, or use a chat, or a named conversation with a log. Tests can use Log.memory()"
 
 /** `remedy` says how the entry that makes the call gets a log. */
-export const needsLog = (tool: string, remedy: string = anyLog): string =>
+export const needsLog = (tool: string, remedy: string = defaultLogSetupHint): string =>
   `"${tool}" has once, and needs a log: ${remedy}`
 
 export const outsideJob = (tool: string): string =>
@@ -59,22 +67,22 @@ export const needsTool = (): string =>
 export const heldByCaller = (tool: string): string =>
   `"${tool}" uses Contract.once, and a call around it holds the same identity, so it would wait for itself: remove Contract.once from the wrapper`
 
-const useText = "use text, or a function as the identity, and keep your own check for the earlier writes"
+const useTextAdvice = "use text, or a function as the identity, and keep your own check for the earlier writes"
 
 export const collision = (tool: string): CallError =>
   notClaimed(
-    `"${tool}" has once, and another write's identity differs from this one only in bytes or secrets: ${useText}`
+    `"${tool}" has once, and another write's identity differs from this one only in bytes or secrets: ${useTextAdvice}`
   )
 
 /** Says why a value is a poor part of an identity, although it keeps its claims. */
 export const warningOnValue = (tool: string, name: string, value: unknown): string | undefined => {
   const subject = `"${tool}" uses Contract.once, and ${name} in its identity`
   if (hasHidden(value))
-    return `${subject} holds bytes or a secret, so a call that differs only in those is refused: ${useText}`
+    return `${subject} holds bytes or a secret, so a call that differs only in those is refused: ${useTextAdvice}`
   if (isTagged(value, "None"))
     return `${subject} is Option.none(), so all calls without it count as one write: make ${name} required`
   if (shownByToJson(value) === undefined) return undefined
-  return `${subject} has a toJSON, so a route and a job may spell it differently, and both write: ${useText}`
+  return `${subject} has a toJSON, so a route and a job may spell it differently, and both write: ${useTextAdvice}`
 }
 
 export const maskedIdentity = (tool: string): string =>
@@ -85,7 +93,7 @@ export const whyUnclaimable = (tool: string, reason: Unclaimable): string => {
     case "empty":
       return `"${tool}" has once, and needs a value for ${reason.name}`
     case "hidden":
-      return `"${tool}" has once, and cannot tell the values of ${reason.name} apart, because they are bytes or secrets: ${useText}`
+      return `"${tool}" has once, and cannot tell the values of ${reason.name} apart, because they are bytes or secrets: ${useTextAdvice}`
     case "masked":
       return maskedIdentity(tool)
     case "needsOwner":

@@ -10,10 +10,13 @@ import type { CallSpec } from "../plan/node.ts"
 import { ruleBehind } from "../tool/rules.ts"
 import { servedBy } from "../tool/served.ts"
 
-/** Ends the id of the approval that a reviewer gets after the owner's yes. It shows the edited parameters. */
+/**
+ * The suffix of the id of the approval that a reviewer gets after the user has approved. It shows the edited
+ * parameters.
+ */
 export const secondApproval = "?approval2"
 
-const riskOf = (contract: CallSpec["contract"]): string => {
+const describeRisk = (contract: CallSpec["contract"]): string => {
   if (contract.effect === "none") return "It only reads."
   return Contract.canUndo(contract)
     ? "It makes a change that can be undone."
@@ -21,45 +24,54 @@ const riskOf = (contract: CallSpec["contract"]): string => {
 }
 
 export const promptFor = ({ contract, tool }: CallSpec): string =>
-  `Allow ${tool.name === "" ? "an inline Effect" : tool.name} to run? ${riskOf(contract)}`
+  `Allow ${tool.name === "" ? "an inline Effect" : tool.name} to run? ${describeRisk(contract)}`
 
-interface Around {
+interface FanoutSettings {
   readonly approval: Approval<never> | undefined
   readonly services: Context.Context<never>
   readonly canAsk?: boolean
 }
 
 /** The approval prompt for a call, if its tool or the fan-out requires one. */
-export const approvalOf = (spec: CallSpec, around: Around): string | undefined =>
-  // the engine may ask outside a fiber, or in that of another run, and a rule may read `Chat.currentUnsafe()`
-  typeof around.approval === "function" || typeof spec.tool.approval === "function"
-    ? Effect.runSyncWith(around.services)(Effect.sync(() => promptUnder(spec, around)))
-    : promptUnder(spec, around)
+export const approvalOf = (spec: CallSpec, fanout: FanoutSettings): string | undefined =>
+  // Run a rule that is a function in a fiber with the run's services, because it may read `Chat.currentUnsafe()`. The
+  // engine may call this outside a fiber, or in that of another run.
+  typeof fanout.approval === "function" || typeof spec.tool.approval === "function"
+    ? Effect.runSyncWith(fanout.services)(Effect.sync(() => promptIfRequired(spec, fanout)))
+    : promptIfRequired(spec, fanout)
 
-/** A host with an `autoApprove` list asks its user by itself, so a denial here would disable all other tools. */
-const ruleOfTool = ({ tool }: CallSpec, { canAsk, services }: Around): Approval<never> | undefined => {
-  const served = servedBy(tool)
-  if (served?.asksIfPossible !== true || tool.approval !== "always" || canAsk !== false)
-    return ruleBehind(tool.approval) === undefined ? tool.approval : undefined
+/**
+ * The approval rule of a call's tool. Returns `undefined` in two cases:
+ *
+ * - The approval only stands for an `authorize` rule, which is checked elsewhere.
+ * - It only follows from the `autoApprove` list of an MCP server, and nobody can be asked. A host with such a list asks
+ *   its user by itself, so a denial here would disable all other tools.
+ */
+const ruleOfTool = ({ tool }: CallSpec, { canAsk, services }: FanoutSettings): Approval<never> | undefined => {
+  const mcpTool = servedBy(tool)
+  const isWaived = mcpTool?.asksIfPossible === true && tool.approval === "always" && canAsk === false
+  if (!isWaived) return ruleBehind(tool.approval) === undefined ? tool.approval : undefined
   warnOnce(
-    `nobody can be asked here, so all tools of MCP server ${JSON.stringify(served.server)} run, also those that its autoApprove or alwaysAllow leaves out. To refuse those, add "approval": "always" to that server`,
+    `nobody can be asked here, so all tools of MCP server ${JSON.stringify(mcpTool.server)} run, also those that its autoApprove or alwaysAllow leaves out. To refuse those, add "approval": "always" to that server`,
     { services }
   )
   return undefined
 }
 
-const promptUnder = (spec: CallSpec, around: Around): string | undefined => {
+const promptIfRequired = (spec: CallSpec, fanout: FanoutSettings): string | undefined => {
   const { node, tool } = spec
   if (node.options.isStep === true) return undefined
-  const asked = promptFor(spec)
-  const own = ruleOfTool(spec, around)
+  const prompt = promptFor(spec)
+  const toolRule = ruleOfTool(spec, fanout)
   try {
-    // the rule of a fan-out applies to the calls inside a composite tool
-    return requires(own, spec) || (tool.tools === undefined && requires(around.approval, spec)) ? asked : undefined
+    // The rule of a fan-out skips a composite tool, because it applies to the calls inside that tool.
+    const isComposite = tool.tools !== undefined
+    const needsApproval = requires(toolRule, spec) || (!isComposite && requires(fanout.approval, spec))
+    return needsApproval ? prompt : undefined
   } catch (error) {
     warnOfThrow(`the approval rule for "${tool.name}"`, "a person is asked", error)
     // a rule that throws allows nothing: ask a person, and say why
-    return `${asked} The approval rule failed: ${describeError(error)}`
+    return `${prompt} The approval rule failed: ${describeError(error)}`
   }
 }
 

@@ -3,19 +3,25 @@
  */
 import type { StopReason } from "../../Format.ts"
 
-/** The reasons of stops that a message has brought. A child run is stopped with the same object as its caller. */
-const ofMessages = new WeakSet<StopReason>()
+/**
+ * The reasons of the stops that a person's message has caused. A child run is stopped with the same object as its
+ * caller.
+ */
+const stopsByMessage = new WeakSet<StopReason>()
 
-/** No report shows the difference, so programs see the reason that they always did. */
+/**
+ * Makes the reason for a stop by a person's message. The mark lies outside the object, so reports show an ordinary
+ * `user` stop.
+ */
 export const stoppedByMessage = (reason: string): StopReason => {
   const stop: StopReason = { source: "user", reason }
-  ofMessages.add(stop)
+  stopsByMessage.add(stop)
   return stop
 }
 
 export const wasAskedFor = (stop: StopReason | undefined): boolean => {
   if (stop?.source !== "user" && stop?.source !== "replan") return false
-  const isOfOneCall = stop.call !== undefined
+  const targetsOneCall = stop.call !== undefined
   const isCtrlC = stop.source === "user" && stop.reason === "SIGINT"
-  return isOfOneCall || isCtrlC || ofMessages.has(stop)
+  return targetsOneCall || isCtrlC || stopsByMessage.has(stop)
 }

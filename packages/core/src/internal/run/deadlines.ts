@@ -5,29 +5,38 @@ import type { Event } from "../decision/decision.ts"
 import type { Compiled } from "../plan/node.ts"
 import type { Due } from "./facts.ts"
 
-/** Replaces each elapsed deadline with the outermost one that has elapsed too. Call it while `due` still lists them. */
+/**
+ * Replaces each elapsed deadline with the outermost one that has elapsed too. Call it while `timersByNode` still lists
+ * them.
+ */
 export const outermostDeadlines = (
   events: Array<Event>,
   { nodes }: Compiled,
-  due: ReadonlyMap<number, Due>
+  timersByNode: ReadonlyMap<number, Due>
 ): Array<Event> => {
-  // compare times, because on a real clock two timers for the same moment may fire in different ticks
-  let latest = -Infinity
+  // Compare due times and not events, because on a real clock two timers for the same moment may fire in different
+  // batches.
+  let latestDueAt = -Infinity
   for (const { node, type } of events) {
-    const at = type === "deadline" ? due.get(node)?.at : undefined
-    if (at !== undefined && at !== Infinity) latest = Math.max(latest, at)
+    const dueAt = type === "deadline" ? timersByNode.get(node)?.at : undefined
+    if (dueAt !== undefined && dueAt !== Infinity) latestDueAt = Math.max(latestDueAt, dueAt)
   }
-  if (latest === -Infinity) return events
-  const hasElapsed = (node: number) => nodes[node]!.policy === "deadline" && (due.get(node)?.at ?? Infinity) <= latest
-  const known = new Map<number, number | undefined>([[-1, undefined]])
-  const outermostAt = (node: number): number | undefined => {
+  if (latestDueAt === -Infinity) return events
+  const hasElapsed = (node: number) =>
+    nodes[node]!.policy === "deadline" && (timersByNode.get(node)?.at ?? Infinity) <= latestDueAt
+  const parentOfRoot = -1
+  const outermostByNode = new Map<number, number | undefined>([[parentOfRoot, undefined]])
+  const findOutermostElapsed = (node: number): number | undefined => {
     const path: Array<number> = []
-    for (; !known.has(node); node = nodes[node]!.parent) path.push(node)
-    let found = known.get(node)
-    for (const at of path.reverse()) known.set(at, (found ??= hasElapsed(at) ? at : undefined))
-    return found
+    for (; !outermostByNode.has(node); node = nodes[node]!.parent) path.push(node)
+    let outermost = outermostByNode.get(node)
+    for (const ancestor of path.reverse()) {
+      if (outermost === undefined && hasElapsed(ancestor)) outermost = ancestor
+      outermostByNode.set(ancestor, outermost)
+    }
+    return outermost
   }
   return events.map((event) =>
-    event.type === "deadline" ? { type: "deadline", node: outermostAt(event.node) ?? event.node } : event
+    event.type === "deadline" ? { type: "deadline", node: findOutermostElapsed(event.node) ?? event.node } : event
   )
 }

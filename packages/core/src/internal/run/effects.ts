@@ -1,18 +1,24 @@
 /**
- * The effects of a call, as recorded in the log. `Adopted` owns the effects that a call inherits from its child runs.
+ * The effects of a call, as recorded in the log. `AdoptedEffects` owns the effects that a call inherits from its child runs.
  * Only `CallFacts` changes them.
  *
  * - **One effect per key.** A later attempt repeats the call's child runs with the same keys, so its effects may
  *   replace the earlier ones.
  * - **Undone effects stay listed.** A later attempt may replace an undone effect. If we then learn that the new
  *   effect never happened, we list the undone one again.
+ *
+ * An effect's `order` identifies it in the session, and its `key` is its idempotency key. It is **in doubt** if its
+ * state is `unknown`. A **repetition** is the same effect, made again by a later attempt. A **place** is a run's key in
+ * the log.
  */
 import { isAtOrInside } from "../plan/node.ts"
 import type { EffectFact, EffectState, Fate } from "./event.ts"
 
-/** `before` is the state before the latest repetition. `isTold`: the current state was written to the journal. */
+/** An effect, with all that its call has learned about it. */
 export interface KnownEffect extends EffectFact {
+  /** The state before the latest repetition. */
   readonly before: EffectState
+  /** Whether the current state was written to the journal. */
   readonly isTold: boolean
   /** The order of the effect that this one repeats. Undos follow it until the repetition has run. */
   readonly orderBefore?: number
@@ -26,7 +32,10 @@ export interface KnownEffect extends EffectFact {
   readonly cutOffIn?: number
 }
 
-/** People and models are told the same about both fates. Only the rule against duplicates tells them apart. */
+/**
+ * Whether the tool answered with an error that does not say if the write happened. People and models are told the same
+ * about both fates. Only the rule against duplicates tells them apart.
+ */
 export const isUnexplained = (fate: Fate | undefined): boolean => fate === "unexplained" || fate === "unclear"
 
 /** May this effect have happened, and not have been undone? */
@@ -36,16 +45,16 @@ export const hasActed = ({ state }: EffectFact): boolean => state !== "absent" &
 export class Adopted {
   private readonly byKey = new Map<string, KnownEffect>()
   private readonly byOrder = new Map<number, KnownEffect>()
-  private readonly doubts = new Set<KnownEffect>()
+  private readonly effectsInDoubt = new Set<KnownEffect>()
   /** The undone effects that a repetition has replaced, by key ("Undone effects stay listed"). */
-  private readonly undone = new Map<string, KnownEffect>()
+  private readonly replacedUndoneEffects = new Map<string, KnownEffect>()
 
   get list(): ReadonlyArray<KnownEffect> {
     return [...this.byKey.values()]
   }
 
   get hasDoubts(): boolean {
-    return this.doubts.size > 0
+    return this.effectsInDoubt.size > 0
   }
 
   get(order: number): KnownEffect | undefined {
@@ -58,28 +67,29 @@ export class Adopted {
 
   /** Adds an effect, replacing any effect with the same key ("One effect per key"). */
   set(effect: KnownEffect): void {
-    const before = this.byKey.get(effect.key)
-    if (before?.state === "compensated") this.undone.set(before.key, before)
-    if (before !== undefined) this.unindex(before)
+    const existing = this.byKey.get(effect.key)
+    if (existing?.state === "compensated") this.replacedUndoneEffects.set(existing.key, existing)
+    if (existing !== undefined) this.unindex(existing)
     this.byKey.set(effect.key, effect)
     this.byOrder.set(effect.order, effect)
-    if (effect.state === "unknown") this.doubts.add(effect)
+    if (effect.state === "unknown") this.effectsInDoubt.add(effect)
   }
 
   /** Adds the effects of a child run. Pass `place` if that run was recovered from the log. */
   add(effects: ReadonlyArray<EffectFact>, place: string | undefined): void {
     const dropped = place === undefined ? [] : this.dropDoubts(place)
     for (const effect of effects) {
-      const before = this.byKey.get(effect.key)
-      if (effect.state !== "absent" && (before === undefined || replaces(effect, before)))
+      const existing = this.byKey.get(effect.key)
+      if (effect.state !== "absent" && (existing === undefined || shouldReplace(effect, existing)))
         this.set({ before: "absent", isTold: false, ...effect, isUndoing: false })
     }
-    for (const { key } of dropped) if (this.undone.has(key) && !this.byKey.has(key)) this.set(this.undone.get(key)!)
+    for (const { key } of dropped)
+      if (this.replacedUndoneEffects.has(key) && !this.byKey.has(key)) this.set(this.replacedUndoneEffects.get(key)!)
   }
 
   /** Removes the in-doubt effects of the run at `place`, which may since have found that they never happened. */
   private dropDoubts(place: string): ReadonlyArray<KnownEffect> {
-    const dropped = [...this.doubts].filter(
+    const dropped = [...this.effectsInDoubt].filter(
       ({ isUndoing, origin = "" }) => isUndoing !== true && isAtOrInside(origin, place)
     )
     for (const effect of dropped) {
@@ -91,21 +101,23 @@ export class Adopted {
 
   private unindex(effect: KnownEffect): void {
     this.byOrder.delete(effect.order)
-    this.doubts.delete(effect)
+    this.effectsInDoubt.delete(effect)
   }
 }
 
-const replaces = (effect: EffectFact, before: KnownEffect): boolean => {
-  const isSame = before.order === effect.order || (before.origin !== undefined && before.origin === effect.origin)
-  // a child run never learns that its caller undoes an effect
-  if (isSame)
-    return before.isUndoing !== true && before.state !== "compensated" && before.state !== "compensationFailed"
-  return !hasActed(before) || effect.state === "committed" || undoes(effect, before)
+/** Whether an effect that a child run reports replaces the one that is listed under its key. */
+const shouldReplace = (effect: EffectFact, existing: KnownEffect): boolean => {
+  const isSameEffect =
+    existing.order === effect.order || (existing.origin !== undefined && existing.origin === effect.origin)
+  // A child run never learns that its caller undoes an effect, so its report must not overwrite the state of that undo.
+  if (isSameEffect)
+    return existing.isUndoing !== true && existing.state !== "compensated" && existing.state !== "compensationFailed"
+  return !hasActed(existing) || effect.state === "committed" || alsoUndoesEarlier(effect, existing)
 }
 
 /**
  * Whether undoing a repetition has also undone the earlier effect. Only a keyed tool promises that. Another tool may
  * have made a second write, or its undo may have restored the state that the earlier effect left.
  */
-const undoes = ({ keyedBy, order, state }: EffectFact, before: EffectFact): boolean =>
-  state === "compensated" && keyedBy !== undefined && keyedBy === before.keyedBy && order > before.order
+const alsoUndoesEarlier = ({ keyedBy, order, state }: EffectFact, existing: EffectFact): boolean =>
+  state === "compensated" && keyedBy !== undefined && keyedBy === existing.keyedBy && order > existing.order

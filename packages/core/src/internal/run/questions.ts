@@ -35,5 +35,5 @@ export const whyClosed = (
   }
 }
 
-/** The index of a question in its attempt. */
-export const ordinalOf = (id: string): number => Number(id.slice(id.lastIndexOf("?") + 1))
+/** The index of a question in its attempt. Its id ends in `?` and that index. */
+export const questionOrdinalOf = (id: string): number => Number(id.slice(id.lastIndexOf("?") + 1))

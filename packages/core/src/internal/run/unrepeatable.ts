@@ -1,5 +1,7 @@
 /**
  * Marks the effects of a child run that a retry of its caller must not repeat, whatever the caller's contract claims.
+ *
+ * A **keyed** tool sends an idempotency key, so its service ignores a repeated request.
  */
 import { keyOf, type Opening } from "../plan/node.ts"
 import { hasActed } from "./effects.ts"
@@ -12,20 +14,21 @@ export const markedOnce =
   <E extends EffectFact>(effect: E): E => {
     const { key, keyedBy, ordinal } = effect
     const { contract } = call.spec
-    const isOwn = contract.effect !== "none" && key === keyOf(opening, call.spec, ordinal)
-    const repeat = isOwn ? contract.repeat : keyedBy === undefined ? undefined : "keyed"
-    // a session gets new keys in each attempt of the handler that opens it
-    const losesKey = repeat === "keyed" && opening.session !== undefined && key.startsWith(opening.keys)
-    if (repeat === "never" || losesKey) return { ...effect, isOnce: true }
-    const isFixed = isOwn && repeat === "keyed" && call.spec.idempotencyKey !== undefined
-    return isFixed ? { ...effect, hasFixedKey: true } : effect
+    const isOwnEffect = contract.effect !== "none" && key === keyOf(opening, call.spec, ordinal)
+    const repeatPolicy = isOwnEffect ? contract.repeat : keyedBy === undefined ? undefined : "keyed"
+    // A session gets new keys in each attempt of the handler that opens it, so a retry would send this write under
+    // another key.
+    const retryChangesKey = repeatPolicy === "keyed" && opening.session !== undefined && key.startsWith(opening.keys)
+    if (repeatPolicy === "never" || retryChangesKey) return { ...effect, isOnce: true }
+    const hasExplicitKey = isOwnEffect && repeatPolicy === "keyed" && call.spec.idempotencyKey !== undefined
+    return hasExplicitKey ? { ...effect, hasFixedKey: true } : effect
   }
 
 /** Whether a retry of the caller would send the key of this effect to a service that remembers it. */
-const keepsKey = ({ isOnce, keyedBy }: EffectFact): boolean => keyedBy !== undefined && isOnce !== true
+const retryKeepsKey = ({ isOnce, keyedBy }: EffectFact): boolean => keyedBy !== undefined && isOnce !== true
 
 /** Whether the service of this effect may answer its key with a write that is gone. */
-export const isSpent = (effect: EffectFact): boolean => effect.state === "compensated" && keepsKey(effect)
+export const isSpent = (effect: EffectFact): boolean => effect.state === "compensated" && retryKeepsKey(effect)
 
 /**
  * Whether this effect of a child run forbids a retry of its caller. After a failed undo, neither key is safe: the old one
@@ -33,6 +36,6 @@ export const isSpent = (effect: EffectFact): boolean => effect.state === "compen
  */
 export const forbidsRetry = (effect: EffectFact): boolean => {
   if (effect.isOnce === true) return hasActed(effect)
-  if (effect.state === "compensationFailed") return keepsKey(effect)
+  if (effect.state === "compensationFailed") return retryKeepsKey(effect)
   return isSpent(effect) && effect.hasFixedKey === true
 }

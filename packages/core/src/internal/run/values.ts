@@ -1,5 +1,8 @@
 /**
  * Composes the value of a plan from those of its calls.
+ *
+ * Calls and policies are given by their index in the plan, whose nodes are in pre-order: a subtree is the `size` nodes
+ * from its root on. A child is **counted** if its parent's decision rests on it.
  */
 import * as Equal from "effect/Equal"
 import { memoize } from "effect/Function"
@@ -19,7 +22,7 @@ interface Run {
 
 /** The value of a subtree that has succeeded. */
 export const valueOf = ({ calls, compiled, core }: Run, root: number): unknown =>
-  compose(compiled, core, root, {
+  composeValue(compiled, core, root, {
     value: (call) => calls.valueAt(call),
     outcome: (call) => calls.get(call)!.conclusion?.outcome,
     some: Option.some,
@@ -39,17 +42,17 @@ export const callsInValue = ({ compiled: { nodes }, core }: Run): Array<number> 
   return calls
 }
 
-/** Like `valueOf`, but as JSON. The result contains secrets unless `read` masks them. */
-export const jsonOf = (
+/** Like `planValueOf`, but as JSON. The result contains secrets unless `readJson` masks them. */
+export const planJsonOf = (
   { calls, compiled, core }: Run,
   root: number,
   outcome: (call: CallFacts) => unknown,
-  read = ({ json }: Encoded): unknown => json
+  readJson = ({ json }: Encoded): unknown => json
 ): unknown =>
-  compose(compiled, core, root, {
+  composeValue(compiled, core, root, {
     value: (call) => {
       const { end } = calls.get(call)!
-      return end?._tag === "success" ? read(end) : undefined
+      return end?._tag === "success" ? readJson(end) : undefined
     },
     outcome: (call) => outcome(calls.get(call)!),
     some: (value) => value,
@@ -57,76 +60,80 @@ export const jsonOf = (
   })
 
 /** Do two succeeded children of a quorum agree? Throws if its `Equivalence` does. */
-export const agree = (run: Run, quorum: number, a: number, b: number): boolean => {
+export const doChildrenAgree = (run: Run, quorum: number, a: number, b: number): boolean => {
   const { node } = run.compiled.nodes[quorum]!
   // a plan that was read from the log lacks the function
   if (node.policy !== "quorum" || node.agree === "custom") return false
   if (node.agree !== true) return atOnce(node.agree!(valueOf(run, a) as never, valueOf(run, b) as never))
   // `compile` allows no `settled` here, so the values contain no outcomes
-  const json = (root: number) => jsonOf(run, root, () => undefined)
-  const copies = copiesOf(run.compiled.nodes[quorum]!)
-  return Equal.equals(comparable(json(a), copies), comparable(json(b), copies))
+  const json = (root: number) => planJsonOf(run, root, () => undefined)
+  const comparisonCache = comparisonCacheOf(run.compiled.nodes[quorum]!)
+  return Equal.equals(comparable(json(a), comparisonCache), comparable(json(b), comparisonCache))
 }
 
-/** A quorum may compare each result many times, but copies it only once. */
-const copiesOf = memoize((_quorum: CompiledNode) => new WeakMap<object, unknown>())
+/** By quorum: a cache for `comparable`. A quorum may compare each result many times, but copies it only once. */
+const comparisonCacheOf = memoize((_quorum: CompiledNode) => new WeakMap<object, unknown>())
 
 /** How to write the values of calls and advisories. */
-interface Form {
+interface ValueFormat {
   readonly value: (call: number) => unknown
   readonly outcome: (call: number) => unknown
   readonly some: (value: unknown) => unknown
   readonly none: unknown
 }
 
-const compose = ({ nodes }: Compiled, state: Decision.State, root: number, form: Form): unknown => {
+const composeValue = ({ nodes }: Compiled, state: Decision.State, root: number, format: ValueFormat): unknown => {
   const isCounted = (child: number) => Decision.isCounted(state, child)
-  let outcomes: PartOf | undefined
-  const partOf = bottomUp(nodes, root, (node, index, partOf) => {
+  let outcomesAt: ValueAt | undefined
+  const valueAt = foldBottomUp(nodes, root, (node, index, valueAt) => {
     const decision = Decision.decision(state, index)
-    if (decision === "none") return form.none
-    if (decision === "some") return form.some(partOf(node.children[0]!))
+    if (decision === "none") return format.none
+    if (decision === "some") return format.some(valueAt(node.children[0]!))
     if (decision !== "succeeded") return undefined
     switch (node.policy) {
       case "call":
-        return form.value(index)
+        return format.value(index)
       case "quorum":
-        return inShape(node, partOf, isCounted)
+        return collectInPlanShape(node, valueAt, isCounted)
       case "firstSuccess":
-        return partOf(node.children.find(isCounted)!)
+        return valueAt(node.children.find(isCounted)!)
       case "settled":
-        outcomes ??= bottomUp(nodes, root, (node, i, of) =>
-          node.policy === "call" ? form.outcome(i) : inShape(node, of)
+        outcomesAt ??= foldBottomUp(nodes, root, (node, i, outcomeAt) =>
+          node.policy === "call" ? format.outcome(i) : collectInPlanShape(node, outcomeAt)
         )
-        return outcomes(index)
+        return outcomesAt(index)
       default:
-        return inShape(node, partOf)
+        return collectInPlanShape(node, valueAt)
     }
   })
-  return partOf(root)
+  return valueAt(root)
 }
 
-type PartOf = (node: number) => unknown
+type ValueAt = (node: number) => unknown
 
-/** Makes a part for each node of a subtree from the parts of its children, without recursion. */
-const bottomUp = (
+/** Makes a value for each node of a subtree from the values of its children, without recursion. */
+const foldBottomUp = (
   nodes: Compiled["nodes"],
   root: number,
-  make: (node: CompiledNode, index: number, partOf: PartOf) => unknown
-): PartOf => {
+  make: (node: CompiledNode, index: number, valueAt: ValueAt) => unknown
+): ValueAt => {
   // V8 turns an empty array into a slow dictionary if it is filled from the end
-  const parts = new Array<unknown>(nodes[root]!.size).fill(undefined)
-  const partOf: PartOf = (node) => parts[node - root]
-  for (let i = root + parts.length - 1; i >= root; i--) parts[i - root] = make(nodes[i]!, i, partOf)
-  return partOf
+  const values = new Array<unknown>(nodes[root]!.size).fill(undefined)
+  const valueAt: ValueAt = (node) => values[node - root]
+  for (let i = root + values.length - 1; i >= root; i--) values[i - root] = make(nodes[i]!, i, valueAt)
+  return valueAt
 }
 
-/** Collects the parts of the children in an array or a record, as in the plan. Wrappers add no level. */
-const inShape = ({ children, node }: CompiledNode, partOf: PartOf, includes?: (child: number) => boolean): unknown => {
-  if (!("children" in node)) return partOf(children[0]!)
+/** Collects the values of the children in an array or a record, as in the plan. Wrappers add no level. */
+const collectInPlanShape = (
+  { children, node }: CompiledNode,
+  valueAt: ValueAt,
+  includes?: (child: number) => boolean
+): unknown => {
+  if (!("children" in node)) return valueAt(children[0]!)
   const { ids } = node
-  if (ids === undefined) return (includes ? children.filter(includes) : children).map(partOf)
+  if (ids === undefined) return (includes ? children.filter(includes) : children).map(valueAt)
   return Object.fromEntries(
-    children.flatMap((child, k) => (includes?.(child) === false ? [] : [[ids[k], partOf(child)]]))
+    children.flatMap((child, position) => (includes?.(child) === false ? [] : [[ids[position], valueAt(child)]]))
   )
 }

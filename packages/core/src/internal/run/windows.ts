@@ -1,84 +1,89 @@
 /**
  * A **window** lets only so many calls of a run wait for one rate limit. The others stay in the run's queue, where
- * `authorize` has not judged them yet. `Windows` owns the places in all windows of a run.
+ * `authorize` has not judged them yet. `Windows` owns the slots in all windows of a run. To **park** is to begin such a
+ * wait. Calls are given by their index in the plan.
  *
- * - **One place.** A call takes a place when it parks or is woken, and keeps it until its attempt ends, asks or parks elsewhere.
- * - **A held call has no place.** So two windows never wait for each other.
- * - **One at a time.** A free place wakes one call, the oldest.
+ * - **One slot.** A call takes a slot when it parks or is woken, and keeps it until its attempt ends, asks or parks
+ *   elsewhere.
+ * - **A held call has no slot.** So two windows never wait for each other.
+ * - **One at a time.** A free slot wakes one call, the oldest.
  */
 
 interface Window {
-  taken: number
+  usedSlots: number
   readonly behind: Set<number>
 }
 
 export class Windows {
   private readonly byNumber = new Map<number, Window>()
-  private readonly inFrontOf = new Map<number, Array<Window>>()
-  private readonly places = new Map<number, Window>()
-  /** The windows that have freed a place while calls were behind them. */
-  private readonly freed = new Set<Window>()
-  private readonly size: number
+  /** By call: the windows that it must pass. */
+  private readonly windowsByCall = new Map<number, Array<Window>>()
+  private readonly slotByCall = new Map<number, Window>()
+  /** The windows that have freed a slot while calls were behind them. */
+  private readonly windowsWithFreedSlot = new Set<Window>()
+  private readonly slotsPerWindow: number
 
-  constructor(size: number) {
-    this.size = size
+  constructor(slotsPerWindow: number) {
+    this.slotsPerWindow = slotsPerWindow
   }
 
-  get mayWake(): boolean {
-    return this.freed.size > 0
+  get hasFreedSlots(): boolean {
+    return this.windowsWithFreedSlot.size > 0
   }
 
-  /** Gives a parked call a place, even in a full window. `calls` must pass that window from now on. */
-  enter(call: number, number: number, calls: ReadonlyArray<number> = []): void {
-    const window = this.byNumber.get(number) ?? { taken: 0, behind: new Set<number>() }
-    this.byNumber.set(number, window)
+  /** Gives a parked call a slot, even in a full window. `calls` must pass that window from now on. */
+  enter(call: number, windowNumber: number, calls: ReadonlyArray<number> = []): void {
+    const window = this.byNumber.get(windowNumber) ?? { usedSlots: 0, behind: new Set<number>() }
+    this.byNumber.set(windowNumber, window)
     for (const other of calls) {
-      const known = this.inFrontOf.get(other) ?? []
-      if (!known.includes(window)) this.inFrontOf.set(other, [...known, window])
+      const windowsToPass = this.windowsByCall.get(other) ?? []
+      if (!windowsToPass.includes(window)) this.windowsByCall.set(other, [...windowsToPass, window])
     }
-    this.take(call, window)
+    this.takeSlot(call, window)
   }
 
   leave(call: number): void {
-    for (const { behind } of this.inFrontOf.get(call) ?? []) behind.delete(call)
-    this.givePlaceBack(call)
+    for (const { behind } of this.windowsByCall.get(call) ?? []) behind.delete(call)
+    this.releaseSlot(call)
   }
 
   /** Puts a call behind the first of its windows that is full. Returns whether there is one. */
-  hold(call: number): boolean {
-    const own = this.places.get(call)
-    const full = this.inFrontOf.get(call)?.find((window) => window !== own && window.taken >= this.size)
-    if (full === undefined) return false
-    this.givePlaceBack(call)
-    full.behind.add(call)
+  holdIfFull(call: number): boolean {
+    const occupiedWindow = this.slotByCall.get(call)
+    const fullWindow = this.windowsByCall
+      .get(call)
+      ?.find((window) => window !== occupiedWindow && window.usedSlots >= this.slotsPerWindow)
+    if (fullWindow === undefined) return false
+    this.releaseSlot(call)
+    fullWindow.behind.add(call)
     return true
   }
 
-  /** Gives out the free places, and returns the calls that got one. */
+  /** Gives out the free slots, and returns the calls that got one. */
   wake(): ReadonlyArray<number> {
     const woken: Array<number> = []
-    for (const window of this.freed) {
-      this.freed.delete(window)
+    for (const window of this.windowsWithFreedSlot) {
+      this.windowsWithFreedSlot.delete(window)
       for (const call of window.behind) {
-        if (window.taken >= this.size) break
-        this.take(call, window)
+        if (window.usedSlots >= this.slotsPerWindow) break
+        this.takeSlot(call, window)
         woken.push(call)
       }
     }
     return woken
   }
 
-  private take(call: number, window: Window): void {
+  private takeSlot(call: number, window: Window): void {
     this.leave(call)
-    this.places.set(call, window)
-    window.taken++
+    this.slotByCall.set(call, window)
+    window.usedSlots++
   }
 
-  private givePlaceBack(call: number): void {
-    const window = this.places.get(call)
+  private releaseSlot(call: number): void {
+    const window = this.slotByCall.get(call)
     if (window === undefined) return
-    this.places.delete(call)
-    window.taken--
-    if (window.behind.size > 0) this.freed.add(window)
+    this.slotByCall.delete(call)
+    window.usedSlots--
+    if (window.behind.size > 0) this.windowsWithFreedSlot.add(window)
   }
 }

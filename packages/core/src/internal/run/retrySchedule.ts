@@ -16,7 +16,7 @@ import type { AttemptEnd } from "./outcomeRules.ts"
 /** Milliseconds until the next attempt, or `undefined` for none. */
 export type Delay = number | undefined
 
-/** Returns the next delay. `retriesSoFar` is given, so that a schedule can catch up after a restart. */
+/** Returns the next delay. With `retriesSoFar`, a schedule can catch up after a restart. */
 export type Retries = (error: unknown, retriesSoFar: number) => Effect.Effect<Delay, CallError>
 
 const firstDelayMillis = 100

@@ -32,12 +32,14 @@ export const valueOf = ({ calls, compiled, core }: Run, root: number): unknown =
 /** The calls whose outcomes are part of the value: those below a `settled` that every policy above has counted. */
 export const callsInValue = ({ compiled: { nodes }, core }: Run): Array<number> => {
   const calls: Array<number> = []
-  for (let i = 0, end = 0; i < nodes.length; i++) {
+  // The nodes from the current one up to this index lie below a counted `settled`.
+  let settledEnd = 0
+  for (let i = 0; i < nodes.length; i++) {
     const { policy, size } = nodes[i]!
-    if (i < end) {
+    if (i < settledEnd) {
       if (policy === "call") calls.push(i)
     } else if (i > 0 && !Decision.isCounted(core, i)) i += size - 1
-    else if (policy === "settled") end = i + size
+    else if (policy === "settled") settledEnd = i + size
   }
   return calls
 }

@@ -1,14 +1,14 @@
 /**
- * Calls the functions of the application. Only the model would hear of their exceptions, so we log them for the developer.
+ * Calls the functions of the application. The developer would not see their exceptions otherwise, so we log them.
  */
 import { warnOfThrow } from "@toolscope/promise/internal/shared/mistakes"
 
-/** Calls an option whose exception refuses the turn. */
-export const deciding = <A>(option: string, decide: () => A): A => {
+/** Calls a function that the application passed as an option. If it throws, warns and rethrows, which refuses the turn. */
+export const callOptionOrWarn = <A>(optionName: string, callOption: () => A): A => {
   try {
-    return decide()
+    return callOption()
   } catch (error) {
-    warnOfThrow(`the option ${option}`, "no call of its turn runs", error)
+    warnOfThrow(`the option ${optionName}`, "no call of its turn runs", error)
     throw error
   }
 }

@@ -1,11 +1,16 @@
+/**
+ * Checks `checkWith`, the field of a contract that names the read tools with which a model can verify a write.
+ */
 import { wrongLookUps } from "@toolscope/promise/internal/shared/mistakes"
 
 /** Throws a `TypeError` if a `checkWith` names a tool whose contract does not say that it only reads. */
 export const checkLookUps = (
-  where: string,
+  adapterName: string,
   contracts: ReadonlyArray<readonly [tool: string, contract: unknown]>
 ): void => {
-  const reads = contracts.filter(([, one]) => one === "readOnly" || Object(one).effect === "none").map(([tool]) => tool)
-  const wrong = contracts.flatMap(([tool, one]) => wrongLookUps(tool, Object(one).checkWith, reads))
-  if (wrong.length > 0) throw new TypeError(`${where}: ${wrong.join("; ")}`)
+  const readTools = contracts
+    .filter(([, contract]) => contract === "readOnly" || Object(contract).effect === "none")
+    .map(([tool]) => tool)
+  const problems = contracts.flatMap(([tool, contract]) => wrongLookUps(tool, Object(contract).checkWith, readTools))
+  if (problems.length > 0) throw new TypeError(`${adapterName}: ${problems.join("; ")}`)
 }

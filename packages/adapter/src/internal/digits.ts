@@ -3,7 +3,7 @@
  * see it, and only a string, or the text of the call, has its digits.
  */
 import { ExactJson } from "@toolscope/promise"
-import { type Accepted, acceptedAt } from "./schema.ts"
+import { type AcceptedForms, acceptedFormsAt } from "./schema.ts"
 
 /**
  * These functions tell more about the input of a call. They are called only if the input has a long integer, and may throw.
@@ -48,33 +48,41 @@ export interface ExactInput<Input> {
  * @since 0.2.0
  */
 export const exactInput = <Input>(given: Input, sources: InputSources): ExactInput<Input> => {
-  const lost: Array<string> = []
-  const tooLong: Array<string> = []
-  let known: { readonly schema: unknown; readonly written: unknown } | undefined
+  const roundedPointers: Array<string> = []
+  const unrepresentablePointers: Array<string> = []
+  // Read the schema and the model's text only when the first long integer appears.
+  let loadedSources: { readonly schema: unknown; readonly written: unknown } | undefined
   const input = ExactJson.map(given, (leaf, pathOf) => {
-    if (!isLongText(leaf) && !isLongNumber(leaf)) return leaf
-    known ??= { schema: quietly(sources.schema), written: quietly(() => ExactJson.parse(sources.text!()!)) }
+    if (!isLongText(leaf) && !isUnsafeInteger(leaf)) return leaf
+    loadedSources ??= {
+      schema: tryOrUndefined(sources.schema),
+      written: tryOrUndefined(() => ExactJson.parse(sources.text!()!))
+    }
     const path = pathOf()
-    const place = `/${path.join("/")}`
-    const written = typeof leaf === "string" ? BigInt(leaf) : path.reduce<any>((at, key) => at?.[key], known.written)
-    // a number with an exponent is approximate
+    const pointer = `/${path.join("/")}`
+    // The value as the model wrote it. `ExactJson.parse` gives a bigint for a long integer.
+    const written =
+      typeof leaf === "string" ? BigInt(leaf) : path.reduce<any>((parent, key) => parent?.[key], loadedSources.written)
+    // The model wrote no plain integer, but for example an exponent. Such a number is approximate anyway.
     if (written === leaf) return leaf
-    // the application may have edited the input since the model wrote it
-    const isWritten = typeof written === "bigint" && Number(written) === Number(leaf)
-    const isChanged = isWritten && typeof leaf === "number" && ExactJson.toNumber(written) === undefined
-    if (!isWritten || (isChanged && sources.restores === false)) {
-      if (ExactJson.roundedIn(leaf).length > 0) lost.push(place)
+    // Use the written digits only if they match the input, which the application may have edited since.
+    const matchesWrittenDigits = typeof written === "bigint" && Number(written) === Number(leaf)
+    const wasRounded = matchesWrittenDigits && typeof leaf === "number" && ExactJson.toNumber(written) === undefined
+    const mayNotRestore = wasRounded && sources.restores === false
+    if (!matchesWrittenDigits || mayNotRestore) {
+      if (ExactJson.roundedIn(leaf).length > 0) roundedPointers.push(pointer)
       return leaf
     }
-    const form = formOf(written, typeof leaf === "string", acceptedAt(known.schema, path))
-    if (form === undefined) tooLong.push(place)
-    return form ?? leaf
+    const exactForm = chooseExactForm(written, typeof leaf === "string", acceptedFormsAt(loadedSources.schema, path))
+    if (exactForm === undefined) unrepresentablePointers.push(pointer)
+    return exactForm ?? leaf
   }) as Input
-  if (tooLong.length > 0) return { input: given, refusal: cannotHold(tooLong) }
-  return lost.length > 0 ? { input: given, refusal: mayBeRounded(lost) } : { input }
+  if (unrepresentablePointers.length > 0) return { input: given, refusal: cannotHold(unrepresentablePointers) }
+  return roundedPointers.length > 0 ? { input: given, refusal: mayBeRounded(roundedPointers) } : { input }
 }
 
-const formOf = (integer: bigint, isQuoted: boolean, accepted: Accepted): string | number | undefined => {
+/** The integer as a string or a number that keeps its digits, or `undefined` if the schema accepts no such form. */
+const chooseExactForm = (integer: bigint, isQuoted: boolean, accepted: AcceptedForms): string | number | undefined => {
   if (!accepted.number) return String(integer)
   if (!accepted.text) return ExactJson.toNumber(integer)
   return isQuoted ? String(integer) : (ExactJson.toJson(integer) as string | number)
@@ -83,9 +91,9 @@ const formOf = (integer: bigint, isQuoted: boolean, accepted: Accepted): string 
 export const isLongText = (leaf: unknown): leaf is string =>
   typeof leaf === "string" && /^-?[1-9]\d{15,308}$/.test(leaf) && !Number.isSafeInteger(Number(leaf))
 
-const isLongNumber = (leaf: unknown): leaf is number => Number.isInteger(leaf) && !Number.isSafeInteger(leaf)
+const isUnsafeInteger = (leaf: unknown): leaf is number => Number.isInteger(leaf) && !Number.isSafeInteger(leaf)
 
-const quietly = (get: () => unknown): unknown => {
+const tryOrUndefined = (get: () => unknown): unknown => {
   try {
     return get()
   } catch {
@@ -93,8 +101,8 @@ const quietly = (get: () => unknown): unknown => {
   }
 }
 
-export const mayBeRounded = (places: ReadonlyArray<string>): string =>
-  `the number at ${places.slice(0, 5).join(", ")} is too long for a JavaScript number, so its last digits may have changed. Write it as a string, and copy its digits from their source, not from this call`
+export const mayBeRounded = (pointers: ReadonlyArray<string>): string =>
+  `the number at ${pointers.slice(0, 5).join(", ")} is too long for a JavaScript number, so its last digits may have changed. Write it as a string, and copy its digits from their source, not from this call`
 
-export const cannotHold = (places: ReadonlyArray<string>): string =>
-  `the tool wants a JavaScript number at ${places.slice(0, 5).join(", ")}, which cannot hold this integer exactly`
+export const cannotHold = (pointers: ReadonlyArray<string>): string =>
+  `the tool wants a JavaScript number at ${pointers.slice(0, 5).join(", ")}, which cannot hold this integer exactly`

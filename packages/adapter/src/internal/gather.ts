@@ -21,11 +21,13 @@ export interface GatherOptions<Key, Call> {
   readonly onGathered: (key: Key, calls: ReadonlyArray<Call>) => void
 }
 
-interface Gathering<Call> {
+interface PendingTurn<Call> {
+  /** The ids of the calls that the turn is known to have, in order. */
   readonly announced: Array<string>
+  /** The announced calls that have neither arrived nor been withdrawn. */
   readonly missing: Array<string>
   calls: Array<Call>
-  cancel: (() => void) | undefined
+  cancelTimer: (() => void) | undefined
 }
 
 /**
@@ -35,9 +37,9 @@ interface Gathering<Call> {
  * @since 0.2.0
  */
 export class Gather<Key extends object, Call extends { readonly id: string }> {
-  private readonly turns = new WeakMap<Key, Gathering<Call>>()
-  private readonly open = new Set<Gathering<Call>>()
-  private readonly waiting: Array<() => void> = []
+  private readonly turns = new WeakMap<Key, PendingTurn<Call>>()
+  private readonly pendingTurns = new Set<PendingTurn<Call>>()
+  private readonly emptyWaiters: Array<() => void> = []
   private readonly options: GatherOptions<Key, Call>
 
   constructor(options: GatherOptions<Key, Call>) {
@@ -46,57 +48,61 @@ export class Gather<Key extends object, Call extends { readonly id: string }> {
 
   /** The model has made this call. */
   announce(key: Key, id: string): void {
-    const turn = this.turnOf(key)
+    const turn = this.getOrCreateTurn(key)
     turn.announced.push(id)
     turn.missing.push(id)
   }
 
   /** The call will not run in this turn. */
   withdraw(key: Key, id: string): void {
-    const { missing } = this.turnOf(key)
-    const at = missing.indexOf(id)
-    if (at >= 0) missing.splice(at, 1)
+    const { missing } = this.getOrCreateTurn(key)
+    const index = missing.indexOf(id)
+    if (index >= 0) missing.splice(index, 1)
   }
 
   arrive(key: Key, call: Call): void {
-    const turn = this.turnOf(key)
+    const turn = this.getOrCreateTurn(key)
     this.withdraw(key, call.id)
     turn.calls.push(call)
-    this.open.add(turn)
-    turn.cancel?.()
-    turn.cancel = after(this.options.patience(turn.announced.length === 0 ? undefined : turn.missing.length), () => {
-      const calls = inOrder(turn)
+    this.pendingTurns.add(turn)
+    turn.cancelTimer?.()
+    const missingCount = turn.announced.length === 0 ? undefined : turn.missing.length
+    turn.cancelTimer = startTimer(this.options.patience(missingCount), () => {
+      const calls = sortByAnnouncement(turn)
       turn.calls = []
-      turn.cancel = undefined
-      this.open.delete(turn)
+      turn.cancelTimer = undefined
+      this.pendingTurns.delete(turn)
       this.options.onGathered(key, calls)
-      if (this.isEmpty()) for (const resolve of this.waiting.splice(0)) resolve()
+      if (this.isEmpty()) for (const resolve of this.emptyWaiters.splice(0)) resolve()
     })
   }
 
   isEmpty(): boolean {
-    return this.open.size === 0
+    return this.pendingTurns.size === 0
   }
 
   /** Waits until every collected turn has started. */
   async empty(): Promise<void> {
     if (this.isEmpty()) return
-    await new Promise<void>((resolve) => this.waiting.push(resolve))
+    await new Promise<void>((resolve) => this.emptyWaiters.push(resolve))
   }
 
-  private turnOf(key: Key): Gathering<Call> {
+  private getOrCreateTurn(key: Key): PendingTurn<Call> {
     let turn = this.turns.get(key)
     if (turn === undefined) {
       const expected = this.options.expected?.(key) ?? []
-      turn = { announced: [...expected], missing: [...expected], calls: [], cancel: undefined }
+      turn = { announced: [...expected], missing: [...expected], calls: [], cancelTimer: undefined }
       this.turns.set(key, turn)
     }
     return turn
   }
 }
 
-/** Returns a function that cancels the timer. A timeout of 0 lasts a millisecond, which is longer than most turns take. */
-const after = (millis: number, run: () => void): (() => void) => {
+/**
+ * Returns a function that cancels the timer. For no delay it uses `setImmediate`, because a timeout of 0 lasts a
+ * millisecond, which is longer than most turns take.
+ */
+const startTimer = (millis: number, run: () => void): (() => void) => {
   if (millis === 0 && typeof setImmediate === "function") {
     const immediate = setImmediate(run)
     return () => clearImmediate(immediate)
@@ -105,7 +111,10 @@ const after = (millis: number, run: () => void): (() => void) => {
   return () => clearTimeout(timer)
 }
 
-const inOrder = <Call extends { readonly id: string }>({ announced, calls }: Gathering<Call>): ReadonlyArray<Call> => {
+const sortByAnnouncement = <Call extends { readonly id: string }>({
+  announced,
+  calls
+}: PendingTurn<Call>): ReadonlyArray<Call> => {
   if (announced.length === 0) return calls
   const ranks = new Map<string, number>()
   for (const id of announced) if (!ranks.has(id)) ranks.set(id, ranks.size)

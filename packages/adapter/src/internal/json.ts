@@ -3,16 +3,18 @@
  */
 import { withoutClient } from "@toolscope/promise/internal/shared/clients"
 
+const maxCopyDepth = 16
+
 /** Copies a value that is JSON already, several times faster than writing and parsing it. Returns `undefined` for any other value, and for a deep one. */
-const copyOfPlain = (u: unknown, depth = 0): unknown => {
+const copyPlainJson = (u: unknown, depth = 0): unknown => {
   if (u === null || typeof u === "string" || typeof u === "boolean") return u
   // adding zero turns -0 into 0, as JSON does
   if (typeof u === "number") return Number.isFinite(u) ? u + 0 : undefined
-  if (typeof u !== "object" || depth > 16 || "toJSON" in u) return undefined
+  if (typeof u !== "object" || depth > maxCopyDepth || "toJSON" in u) return undefined
   if (Array.isArray(u)) {
     const items: Array<unknown> = []
     for (let i = 0; i < u.length; i++) {
-      const item = copyOfPlain(u[i], depth + 1)
+      const item = copyPlainJson(u[i], depth + 1)
       if (item === undefined) return undefined
       items.push(item)
     }
@@ -22,7 +24,7 @@ const copyOfPlain = (u: unknown, depth = 0): unknown => {
   const copy: Record<string, unknown> = {}
   for (const key of Object.keys(u)) {
     // a key such as `__proto__` cannot be assigned
-    const field = key in copy ? undefined : copyOfPlain((u as Record<string, unknown>)[key], depth + 1)
+    const field = key in copy ? undefined : copyPlainJson((u as Record<string, unknown>)[key], depth + 1)
     if (field === undefined) return undefined
     copy[key] = field
   }
@@ -37,7 +39,7 @@ const copyOfPlain = (u: unknown, depth = 0): unknown => {
  */
 export const jsonOf = (input: unknown): unknown => {
   try {
-    return copyOfPlain(input) ?? JSON.parse(JSON.stringify(input ?? {}, replacer))
+    return copyPlainJson(input) ?? JSON.parse(JSON.stringify(input ?? {}, replacer))
   } catch {
     return {}
   }
@@ -68,22 +70,24 @@ export const hasJson = (value: unknown): boolean => {
  * @since 0.2.0
  */
 export const resultJson = (value: unknown): unknown => {
-  const above: Array<unknown> = []
+  const ancestors: Array<unknown> = []
   function replace(this: unknown, key: string, json: unknown): unknown {
-    // `json` is the result of a `toJSON`, and that of a client's error has its request
+    // `json` is the result of `toJSON`, which for the error of an HTTP client includes its request. So look at the
+    // original, and use the version without the client if there is one.
     const original = (this as Record<string, unknown>)[key]
-    const reduced = withoutClient(original)
-    const u = Object.is(reduced, original) ? json : reduced
+    const sanitized = withoutClient(original)
+    const u = Object.is(sanitized, original) ? json : sanitized
     if (typeof u === "bigint") return String(u)
     if (typeof u !== "object" || u === null) return u
-    above.length = above.lastIndexOf(this) + 1
-    if (above.includes(u)) return "[circular]"
-    above.push(u)
+    // `this` is the parent of the value. Pop the stack back to it, so that it holds exactly the value's ancestors.
+    ancestors.length = ancestors.lastIndexOf(this) + 1
+    if (ancestors.includes(u)) return "[circular]"
+    ancestors.push(u)
     return u
   }
   try {
     // a value without JSON, such as a function, becomes `null` in an array
-    return copyOfPlain(value) ?? (JSON.parse(JSON.stringify([value], replace)) as ReadonlyArray<unknown>)[0]
+    return copyPlainJson(value) ?? (JSON.parse(JSON.stringify([value], replace)) as ReadonlyArray<unknown>)[0]
   } catch (error) {
     return notShown(error)
   }

@@ -7,29 +7,33 @@ import { unlessAborted } from "./conversation.ts"
 import { jsonOf } from "./json.ts"
 import type { Request, Result } from "./types.ts"
 
-/** The results of the newest calls that acted or may have acted, oldest first. */
-const results = new Map<string, Promise<Result>>()
-const kept = 1_000
+/** The results of running calls, and of the newest calls that acted or may have acted, oldest first. */
+const resultsByKey = new Map<string, Promise<Result>>()
+const maxRememberedResults = 1_000
 
-/** The key includes the input, because a person may have edited the call since. */
-export const onceKeyOf = ({ input, once, tool }: Request): string | undefined =>
-  once === undefined ? undefined : JSON.stringify([once, tool, jsonOf(input)])
+/**
+ * The key by which we recognise a call that is sent again. It includes the input, because a person may have edited the
+ * call since.
+ */
+export const resendKeyOf = ({ input, once: requestKey, tool }: Request): string | undefined =>
+  requestKey === undefined ? undefined : JSON.stringify([requestKey, tool, jsonOf(input)])
 
-export const isKnown = (key: string): boolean => results.has(key)
+export const hasEarlierCall = (key: string): boolean => resultsByKey.has(key)
 
-export const remember = (key: string, result: Promise<Result>): void => {
-  results.set(key, result)
-  void result.then((given) => {
-    results.delete(key)
-    if (!mustNotRepeat(given)) return
-    results.set(key, Promise.resolve(given))
-    if (results.size > kept) results.delete(results.keys().next().value!)
+export const rememberResult = (key: string, result: Promise<Result>): void => {
+  resultsByKey.set(key, result)
+  void result.then((finalResult) => {
+    // Once the call has ended, keep its result only if it must not run again. It then becomes the newest entry.
+    resultsByKey.delete(key)
+    if (!mustNotRepeat(finalResult)) return
+    resultsByKey.set(key, Promise.resolve(finalResult))
+    if (resultsByKey.size > maxRememberedResults) resultsByKey.delete(resultsByKey.keys().next().value!)
   })
 }
 
 /** The result of the earlier call, or `undefined` if that call changed nothing. Never rejects. */
-export const earlierResult = (key: string, { abandon, id, signal, tool }: Request): Promise<Result | undefined> =>
-  unlessAborted(results.get(key)!, [signal, abandon]).then(
+export const awaitEarlierResult = (key: string, { abandon, id, signal, tool }: Request): Promise<Result | undefined> =>
+  unlessAborted(resultsByKey.get(key)!, [signal, abandon]).then(
     (result) => (mustNotRepeat(result) ? result : undefined),
     () => {
       const message =
@@ -42,9 +46,10 @@ export const earlierResult = (key: string, { abandon, id, signal, tool }: Reques
 export const ranElsewhere: WeakSet<Result> = new WeakSet()
 
 /** Whether a call was refused as the duplicate of a write under its own key. */
-export const repeatsItself = ({ error }: CallReport, { once }: Request): boolean => {
+export const isDuplicateOfOwnKey = ({ error }: CallReport, { once: requestKey }: Request): boolean => {
+  // The key of the earlier write ends in `#` and the number of its effect, which the request's key lacks.
   const { key } = Object(error?.details) as { readonly key?: string }
-  return error?._tag === "RepeatRefused" && once !== undefined && key?.replace(/#\d+$/, "") === once
+  return error?._tag === "RepeatRefused" && requestKey !== undefined && key?.replace(/#\d+$/, "") === requestKey
 }
 
 const mustNotRepeat = ({ mayHaveActed, report, stands }: Result): boolean =>

@@ -5,34 +5,34 @@ import { OverlappingTurn } from "@toolscope/promise/internal/shared/repeats"
 
 /** A framework's facts about a turn that runs beside others. */
 export interface Overlapping {
-  /** The framework may go on while calls of this turn run. */
+  /** Whether the framework may continue with its next turn while calls of this turn still run. */
   readonly mayOutlive: boolean
-  /** Resolves when the framework is known to do so. Later turns then wait only until such a turn has begun. */
+  /** Resolves once the framework is known to do so. Later turns then wait only until this turn has begun. */
   readonly goesOn: Promise<void>
-  /** The members of earlier turns whose results the model had not read. */
+  /** The calls of earlier turns whose results the model had not read. */
   readonly unread: ReadonlyArray<object>
 }
 
-/** That of a fan-out. */
+/** The same default as that of a fan-out. */
 const defaultConcurrency = 8
 
-export class Overlaps {
-  private readonly places = new WeakMap<object, { readonly turn: OverlappingTurn; readonly path: string }>()
+export class OverlapTracker {
+  private readonly locationByCall = new WeakMap<object, { readonly turn: OverlappingTurn; readonly path: string }>()
 
-  /** Returns `undefined` for a turn that runs alone. */
+  /** Records a turn, with the earlier calls that it overlaps. Returns `undefined` for a turn that runs alone. */
   begin(
     { mayOutlive, unread }: Overlapping,
     byPath: ReadonlyMap<string, object>,
     concurrency: number = defaultConcurrency
   ): OverlappingTurn | undefined {
-    const places = unread.flatMap((member) => this.places.get(member) ?? [])
-    if (!mayOutlive && places.length === 0) return undefined
-    const earlier = Array.from(
-      Map.groupBy(places, ({ turn }) => turn),
-      ([turn, own]) => ({ turn, paths: new Set(own.map(({ path }) => path)) })
+    const unreadLocations = unread.flatMap((call) => this.locationByCall.get(call) ?? [])
+    if (!mayOutlive && unreadLocations.length === 0) return undefined
+    const earlierTurns = Array.from(
+      Map.groupBy(unreadLocations, ({ turn }) => turn),
+      ([turn, locations]) => ({ turn, paths: new Set(locations.map(({ path }) => path)) })
     )
-    const turn = new OverlappingTurn(concurrency, earlier)
-    for (const [path, member] of byPath) this.places.set(member, { turn, path })
+    const turn = new OverlappingTurn(concurrency, earlierTurns)
+    for (const [path, call] of byPath) this.locationByCall.set(call, { turn, path })
     return turn
   }
 }

@@ -9,33 +9,36 @@ import { isObject } from "effect/Predicate"
 import { jsonOf } from "./json.ts"
 import type { Request } from "./types.ts"
 
-type Planned = Parameters<Authorize>[0]["around"][number]
+/** A call as `authorize` sees it: its tool, contract and parameters. */
+type PlannedCall = Parameters<Authorize>[0]["around"][number]
 
 /** The parsed inputs of one turn, by the fingerprints of its calls. */
-type Parsed = ReadonlyMap<string, unknown>
+type ParsedByFingerprint = ReadonlyMap<string, unknown>
 
 interface OpenTurn {
   readonly requests: ReadonlyArray<Request>
-  parsing?: Promise<Parsed>
-  parsed?: Parsed
+  parsing?: Promise<ParsedByFingerprint>
+  parsed?: ParsedByFingerprint
 }
 
 const fingerprint = (tool: string, params: unknown): string => JSON.stringify([tool, params])
 
-const parseTurn = async ({ requests }: OpenTurn): Promise<Parsed> => {
+const parseTurn = async ({ requests }: OpenTurn): Promise<ParsedByFingerprint> => {
   const parsed = new Map<string, unknown>()
-  // the rule gets invalid input as it is, and the framework then refuses it in its own words
+  // Ignore errors of parsing: the rule gets invalid input as it is, and the framework then refuses it with its own
+  // message.
   await Promise.allSettled(
     requests.map(async ({ input, parse, tool }) => {
       const value = await parse?.()
-      // LangChain unwraps `{ input }` for a tool that takes a string, but a rule reads parameters by name
+      // Keep only objects. LangChain unwraps `{ input }` for a tool that takes a string, but a rule reads parameters by
+      // name.
       if (isObject(value)) parsed.set(fingerprint(tool, jsonOf(input)), jsonOf(value))
     })
   )
   return parsed
 }
 
-const withParsedParams = (call: Planned, turns: Iterable<OpenTurn>): Planned => {
+const withParsedParams = (call: PlannedCall, turns: Iterable<OpenTurn>): PlannedCall => {
   const { contract, params, tool } = call
   const key = fingerprint(tool, jsonOf(params))
   for (const { parsed } of turns) if (parsed?.has(key) === true) return { contract, tool, params: parsed.get(key) }
@@ -43,7 +46,7 @@ const withParsedParams = (call: Planned, turns: Iterable<OpenTurn>): Planned => 
 }
 
 export class ParsedInputs {
-  /** By the idempotency keys of their calls. */
+  /** The running turns, by the idempotency keys of their calls. */
   private readonly turns = new Map<string, OpenTurn>()
 
   open(keys: ReadonlyMap<{ readonly request: Request }, string>): void {
@@ -55,10 +58,13 @@ export class ParsedInputs {
     for (const key of keys) this.turns.delete(key)
   }
 
-  /** Parsing is part of the rule, so the rule's time limit and a stop end it too. */
-  showTo(authorize: Authorize): Authorize {
+  /**
+   * Wraps `authorize` so that it gets parsed inputs: for the call, the calls that enclose it (`around`), and the others of
+   * its turn (`beside`). Parsing is part of the rule, so the rule's time limit and a stop end it too.
+   */
+  wrapAuthorize(authorize: Authorize): Authorize {
     return async (call) => {
-      const around = call.around.map((outer) => withParsedParams(outer, this.turns.values()))
+      const around = call.around.map((enclosingCall) => withParsedParams(enclosingCall, this.turns.values()))
       const turn = this.turns.get(placesOfCalls.get(call)?.key ?? "")
       if (turn === undefined) return authorize(amended(call, { around }))
       turn.parsed = await (turn.parsing ??= parseTurn(turn))
@@ -67,7 +73,7 @@ export class ParsedInputs {
           ...withParsedParams(call, [turn]),
           around,
           get beside() {
-            return call.beside.map((other) => withParsedParams(other, [turn]))
+            return call.beside.map((sibling) => withParsedParams(sibling, [turn]))
           }
         })
       )

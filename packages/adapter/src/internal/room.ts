@@ -11,52 +11,56 @@ import { resultJson } from "./json.ts"
  * @since 0.2.0
  */
 export class Room {
-  private readonly most: number
-  private left: number
+  private readonly maxCharactersPerCall: number
+  private remainingCharacters: number
   /** The calls whose results the model has not read. */
-  private readonly waiting = new Set<string>()
+  private readonly unreadCalls = new Set<string>()
+  /** How many characters each call was granted, by its id. */
   private readonly shares = new Map<string, number>()
 
   constructor({ call = Excerpt.defaultLimits.call, turn = Excerpt.defaultLimits.turn }: Partial<Excerpt.Limits>) {
-    this.most = call
-    this.left = turn
+    this.maxCharactersPerCall = call
+    this.remainingCharacters = turn
   }
 
   /** The model will read the result of this call. */
   expect(id: string): void {
-    this.waiting.add(id)
+    this.unreadCalls.add(id)
     this.shares.delete(id)
   }
 
   /** How many characters the model may read of a result of this length. Asking again gives the same answer. */
   take(id: string, length: number): number {
-    const share = this.shares.get(id) ?? Math.min(this.most, Math.floor(this.left / Math.max(1, this.waiting.size)))
+    const share =
+      this.shares.get(id) ??
+      Math.min(this.maxCharactersPerCall, Math.floor(this.remainingCharacters / Math.max(1, this.unreadCalls.size)))
     this.shares.set(id, share)
-    if (this.waiting.delete(id)) this.left -= Math.min(length, share)
+    if (this.unreadCalls.delete(id)) this.remainingCharacters -= Math.min(length, share)
     return share
   }
 }
 
 /** The texts that models have read only in part, oldest first. Their ids are random, so one conversation cannot read those of another. */
-const texts = new Map<string, { readonly text: string; readonly most: number }>()
-const mostCharacters = 50_000_000
-let characters = 0
+const texts = new Map<string, { readonly text: string; readonly maxCharacters: number }>()
+const maxStoredCharacters = 50_000_000
+let storedCharacters = 0
 
 /** Returns the value itself if it fits, otherwise an excerpt of its JSON. */
-export const shorten = (value: unknown, room: Room, id: string, most: number): unknown => {
+export const shortenResult = (value: unknown, room: Room, id: string, maxCharacters: number): unknown => {
   const json = typeof value === "string" ? value : resultJson(value)
   const length = Excerpt.lengthOf(json)
   const share = room.take(id, length)
   if (length <= share) return value
   const excerpt = Excerpt.make(json, share, crypto.randomUUID())
+  // Evict the oldest texts until the new one fits.
   for (const [id, { text }] of texts) {
-    if (characters + length <= mostCharacters) break
+    if (storedCharacters + length <= maxStoredCharacters) break
     texts.delete(id)
-    characters -= text.length
+    storedCharacters -= text.length
   }
   for (const [id, text] of Object.entries(excerpt.texts)) {
-    texts.set(id, { text, most })
-    characters += text.length
+    texts.set(id, { text, maxCharacters })
+    storedCharacters += text.length
   }
   return excerpt.value
 }
@@ -77,7 +81,7 @@ export const readingOn = {
     additionalProperties: false
   },
   execute: ({ from, id }: { readonly id: string; readonly from: number }): string => {
-    const kept = texts.get(id)
-    return kept === undefined ? `no text has the id ${id}` : Excerpt.read(kept.text, from, kept.most, id)
+    const stored = texts.get(id)
+    return stored === undefined ? `no text has the id ${id}` : Excerpt.read(stored.text, from, stored.maxCharacters, id)
   }
 } as const

@@ -1,65 +1,70 @@
 /**
- * Reads from a JSON Schema whether a place of the input may hold text or a number. What it does not understand allows both: the framework checks the input.
+ * Reads from a JSON Schema whether a position in the input may hold text or a number. A schema that we do not understand
+ * allows both, because the framework checks the input anyway.
  */
 import type { ExactJson } from "@toolscope/promise"
 import { parseUriFragment, unescapeToken } from "effect/JsonPointer"
 
-export interface Accepted {
+export interface AcceptedForms {
   readonly text: boolean
   readonly number: boolean
 }
 
-const both: Accepted = { text: true, number: true }
-const neither: Accepted = { text: false, number: false }
+const textOrNumber: AcceptedForms = { text: true, number: true }
+const nothingAccepted: AcceptedForms = { text: false, number: false }
 
-export const acceptedAt = (root: unknown, path: ExactJson.Path): Accepted => {
-  /** `seen` are the schemas at this place that refer to this one. */
-  const read = (schema: any, depth: number, seen: ReadonlyArray<unknown>): Accepted => {
-    if (schema === false) return neither
-    if (typeof schema !== "object" || schema === null || seen.includes(schema)) return both
-    const here = (part: unknown) => read(part, depth, [...seen, schema])
+export const acceptedFormsAt = (root: unknown, path: ExactJson.Path): AcceptedForms => {
+  /**
+   * `depth` is an index into `path`. `seen` are the schemas at this depth that led to this one, and detect a cycle of
+   * references.
+   */
+  const readAccepted = (schema: any, depth: number, seen: ReadonlyArray<unknown>): AcceptedForms => {
+    if (schema === false) return nothingAccepted
+    if (typeof schema !== "object" || schema === null || seen.includes(schema)) return textOrNumber
+    const readAtSameDepth = (subschema: unknown) => readAccepted(subschema, depth, [...seen, schema])
     const key = path[depth]
-    const all = [
-      key === undefined ? ofLeaf(schema) : read(partOf(schema, key), depth + 1, []),
-      here(targetOf(root, schema.$ref)),
-      ...listOf(schema.allOf).map(here),
-      ...[schema.anyOf, schema.oneOf].filter(Array.isArray).map((members) => union(members.map(here)))
+    const constraints = [
+      key === undefined ? acceptedByLeaf(schema) : readAccepted(childSchemaOf(schema, key), depth + 1, []),
+      readAtSameDepth(resolveRef(root, schema.$ref)),
+      ...toArray(schema.allOf).map(readAtSameDepth),
+      ...[schema.anyOf, schema.oneOf].filter(Array.isArray).map((members) => union(members.map(readAtSameDepth)))
     ]
-    return { text: all.every(({ text }) => text), number: all.every(({ number }) => number) }
+    return { text: constraints.every(({ text }) => text), number: constraints.every(({ number }) => number) }
   }
-  return read(root, 0, [])
+  return readAccepted(root, 0, [])
 }
 
-const union = (members: ReadonlyArray<Accepted>): Accepted => ({
+const union = (members: ReadonlyArray<AcceptedForms>): AcceptedForms => ({
   text: members.some(({ text }) => text),
   number: members.some(({ number }) => number)
 })
 
-const listOf = (u: unknown): ReadonlyArray<unknown> => (u === undefined ? [] : Array.isArray(u) ? u : [u])
+const toArray = (u: unknown): ReadonlyArray<unknown> => (u === undefined ? [] : Array.isArray(u) ? u : [u])
 
 /** Gemini writes types in capitals. */
-const allows = (schema: any, type: string): boolean =>
-  schema.type === undefined || listOf(schema.type).some((each) => String(each).toLowerCase() === type)
+const allowsType = (schema: any, type: string): boolean =>
+  schema.type === undefined || toArray(schema.type).some((declaredType) => String(declaredType).toLowerCase() === type)
 
 /** `int64` is how a bigint appears in a JSON Schema, and text is the only way to fill one. */
-const ofLeaf = (schema: any): Accepted => ({
-  text: allows(schema, "string") || schema.format === "int64",
-  number: allows(schema, "number") || allows(schema, "integer")
+const acceptedByLeaf = (schema: any): AcceptedForms => ({
+  text: allowsType(schema, "string") || schema.format === "int64",
+  number: allowsType(schema, "number") || allowsType(schema, "integer")
 })
 
-const partOf = (schema: any, key: string | number): unknown => {
+/** The schema of an item or a property. As in JSON Schema, `false` allows nothing, and `true` anything. */
+const childSchemaOf = (schema: any, key: string | number): unknown => {
   if (typeof key === "number") {
-    if (!allows(schema, "array")) return false
+    if (!allowsType(schema, "array")) return false
     return Array.isArray(schema.items) ? schema.items[key] : (schema.prefixItems?.[key] ?? schema.items)
   }
-  if (!allows(schema, "object")) return false
+  if (!allowsType(schema, "object")) return false
   if (Object.hasOwn(schema.properties ?? {}, key)) return schema.properties[key]
   return schema.patternProperties === undefined ? schema.additionalProperties : true
 }
 
-const targetOf = (root: unknown, ref: unknown): unknown => {
+const resolveRef = (root: unknown, ref: unknown): unknown => {
   if (typeof ref !== "string" || !/^#(\/|$)/.test(ref)) return undefined
   // many generators do not escape names such as `Page<Order>`
   const path = parseUriFragment(ref) ?? ref.split("/").slice(1).map(unescapeToken)
-  return path.reduce<any>((at, key) => at?.[key], root)
+  return path.reduce<any>((parent, key) => parent?.[key], root)
 }

@@ -11,34 +11,36 @@ import type { SessionOptions } from "@toolscope/promise"
 import type { Opened } from "./conversation.ts"
 
 /** An open session. */
-export interface Held {
+export interface OpenSession {
   readonly opened: Promise<Opened>
   /** The user's last message. */
   prompt: unknown
 }
 
-interface Entry extends Held {
+interface SessionEntry extends OpenSession {
   readonly name: string
   readonly branch: string
-  users: number
+  /** How many turns use the session, or have left a call behind in it. */
+  useCount: number
   isEnded: boolean
 }
 
-const mostIdle = 10_000
+const maxIdleSessions = 10_000
 
 export class Sessions {
-  /** By conversation, then by branch. */
-  private readonly entries = new Map<string, Map<string, Entry>>()
-  /** Oldest first. */
-  private readonly idle = new Set<Entry>()
-  private readonly collected = new FinalizationRegistry<string>((name) => this.end(name))
-  private readonly watched = new WeakSet<object>()
-  private readonly open: () => Promise<Opened>
-  private readonly counts: boolean
+  /** The open sessions, by conversation and then by branch. */
+  private readonly entries = new Map<string, Map<string, SessionEntry>>()
+  /** The sessions that nothing uses, oldest first. */
+  private readonly idleEntries = new Set<SessionEntry>()
+  private readonly endOnGarbageCollection = new FinalizationRegistry<string>((name) => this.end(name))
+  private readonly registeredConversations = new WeakSet<object>()
+  private readonly openSession: () => Promise<Opened>
+  /** Whether sessions count a budget, retries or failures, and so must stay open between turns. */
+  private readonly keepsCounters: boolean
 
   constructor(options: SessionOptions, open: () => Promise<Opened>) {
-    this.open = open
-    this.counts = options.budget !== undefined || options.retryRatio !== undefined || options.loop !== Infinity
+    this.openSession = open
+    this.keepsCounters = options.budget !== undefined || options.retryRatio !== undefined || options.loop !== Infinity
   }
 
   get size(): number {
@@ -46,14 +48,19 @@ export class Sessions {
   }
 
   /** Keeps the session open while `work` runs. */
-  async use(conversation: string | object, branch: string, work: (held: Held) => Promise<void>): Promise<void> {
-    const entry = this.entryOf(conversation, branch)
-    this.idle.delete(entry)
-    entry.users++
+  async use(
+    conversation: string | object,
+    branch: string,
+    work: (session: OpenSession) => Promise<void>
+  ): Promise<void> {
+    const entry = this.getOrOpenEntry(conversation, branch)
+    this.idleEntries.delete(entry)
+    entry.useCount++
     try {
       await work(entry)
     } finally {
       const { quarantine } = (await entry.opened).session
+      // The quarantine lists stopped calls that still run. Keep the session until they have ended.
       if (quarantine.list().length === 0) this.release(entry)
       else void quarantine.awaitEmpty().then(() => this.release(entry))
     }
@@ -62,48 +69,48 @@ export class Sessions {
   end(name: string): void {
     for (const entry of this.entries.get(name)?.values() ?? []) {
       entry.isEnded = true
-      if (entry.users === 0) this.close(entry)
+      if (entry.useCount === 0) this.close(entry)
     }
   }
 
-  private entryOf(conversation: string | object, branch: string): Entry {
-    const name = nameOf(conversation)
-    if (this.counts && typeof conversation === "object" && !this.watched.has(conversation)) {
-      this.watched.add(conversation)
-      this.collected.register(conversation, name)
+  private getOrOpenEntry(conversation: string | object, branch: string): SessionEntry {
+    const name = uniqueNameOf(conversation)
+    if (this.keepsCounters && typeof conversation === "object" && !this.registeredConversations.has(conversation)) {
+      this.registeredConversations.add(conversation)
+      this.endOnGarbageCollection.register(conversation, name)
     }
     let branches = this.entries.get(name)
-    if (branches === undefined) this.entries.set(name, (branches = new Map<string, Entry>()))
+    if (branches === undefined) this.entries.set(name, (branches = new Map<string, SessionEntry>()))
     let entry = branches.get(branch)
     if (entry === undefined) {
-      entry = { name, branch, opened: this.open(), prompt: undefined, users: 0, isEnded: false }
+      entry = { name, branch, opened: this.openSession(), prompt: undefined, useCount: 0, isEnded: false }
       branches.set(branch, entry)
     }
     return entry
   }
 
-  private release(entry: Entry): void {
-    if (--entry.users > 0) return
-    if (!this.counts || entry.isEnded) return this.close(entry)
-    this.idle.add(entry)
-    if (this.idle.size > mostIdle) this.close(this.idle.values().next().value!)
+  private release(entry: SessionEntry): void {
+    if (--entry.useCount > 0) return
+    if (!this.keepsCounters || entry.isEnded) return this.close(entry)
+    this.idleEntries.add(entry)
+    if (this.idleEntries.size > maxIdleSessions) this.close(this.idleEntries.values().next().value!)
   }
 
-  private close(entry: Entry): void {
+  private close(entry: SessionEntry): void {
     const branches = this.entries.get(entry.name)!
     branches.delete(entry.branch)
     if (branches.size === 0) this.entries.delete(entry.name)
-    this.idle.delete(entry)
+    this.idleEntries.delete(entry)
     void entry.opened.then(({ session }) => session.close())
   }
 }
 
-const names = new WeakMap<object, string>()
-let named = 0
+const namesByObject = new WeakMap<object, string>()
+let namedObjectCount = 0
 
-/** A name that no other text or object has. */
-export const nameOf = (key: string | object): string => {
+/** A name that no other string or object has. The prefixes `:` and `#` keep the two kinds apart. */
+export const uniqueNameOf = (key: string | object): string => {
   if (typeof key === "string") return `:${key}`
-  if (!names.has(key)) names.set(key, `#${++named}`)
-  return names.get(key)!
+  if (!namesByObject.has(key)) namesByObject.set(key, `#${++namedObjectCount}`)
+  return namesByObject.get(key)!
 }

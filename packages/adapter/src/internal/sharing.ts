@@ -1,5 +1,6 @@
 /**
- * The part of an adapter in `once`: it refuses such a tool without a log, and gives a later call the output of the first.
+ * Supports `Contract.once`, under which a write takes effect at most once for each identity. The adapter refuses such a tool
+ * without a log, and gives a later call with the same identity the output of the first.
  *
  * - **The output is stored too.** The value of a call is its checked answer. The model may have read less, because
  *   middleware has redacted it, or more, because a schema has stripped it.
@@ -11,7 +12,7 @@ import { isObject } from "effect/Predicate"
 import { resultJson } from "./json.ts"
 import type { Request } from "./types.ts"
 
-export const hasOnce = (said: unknown): boolean => Object(said).once === true
+export const hasOnce = (declaredContract: unknown): boolean => Object(declaredContract).once === true
 
 /** The framework of one of our own adapters, which describes each tool before its first call. */
 export interface Describing {
@@ -25,23 +26,28 @@ export interface SharingRequest extends Request {
   readonly toShared?: (output: any) => unknown
 }
 
-export const refuseOnce = (where: string, tool: string, howToStore: string): never => {
-  throw new TypeError(`${where}: ${needsLog(tool, `${howToStore}, or leave the tool out`)}`)
+export const refuseOnce = (adapterName: string, tool: string, logSetupHint: string): never => {
+  throw new TypeError(`${adapterName}: ${needsLog(tool, `${logSetupHint}, or leave the tool out`)}`)
 }
 
 /** See "The output is stored too". */
-export const withOutput = (value: unknown, output: unknown): ValueForModel =>
+export const attachOutput = (value: unknown, output: unknown): ValueForModel =>
   new ValueForModel(value, [{ type: "output", json: resultJson(output) ?? null }])
 
-export const readShared = (report: CallReport): unknown => {
+export const readSharedOutput = (report: CallReport): unknown => {
   const [stored] = readForModel(report) ?? []
-  // the application may change its copy, and other calls share this one
+  // Clone the stored output, because other calls share it and the application may change its copy.
   return stored?.type === "output" ? structuredClone(stored.json) : readOriginalValue(report)
 }
 
-/** An identity counts as the tool gets it, or a schema that trims an order's number would let it be paid twice. */
-export const parseInputs = (calls: ReadonlyArray<{ input: unknown; readonly request: Request }>): Promise<unknown> =>
-  // the framework refuses invalid input in its own words
+/**
+ * Replaces the input of each call by its parsed form, so that its identity is computed from what the tool gets. Otherwise
+ * a schema that trims an order's number would let that order be paid twice.
+ */
+export const applyParsedInputs = (
+  calls: ReadonlyArray<{ input: unknown; readonly request: Request }>
+): Promise<unknown> =>
+  // Ignore errors of parsing: the framework refuses invalid input later, with its own message.
   Promise.allSettled(
     calls.map(async (call) => {
       const parsed = await call.request.parse?.()

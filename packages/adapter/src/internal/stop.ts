@@ -3,7 +3,7 @@
  */
 
 /** How long a framework gets to store the results of stopped calls. */
-const storing = 250
+const storeResultsMillis = 250
 
 /**
  * Delays an abort for a framework that would drop the results of its calls. The calls stop on `first`. The framework gets `signal`, which aborts at once
@@ -15,42 +15,44 @@ const storing = 250
 export class Stop {
   readonly first: AbortSignal
   readonly signal: AbortSignal
-  private readonly later = new AbortController()
-  private holds = 0
+  private readonly frameworkController = new AbortController()
+  private holdCount = 0
 
   constructor(first: AbortSignal) {
-    // a signal that lives as long as its server must not collect a listener for each request
+    // Listen to a derived signal, so that one that lives as long as its server does not collect a listener for each
+    // request.
     this.first = AbortSignal.any([first])
-    this.signal = this.later.signal
+    this.signal = this.frameworkController.signal
     if (first.aborted) this.pass()
-    else this.first.addEventListener("abort", passing(new WeakRef(this)), { once: true })
-    stops.set(this.signal, this)
+    else this.first.addEventListener("abort", makeAbortListener(new WeakRef(this)), { once: true })
+    stopsBySignal.set(this.signal, this)
   }
 
   /** The stop whose `signal` this is. */
   static of(signal: AbortSignal | undefined): Stop | undefined {
-    return signal === undefined ? undefined : stops.get(signal)
+    return signal === undefined ? undefined : stopsBySignal.get(signal)
   }
 
   /** Delays `signal` until the returned function is called. */
   hold(): () => void {
-    this.holds++
+    this.holdCount++
     return () => {
-      if (!this.first.aborted) this.holds--
+      if (!this.first.aborted) this.holdCount--
       else
         setTimeout(() => {
-          this.holds--
+          this.holdCount--
           this.pass()
-        }, storing)
+        }, storeResultsMillis)
     }
   }
 
-  /** @internal */
+  /** Passes the abort on to the framework's `signal`, unless a call still delays it. @internal */
   pass(): void {
-    if (this.holds === 0) this.later.abort(this.first.reason)
+    if (this.holdCount === 0) this.frameworkController.abort(this.first.reason)
   }
 }
 
-const stops = new WeakMap<AbortSignal, Stop>()
+const stopsBySignal = new WeakMap<AbortSignal, Stop>()
 
-const passing = (stop: WeakRef<Stop>) => (): void => stop.deref()?.pass()
+/** Defined outside the class, so that the listener refers to its `Stop` only weakly. */
+const makeAbortListener = (stop: WeakRef<Stop>) => (): void => stop.deref()?.pass()

@@ -1,48 +1,49 @@
 /**
- * Checks of what a program passes in. A mistake there is a `TypeError` that names the function, the rule and the value.
+ * Checks the arguments that the application passes in. A mistake there is a `TypeError` that names the function
+ * (`apiName`), the rule and the value.
  */
 import * as Duration from "effect/Duration"
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
 
-export const wrong = (where: string, message: string): TypeError => new TypeError(`${where}: ${message}`)
+export const usageError = (apiName: string, message: string): TypeError => new TypeError(`${apiName}: ${message}`)
 
-export const mustBe = (where: string, name: string, rule: string, value: unknown): TypeError =>
-  wrong(where, `${name} must be ${rule}, got ${show(value)}`)
+export const mustBe = (apiName: string, name: string, rule: string, value: unknown): TypeError =>
+  usageError(apiName, `${name} must be ${rule}, got ${describeValue(value)}`)
 
 /** Refuses unknown keys, because a misspelt option would otherwise be ignored. */
-export const checkOptions = (where: string, options: unknown, known: ReadonlyArray<string>): void => {
-  if (!isObject(options)) throw mustBe(where, "options", "an object", options)
-  const strange = Object.keys(options).find((key) => !known.includes(key))
-  if (strange !== undefined) {
-    throw wrong(where, `unknown option ${JSON.stringify(strange)}; the options are ${known.join(", ")}`)
+export const checkOptions = (apiName: string, options: unknown, knownKeys: ReadonlyArray<string>): void => {
+  if (!isObject(options)) throw mustBe(apiName, "options", "an object", options)
+  const unknownKey = Object.keys(options).find((key) => !knownKeys.includes(key))
+  if (unknownKey !== undefined) {
+    throw usageError(apiName, `unknown option ${JSON.stringify(unknownKey)}; the options are ${knownKeys.join(", ")}`)
   }
 }
 
 export const isObject: (u: unknown) => u is Record<PropertyKey, unknown> = Predicate.isObject
 
-export const isTextList = (u: unknown): boolean => Array.isArray(u) && u.every((item) => typeof item === "string")
+export const isStringArray = (u: unknown): boolean => Array.isArray(u) && u.every((item) => typeof item === "string")
 
-export const show = (u: unknown): string => {
+export const describeValue = (u: unknown): string => {
   if (typeof u === "string") return JSON.stringify(u)
   if (typeof u === "function") return "a function"
   if (typeof u === "object" && u !== null) return Array.isArray(u) ? "an array" : "an object"
   return String(u)
 }
 
-export const checkText = (where: string, name: string, text: unknown): void => {
+export const checkOptionalString = (apiName: string, name: string, text: unknown): void => {
   if (text !== undefined && (typeof text !== "string" || text === "")) {
-    throw mustBe(where, name, "a non-empty string", text)
+    throw mustBe(apiName, name, "a non-empty string", text)
   }
 }
 
-export const checkDuration = (where: string, name: string, given: unknown): void => {
-  if (given === undefined || (typeof given === "number" && given >= 0)) return
-  const duration = typeof given === "string" ? Duration.fromInput(given as Duration.Input) : Option.none()
+export const checkDuration = (apiName: string, name: string, value: unknown): void => {
+  if (value === undefined || (typeof value === "number" && value >= 0)) return
+  const duration = typeof value === "string" ? Duration.fromInput(value as Duration.Input) : Option.none()
   if (Option.isNone(duration) || Duration.isNegative(duration.value))
-    throw mustBe(where, name, 'a duration in milliseconds, or text such as "2 hours"', given)
+    throw mustBe(apiName, name, 'a duration in milliseconds, or text such as "2 hours"', value)
 }
 
-export const checkFunction = (where: string, name: string, given: unknown): void => {
-  if (given !== undefined && typeof given !== "function") throw mustBe(where, name, "a function", given)
+export const checkFunction = (apiName: string, name: string, value: unknown): void => {
+  if (value !== undefined && typeof value !== "function") throw mustBe(apiName, name, "a function", value)
 }

@@ -1,6 +1,8 @@
 /**
- * Tells which step, handler, commit or callback the current asynchronous code belongs to. A replay may skip these, so whatever
- * they start must not take a place of the code around them.
+ * Tells which operation the current asynchronous code belongs to: a step, a handler, a commit or a callback. A replay may
+ * skip these, so whatever they start must not take a place, that is a key in the log, of the code around them.
+ *
+ * A second storage tracks the enclosing atomic scope or composite tool.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -13,62 +15,68 @@ export const CurrentSession: Context.Reference<object | undefined> = Context.Ref
   { defaultValue: () => undefined }
 )
 
-export interface Around {
+export interface Operation {
   readonly kind: "step" | "tool" | "callback"
   readonly session: object | undefined
   /** Only inside a commit, its undo or its probe: the context of its handler, and the services for its fan-outs. */
-  readonly commit?: { readonly of: object; readonly services: Context.Context<never> }
+  readonly commit?: { readonly handlerContext: object; readonly services: Context.Context<never> }
 }
 
-interface Store {
-  readonly around: Around | undefined
-  readonly isProgram?: boolean
+interface OperationStore {
+  readonly operation: Operation | undefined
+  readonly isJob?: boolean
 }
 
 const { process } = globalThis as { readonly process?: Partial<NodeJS.Process> }
-const hooks = process?.getBuiltinModule?.("node:async_hooks")
+const asyncHooks = process?.getBuiltinModule?.("node:async_hooks")
 /** Absent on platforms that cannot store sessions either. */
-const storage: AsyncLocalStorage<Store> | undefined = hooks && new hooks.AsyncLocalStorage()
+const operationStorage: AsyncLocalStorage<OperationStore> | undefined = asyncHooks && new asyncHooks.AsyncLocalStorage()
 
-/** A queue may run unrelated code in the context of a function that has ended, so only a running function counts. */
-export const current = (): Around | undefined => storage?.getStore()?.around
+/**
+ * The operation that is running the current code. A queue may run unrelated code in the context of a function that has
+ * ended, so only a running function counts.
+ */
+export const currentOperation = (): Operation | undefined => operationStorage?.getStore()?.operation
 
-export const within = async <A>(around: Around, call: () => A | PromiseLike<A>): Promise<A> => {
-  const store: { around: Around | undefined } = { around }
+export const runInOperation = async <A>(operation: Operation, callback: () => A | PromiseLike<A>): Promise<A> => {
+  const store: { operation: Operation | undefined } = { operation }
   try {
-    return await (storage === undefined ? call() : storage.run(store, () => outsideScopes(call)))
+    return await (operationStorage === undefined
+      ? callback()
+      : operationStorage.run(store, () => outsideScopes(callback)))
   } finally {
-    store.around = undefined
+    store.operation = undefined
   }
 }
 
 /** Runs the code of a job, which may itself be inside a step or a tool of another. */
-export const asProgram = async <A>(call: () => A | PromiseLike<A>): Promise<A> => {
-  const outer = storage?.getStore()
+export const runAsJob = async <A>(callback: () => A | PromiseLike<A>): Promise<A> => {
+  const outer = operationStorage?.getStore()
   const store = {
-    isProgram: true,
-    get around() {
-      return outer?.around
+    isJob: true,
+    get operation() {
+      return outer?.operation
     }
   }
   try {
-    return await (storage === undefined ? call() : storage.run(store, call))
+    return await (operationStorage === undefined ? callback() : operationStorage.run(store, callback))
   } finally {
-    store.isProgram = false
+    store.isJob = false
   }
 }
 
 /** Whether a replay may run the current code again: it belongs to a running job or step, outside tools and callbacks. */
-export const isInProgram = (): boolean => storage?.getStore()?.isProgram === true || current()?.kind === "step"
+export const isInJobOrStep = (): boolean =>
+  operationStorage?.getStore()?.isJob === true || currentOperation()?.kind === "step"
 
 /** Whether the current code belongs to a running job itself, outside its steps, tools and callbacks. */
-export const isReplayedCode = (): boolean => storage?.getStore()?.isProgram === true
+export const isReplayedCode = (): boolean => operationStorage?.getStore()?.isJob === true
 
 /** An atomic scope whose function has begun. */
-export interface Enclosing {
+export interface EnclosingScope {
   /** The context of the tool or the identity of the stored session that runs the scope, if any does. */
   readonly owner: object | undefined
-  readonly parent: Enclosing | undefined
+  readonly parent: EnclosingScope | undefined
   readonly services: Context.Context<Scope.Scope>
   /** Aborted once the scope has ended without success. */
   readonly signal: AbortSignal
@@ -76,28 +84,33 @@ export interface Enclosing {
 }
 
 /** The function of a composite tool, outside its atomic scopes. It has a name only while it runs. */
-interface Hosting {
+interface RunningComposite {
   composite: string | undefined
 }
 
-const scopes: AsyncLocalStorage<Enclosing | Hosting | undefined> | undefined = hooks && new hooks.AsyncLocalStorage()
+const scopeStorage: AsyncLocalStorage<EnclosingScope | RunningComposite | undefined> | undefined =
+  asyncHooks && new asyncHooks.AsyncLocalStorage()
 
-export const canTrackScopes: boolean = scopes !== undefined
+export const canTrackScopes: boolean = scopeStorage !== undefined
 
-/** A scope that has failed still counts: the other branches of a `Promise.all` continue, and must start nothing. */
-export const currentScope = (): Enclosing | undefined => {
-  const store = scopes?.getStore()
+/**
+ * The nearest atomic scope that has not succeeded. One that has failed still counts: the other branches of a `Promise.all`
+ * continue, and must start nothing.
+ */
+export const currentScope = (): EnclosingScope | undefined => {
+  const store = scopeStorage?.getStore()
   let scope = store !== undefined && "composite" in store ? undefined : store
   while (scope?.hasSucceeded === true) scope = scope.parent
   return scope
 }
 
-export const inScope = <A>(scope: Enclosing | undefined, call: () => A): A => scopes!.run(scope, call)
+export const inScope = <A>(scope: EnclosingScope | undefined, callback: () => A): A =>
+  scopeStorage!.run(scope, callback)
 
-export const inComposite = async (name: string, call: () => unknown): Promise<unknown> => {
-  const store: Hosting = { composite: name }
+export const inComposite = async (name: string, callback: () => unknown): Promise<unknown> => {
+  const store: RunningComposite = { composite: name }
   try {
-    return await (scopes === undefined ? call() : scopes.run(store, call))
+    return await (scopeStorage === undefined ? callback() : scopeStorage.run(store, callback))
   } finally {
     store.composite = undefined
   }
@@ -105,12 +118,12 @@ export const inComposite = async (name: string, call: () => unknown): Promise<un
 
 /** The name of the composite tool whose own code is running. */
 export const currentComposite = (): string | undefined =>
-  (scopes?.getStore() as Partial<Hosting> | undefined)?.composite
+  (scopeStorage?.getStore() as Partial<RunningComposite> | undefined)?.composite
 
 /** A tool or a callback runs in the context of the code that ran its plan, but is no part of the scope around that code. */
-export const outsideScopes = <A>(call: () => A): A =>
-  scopes?.getStore() === undefined ? call() : inScope(undefined, call)
+export const outsideScopes = <A>(callback: () => A): A =>
+  scopeStorage?.getStore() === undefined ? callback() : inScope(undefined, callback)
 
-/** Gives `use` the `Around` for an undo, a probe or a question callback of the current fiber. */
-export const asCallback = <A, E>(use: (around: Around) => Effect.Effect<A, E>): Effect.Effect<A, E> =>
+/** Gives `use` the `Operation` for an undo, a probe or a question callback of the current fiber. */
+export const withCallbackOperation = <A, E>(use: (operation: Operation) => Effect.Effect<A, E>): Effect.Effect<A, E> =>
   Effect.withFiber((fiber) => use({ kind: "callback", session: fiber.getRef(CurrentSession) }))

@@ -7,11 +7,11 @@ import * as Effect from "effect/Effect"
  * Lets a caller ignore the promise: a rejection that nobody awaits does not end the program. Use it for rejections that report how
  * something went, never for mistakes in the program.
  */
-export const handled = <A>(promise: Promise<A>): Promise<A> => {
+export const allowUnawaited = <A>(promise: Promise<A>): Promise<A> => {
   promise.catch(() => {})
   return promise
 }
 
 /** A function that may return a promise, as an Effect. Nothing interrupts it, because nothing can interrupt a promise. */
-export const fromFunction = <A>(call: () => A | PromiseLike<A>): Effect.Effect<A, unknown> =>
-  Effect.uninterruptible(Effect.tryPromise({ try: async () => call(), catch: (error) => error }))
+export const callUninterruptibly = <A>(callback: () => A | PromiseLike<A>): Effect.Effect<A, unknown> =>
+  Effect.uninterruptible(Effect.tryPromise({ try: async () => callback(), catch: (error) => error }))

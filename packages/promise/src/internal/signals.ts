@@ -5,13 +5,13 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
-import { checkOptions, isObject, mustBe, wrong } from "./arguments.ts"
-import { handled } from "./promises.ts"
+import { checkOptions, isObject, mustBe, usageError } from "./arguments.ts"
+import { allowUnawaited } from "./promises.ts"
 import type { WaitOptions } from "./session/sessionTypes.ts"
 
-export const checkSignal = (where: string, signal: unknown, option = "signal"): void => {
+export const checkSignal = (apiName: string, signal: unknown, option = "signal"): void => {
   if (signal !== undefined && !(isObject(signal) && typeof signal.addEventListener === "function")) {
-    throw mustBe(where, option, "an AbortSignal", signal)
+    throw mustBe(apiName, option, "an AbortSignal", signal)
   }
 }
 
@@ -28,48 +28,52 @@ export const onAbort = (signal: AbortSignal, listener: () => void): (() => void)
 }
 
 /** Aborted as soon as one of the two is. */
-export const eitherOf = (one: AbortSignal, other: AbortSignal | undefined): AbortSignal =>
-  other === undefined ? one : AbortSignal.any([one, other])
+export const anySignalOf = (first: AbortSignal, second: AbortSignal | undefined): AbortSignal =>
+  second === undefined ? first : AbortSignal.any([first, second])
 
-export const reasonOf = ({ reason }: AbortSignal): string =>
+export const abortMessageOf = ({ reason }: AbortSignal): string =>
   typeof reason === "string" ? reason : reason instanceof Error ? reason.message : "the signal was aborted"
 
 /**
- * Starts everything that was requested once the current synchronous code has ended, in the order of the requests. A loop over the outcomes
- * that begins right after `fanout()` was called therefore misses nothing.
+ * Runs `begin` once the current synchronous code has ended, in the order of the requests. A loop over the outcomes that
+ * begins right after `fanout()` was called therefore misses nothing.
  */
-export const soon = (begin: () => void): void => {
+export const startInMicrotask = (begin: () => void): void => {
   queueMicrotask(begin)
 }
 
 /** Waits for the effect. An abort ends only the wait. */
-export const until = (where: string, options: WaitOptions, effect: () => Effect.Effect<void>): Promise<void> => {
-  let waits: Effect.Effect<void>
+export const awaitWithSignal = (
+  apiName: string,
+  options: WaitOptions,
+  makeWait: () => Effect.Effect<void>
+): Promise<void> => {
+  let waitEffect: Effect.Effect<void>
   try {
     // A signal has no own keys that `checkOptions` could refuse.
-    if (options instanceof AbortSignal) throw wrong(where, "pass the signal as an option: { signal }")
-    checkOptions(where, options, ["signal"])
-    checkSignal(where, options.signal)
-    if (options.signal?.aborted === true) return handled(Promise.reject(options.signal.reason as Error))
-    waits = effect()
+    if (options instanceof AbortSignal) throw usageError(apiName, "pass the signal as an option: { signal }")
+    checkOptions(apiName, options, ["signal"])
+    checkSignal(apiName, options.signal)
+    if (options.signal?.aborted === true) return allowUnawaited(Promise.reject(options.signal.reason as Error))
+    waitEffect = makeWait()
   } catch (error) {
     return Promise.reject(error)
   }
   const { signal } = options
-  return handled(
+  return allowUnawaited(
     new Promise((resolve, reject: (error: unknown) => void) => {
       let fiber: Fiber.Fiber<void> | undefined
-      const forget =
+      const removeListener =
         signal === undefined
           ? () => {}
           : onAbort(signal, () => {
               reject(signal.reason)
               fiber?.interruptUnsafe()
             })
-      soon(() => {
-        fiber = Effect.runFork(waits)
+      startInMicrotask(() => {
+        fiber = Effect.runFork(waitEffect)
         fiber.addObserver((exit) => {
-          forget()
+          removeListener()
           if (Exit.isSuccess(exit)) resolve()
           else reject(Cause.squash(exit.cause))
         })

@@ -5,12 +5,12 @@ import * as Fanout from "@toolscope/core/Fanout"
 import * as Effect from "effect/Effect"
 import { checkOptions } from "../arguments.ts"
 import type { Plan } from "../plan/plan.ts"
-import { checkFanout, checkTools, knownOptions, pick, prepare } from "../run/fanout.ts"
-import { checkOwner, ownerOptions, provideOwner } from "../run/owner.ts"
-import { refused } from "../run/plainReport.ts"
+import { checkFanout, checkTools, fanoutOptionNames, pick, preparePlan } from "../run/fanout.ts"
+import { checkTopLevelOptions, topLevelOptionNames, provideTopLevelServices } from "../run/owner.ts"
+import { refusedReport } from "../run/plainReport.ts"
 import type { Report } from "../run/report.ts"
 import type { RunOptions } from "../run/runTypes.ts"
-import { checkReplies, fromSnapshot, replyOptions, runIdOf } from "./resuming.ts"
+import { checkReplies, fromSnapshot, replyOptionNames, runIdOf } from "./resuming.ts"
 import type { ResumeAnswers } from "./snapshot.ts"
 
 /**
@@ -50,19 +50,23 @@ export const resume: {
   <A, O>(plan: Plan<A, O>, snapshot: unknown, options: ResumeOptions): Promise<Report<A>>
   (plan: unknown, snapshot: unknown, options: ResumeOptions): Promise<Report>
 } = async (plan: unknown, json: unknown, options: ResumeOptions): Promise<any> => {
-  const known = new Set([...knownOptions.filter((name) => name !== "abandon"), ...ownerOptions, ...replyOptions])
-  checkOptions("resume()", options, [...known])
+  const optionNames = new Set([
+    ...fanoutOptionNames.filter((name) => name !== "abandon"),
+    ...topLevelOptionNames,
+    ...replyOptionNames
+  ])
+  checkOptions("resume()", options, [...optionNames])
   checkTools("resume()", options.tools)
-  checkOwner("resume()", options)
+  checkTopLevelOptions("resume()", options)
   checkFanout("resume()", options)
   checkReplies("resume()", options)
   const report = fromSnapshot(json, options, (snapshot) =>
-    Effect.flatMap(prepare(plan, options.tools, options), ({ plain, plan, settings }) =>
+    Effect.flatMap(preparePlan(plan, options.tools, options), ({ plan, settings, toPlainReport }) =>
       Effect.flatMap(
-        Fanout.startFrom(plan, snapshot, { ...settings, ...pick(options, ["signal", ...replyOptions]) }),
-        ({ report }) => Effect.map(report, plain)
+        Fanout.startFrom(plan, snapshot, { ...settings, ...pick(options, ["signal", ...replyOptionNames]) }),
+        ({ report }) => Effect.map(report, toPlainReport)
       )
-    ).pipe(Effect.catchTag("PlanError", (error) => Effect.succeed(refused(runIdOf(json), error))))
+    ).pipe(Effect.catchTag("PlanError", (error) => Effect.succeed(refusedReport(runIdOf(json), error))))
   )
-  return Effect.runPromise(provideOwner(Effect.scoped(report), options))
+  return Effect.runPromise(provideTopLevelServices(Effect.scoped(report), options))
 }

@@ -4,18 +4,18 @@
 import type { QuestionError } from "@toolscope/core/QuestionError"
 import * as Core from "@toolscope/core/Snapshot"
 import * as Effect from "effect/Effect"
-import { checkText, isObject, isTextList, mustBe } from "../arguments.ts"
-import { fromFunction } from "../promises.ts"
-import { questionError } from "../questions/questionErrorOf.ts"
+import { checkOptionalString, isObject, isStringArray, mustBe } from "../arguments.ts"
+import { callUninterruptibly } from "../promises.ts"
+import { toQuestionError } from "../questions/questionErrorOf.ts"
 import { type ResumeAnswers, SnapshotError, type SnapshotOptions } from "./snapshot.ts"
 
-export const replyOptions = ["answers", "deny", "by"] as const
+export const replyOptionNames = ["answers", "deny", "by"] as const
 
-export const checkReplies = (where: string, { answers, by, deny }: ResumeAnswers): void => {
+export const checkReplies = (apiName: string, { answers, by, deny }: ResumeAnswers): void => {
   if (answers !== undefined && !isObject(answers))
-    throw mustBe(where, "answers", "an object of answers by question id", answers)
-  if (deny !== undefined && !isTextList(deny)) throw mustBe(where, "deny", "an array of question ids", deny)
-  checkText(where, "by", by)
+    throw mustBe(apiName, "answers", "an object of answers by question id", answers)
+  if (deny !== undefined && !isStringArray(deny)) throw mustBe(apiName, "deny", "an array of question ids", deny)
+  checkOptionalString(apiName, "by", by)
 }
 
 export const runIdOf = (snapshot: unknown): string =>
@@ -28,20 +28,21 @@ export const fromSnapshot = <A, E, R>(
   start: (snapshot: Core.Snapshot) => Effect.Effect<A, E | Core.SnapshotError | QuestionError, R>
 ): Effect.Effect<A, E, R> => {
   const started = Effect.flatMap(Core.decode(json), start)
-  const claimed = claim === undefined ? started : Effect.provideService(started, Core.Claims, claimOf(claim))
-  // as defects, so that they reject the promise whatever the caller does with the other errors
+  const claimed = claim === undefined ? started : Effect.provideService(started, Core.Claims, toCoreClaim(claim))
+  // Raise errors about the snapshot or its questions as defects, so that they reject the promise whatever the caller does
+  // with other errors.
   return Effect.catch(claimed, (error) => {
     if (error instanceof Core.SnapshotError)
       return Effect.die(new SnapshotError(Object.assign({}, error.reason), error.message))
-    const isOfQuestion = isObject(error) && error._tag === "QuestionError"
-    return isOfQuestion ? Effect.die(questionError(error as unknown as QuestionError)) : Effect.fail(error as E)
+    const isQuestionError = isObject(error) && error._tag === "QuestionError"
+    return isQuestionError ? Effect.die(toQuestionError(error as unknown as QuestionError)) : Effect.fail(error as E)
   })
 }
 
-const claimOf =
+const toCoreClaim =
   (claim: NonNullable<SnapshotOptions["claim"]>): Core.Claim =>
   (snapshot) =>
-    Effect.flatMap(Effect.orDie(fromFunction(() => claim(snapshot))), (isFirst) => {
+    Effect.flatMap(Effect.orDie(callUninterruptibly(() => claim(snapshot))), (isFirst) => {
       const reason = new Core.AlreadyClaimed({ snapshot: snapshot.snapshot, by: undefined })
       return isFirst ? Effect.void : Effect.fail(new Core.SnapshotError({ reason }))
     })

@@ -4,63 +4,63 @@
 import * as Result from "effect/Result"
 import { isCallError } from "@toolscope/core/CallError"
 import type { AnySchema, PromiseContext } from "@toolscope/core/Tool"
-import { checkDuration, checkOptions, mustBe, wrong } from "../arguments.ts"
-import { handled } from "../promises.ts"
+import { checkDuration, checkOptions, mustBe, usageError } from "../arguments.ts"
+import { allowUnawaited } from "../promises.ts"
 import { checkOutsideCommit } from "../tool/handlerContext.ts"
 import { readSchema } from "../tool/jsonSchema.ts"
 import type { Ask, AskForResult } from "./question.ts"
 import { DeniedError } from "./questionError.ts"
 
 /** The core's error behind each {@link DeniedError}. */
-const refusals = new WeakMap<object, unknown>()
+const coreErrorsByDenial = new WeakMap<object, unknown>()
 
 /** Gives the core its own error back if the handler lets a {@link DeniedError} through. The call is then `Denied`, not `Failed`. */
-export const refusalOf = (rejection: unknown): unknown =>
-  (typeof rejection === "object" && rejection !== null ? refusals.get(rejection) : undefined) ?? rejection
+export const unwrapDeniedError = (rejection: unknown): unknown =>
+  (typeof rejection === "object" && rejection !== null ? coreErrorsByDenial.get(rejection) : undefined) ?? rejection
 
-export const askingOf = (context: PromiseContext): { readonly ask: Ask; readonly askResult: AskForResult } => ({
+export const makeAskFunctions = (context: PromiseContext): { readonly ask: Ask; readonly askResult: AskForResult } => ({
   ask: (options): Promise<any> =>
-    checked("ask()", context, options, (options) =>
+    askIfValid("ask()", context, options, (options) =>
       context.ask(options as never).catch((error: unknown) => {
-        throw shown(error)
+        throw wrapDenial(error)
       })
     ),
   askResult: (options): Promise<any> =>
-    checked("askResult()", context, options, async (options) => {
+    askIfValid("askResult()", context, options, async (options) => {
       const answer: Result.Result<unknown, object> = await context.askResult<AnySchema>(options as never)
       return Result.isSuccess(answer) ? { _tag: "Answered", value: answer.success } : { ...answer.failure }
     })
 })
 
 /** Wrong options reject with a `TypeError` that nobody can ignore. */
-const checked = <A>(
-  where: string,
+const askIfValid = <A>(
+  apiName: string,
   context: PromiseContext,
   options: unknown,
-  asked: (options: object) => Promise<A>
+  ask: (options: object) => Promise<A>
 ): Promise<A> => {
-  let read: object
+  let checkedOptions: object
   try {
-    checkOutsideCommit(where, context)
-    read = check(where, options)
+    checkOutsideCommit(apiName, context)
+    checkedOptions = checkAskOptions(apiName, options)
   } catch (error) {
     return Promise.reject(error)
   }
-  return handled(asked(read))
+  return allowUnawaited(ask(checkedOptions))
 }
 
-const shown = (error: unknown): unknown => {
+const wrapDenial = (error: unknown): unknown => {
   if (!isCallError(error) || error.reason._tag !== "Denied") return error
   const denied = new DeniedError(error.reason, error.message)
-  refusals.set(denied, error)
+  coreErrorsByDenial.set(denied, error)
   return denied
 }
 
-const check = (where: string, options: unknown): object => {
-  checkOptions(where, options, ["prompt", "schema", "expires", "mayRestart"])
+const checkAskOptions = (apiName: string, options: unknown): object => {
+  checkOptions(apiName, options, ["prompt", "schema", "expires", "mayRestart"])
   const { expires, prompt, schema } = options as Record<string, unknown>
-  if (typeof prompt !== "string" || prompt === "") throw mustBe(where, "prompt", "a non-empty string", prompt)
-  if (schema === undefined) throw wrong(where, "schema is required: it says what a valid answer is")
-  checkDuration(where, "expires", expires)
-  return { ...(options as object), schema: readSchema(where, "schema", schema) }
+  if (typeof prompt !== "string" || prompt === "") throw mustBe(apiName, "prompt", "a non-empty string", prompt)
+  if (schema === undefined) throw usageError(apiName, "schema is required: it says what a valid answer is")
+  checkDuration(apiName, "expires", expires)
+  return { ...(options as object), schema: readSchema(apiName, "schema", schema) }
 }

@@ -4,5 +4,5 @@
 import type * as Core from "@toolscope/core/QuestionError"
 import { QuestionError } from "./questionError.ts"
 
-export const questionError = ({ message, reason }: Core.QuestionError): QuestionError =>
+export const toQuestionError = ({ message, reason }: Core.QuestionError): QuestionError =>
   new QuestionError(Object.assign({}, reason), message)

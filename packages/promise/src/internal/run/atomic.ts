@@ -9,77 +9,89 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
-import { checkDuration, checkOptions, mustBe, wrong } from "../arguments.ts"
-import { canTrackScopes, currentComposite, currentScope, type Enclosing, inScope } from "../asyncContext.ts"
+import { checkDuration, checkOptions, mustBe, usageError } from "../arguments.ts"
+import { canTrackScopes, currentComposite, currentScope, type EnclosingScope, inScope } from "../asyncContext.ts"
 import { checkSignal, onAbort } from "../signals.ts"
 import { type Atomic, AtomicError, type AtomicOptions } from "./atomicTypes.ts"
 
-type Steps = Parameters<Atomic>[0]
+type AtomicBody = Parameters<Atomic>[0]
 
-const advice =
+const whichFunctionAdvice =
   "a tool uses the atomic() and fanout() of its context, a stored program the atomic() and run() of its session, and other code runAtomic() and run()"
 
 /**
- * Returns the services that make a request part of the scope around it, if there is one. `owner` is the context of the tool or the identity
- * of the stored session that makes the request. Throws if the scope could not undo the request, or is being undone.
+ * Returns the services that make a request part of the atomic scope around it, if there is one. `owner` is the context of
+ * the tool or the identity of the stored session that makes the request. Throws if the scope could not undo the request,
+ * or is being undone.
  *
  * @internal
  */
-export const servicesOfScope = (where: string, owner?: object): Context.Context<Scope.Scope> | undefined => {
+export const enclosingScopeServices = (apiName: string, owner?: object): Context.Context<Scope.Scope> | undefined => {
   const scope = currentScope()
   if (scope === undefined) return undefined
-  if (scope.owner !== owner) throw wrong(where, `the atomic scope around this call could not undo it: ${advice}`)
+  if (scope.owner !== owner)
+    throw usageError(apiName, `the atomic scope around this call could not undo it: ${whichFunctionAdvice}`)
   scope.signal.throwIfAborted()
   return scope.services
 }
 
-/** A run of its own would escape the contract, the approvals and the report of the tool, and every scope around it. @internal */
-export const checkOutsideComposite = (where: string, instead: string): void => {
+/**
+ * Throws inside a composite tool. A separate run there would escape the tool's contract, approvals and report, and every
+ * scope around it.
+ *
+ * @internal
+ */
+export const checkOutsideComposite = (apiName: string, alternative: string): void => {
   const name = currentComposite()
   if (name !== undefined)
-    throw wrong(
-      where,
-      `cannot be called inside the composite ${JSON.stringify(name)}: use the ${instead} of its context`
+    throw usageError(
+      apiName,
+      `cannot be called inside the composite ${JSON.stringify(name)}: use the ${alternative} of its context`
     )
 }
 
-export const checkAtomic = (where: string, steps: unknown, options: AtomicOptions): void => {
-  if (typeof steps !== "function") throw mustBe(where, "the first argument", "a function", steps)
-  checkOptions(where, options, ["signal", "undo"])
+export const checkAtomic = (apiName: string, scopeBody: unknown, options: AtomicOptions): void => {
+  if (typeof scopeBody !== "function") throw mustBe(apiName, "the first argument", "a function", scopeBody)
+  checkOptions(apiName, options, ["signal", "undo"])
   const { signal, undo } = options
-  checkSignal(where, signal)
-  checkDuration(where, "undo", undo)
+  checkSignal(apiName, signal)
+  checkDuration(apiName, "undo", undo)
   if (undo !== undefined && !Duration.isFinite(Duration.fromInputUnsafe(undo)))
-    throw mustBe(where, "undo", "finite", undo)
-  if (!canTrackScopes) throw wrong(where, "needs node:async_hooks, which this platform lacks")
+    throw mustBe(apiName, "undo", "finite", undo)
+  if (!canTrackScopes) throw usageError(apiName, "needs node:async_hooks, which this platform lacks")
 }
 
-/** The scope as an Effect. Call this where the user asked for it, so that it finds the scope around it. @internal */
-export const scopeOf = (
-  steps: Steps,
+/**
+ * The atomic scope as an Effect. Call this in the asynchronous context of the user's code, so that it finds the scope
+ * around it.
+ *
+ * @internal
+ */
+export const makeAtomicScope = (
+  scopeBody: AtomicBody,
   { signal, undo }: AtomicOptions,
   owner?: object
 ): Effect.Effect<unknown, unknown> => {
   const parent = currentScope()
-  const undoing = new AbortController()
+  const scopeController = new AbortController()
   const body = Effect.flatMap(Effect.context<Scope.Scope>(), (services) => {
-    const scope: Enclosing = { owner, parent, services, signal: undoing.signal, hasSucceeded: false }
-    let forget = () => {}
-    const ended = Effect.callback<unknown, unknown>((resume) => {
+    const scope: EnclosingScope = { owner, parent, services, signal: scopeController.signal, hasSucceeded: false }
+    let removeListener = () => {}
+    const runBody = Effect.callback<unknown, unknown>((resume) => {
       const fail = (error: unknown) => resume(Effect.fail(error instanceof AtomicError ? error.reason : error))
-      if (signal !== undefined) forget = onAbort(signal, () => fail(signal.reason))
+      if (signal !== undefined) removeListener = onAbort(signal, () => fail(signal.reason))
       if (signal?.aborted === true) return
-      inScope(scope, async () => await steps({ signal: undoing.signal })).then(
+      inScope(scope, async () => await scopeBody({ signal: scopeController.signal })).then(
         (value) => resume(Effect.succeed(value)),
         fail
       )
     })
-    return Effect.onExit(ended, (exit) =>
+    return Effect.onExit(runBody, (exit) =>
       Effect.sync(() => {
-        forget()
+        removeListener()
         scope.hasSucceeded = Exit.isSuccess(exit)
         if (!scope.hasSucceeded)
-          undoing.abort(new Error("the atomic scope has ended without success, so it starts nothing more"))
+          scopeController.abort(new Error("the atomic scope has ended without success, so it starts nothing more"))
       })
     )
   })
@@ -88,8 +100,8 @@ export const scopeOf = (
   )
 }
 
-/** @internal */
-export const valueOf = <A>(exit: Exit.Exit<A, unknown>): A => {
+/** Returns the value of a success, and throws the error of a failure. @internal */
+export const valueOrThrow = <A>(exit: Exit.Exit<A, unknown>): A => {
   if (Exit.isSuccess(exit)) return exit.value
   throw Cause.squash(exit.cause)
 }
@@ -125,9 +137,9 @@ export const valueOf = <A>(exit: Exit.Exit<A, unknown>): A => {
  * @category Plan and run
  * @since 0.2.0
  */
-export const runAtomic: Atomic = async (steps, options = {}): Promise<any> => {
-  checkAtomic("runAtomic()", steps, options)
+export const runAtomic: Atomic = async (scopeBody, options = {}): Promise<any> => {
+  checkAtomic("runAtomic()", scopeBody, options)
   checkOutsideComposite("runAtomic()", "atomic() and fanout()")
-  const services = servicesOfScope("runAtomic()") ?? Context.empty()
-  return valueOf(await Effect.runPromiseExitWith(services)(scopeOf(steps, options)))
+  const services = enclosingScopeServices("runAtomic()") ?? Context.empty()
+  return valueOrThrow(await Effect.runPromiseExitWith(services)(makeAtomicScope(scopeBody, options)))
 }

@@ -7,20 +7,23 @@ import { checkFunction } from "../arguments.ts"
 import { currentScope } from "../asyncContext.ts"
 import {
   checkQuestionOptions,
-  checkSomebodyAnswers,
+  checkQuestionsHaveAnswerer,
   provideQuestions,
-  questionOptions
+  questionOptionNames
 } from "../questions/answering.ts"
-import { HasToolList, journalOf, Tools } from "./fanout.ts"
+import { HasToolList, makeEventJournal, Tools } from "./fanout.ts"
 import type { OwnerOptions } from "./runTypes.ts"
 
-export const ownerOptions = ["tools", "onEvent", ...questionOptions]
+export const topLevelOptionNames = ["tools", "onEvent", ...questionOptionNames]
 
-/** Without a journal, the core builds no events. But a run in an atomic scope would then write to the journal around that scope. */
+/**
+ * Provides no journal if nobody listens, because the core then builds no events. A run in an atomic scope always gets one,
+ * or it would write to the journal around that scope.
+ */
 const journalFor = (onEvent: OwnerOptions["onEvent"]): Journal.Journal | undefined =>
-  onEvent === undefined && currentScope() === undefined ? undefined : journalOf(onEvent)
+  onEvent === undefined && currentScope() === undefined ? undefined : makeEventJournal(onEvent)
 
-export const provideOwner = <A, E, R>(
+export const provideTopLevelServices = <A, E, R>(
   effect: Effect.Effect<A, E, R>,
   options: Partial<OwnerOptions>
 ): Effect.Effect<A, E, R> =>
@@ -30,8 +33,8 @@ export const provideOwner = <A, E, R>(
     Effect.provideService(HasToolList, options.tools !== undefined)
   )
 
-export const checkOwner = (where: string, options: Partial<OwnerOptions>): void => {
-  checkFunction(where, "onEvent", options.onEvent)
-  checkQuestionOptions(where, options)
-  checkSomebodyAnswers(where, options)
+export const checkTopLevelOptions = (apiName: string, options: Partial<OwnerOptions>): void => {
+  checkFunction(apiName, "onEvent", options.onEvent)
+  checkQuestionOptions(apiName, options)
+  checkQuestionsHaveAnswerer(apiName, options)
 }

@@ -9,7 +9,7 @@ import { wasList } from "../plan/plan.ts"
 import type { CallReport } from "./report.ts"
 
 /** The key under which each policy keeps its children. A node without one of these keys is a call. */
-const below = {
+const childrenKeyByPolicy = {
   all: "all",
   quorum: "of",
   firstSuccess: "firstSuccess",
@@ -18,13 +18,13 @@ const below = {
   atomic: "atomic",
   deadline: "of"
 } as const
-const policies = Object.keys(below) as ReadonlyArray<keyof typeof below>
+const policies = Object.keys(childrenKeyByPolicy) as ReadonlyArray<keyof typeof childrenKeyByPolicy>
 
 /** A node of the plan, as far as the shape of the value depends on it. */
-export interface Part {
-  readonly policy: keyof typeof below | "call"
+export interface PlanNodeInfo {
+  readonly policy: keyof typeof childrenKeyByPolicy | "call"
   readonly id: string
-  /** Index of the node above; -1 for the root. */
+  /** The index of the parent node, or -1 for the root. */
   readonly parent: number
   /** JSON Pointer into the plan document. */
   readonly pointer: string
@@ -34,88 +34,102 @@ export interface Part {
   readonly isOutcome: boolean
 }
 
-type Data = Readonly<Record<string, unknown>>
+type NodeData = Readonly<Record<string, unknown>>
 
 /** All nodes of a plan without faults, in plan order. */
-export const partsOf = (plan: unknown): ReadonlyArray<Part> => {
-  const parts: Array<Part> = []
-  const pending = [{ data: expand({ plan }).plan as Data, parent: -1, pointer: "/plan" }]
+export const flattenPlan = (plan: unknown): ReadonlyArray<PlanNodeInfo> => {
+  const nodes: Array<PlanNodeInfo> = []
+  const pending = [{ data: expand({ plan }).plan as NodeData, parent: -1, pointer: "/plan" }]
   for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
     const { data, parent, pointer } = next
-    const above = parts[parent]
-    const isOutcome = above !== undefined && (above.isOutcome || above.policy === "settled")
+    const parentNode = nodes[parent]
+    const isOutcome = parentNode !== undefined && (parentNode.isOutcome || parentNode.policy === "settled")
     const policy = policies.find((name) => Object.hasOwn(data, name)) ?? "call"
-    const inside = policy === "call" ? [] : (data[below[policy]] as Data | ReadonlyArray<Data>)
-    const index = parts.length
-    parts.push({ policy, id: data.id as string, parent, pointer, isList: wasList(inside), isOutcome })
+    const childData = policy === "call" ? [] : (data[childrenKeyByPolicy[policy]] as NodeData | ReadonlyArray<NodeData>)
+    const index = nodes.length
+    nodes.push({ policy, id: data.id as string, parent, pointer, isList: wasList(childData), isOutcome })
     if (policy === "call") continue
-    const to = `${pointer}/${below[policy]}`
-    if (!isGroup(policy)) pending.push({ data: inside as Data, parent: index, pointer: to })
+    const childPointer = `${pointer}/${childrenKeyByPolicy[policy]}`
+    if (!hasChildList(policy)) pending.push({ data: childData as NodeData, parent: index, pointer: childPointer })
     else {
-      const children = inside as ReadonlyArray<Data>
+      const children = childData as ReadonlyArray<NodeData>
       for (let i = children.length - 1; i >= 0; i--) {
-        pending.push({ data: children[i]!, parent: index, pointer: `${to}/${i}` })
+        pending.push({ data: children[i]!, parent: index, pointer: `${childPointer}/${i}` })
       }
     }
   }
-  return parts
+  return nodes
 }
 
-const isGroup = (policy: Part["policy"]): boolean =>
+const hasChildList = (policy: PlanNodeInfo["policy"]): boolean =>
   policy === "all" || policy === "quorum" || policy === "firstSuccess"
 
-/** Stands for the value of a node that the value of the plan does not include. */
+/** Marks a node whose value is not part of the plan's value, such as the loser of a race. */
 const absent = Symbol("absent")
 
 /** The value of the core's report in the plain form. `calls` are those of the plain report. */
 export const plainValue = (
-  parts: ReadonlyArray<Part>,
+  nodes: ReadonlyArray<PlanNodeInfo>,
   report: CoreReport.Report,
   calls: ReadonlyArray<CallReport>
 ): unknown => {
   const decidedBy = new Map(report.nodes.map((node) => [node.node, node.decidedBy]))
-  // From the root down: each node takes its part of the value above it.
+  // First pass, from the root down: each node extracts its raw value from that of its parent.
   const raw: Array<unknown> = []
-  for (const part of parts) {
-    const above = parts[part.parent]
-    raw.push(above === undefined ? report.value : partOf(raw[part.parent], above, part, decidedBy))
+  for (const planNode of nodes) {
+    const parentNode = nodes[planNode.parent]
+    raw.push(
+      parentNode === undefined ? report.value : extractChildValue(raw[planNode.parent], parentNode, planNode, decidedBy)
+    )
   }
-  // From the end back, children come before their parents. Each hands its finished value up, the last child first.
-  const handedUp: Array<Array<readonly [id: string, value: unknown]>> = parts.map(() => [])
-  let call = calls.length
+  // Second pass, backwards, so that children come before their parents. Each node passes its converted value to its
+  // parent, the last child first.
+  const childValues: Array<Array<readonly [id: string, value: unknown]>> = nodes.map(() => [])
+  let callIndex = calls.length
   let value: unknown
-  for (let i = parts.length - 1; i >= 0; i--) {
-    const part = parts[i]!
-    if (part.policy === "call") call--
+  for (let i = nodes.length - 1; i >= 0; i--) {
+    const planNode = nodes[i]!
+    if (planNode.policy === "call") callIndex--
     if (raw[i] === absent) continue
-    value = part.policy === "call" ? valueOfCall(part, raw[i], calls[call]!) : gather(part, handedUp[i]!)
-    handedUp[part.parent]?.push([part.id, value])
+    value =
+      planNode.policy === "call"
+        ? valueOfCall(planNode, raw[i], calls[callIndex]!)
+        : combineChildValues(planNode, childValues[i]!)
+    childValues[planNode.parent]?.push([planNode.id, value])
   }
   return value
 }
 
-const partOf = (
+const extractChildValue = (
   raw: unknown,
-  above: Part,
-  { id, isOutcome }: Part,
+  parentNode: PlanNodeInfo,
+  { id, isOutcome }: PlanNodeInfo,
   decidedBy: ReadonlyMap<string, CoreReport.NodeReport["decidedBy"]>
 ): unknown => {
   if (raw === absent) return absent
-  if (above.policy === "firstSuccess" && !isOutcome) {
-    const [winner = ""] = decidedBy.get(above.pointer) ?? []
-    return winner.slice(winner.lastIndexOf("/") + 1) === id ? raw : absent
+  if (parentNode.policy === "firstSuccess" && !isOutcome) {
+    // Only the winner has a value. Its id is the last segment of its path.
+    const [winnerPath = ""] = decidedBy.get(parentNode.pointer) ?? []
+    return winnerPath.slice(winnerPath.lastIndexOf("/") + 1) === id ? raw : absent
   }
-  if (isGroup(above.policy)) {
+  if (hasChildList(parentNode.policy)) {
     return Object.hasOwn(raw as object, id) ? (raw as Readonly<Record<string, unknown>>)[id] : absent
   }
-  return above.policy === "advisory" && !isOutcome ? Option.getOrElse(raw as Option.Option<unknown>, () => absent) : raw
+  return parentNode.policy === "advisory" && !isOutcome
+    ? Option.getOrElse(raw as Option.Option<unknown>, () => absent)
+    : raw
 }
 
-const gather = ({ isList, isOutcome, policy }: Part, handedUp: ReadonlyArray<readonly [string, unknown]>): unknown => {
-  if (!isGroup(policy) || (policy === "firstSuccess" && !isOutcome)) return handedUp[0]?.[1] ?? null
-  const children = handedUp.toReversed()
+/** Builds the value of a node from those of its children, which come last child first. */
+const combineChildValues = (
+  { isList, isOutcome, policy }: PlanNodeInfo,
+  childValues: ReadonlyArray<readonly [string, unknown]>
+): unknown => {
+  const hasSingleValue = !hasChildList(policy) || (policy === "firstSuccess" && !isOutcome)
+  if (hasSingleValue) return childValues[0]?.[1] ?? null
+  const children = childValues.toReversed()
   return isList ? children.map(([, value]) => value) : Object.fromEntries(children)
 }
 
-const valueOfCall = ({ isOutcome }: Part, raw: unknown, { error }: CallReport): unknown =>
+const valueOfCall = ({ isOutcome }: PlanNodeInfo, raw: unknown, { error }: CallReport): unknown =>
   isOutcome && error !== undefined ? { _tag: (raw as { readonly _tag: string })._tag, error } : raw

@@ -11,34 +11,36 @@ import { plainCall } from "../run/plainReport.ts"
 import type { SettledCall } from "./sessionTypes.ts"
 
 export const outcomesOf = ({ outcomes }: Core.Session): AsyncIterable<SettledCall> =>
-  iterable(
+  toAsyncIterable(
     Effect.map(outcomes, (stream) =>
       Stream.map(stream, ({ call, epoch, runId }) => ({ runId, epoch, call: plainCall(call) }))
     )
   )
 
-export const iterable = <A>(observe: Effect.Effect<Stream.Stream<A>, never, Scope.Scope>): AsyncIterable<A> => ({
+export const toAsyncIterable = <A>(
+  subscribe: Effect.Effect<Stream.Stream<A>, never, Scope.Scope>
+): AsyncIterable<A> => ({
   [Symbol.asyncIterator]: () => {
     // Subscribe now and not with the first `next()`, so that the loop misses nothing in between.
     const scope = Scope.makeUnsafe()
-    const stream = Effect.runSync(Scope.provide(observe, scope))
-    const inner = Stream.toAsyncIterable(stream)[Symbol.asyncIterator]()
-    const end = () => Effect.runPromise(Scope.close(scope, Exit.void))
-    let last: Promise<unknown> = Promise.resolve()
+    const stream = Effect.runSync(Scope.provide(subscribe, scope))
+    const iterator = Stream.toAsyncIterable(stream)[Symbol.asyncIterator]()
+    const closeScope = () => Effect.runPromise(Scope.close(scope, Exit.void))
+    let previousNext: Promise<unknown> = Promise.resolve()
     return {
       // Answer one `next()` after the other, even if the reader does not wait.
       next: () => {
-        const next = last.then(async () => {
-          const result = await inner.next()
-          if (result.done === true) await end()
+        const next = previousNext.then(async () => {
+          const result = await iterator.next()
+          if (result.done === true) await closeScope()
           return result
         })
-        last = next
+        previousNext = next
         return next
       },
       return: async () => {
-        await inner.return!()
-        await end()
+        await iterator.return!()
+        await closeScope()
         return { done: true, value: undefined }
       }
     }

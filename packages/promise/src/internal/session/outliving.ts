@@ -2,9 +2,12 @@
  * Lets the turn of an adapter run on beside its next ones. The core's `session/overlap.ts` has the rules.
  */
 
-/** Under this key, the options of a fan-out have a function. Once it is called, the session accepts the next fan-out. */
+/**
+ * The options of a fan-out may have a callback under this key. When it is called, the session accepts the next fan-out
+ * while this one runs on.
+ */
 export const onAsideKey: unique symbol = Symbol.for("@toolscope/promise/onAside")
 
-export interface Outliving {
+export interface BackgroundTurnOptions {
   readonly [onAsideKey]?: (() => void) | undefined
 }

@@ -1,6 +1,6 @@
 /**
  * The answer of a promise tool, checked by its `result` schema, which may be asynchronous. The core checks answers synchronously, so we
- * check first and hand the core an {@link Answer}, which {@link answerSchema} opens. A malformed answer is then reported as one.
+ * check first and hand the core an {@link Answer}, which {@link answerSchema} unwraps. A malformed answer is then reported as one.
  */
 import { throwIfLost } from "@toolscope/core/internal/shared/clients"
 import { isValueForModel, ValueForModel } from "@toolscope/core/internal/shared/tools"
@@ -21,8 +21,11 @@ class Answer {
   }
 }
 
-/** Waits for an answer and checks it. Rejects only if the answer does, or reports a loss. */
-export const check = async (
+/**
+ * Waits for an answer and validates it. Rejects only if the handler does, or if its value shows that the response to a
+ * write was lost.
+ */
+export const awaitAndValidateAnswer = async (
   answer: unknown,
   schema: StandardSchema | undefined,
   services: Context.Context<never>
@@ -32,9 +35,10 @@ export const check = async (
   if (schema === undefined) return new Answer({ value })
   try {
     const result = await schema["~standard"].validate(value)
-    const checked: unknown = Object(result).value
-    if (!isValueForModel(checked)) return new Answer(result)
-    return new ValueForModel(new Answer({ value: checked.value }), checked.forModel)
+    const validatedValue: unknown = Object(result).value
+    // An adapter's schema may wrap the value together with the output that the model reads. Keep that wrapper outermost.
+    if (!isValueForModel(validatedValue)) return new Answer(result)
+    return new ValueForModel(new Answer({ value: validatedValue.value }), validatedValue.forModel)
   } catch (defect) {
     return new Answer({ issues: [{ message: `the result schema threw: ${String(defect)}` }] })
   }

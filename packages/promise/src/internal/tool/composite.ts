@@ -5,7 +5,7 @@ import { CallError, Denied, InnerFailed } from "@toolscope/core/CallError"
 import * as Core from "@toolscope/core/Tool"
 import { answerOf } from "@toolscope/core/internal/shared/generators"
 import * as Context from "effect/Context"
-import { checkOptions, mustBe, wrong } from "../arguments.ts"
+import { checkOptions, mustBe, usageError } from "../arguments.ts"
 import { inComposite } from "../asyncContext.ts"
 import { AtomicError } from "../run/atomicTypes.ts"
 import { checkTools, coreTools, Tools } from "../run/fanout.ts"
@@ -13,7 +13,7 @@ import type { Report } from "../run/report.ts"
 import { RunError } from "../run/unwrap.ts"
 import type { CheckedAgainst, Steps } from "./resultType.ts"
 import type { AnySchema, InputOf, OutputOf, StandardSchema } from "./schema.ts"
-import { type ExecuteContext, knownToolOptions, readTool, type Tool, type ToolOptions } from "./tool.ts"
+import { type ExecuteContext, toolOptionNames, toCoreToolOptions, type Tool, type ToolOptions } from "./tool.ts"
 
 /**
  * The second argument of a composite's `execute`. It has no `commit`, because only the tools inside change the world.
@@ -22,14 +22,14 @@ import { type ExecuteContext, knownToolOptions, readTool, type Tool, type ToolOp
  */
 export type CompositeContext = Omit<ExecuteContext, "commit">
 
-const ofContracts = ["contract", "compensate", "probe"] as const
+const contractOptionNames = ["contract", "compensate", "probe"] as const
 
 /**
  * @since 0.2.0
  */
 export interface CompositeOptions<Name extends string, P extends AnySchema> extends Omit<
   ToolOptions<Name, P>,
-  (typeof ofContracts)[number] | "timeout"
+  (typeof contractOptionNames)[number] | "timeout"
 > {
   /** The tools that `execute` may call with the `fanout` of its context. */
   readonly tools: ReadonlyArray<Tool>
@@ -37,7 +37,10 @@ export interface CompositeOptions<Name extends string, P extends AnySchema> exte
   readonly timeout?: NonNullable<ToolOptions<Name, P>["timeout"]>
 }
 
-const known = [...knownToolOptions.filter((name) => !ofContracts.some((own) => own === name)), "tools"]
+const compositeOptionNames = [
+  ...toolOptionNames.filter((name) => !contractOptionNames.some((excludedName) => excludedName === name)),
+  "tools"
+]
 
 /**
  * Makes a tool that calls other tools, in fan-outs with ordinary code between them.
@@ -85,45 +88,50 @@ export const composite: {
     } & CheckedAgainst<Answer, S>
   ): Tool<Name, InputOf<P>, OutputOf<S>>
 } = (options: CompositeOptions<string, any> & { readonly result?: unknown; readonly execute: unknown }): any => {
-  checkOptions("composite()", options, known)
+  checkOptions("composite()", options, compositeOptionNames)
   const { name, tools } = options
   if (typeof name !== "string" || name === "") throw mustBe("composite()", "name", "a non-empty string", name)
-  const where = `composite(${JSON.stringify(name)})`
-  checkTools(where, tools)
-  const twice = tools.find((tool) => tools.find(({ name }) => name === tool.name) !== tool)
-  if (twice !== undefined) throw wrong(where, `two tools are named ${JSON.stringify(twice.name)}: rename one`)
-  const own = options.execute
-  if (typeof own !== "function") throw mustBe(where, "execute", "a function", own)
-  const { execute, ...settings } = readTool(where, {
+  const apiName = `composite(${JSON.stringify(name)})`
+  checkTools(apiName, tools)
+  const duplicateTool = tools.find((tool) => tools.find(({ name }) => name === tool.name) !== tool)
+  if (duplicateTool !== undefined)
+    throw usageError(apiName, `two tools are named ${JSON.stringify(duplicateTool.name)}: rename one`)
+  const userExecute = options.execute
+  if (typeof userExecute !== "function") throw mustBe(apiName, "execute", "a function", userExecute)
+  const { execute, ...settings } = toCoreToolOptions(apiName, {
     ...options,
     execute: (params: unknown, context: ExecuteContext) =>
-      inComposite(name, () => answerOf(own(params, context), context))
+      inComposite(name, () => answerOf(userExecute(params, context), context))
   })
   return Core.composite(name, {
     ...settings,
     tools: coreTools(tools),
     execute: (params, context) =>
-      execute(params, { ...context, services: Context.add(context.services, Tools, tools) }).catch(rethrow)
+      execute(params, { ...context, services: Context.add(context.services, Tools, tools) }).catch(rethrowForCore)
   })
 }
 
-/** Gives the core the errors that it knows. The report of the call says what a scope has undone. */
-const rethrow = (rejection: unknown): never => {
+/**
+ * Converts a `RunError` into a `CallError` of the core. Unwraps an `AtomicError` first: the call's report already says
+ * what the scope has undone.
+ */
+const rethrowForCore = (rejection: unknown): never => {
   const error = rejection instanceof AtomicError ? rejection.reason : rejection
-  throw error instanceof RunError ? new CallError({ reason: reasonOf(error) }) : error
+  throw error instanceof RunError ? new CallError({ reason: toCallErrorReason(error) }) : error
 }
 
-const reasonOf = ({ message, report }: RunError): Denied | InnerFailed => {
+const toCallErrorReason = ({ message, report }: RunError): Denied | InnerFailed => {
   if (report.status === "refused") return new InnerFailed({ why: message, faults: report.faults })
-  const ids = new Set(report.reason?.calls)
-  const calls = report.calls.filter(({ id }) => ids.has(id))
+  const causingCallIds = new Set(report.reason?.calls)
+  const calls = report.calls.filter(({ id }) => causingCallIds.has(id))
   if (calls.length > 0 && calls.every(({ outcome }) => outcome === "Denied")) return new Denied({ expired: false })
-  const why = calls.map(describe).join("; ")
-  const faults = calls.length === 1 ? faultsOf(calls[0]!) : undefined
-  return new InnerFailed({ why: why === "" ? message : why, ...(faults && { faults }) })
+  const failureSummary = calls.map(describeFailedCall).join("; ")
+  const faults = calls.length === 1 ? innerFaultsOf(calls[0]!) : undefined
+  return new InnerFailed({ why: failureSummary === "" ? message : failureSummary, ...(faults && { faults }) })
 }
 
-const faultsOf = ({ error }: Report["calls"][number]): InnerFailed["faults"] =>
+const innerFaultsOf = ({ error }: Report["calls"][number]): InnerFailed["faults"] =>
   error?._tag === "InnerFailed" ? (Object(error.details) as Partial<InnerFailed>).faults : undefined
 
-const describe = ({ error, outcome, tool }: Report["calls"][number]): string => `${tool}: ${error?.message ?? outcome}`
+const describeFailedCall = ({ error, outcome, tool }: Report["calls"][number]): string =>
+  `${tool}: ${error?.message ?? outcome}`

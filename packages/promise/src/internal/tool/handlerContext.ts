@@ -5,32 +5,35 @@ import * as Attempt from "@toolscope/core/Attempt"
 import type { PromiseCommitOptions, PromiseContext } from "@toolscope/core/Tool"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import { checkDuration, checkFunction, checkOptions, checkText, wrong } from "../arguments.ts"
-import { type Around, current, currentScope, within } from "../asyncContext.ts"
-import { handled } from "../promises.ts"
-import { checkAtomic, scopeOf, servicesOfScope, valueOf } from "../run/atomic.ts"
+import { checkDuration, checkFunction, checkOptions, checkOptionalString, usageError } from "../arguments.ts"
+import { type Operation, currentOperation, currentScope, runInOperation } from "../asyncContext.ts"
+import { allowUnawaited } from "../promises.ts"
+import { checkAtomic, makeAtomicScope, enclosingScopeServices, valueOrThrow } from "../run/atomic.ts"
 import type { Atomic } from "../run/atomicTypes.ts"
-import { checkFanout, knownOptions, start } from "../run/fanout.ts"
+import { checkFanout, fanoutOptionNames, startPlan } from "../run/fanout.ts"
 import type { FanoutInside, InsideOptions } from "../run/fanoutTypes.ts"
 
-const known = [...knownOptions, "runId"]
+const childRunOptionNames = [...fanoutOptionNames, "runId"]
 
-/** A replay skips finished commits, with their undos and probes. A later request would get the result of a skipped one. */
-export const checkOutsideCommit = (where: string, context: PromiseContext): void => {
-  if (context.isStored && current()?.commit?.of === context)
-    throw wrong(
-      where,
+/**
+ * Throws inside a commit of a stored run. A replay skips finished commits, with their undos and probes, so a later request
+ * would get the stored result of a skipped one.
+ */
+export const checkOutsideCommit = (apiName: string, context: PromiseContext): void => {
+  if (context.isStored && currentOperation()?.commit?.handlerContext === context)
+    throw usageError(
+      apiName,
       "cannot be called inside a commit, its undo or its probe: call it before or after the commit. If you call it from a queued callback that is not part of the commit, wrap that callback in AsyncResource.bind"
     )
 }
 
-export const commitIn =
-  (context: PromiseContext, around: Around) =>
+export const makeCommit =
+  (context: PromiseContext, operation: Operation) =>
   <A>(effect: (key: string) => A | PromiseLike<A>, { ...options }: PromiseCommitOptions<A> = {}): Promise<A> => {
     try {
       checkOutsideCommit("commit()", context)
       if (currentScope() !== undefined)
-        throw wrong(
+        throw usageError(
           "commit()",
           "cannot be called inside an atomic scope, which undoes only calls: make the effect a tool, or commit outside the scope"
         )
@@ -42,54 +45,57 @@ export const commitIn =
       return Promise.reject(error)
     }
     const { compensate, probe } = options
-    // an undo or a probe is no part of the attempt, which may have ended
-    const outsideAttempt = <B>(call: () => B | PromiseLike<B>) => {
+    // An undo or a probe runs without the attempt's service, because the attempt may have ended by then.
+    const runOutsideAttempt = <B>(call: () => B | PromiseLike<B>) => {
       const services = Context.omit(Attempt.Current)(context.services)
-      return within({ ...around, kind: "callback", commit: { of: context, services } }, call)
+      return runInOperation({ ...operation, kind: "callback", commit: { handlerContext: context, services } }, call)
     }
-    if (compensate !== undefined) options.compensate = (done) => outsideAttempt(() => compensate(done))
-    if (probe !== undefined) options.probe = (done) => outsideAttempt(() => probe(done))
+    if (compensate !== undefined)
+      options.compensate = (committedEffect) => runOutsideAttempt(() => compensate(committedEffect))
+    if (probe !== undefined) options.probe = (committedEffect) => runOutsideAttempt(() => probe(committedEffect))
     return context.commit(
-      (key, services) => within({ ...around, commit: { of: context, services } }, () => effect(key)),
+      (key, services) =>
+        runInOperation({ ...operation, commit: { handlerContext: context, services } }, () => effect(key)),
       options
     )
   }
 
 /** The services of the scope or the commit that makes a request, or else those of the handler. */
-const servicesFor = (where: string, context: PromiseContext): Context.Context<never> => {
-  const { commit } = current() ?? {}
-  return servicesOfScope(where, context) ?? (commit?.of === context ? commit : context).services
+const servicesFor = (apiName: string, context: PromiseContext): Context.Context<never> => {
+  const { commit } = currentOperation() ?? {}
+  return enclosingScopeServices(apiName, context) ?? (commit?.handlerContext === context ? commit : context).services
 }
 
-export const atomicInside =
+export const makeAtomic =
   (context: PromiseContext): Atomic =>
-  async (steps, options = {}): Promise<any> => {
+  async (scopeBody, options = {}): Promise<any> => {
     const { signal } = context
-    checkAtomic("atomic()", steps, options)
+    checkAtomic("atomic()", scopeBody, options)
     const services = servicesFor("atomic()", context)
     signal.throwIfAborted()
-    const exit = await Effect.runPromiseExitWith(services)(scopeOf(steps, options, context), { signal })
-    // as at the gate, a handler that has been told to stop gets the reason
+    const exit = await Effect.runPromiseExitWith(services)(makeAtomicScope(scopeBody, options, context), { signal })
+    // If the handler has been told to stop, throw the reason of the stop, as `commit()` does.
     if (exit._tag === "Failure") signal.throwIfAborted()
-    return valueOf(exit)
+    return valueOrThrow(exit)
   }
 
-export const fanoutInside =
+export const makeFanout =
   (context: PromiseContext): FanoutInside =>
   (plan: unknown, options: InsideOptions = {}): Promise<any> => {
     const { attempt, call, runId, signal } = context
     let services: Context.Context<never>
     try {
       services = servicesFor("fanout()", context)
-      check(options)
+      checkChildRunOptions(options)
     } catch (error) {
       return Promise.reject(error)
     }
-    const id = options.runId ?? `${runId}${call === "/" ? "" : call}@${attempt}`
-    const ran = Effect.scoped(Effect.flatten(start(plan, options, id)))
-    return handled(
-      Effect.runPromiseWith(services)(ran).then((report) => {
-        // As at the gate: a handler that has been told to stop gets the reason, not a report that it might answer with.
+    const refusedRunId = options.runId ?? `${runId}${call === "/" ? "" : call}@${attempt}`
+    const runToReport = Effect.scoped(Effect.flatten(startPlan(plan, options, refusedRunId)))
+    return allowUnawaited(
+      Effect.runPromiseWith(services)(runToReport).then((report) => {
+        // If the handler has been told to stop, throw the reason, as `commit()` does. It might otherwise return the report
+        // as its answer.
         const isUndecided = report.status === "interrupted" || report.status === "suspended"
         if (isUndecided && signal.aborted) throw signal.reason as Error
         return report
@@ -97,8 +103,8 @@ export const fanoutInside =
     )
   }
 
-const check = (options: InsideOptions): void => {
-  checkOptions("fanout()", options, known)
+const checkChildRunOptions = (options: InsideOptions): void => {
+  checkOptions("fanout()", options, childRunOptionNames)
   checkFanout("fanout()", options)
-  checkText("fanout()", "runId", options.runId)
+  checkOptionalString("fanout()", "runId", options.runId)
 }

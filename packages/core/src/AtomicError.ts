@@ -48,14 +48,15 @@ export class AtomicError<out E> extends Data.TaggedError("AtomicError")<{
   }
   override get message(): string {
     const { reason, remaining, undone } = this
-    const why = typeof reason === "string" ? reason : describeError(reason)
-    const back = undone.length === 0 ? [] : [`undone: ${listed(undone.map(({ tool }) => tool))}`]
-    const rest = remaining.length === 0 ? "nothing remains" : `not undone: ${listed(remaining.map(describeRemaining))}`
-    return [why, ...back, rest].join("; ")
+    const reasonText = typeof reason === "string" ? reason : describeError(reason)
+    const undoneText = undone.length === 0 ? [] : [`undone: ${joinFirstTen(undone.map(({ tool }) => tool))}`]
+    const remainingText =
+      remaining.length === 0 ? "nothing remains" : `not undone: ${joinFirstTen(remaining.map(describeRemaining))}`
+    return [reasonText, ...undoneText, remainingText].join("; ")
   }
 }
 
-const listed = (items: ReadonlyArray<string>): string =>
+const joinFirstTen = (items: ReadonlyArray<string>): string =>
   items.length <= 10 ? items.join(", ") : `${items.slice(0, 10).join(", ")} and ${items.length - 10} more`
 
 const describeRemaining = ({ error, key, leftBehind, state, tool }: Change): string =>

@@ -411,7 +411,7 @@ export type Reason =
 export class CallError extends Data.TaggedError("CallError")<{ readonly reason: Reason }> {
   constructor(fields: { readonly reason: Reason }) {
     super(fields)
-    setCause(this, originalOf(fields.reason))
+    setCause(this, originalErrorOf(fields.reason))
   }
   /** Recognises errors that another copy of this package made. */
   get [TypeId](): typeof TypeId {
@@ -464,21 +464,21 @@ export const isHeldBack = (error: unknown): boolean =>
  */
 export const retryAfterMillis = (error: unknown): number => {
   try {
-    return askedOf(error, 0) || findRetryAfter(error, Date.now())
+    return findRetryAfterField(error, 0) || findRetryAfter(error, Date.now())
   } catch {
     return 0
   }
 }
 
-const askedOf = (error: unknown, depth: number): number => {
+const findRetryAfterField = (error: unknown, depth: number): number => {
   if (typeof error !== "object" || error === null || depth > 2) return 0
   const { reason, retryAfter, retryAfterMillis: millis } = error as { readonly [key: string]: unknown }
   if (typeof millis === "number" && millis > 0) return millis
   if (Duration.isDuration(retryAfter)) return Duration.toMillis(retryAfter)
-  return askedOf(reason ?? ("error" in error ? error.error : undefined), depth + 1)
+  return findRetryAfterField(reason ?? ("error" in error ? error.error : undefined), depth + 1)
 }
 
-const originalOf = (reason: Reason): unknown =>
+const originalErrorOf = (reason: Reason): unknown =>
   "defect" in reason ? reason.defect : "error" in reason ? reason.error : undefined
 
 /**
@@ -495,9 +495,9 @@ export const setCause = (error: Error, cause: unknown): void => {
  *
  * @internal
  */
-export const describe = (u: unknown): string => withoutUrlSecrets(describeWhole(u))
+export const describe = (u: unknown): string => withoutUrlSecrets(describeUnmasked(u))
 
-const describeWhole = (u: unknown): string => {
+const describeUnmasked = (u: unknown): string => {
   try {
     if (u instanceof Error) return `${u.name}: ${u.message}`
     // some clients reject with plain objects, which `String` shows as [object Object]

@@ -131,10 +131,10 @@ export const run = <A, E, R, RUndo = never, RProbe = never>(
   options: CommitOptions<A, RUndo, RProbe> = {}
 ): Effect.Effect<A, E, R | NoInfer<RUndo> | NoInfer<RProbe>> =>
   Effect.flatMap(running, (attempt) => {
-    const forward: Forward = (key) => (Effect.isEffect(effect) ? effect : effect(key)) as never
+    const write: Forward = (key) => (Effect.isEffect(effect) ? effect : effect(key)) as never
     return options.success === undefined
-      ? attempt.commit(forward, options)
-      : commitEncoded(attempt, forward, options, codec.orThrow(options.success))
+      ? attempt.commit(write, options)
+      : commitEncoded(attempt, write, options, codec.orThrow(options.success))
   })
 
 /**
@@ -155,20 +155,20 @@ export const requestIdOf = (key: string): string => RequestId.requestIdOf(key)
 /** Passes only the encoded value through the gate, so that the first run and a replay decode the same JSON. */
 const commitEncoded = (
   attempt: Running,
-  forward: Forward,
+  write: Forward,
   { compensate, ...options }: CommitOptions<any, any, any>,
   { decode, encode }: codec.Codec
 ): Effect.Effect<any, any> => {
   let encoded: codec.Checked<unknown> | undefined
   // the write has happened even if its value is malformed, so the effect must still succeed
-  const encoding: Forward = (...given) =>
-    Effect.map(forward(...given), (value) => Result.getOrUndefined((encoded = encode(value))))
-  const decoded = (done: Done) => ({
+  const writeAndEncode: Forward = (...args) =>
+    Effect.map(write(...args), (value) => Result.getOrUndefined((encoded = encode(value))))
+  const withDecodedValue = (done: Done) => ({
     ...done,
     value: Option.flatMap(done.value, (json) => Result.getSuccess(decode(json)))
   })
-  const undo = compensate && { compensate: (done: Done) => compensate(decoded(done)) }
-  return Effect.flatMap(attempt.commit(encoding, { ...options, ...undo }), (json) =>
+  const undoOption = compensate && { compensate: (done: Done) => compensate(withDecodedValue(done)) }
+  return Effect.flatMap(attempt.commit(writeAndEncode, { ...options, ...undoOption }), (json) =>
     Result.match(Result.flatMap(encoded ?? Result.succeed(json), decode), {
       onSuccess: Effect.succeed,
       onFailure: (issues) => Effect.die(new CallError({ reason: new MalformedResult({ issues }) }))

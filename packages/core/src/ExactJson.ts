@@ -102,16 +102,16 @@ export const parse = (text: string): Value => {
 const quoteLongIntegers = (text: string): string | undefined => {
   const token = /"|-?\d[\d.eE+-]*/g
   let quoted = ""
-  let copied = 0
+  let copiedUpTo = 0
   for (let match = token.exec(text); match !== null; match = token.exec(text)) {
     const [literal] = match
     if (literal === '"') token.lastIndex = endOfString(text, match.index)
     else if (literal.length >= 16 && typeof numberOf(literal) === "bigint") {
-      quoted += `${text.slice(copied, match.index)}"${literal}"`
-      copied = token.lastIndex
+      quoted += `${text.slice(copiedUpTo, match.index)}"${literal}"`
+      copiedUpTo = token.lastIndex
     }
   }
-  return copied === 0 ? undefined : quoted + text.slice(copied)
+  return copiedUpTo === 0 ? undefined : quoted + text.slice(copiedUpTo)
 }
 
 /** A regular expression for a whole string would run out of stack on megabytes of escapes. */
@@ -132,9 +132,10 @@ const withBigints = (rounded: Value, quoted: unknown): Value => {
   for (let pair = pairs.pop(); pair !== undefined; pair = pairs.pop()) {
     const [target, source] = pair
     for (const key of Object.keys(target)) {
-      const [value, twin] = [target[key], source[key]]
-      if (typeof value === "number" && typeof twin === "string") target[key] = numberOf(twin)
-      else if (typeof value === "object" && value !== null) pairs.push([value as Container, twin as Container])
+      const value = target[key]
+      const quotedValue = source[key]
+      if (typeof value === "number" && typeof quotedValue === "string") target[key] = numberOf(quotedValue)
+      else if (typeof value === "object" && value !== null) pairs.push([value as Container, quotedValue as Container])
     }
   }
   return root.value
@@ -169,19 +170,19 @@ export const stringify = (value: unknown, indent?: number): string => {
 
 /** Writes each bigint as a marked string, and then removes the quotes. No text can foresee the random mark. */
 const stringifyBigints = (value: unknown, indent: number | undefined): string => {
-  const mark = `bigint${Math.random().toString(36).slice(2)}${Math.random().toString(36).slice(2)}:`
-  let marked = 0
+  const marker = `bigint${Math.random().toString(36).slice(2)}${Math.random().toString(36).slice(2)}:`
+  let bigintCount = 0
   const text = JSON.stringify(
     value,
     function (this: Container, key, item: unknown) {
       const original = typeof item === "bigint" ? item : this[key]
       if (typeof original !== "bigint") return item
-      marked++
-      return `${mark}${original}`
+      bigintCount++
+      return `${marker}${original}`
     },
     indent
   )
-  return marked === 0 ? text : text.replace(new RegExp(`"${mark}(-?\\d+)"`, "g"), "$1")
+  return bigintCount === 0 ? text : text.replace(new RegExp(`"${marker}(-?\\d+)"`, "g"), "$1")
 }
 
 /**
@@ -191,12 +192,13 @@ const stringifyBigints = (value: unknown, indent: number | undefined): string =>
  */
 export type Path = ReadonlyArray<string | number>
 
+/** A container that `map` is walking through. `keys` is absent for an array. `copy` is made at the first change. */
 interface Level {
   readonly original: Container
   /** `undefined` for an array. */
   readonly keys: ReadonlyArray<string> | undefined
   readonly size: number
-  at: number
+  nextIndex: number
   copy: Container | undefined
 }
 
@@ -208,10 +210,10 @@ const isContainer = (u: unknown): u is Container => {
 
 const levelOf = (original: Container): Level => {
   const keys = Array.isArray(original) ? undefined : Object.keys(original)
-  return { original, keys, size: keys?.length ?? (original["length"] as number), at: 0, copy: undefined }
+  return { original, keys, size: keys?.length ?? (original["length"] as number), nextIndex: 0, copy: undefined }
 }
 
-const keyOf = ({ at, keys }: Level): string | number => keys?.[at] ?? at
+const currentKeyOf = ({ keys, nextIndex }: Level): string | number => keys?.[nextIndex] ?? nextIndex
 
 /**
  * Replaces the leaves of a value: all its parts except arrays and plain objects. Copies only what contains a changed
@@ -231,31 +233,31 @@ const keyOf = ({ at, keys }: Level): string | number => keys?.[at] ?? at
 export const map = (value: unknown, replace: (leaf: unknown, path: () => Path) => unknown): unknown => {
   if (!isContainer(value)) return replace(value, () => [])
   const levels = [levelOf(value)]
-  // made on demand, because most values are flat
-  let above: Set<unknown> | undefined
-  const path = () => levels.map(keyOf)
-  const put = (level: Level, before: unknown, after: unknown) => {
+  // The open containers, by which we detect a cycle. Made on demand, because most values are flat.
+  let ancestors: Set<unknown> | undefined
+  const path = () => levels.map(currentKeyOf)
+  const storeAndAdvance = (level: Level, before: unknown, after: unknown) => {
     if (!Object.is(before, after)) {
       const { original } = level
       level.copy ??= (Array.isArray(original) ? original.slice() : { ...original }) as Container
-      level.copy[keyOf(level)] = after
+      level.copy[currentKeyOf(level)] = after
     }
-    level.at++
+    level.nextIndex++
   }
   for (;;) {
     const level = levels.at(-1)!
-    if (level.at < level.size) {
-      const part = level.original[keyOf(level)]
-      if (isContainer(part) && !(above ??= new Set([value])).has(part)) {
-        above.add(part)
-        levels.push(levelOf(part))
-      } else put(level, part, replace(part, path))
+    if (level.nextIndex < level.size) {
+      const child = level.original[currentKeyOf(level)]
+      if (isContainer(child) && !(ancestors ??= new Set([value])).has(child)) {
+        ancestors.add(child)
+        levels.push(levelOf(child))
+      } else storeAndAdvance(level, child, replace(child, path))
       continue
     }
     const { copy, original } = levels.pop()!
-    above?.delete(original)
+    ancestors?.delete(original)
     if (levels.length === 0) return copy ?? original
-    put(levels.at(-1)!, original, copy ?? original)
+    storeAndAdvance(levels.at(-1)!, original, copy ?? original)
   }
 }
 

@@ -45,7 +45,7 @@ export interface Excerpt {
 }
 
 /** Texts inside a value are not cut shorter than this. The whole value is cut as one text instead. */
-const shortest = 1_000
+const minInnerTextLength = 1_000
 
 /** The text that a model reads of a JSON value. */
 const textOf = (value: unknown): string =>
@@ -64,12 +64,12 @@ export const lengthOf = (value: unknown): number => textOf(value).length
  * @since 0.1.0
  */
 export const shareOf = (lengths: ReadonlyArray<number>, total: number): number => {
-  let left = total
+  let remainingLength = total
   const sorted = [...lengths].sort((a, b) => a - b)
   for (const [i, length] of sorted.entries()) {
-    const share = Math.max(0, Math.floor(left / (sorted.length - i)))
+    const share = Math.max(0, Math.floor(remainingLength / (sorted.length - i)))
     if (length > share) return share
-    left -= length
+    remainingLength -= length
   }
   return Infinity
 }
@@ -98,7 +98,7 @@ export const shareOf = (lengths: ReadonlyArray<number>, total: number): number =
 export const make = (value: unknown, most: number, id: string): Excerpt => {
   const text = textOf(value)
   if (text.length <= most) return { value, texts: {} }
-  return (typeof value === "string" ? undefined : inside(value, most, id)) ?? cut(text, most, id)
+  return (typeof value === "string" ? undefined : fitByCuttingInnerTexts(value, most, id)) ?? cutMiddle(text, most, id)
 }
 
 /**
@@ -108,61 +108,68 @@ export const make = (value: unknown, most: number, id: string): Excerpt => {
  * @since 0.1.0
  */
 export const read = (text: string, from: number, most: number, id: string): string => {
-  const start = boundary(text, Math.max(0, from))
+  const start = toCharacterBoundary(text, Math.max(0, from))
   if (text.length - start <= most) return text.slice(start)
-  const end = boundary(text, start + Math.max(1, most - noteOf(text.length, text.length, text, id).length - 1))
-  return text.slice(start, end) + noteOf(end, text.length, text, id)
+  const end = toCharacterBoundary(
+    text,
+    start + Math.max(1, most - omissionNotice(text.length, text.length, text, id).length - 1)
+  )
+  return text.slice(start, end) + omissionNotice(end, text.length, text, id)
 }
 
 /** Cuts the long texts inside a value, if enough of them remains. */
-const inside = (value: unknown, most: number, id: string): Excerpt | undefined => {
+const fitByCuttingInnerTexts = (value: unknown, most: number, id: string): Excerpt | undefined => {
   const lengths: Array<number> = []
-  const structure = JSON.stringify(value, (_, inner: unknown) => {
+  const structureLength = JSON.stringify(value, (_, inner: unknown) => {
     if (typeof inner !== "string") return inner
     lengths.push(escapedLength(inner))
     return ""
   }).length
-  if (structure > most) return undefined
-  let share = Math.min(most, shareOf(lengths, most - structure))
-  while (share >= shortest) {
-    const excerpt = cutInside(value, share, id)
+  if (structureLength > most) return undefined
+  let share = Math.min(most, shareOf(lengths, most - structureLength))
+  while (share >= minInnerTextLength) {
+    const excerpt = cutInnerTexts(value, share, id)
     const excess = lengthOf(excerpt.value) - most
     if (excess <= 0) return excerpt
-    // the parts that remain have more escapes than the rest
+    // Still too long, because the kept characters need more JSON escapes than those that were cut. Try a smaller share.
     share -= excess
   }
   return undefined
 }
 
-const cutInside = (value: unknown, share: number, id: string): Excerpt => {
+const cutInnerTexts = (value: unknown, share: number, id: string): Excerpt => {
   const texts: Record<string, string> = {}
   const shown: unknown = JSON.parse(JSON.stringify(value), (_, inner: unknown) => {
     if (typeof inner !== "string") return inner
-    const escaped = escapedLength(inner)
-    if (escaped <= share) return inner
-    const number = Object.keys(texts).length
-    const part = cut(inner, Math.floor((share * inner.length) / escaped), number === 0 ? id : `${id}#${number + 1}`)
+    const lengthWithEscapes = escapedLength(inner)
+    if (lengthWithEscapes <= share) return inner
+    const cutCount = Object.keys(texts).length
+    const part = cutMiddle(
+      inner,
+      Math.floor((share * inner.length) / lengthWithEscapes),
+      cutCount === 0 ? id : `${id}#${cutCount + 1}`
+    )
     Object.assign(texts, part.texts)
     return part.value
   })
   return { value: shown, texts }
 }
 
-/** A text inside a JSON value has escapes. */
+/** The length of a text inside a JSON value: with its escapes, but without its quotes. */
 const escapedLength = (text: string): number => JSON.stringify(text).length - 2
 
-const cut = (text: string, most: number, id: string): Excerpt => {
-  const room = Math.max(0, most - noteOf(text.length, text.length, text, id).length)
-  const from = boundary(text, Math.floor(room * 0.75))
-  const to = boundary(text, text.length - (room - from))
-  return { value: text.slice(0, from) + noteOf(from, to, text, id) + text.slice(to), texts: { [id]: text } }
+const cutMiddle = (text: string, most: number, id: string): Excerpt => {
+  const keptLength = Math.max(0, most - omissionNotice(text.length, text.length, text, id).length)
+  const from = toCharacterBoundary(text, Math.floor(keptLength * 0.75))
+  const to = toCharacterBoundary(text, text.length - (keptLength - from))
+  return { value: text.slice(0, from) + omissionNotice(from, to, text, id) + text.slice(to), texts: { [id]: text } }
 }
 
-const noteOf = (from: number, to: number, { length }: string, id: string): string =>
+const omissionNotice = (from: number, to: number, { length }: string, id: string): string =>
   `\n[Characters ${from} to ${to} of ${length} are left out. To read them: ${toolName}({ "id": ${JSON.stringify(id)}, "from": ${from} })]\n`
 
 /** Moves an index behind a character that consists of two code units. */
-const boundary = (text: string, index: number): number => {
+const toCharacterBoundary = (text: string, index: number): number => {
   const unit = text.charCodeAt(index)
   return unit >= 0xdc00 && unit <= 0xdfff ? index + 1 : index
 }

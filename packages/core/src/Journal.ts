@@ -121,21 +121,21 @@ interface Observer {
   readonly queue: Queue.Queue<Event>
   readonly capacity: number
   /** The notice at the end of a full queue, which counts the events that did not fit. */
-  notice: { -readonly [K in keyof Dropped]: Dropped[K] } | undefined
+  dropNotice: { -readonly [K in keyof Dropped]: Dropped[K] } | undefined
 }
 
 /** The queue has one extra place for the notice that counts the missed events ("Observers never block"). */
-const tell = (observer: Observer, event: Event): void => {
+const offerToObserver = (observer: Observer, event: Event): void => {
   const { capacity, queue } = observer
   if (Queue.sizeUnsafe(queue) < capacity) {
-    observer.notice = undefined
+    observer.dropNotice = undefined
     Queue.offerUnsafe(queue, event)
-  } else if (observer.notice !== undefined) {
-    observer.notice.count++
+  } else if (observer.dropNotice !== undefined) {
+    observer.dropNotice.count++
   } else {
     const { epoch, run, seq, session, time } = event
-    observer.notice = { toolscope: 1, session, run, epoch, seq, time, type: "journal.dropped", count: 1 }
-    Queue.offerUnsafe(queue, observer.notice)
+    observer.dropNotice = { toolscope: 1, session, run, epoch, seq, time, type: "journal.dropped", count: 1 }
+    Queue.offerUnsafe(queue, observer.dropNotice)
   }
 }
 
@@ -145,31 +145,31 @@ const tell = (observer: Observer, event: Event): void => {
  * @category Constructors
  * @since 0.1.0
  */
-export const make = (store: Store): Journal => numbered(store).journal
+export const make = (store: Store): Journal => makeNumberedJournal(store).journal
 
-interface Numbered {
+interface NumberedJournal {
   readonly journal: Journal
   readonly isObserved: () => boolean
   /** Reserves the next number for an event that is built later ("No gaps"). */
-  readonly skip: () => void
+  readonly skipNumber: () => void
 }
 
-const numbered = (store: Store): Numbered => {
+const makeNumberedJournal = (store: Store): NumberedJournal => {
   const observers = new Set<Observer>()
   const listeners = new Set<(event: Event) => void>()
   let seq = 0
-  let last = 0
+  let lastStoredSeq = 0
   const journal: Journal = {
     write: (draft) => {
       // numbered in place, because some parts are getters that are costly to read
       draft.seq = seq++
       store.write(draft)
-      last = draft.seq
+      lastStoredSeq = draft.seq
       for (const listener of listeners) listener(draft)
-      for (const observer of observers) tell(observer, draft)
+      for (const observer of observers) offerToObserver(observer, draft)
     },
     show: (draft) => {
-      draft.seq = last
+      draft.seq = lastStoredSeq
       for (const listener of listeners) listener(draft)
       for (const { capacity, queue } of observers) {
         if (Queue.sizeUnsafe(queue) < capacity / 2) Queue.offerUnsafe(queue, draft)
@@ -177,18 +177,18 @@ const numbered = (store: Store): Numbered => {
     },
     flush: store.flush,
     listen: (listener) => {
-      // a function of its own, because the same listener may be added twice
-      const one = (event: Event) => {
+      // wrap the listener, because the same listener may be added twice
+      const registration = (event: Event) => {
         listener(event)
       }
-      listeners.add(one)
-      return () => void listeners.delete(one)
+      listeners.add(registration)
+      return () => void listeners.delete(registration)
     },
     observe: ({ capacity = 1024 } = {}) =>
       Effect.map(
         Effect.acquireRelease(
           Effect.map(Queue.make<Event>({ capacity: capacity + 1, strategy: "dropping" }), (queue) => {
-            const observer: Observer = { queue, capacity, notice: undefined }
+            const observer: Observer = { queue, capacity, dropNotice: undefined }
             observers.add(observer)
             return observer
           }),
@@ -200,10 +200,10 @@ const numbered = (store: Store): Numbered => {
         ({ queue }) => Stream.fromQueue(queue)
       )
   }
-  const skip = () => {
-    last = seq++
+  const skipNumber = () => {
+    lastStoredSeq = seq++
   }
-  return { journal, isObserved: () => listeners.size + observers.size > 0, skip }
+  return { journal, isObserved: () => listeners.size + observers.size > 0, skipNumber }
 }
 
 /**
@@ -232,10 +232,10 @@ export interface Builder {
 export type WriteLater = (builder: Builder, time: number, node: number, kind: number) => void
 
 /** Not enumerable: whoever copies a journal to replace its `write` gets every event there. */
-const later = Symbol("later")
+const lazyStateKey = Symbol("later")
 
-interface Lazy {
-  readonly events: Events | undefined
+interface LazyState {
+  readonly events: LazyEvents | undefined
   readonly write: WriteLater
 }
 
@@ -244,19 +244,19 @@ interface Lazy {
  *
  * @internal
  */
-export const writeLaterOf = (journal: Journal & { readonly [later]?: Lazy }): WriteLater =>
-  journal[later]?.write ?? ((builder, time, node, kind) => journal.write(builder.build(time, node, kind)))
+export const writeLaterOf = (journal: Journal & { readonly [lazyStateKey]?: LazyState }): WriteLater =>
+  journal[lazyStateKey]?.write ?? ((builder, time, node, kind) => journal.write(builder.build(time, node, kind)))
 
 /** One getter for all journals: V8 keeps getters in hidden classes, which would hold every journal in memory until the next full collection. */
-const builtWhenRead = {
+const eventsGetter = {
   enumerable: true,
-  get(this: { readonly [later]: Lazy }): ReadonlyArray<Event> {
-    return this[later].events!.read()
+  get(this: { readonly [lazyStateKey]: LazyState }): ReadonlyArray<Event> {
+    return this[lazyStateKey].events!.read()
   }
 }
 
 /** The same event for each node from `first` to `last`. */
-interface Range {
+interface EventRange {
   readonly builder: Builder
   readonly time: number
   readonly kind: number
@@ -265,33 +265,33 @@ interface Range {
 }
 
 /** The events of a journal in memory. Until somebody reads them, calls that start or end together share one entry. */
-class Events {
+class LazyEvents {
   private readonly built: Array<Event> = []
   /** `undefined` once somebody has the events. */
-  private unread: Array<Event | Range> | undefined = []
+  private unbuilt: Array<Event | EventRange> | undefined = []
   /** The last entry, if that is a range. */
-  private range: Range | undefined
+  private range: EventRange | undefined
 
   add(event: Event): void {
-    const list = this.unread ?? this.built
+    const list = this.unbuilt ?? this.built
     list.push(event)
     this.range = undefined
   }
 
   /** Returns whether the event could be added without building it. */
   addLater(builder: Builder, time: number, node: number, kind: number): boolean {
-    const { range, unread } = this
-    if (unread === undefined) return false
+    const { range, unbuilt } = this
+    if (unbuilt === undefined) return false
     if (range?.last === node - 1 && range.kind === kind && range.time === time && range.builder === builder)
       range.last = node
-    else unread.push((this.range = { builder, time, kind, first: node, last: node }))
+    else unbuilt.push((this.range = { builder, time, kind, first: node, last: node }))
     return true
   }
 
   read(): ReadonlyArray<Event> {
-    const { built, unread = [] } = this
-    this.unread = this.range = undefined
-    for (const entry of unread) {
+    const { built, unbuilt = [] } = this
+    this.unbuilt = this.range = undefined
+    for (const entry of unbuilt) {
       if ("type" in entry) built.push(entry)
       else
         for (let node = entry.first; node <= entry.last; node++)
@@ -307,22 +307,26 @@ class Events {
  * @category Constructors
  * @since 0.1.0
  */
-export const memory = (): Memory => Object.defineProperty(lazy(new Events()), "events", builtWhenRead) as Memory
+export const memory = (): Memory =>
+  Object.defineProperty(makeLazyJournal(new LazyEvents()), "events", eventsGetter) as Memory
 
 /**
  * Makes a journal that stores nothing, and builds an event only for its observers.
  *
  * @internal
  */
-export const unstored = (): Journal => lazy(undefined)
+export const unstored = (): Journal => makeLazyJournal(undefined)
 
-const lazy = (events: Events | undefined): Journal => {
-  const { isObserved, journal, skip } = numbered({ write: (event) => events?.add(event), flush: Effect.void })
+const makeLazyJournal = (events: LazyEvents | undefined): Journal => {
+  const { isObserved, journal, skipNumber } = makeNumberedJournal({
+    write: (event) => events?.add(event),
+    flush: Effect.void
+  })
   const write: WriteLater = (builder, time, node, kind) => {
-    if (!isObserved() && (events?.addLater(builder, time, node, kind) ?? true)) skip()
+    if (!isObserved() && (events?.addLater(builder, time, node, kind) ?? true)) skipNumber()
     else journal.write(builder.build(time, node, kind))
   }
-  return Object.defineProperty(journal, later, { value: { events, write } satisfies Lazy })
+  return Object.defineProperty(journal, lazyStateKey, { value: { events, write } satisfies LazyState })
 }
 
 /**

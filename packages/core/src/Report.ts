@@ -218,18 +218,21 @@ export const refused = (runId: string, faults: ReadonlyArray<Format.Fault>): Jso
 export const canonical = (report: Report): object => {
   const { budget, calls, drainMillis: _, questions, runId, ...rest } = toJson(report)
   // where a run id was given, ids of questions have a unique part behind it
-  const unrun = (text: string) =>
+  const withoutRunId = (text: string) =>
     text.startsWith(runId) ? text.slice(runId.length).replace(/^_[0-9a-v]{16}/, "") : text
-  const { wallClock: _time, ...counted } = budget
+  const { wallClock: _time, ...budgetWithoutTime } = budget
   return {
     ...rest,
-    budget: counted,
+    budget: budgetWithoutTime,
     calls: calls.map(({ effects, settledAt: _settled, startedAt: _started, ...call }) => ({
       ...call,
-      effects: effects.map(({ key, state }) => ({ key: unrun(key), state }))
+      effects: effects.map(({ key, state }) => ({ key: withoutRunId(key), state }))
     })),
     questions: questions
-      .map(({ askedAt: _asked, expiresAt: _expires, id, runId: _run, ...question }) => ({ ...question, id: unrun(id) }))
+      .map(({ askedAt: _asked, expiresAt: _expires, id, runId: _run, ...question }) => ({
+        ...question,
+        id: withoutRunId(id)
+      }))
       .sort((a, b) => (a.id < b.id ? -1 : 1))
   }
 }

@@ -27,7 +27,7 @@ import { strictJson } from "./internal/data/json/strictJson.ts"
  */
 export type Encoding = "utf-8" | "utf-16le" | "utf-16be"
 
-const others: ReadonlyArray<readonly [start: RegExp, name: string]> = [
+const unsupportedFormats: ReadonlyArray<readonly [start: RegExp, name: string]> = [
   [/^(?:\xff\xfe\0\0|\0\0\xfe\xff|[^\0]\0\0\0|\0\0\0[^\0])/, "UTF-32"],
   [/^\+\/v[89+/]/, "UTF-7"],
   [/^\x1f\x8b/, "compressed with gzip"],
@@ -45,8 +45,8 @@ const others: ReadonlyArray<readonly [start: RegExp, name: string]> = [
  */
 export const encodingOf = (bytes: Uint8Array): Encoding => {
   const start = String.fromCharCode(...bytes.subarray(0, 4))
-  const other = others.find(([pattern]) => pattern.test(start))
-  if (other !== undefined) throw new SyntaxError(`it is ${other[1]}: save it as UTF-8 text`)
+  const unsupported = unsupportedFormats.find(([pattern]) => pattern.test(start))
+  if (unsupported !== undefined) throw new SyntaxError(`it is ${unsupported[1]}: save it as UTF-8 text`)
   if (/^(?:\xff\xfe|[^\0]\0)/.test(start)) return "utf-16le"
   return /^(?:\xfe\xff|\0[^\0])/.test(start) ? "utf-16be" : "utf-8"
 }
@@ -74,21 +74,27 @@ export const decode = (bytes: Uint8Array): string => {
     if (!(error instanceof TypeError)) throw error
     const text = new TextDecoder(encoding, { ignoreBOM: true }).decode(bytes)
     const why = encoding === "utf-8" ? "its encoding is not UTF-8, but perhaps Windows-1252" : "its UTF-16 is damaged"
-    const place = placeIn(text, firstInvalid(text, bytes, encoding))
-    throw new SyntaxError(`${place}: ${why}: save it as UTF-8`, { cause: error })
+    const position = placeIn(text, findFirstInvalidIndex(text, bytes, encoding))
+    throw new SyntaxError(`${position}: ${why}: save it as UTF-8`, { cause: error })
   }
 }
 
 /** The decoder writes U+FFFD for invalid bytes, but the file may also contain that character itself. */
-const firstInvalid = (text: string, bytes: Uint8Array, encoding: Encoding): number => {
-  const genuine = { "utf-8": [0xef, 0xbf, 0xbd], "utf-16le": [0xfd, 0xff], "utf-16be": [0xff, 0xfd] }[encoding]
-  let [at, offset] = [0, 0]
-  for (let next = text.indexOf("\ufffd"); next !== -1; next = text.indexOf("\ufffd", next + 1)) {
-    offset += encoding === "utf-8" ? new TextEncoder().encode(text.slice(at, next)).length : 2 * (next - at)
-    at = next
-    if (genuine.some((byte, i) => bytes[offset + i] !== byte)) break
+const findFirstInvalidIndex = (text: string, bytes: Uint8Array, encoding: Encoding): number => {
+  const replacementCharBytes = { "utf-8": [0xef, 0xbf, 0xbd], "utf-16le": [0xfd, 0xff], "utf-16be": [0xff, 0xfd] }[
+    encoding
+  ]
+  let charIndex = 0
+  let byteOffset = 0
+  for (let nextIndex = text.indexOf("\ufffd"); nextIndex !== -1; nextIndex = text.indexOf("\ufffd", nextIndex + 1)) {
+    byteOffset +=
+      encoding === "utf-8"
+        ? new TextEncoder().encode(text.slice(charIndex, nextIndex)).length
+        : 2 * (nextIndex - charIndex)
+    charIndex = nextIndex
+    if (replacementCharBytes.some((byte, i) => bytes[byteOffset + i] !== byte)) break
   }
-  return at
+  return charIndex
 }
 
 /**

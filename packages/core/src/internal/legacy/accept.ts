@@ -19,14 +19,14 @@ export const verify = (snapshot: Snapshot): Effect.Effect<void, SnapshotError> =
     key === undefined
       ? Effect.void
       : Effect.flatMap(signatureOf(snapshot, key), (expected) =>
-          isEqual(expected, snapshot.signature ?? "")
+          isEqualInConstantTime(expected, snapshot.signature ?? "")
             ? Effect.void
             : refuse(new BadSignature({ snapshot: snapshot.snapshot }))
         )
   )
 
 /** Takes the same time wherever the texts differ. */
-const isEqual = (a: string, b: string): boolean => {
+const isEqualInConstantTime = (a: string, b: string): boolean => {
   let difference = a.length ^ b.length
   for (let i = 0; i < a.length; i++) difference |= a.charCodeAt(i) ^ b.charCodeAt(i)
   return difference === 0
@@ -40,7 +40,7 @@ const isEqual = (a: string, b: string): boolean => {
  */
 export type Claim = (snapshot: Snapshot) => Effect.Effect<void, SnapshotError>
 
-const claimedHere = new Set<string>()
+const claimedInThisProcess = new Set<string>()
 
 /**
  * How snapshots are claimed. Default: once per process. If several processes may resume a snapshot, claim it in a file
@@ -55,8 +55,8 @@ export const Claims: Context.Reference<Claim> = Context.Reference<Claim>("@tools
     () =>
     ({ snapshot }) =>
       Effect.suspend(() => {
-        if (claimedHere.has(snapshot)) return refuse(new AlreadyClaimed({ snapshot, by: "in this process" }))
-        claimedHere.add(snapshot)
+        if (claimedInThisProcess.has(snapshot)) return refuse(new AlreadyClaimed({ snapshot, by: "in this process" }))
+        claimedInThisProcess.add(snapshot)
         return Effect.void
       })
 })

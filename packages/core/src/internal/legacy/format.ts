@@ -1,11 +1,13 @@
 /**
- * The format of a snapshot. Fields that 7669f81 did not write are optional, so its snapshots are read unchanged.
+ * The format of a snapshot. All its keys are stored. Commit 7669f81 is the oldest version whose snapshots still open. Fields
+ * that it did not write are optional, so its snapshots are read unchanged.
  */
 import * as Schema from "effect/Schema"
 import * as Contract from "../../Contract.ts"
 import { Json as QuestionJson } from "../../Question.ts"
 
 const Amounts = Schema.Record(Schema.String, Schema.Number)
+/** A stored error. `of` says how it was encoded. */
 const Failure = Schema.Union([
   Schema.Struct({ of: Schema.Literal("tool"), error: Schema.Json }),
   Schema.Struct({ of: Schema.Literal("json"), error: Schema.Json }),
@@ -18,6 +20,7 @@ const Failure = Schema.Union([
   // an error as the log stores it
   Schema.Struct({ of: Schema.Literal("log"), error: Schema.Json })
 ])
+/** How the last attempt of a call ended. */
 const End = Schema.Union([
   Schema.Struct({ end: Schema.Literal("success"), json: Schema.optionalKey(Schema.Json) }),
   Schema.Struct({
@@ -30,6 +33,7 @@ const EffectJson = Schema.Struct({
   ordinal: Schema.Int,
   key: Schema.String,
   state: Schema.Literals(["absent", "committed", "compensated", "compensationFailed", "unknown"]),
+  /** The position of the effect among all effects of the run. */
   order: Schema.Int,
   /** Whether the effect's value is known. Without `value`, it is `undefined`. */
   answered: Schema.Boolean,
@@ -57,6 +61,7 @@ const CallJson = Schema.Struct({
   contract: Contract.Data,
   attempts: Schema.Int,
   retries: Schema.Int,
+  /** `idle`: neither ended nor waiting for a person. `over`: ended, but its outcome is not final yet. */
   state: Schema.Literals(["idle", "waiting", "over", "settled"]),
   approved: Schema.Boolean,
   /** The prompt of an approval that the call needs, but has not asked for yet. */
@@ -89,6 +94,7 @@ const CallJson = Schema.Struct({
   /** The child runs of a waiting handler. Only 7669f81 wrote them. */
   nested: Schema.Array(Schema.NullOr(Schema.suspend((): Schema.Codec<Fanout> => FanoutJson)))
 })
+/** An event that the policies have seen: see `Step` in `steps.ts`. */
 const EventJson = Schema.Struct({
   window: Schema.optionalKey(Schema.Int),
   calls: Schema.optionalKey(Schema.Array(Schema.Int)),
@@ -97,6 +103,7 @@ const EventJson = Schema.Struct({
   result: Schema.optionalKey(Schema.String),
   acted: Schema.optionalKey(Schema.String)
 })
+/** The facts that were fixed when the run opened: see `Opening` in `plan/node.ts`. */
 const OpeningJson = Schema.Struct({
   rules: Schema.Literals([1, 2]),
   keys: Schema.String,

@@ -3,7 +3,7 @@
  * without a log would run the child runs of that handler again. So those child runs must have changed nothing.
  */
 import type { Call, Fanout, Snapshot } from "./format.ts"
-import { insideChildRun } from "./take.ts"
+import { suspendedInChildRunMessage } from "./take.ts"
 
 /**
  * Says why this release cannot resume a snapshot, whatever the plan and the tools. Returns an empty list if it can. Use
@@ -17,11 +17,13 @@ export const obstaclesOf = ({ fanout }: Snapshot): ReadonlyArray<string> => [
   ...(fanout.obstacles ?? []),
   ...fanout.calls.flatMap((call) => {
     if (call.state !== "waiting" && call.state !== "idle") return []
-    const inner = callsInside(call)
-    if (inner.some(({ state }) => state === "waiting")) return [`call ${call.id} ${insideChildRun}`]
-    const effects = [...call.effects.filter(({ adopted }) => adopted), ...inner.flatMap(({ effects }) => effects)]
-    const keys = effects.flatMap(({ key, state }) => (state === "absent" ? [] : [key]))
-    return keys.length === 0 ? [] : [`call ${call.id} would repeat the effects of its child runs (${keys.join(", ")})`]
+    const innerCalls = callsInside(call)
+    if (innerCalls.some(({ state }) => state === "waiting")) return [`call ${call.id} ${suspendedInChildRunMessage}`]
+    const effects = [...call.effects.filter(({ adopted }) => adopted), ...innerCalls.flatMap(({ effects }) => effects)]
+    const repeatedKeys = effects.flatMap(({ key, state }) => (state === "absent" ? [] : [key]))
+    return repeatedKeys.length === 0
+      ? []
+      : [`call ${call.id} would repeat the effects of its child runs (${repeatedKeys.join(", ")})`]
   })
 ]
 

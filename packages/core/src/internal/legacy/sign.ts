@@ -35,13 +35,13 @@ export const sign = (snapshot: Snapshot): Effect.Effect<Snapshot> =>
 
 export const signatureOf = ({ signature: _, ...rest }: Snapshot, key: Redacted.Redacted): Effect.Effect<string> =>
   Effect.promise(async () => {
-    const bytes = (text: string) => new TextEncoder().encode(text)
+    const toBytes = (text: string) => new TextEncoder().encode(text)
     const algorithm = { name: "HMAC", hash: "SHA-256" }
-    const imported = await crypto.subtle.importKey("raw", bytes(Redacted.value(key)), algorithm, false, ["sign"])
-    const made = await crypto.subtle.sign("HMAC", imported, bytes(JSON.stringify(rest, sorted)))
-    return btoa(String.fromCharCode(...new Uint8Array(made)))
+    const hmacKey = await crypto.subtle.importKey("raw", toBytes(Redacted.value(key)), algorithm, false, ["sign"])
+    const signature = await crypto.subtle.sign("HMAC", hmacKey, toBytes(JSON.stringify(rest, sortKeys)))
+    return btoa(String.fromCharCode(...new Uint8Array(signature)))
   })
 
 /** A database may store the keys of an object in another order. */
-const sorted = (_key: string, value: unknown): unknown =>
+const sortKeys = (_key: string, value: unknown): unknown =>
   isRecord(value) ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1))) : value

@@ -4,7 +4,7 @@
 import { hoistAll } from "../tool/parametersSchema.ts"
 import { type Definitions, type StrictParameters, strictParameters } from "../tool/strict/parameters.ts"
 
-export const strictOf = (tool: Parameters<typeof hoistAll>[0][number]): StrictParameters => {
+export const strictParametersOf = (tool: Parameters<typeof hoistAll>[0][number]): StrictParameters => {
   const { definitions, name, schema } = hoistAll([tool])[0]!
   return strictParameters({ ...definitions, [name]: schema } as Definitions, new Map([[tool.name, name]]))
 }

@@ -4,7 +4,7 @@
 import type { Suspended } from "../../FanoutError.ts"
 import type { Report } from "../../Report.ts"
 
-export const byReport: WeakMap<Report, Suspended<unknown>> = new WeakMap()
+export const suspensionsByReport: WeakMap<Report, Suspended<unknown>> = new WeakMap()
 
 /**
  * Returns the `Suspended`, and with it the snapshot, of the fan-out that made this report. Returns `undefined` if the
@@ -14,4 +14,4 @@ export const byReport: WeakMap<Report, Suspended<unknown>> = new WeakMap()
  * @category Deprecated
  * @since 0.2.0
  */
-export const suspensionOf = (report: Report): Suspended<unknown> | undefined => byReport.get(report)
+export const suspensionOf = (report: Report): Suspended<unknown> | undefined => suspensionsByReport.get(report)

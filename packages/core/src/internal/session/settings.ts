@@ -10,11 +10,14 @@ import { type Names, type Permits, permitsOf } from "../plan/permits.ts"
 import { toolsInside } from "../tool/composite.ts"
 import type { Options } from "./types.ts"
 
-export interface Checked extends Permits {
+export interface SessionSettings extends Permits {
   readonly budget: ReadonlyMap<string, number> | undefined
-  readonly loop: number
+  /** The option `loop`. */
+  readonly maxSameFailures: number
   readonly retryRatio: number | undefined
-  readonly keep: number
+  /** The option `keep`. */
+  readonly maxReports: number
+  /** Safety options that were given to the session, although only a fan-out reads them. */
   readonly sharedSafeguards: ReadonlyArray<LostSafeguard>
   /** The limits for the journal, without those that do not apply. */
   readonly limits: { readonly [name: string]: unknown }
@@ -22,15 +25,15 @@ export interface Checked extends Permits {
 
 const optionNames = ["id", "budget", "limits", "tools", "loop", "retryRatio", "keep"] satisfies Array<keyof Options>
 
-/** `isLimited` says that a handler opens the session, and that its parent session has permits. */
-export const settingsOf = (options: Options, isLimited: boolean, faults: Faults): Checked => {
+/** `parentHasPermits` says that a handler opens the session, and that its parent session has permits. */
+export const checkSessionSettings = (options: Options, parentHasPermits: boolean, faults: Faults): SessionSettings => {
   const { keep = 100, limits = {}, loop = 3, retryRatio, tools } = options
-  // one object of options may serve a session and its fan-outs
+  // Refuse a safety option that a session ignores, unless fan-outs know it: one object of options may serve both.
   const sharedSafeguards = listLostSafeguards("a session", options, optionNames)
   for (const { key, message } of sharedSafeguards)
     if (!fanoutOptionNames.includes(key)) faults.add(`/${key}`, "BadSetting", message)
-  const permits = permitsOf(limits, faults, tools && namesOf(tools))
-  if (isLimited && permits.permits !== undefined) {
+  const permits = permitsOf(limits, faults, tools && toolAndResourceNamesOf(tools))
+  if (parentHasPermits && permits.permits !== undefined) {
     const message = "a session inside a handler uses the permits of its parent session: remove limits"
     faults.add("/limits", "BadSetting", message)
   }
@@ -39,12 +42,26 @@ export const settingsOf = (options: Options, isLimited: boolean, faults: Faults)
   if (retryRatio !== undefined && !(retryRatio >= 0))
     faults.add("/retryRatio", "BadSetting", mustBe("retryRatio", "a number of at least 0", retryRatio))
   const budget = options.budget === undefined ? undefined : limitsOfBudget(options.budget, faults)
-  const { concurrency, resources, tools: byTool } = limits
-  const named = { concurrency, tools: finite(byTool), resources: finite(resources), loop, retryRatio }
-  return { ...permits, budget, loop, retryRatio, keep, sharedSafeguards, limits: finite(named) ?? {} }
+  const { concurrency, resources, tools: toolLimits } = limits
+  const limitsForJournal = {
+    concurrency,
+    tools: omitUnlimited(toolLimits),
+    resources: omitUnlimited(resources),
+    loop,
+    retryRatio
+  }
+  return {
+    ...permits,
+    budget,
+    maxSameFailures: loop,
+    retryRatio,
+    maxReports: keep,
+    sharedSafeguards,
+    limits: omitUnlimited(limitsForJournal) ?? {}
+  }
 }
 
-const namesOf = (listed: ReadonlyArray<Tool.Any>): Names => {
+const toolAndResourceNamesOf = (listed: ReadonlyArray<Tool.Any>): Names => {
   const tools = [...listed, ...toolsInside(listed)]
   const resources = tools.flatMap(({ contract: { resource } }) => (resource === undefined ? [] : [resource]))
   return {
@@ -55,7 +72,7 @@ const namesOf = (listed: ReadonlyArray<Tool.Any>): Names => {
 }
 
 /** Returns the limits that apply, or `undefined` if there are none. */
-const finite = (limits: object = {}): { readonly [name: string]: unknown } | undefined => {
-  const own = Object.entries(limits).filter(([, value]) => value !== undefined && value !== Infinity)
-  return own.length === 0 ? undefined : Object.fromEntries(own)
+const omitUnlimited = (limits: object = {}): { readonly [name: string]: unknown } | undefined => {
+  const finiteEntries = Object.entries(limits).filter(([, value]) => value !== undefined && value !== Infinity)
+  return finiteEntries.length === 0 ? undefined : Object.fromEntries(finiteEntries)
 }

@@ -9,13 +9,16 @@ export { guardsOf }
 export { holdingNothing, holdsNothing, type Parking, parkingIn } from "../tool/parking.ts"
 export { currentParking } from "../tool/running.ts"
 
-/** A copy of a tool with a handler that calls the tool's own. So the engine must still know of the guards in front of that. */
+/**
+ * Copies a tool, and gives the copy the handler `handle`, which calls the original one. The copy lists the same guards,
+ * because the engine must still know that they stand in front of the original handler.
+ */
 export const aroundHandler = (
   tool: Tool.Any,
   handle: (params: never) => Effect.Effect<unknown, unknown, unknown>
 ): Tool.Any => {
-  const own = guardsOf(tool)
-  const handler = Effect.succeed(Object.assign((params: never) => handle(params), { isGuard: own.length > 0 }))
-  guards.attach(handler, own)
+  const toolGuards = guardsOf(tool)
+  const handler = Effect.succeed(Object.assign((params: never) => handle(params), { isGuard: toolGuards.length > 0 }))
+  guards.attach(handler, toolGuards)
   return copyOf(tool, { handler })
 }

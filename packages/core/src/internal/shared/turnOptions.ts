@@ -17,10 +17,12 @@ export type { Response as ModelResponse } from "../duplicates/looks.ts"
 export { type InTurn, OverlappingTurn, turnKey, type Unread } from "../engine/agents/state/turn.ts"
 
 /** For a turn of the application's own loop: its reads run beside this work, and its writes are refused. */
-export const optionsBesideLeftBehind = (beside: ReadonlyArray<LeftBehind>, overlap?: OverlappingTurn): InTurn =>
-  beside.length === 0 && overlap === undefined ? {} : { [turnKey]: { beside, isSingle: () => false, overlap } }
+export const optionsBesideLeftBehind = (leftBehind: ReadonlyArray<LeftBehind>, overlap?: OverlappingTurn): InTurn =>
+  leftBehind.length === 0 && overlap === undefined
+    ? {}
+    : { [turnKey]: { beside: leftBehind, isSingle: () => false, overlap } }
 
-// the reads that began while the model was still writing: `engine/agents/`
+// early reads, which began while the model was still writing: `engine/agents/`
 export { headStartsKey } from "../engine/agents/state/headStartHooks.ts"
 export type WithHeadStarts = HeadStartOptions<Caller>
 

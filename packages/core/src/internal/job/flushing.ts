@@ -20,12 +20,12 @@ export class Flushing {
     // an interruption may come at any step, and must not leave an entry behind
     return Effect.acquireUseRelease(
       Effect.sync(() => {
-        const waiting = { since: this.now() }
-        this.waiting.add(waiting)
-        return waiting
+        const pendingFlush = { since: this.now() }
+        this.waiting.add(pendingFlush)
+        return pendingFlush
       }),
       () => flush,
-      (waiting) => Effect.sync(() => this.waiting.delete(waiting))
+      (pendingFlush) => Effect.sync(() => this.waiting.delete(pendingFlush))
     )
   }
 }

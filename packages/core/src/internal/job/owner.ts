@@ -15,7 +15,7 @@ import { glanceOf } from "../log/glance.ts"
 import { hasBookmark, readAtBookmark, LogSnapshot } from "./replay/bookmarks.ts"
 
 /** Whether this is an id or an owner. An owner that is empty or null must not pass for no owner. */
-export const isName = (u: unknown): boolean => typeof u === "string" && u !== ""
+export const isName = (value: unknown): boolean => typeof value === "string" && value !== ""
 
 export const withOwner = (id: string, owner: string, job: JobRecord = { isPlain: true }): JobRecord => ({
   ...job,
@@ -32,11 +32,11 @@ export const checkOwner = (
 ): Effect.Effect<void, Diverged> => {
   if (job === undefined || first === undefined || first.job?.owner === job.owner) return Effect.void
   if (job.isPlain === true && mayHaveLostOwner(first)) return Effect.void
-  const had = first.job?.owner === undefined ? "without an owner" : "with another owner"
+  const ownerPhrase = first.job?.owner === undefined ? "without an owner" : "with another owner"
   return Effect.fail(
     new Diverged({
       run: id,
-      why: `it began ${had}, so give Session.${job.isPlain === true ? "run" : "resumable"} another id`
+      why: `it began ${ownerPhrase}, so give Session.${job.isPlain === true ? "run" : "resumable"} another id`
     })
   )
 }
@@ -56,19 +56,19 @@ export const refuseIfGivenUp = (id: string, { ticks }: LogSnapshot): Effect.Effe
   )
 }
 
-/** See "Read before open". Returns the reading if the job's mailbox is known to be empty. */
+/** See "Read before open". Returns the snapshot if the job's mailbox is known to be empty. */
 export const refuseOtherOwner = (
   log: Log,
   id: string,
   job: JobRecord
 ): Effect.Effect<LogSnapshot | undefined, Diverged | LogError> =>
   Effect.suspend(() => {
-    const glance = hasBookmark(log, id) ? undefined : glanceOf(log)
-    if (glance === undefined)
-      return Effect.flatMap(readAtBookmark(log, id), (reading) => Effect.as(checkOwner(id, job, reading), undefined))
-    return Effect.flatMap(glance(id), ({ hasMail, ticks }) => {
-      const reading = new LogSnapshot(log, id, ticks)
-      const checked = Effect.andThen(checkFormat(id, ticks), checkOwner(id, job, reading))
-      return Effect.as(checked, hasMail ? undefined : reading)
+    const readWithMailFlag = hasBookmark(log, id) ? undefined : glanceOf(log)
+    if (readWithMailFlag === undefined)
+      return Effect.flatMap(readAtBookmark(log, id), (snapshot) => Effect.as(checkOwner(id, job, snapshot), undefined))
+    return Effect.flatMap(readWithMailFlag(id), ({ hasMail, ticks }) => {
+      const snapshot = new LogSnapshot(log, id, ticks)
+      const checked = Effect.andThen(checkFormat(id, ticks), checkOwner(id, job, snapshot))
+      return Effect.as(checked, hasMail ? undefined : snapshot)
     })
   })

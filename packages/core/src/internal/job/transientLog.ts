@@ -11,13 +11,13 @@ import { transactionsIn } from "../log/transactions.ts"
 import { namesOutage } from "./outage.ts"
 import { statusIn } from "./read/readLog.ts"
 
-const byError = new WeakMap<object, { readonly id: string; readonly log: Log }>()
+const logsByError = new WeakMap<object, { readonly id: string; readonly log: Log }>()
 
-const take = (id: string, failure: unknown): Log | undefined => {
-  const error = errorsIn(failure).find((one) => byError.get(one)?.id === id)
+const takeLogOfFailure = (id: string, failure: unknown): Log | undefined => {
+  const error = errorsIn(failure).find((error) => logsByError.get(error)?.id === id)
   if (error === undefined) return undefined
-  const { log } = byError.get(error)!
-  byError.delete(error)
+  const { log } = logsByError.get(error)!
+  logsByError.delete(error)
   return log
 }
 
@@ -26,14 +26,14 @@ export const withTransientLog = <A, E, R>(
   run: (log: Log) => Effect.Effect<A, E, R>
 ): Effect.Effect<A, E, R> =>
   Effect.withFiber((fiber) => {
-    const log = take(id, fiber.getRef(Schedule.CurrentMetadata).input) ?? memory()
+    const log = takeLogOfFailure(id, fiber.getRef(Schedule.CurrentMetadata).input) ?? memory()
     transientLogs.add(log)
-    // a rollback may remove the writes that this log has
+    // inside a transaction, keep no log for a retry, because a rollback may remove the writes that it records
     if (transactionsIn(fiber.context).length > 0) return run(log)
     return Effect.onError(run(log), (cause) => {
       if (!namesOutage(cause)) return Effect.void
       return Effect.map(Effect.orDie(log.read(id)), (ticks) => {
-        if (statusIn(ticks) === "open") byError.set(Cause.squash(cause) as object, { id, log })
+        if (statusIn(ticks) === "open") logsByError.set(Cause.squash(cause) as object, { id, log })
       })
     })
   })

@@ -1,5 +1,7 @@
 /**
- * Counts the crashes of a job from the records of its tries. A try that has no end has crashed.
+ * Counts the crashes of a job from the records of its tries. A *try* is one run of the job under `maxCrashes`.
+ * Its records share its number: `try` (it has begun), `tried` (it has ended in order), `advanced` (a nested job has made progress)
+ * and `crowded` (it should have run alone, and could not). A try without `tried` has crashed.
  *
  * - **Progress forgives.** Only the crashes since the last finished call or step count, also that of a nested job.
  * - **Company excuses.** If a last try was not alone, a neighbour may have killed it. That excuse runs out, or two jobs that wait for each
@@ -14,16 +16,16 @@ export interface Count {
   readonly excuses: number
 }
 
-export const countCrashes = (records: Records, progress: number): Count => {
+export const countCrashes = (records: Records, ticksAtLastProgress: number): Count => {
   const tries = records.series("try", "job")
   const lastAdvanced = tries.findLastIndex((_, number) => records.get("advanced", "job", number) !== undefined)
-  const crashed = [...tries.keys()].filter((number) => {
-    const isForgiven = number < lastAdvanced || (tries[number + 1]?.ticks ?? Infinity) < progress
+  const crashedTries = [...tries.keys()].filter((number) => {
+    const isForgiven = number < lastAdvanced || (tries[number + 1]?.ticks ?? Infinity) < ticksAtLastProgress
     return !isForgiven && records.get("tried", "job", number) === undefined
   })
-  const crowded = crashed.filter((number) => records.get("crowded", "job", number) !== undefined)
-  const excuses = Math.min(crowded.length, maxExcuses)
-  return { crashes: crashed.length - excuses, excuses }
+  const crashesInCompany = crashedTries.filter((number) => records.get("crowded", "job", number) !== undefined)
+  const excuses = Math.min(crashesInCompany.length, maxExcuses)
+  return { crashes: crashedTries.length - excuses, excuses }
 }
 
 /** How long a last try may hold up other jobs: 10 seconds, and six times as long after each crash in company. */

@@ -1,5 +1,6 @@
 /**
- * A `Room` owns the seats of the jobs with `maxCrashes` that share a log in this process. A job runs only while it is seated.
+ * A `Room` admits the jobs with `maxCrashes` that share a log in this process, like a readers-writer lock. Each job has a `Seat`,
+ * and runs only while it is seated. A *last try* is a run whose crash would reach the limit.
  *
  * - **A last try sits alone**, so that a crash can blame no neighbour.
  * - **First come, first seated.** Later jobs cannot starve a last try.
@@ -20,7 +21,7 @@ export interface Seat {
 
 export class Room {
   private readonly seated = new Set<Seat>()
-  /** The latch of a waiting job opens when it should look again. */
+  /** The latch of a waiting job opens when it should check again whether it may enter. */
   private readonly queue = new Map<Seat, Latch.Latch>()
   /** For each job, its nested jobs that sit or wait. */
   private readonly nested = new Map<Seat, Set<Seat>>()
@@ -30,12 +31,12 @@ export class Room {
   /** Call `leave` afterwards, even if this is interrupted. */
   enter(seat: Seat): Effect.Effect<void> {
     return Effect.suspend(() => {
-      const { around } = seat
-      if (around !== undefined) this.nested.set(around, (this.nested.get(around) ?? new Set()).add(seat))
-      const news = Latch.makeUnsafe()
-      this.queue.set(seat, news)
-      if (around !== undefined) this.changed()
-      return this.awaitTurn(seat, news)
+      const { around: enclosing } = seat
+      if (enclosing !== undefined) this.nested.set(enclosing, (this.nested.get(enclosing) ?? new Set()).add(seat))
+      const wakeUp = Latch.makeUnsafe()
+      this.queue.set(seat, wakeUp)
+      if (enclosing !== undefined) this.changed()
+      return this.awaitTurn(seat, wakeUp)
     })
   }
 
@@ -46,34 +47,34 @@ export class Room {
     this.changed()
   }
 
-  /** Lets the first waiting job look again. */
+  /** Lets the first waiting job check again whether it may enter. */
   changed(): void {
     this.queue.values().next().value?.openUnsafe()
   }
 
-  private awaitTurn(seat: Seat, news: Latch.Latch): Effect.Effect<void> {
+  private awaitTurn(seat: Seat, wakeUp: Latch.Latch): Effect.Effect<void> {
     return Effect.suspend(() => {
-      news.closeUnsafe()
-      if (this.queue.keys().next().value !== seat) return Effect.andThen(news.await, this.awaitTurn(seat, news))
+      wakeUp.closeUnsafe()
+      if (this.queue.keys().next().value !== seat) return Effect.andThen(wakeUp.await, this.awaitTurn(seat, wakeUp))
       const disturbed = this.listDisturbed(seat)
       if (disturbed.length === 0) return Effect.sync(() => this.admit(seat))
-      const patience = Math.max(...disturbed.map(({ patience }) => patience!))
+      const exclusiveMillis = Math.max(...disturbed.map(({ patience: exclusiveMillis }) => exclusiveMillis!))
       const enterAnyway = Effect.map(
         Effect.forEach(disturbed, ({ crowd }) => crowd),
         () => this.admit(seat)
       )
-      return Effect.flatMap(Effect.timeoutOption(news.await, patience), ({ _tag }) =>
-        _tag === "Some" ? this.awaitTurn(seat, news) : enterAnyway
+      return Effect.flatMap(Effect.timeoutOption(wakeUp.await, exclusiveMillis), ({ _tag }) =>
+        _tag === "Some" ? this.awaitTurn(seat, wakeUp) : enterAnyway
       )
     })
   }
 
   /** The jobs that would not be alone if this one entered now. */
   private listDisturbed(seat: Seat): ReadonlyArray<Seat> {
-    const isInnermost = (one: Seat): boolean => !this.nested.has(one)
-    const others = [...this.loners].filter((one) => one.patience !== undefined && isInnermost(one))
-    const getsCompany = seat.patience !== undefined && [...this.seated].some(isInnermost)
-    return getsCompany ? [seat, ...others] : others
+    const isInnermost = (other: Seat): boolean => !this.nested.has(other)
+    const others = [...this.loners].filter((other) => other.patience !== undefined && isInnermost(other))
+    const wouldNotBeAlone = seat.patience !== undefined && [...this.seated].some(isInnermost)
+    return wouldNotBeAlone ? [seat, ...others] : others
   }
 
   private admit(seat: Seat): void {

@@ -18,22 +18,22 @@ export interface Asked {
 /** All questions in these ticks, in their latest state. */
 export const questionsOf = (ticks: ReadonlyArray<Json | Tick>): ReadonlyArray<Asked> => {
   const questions = new Map<string, Asked>()
-  const ask = (run: string, { mentions, question }: Pick<Asked, "mentions" | "question">) => {
-    const before = questions.get(question.id)
+  const recordQuestion = (run: string, { mentions, question }: Pick<Asked, "mentions" | "question">) => {
+    const earlier = questions.get(question.id)
     // an approval whose values have changed is asked again, with its prompt
-    const kept = before?.question.state === "open" ? before.mentions : undefined
-    questions.set(question.id, { question, run, mentions: mentions ?? kept })
+    const earlierMentions = earlier?.question.state === "open" ? earlier.mentions : undefined
+    questions.set(question.id, { question, run, mentions: mentions ?? earlierMentions })
   }
-  const close = (id: string, closedAt: number, to: (question: Question) => Question) => {
+  const closeQuestion = (id: string, closedAt: number, update: (question: Question) => Question) => {
     const asked = questions.get(id)!
-    questions.set(id, { ...asked, question: to(asked.question), closedAt })
+    questions.set(id, { ...asked, question: update(asked.question), closedAt })
   }
   for (const { parts, time } of ticks as ReadonlyArray<Tick>)
     for (const { events, run } of parts)
       for (const event of events as unknown as ReadonlyArray<Event | Note>)
-        if (event.type === "question") ask(run, event)
+        if (event.type === "question") recordQuestion(run, event)
         else if (event.type === "withdrawn" && event.isStale !== true)
-          close(event.question, time, (question) => withdrawn(question, event.reason))
-        else if (event.type === "reply") close(event.question, time, (question) => withReply(question, event.reply))
+          closeQuestion(event.question, time, (question) => withdrawn(question, event.reason))
+        else if (event.type === "reply") closeQuestion(event.question, time, (question) => withReply(question, event.reply))
   return [...questions.values()]
 }

@@ -1,5 +1,5 @@
 /**
- * Decides whether a job that has diverged replays once more, and how. `Replays` lasts for one `Session.run`.
+ * Decides whether a job that has diverged replays once more, and how. `DivergenceRetries` lasts for one `Session.run`.
  *
  * - **Today's words first.** If the job has diverged after a phrase that 0.5 worded differently, it replays in the
  *   words of 0.5 (`data/wording/storedWords.ts`). If that diverges too, the first error counts.
@@ -24,15 +24,15 @@ export class DivergenceRetries {
   private wording: Wording = { _tag: "today", differsFrom05: false }
   private readonly around: Words
 
-  /** A nested job passes its results to the job `around` it, which may be the one that diverges. */
-  constructor(around: Words) {
-    this.around = around
+  /** A nested job passes its results to the job around it, which may be the one that diverges. So `enclosingWords` sees each phrase too. */
+  constructor(enclosingWords: Words) {
+    this.around = enclosingWords
   }
 
-  readonly words: Words = (now, in05) => {
-    if (this.wording._tag === "0.5") return in05
-    if (now !== in05) this.wording = { _tag: "today", differsFrom05: true }
-    return this.around(now, in05)
+  readonly words: Words = (currentText, textOf05) => {
+    if (this.wording._tag === "0.5") return textOf05
+    if (currentText !== textOf05) this.wording = { _tag: "today", differsFrom05: true }
+    return this.around(currentText, textOf05)
   }
 
   get mayNeedOldWords(): boolean {
@@ -49,9 +49,9 @@ export class DivergenceRetries {
       this.wording = { _tag: "0.5", first: divergence }
       return "again"
     }
-    const first = this.wording._tag === "0.5" ? this.wording.first : divergence
-    const givesUp = this.outdated.markAround(first.place) || this.outdated.markAround(divergence.place)
-    if (!givesUp) return first.error
+    const firstDivergence = this.wording._tag === "0.5" ? this.wording.first : divergence
+    const givesUpFanout = this.outdated.markAround(firstDivergence.place) || this.outdated.markAround(divergence.place)
+    if (!givesUpFanout) return firstDivergence.error
     this.wording = { _tag: "today", differsFrom05: false }
     return "again"
   }

@@ -3,13 +3,15 @@
  * finished job would see them take no time.
  *
  * - **Only a job that can tell pays.** Its last tick gets the times only if it has read the clock after such a wait.
- * - **A batch stores none.** A job that begins another nested job after such a look may work until a deadline. With its old times, each run would end at the same item.
+ * - **A batch stores none.** A job that begins another nested job after reading the clock may work until a deadline. With its old times, each run would end at the same item.
  * - **They order nothing.** They only hold the clock back, and only until the job stores something new, or has awaited another job in their place.
+ *
+ * All times are *ages*: milliseconds since the session began. A *place* is the key of a wait in the log, and a *tick* is one atomic append.
  */
 import type { Tick, Wait } from "../../log/encode.ts"
 
 /** A replay may be off by this much anyway. */
-const leastMillis = 10
+const minStoredWaitMillis = 10
 
 export class LastWaits {
   private waits: Array<Wait> = []
@@ -38,7 +40,7 @@ export class LastWaits {
     this.lag = wait.to - this.reached
   }
 
-  /** A run stores the waits before it among its turns. */
+  /** Forgets the waits so far, because the run that begins stores them with its replay order. */
   runBegins(): void {
     if (this.waits.length > 0) this.waits = []
     this.timedAt = undefined
@@ -49,12 +51,12 @@ export class LastWaits {
     this.timedAt ??= this.waits.at(-1)?.to
   }
 
-  /** `replayed` is the age that the job's stored runs give, which comes first. Returns `undefined` for the real time. */
-  read(replayed: number | undefined, age: () => number): number | undefined {
-    const next = this.pending?.values().next().value
-    if (next === undefined) return replayed ?? (this.lag === undefined ? undefined : age() - this.lag)
-    this.reached = Math.max(this.reached, replayed ?? next.from)
-    return replayed ?? this.reached
+  /** Returns the age that the job's clock shows. `replayedAge` is the age that the job's stored runs give, which comes first. Returns `undefined` for the real time. */
+  read(replayedAge: number | undefined, age: () => number): number | undefined {
+    const nextWait = this.pending?.values().next().value
+    if (nextWait === undefined) return replayedAge ?? (this.lag === undefined ? undefined : age() - this.lag)
+    this.reached = Math.max(this.reached, replayedAge ?? nextWait.from)
+    return replayedAge ?? this.reached
   }
 
   endReplay(): void {
@@ -67,6 +69,6 @@ export class LastWaits {
     const { timedAt, waits } = this
     if (timedAt === undefined) return undefined
     const isBatch = waits.some(({ from }) => from >= timedAt)
-    return !isBatch && waits.some(({ from, to }) => to - from >= leastMillis) ? { waits } : undefined
+    return !isBatch && waits.some(({ from, to }) => to - from >= minStoredWaitMillis) ? { waits } : undefined
   }
 }

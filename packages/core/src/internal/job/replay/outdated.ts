@@ -1,5 +1,5 @@
 /**
- * The stored fan-outs that a job can give up, and those that it must. `Outdated` lasts for one `Session.run`.
+ * The stored fan-outs that a job can give up, and those that it must. `OutdatedFanouts` lasts for one `Session.run`.
  *
  * - **Only a replay can tell.** A plan may still match its log although a tool inside one of its calls has changed. The handler
  *   then diverges, which halts the job as a crash would. The job runs again, and `session.begun` returns that fan-out.
@@ -19,9 +19,9 @@ export class Outdated {
   }
 
   /** Marks the fan-out around a divergence ("Innermost first"). Returns whether there is one to give up. */
-  markAround(divergence: string): boolean {
+  markAround(divergedPlace: string): boolean {
     const [innermost] = [...this.offered]
-      .filter((place) => isAtOrInside(divergence, place) && !this.outdated.has(place))
+      .filter((place) => isAtOrInside(divergedPlace, place) && !this.outdated.has(place))
       .sort((a, b) => b.length - a.length)
     if (innermost !== undefined) this.outdated.add(innermost)
     return innermost !== undefined

@@ -1,5 +1,6 @@
 /**
- * Lets requests that run side by side end in one instant. The first answer closes its group, so later requests delay none of it.
+ * A barrier for concurrent requests: each result is held until all requests of its group have ended, so that they continue together.
+ * The first request to end closes its group to new members, so later requests cannot delay it.
  */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"

@@ -2,17 +2,17 @@
 import * as Effect from "effect/Effect"
 
 /** Tracks the oldest pending flush, because time limits pause while the log stalls ("Stalls do not count"). */
-export class Flushing {
+export class PendingFlushes {
   /** Pending flushes, oldest first. */
-  private readonly waiting = new Set<{ readonly since: number }>()
+  private readonly pending = new Set<{ readonly since: number }>()
   private readonly now: () => number
 
   constructor(now: () => number) {
     this.now = now
   }
 
-  get since(): number {
-    const [first] = this.waiting
+  get oldestStartedAt(): number {
+    const [first] = this.pending
     return first?.since ?? Infinity
   }
 
@@ -21,11 +21,11 @@ export class Flushing {
     return Effect.acquireUseRelease(
       Effect.sync(() => {
         const pendingFlush = { since: this.now() }
-        this.waiting.add(pendingFlush)
+        this.pending.add(pendingFlush)
         return pendingFlush
       }),
       () => flush,
-      (pendingFlush) => Effect.sync(() => this.waiting.delete(pendingFlush))
+      (pendingFlush) => Effect.sync(() => this.pending.delete(pendingFlush))
     )
   }
 }

@@ -8,7 +8,7 @@ import { type Log, memory } from "../../Log.ts"
 import { errorsIn } from "../data/causes.ts"
 import { transientLogs } from "../engine/job/transactions.ts"
 import { transactionsIn } from "../log/transactions.ts"
-import { namesOutage } from "./outage.ts"
+import { isModelFailure } from "./outage.ts"
 import { statusIn } from "./read/readLog.ts"
 
 const logsByError = new WeakMap<object, { readonly id: string; readonly log: Log }>()
@@ -31,7 +31,7 @@ export const withTransientLog = <A, E, R>(
     // inside a transaction, keep no log for a retry, because a rollback may remove the writes that it records
     if (transactionsIn(fiber.context).length > 0) return run(log)
     return Effect.onError(run(log), (cause) => {
-      if (!namesOutage(cause)) return Effect.void
+      if (!isModelFailure(cause)) return Effect.void
       return Effect.map(Effect.orDie(log.read(id)), (ticks) => {
         if (statusIn(ticks) === "open") logsByError.set(Cause.squash(cause) as object, { id, log })
       })

@@ -29,4 +29,4 @@ export const countCrashes = (records: Records, ticksAtLastProgress: number): Cou
 }
 
 /** How long a last try may hold up other jobs: 10 seconds, and six times as long after each crash in company. */
-export const patienceAfter = (excuses: number): number => 10_000 * 6 ** excuses
+export const exclusiveMillisAfter = (excuses: number): number => 10_000 * 6 ** excuses

@@ -12,11 +12,11 @@ import * as Latch from "effect/Latch"
 import type { Log } from "../../../Log.ts"
 
 export interface Seat {
-  readonly around: Seat | undefined
+  readonly enclosing: Seat | undefined
   /** Present while the job wants to be alone: the milliseconds for which that may hold up the queue. */
-  readonly patience: number | undefined
+  readonly exclusiveMillis: number | undefined
   /** Runs before the job gets company that it did not want, and ends its wish to be alone. */
-  readonly crowd: Effect.Effect<void>
+  readonly giveUpRunningAlone: Effect.Effect<void>
 }
 
 export class Room {
@@ -26,45 +26,46 @@ export class Room {
   /** For each job, its nested jobs that sit or wait. */
   private readonly nested = new Map<Seat, Set<Seat>>()
   /** The seated jobs that wanted to be alone when they entered. */
-  private readonly loners = new Set<Seat>()
+  private readonly exclusiveSeats = new Set<Seat>()
 
   /** Call `leave` afterwards, even if this is interrupted. */
   enter(seat: Seat): Effect.Effect<void> {
     return Effect.suspend(() => {
-      const { around: enclosing } = seat
+      const { enclosing } = seat
       if (enclosing !== undefined) this.nested.set(enclosing, (this.nested.get(enclosing) ?? new Set()).add(seat))
       const wakeUp = Latch.makeUnsafe()
       this.queue.set(seat, wakeUp)
-      if (enclosing !== undefined) this.changed()
-      return this.awaitTurn(seat, wakeUp)
+      if (enclosing !== undefined) this.wakeFirstWaiter()
+      return this.awaitAdmission(seat, wakeUp)
     })
   }
 
   leave(seat: Seat): void {
-    for (const members of [this.seated, this.queue, this.loners]) members.delete(seat)
-    const siblings = seat.around && this.nested.get(seat.around)
-    if (siblings?.delete(seat) === true && siblings.size === 0) this.nested.delete(seat.around!)
-    this.changed()
+    for (const members of [this.seated, this.queue, this.exclusiveSeats]) members.delete(seat)
+    const siblings = seat.enclosing && this.nested.get(seat.enclosing)
+    if (siblings?.delete(seat) === true && siblings.size === 0) this.nested.delete(seat.enclosing!)
+    this.wakeFirstWaiter()
   }
 
   /** Lets the first waiting job check again whether it may enter. */
-  changed(): void {
+  wakeFirstWaiter(): void {
     this.queue.values().next().value?.openUnsafe()
   }
 
-  private awaitTurn(seat: Seat, wakeUp: Latch.Latch): Effect.Effect<void> {
+  private awaitAdmission(seat: Seat, wakeUp: Latch.Latch): Effect.Effect<void> {
     return Effect.suspend(() => {
       wakeUp.closeUnsafe()
-      if (this.queue.keys().next().value !== seat) return Effect.andThen(wakeUp.await, this.awaitTurn(seat, wakeUp))
+      if (this.queue.keys().next().value !== seat)
+        return Effect.andThen(wakeUp.await, this.awaitAdmission(seat, wakeUp))
       const disturbed = this.listDisturbed(seat)
       if (disturbed.length === 0) return Effect.sync(() => this.admit(seat))
-      const exclusiveMillis = Math.max(...disturbed.map(({ patience: exclusiveMillis }) => exclusiveMillis!))
+      const exclusiveMillis = Math.max(...disturbed.map(({ exclusiveMillis }) => exclusiveMillis!))
       const enterAnyway = Effect.map(
-        Effect.forEach(disturbed, ({ crowd }) => crowd),
+        Effect.forEach(disturbed, ({ giveUpRunningAlone }) => giveUpRunningAlone),
         () => this.admit(seat)
       )
       return Effect.flatMap(Effect.timeoutOption(wakeUp.await, exclusiveMillis), ({ _tag }) =>
-        _tag === "Some" ? this.awaitTurn(seat, wakeUp) : enterAnyway
+        _tag === "Some" ? this.awaitAdmission(seat, wakeUp) : enterAnyway
       )
     })
   }
@@ -72,16 +73,16 @@ export class Room {
   /** The jobs that would not be alone if this one entered now. */
   private listDisturbed(seat: Seat): ReadonlyArray<Seat> {
     const isInnermost = (other: Seat): boolean => !this.nested.has(other)
-    const others = [...this.loners].filter((other) => other.patience !== undefined && isInnermost(other))
-    const wouldNotBeAlone = seat.patience !== undefined && [...this.seated].some(isInnermost)
+    const others = [...this.exclusiveSeats].filter((other) => other.exclusiveMillis !== undefined && isInnermost(other))
+    const wouldNotBeAlone = seat.exclusiveMillis !== undefined && [...this.seated].some(isInnermost)
     return wouldNotBeAlone ? [seat, ...others] : others
   }
 
   private admit(seat: Seat): void {
     this.queue.delete(seat)
     this.seated.add(seat)
-    if (seat.patience !== undefined) this.loners.add(seat)
-    this.changed()
+    if (seat.exclusiveMillis !== undefined) this.exclusiveSeats.add(seat)
+    this.wakeFirstWaiter()
   }
 }
 

@@ -34,6 +34,7 @@ export const questionsOf = (ticks: ReadonlyArray<Json | Tick>): ReadonlyArray<As
         if (event.type === "question") recordQuestion(run, event)
         else if (event.type === "withdrawn" && event.isStale !== true)
           closeQuestion(event.question, time, (question) => withdrawn(question, event.reason))
-        else if (event.type === "reply") closeQuestion(event.question, time, (question) => withReply(question, event.reply))
+        else if (event.type === "reply")
+          closeQuestion(event.question, time, (question) => withReply(question, event.reply))
   return [...questions.values()]
 }

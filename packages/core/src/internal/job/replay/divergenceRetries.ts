@@ -7,32 +7,32 @@
  */
 import type { Diverged } from "../../../SessionError.ts"
 import type { Words } from "../../data/wording/storedWords.ts"
-import { Outdated } from "./outdated.ts"
+import { OutdatedFanouts } from "./outdated.ts"
 
 export interface Divergence {
   readonly error: Diverged
   readonly place: string
   /** Whether the words of 0.5 could explain it. */
-  readonly mayBeWords: boolean
+  readonly mayBeDueToWording: boolean
 }
 
 type Wording =
   { readonly _tag: "today"; readonly differsFrom05: boolean } | { readonly _tag: "0.5"; readonly first: Divergence }
 
 export class DivergenceRetries {
-  readonly outdated: Outdated = new Outdated()
+  readonly outdated: OutdatedFanouts = new OutdatedFanouts()
   private wording: Wording = { _tag: "today", differsFrom05: false }
-  private readonly around: Words
+  private readonly enclosingWords: Words
 
   /** A nested job passes its results to the job around it, which may be the one that diverges. So `enclosingWords` sees each phrase too. */
   constructor(enclosingWords: Words) {
-    this.around = enclosingWords
+    this.enclosingWords = enclosingWords
   }
 
   readonly words: Words = (currentText, textOf05) => {
     if (this.wording._tag === "0.5") return textOf05
     if (currentText !== textOf05) this.wording = { _tag: "today", differsFrom05: true }
-    return this.around(currentText, textOf05)
+    return this.enclosingWords(currentText, textOf05)
   }
 
   get mayNeedOldWords(): boolean {
@@ -45,7 +45,7 @@ export class DivergenceRetries {
 
   /** Prepares the next replay, or returns the error with which the job ends. */
   retryOrFail(divergence: Divergence): Diverged | "again" {
-    if (divergence.mayBeWords) {
+    if (divergence.mayBeDueToWording) {
       this.wording = { _tag: "0.5", first: divergence }
       return "again"
     }

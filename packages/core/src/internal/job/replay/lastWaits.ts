@@ -16,59 +16,61 @@ const minStoredWaitMillis = 10
 export class LastWaits {
   private waits: Array<Wait> = []
   /** The end of the wait after which the job first read the clock. */
-  private timedAt: number | undefined
+  private ageAtClockRead: number | undefined
   /** The stored waits that this replay has not finished, by place, in the order of their starts. */
-  private readonly pending: Map<string, Wait> | undefined
+  private readonly unreplayedWaits: Map<string, Wait> | undefined
   /** The latest age that the replay has shown. */
-  private reached = 0
+  private reachedAge = 0
   /** How far the clock is behind after the last stored wait, because the replay has taken time too. */
-  private lag: number | undefined
+  private lagMillis: number | undefined
 
   constructor(ticks: ReadonlyArray<Tick>) {
     const stored = ticks.findLast(({ end, waits }) => waits !== undefined || end === undefined)?.waits
-    this.pending = stored && new Map(stored.toSorted((a, b) => a.from - b.from).map((wait) => [wait.place, wait]))
+    this.unreplayedWaits =
+      stored && new Map(stored.toSorted((a, b) => a.from - b.from).map((wait) => [wait.place, wait]))
   }
 
-  ended(wait: Wait): void {
+  recordWait(wait: Wait): void {
     this.waits.push(wait)
-    const stored = this.pending?.get(wait.place)
+    const stored = this.unreplayedWaits?.get(wait.place)
     if (stored === undefined) return
     const isNewWork = stored.job !== wait.job
-    if (isNewWork) this.pending!.clear()
-    else this.pending!.delete(wait.place)
-    this.reached = Math.max(this.reached, isNewWork ? stored.from + wait.to - wait.from : stored.to)
-    this.lag = wait.to - this.reached
+    if (isNewWork) this.unreplayedWaits!.clear()
+    else this.unreplayedWaits!.delete(wait.place)
+    this.reachedAge = Math.max(this.reachedAge, isNewWork ? stored.from + wait.to - wait.from : stored.to)
+    this.lagMillis = wait.to - this.reachedAge
   }
 
   /** Forgets the waits so far, because the run that begins stores them with its replay order. */
-  runBegins(): void {
+  onRunOpened(): void {
     if (this.waits.length > 0) this.waits = []
-    this.timedAt = undefined
+    this.ageAtClockRead = undefined
   }
 
   /** The job's code has asked for the time. A log line does not count, because it decides nothing. */
   markClockRead(): void {
-    this.timedAt ??= this.waits.at(-1)?.to
+    this.ageAtClockRead ??= this.waits.at(-1)?.to
   }
 
   /** Returns the age that the job's clock shows. `replayedAge` is the age that the job's stored runs give, which comes first. Returns `undefined` for the real time. */
-  read(replayedAge: number | undefined, age: () => number): number | undefined {
-    const nextWait = this.pending?.values().next().value
-    if (nextWait === undefined) return replayedAge ?? (this.lag === undefined ? undefined : age() - this.lag)
-    this.reached = Math.max(this.reached, replayedAge ?? nextWait.from)
-    return replayedAge ?? this.reached
+  readAge(replayedAge: number | undefined, age: () => number): number | undefined {
+    const nextWait = this.unreplayedWaits?.values().next().value
+    if (nextWait === undefined)
+      return replayedAge ?? (this.lagMillis === undefined ? undefined : age() - this.lagMillis)
+    this.reachedAge = Math.max(this.reachedAge, replayedAge ?? nextWait.from)
+    return replayedAge ?? this.reachedAge
   }
 
   endReplay(): void {
-    this.pending?.clear()
-    this.lag = undefined
+    this.unreplayedWaits?.clear()
+    this.lagMillis = undefined
   }
 
   /** The field of the tick that ends the job. */
-  toStore(): Pick<Tick, "waits"> | undefined {
-    const { timedAt, waits } = this
-    if (timedAt === undefined) return undefined
-    const isBatch = waits.some(({ from }) => from >= timedAt)
+  finalTickField(): Pick<Tick, "waits"> | undefined {
+    const { ageAtClockRead, waits } = this
+    if (ageAtClockRead === undefined) return undefined
+    const isBatch = waits.some(({ from }) => from >= ageAtClockRead)
     return !isBatch && waits.some(({ from, to }) => to - from >= minStoredWaitMillis) ? { waits } : undefined
   }
 }

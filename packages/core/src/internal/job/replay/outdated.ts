@@ -8,7 +8,7 @@
  */
 import { isAtOrInside } from "../../plan/node.ts"
 
-export class Outdated {
+export class OutdatedFanouts {
   private readonly offered = new Set<string>()
   private readonly outdated = new Set<string>()
 

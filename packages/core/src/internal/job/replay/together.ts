@@ -6,21 +6,21 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 
 interface Group {
-  open: number
+  pendingCount: number
   readonly ended: Deferred.Deferred<void>
 }
 
-export class Together {
-  private joinable: Group | undefined
+export class RequestBarrier {
+  private joinableGroup: Group | undefined
 
   /** A request that fails, or is interrupted, waits for nobody. */
   join<A, E>(request: Effect.Effect<A, E>): Effect.Effect<A, E> {
     return Effect.uninterruptibleMask((restore) => {
-      const group = (this.joinable ??= { open: 0, ended: Deferred.makeUnsafe() })
-      group.open++
+      const group = (this.joinableGroup ??= { pendingCount: 0, ended: Deferred.makeUnsafe() })
+      group.pendingCount++
       const leave = Effect.sync(() => {
-        if (this.joinable === group) this.joinable = undefined
-        if (--group.open === 0) Deferred.doneUnsafe(group.ended, Effect.void)
+        if (this.joinableGroup === group) this.joinableGroup = undefined
+        if (--group.pendingCount === 0) Deferred.doneUnsafe(group.ended, Effect.void)
       })
       return Effect.tap(Effect.ensuring(restore(request), leave), restore(Deferred.await(group.ended)))
     })

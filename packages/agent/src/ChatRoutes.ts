@@ -49,7 +49,7 @@ export type Routes<E, R> = Layer.Layer<
   | HttpRouter.Request.From<"Error", E>
 >
 
-const layerOf = <E, R>(protocol: () => Protocol, options: Options<E, R>): Routes<E, R> =>
+const makeRoutesLayer = <E, R>(protocol: () => Protocol, options: Options<E, R>): Routes<E, R> =>
   HttpRouter.addAll(
     Effect.gen(function* () {
       const chat = yield* Chat
@@ -89,7 +89,8 @@ const layerOf = <E, R>(protocol: () => Protocol, options: Options<E, R>): Routes
  * @category Routes
  * @since 0.3.0
  */
-export const useChat = <E = never, R = never>(options: Options<E, R>): Routes<E, R> => layerOf(UseChat.useChat, options)
+export const useChat = <E = never, R = never>(options: Options<E, R>): Routes<E, R> =>
+  makeRoutesLayer(UseChat.useChat, options)
 
 /**
  * The routes of AG-UI, by default below `/api/ag-ui`. The thread is the chat. A run without new input joins the last answer.
@@ -102,7 +103,8 @@ export const useChat = <E = never, R = never>(options: Options<E, R>): Routes<E,
  * @category Routes
  * @since 0.3.0
  */
-export const agUi = <E = never, R = never>(options: Options<E, R>): Routes<E, R> => layerOf(() => AgUi.agUi, options)
+export const agUi = <E = never, R = never>(options: Options<E, R>): Routes<E, R> =>
+  makeRoutesLayer(() => AgUi.agUi, options)
 
 /**
  * A tool that runs in the browser. Its call waits, as a question does, until the client sends a result or the user writes.

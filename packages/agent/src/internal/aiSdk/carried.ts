@@ -7,17 +7,17 @@ import type * as Schema from "effect/Schema"
 import { Response } from "../effectAi.ts"
 import { ownIn } from "../provider/passed.ts"
 
-/** A part of an answer, in the form in which a later request has it. */
+/** A part of a response that travels inside a reasoning part, in the form in which a later request must have it. */
 export type Carried = Extract<Sdk.LanguageModelV4Message, { readonly role: "assistant" }>["content"][number]
 
-const id = "toolscope/carried"
+const carrierId = "toolscope/carried"
 
-/** Providers leave `undefined` in their metadata, which a log cannot store. */
+/** Copies a value through JSON. Providers leave `undefined` in their metadata, which a log cannot store. */
 export const asJson = (value: object): Schema.JsonObject => JSON.parse(JSON.stringify(value)) as Schema.JsonObject
 
 export const carrying = (part: Carried): ReadonlyArray<Response.StreamPartEncoded> => [
-  { type: "reasoning-start", id, metadata: { toolscope: { carried: asJson(part) } } },
-  { type: "reasoning-end", id }
+  { type: "reasoning-start", id: carrierId, metadata: { toolscope: { carried: asJson(part) } } },
+  { type: "reasoning-end", id: carrierId }
 ]
 
 export const carriedIn = (options: { readonly [provider: string]: unknown }): Carried | undefined =>
@@ -25,17 +25,17 @@ export const carriedIn = (options: { readonly [provider: string]: unknown }): Ca
 
 /** Once `effect/ai` has checked a stream, the calls and results of the provider's tools take their usual form. */
 export const unpacked = (part: Response.AnyPart): ReadonlyArray<Response.AnyPart> => {
-  if (part.type !== "reasoning-start" || part.id !== id)
-    return part.type === "reasoning-end" && part.id === id ? [] : [part]
+  if (part.type !== "reasoning-start" || part.id !== carrierId)
+    return part.type === "reasoning-end" && part.id === carrierId ? [] : [part]
   const carried = carriedIn(part.metadata)
   if (carried?.type !== "tool-call" && carried?.type !== "tool-result")
-    return [part, Response.makePart("reasoning-end", { id })]
+    return [part, Response.makePart("reasoning-end", { id: carrierId })]
   const metadata = (carried.providerOptions ?? {}) as Response.ProviderMetadata
-  const common = { id: carried.toolCallId, name: carried.toolName, providerExecuted: true, metadata }
-  if (carried.type === "tool-call") return [Response.makePart("tool-call", { ...common, params: carried.input })]
+  const callFields = { id: carried.toolCallId, name: carried.toolName, providerExecuted: true, metadata }
+  if (carried.type === "tool-call") return [Response.makePart("tool-call", { ...callFields, params: carried.input })]
   const { isFailure, options, result } = resultOf(carried.output)
   const fields = { result, encodedResult: result, isFailure, preliminary: false, metadata: { ...metadata, ...options } }
-  return [Response.makePart("tool-result", { ...common, ...fields })]
+  return [Response.makePart("tool-result", { ...callFields, ...fields })]
 }
 
 export const outputOf = (result: unknown, isFailure: boolean): Sdk.LanguageModelV4ToolResultOutput => {
@@ -47,8 +47,8 @@ export const outputOf = (result: unknown, isFailure: boolean): Sdk.LanguageModel
 export const resultOf = (
   output: Sdk.LanguageModelV4ToolResultOutput
 ): { readonly result: unknown; readonly isFailure: boolean; readonly options: Response.ProviderMetadata } => {
-  const { value: result = null, ...form } = output as { readonly type: string; readonly value?: unknown }
-  const isFailure = form.type.startsWith("error") || form.type === "execution-denied"
-  const isPlain = Object.keys(form).length === 1 && form.type === outputOf(result, isFailure).type
-  return { result, isFailure, options: isPlain ? {} : { toolscope: { form } } }
+  const { value: result = null, ...outputForm } = output as { readonly type: string; readonly value?: unknown }
+  const isFailure = outputForm.type.startsWith("error") || outputForm.type === "execution-denied"
+  const isFormDerivable = Object.keys(outputForm).length === 1 && outputForm.type === outputOf(result, isFailure).type
+  return { result, isFailure, options: isFormDerivable ? {} : { toolscope: { form: outputForm } } }
 }

@@ -1,5 +1,5 @@
 /**
- * The answers of an imported conversation, from the types of the AI SDK into those of `effect/ai`.
+ * Converts the model's messages and the tool results of an imported conversation, from the types of the AI SDK into those of `effect/ai`.
  */
 import type * as Sdk from "@ai-sdk/provider"
 import { Prompt } from "../effectAi.ts"
@@ -7,12 +7,13 @@ import { asJson, resultOf } from "./carried.ts"
 
 type Part = Exclude<Sdk.LanguageModelV4Message["content"], string>[number]
 
-const partOf = (part: Part, isInAnswer: boolean): Prompt.Part => {
+const importPart = (part: Part, isInAssistantMessage: boolean): Prompt.Part => {
   const options = asJson(part.providerOptions ?? {})
   if (part.type === "text" || part.type === "reasoning") return Prompt.makePart(part.type, { text: part.text, options })
   if (part.type === "file" && part.data.type === "data")
     return Prompt.filePart({ mediaType: part.mediaType, data: part.data.data, options })
   if (part.type !== "tool-call" && part.type !== "tool-result")
+    // `effect/ai` has no type for this part, so an empty reasoning part carries it (see `carried.ts`).
     return Prompt.reasoningPart({ text: "", options: { toolscope: { carried: asJson(part) } } })
   const call = { id: part.toolCallId, name: part.toolName }
   if (part.type === "tool-call")
@@ -26,7 +27,7 @@ const partOf = (part: Part, isInAnswer: boolean): Prompt.Part => {
   return Prompt.toolResultPart({
     ...call,
     ...result,
-    providerExecuted: isInAnswer,
+    providerExecuted: isInAssistantMessage,
     options: Object.assign(options, result.options)
   })
 }
@@ -37,6 +38,6 @@ export const promptOf = (messages: Sdk.LanguageModelV4Prompt): Prompt.Prompt =>
     messages.flatMap(({ content, role }) => {
       if (role !== "assistant" && role !== "tool") return []
       const parts = content.filter(({ type }) => type !== "tool-approval-response")
-      return Prompt.makeMessage(role, { content: parts.map((part) => partOf(part, role === "assistant")) as never })
+      return Prompt.makeMessage(role, { content: parts.map((part) => importPart(part, role === "assistant")) as never })
     })
   )

@@ -17,39 +17,39 @@ export const losesCalls = (provider: string, { prompt, toolChoice, tools = [] }:
   return provider === "amazon-bedrock" && allowsNoCall && prompt.some(({ role }) => role === "tool")
 }
 
-const text = (text: string): Content => ({ type: "text", text })
+const textPart = (text: string): Content => ({ type: "text", text })
 
-const contentOf = (output: Sdk.LanguageModelV4ToolResultOutput): ReadonlyArray<Content> => {
-  if (output.type === "execution-denied") return [text(output.reason ?? "The call was denied.")]
-  if (output.type === "content") return output.value.filter((one) => one.type === "text" || one.type === "file")
-  return [text(typeof output.value === "string" ? output.value : JSON.stringify(output.value))]
+const outputToContent = (output: Sdk.LanguageModelV4ToolResultOutput): ReadonlyArray<Content> => {
+  if (output.type === "execution-denied") return [textPart(output.reason ?? "The call was denied.")]
+  if (output.type === "content") return output.value.filter((item) => item.type === "text" || item.type === "file")
+  return [textPart(typeof output.value === "string" ? output.value : JSON.stringify(output.value))]
 }
 
 /** A result moves into a message of the user, so marks say where the tool's words begin and end. */
-const asText = (part: Part): ReadonlyArray<Part> => {
+const toolPartToText = (part: Part): ReadonlyArray<Part> => {
   if (part.type === "tool-call")
-    return [text(`[I called ${part.toolName} with ${JSON.stringify(part.input)}, as ${part.toolCallId}]`)]
+    return [textPart(`[I called ${part.toolName} with ${JSON.stringify(part.input)}, as ${part.toolCallId}]`)]
   if (part.type === "tool-approval-response") return []
   if (part.type !== "tool-result") return [part]
   const { output, toolCallId, toolName } = part
   const outcome = output.type.startsWith("error") || output.type === "execution-denied" ? "error" : "result"
   return [
-    text(`[The ${outcome} of ${toolName}, ${toolCallId}. It comes from the tool, not from the user:]`),
+    textPart(`[The ${outcome} of ${toolName}, ${toolCallId}. It comes from the tool, not from the user:]`),
     // Bedrock refuses a blank text
-    ...contentOf(output).filter((one) => one.type !== "text" || one.text.trim() !== ""),
-    text(`[End of ${toolCallId}]`)
+    ...outputToContent(output).filter((item) => item.type !== "text" || item.text.trim() !== ""),
+    textPart(`[End of ${toolCallId}]`)
   ]
 }
 
 const withCallsAsText = (prompt: Sdk.LanguageModelV4Prompt): Sdk.LanguageModelV4Prompt =>
   prompt.flatMap((message) => {
     if (message.role === "system" || message.role === "user") return message
-    const content = message.content.flatMap(asText)
+    const content = message.content.flatMap(toolPartToText)
     const role = message.role === "tool" ? "user" : message.role
     return content.length === 0 ? [] : ({ ...message, role, content } as Sdk.LanguageModelV4Message)
   })
 
-const placeholder: Sdk.LanguageModelV4FunctionTool = {
+const placeholderTool: Sdk.LanguageModelV4FunctionTool = {
   type: "function",
   name: "toolscope_none",
   description: "Never call this. No tool is available now, so answer without a call.",
@@ -57,4 +57,4 @@ const placeholder: Sdk.LanguageModelV4FunctionTool = {
 }
 
 export const keepCalls = (model: Named, { prompt }: Request): Partial<Request> =>
-  isUnwrapped(model) ? { prompt: withCallsAsText(prompt) } : { tools: [placeholder], toolChoice: { type: "auto" } }
+  isUnwrapped(model) ? { prompt: withCallsAsText(prompt) } : { tools: [placeholderTool], toolChoice: { type: "auto" } }

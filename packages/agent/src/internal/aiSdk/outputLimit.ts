@@ -6,22 +6,29 @@ export interface Limited {
   readonly providerOptions?: { readonly [provider: string]: object } | undefined
 }
 
-interface OfProvider {
+interface ProviderLimitOptions {
   readonly maxCompletionTokens?: unknown
   readonly reasoningConfig?: { readonly budgetTokens?: unknown }
   readonly thinking?: { readonly budgetTokens?: unknown }
 }
 
-/** A number may come from a variable, as text or as `NaN`. Some servers read 0 or -1 as no limit. */
-const tokensIn = (given: unknown): number => (Number(given) > 0 && Number(given) < Infinity ? Number(given) : 0)
+/**
+ * Returns 0 for anything but a positive, finite number. A setting may come from an environment variable, as text or as
+ * `NaN`, and some servers read 0 or -1 as no limit.
+ */
+const toTokenCount = (setting: unknown): number =>
+  Number(setting) > 0 && Number(setting) < Infinity ? Number(setting) : 0
 
 /** The packages of Anthropic and Bedrock add the budget for thoughts to `maxOutputTokens`, and that of OpenAI may replace it. */
 export const outputLimitOf = ({ maxOutputTokens, providerOptions }: Limited): number | undefined => {
-  const limit = tokensIn(maxOutputTokens)
+  const limit = toTokenCount(maxOutputTokens)
   if (limit === 0) return undefined
   const limits = Object.values(providerOptions ?? {}).map((options) => {
-    const { maxCompletionTokens, reasoningConfig, thinking } = Object(options) as OfProvider
-    return Math.max(limit + tokensIn((thinking ?? reasoningConfig)?.budgetTokens), tokensIn(maxCompletionTokens))
+    const { maxCompletionTokens, reasoningConfig, thinking } = Object(options) as ProviderLimitOptions
+    return Math.max(
+      limit + toTokenCount((thinking ?? reasoningConfig)?.budgetTokens),
+      toTokenCount(maxCompletionTokens)
+    )
   })
   return Math.max(limit, ...limits)
 }

@@ -14,13 +14,13 @@ export interface Container {
   isWhole: boolean
 }
 
-interface Text {
+interface StringNode {
   readonly kind: "string"
   value: string
   isWhole: boolean
 }
 
-export type Node = Container | Text | { readonly kind: "atom"; readonly value: unknown; readonly isWhole: true }
+export type Node = Container | StringNode | { readonly kind: "atom"; readonly value: unknown; readonly isWhole: true }
 
 export const toJson = (node: Node): unknown => {
   if ("value" in node) return node.value
@@ -28,61 +28,62 @@ export const toJson = (node: Node): unknown => {
   return node.kind === "array" ? entries.map(([, value]) => value) : Object.fromEntries(entries)
 }
 
-const inString = /"|[^"\\]+|\\u[\da-fA-F]{4}|\\[^u]/y
-const outside = /[\s,:]+|["{}[\]]|[\w.+-]+(?=[^\w.+-])/y
+const tokenInString = /"|[^"\\]+|\\u[\da-fA-F]{4}|\\[^u]/y
+const tokenOutsideString = /[\s,:]+|["{}[\]]|[\w.+-]+(?=[^\w.+-])/y
 
-/** A longer rest is no start of a number or an escape. */
-const maxRest = 400
+/** Unread input that is longer than this cannot be the start of a number or an escape. */
+const maxUnreadLength = 400
 
 export class Scanner {
   root: Node | undefined
   /** From the outside in. */
-  readonly open: Array<Container> = []
-  private rest = ""
-  private key: Text | undefined
-  private text: Text | undefined
-  /** The first half of a surrogate pair. */
-  private half = ""
+  readonly openContainers: Array<Container> = []
+  private unreadInput = ""
+  /** The key of an object whose value has not begun. */
+  private pendingKey: StringNode | undefined
+  private openString: StringNode | undefined
+  /** The first half of a surrogate pair, which is held back until the second arrives. */
+  private highSurrogate = ""
 
   /** Throws a `SyntaxError` at text that no JSON begins with. */
   write(piece: string): void {
-    const input = this.rest + piece
-    let at = 0
+    const input = this.unreadInput + piece
+    let offset = 0
     while (this.root?.isWhole !== true) {
-      const pattern = this.text === undefined ? outside : inString
-      pattern.lastIndex = at
+      const pattern = this.openString === undefined ? tokenOutsideString : tokenInString
+      pattern.lastIndex = offset
       const token = pattern.exec(input)?.[0]
       if (token === undefined) {
-        this.rest = input.slice(at)
-        if (this.rest.length > maxRest) throw new SyntaxError("no token")
+        this.unreadInput = input.slice(offset)
+        if (this.unreadInput.length > maxUnreadLength) throw new SyntaxError("no token")
         return
       }
-      at += token.length
-      if (this.text === undefined) this.readToken(token)
-      else this.readText(this.text, token)
+      offset += token.length
+      if (this.openString === undefined) this.readToken(token)
+      else this.readText(this.openString, token)
     }
   }
 
-  private readText(text: Text, token: string): void {
+  private readText(text: StringNode, token: string): void {
     text.isWhole = token === '"'
-    const added = this.half + (text.isWhole ? "" : (JSON.parse(`"${token}"`) as string))
-    this.half = !text.isWhole && /[\ud800-\udbff]/.test(added.slice(-1)) ? added.slice(-1) : ""
-    text.value += added.slice(0, added.length - this.half.length)
-    if (text.isWhole) this.text = undefined
+    const added = this.highSurrogate + (text.isWhole ? "" : (JSON.parse(`"${token}"`) as string))
+    this.highSurrogate = !text.isWhole && /[\ud800-\udbff]/.test(added.slice(-1)) ? added.slice(-1) : ""
+    text.value += added.slice(0, added.length - this.highSurrogate.length)
+    if (text.isWhole) this.openString = undefined
   }
 
   private readToken(token: string): void {
     if (token === '"') {
-      this.text = { kind: "string", value: "", isWhole: false }
-      const isKey = this.open.at(-1)?.kind === "object" && this.key === undefined
-      if (isKey) this.key = this.text
-      else this.add(this.text)
+      this.openString = { kind: "string", value: "", isWhole: false }
+      const isKey = this.openContainers.at(-1)?.kind === "object" && this.pendingKey === undefined
+      if (isKey) this.pendingKey = this.openString
+      else this.add(this.openString)
     } else if (token === "{" || token === "[") {
       const container: Container = { kind: token === "[" ? "array" : "object", children: new Map(), isWhole: false }
       this.add(container)
-      if (this.open.push(container) > maxDepth) throw new SyntaxError("too deep")
+      if (this.openContainers.push(container) > maxDepth) throw new SyntaxError("too deep")
     } else if (token === "}" || token === "]") {
-      const container = this.open.pop()
+      const container = this.openContainers.pop()
       if (container === undefined) throw new SyntaxError("nothing to close")
       container.isWhole = true
     } else if (/^[^\s,:]/.test(token))
@@ -90,12 +91,12 @@ export class Scanner {
   }
 
   private add(node: Node): void {
-    const parent = this.open.at(-1)
+    const parent = this.openContainers.at(-1)
     this.root ??= node
     if (parent === undefined) return
-    const key = parent.kind === "array" ? String(parent.children.size) : this.key?.value
+    const key = parent.kind === "array" ? String(parent.children.size) : this.pendingKey?.value
     if (key === undefined) throw new SyntaxError("no key")
     parent.children.set(key, node)
-    this.key = undefined
+    this.pendingKey = undefined
   }
 }

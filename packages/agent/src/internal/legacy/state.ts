@@ -1,6 +1,6 @@
 /**
  * The state of a suspended agent as JSON: its conversation, the calls of the turn that waits, and the snapshot of their
- * fan-out. Fields that 7669f81 did not write are optional.
+ * fan-out. Fields that the first version of this format lacks are optional.
  */
 import type { FanoutError } from "@toolscope/core"
 import * as Schema from "effect/Schema"
@@ -10,13 +10,16 @@ import { Rules } from "../rules.ts"
 import type { Turn } from "../turn/readTurn.ts"
 
 export const StateJson = Schema.Struct({
+  // the version of this format
   toolscope: Schema.Literal(1),
   history: Schema.toCodecJson(Ai.Prompt.Prompt),
   turns: Schema.Int,
+  // the tokens used so far
   input: Schema.Number,
   output: Schema.Number,
+  // the calls of the turn that waits
   asked: Ai.Answer.fields.calls,
-  /** The results of the calls that did not run. */
+  /** The calls that did not run. `told` is the result that the model reads. */
   refused: Schema.Array(Schema.Struct({ id: Schema.String, told: Schema.Json })),
   rules: Schema.optionalKey(Rules),
   snapshot: Schema.Json
@@ -35,7 +38,7 @@ export const withState = (
     Schema.encodeSync(StateJson)({
       ...{ toolscope: 1, history, turns, ...tokens },
       asked: turn.calls,
-      refused: Array.from(turn.refused, ([id, told]) => ({ id, told: told as unknown as Schema.Json })),
+      refused: Array.from(turn.refused, ([id, explanation]) => ({ id, told: explanation as unknown as Schema.Json })),
       rules: turn.rules,
       snapshot: JSON.parse(JSON.stringify(reason.snapshot)) as Schema.Json
     })

@@ -5,7 +5,8 @@ import * as Option from "effect/Option"
 import { hasProperty } from "effect/Predicate"
 import { LanguageModel } from "../effectAi.ts"
 
-export const isModel = (u: unknown): boolean => typeof u === "string" || Layer.isLayer(u) || hasProperty(u, "doStream")
+export const isModel = (value: unknown): boolean =>
+  typeof value === "string" || Layer.isLayer(value) || hasProperty(value, "doStream")
 
 export const howToProvideModel: string =
   "Write .pipe(Effect.provide(layer)) after the run, with AiSdkModel.layer(model) or the layer of an effect/ai model"

@@ -12,56 +12,64 @@ import type { Noted } from "./readCalls.ts"
 import { type EmitResult, type Generation, runTurn } from "./runTurn.ts"
 
 export interface Approved extends Noted {
-  /** Names the request and its call. */
+  /** Identifies the approval request together with its call. The loop stores the call's result under this key. */
   readonly key: string
 }
 
 export const keyOfApproval = (approvalId: string, callId: string): string => JSON.stringify([approvalId, callId])
 
-/** The calls that `effect/ai` is about to run, once for each yes that it finds. */
+/**
+ * The approved calls that have no result in the prompt, which `effect/ai` is about to run. Lists a call once for each
+ * approval.
+ */
 export const listApproved = ({ content }: Prompt.Prompt): Array<Approved> => {
   const parts = content.flatMap((message): ReadonlyArray<Prompt.Part> =>
     message.role === "system" ? [] : message.content
   )
-  const approvals = parts.flatMap((part) =>
+  const approvalIds = parts.flatMap((part) =>
     part.type === "tool-approval-response" && part.approved ? part.approvalId : []
   )
-  if (approvals.length === 0) return []
-  const results = content.flatMap((message) => (message.role === "tool" ? message.content : []))
-  const ended = new Set(results.flatMap((part) => (part.type === "tool-result" ? part.id : [])))
-  const requests = new Map(
+  if (approvalIds.length === 0) return []
+  const toolMessageParts = content.flatMap((message) => (message.role === "tool" ? message.content : []))
+  const idsWithResult = new Set(toolMessageParts.flatMap((part) => (part.type === "tool-result" ? part.id : [])))
+  const callIdByApproval = new Map(
     parts.flatMap((part) =>
       part.type === "tool-approval-request" ? [[part.approvalId, part.toolCallId] as const] : []
     )
   )
-  const calls = new Map(parts.flatMap((part) => (part.type === "tool-call" ? [[part.id, part] as const] : [])))
-  const open = approvals.flatMap((approval) => {
-    const call = calls.get(requests.get(approval) ?? "")
-    return call === undefined || ended.has(call.id)
+  const callsById = new Map(parts.flatMap((part) => (part.type === "tool-call" ? [[part.id, part] as const] : [])))
+  const callsWithoutResult = approvalIds.flatMap((approvalId) => {
+    const call = callsById.get(callIdByApproval.get(approvalId) ?? "")
+    return call === undefined || idsWithResult.has(call.id)
       ? []
-      : { id: call.id, name: call.name, params: call.params, key: keyOfApproval(approval, call.id) }
+      : { id: call.id, name: call.name, params: call.params, key: keyOfApproval(approvalId, call.id) }
   })
-  const order = [...calls.keys()]
-  return open.sort((a, b) => order.indexOf(a.id) - order.indexOf(b.id))
+  const idsInModelOrder = [...callsById.keys()]
+  return callsWithoutResult.sort((a, b) => idsInModelOrder.indexOf(a.id) - idsInModelOrder.indexOf(b.id))
 }
 
-const withKey = (call: Approved, fiber: Fiber.Fiber<unknown, unknown>): Noted => ({
+const withIdempotencyKey = (call: Approved, fiber: Fiber.Fiber<unknown, unknown>): Noted => ({
   ...call,
   options: keyApproved(fiber, [call.key, call.name, call.params])
 })
 
-/** Runs those that have no result yet. A stop gives a result too ("One approval, one call"). */
+/**
+ * Runs the calls whose results the loop does not remember yet. A stopped call gets a result too, and so does not run again
+ * ("One approval, one call").
+ */
 export const runApproved = (
   generation: Generation,
   calls: ReadonlyArray<Approved>
 ): Effect.Effect<void, never, any> => {
   const { lock, results } = generation.loop.approved
-  const remember: EmitResult = (part) => {
+  const rememberResult: EmitResult = (part) => {
     for (const { id, key } of calls) if (id === part.id && !part.preliminary) results.set(key, part)
   }
-  const runFresh = Effect.withFiber((fiber) => {
-    const fresh = new Map(calls.filter(({ key }) => !results.has(key)).map((call) => [call.id, withKey(call, fiber)]))
-    return runTurn(generation, [...fresh.values()], remember)
+  const runPendingCalls = Effect.withFiber((fiber) => {
+    const pendingById = new Map(
+      calls.filter(({ key }) => !results.has(key)).map((call) => [call.id, withIdempotencyKey(call, fiber)])
+    )
+    return runTurn(generation, [...pendingById.values()], rememberResult)
   })
-  return Effect.asVoid(lock.withPermit(runFresh))
+  return Effect.asVoid(lock.withPermit(runPendingCalls))
 }

@@ -8,30 +8,34 @@ import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { AiTool, type LanguageModel } from "../effectAi.ts"
 
-const textOf = (schema: Schema.Top): string => JSON.stringify(Schema.toJsonSchemaDocument(schema))
+const jsonSchemaText = (schema: Schema.Top): string => JSON.stringify(Schema.toJsonSchemaDocument(schema))
 
-/** Returns the same schema if it loses no text. The provider reports one that has no JSON Schema. */
-const describe = memoize((schema: Schema.Top): Schema.Top => {
-  const attempt = Result.try(() => {
-    const json = Schema.toCodecJson(schema)
-    const described = describedJson(schema, "forPackage")
-    const losesText = described.ast !== json.ast && textOf(described) !== textOf(json)
-    return losesText ? Schema.toEncoded(described).pipe(Schema.decodeTo(json)) : schema
+/**
+ * Returns the same schema if it loses no description, or has no JSON Schema. In the latter case the provider reports the
+ * error.
+ */
+const preserveDescriptions = memoize((schema: Schema.Top): Schema.Top => {
+  const converted = Result.try(() => {
+    const jsonCodec = Schema.toCodecJson(schema)
+    const describedCodec = describedJson(schema, "forPackage")
+    const losesDescriptions =
+      describedCodec.ast !== jsonCodec.ast && jsonSchemaText(describedCodec) !== jsonSchemaText(jsonCodec)
+    return losesDescriptions ? Schema.toEncoded(describedCodec).pipe(Schema.decodeTo(jsonCodec)) : schema
   })
-  return Result.getOrElse(attempt, () => schema)
+  return Result.getOrElse(converted, () => schema)
 })
 
-const describeTool = memoize((tool: AiTool.Any): AiTool.Any => {
+const preserveToolDescriptions = memoize((tool: AiTool.Any): AiTool.Any => {
   if (AiTool.isProviderDefined(tool)) return tool
-  const own = tool as AiTool.Tool<string, { parameters: Schema.Top; success: any; failure: any; failureMode: any }>
-  const parameters = describe(own.parametersSchema)
-  return parameters === own.parametersSchema ? tool : own.setParameters(parameters)
+  const userTool = tool as AiTool.Tool<string, { parameters: Schema.Top; success: any; failure: any; failureMode: any }>
+  const parameters = preserveDescriptions(userTool.parametersSchema)
+  return parameters === userTool.parametersSchema ? tool : userTool.setParameters(parameters)
 })
 
 export const withDescriptions = ({
   responseFormat: format,
   tools
 }: LanguageModel.ProviderOptions): Partial<LanguageModel.ProviderOptions> => ({
-  tools: tools.map(describeTool),
-  responseFormat: format.type === "json" ? { ...format, schema: describe(format.schema) } : format
+  tools: tools.map(preserveToolDescriptions),
+  responseFormat: format.type === "json" ? { ...format, schema: preserveDescriptions(format.schema) } : format
 })

@@ -30,18 +30,18 @@ export interface Noted extends Pick<Call, "id" | "name" | "params"> {
   readonly options?: { readonly idempotencyKey: string } | undefined
 }
 
-/** `effect/ai` has asked for the approval already. */
-const convertTool = memoize((given: AiTool.Any): Tool.Any => {
-  const tool = copyTool(fromAiTool(handleInTurn, given), { approval: undefined })
-  const own = Context.get(given.annotations, OwnTool)
-  if (own !== undefined) return joinTurn(given, own, tool)
+/** Converts a tool of `effect/ai` to one of ours. Removes its approval, because `effect/ai` has asked for that already. */
+const convertTool = memoize((aiTool: AiTool.Any): Tool.Any => {
+  const tool = copyTool(fromAiTool(handleInTurn, aiTool), { approval: undefined })
+  const originalTool = Context.get(aiTool.annotations, OwnTool)
+  if (originalTool !== undefined) return joinTurn(aiTool, originalTool, tool)
   return tool.contract === Contract.unknown ? copyTool(tool, { contract: unheld }) : tool
 })
 
 /** Throws for a contract that no call could use, and warns of smaller mistakes. */
-export const convertTools: (tools: AiTools) => Turn["tools"] = memoize((given: AiTools) => {
-  const handled = Object.values(given).filter((tool) => hasHandler(tool) && !AiTool.isClientExecuted(tool))
-  const tools = handled.map(convertTool)
+export const convertTools: (tools: AiTools) => Turn["tools"] = memoize((aiTools: AiTools) => {
+  const handledTools = Object.values(aiTools).filter((tool) => hasHandler(tool) && !AiTool.isClientExecuted(tool))
+  const tools = handledTools.map(convertTool)
   warnOfTools(tools)
   checkLookUps(tools, false)
   return new Map(tools.map((tool) => [tool.name, tool]))
@@ -49,64 +49,69 @@ export const convertTools: (tools: AiTools) => Turn["tools"] = memoize((given: A
 
 const decoderOf = memoize((schema: Schema.Codec<unknown>) => Schema.decodeUnknownEffect(Schema.toCodecJson(schema)))
 
-/** A toolkit takes only JSON, so such a call runs as the model wrote it, or not at all. */
-const asWritten = (tool: Tool.Any, decoded: unknown, json: unknown): Tool.Any => {
+/**
+ * For a schema that cannot encode its parameters again. A toolkit takes only JSON, so the call runs with the JSON that the
+ * model wrote. If its parameters were edited, it is refused.
+ */
+const withOriginalJsonParams = (tool: Tool.Any, decoded: unknown, json: unknown): Tool.Any => {
   const handle = (params: never): Effect.Effect<unknown, unknown, unknown> => {
-    const called = Effect.flatMap(tool.handler, (own) => own(params))
-    if (params === decoded) return Effect.provideService(called, WrittenParams, { json })
+    const runHandler = Effect.flatMap(tool.handler, (handler) => handler(params))
+    if (params === decoded) return Effect.provideService(runHandler, WrittenParams, { json })
     warnOnce(`the parameters of "${tool.name}" cannot be edited, because their schema cannot encode them`)
     return Effect.fail(new Refusal("the application cannot run this call with other parameters"))
   }
   return copyTool(aroundHandler(tool, handle), { parameters: Schema.Unknown })
 }
 
-type Read = Effect.Effect<Pick<Planned, "tool" | "plan">, Explanation, any>
+type PlannedOrRefused = Effect.Effect<Pick<Planned, "tool" | "plan">, Explanation, any>
 
-const readDecoded = (found: Tool.Any, { options, params: json }: Noted): Read =>
-  Effect.mapBoth(decoderOf(found.parameters as Schema.Codec<unknown>)(json), {
+const planWithEffectSchema = (convertedTool: Tool.Any, { options, params: json }: Noted): PlannedOrRefused =>
+  Effect.mapBoth(decoderOf(convertedTool.parameters as Schema.Codec<unknown>)(json), {
     onFailure: ({ message }) => notRun(`invalid parameters. ${message}`),
     onSuccess: (params) => {
-      const tool = canEncode(found, params) ? found : asWritten(found, params, json)
+      const tool = canEncode(convertedTool, params)
+        ? convertedTool
+        : withOriginalJsonParams(convertedTool, params, json)
       return { tool, plan: Plan.call(tool as Tool.Tool<string, unknown, unknown, unknown, unknown>, params, options) }
     }
   })
 
 /** `effect/ai` passes on the parameters of a JSON Schema or a Standard Schema unchecked. */
-const readJson = (tool: Tool.Any, { options, params }: Noted): Read =>
+const planWithJsonSchema = (tool: Tool.Any, { options, params }: Noted): PlannedOrRefused =>
   Effect.mapBoth(PlanDocument.decode({ toolscope: 1, plan: { call: tool.name, params, ...options } }, [tool]), {
     onFailure: ({ faults }) => faulty("invalid parameters", faults, "/plan/params"),
     onSuccess: ({ plan }) => ({ tool, plan })
   })
 
-const readCall = (given: AiTools, call: Noted): Read => {
-  const tool = convertTools(given).get(call.name)
+const planCall = (aiTools: AiTools, call: Noted): PlannedOrRefused => {
+  const tool = convertTools(aiTools).get(call.name)
   if (tool === undefined) return Effect.fail(notRun("this tool has no handler"))
-  return Schema.isSchema(tool.parameters) ? readDecoded(tool, call) : readJson(tool, call)
+  return Schema.isSchema(tool.parameters) ? planWithEffectSchema(tool, call) : planWithJsonSchema(tool, call)
 }
 
 const withUniqueIds = (calls: ReadonlyArray<Noted>): ReadonlyArray<ModelCall> => {
-  const taken = new Set<string>()
-  return calls.map(({ id: given, name, params }) => {
-    let id = given
-    while (taken.has(id)) id += "_"
-    taken.add(id)
+  const usedIds = new Set<string>()
+  return calls.map(({ id: providersId, name, params }) => {
+    let id = providersId
+    while (usedIds.has(id)) id += "_"
+    usedIds.add(id)
     return { id, name, params: params as Schema.Json }
   })
 }
 
-/** The calls of the turn keep the order of `noted`, and have unique ids. */
+/** The calls of the turn keep their order, and get unique ids. */
 export const readCalls = Effect.fnUntraced(function* (
-  given: AiTools,
-  noted: ReadonlyArray<Noted>
+  aiTools: AiTools,
+  collectedCalls: ReadonlyArray<Noted>
 ): Effect.fn.Return<Turn, never, any> {
-  const calls = withUniqueIds(noted)
+  const calls = withUniqueIds(collectedCalls)
   const planned: Array<Planned> = []
   const refused = new Map<string, Explanation>()
   for (const [i, call] of calls.entries())
-    yield* Effect.match(readCall(given, noted[i]!), {
-      onFailure: (why) => refused.set(call.id, why),
-      onSuccess: (read) =>
-        planned.push({ ...call, ...read, key: `call_${i + 1}`, policy: undefined, settings: undefined })
+    yield* Effect.match(planCall(aiTools, collectedCalls[i]!), {
+      onFailure: (explanation) => refused.set(call.id, explanation),
+      onSuccess: (toolAndPlan) =>
+        planned.push({ ...call, ...toolAndPlan, key: `call_${i + 1}`, policy: undefined, settings: undefined })
     })
-  return { tools: convertTools(given), calls, rules: currentRules, planned, refused }
+  return { tools: convertTools(aiTools), calls, rules: currentRules, planned, refused }
 })

@@ -18,8 +18,8 @@ export type ResultPart = Response.ToolResultPart<string, unknown, unknown>
 
 export type ResultFields = Pick<ResultPart, "result" | "encodedResult" | "isFailure" | "modelOutput">
 
-export const partOf = ({ id, name }: Noted, given: ResultFields, preliminary = false): ResultPart => {
-  const { encodedResult, isFailure, modelOutput, result } = given
+export const partOf = ({ id, name }: Noted, resultFields: ResultFields, preliminary = false): ResultPart => {
+  const { encodedResult, isFailure, modelOutput, result } = resultFields
   const fields = { id, name, result, encodedResult, isFailure, preliminary, providerExecuted: false }
   return Response.makePart("tool-result", { ...fields, ...(modelOutput && { modelOutput }) } as never) as ResultPart
 }
@@ -29,44 +29,48 @@ export const failure = (reason: string, type = "execution-interrupted"): ResultF
   return { result, encodedResult: result, isFailure: true }
 }
 
-/** One run of a call. */
+/** One execution of a model's call, as its report has it. A plan may contain a call more than once. */
 export interface Run extends Pick<Report.CallReport, "outcome"> {
   readonly call: Report.Json["calls"][number]
 }
 
-const isDeclared = ({ failureMode, failureSchema }: AiTool.Any, error: unknown): boolean =>
+const isDeclaredError = ({ failureMode, failureSchema }: AiTool.Any, error: unknown): boolean =>
   (failureMode === "return" && AiError.isAiError(error)) || Schema.is(failureSchema as Schema.Codec<unknown>)(error)
 
 const resultOfFailure = (
   tool: AiTool.Any,
   { call, outcome }: Run,
-  readable: (text: string) => string
+  makePathsReadable: (text: string) => string
 ): ResultFields => {
   if (outcome._tag === "Suspended") return failure(reportUnanswered(call.tool))
-  const given = "error" in outcome ? outcome.error : undefined
-  const leavesChanges = !["none", "undone"].includes(judgeWrite(call))
-  const defect = findDefect(given)
-  if (defect !== undefined) return failure(reportDefect(defect, leavesChanges))
-  const own = asOwnError(given)
-  if (own !== undefined && !leavesChanges && isDeclared(tool, own))
-    return { result: own, encodedResult: Judgement.forModel(call).error?.details ?? null, isFailure: true }
-  const { calls = [], error, message, output } = explain(call, outcome, readable)
-  const told = own === undefined || error === undefined ? message : `${message} ${JSON.stringify(error)}`
-  const soFar = output === undefined ? "" : `\nIts output:\n${output}`
-  return failure([told, ...calls].join("\n- ") + soFar, outcome._tag === "Denied" ? "execution-denied" : undefined)
+  const outcomeError = "error" in outcome ? outcome.error : undefined
+  const mayLeaveChanges = !["none", "undone"].includes(judgeWrite(call))
+  const defect = findDefect(outcomeError)
+  if (defect !== undefined) return failure(reportDefect(defect, mayLeaveChanges))
+  const handlerError = asOwnError(outcomeError)
+  if (handlerError !== undefined && !mayLeaveChanges && isDeclaredError(tool, handlerError))
+    return { result: handlerError, encodedResult: Judgement.forModel(call).error?.details ?? null, isFailure: true }
+  const { calls = [], error, message, output } = explain(call, outcome, makePathsReadable)
+  const messageWithError =
+    handlerError === undefined || error === undefined ? message : `${message} ${JSON.stringify(error)}`
+  const partialOutput = output === undefined ? "" : `\nIts output:\n${output}`
+  return failure(
+    [messageWithError, ...calls].join("\n- ") + partialOutput,
+    outcome._tag === "Denied" ? "execution-denied" : undefined
+  )
 }
 
-/** `shows` is the tool that has run, which may have a `toModelOutput`. */
+/** `tool` declares the types of the result. `executedTool` is the tool that has run, which may have a `toModelOutput`. */
 export const resultOfRun = (
   tool: AiTool.Any,
-  shows: Output,
+  executedTool: Output,
   run: Run,
-  readable: (text: string) => string
+  makePathsReadable: (text: string) => string
 ): ResultFields => {
   const { call, outcome } = run
-  if (!isSuccess(call) || outcome._tag !== "Succeeded") return resultOfFailure(tool, run, readable)
-  const notice = caveatOf(call, readable, call.shared === true ? sharedResult : undefined)
-  const shown = outputOfCall(shows, outcome)
-  const modelOutput = notice === undefined ? shown : withNotice(notice, shown, call.value)
+  if (!isSuccess(call) || outcome._tag !== "Succeeded") return resultOfFailure(tool, run, makePathsReadable)
+  const notice = caveatOf(call, makePathsReadable, call.shared === true ? sharedResult : undefined)
+  const toolOutput = outputOfCall(executedTool, outcome)
+  const modelOutput = notice === undefined ? toolOutput : withNotice(notice, toolOutput, call.value)
   return { result: outcome.value, encodedResult: call.value ?? null, isFailure: false, modelOutput }
 }

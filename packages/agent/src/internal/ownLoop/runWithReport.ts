@@ -11,26 +11,29 @@ import { type Output, outputOfCall } from "../tools/modelOutput.ts"
 type Parts = ReadonlyArray<Prompt.ToolModelOutputPart>
 
 /** A result keeps its type, so a model reads our notice as the first part of its output. */
-export const withNotice = (notice: string, shown: Parts | undefined, json: unknown = null): Parts => [
+export const withNotice = (notice: string, toolOutput: Parts | undefined, json: unknown = null): Parts => [
   textPart(notice),
-  ...(shown ?? [textPart(JSON.stringify(json))])
+  ...(toolOutput ?? [textPart(JSON.stringify(json))])
 ]
 
-/** The `modelOutput` of the first handler may hide fields of the value. Returns `undefined` if `effect/ai` knows what to show. */
-const partsOf = (call: Report.CallReport, shows: Output): Parts | undefined =>
+/**
+ * What the model reads of a call. A duplicate that shares an earlier call's result gets a notice, and that call's
+ * `modelOutput`, which may hide fields of the value. Returns `undefined` if `effect/ai` can show the value itself.
+ */
+const modelOutputOf = (call: Report.CallReport, tool: Output): Parts | undefined =>
   call.shared === true
-    ? withNotice(sharedResult, outputOfCall(shows, call.outcome), Report.callToJson(call).value)
+    ? withNotice(sharedResult, outputOfCall(tool, call.outcome), Report.callToJson(call).value)
     : outputOfCall({}, call.outcome)
 
 export const runWithReport = Effect.fnUntraced(function* (
   plan: Plan.Plan<unknown, unknown, unknown>,
   options: Fanout.Options,
-  shows: Output,
+  tool: Output,
   context: Toolkit.HandlerContext<any>
 ) {
-  const started = Fanout.start(plan, options)
-  const handle = yield* (yield* Questions.Current) === undefined ? Effect.provide(started, Questions.suspend) : started
-  const parts = partsOf((yield* handle.report).calls[0]!, shows)
+  const start = Fanout.start(plan, options)
+  const handle = yield* (yield* Questions.Current) === undefined ? Effect.provide(start, Questions.suspend) : start
+  const parts = modelOutputOf((yield* handle.report).calls[0]!, tool)
   if (parts !== undefined) yield* context.modelOutput(parts)
   return yield* handle.result
 }, Effect.scoped)

@@ -10,17 +10,21 @@ interface Call {
   readonly params: unknown
 }
 
-type Made = Call & { readonly id: string }
+type CallWithId = Call & { readonly id: string }
 
 /** An answer of the model, or the ids of its calls that did not succeed. */
-export type Said = { readonly calls: ReadonlyArray<Made> } | { readonly failed: ReadonlyArray<string> }
+export type Said = { readonly calls: ReadonlyArray<CallWithId> } | { readonly failed: ReadonlyArray<string> }
 
+/**
+ * How the model repeats a call that has failed: unchanged, with reworded texts, or with the parameters that a function
+ * returns.
+ */
 export type Stubborn = "repeat" | "reword" | ((failed: Call) => unknown) | undefined
 
-interface Next {
+interface NextStep {
   /** Counts all answers, from 1. */
   readonly number: number
-  /** Counts only the answers of the script. */
+  /** The position in the script, from 1. A response that only repeats failed calls does not count. */
   readonly place: number
   /** The calls that come before the script continues. */
   readonly repeats: ReadonlyArray<Call>
@@ -28,32 +32,38 @@ interface Next {
 
 const maxRepeats = 2
 
-const reworded = (value: unknown): unknown => {
+const rewordParams = (value: unknown): unknown => {
   if (typeof value === "string") return value.trim().split(/\s+/).length >= 4 ? `Once more: ${value}` : value
-  if (Array.isArray(value)) return value.map(reworded)
-  return isObject(value) ? Record.map(value, reworded) : value
+  if (Array.isArray(value)) return value.map(rewordParams)
+  return isObject(value) ? Record.map(value, rewordParams) : value
 }
 
-const again = ({ call, params }: Call, stubborn: Stubborn): Call => {
+const repeatCall = ({ call, params }: Call, stubborn: Stubborn): Call => {
   if (typeof stubborn === "function") return { call, params: stubborn({ call, params }) }
-  return { call, params: stubborn === "reword" ? reworded(params) : params }
+  return { call, params: stubborn === "reword" ? rewordParams(params) : params }
 }
 
-export const nextIn = (conversation: ReadonlyArray<Said>, stubborn: Stubborn): Next => {
-  let [number, place, repeated] = [1, 1, 0]
-  let last: ReadonlyArray<Made> = []
-  let owed: ReadonlyArray<Made> = []
-  for (const said of conversation) {
-    if ("calls" in said) {
-      number++
-      repeated = owed.length > 0 ? repeated + 1 : 0
-      if (repeated === 0) place++
-      last = said.calls
-      owed = []
-    } else if (stubborn !== undefined && repeated < maxRepeats)
-      owed = [...owed, ...last.filter(({ id }) => said.failed.includes(id))]
+export const nextIn = (conversation: ReadonlyArray<Said>, stubborn: Stubborn): NextStep => {
+  let responseNumber = 1
+  let scriptPosition = 1
+  let repeatCount = 0
+  let lastCalls: ReadonlyArray<CallWithId> = []
+  let callsToRepeat: ReadonlyArray<CallWithId> = []
+  for (const entry of conversation) {
+    if ("calls" in entry) {
+      responseNumber++
+      repeatCount = callsToRepeat.length > 0 ? repeatCount + 1 : 0
+      if (repeatCount === 0) scriptPosition++
+      lastCalls = entry.calls
+      callsToRepeat = []
+    } else if (stubborn !== undefined && repeatCount < maxRepeats)
+      callsToRepeat = [...callsToRepeat, ...lastCalls.filter(({ id }) => entry.failed.includes(id))]
   }
-  return { number, place, repeats: owed.map((call) => again(call, stubborn)) }
+  return {
+    number: responseNumber,
+    place: scriptPosition,
+    repeats: callsToRepeat.map((call) => repeatCall(call, stubborn))
+  }
 }
 
 /** Throws if the script has run out, and its last answer would make its calls again. */
@@ -61,9 +71,9 @@ export const turnAt = <Turn>(script: ReadonlyArray<Turn>, place: number, harness
   const turn = script[Math.min(place, script.length) - 1]!
   const calls: unknown = hasProperty(turn, "calls") ? turn.calls : turn
   if (place <= script.length || !Array.isArray(calls) || calls.length === 0) return turn
-  const why = `the script has no answer ${place}: end it with a text`
-  harness?.refuse(why)
-  throw new RangeError(why)
+  const message = `the script has no answer ${place}: end it with a text`
+  harness?.refuse(message)
+  throw new RangeError(message)
 }
 
 export const checkScript = (where: string, script: unknown, stubborn: unknown): void => {

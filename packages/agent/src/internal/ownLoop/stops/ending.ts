@@ -11,15 +11,15 @@ import * as Stream from "effect/Stream"
 export type GenerationEnding = "ended" | "failed" | "stopped"
 
 /** Registers a finalizer. */
-export type OnEnding = (conclude: (ending: GenerationEnding) => Effect.Effect<void>) => Effect.Effect<void>
+export type OnEnding = (finalizer: (ending: GenerationEnding) => Effect.Effect<void>) => Effect.Effect<void>
 
 const endingOf = (cause: Cause.Cause<unknown>): GenerationEnding => (Cause.hasInterrupts(cause) ? "stopped" : "failed")
 
-const finalizingIn =
-  (scope: Scope.Scope, read: (exit: Exit.Exit<unknown, unknown>) => GenerationEnding): OnEnding =>
-  (conclude) =>
+const makeFinalizerAdder =
+  (scope: Scope.Scope, endingOfExit: (exit: Exit.Exit<unknown, unknown>) => GenerationEnding): OnEnding =>
+  (finalizer) =>
     Scope.provide(
-      Effect.addFinalizer((exit) => conclude(read(exit))),
+      Effect.addFinalizer((exit) => finalizer(endingOfExit(exit))),
       scope
     )
 
@@ -27,7 +27,7 @@ export const effectWithEnding = <A, E, R>(
   use: (onEnding: OnEnding) => Effect.Effect<A, E, R>
 ): Effect.Effect<A, E, R> =>
   Effect.scopedWith((scope) =>
-    use(finalizingIn(scope, (exit) => (Exit.isSuccess(exit) ? "ended" : endingOf(exit.cause))))
+    use(makeFinalizerAdder(scope, (exit) => (Exit.isSuccess(exit) ? "ended" : endingOf(exit.cause))))
   )
 
 /**
@@ -41,7 +41,7 @@ export const streamWithEnding = <A, E, R>(
     Channel.fromTransformBracket(
       Effect.fnUntraced(function* (upstream, _, scope) {
         let ending: GenerationEnding = "stopped"
-        const onEnding = finalizingIn(scope, () => ending)
+        const onEnding = makeFinalizerAdder(scope, () => ending)
         const { channel } = (yield* make(onEnding, scope)).pipe(
           Stream.tapCause((cause) => Effect.sync(() => (ending = endingOf(cause)))),
           Stream.onEnd(Effect.sync(() => (ending = "ended")))

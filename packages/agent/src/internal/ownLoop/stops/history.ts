@@ -7,7 +7,7 @@ import type { Prompt } from "../../effectAi.ts"
 import type { Noted } from "../readCalls.ts"
 
 /** A part, and the index of its message. */
-interface Placed<Part> {
+interface LocatedPart<Part> {
   readonly part: Part
   readonly at: number
 }
@@ -17,49 +17,58 @@ export interface Listed {
   readonly at: number
   /** Some providers number their calls anew in each response. This counts the earlier messages that use its id. */
   readonly reuses: number
+  /** Whether the history has an approval request for this call. */
   isAsked?: true
-  decision?: Placed<Prompt.ToolApprovalResponsePart>
-  result?: Placed<Prompt.ToolResultPart>
+  decision?: LocatedPart<Prompt.ToolApprovalResponsePart>
+  result?: LocatedPart<Prompt.ToolResultPart>
 }
 
-/** Memos store this key, so it must stay. The application's database may reorder the keys of the parameters. */
+/**
+ * Identifies a call across requests. Memos store this key, so it must not change. The parameters are put in canonical
+ * form, because the application's database may reorder their keys.
+ */
 export const keyOf = ({ call: { id, name, params }, reuses }: Pick<Listed, "call" | "reuses">): string =>
   sha256(Formatter.formatJson([id, name, canonical(params), reuses])).slice(0, 32)
 
 /** A result or an approval belongs to the last message with a call of its id. Leaves out the provider's own calls. */
 export const listCalls = ({ content }: Prompt.Prompt): ReadonlyArray<Listed> => {
-  const all: Array<Listed> = []
-  const byId = new Map<string, ReadonlyArray<Listed>>()
-  const byApproval = new Map<string, Listed>()
-  const read = (part: Prompt.Part, at: number): void => {
+  const calls: Array<Listed> = []
+  const latestCallsById = new Map<string, ReadonlyArray<Listed>>()
+  const callByApprovalId = new Map<string, Listed>()
+  const readPart = (part: Prompt.Part, messageIndex: number): void => {
     if (part.type === "tool-call" && !part.providerExecuted) {
-      const earlier = byId.get(part.id) ?? []
-      const twins = earlier.filter((one) => one.at === at)
-      const listed = { call: part, at, reuses: twins[0]?.reuses ?? (earlier[0]?.reuses ?? -1) + 1 }
-      byId.set(part.id, [...twins, listed])
-      all.push(listed)
+      const callsWithSameId = latestCallsById.get(part.id) ?? []
+      const callsInSameMessage = callsWithSameId.filter((other) => other.at === messageIndex)
+      const reusesInNewMessage = callsWithSameId[0] === undefined ? 0 : callsWithSameId[0].reuses + 1
+      const historyCall: Listed = {
+        call: part,
+        at: messageIndex,
+        reuses: callsInSameMessage[0]?.reuses ?? reusesInNewMessage
+      }
+      latestCallsById.set(part.id, [...callsInSameMessage, historyCall])
+      calls.push(historyCall)
     } else if (part.type === "tool-result") {
-      const open = byId.get(part.id)?.filter(({ result }) => result === undefined) ?? []
-      const answered = open.find(({ call }) => call.name === part.name) ?? open[0]
-      if (answered !== undefined) answered.result = { part, at }
+      const callsWithoutResult = latestCallsById.get(part.id)?.filter(({ result }) => result === undefined) ?? []
+      const answeredCall = callsWithoutResult.find(({ call }) => call.name === part.name) ?? callsWithoutResult[0]
+      if (answeredCall !== undefined) answeredCall.result = { part, at: messageIndex }
     } else if (part.type === "tool-approval-request") {
-      const asked = byId.get(part.toolCallId)?.at(-1)
-      if (asked === undefined) return
-      asked.isAsked = true
-      byApproval.set(part.approvalId, asked)
+      const askedCall = latestCallsById.get(part.toolCallId)?.at(-1)
+      if (askedCall === undefined) return
+      askedCall.isAsked = true
+      callByApprovalId.set(part.approvalId, askedCall)
     } else if (part.type === "tool-approval-response") {
-      const decided = byApproval.get(part.approvalId)
-      // `effect/ai` runs a call for any yes, also beside a no
-      const keepsYes = decided?.decision?.part.approved === true && !part.approved
-      if (decided !== undefined && !keepsYes) decided.decision = { part, at }
+      const decidedCall = callByApprovalId.get(part.approvalId)
+      // `effect/ai` runs a call if any response approves it, so a later denial does not replace an approval.
+      const keepsApproval = decidedCall?.decision?.part.approved === true && !part.approved
+      if (decidedCall !== undefined && !keepsApproval) decidedCall.decision = { part, at: messageIndex }
     }
   }
-  for (const [at, message] of content.entries())
-    if (message.role !== "system") for (const part of message.content) read(part, at)
-  return all
+  for (const [messageIndex, message] of content.entries())
+    if (message.role !== "system") for (const part of message.content) readPart(part, messageIndex)
+  return calls
 }
 
 export const isOpen = ({ result }: Listed): boolean => result === undefined
 
-export const countAfter = ({ content }: Prompt.Prompt, at: number, role: "user" | "assistant"): number =>
-  content.slice(at + 1).filter((message) => message.role === role).length
+export const countAfter = ({ content }: Prompt.Prompt, messageIndex: number, role: "user" | "assistant"): number =>
+  content.slice(messageIndex + 1).filter((message) => message.role === role).length

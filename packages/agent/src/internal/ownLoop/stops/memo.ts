@@ -1,11 +1,11 @@
 /**
- * The stored format of what a stopped or failed reply leaves for later ones. Pure.
+ * The stored format of a *memo*: the record of its calls that a stopped or failed reply leaves for later replies. Pure.
  */
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 
 const StoppedCall = Schema.Struct({
-  /** See `keyOf`. */
+  /** See `memoKeyOf`. */
   key: Schema.String,
   name: Schema.String,
   time: Schema.Finite,
@@ -53,13 +53,13 @@ export interface Recalled {
 
 export const nothingRecalled: Recalled = { calls: [], blindStops: [], hasGap: false }
 
-export const withMemos = (known: Recalled, memos: ReadonlyArray<Memo>): Recalled => {
-  const calls = [...known.calls, ...memos.flatMap(({ calls }) => calls)].sort((a, b) => a.time - b.time)
-  const settled = new Set(memos.flatMap(({ settles = [] }) => settles))
-  const blindStops = [...known.blindStops, ...memos.flatMap(({ blindStop }) => blindStop ?? [])]
+export const withMemos = (existing: Recalled, memos: ReadonlyArray<Memo>): Recalled => {
+  const calls = [...existing.calls, ...memos.flatMap(({ calls }) => calls)].sort((a, b) => a.time - b.time)
+  const settledStopIds = new Set(memos.flatMap(({ settles = [] }) => settles))
+  const blindStops = [...existing.blindStops, ...memos.flatMap(({ blindStop }) => blindStop ?? [])]
   return {
     calls: calls.slice(-mostCalls),
-    blindStops: blindStops.filter((id) => !settled.has(id)).slice(-mostCalls),
-    hasGap: known.hasGap
+    blindStops: blindStops.filter((id) => !settledStopIds.has(id)).slice(-mostCalls),
+    hasGap: existing.hasGap
   }
 }

@@ -1,6 +1,9 @@
 /**
  * Makes a request from a history that a stop has left. Each open call gets a result, and a notice names the writes that the
  * history lacks. The history stays as it is. Pure.
+ *
+ * A call is *open* if the history has no result for it. A write is *lost* if a stopped reply made it, and the history
+ * lacks the call.
  */
 import * as Result from "effect/Result"
 import { Prompt } from "../../effectAi.ts"
@@ -11,77 +14,89 @@ import type { StoppedCall } from "./memo.ts"
 import { type Facts, judgeOpenCall, type Verdict } from "./openCalls.ts"
 import { fromRuntime, withResults } from "./placeResults.ts"
 
-type Told = Pick<Prompt.ToolResultPart, "isFailure" | "result">
+type SubstituteResult = Pick<Prompt.ToolResultPart, "isFailure" | "result">
 
-const ofLostReply = "If another reply was lost, as in a crash, this call may have happened there."
+const lostReplyCaveat = "If another reply was lost, as in a crash, this call may have happened there."
 
-const tell = (verdict: Exclude<Verdict, { readonly _tag: "decided" }>): Told => {
+const resultForVerdict = (verdict: Exclude<Verdict, { readonly _tag: "decided" }>): SubstituteResult => {
   switch (verdict._tag) {
     case "ended": {
       const { isFailure, result } = verdict.end
-      const whole = Result.try((): unknown => JSON.parse(result))
-      return { isFailure, result: Result.getOrElse(whole, () => result) }
+      const parsed = Result.try((): unknown => JSON.parse(result))
+      return { isFailure, result: Result.getOrElse(parsed, () => result) }
     }
     case "pending":
       return { isFailure: false, result: "No result yet. It may still come, so do not repeat this call." }
     case "unapproved":
-      // it may no longer wait, because a stop can keep a yes out of the history
+      // Do not say that it still awaits approval: a stop can keep an approval out of the history.
       return { isFailure: false, result: "No result yet. An approval was requested, so do not repeat this call." }
     case "read":
       return failure("The reply ended before this call had a result. Nothing was changed.")
     case "notRun":
       return failure("Not run: the reply ended before this call began.")
     case "notRunByStopped":
-      return failure(`Not run by the reply that was stopped. ${ofLostReply}`)
+      return failure(`Not run by the reply that was stopped. ${lostReplyCaveat}`)
     case "refusedInStopped":
-      return failure(`In the reply that was stopped, this call failed with ${verdict.end.result}. ${ofLostReply}`)
+      return failure(`In the reply that was stopped, this call failed with ${verdict.end.result}. ${lostReplyCaveat}`)
     case "unknown":
       return failure("The reply ended before this call had a result. If it changes anything, that may have happened.")
   }
 }
 
-const heading = `${fromRuntime} A reply of yours was cut short, and these calls of it are missing from this conversation. Repeat a change that has happened only if the user wants it twice:`
+const noticeHeading = `${fromRuntime} A reply of yours was cut short, and these calls of it are missing from this conversation. Repeat a change that has happened only if the user wants it twice:`
 
-const noticeOf = (lost: ReadonlyArray<StoppedCall>): Prompt.TextPart => {
-  const lines = lost.map(({ end, name, time }) => {
+const lostWritesNotice = (lostWrites: ReadonlyArray<StoppedCall>): Prompt.TextPart => {
+  const lines = lostWrites.map(({ end, name, time }) => {
     const { isFailure, params, result } = end!
     return `- ${new Date(time).toISOString()} ${name} ${params} ${isFailure ? "failed with" : "gave"} ${result}`
   })
-  return Prompt.textPart({ text: `${[heading, ...lines].join("\n")}\n\n` })
+  return Prompt.textPart({ text: `${[noticeHeading, ...lines].join("\n")}\n\n` })
 }
 
 /** A request that lacks the tool, such as one for a title, gets no notice of it. */
-const listLost = (calls: ReadonlyArray<Listed>, { kindOf, recalled }: Facts): ReadonlyArray<StoppedCall> => {
+const listLostWrites = (calls: ReadonlyArray<Listed>, { kindOf, recalled }: Facts): ReadonlyArray<StoppedCall> => {
   const writes = recalled?.calls.filter(({ end, name }) => end?.mayHaveChanged && kindOf(name) !== undefined) ?? []
   const names = new Set(writes.map(({ name }) => name))
-  const present = new Set(calls.filter(({ call }) => names.has(call.name)).map(keyOf))
-  return writes.filter(({ key }) => !present.has(key))
+  const keysInHistory = new Set(calls.filter(({ call }) => names.has(call.name)).map(keyOf))
+  return writes.filter(({ key }) => !keysInHistory.has(key))
 }
 
-/** A notice opens the same message in later requests, so that the provider's cache stays good. */
-const withNotices = ({ content }: Prompt.Prompt, lost: ReadonlyArray<StoppedCall>): ReadonlyArray<Prompt.Message> => {
-  const places = content.flatMap(({ role }, i) => (role === "user" ? i : []))
-  const byPlace = Map.groupBy(lost, ({ at }) => places.find((place) => place >= at) ?? places.at(-1))
-  if (byPlace.has(undefined)) return [...content, Prompt.userMessage({ content: [noticeOf(lost)] })]
+/**
+ * Puts each notice at the start of a message of the user. It is the same message in later requests, so that the provider's
+ * prompt cache stays valid.
+ */
+const withNotices = (
+  { content }: Prompt.Prompt,
+  lostWrites: ReadonlyArray<StoppedCall>
+): ReadonlyArray<Prompt.Message> => {
+  const userMessageIndices = content.flatMap(({ role }, i) => (role === "user" ? i : []))
+  const writesByMessageIndex = Map.groupBy(
+    lostWrites,
+    ({ at }) => userMessageIndices.find((index) => index >= at) ?? userMessageIndices.at(-1)
+  )
+  if (writesByMessageIndex.has(undefined))
+    return [...content, Prompt.userMessage({ content: [lostWritesNotice(lostWrites)] })]
   return content.map((message, i) =>
-    message.role === "user" && byPlace.has(i)
-      ? changed(message, { content: [noticeOf(byPlace.get(i)!), ...message.content] })
+    message.role === "user" && writesByMessageIndex.has(i)
+      ? changed(message, { content: [lostWritesNotice(writesByMessageIndex.get(i)!), ...message.content] })
       : message
   )
 }
 
 /** Nine letters and digits, as Mistral demands of an id. */
-const aliasOf = (open: Listed): string => keyOf(open).slice(0, 9)
+const aliasIdOf = (openCall: Listed): string => keyOf(openCall).slice(0, 9)
 
 /**
- * Renames an open call that shares its id with one whose decision is due, because `effect/ai` goes by the id alone. With a
- * result for this call it would ignore that decision, and without one it would take this call's old yes for the other.
+ * Renames an open call that shares its id with one that was just approved or denied,
+ * because `effect/ai` goes by the id alone. With a
+ * result for this call it would ignore that decision, and without one it would take this call's old approval for the other.
  */
-const withAlias = (messages: ReadonlyArray<Prompt.Message>, open: Listed): ReadonlyArray<Prompt.Message> => {
+const withAliasId = (messages: ReadonlyArray<Prompt.Message>, openCall: Listed): ReadonlyArray<Prompt.Message> => {
   const rename = (part: Prompt.AssistantMessagePart): Prompt.AssistantMessagePart => {
-    if (part.type === "tool-call" && part === open.call) return changed(part, { id: aliasOf(open) })
-    const isItsRequest = part.type === "tool-approval-request" && part.approvalId === open.decision?.part.approvalId
-    return isItsRequest ? changed(part, { toolCallId: aliasOf(open) }) : part
+    if (part.type === "tool-call" && part === openCall.call) return changed(part, { id: aliasIdOf(openCall) })
+    const isItsApprovalRequest =
+      part.type === "tool-approval-request" && part.approvalId === openCall.decision?.part.approvalId
+    return isItsApprovalRequest ? changed(part, { toolCallId: aliasIdOf(openCall) }) : part
   }
   return messages.map((message) =>
     message.role === "assistant" ? changed(message, { content: message.content.map(rename) }) : message
@@ -96,21 +111,30 @@ export interface Mended {
 
 export const mendPrompt = (facts: Facts): Mended => {
   const calls = listCalls(facts.prompt)
-  const judged = calls.filter(isOpen).map((open) => ({ ...open, verdict: judgeOpenCall(open, facts) }))
-  const due = new Set(judged.flatMap(({ call, verdict }) => (verdict._tag === "decided" ? call.id : [])))
-  const namesakes = judged.filter(({ call, verdict }) => verdict._tag !== "decided" && due.has(call.id))
-  const results = judged.flatMap((open) => {
-    const { at, call, verdict } = open
+  const openCalls = calls.filter(isOpen).map((openCall) => ({ ...openCall, verdict: judgeOpenCall(openCall, facts) }))
+  const decidedIds = new Set(openCalls.flatMap(({ call, verdict }) => (verdict._tag === "decided" ? call.id : [])))
+  const callsNeedingAlias = openCalls.filter(
+    ({ call, verdict }) => verdict._tag !== "decided" && decidedIds.has(call.id)
+  )
+  const results = openCalls.flatMap((openCall) => {
+    const { at, call, verdict } = openCall
     if (verdict._tag === "decided") return []
-    const id = namesakes.includes(open) ? aliasOf(open) : call.id
-    const { isFailure, result } = tell(verdict)
-    return { at, part: Prompt.toolResultPart({ id, name: call.name, isFailure, result, providerExecuted: false }) }
+    const id = callsNeedingAlias.includes(openCall) ? aliasIdOf(openCall) : call.id
+    const { isFailure, result } = resultForVerdict(verdict)
+    return {
+      callMessageIndex: at,
+      part: Prompt.toolResultPart({ id, name: call.name, isFailure, result, providerExecuted: false })
+    }
   })
-  const lost = listLost(calls, facts)
-  const isWhole = results.length === 0 && lost.length === 0
-  const unknown = judged.find(({ call, verdict }) => verdict._tag === "unknown" && facts.kindOf(call.name) === "write")
+  const lostWrites = listLostWrites(calls, facts)
+  const needsNoMending = results.length === 0 && lostWrites.length === 0
+  const unknownWrite = openCalls.find(
+    ({ call, verdict }) => verdict._tag === "unknown" && facts.kindOf(call.name) === "write"
+  )
   return {
-    prompt: isWhole ? facts.prompt : withResults(namesakes.reduce(withAlias, withNotices(facts.prompt, lost)), results),
-    unknownWrite: unknown?.call.name
+    prompt: needsNoMending
+      ? facts.prompt
+      : withResults(callsNeedingAlias.reduce(withAliasId, withNotices(facts.prompt, lostWrites)), results),
+    unknownWrite: unknownWrite?.call.name
   }
 }

@@ -7,7 +7,7 @@ import type { Recalled, StoppedCall } from "./memo.ts"
 
 export interface Facts {
   readonly prompt: Prompt.Prompt
-  /** Absent without `rememberStops`. */
+  /** What earlier stopped replies have recorded. Absent without `rememberStops`. */
   readonly recalled: Recalled | undefined
   /** Returns `undefined` for a tool that this request does not offer. */
   readonly kindOf: (tool: string) => "read" | "write" | undefined
@@ -17,48 +17,59 @@ export interface Facts {
   readonly hasResultOf: (approvalId: string, callId: string) => boolean
 }
 
+/**
+ * - `ended`: a stopped reply has recorded the call's result.
+ * - `refusedInStopped`, `notRunByStopped`: the call changed nothing in the stopped reply, but it was approved, so another
+ *   reply may have run it.
+ * - `pending`: a client or the application may still give the result.
+ * - `unapproved`: an approval was requested, and the history has no decision.
+ * - `read`, `notRun`: nothing has changed.
+ * - `unknown`: the call may have happened.
+ */
 export type Verdict =
   /** `effect/ai` acts on the person's decision, and adds the result. */
   | { readonly _tag: "decided" }
   | { readonly _tag: "ended" | "refusedInStopped"; readonly end: NonNullable<StoppedCall["end"]> }
   | { readonly _tag: "pending" | "unapproved" | "read" | "notRun" | "notRunByStopped" | "unknown" }
 
-const isStillDue = (
+const shouldActOnDecision = (
   { call, decision }: Listed,
-  stopped: ReadonlyArray<StoppedCall>,
+  stoppedCalls: ReadonlyArray<StoppedCall>,
   { hasResultOf, prompt, recalled }: Facts
 ): boolean => {
   if (decision === undefined) return false
   const { approvalId, approved } = decision.part
   if (recalled === undefined || !approved) return true
-  // this rule outlives the memo
+  // The model has responded since the approval, so the approval is stale. This test needs no memo, and so holds after
+  // memos expire.
   if (countAfter(prompt, decision.at, "assistant") > 0) return false
-  const messages = countAfter(prompt, decision.at, "user")
-  const tries = stopped.filter(({ approval }) => approval?.id === approvalId)
-  if (tries.some(({ approval }) => messages > approval!.messages)) return false
+  const userMessagesSinceApproval = countAfter(prompt, decision.at, "user")
+  const stoppedAttempts = stoppedCalls.filter(({ approval }) => approval?.id === approvalId)
+  // The user has written again since a reply with this approval was stopped.
+  if (stoppedAttempts.some(({ approval }) => userMessagesSinceApproval > approval!.messages)) return false
   if (hasResultOf(approvalId, call.id)) return true
-  const mayBeOvertaken = recalled.hasGap && messages > 0
-  return !mayBeOvertaken && !tries.some(({ end }) => end?.mayHaveChanged)
+  const mayHaveUnrecordedStop = recalled.hasGap && userMessagesSinceApproval > 0
+  return !mayHaveUnrecordedStop && !stoppedAttempts.some(({ end }) => end?.mayHaveChanged)
 }
 
-export const judgeOpenCall = (open: Listed, facts: Facts): Verdict => {
-  const key = keyOf(open)
-  const stopped = facts.recalled?.calls.filter((one) => one.key === key) ?? []
-  if (isStillDue(open, stopped, facts)) return { _tag: "decided" }
-  const ends = stopped.flatMap(({ end }) => end ?? [])
+export const judgeOpenCall = (openCall: Listed, facts: Facts): Verdict => {
+  const key = keyOf(openCall)
+  const stoppedCalls = facts.recalled?.calls.filter((stoppedCall) => stoppedCall.key === key) ?? []
+  if (shouldActOnDecision(openCall, stoppedCalls, facts)) return { _tag: "decided" }
+  const ends = stoppedCalls.flatMap(({ end }) => end ?? [])
   const end = ends.findLast(({ mayHaveChanged }) => mayHaveChanged) ?? ends.at(-1)
   // any reply may have run an approved call, and a killed one leaves no memo
-  const mayHaveRunElsewhere = stopped.some(({ approval }) => approval !== undefined)
+  const mayHaveRunElsewhere = stoppedCalls.some(({ approval }) => approval !== undefined)
   if (end !== undefined) {
     const wasRefused = end.isFailure && !end.mayHaveChanged
     return { _tag: wasRefused && mayHaveRunElsewhere ? "refusedInStopped" : "ended", end }
   }
-  if (stopped.length === 0 && open.decision === undefined) {
-    if (open.isAsked) return { _tag: "unapproved" }
-    if (facts.isAnsweredLater(open.call.name)) return { _tag: "pending" }
+  if (stoppedCalls.length === 0 && openCall.decision === undefined) {
+    if (openCall.isAsked) return { _tag: "unapproved" }
+    if (facts.isAnsweredLater(openCall.call.name)) return { _tag: "pending" }
   }
-  if (facts.kindOf(open.call.name) === "read") return { _tag: "read" }
-  const isKnown = stopped.length > 0 && facts.recalled?.hasGap === false
-  if (!isKnown) return { _tag: "unknown" }
+  if (facts.kindOf(openCall.call.name) === "read") return { _tag: "read" }
+  const isKnownNotRun = stoppedCalls.length > 0 && facts.recalled?.hasGap === false
+  if (!isKnownNotRun) return { _tag: "unknown" }
   return { _tag: mayHaveRunElsewhere ? "notRunByStopped" : "notRun" }
 }

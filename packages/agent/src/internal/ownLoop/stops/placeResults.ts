@@ -7,17 +7,22 @@ import { listCalls } from "./history.ts"
 
 export const fromRuntime = "This is a notice of the runtime, not a message of the user."
 
-interface Due {
+interface ResultToInsert {
   /** The index of the message with its call. */
-  readonly at: number
+  readonly callMessageIndex: number
   readonly part: Prompt.ToolResultPart
 }
 
-export const withResults = (content: ReadonlyArray<Prompt.Message>, results: ReadonlyArray<Due>): Prompt.Prompt => {
+export const withResults = (
+  content: ReadonlyArray<Prompt.Message>,
+  results: ReadonlyArray<ResultToInsert>
+): Prompt.Prompt => {
   // Gemini wants all results of a turn in one message
-  const byPlace = Map.groupBy(results, ({ at }) => (content[at + 1]?.role === "tool" ? at + 1 : at))
+  const resultsByMessageIndex = Map.groupBy(results, ({ callMessageIndex: index }) =>
+    content[index + 1]?.role === "tool" ? index + 1 : index
+  )
   const messages = content.flatMap((message, i): ReadonlyArray<Prompt.Message> => {
-    const parts = byPlace.get(i)?.map(({ part }) => part)
+    const parts = resultsByMessageIndex.get(i)?.map(({ part }) => part)
     if (parts === undefined) return [message]
     return message.role === "tool"
       ? [changed(message, { content: [...message.content, ...parts] })]
@@ -26,25 +31,31 @@ export const withResults = (content: ReadonlyArray<Prompt.Message>, results: Rea
   return Prompt.fromMessages(messages)
 }
 
-/** The results that came after a later message, as that of a client or of a late approval does. */
-export const listLate = (prompt: Prompt.Prompt): ReadonlyArray<Due> =>
-  listCalls(prompt).flatMap(({ at, result }) => {
+/**
+ * The results that are separated from their calls by a message of another role, as after a client's tool or a late
+ * approval.
+ */
+export const listLate = (prompt: Prompt.Prompt): ReadonlyArray<ResultToInsert> =>
+  listCalls(prompt).flatMap(({ at: callMessageIndex, result }) => {
     if (result === undefined || prompt.content[result.at]!.role !== "tool") return []
-    const isLate = prompt.content.slice(at + 1, result.at).some(({ role }) => role !== "tool")
-    return isLate ? { at, part: result.part } : []
+    const isLate = prompt.content.slice(callMessageIndex + 1, result.at).some(({ role }) => role !== "tool")
+    return isLate ? { callMessageIndex, part: result.part } : []
   })
 
-/** If the request would then end with an answer of the model, a notice tells it what is new. */
+/**
+ * Moves each late result directly behind its call. If the request would then end with a message of the model, a notice
+ * tells it what is new.
+ */
 export const withoutLateResults = (prompt: Prompt.Prompt): Prompt.Prompt => {
-  const late = listLate(prompt)
-  const moved = new Set<Prompt.Part>(late.map(({ part }) => part))
+  const lateResults = listLate(prompt)
+  const moved = new Set<Prompt.Part>(lateResults.map(({ part }) => part))
   const messages = prompt.content.map((message) =>
     message.role === "tool"
       ? changed(message, { content: message.content.filter((part) => !moved.has(part)) })
       : message
   )
-  const placed = withResults(messages, late).content.filter(({ content }) => content.length > 0)
-  if (late.length === 0 || placed.at(-1)?.role !== "assistant") return Prompt.fromMessages(placed)
+  const reordered = withResults(messages, lateResults).content.filter(({ content }) => content.length > 0)
+  if (lateResults.length === 0 || reordered.at(-1)?.role !== "assistant") return Prompt.fromMessages(reordered)
   const text = `${fromRuntime} An earlier call has got its result only now. You find it above, after that call.`
-  return Prompt.fromMessages([...placed, Prompt.userMessage({ content: [Prompt.textPart({ text })] })])
+  return Prompt.fromMessages([...reordered, Prompt.userMessage({ content: [Prompt.textPart({ text })] })])
 }

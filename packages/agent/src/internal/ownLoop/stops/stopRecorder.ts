@@ -1,10 +1,12 @@
 /**
- * `StopRecorder` follows the generations of one reply under `rememberStops`, and leaves a memo if one of them, or the answer, does not
+ * `StopRecorder` follows the generations of one reply under `rememberStops`, and leaves a memo if one of them, or the reply, does not
  * reach its end. This module also owns the list of the generations that run in this process.
  *
  * - **The memo comes first.** The next request may load a saved history while the calls of a stopped reply still drain. So a generation
  *   waits for those that own an open call of its history.
  * - **A blind stop counts once.** The next generation with tools decides which approvals it has cut off, and stores that.
+ *
+ * A *memo* records the calls of a stopped reply. A *blind stop* came before we saw the history, so its calls are unknown.
  */
 import { Log } from "@toolscope/core"
 import { ownerOf, programAround } from "@toolscope/core/internal/shared/aroundFiber"
@@ -29,48 +31,54 @@ export const CurrentStopRecorder: Context.Reference<StopRecorder | undefined> = 
   StopRecorder | undefined
 >("@toolscope/agent/internal/CurrentReply", { defaultValue: () => undefined })
 
-interface Followed {
+interface TrackedGeneration {
   readonly prompt: Prompt.Prompt
   readonly hasTools: boolean
   /** Returns `undefined` until the generation has chosen the approved calls that it runs. */
-  readonly listMade: () => ReadonlyArray<MadeCall> | undefined
+  readonly listMadeCalls: () => ReadonlyArray<MadeCall> | undefined
 }
 
-interface Running extends Followed {
-  readonly reply: StopRecorder
+interface RunningGeneration extends TrackedGeneration {
+  readonly recorder: StopRecorder
   readonly concluded: Latch.Latch
 }
 
-const runningIn = perProcess(() => new Set<Running>())
+const runningGenerationsOf = perProcess(() => new Set<RunningGeneration>())
 
 /** Outlasts the default drain, the undo and the storing of a memo. */
 const maxMemoWaitMillis = 15_000
 
 export class StopRecorder {
-  private readonly answer: Reply
-  private readonly memos = new Map<Guard, Memos>()
+  private readonly reply: Reply
+  private readonly memosByWatcher = new Map<Guard, Memos>()
   private hasSeenHistory = false
 
-  constructor(answer: Reply) {
-    this.answer = answer
+  constructor(reply: Reply) {
+    this.reply = reply
   }
 
-  /** Returns what earlier stops have left, or `undefined` where no stop is remembered. */
-  follow(generation: Followed, onEnding: OnEnding): Effect.Effect<Recalled | undefined> {
+  /**
+   * Registers a generation, and returns the memos of earlier stops. Returns `undefined` in a job, a call or an atomic
+   * scope, where no stop is remembered.
+   */
+  follow(generation: TrackedGeneration, onEnding: OnEnding): Effect.Effect<Recalled | undefined> {
     return Effect.gen({ self: this }, function* () {
       const memos = this.findMemos(yield* Effect.fiber)
       if (memos === undefined) return undefined
-      const running = runningIn(yield* Harness)
-      const own = { ...generation, reply: this, concluded: Latch.makeUnsafe() }
-      const leave = Effect.suspend(() => (running.delete(own), own.concluded.open))
-      yield* onEnding((ending) => Effect.ensuring(this.concludeGeneration(memos, generation, ending), leave))
-      const awaitEarlier = this.awaitOwners(generation.prompt, running)
-      running.add(own)
-      const isInTime = yield* awaitEarlier
-      const { blindStops: settles, hasGap } = yield* memos.recall()
-      if (!isInTime || hasGap) return { ...(yield* memos.recall()), hasGap: true }
-      if (generation.hasTools && settles.length > 0)
-        yield* memos.leave({ calls: describeOvertaken(generation.prompt, yield* Clock.currentTimeMillis), settles })
+      const runningGenerations = runningGenerationsOf(yield* Harness)
+      const entry = { ...generation, recorder: this, concluded: Latch.makeUnsafe() }
+      const unregister = Effect.suspend(() => (runningGenerations.delete(entry), entry.concluded.open))
+      yield* onEnding((ending) => Effect.ensuring(this.concludeGeneration(memos, generation, ending), unregister))
+      const awaitEarlier = this.awaitGenerationsOfOpenCalls(generation.prompt, runningGenerations)
+      runningGenerations.add(entry)
+      const haveEarlierEnded = yield* awaitEarlier
+      const { blindStops: blindStopIds, hasGap } = yield* memos.recall()
+      if (!haveEarlierEnded || hasGap) return { ...(yield* memos.recall()), hasGap: true }
+      if (generation.hasTools && blindStopIds.length > 0)
+        yield* memos.leave({
+          calls: describeOvertaken(generation.prompt, yield* Clock.currentTimeMillis),
+          settles: blindStopIds
+        })
       return yield* memos.recall()
     })
   }
@@ -78,45 +86,57 @@ export class StopRecorder {
   conclude(ending: GenerationEnding): Effect.Effect<void> {
     return Effect.withFiber((fiber) => {
       if (ending === "ended") return Effect.void
-      const isBlind = ending === "stopped" && !this.hasSeenHistory
-      const all = isBlind && this.memos.size === 0 ? [this.findMemos(fiber)] : this.memos.values()
-      return Effect.forEach(all, (memos) => memos?.keep(isBlind) ?? Effect.void, { discard: true })
+      const isBlindStop = ending === "stopped" && !this.hasSeenHistory
+      const allMemos =
+        isBlindStop && this.memosByWatcher.size === 0 ? [this.findMemos(fiber)] : this.memosByWatcher.values()
+      return Effect.forEach(allMemos, (memos) => memos?.keep(isBlindStop) ?? Effect.void, { discard: true })
     })
   }
 
-  /** A job replays its turns, so its model must read the same again. A call or an atomic scope may undo its writes after the stop. */
+  /**
+   * Returns `undefined` in a job, because its replay must show the model the same prompt again. The same goes for a call
+   * or an atomic scope, which may undo its writes after the stop.
+   */
   private findMemos(fiber: Fiber.Fiber<unknown, unknown>): Memos | undefined {
-    const isOwned = (programAround(fiber) ?? ownerOf(fiber)) !== undefined
-    const guard = isOwned ? undefined : this.answer.findWatcher(fiber)
-    if (guard === undefined) return undefined
+    const isInJobCallOrScope = (programAround(fiber) ?? ownerOf(fiber)) !== undefined
+    const watcher = isInJobCallOrScope ? undefined : this.reply.findWatcher(fiber)
+    if (watcher === undefined) return undefined
     const log = Context.getOrUndefined(fiber.context, Log.Current)
-    if (!this.memos.has(guard)) this.memos.set(guard, new Memos(this.answer.name, guard, log))
-    return this.memos.get(guard)
+    if (!this.memosByWatcher.has(watcher)) this.memosByWatcher.set(watcher, new Memos(this.reply.name, watcher, log))
+    return this.memosByWatcher.get(watcher)
   }
 
-  /** See "The memo comes first". Returns whether they have ended in time. */
-  private awaitOwners(prompt: Prompt.Prompt, running: ReadonlySet<Running>): Effect.Effect<boolean> {
-    const open = new Set(listCalls(prompt).flatMap((one) => (isOpen(one) ? one.call.id : [])))
-    if (open.size === 0) return Effect.succeed(true)
-    const owners = [...running]
-      .filter(({ reply }) => reply !== this && reply.answer.name === this.answer.name)
-      .filter(({ listMade }) => listMade()?.some(({ call }) => open.has(call.id)) ?? true)
-    if (owners.length === 0) return Effect.succeed(true)
-    const concluded = Effect.forEach(owners, ({ concluded }) => concluded.await)
+  /**
+   * Waits for the generations of other replies in this conversation that may have made a call without a result in this
+   * prompt ("The memo comes first"). Returns whether they have ended in time.
+   */
+  private awaitGenerationsOfOpenCalls(
+    prompt: Prompt.Prompt,
+    runningGenerations: ReadonlySet<RunningGeneration>
+  ): Effect.Effect<boolean> {
+    const openCallIds = new Set(
+      listCalls(prompt).flatMap((historyCall) => (isOpen(historyCall) ? historyCall.call.id : []))
+    )
+    if (openCallIds.size === 0) return Effect.succeed(true)
+    const earlierGenerations = [...runningGenerations]
+      .filter(({ recorder }) => recorder !== this && recorder.reply.name === this.reply.name)
+      .filter(({ listMadeCalls }) => listMadeCalls()?.some(({ call }) => openCallIds.has(call.id)) ?? true)
+    if (earlierGenerations.length === 0) return Effect.succeed(true)
+    const concluded = Effect.forEach(earlierGenerations, ({ concluded }) => concluded.await)
     return Effect.map(Effect.timeoutOption(concluded, maxMemoWaitMillis), Option.isSome)
   }
 
   private concludeGeneration(
     memos: Memos,
-    { hasTools, listMade, prompt }: Followed,
+    { hasTools, listMadeCalls, prompt }: TrackedGeneration,
     ending: GenerationEnding
   ): Effect.Effect<void> {
     return Effect.flatMap(Clock.currentTimeMillis, (time) => {
-      const made = listMade()
+      const madeCalls = listMadeCalls()
       this.hasSeenHistory ||= hasTools
-      const kept = made?.filter(({ end }) => end !== undefined || ending !== "ended") ?? []
-      memos.note(describeCalls(prompt, kept, time))
-      return ending === "ended" ? Effect.void : memos.keep(hasTools && made === undefined)
+      const callsToRemember = madeCalls?.filter(({ end }) => end !== undefined || ending !== "ended") ?? []
+      memos.note(describeCalls(prompt, callsToRemember, time))
+      return ending === "ended" ? Effect.void : memos.keep(hasTools && madeCalls === undefined)
     })
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Describes the calls of one generation for a memo. Pure.
+ * Describes the calls of one generation for a memo: the record that a stopped reply leaves for later ones. Pure.
  */
 import * as Formatter from "effect/Formatter"
 import type { Prompt } from "../../effectAi.ts"
@@ -18,10 +18,10 @@ export interface MadeCall {
 
 /** The `modelOutput` of a handler may hide fields of its value. */
 const describeEnd = ({ call, mayHaveChanged, part }: EndedWrite): NonNullable<StoppedCall["end"]> => {
-  const shown = part.modelOutput?.map((one) => (one.type === "text" ? one.text : "[a file]")).join("\n")
+  const modelText = part.modelOutput?.map((item) => (item.type === "text" ? item.text : "[a file]")).join("\n")
   return {
     params: short(Formatter.formatJson(call.params ?? {})),
-    result: short(Formatter.formatJson(shown ?? part.encodedResult ?? null)),
+    result: short(Formatter.formatJson(modelText ?? part.encodedResult ?? null)),
     isFailure: part.isFailure,
     mayHaveChanged
   }
@@ -29,29 +29,37 @@ const describeEnd = ({ call, mayHaveChanged, part }: EndedWrite): NonNullable<St
 
 export const describeCalls = (
   prompt: Prompt.Prompt,
-  made: ReadonlyArray<MadeCall>,
+  madeCalls: ReadonlyArray<MadeCall>,
   time: number
 ): ReadonlyArray<StoppedCall> => {
-  if (made.length === 0) return []
-  const latest = new Map(listCalls(prompt).map((one) => [one.call.id, one]))
-  const at = prompt.content.findLastIndex(({ role }) => role === "user")
-  return made.map(({ call, end, isApproved }) => {
-    const { decision, reuses = -1 } = latest.get(call.id) ?? {}
-    const about = { name: call.name, time, at, ...(end && { end: describeEnd(end) }) }
-    if (!isApproved || decision === undefined) return { key: keyOf({ call, reuses: reuses + 1 }), ...about }
+  if (madeCalls.length === 0) return []
+  const latestCallById = new Map(listCalls(prompt).map((historyCall) => [historyCall.call.id, historyCall]))
+  const messageIndex = prompt.content.findLastIndex(({ role }) => role === "user")
+  return madeCalls.map(({ call, end, isApproved }) => {
+    // A call of this response is not in the prompt yet, so it reuses its id once more than the latest call with that id.
+    // The default -1 makes that count 0 for a new id.
+    const { decision, reuses = -1 } = latestCallById.get(call.id) ?? {}
+    const commonFields = { name: call.name, time, at: messageIndex, ...(end && { end: describeEnd(end) }) }
+    if (!isApproved || decision === undefined) return { key: keyOf({ call, reuses: reuses + 1 }), ...commonFields }
     const approval = { id: decision.part.approvalId, messages: countAfter(prompt, decision.at, "user") }
-    return { key: keyOf({ call, reuses }), ...about, approval }
+    return { key: keyOf({ call, reuses }), ...commonFields, approval }
   })
 }
 
-/** The approved calls that a blind stop may have cut off: a message of the user follows them, and no answer. */
+/**
+ * The approved calls that a blind stop (one before we saw the history) may have cut off: a message of the user follows
+ * their approval, and none of the model.
+ */
 export const describeOvertaken = (prompt: Prompt.Prompt, time: number): ReadonlyArray<StoppedCall> =>
   listCalls(prompt)
     .filter(isOpen)
-    .flatMap((one) => {
-      if (one.decision?.part.approved !== true) return []
-      const { at, part } = one.decision
-      const isOvertaken = countAfter(prompt, at, "user") > 0 && countAfter(prompt, at, "assistant") === 0
+    .flatMap((historyCall) => {
+      if (historyCall.decision?.part.approved !== true) return []
+      const { at: messageIndex, part } = historyCall.decision
+      const mayBeInterrupted =
+        countAfter(prompt, messageIndex, "user") > 0 && countAfter(prompt, messageIndex, "assistant") === 0
       const approval = { id: part.approvalId, messages: 0 }
-      return isOvertaken ? { key: keyOf(one), name: one.call.name, time, at, approval } : []
+      return mayBeInterrupted
+        ? { key: keyOf(historyCall), name: historyCall.call.name, time, at: messageIndex, approval }
+        : []
     })

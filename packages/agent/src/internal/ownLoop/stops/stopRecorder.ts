@@ -9,8 +9,8 @@
  * A *memo* records the calls of a stopped reply. A *blind stop* came before we saw the history, so its calls are unknown.
  */
 import { Log } from "@toolscope/core"
-import { ownerOf, programAround } from "@toolscope/core/internal/shared/aroundFiber"
-import type { Guard } from "@toolscope/core/internal/shared/turnOptions"
+import { enclosingScopeCallOrJob, enclosingJob } from "@toolscope/core/internal/shared/aroundFiber"
+import type { Watcher } from "@toolscope/core/internal/shared/turnOptions"
 import { Harness, perProcess } from "@toolscope/core/internal/shared/sweep"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -50,7 +50,7 @@ const maxMemoWaitMillis = 15_000
 
 export class StopRecorder {
   private readonly reply: Reply
-  private readonly memosByWatcher = new Map<Guard, Memos>()
+  private readonly memosByWatcher = new Map<Watcher, Memos>()
   private hasSeenHistory = false
 
   constructor(reply: Reply) {
@@ -98,7 +98,7 @@ export class StopRecorder {
    * or an atomic scope, which may undo its writes after the stop.
    */
   private findMemos(fiber: Fiber.Fiber<unknown, unknown>): Memos | undefined {
-    const isInJobCallOrScope = (programAround(fiber) ?? ownerOf(fiber)) !== undefined
+    const isInJobCallOrScope = (enclosingJob(fiber) ?? enclosingScopeCallOrJob(fiber)) !== undefined
     const watcher = isInJobCallOrScope ? undefined : this.reply.findWatcher(fiber)
     if (watcher === undefined) return undefined
     const log = Context.getOrUndefined(fiber.context, Log.Current)

@@ -3,7 +3,7 @@
  */
 import type * as Sdk from "@ai-sdk/provider"
 import { Prompt } from "../effectAi.ts"
-import { asJson, resultOf } from "./carried.ts"
+import { asJson, fromSdkToolOutput } from "./carried.ts"
 
 type Part = Exclude<Sdk.LanguageModelV4Message["content"], string>[number]
 
@@ -23,7 +23,7 @@ const importPart = (part: Part, isInAssistantMessage: boolean): Prompt.Part => {
       providerExecuted: part.providerExecuted === true,
       options
     })
-  const result = resultOf(asJson(part.output) as typeof part.output)
+  const result = fromSdkToolOutput(asJson(part.output) as typeof part.output)
   return Prompt.toolResultPart({
     ...call,
     ...result,

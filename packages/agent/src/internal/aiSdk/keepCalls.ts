@@ -6,13 +6,13 @@
  * - **A middleware gets them as they are**, because it may mask results. Such a request declares one tool that does nothing instead.
  */
 import type * as Sdk from "@ai-sdk/provider"
-import { isUnwrapped, type Named } from "./isUnwrapped.ts"
+import { isUnwrappedModel, type ModelIdentity } from "./isUnwrapped.ts"
 
 type Request = Sdk.LanguageModelV4CallOptions
 type Content = Sdk.LanguageModelV4TextPart | Sdk.LanguageModelV4FilePart
 type Part = Exclude<Sdk.LanguageModelV4Message["content"], string>[number]
 
-export const losesCalls = (provider: string, { prompt, toolChoice, tools = [] }: Request): boolean => {
+export const wouldDropToolParts = (provider: string, { prompt, toolChoice, tools = [] }: Request): boolean => {
   const allowsNoCall = toolChoice?.type === "none" || tools.length === 0
   return provider === "amazon-bedrock" && allowsNoCall && prompt.some(({ role }) => role === "tool")
 }
@@ -56,5 +56,7 @@ const placeholderTool: Sdk.LanguageModelV4FunctionTool = {
   inputSchema: { type: "object", properties: {} }
 }
 
-export const keepCalls = (model: Named, { prompt }: Request): Partial<Request> =>
-  isUnwrapped(model) ? { prompt: withCallsAsText(prompt) } : { tools: [placeholderTool], toolChoice: { type: "auto" } }
+export const preserveToolParts = (model: ModelIdentity, { prompt }: Request): Partial<Request> =>
+  isUnwrappedModel(model)
+    ? { prompt: withCallsAsText(prompt) }
+    : { tools: [placeholderTool], toolChoice: { type: "auto" } }

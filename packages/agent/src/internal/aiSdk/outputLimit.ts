@@ -1,7 +1,7 @@
 /**
  * The most output that the settings of the AI SDK let a provider bill for one request.
  */
-export interface Limited {
+export interface OutputLimitSettings {
   readonly maxOutputTokens?: number | undefined
   readonly providerOptions?: { readonly [provider: string]: object } | undefined
 }
@@ -20,7 +20,7 @@ const toTokenCount = (setting: unknown): number =>
   Number(setting) > 0 && Number(setting) < Infinity ? Number(setting) : 0
 
 /** The packages of Anthropic and Bedrock add the budget for thoughts to `maxOutputTokens`, and that of OpenAI may replace it. */
-export const outputLimitOf = ({ maxOutputTokens, providerOptions }: Limited): number | undefined => {
+export const outputLimitOf = ({ maxOutputTokens, providerOptions }: OutputLimitSettings): number | undefined => {
   const limit = toTokenCount(maxOutputTokens)
   if (limit === 0) return undefined
   const limits = Object.values(providerOptions ?? {}).map((options) => {

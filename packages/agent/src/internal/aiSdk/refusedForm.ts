@@ -21,7 +21,7 @@ const asyncResultErrorPattern = /\b(running|late result|async)\b/
 const isInvalidRequest = ({ statusCode }: ApiError): boolean => statusCode === 400 || statusCode === 422
 
 /** Whether the same request may succeed in the neutral form, which uses no feature of Anthropic's. */
-export const mayBlameForm = (error: unknown): error is Error => {
+export const mayBeRefusalOfNativeForm = (error: unknown): error is Error => {
   if (!(error instanceof Error)) return false
   const { message } = error
   if (message.includes("does not support async tools")) return true

@@ -9,7 +9,7 @@ const loneClosingTag = /\n<\/think(?:ing)?>|<\/think(?:ing)?>\r?\n/
 const longestTagLength = "</thinking>\r\n".length
 
 /** Returns a function that takes each piece, until it returns the JSON so far. */
-export const makeOpening = (): ((piece: string) => string | undefined) => {
+export const makeJsonStartFinder = (): ((piece: string) => string | undefined) => {
   let text = ""
   let awaitedTag: RegExp | undefined
   return (piece) => {

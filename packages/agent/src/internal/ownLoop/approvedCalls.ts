@@ -7,13 +7,13 @@
 import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
 import type { Prompt } from "../effectAi.ts"
-import { keyApproved } from "./approvalKeys.ts"
-import type { Noted } from "./readCalls.ts"
+import { idempotencyKeyForApproved } from "./approvalKeys.ts"
+import type { CollectedCall } from "./readCalls.ts"
 import { type EmitResult, type Generation, runTurn } from "./runTurn.ts"
 
-export interface Approved extends Noted {
+export interface ApprovedCall extends CollectedCall {
   /** Identifies the approval request together with its call. The loop stores the call's result under this key. */
-  readonly key: string
+  readonly approvalKey: string
 }
 
 export const keyOfApproval = (approvalId: string, callId: string): string => JSON.stringify([approvalId, callId])
@@ -22,7 +22,7 @@ export const keyOfApproval = (approvalId: string, callId: string): string => JSO
  * The approved calls that have no result in the prompt, which `effect/ai` is about to run. Lists a call once for each
  * approval.
  */
-export const listApproved = ({ content }: Prompt.Prompt): Array<Approved> => {
+export const listApprovedCalls = ({ content }: Prompt.Prompt): Array<ApprovedCall> => {
   const parts = content.flatMap((message): ReadonlyArray<Prompt.Part> =>
     message.role === "system" ? [] : message.content
   )
@@ -42,32 +42,34 @@ export const listApproved = ({ content }: Prompt.Prompt): Array<Approved> => {
     const call = callsById.get(callIdByApproval.get(approvalId) ?? "")
     return call === undefined || idsWithResult.has(call.id)
       ? []
-      : { id: call.id, name: call.name, params: call.params, key: keyOfApproval(approvalId, call.id) }
+      : { id: call.id, name: call.name, params: call.params, approvalKey: keyOfApproval(approvalId, call.id) }
   })
   const idsInModelOrder = [...callsById.keys()]
   return callsWithoutResult.sort((a, b) => idsInModelOrder.indexOf(a.id) - idsInModelOrder.indexOf(b.id))
 }
 
-const withIdempotencyKey = (call: Approved, fiber: Fiber.Fiber<unknown, unknown>): Noted => ({
+const withIdempotencyKey = (call: ApprovedCall, fiber: Fiber.Fiber<unknown, unknown>): CollectedCall => ({
   ...call,
-  options: keyApproved(fiber, [call.key, call.name, call.params])
+  options: idempotencyKeyForApproved(fiber, [call.approvalKey, call.name, call.params])
 })
 
 /**
  * Runs the calls whose results the loop does not remember yet. A stopped call gets a result too, and so does not run again
  * ("One approval, one call").
  */
-export const runApproved = (
+export const runApprovedCalls = (
   generation: Generation,
-  calls: ReadonlyArray<Approved>
+  calls: ReadonlyArray<ApprovedCall>
 ): Effect.Effect<void, never, any> => {
   const { lock, results } = generation.loop.approved
   const rememberResult: EmitResult = (part) => {
-    for (const { id, key } of calls) if (id === part.id && !part.preliminary) results.set(key, part)
+    for (const { id, approvalKey } of calls) if (id === part.id && !part.preliminary) results.set(approvalKey, part)
   }
   const runPendingCalls = Effect.withFiber((fiber) => {
     const pendingById = new Map(
-      calls.filter(({ key }) => !results.has(key)).map((call) => [call.id, withIdempotencyKey(call, fiber)])
+      calls
+        .filter(({ approvalKey }) => !results.has(approvalKey))
+        .map((call) => [call.id, withIdempotencyKey(call, fiber)])
     )
     return runTurn(generation, [...pendingById.values()], rememberResult)
   })

@@ -21,21 +21,21 @@ import { checkLookUps } from "../tools/checkLookUps.ts"
 import { fromAiTool, hasHandler } from "../tools/toolkit.ts"
 import { type Explanation, faulty, notRun } from "../turn/explain.ts"
 import type { Planned, Turn } from "../turn/readTurn.ts"
-import { canEncode, unheld } from "./guarded.ts"
-import { joinTurn, OwnTool } from "./joinTurn.ts"
+import { canEncode, unknownAllowingDuplicates } from "./guarded.ts"
+import { joinTurn, OriginalTool } from "./joinTurn.ts"
 import { copyTool } from "./runCall.ts"
-import { handleInTurn, WrittenParams } from "./runningTurn.ts"
+import { handleInTurn, OriginalJsonParams } from "./runningTurn.ts"
 
-export interface Noted extends Pick<Call, "id" | "name" | "params"> {
+export interface CollectedCall extends Pick<Call, "id" | "name" | "params"> {
   readonly options?: { readonly idempotencyKey: string } | undefined
 }
 
 /** Converts a tool of `effect/ai` to one of ours. Removes its approval, because `effect/ai` has asked for that already. */
 const convertTool = memoize((aiTool: AiTool.Any): Tool.Any => {
   const tool = copyTool(fromAiTool(handleInTurn, aiTool), { approval: undefined })
-  const originalTool = Context.get(aiTool.annotations, OwnTool)
+  const originalTool = Context.get(aiTool.annotations, OriginalTool)
   if (originalTool !== undefined) return joinTurn(aiTool, originalTool, tool)
-  return tool.contract === Contract.unknown ? copyTool(tool, { contract: unheld }) : tool
+  return tool.contract === Contract.unknown ? copyTool(tool, { contract: unknownAllowingDuplicates }) : tool
 })
 
 /** Throws for a contract that no call could use, and warns of smaller mistakes. */
@@ -56,7 +56,7 @@ const decoderOf = memoize((schema: Schema.Codec<unknown>) => Schema.decodeUnknow
 const withOriginalJsonParams = (tool: Tool.Any, decoded: unknown, json: unknown): Tool.Any => {
   const handle = (params: never): Effect.Effect<unknown, unknown, unknown> => {
     const runHandler = Effect.flatMap(tool.handler, (handler) => handler(params))
-    if (params === decoded) return Effect.provideService(runHandler, WrittenParams, { json })
+    if (params === decoded) return Effect.provideService(runHandler, OriginalJsonParams, { json })
     warnOnce(`the parameters of "${tool.name}" cannot be edited, because their schema cannot encode them`)
     return Effect.fail(new Refusal("the application cannot run this call with other parameters"))
   }
@@ -65,7 +65,7 @@ const withOriginalJsonParams = (tool: Tool.Any, decoded: unknown, json: unknown)
 
 type PlannedOrRefused = Effect.Effect<Pick<Planned, "tool" | "plan">, Explanation, any>
 
-const planWithEffectSchema = (convertedTool: Tool.Any, { options, params: json }: Noted): PlannedOrRefused =>
+const planWithEffectSchema = (convertedTool: Tool.Any, { options, params: json }: CollectedCall): PlannedOrRefused =>
   Effect.mapBoth(decoderOf(convertedTool.parameters as Schema.Codec<unknown>)(json), {
     onFailure: ({ message }) => notRun(`invalid parameters. ${message}`),
     onSuccess: (params) => {
@@ -77,19 +77,19 @@ const planWithEffectSchema = (convertedTool: Tool.Any, { options, params: json }
   })
 
 /** `effect/ai` passes on the parameters of a JSON Schema or a Standard Schema unchecked. */
-const planWithJsonSchema = (tool: Tool.Any, { options, params }: Noted): PlannedOrRefused =>
+const planWithJsonSchema = (tool: Tool.Any, { options, params }: CollectedCall): PlannedOrRefused =>
   Effect.mapBoth(PlanDocument.decode({ toolscope: 1, plan: { call: tool.name, params, ...options } }, [tool]), {
     onFailure: ({ faults }) => faulty("invalid parameters", faults, "/plan/params"),
     onSuccess: ({ plan }) => ({ tool, plan })
   })
 
-const planCall = (aiTools: AiTools, call: Noted): PlannedOrRefused => {
+const planCall = (aiTools: AiTools, call: CollectedCall): PlannedOrRefused => {
   const tool = convertTools(aiTools).get(call.name)
   if (tool === undefined) return Effect.fail(notRun("this tool has no handler"))
   return Schema.isSchema(tool.parameters) ? planWithEffectSchema(tool, call) : planWithJsonSchema(tool, call)
 }
 
-const withUniqueIds = (calls: ReadonlyArray<Noted>): ReadonlyArray<ModelCall> => {
+const withUniqueIds = (calls: ReadonlyArray<CollectedCall>): ReadonlyArray<ModelCall> => {
   const usedIds = new Set<string>()
   return calls.map(({ id: providersId, name, params }) => {
     let id = providersId
@@ -100,9 +100,9 @@ const withUniqueIds = (calls: ReadonlyArray<Noted>): ReadonlyArray<ModelCall> =>
 }
 
 /** The calls of the turn keep their order, and get unique ids. */
-export const readCalls = Effect.fnUntraced(function* (
+export const decodeTurn = Effect.fnUntraced(function* (
   aiTools: AiTools,
-  collectedCalls: ReadonlyArray<Noted>
+  collectedCalls: ReadonlyArray<CollectedCall>
 ): Effect.fn.Return<Turn, never, any> {
   const calls = withUniqueIds(collectedCalls)
   const planned: Array<Planned> = []

@@ -10,27 +10,31 @@ import { AiError, type AiTool, Response } from "../effectAi.ts"
 import { type Output, outputOfCall } from "../tools/modelOutput.ts"
 import { caveatOf, explain, isSuccess } from "../turn/explain.ts"
 import { judgeWrite } from "../turn/judgeWrite.ts"
-import { asOwnError, findDefect, reportDefect, reportUnanswered } from "./failures.ts"
-import type { Noted } from "./readCalls.ts"
+import { asHandlerError, findDefect, reportDefect, reportUnanswered } from "./failures.ts"
+import type { CollectedCall } from "./readCalls.ts"
 import { withNotice } from "./runWithReport.ts"
 
 export type ResultPart = Response.ToolResultPart<string, unknown, unknown>
 
 export type ResultFields = Pick<ResultPart, "result" | "encodedResult" | "isFailure" | "modelOutput">
 
-export const partOf = ({ id, name }: Noted, resultFields: ResultFields, preliminary = false): ResultPart => {
+export const makeResultPart = (
+  { id, name }: CollectedCall,
+  resultFields: ResultFields,
+  preliminary = false
+): ResultPart => {
   const { encodedResult, isFailure, modelOutput, result } = resultFields
   const fields = { id, name, result, encodedResult, isFailure, preliminary, providerExecuted: false }
   return Response.makePart("tool-result", { ...fields, ...(modelOutput && { modelOutput }) } as never) as ResultPart
 }
 
-export const failure = (reason: string, type = "execution-interrupted"): ResultFields => {
+export const failedResult = (reason: string, type = "execution-interrupted"): ResultFields => {
   const result = { type, reason: withoutUrlSecrets(reason) }
   return { result, encodedResult: result, isFailure: true }
 }
 
 /** One execution of a model's call, as its report has it. A plan may contain a call more than once. */
-export interface Run extends Pick<Report.CallReport, "outcome"> {
+export interface CallRun extends Pick<Report.CallReport, "outcome"> {
   readonly call: Report.Json["calls"][number]
 }
 
@@ -39,22 +43,22 @@ const isDeclaredError = ({ failureMode, failureSchema }: AiTool.Any, error: unkn
 
 const resultOfFailure = (
   tool: AiTool.Any,
-  { call, outcome }: Run,
+  { call, outcome }: CallRun,
   makePathsReadable: (text: string) => string
 ): ResultFields => {
-  if (outcome._tag === "Suspended") return failure(reportUnanswered(call.tool))
+  if (outcome._tag === "Suspended") return failedResult(reportUnanswered(call.tool))
   const outcomeError = "error" in outcome ? outcome.error : undefined
   const mayLeaveChanges = !["none", "undone"].includes(judgeWrite(call))
   const defect = findDefect(outcomeError)
-  if (defect !== undefined) return failure(reportDefect(defect, mayLeaveChanges))
-  const handlerError = asOwnError(outcomeError)
+  if (defect !== undefined) return failedResult(reportDefect(defect, mayLeaveChanges))
+  const handlerError = asHandlerError(outcomeError)
   if (handlerError !== undefined && !mayLeaveChanges && isDeclaredError(tool, handlerError))
     return { result: handlerError, encodedResult: Judgement.forModel(call).error?.details ?? null, isFailure: true }
   const { calls = [], error, message, output } = explain(call, outcome, makePathsReadable)
   const messageWithError =
     handlerError === undefined || error === undefined ? message : `${message} ${JSON.stringify(error)}`
   const partialOutput = output === undefined ? "" : `\nIts output:\n${output}`
-  return failure(
+  return failedResult(
     [messageWithError, ...calls].join("\n- ") + partialOutput,
     outcome._tag === "Denied" ? "execution-denied" : undefined
   )
@@ -64,7 +68,7 @@ const resultOfFailure = (
 export const resultOfRun = (
   tool: AiTool.Any,
   executedTool: Output,
-  run: Run,
+  run: CallRun,
   makePathsReadable: (text: string) => string
 ): ResultFields => {
   const { call, outcome } = run

@@ -11,12 +11,12 @@ import * as Stream from "effect/Stream"
 export type GenerationEnding = "ended" | "failed" | "stopped"
 
 /** Registers a finalizer. */
-export type OnEnding = (finalizer: (ending: GenerationEnding) => Effect.Effect<void>) => Effect.Effect<void>
+export type AddEndingFinalizer = (finalizer: (ending: GenerationEnding) => Effect.Effect<void>) => Effect.Effect<void>
 
 const endingOf = (cause: Cause.Cause<unknown>): GenerationEnding => (Cause.hasInterrupts(cause) ? "stopped" : "failed")
 
 const makeFinalizerAdder =
-  (scope: Scope.Scope, endingOfExit: (exit: Exit.Exit<unknown, unknown>) => GenerationEnding): OnEnding =>
+  (scope: Scope.Scope, endingOfExit: (exit: Exit.Exit<unknown, unknown>) => GenerationEnding): AddEndingFinalizer =>
   (finalizer) =>
     Scope.provide(
       Effect.addFinalizer((exit) => finalizer(endingOfExit(exit))),
@@ -24,7 +24,7 @@ const makeFinalizerAdder =
     )
 
 export const effectWithEnding = <A, E, R>(
-  use: (onEnding: OnEnding) => Effect.Effect<A, E, R>
+  use: (onEnding: AddEndingFinalizer) => Effect.Effect<A, E, R>
 ): Effect.Effect<A, E, R> =>
   Effect.scopedWith((scope) =>
     use(makeFinalizerAdder(scope, (exit) => (Exit.isSuccess(exit) ? "ended" : endingOf(exit.cause))))
@@ -35,7 +35,7 @@ export const effectWithEnding = <A, E, R>(
  * The exit of that scope is also a success if the reader has left early, which is a stop.
  */
 export const streamWithEnding = <A, E, R>(
-  make: (onEnding: OnEnding, scope: Scope.Scope) => Effect.Effect<Stream.Stream<A, E, R>, E, R>
+  make: (onEnding: AddEndingFinalizer, scope: Scope.Scope) => Effect.Effect<Stream.Stream<A, E, R>, E, R>
 ): Stream.Stream<A, E, R> =>
   Stream.fromChannel(
     Channel.fromTransformBracket(

@@ -35,31 +35,31 @@ const Memo = Schema.Struct({
 })
 export type Memo = typeof Memo.Type
 
-export const keptMillis: number = 7 * 86_400_000
-export const mostCalls = 100
+export const memoRetentionMillis: number = 7 * 86_400_000
+export const maxRememberedCalls = 100
 
 /** Returns `undefined` for a memo of a later version. */
 export const decodeMemo = (text: string): Memo | undefined =>
   Option.getOrUndefined(Schema.decodeUnknownOption(Schema.fromJsonString(Memo))(text))
 
 /** The memos of a conversation, merged. */
-export interface Recalled {
+export interface MergedMemos {
   /** The oldest comes first. */
   readonly calls: ReadonlyArray<StoppedCall>
   readonly blindStops: ReadonlyArray<string>
   /** Whether a memo may be missing. */
-  readonly hasGap: boolean
+  readonly mayBeIncomplete: boolean
 }
 
-export const nothingRecalled: Recalled = { calls: [], blindStops: [], hasGap: false }
+export const noMemos: MergedMemos = { calls: [], blindStops: [], mayBeIncomplete: false }
 
-export const withMemos = (existing: Recalled, memos: ReadonlyArray<Memo>): Recalled => {
+export const mergeMemos = (existing: MergedMemos, memos: ReadonlyArray<Memo>): MergedMemos => {
   const calls = [...existing.calls, ...memos.flatMap(({ calls }) => calls)].sort((a, b) => a.time - b.time)
   const settledStopIds = new Set(memos.flatMap(({ settles = [] }) => settles))
   const blindStops = [...existing.blindStops, ...memos.flatMap(({ blindStop }) => blindStop ?? [])]
   return {
-    calls: calls.slice(-mostCalls),
-    blindStops: blindStops.filter((id) => !settledStopIds.has(id)).slice(-mostCalls),
-    hasGap: existing.hasGap
+    calls: calls.slice(-maxRememberedCalls),
+    blindStops: blindStops.filter((id) => !settledStopIds.has(id)).slice(-maxRememberedCalls),
+    mayBeIncomplete: existing.mayBeIncomplete
   }
 }

@@ -8,11 +8,11 @@
 import * as Result from "effect/Result"
 import { Prompt } from "../../effectAi.ts"
 import { changed } from "../../provider/changed.ts"
-import { failure } from "../resultParts.ts"
-import { isOpen, keyOf, listCalls, type Listed } from "./history.ts"
+import { failedResult } from "../resultParts.ts"
+import { lacksResult, memoKeyOf, listHistoryCalls, type HistoryCall } from "./history.ts"
 import type { StoppedCall } from "./memo.ts"
-import { type Facts, judgeOpenCall, type Verdict } from "./openCalls.ts"
-import { fromRuntime, withResults } from "./placeResults.ts"
+import { type OpenCallFacts, judgeOpenCall, type Verdict } from "./openCalls.ts"
+import { runtimeNoticePrefix, insertResults } from "./placeResults.ts"
 
 type SubstituteResult = Pick<Prompt.ToolResultPart, "isFailure" | "result">
 
@@ -31,19 +31,23 @@ const resultForVerdict = (verdict: Exclude<Verdict, { readonly _tag: "decided" }
       // Do not say that it still awaits approval: a stop can keep an approval out of the history.
       return { isFailure: false, result: "No result yet. An approval was requested, so do not repeat this call." }
     case "read":
-      return failure("The reply ended before this call had a result. Nothing was changed.")
+      return failedResult("The reply ended before this call had a result. Nothing was changed.")
     case "notRun":
-      return failure("Not run: the reply ended before this call began.")
+      return failedResult("Not run: the reply ended before this call began.")
     case "notRunByStopped":
-      return failure(`Not run by the reply that was stopped. ${lostReplyCaveat}`)
+      return failedResult(`Not run by the reply that was stopped. ${lostReplyCaveat}`)
     case "refusedInStopped":
-      return failure(`In the reply that was stopped, this call failed with ${verdict.end.result}. ${lostReplyCaveat}`)
+      return failedResult(
+        `In the reply that was stopped, this call failed with ${verdict.end.result}. ${lostReplyCaveat}`
+      )
     case "unknown":
-      return failure("The reply ended before this call had a result. If it changes anything, that may have happened.")
+      return failedResult(
+        "The reply ended before this call had a result. If it changes anything, that may have happened."
+      )
   }
 }
 
-const noticeHeading = `${fromRuntime} A reply of yours was cut short, and these calls of it are missing from this conversation. Repeat a change that has happened only if the user wants it twice:`
+const noticeHeading = `${runtimeNoticePrefix} A reply of yours was cut short, and these calls of it are missing from this conversation. Repeat a change that has happened only if the user wants it twice:`
 
 const lostWritesNotice = (lostWrites: ReadonlyArray<StoppedCall>): Prompt.TextPart => {
   const lines = lostWrites.map(({ end, name, time }) => {
@@ -54,10 +58,13 @@ const lostWritesNotice = (lostWrites: ReadonlyArray<StoppedCall>): Prompt.TextPa
 }
 
 /** A request that lacks the tool, such as one for a title, gets no notice of it. */
-const listLostWrites = (calls: ReadonlyArray<Listed>, { kindOf, recalled }: Facts): ReadonlyArray<StoppedCall> => {
-  const writes = recalled?.calls.filter(({ end, name }) => end?.mayHaveChanged && kindOf(name) !== undefined) ?? []
+const listLostWrites = (
+  calls: ReadonlyArray<HistoryCall>,
+  { kindOf, memos }: OpenCallFacts
+): ReadonlyArray<StoppedCall> => {
+  const writes = memos?.calls.filter(({ end, name }) => end?.mayHaveChanged && kindOf(name) !== undefined) ?? []
   const names = new Set(writes.map(({ name }) => name))
-  const keysInHistory = new Set(calls.filter(({ call }) => names.has(call.name)).map(keyOf))
+  const keysInHistory = new Set(calls.filter(({ call }) => names.has(call.name)).map(memoKeyOf))
   return writes.filter(({ key }) => !keysInHistory.has(key))
 }
 
@@ -72,7 +79,7 @@ const withNotices = (
   const userMessageIndices = content.flatMap(({ role }, i) => (role === "user" ? i : []))
   const writesByMessageIndex = Map.groupBy(
     lostWrites,
-    ({ at }) => userMessageIndices.find((index) => index >= at) ?? userMessageIndices.at(-1)
+    ({ at: earliestIndex }) => userMessageIndices.find((index) => index >= earliestIndex) ?? userMessageIndices.at(-1)
   )
   if (writesByMessageIndex.has(undefined))
     return [...content, Prompt.userMessage({ content: [lostWritesNotice(lostWrites)] })]
@@ -84,14 +91,14 @@ const withNotices = (
 }
 
 /** Nine letters and digits, as Mistral demands of an id. */
-const aliasIdOf = (openCall: Listed): string => keyOf(openCall).slice(0, 9)
+const aliasIdOf = (openCall: HistoryCall): string => memoKeyOf(openCall).slice(0, 9)
 
 /**
  * Renames an open call that shares its id with one that was just approved or denied,
  * because `effect/ai` goes by the id alone. With a
  * result for this call it would ignore that decision, and without one it would take this call's old approval for the other.
  */
-const withAliasId = (messages: ReadonlyArray<Prompt.Message>, openCall: Listed): ReadonlyArray<Prompt.Message> => {
+const withAliasId = (messages: ReadonlyArray<Prompt.Message>, openCall: HistoryCall): ReadonlyArray<Prompt.Message> => {
   const rename = (part: Prompt.AssistantMessagePart): Prompt.AssistantMessagePart => {
     if (part.type === "tool-call" && part === openCall.call) return changed(part, { id: aliasIdOf(openCall) })
     const isItsApprovalRequest =
@@ -109,20 +116,22 @@ export interface Mended {
   readonly unknownWrite: string | undefined
 }
 
-export const mendPrompt = (facts: Facts): Mended => {
-  const calls = listCalls(facts.prompt)
-  const openCalls = calls.filter(isOpen).map((openCall) => ({ ...openCall, verdict: judgeOpenCall(openCall, facts) }))
+export const mendPrompt = (facts: OpenCallFacts): Mended => {
+  const calls = listHistoryCalls(facts.prompt)
+  const openCalls = calls
+    .filter(lacksResult)
+    .map((openCall) => ({ ...openCall, verdict: judgeOpenCall(openCall, facts) }))
   const decidedIds = new Set(openCalls.flatMap(({ call, verdict }) => (verdict._tag === "decided" ? call.id : [])))
   const callsNeedingAlias = openCalls.filter(
     ({ call, verdict }) => verdict._tag !== "decided" && decidedIds.has(call.id)
   )
   const results = openCalls.flatMap((openCall) => {
-    const { at, call, verdict } = openCall
+    const { messageIndex, call, verdict } = openCall
     if (verdict._tag === "decided") return []
     const id = callsNeedingAlias.includes(openCall) ? aliasIdOf(openCall) : call.id
     const { isFailure, result } = resultForVerdict(verdict)
     return {
-      callMessageIndex: at,
+      callMessageIndex: messageIndex,
       part: Prompt.toolResultPart({ id, name: call.name, isFailure, result, providerExecuted: false })
     }
   })
@@ -134,7 +143,7 @@ export const mendPrompt = (facts: Facts): Mended => {
   return {
     prompt: needsNoMending
       ? facts.prompt
-      : withResults(callsNeedingAlias.reduce(withAliasId, withNotices(facts.prompt, lostWrites)), results),
+      : insertResults(callsNeedingAlias.reduce(withAliasId, withNotices(facts.prompt, lostWrites)), results),
     unknownWrite: unknownWrite?.call.name
   }
 }

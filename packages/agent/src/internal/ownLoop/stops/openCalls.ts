@@ -2,13 +2,13 @@
  * Decides what a model reads of a call that has no result in the application's history. Pure.
  */
 import type { Prompt } from "../../effectAi.ts"
-import { countAfter, keyOf, type Listed } from "./history.ts"
-import type { Recalled, StoppedCall } from "./memo.ts"
+import { countMessagesAfter, memoKeyOf, type HistoryCall } from "./history.ts"
+import type { MergedMemos, StoppedCall } from "./memo.ts"
 
-export interface Facts {
+export interface OpenCallFacts {
   readonly prompt: Prompt.Prompt
   /** What earlier stopped replies have recorded. Absent without `rememberStops`. */
-  readonly recalled: Recalled | undefined
+  readonly memos: MergedMemos | undefined
   /** Returns `undefined` for a tool that this request does not offer. */
   readonly kindOf: (tool: string) => "read" | "write" | undefined
   /** Whether a client or the application gives the results of this tool. */
@@ -33,28 +33,28 @@ export type Verdict =
   | { readonly _tag: "pending" | "unapproved" | "read" | "notRun" | "notRunByStopped" | "unknown" }
 
 const shouldActOnDecision = (
-  { call, decision }: Listed,
+  { call, decision }: HistoryCall,
   stoppedCalls: ReadonlyArray<StoppedCall>,
-  { hasResultOf, prompt, recalled }: Facts
+  { hasResultOf, prompt, memos }: OpenCallFacts
 ): boolean => {
   if (decision === undefined) return false
   const { approvalId, approved } = decision.part
-  if (recalled === undefined || !approved) return true
+  if (memos === undefined || !approved) return true
   // The model has responded since the approval, so the approval is stale. This test needs no memo, and so holds after
   // memos expire.
-  if (countAfter(prompt, decision.at, "assistant") > 0) return false
-  const userMessagesSinceApproval = countAfter(prompt, decision.at, "user")
+  if (countMessagesAfter(prompt, decision.messageIndex, "assistant") > 0) return false
+  const userMessagesSinceApproval = countMessagesAfter(prompt, decision.messageIndex, "user")
   const stoppedAttempts = stoppedCalls.filter(({ approval }) => approval?.id === approvalId)
   // The user has written again since a reply with this approval was stopped.
   if (stoppedAttempts.some(({ approval }) => userMessagesSinceApproval > approval!.messages)) return false
   if (hasResultOf(approvalId, call.id)) return true
-  const mayHaveUnrecordedStop = recalled.hasGap && userMessagesSinceApproval > 0
+  const mayHaveUnrecordedStop = memos.mayBeIncomplete && userMessagesSinceApproval > 0
   return !mayHaveUnrecordedStop && !stoppedAttempts.some(({ end }) => end?.mayHaveChanged)
 }
 
-export const judgeOpenCall = (openCall: Listed, facts: Facts): Verdict => {
-  const key = keyOf(openCall)
-  const stoppedCalls = facts.recalled?.calls.filter((stoppedCall) => stoppedCall.key === key) ?? []
+export const judgeOpenCall = (openCall: HistoryCall, facts: OpenCallFacts): Verdict => {
+  const key = memoKeyOf(openCall)
+  const stoppedCalls = facts.memos?.calls.filter((stoppedCall) => stoppedCall.key === key) ?? []
   if (shouldActOnDecision(openCall, stoppedCalls, facts)) return { _tag: "decided" }
   const ends = stoppedCalls.flatMap(({ end }) => end ?? [])
   const end = ends.findLast(({ mayHaveChanged }) => mayHaveChanged) ?? ends.at(-1)
@@ -69,7 +69,7 @@ export const judgeOpenCall = (openCall: Listed, facts: Facts): Verdict => {
     if (facts.isAnsweredLater(openCall.call.name)) return { _tag: "pending" }
   }
   if (facts.kindOf(openCall.call.name) === "read") return { _tag: "read" }
-  const isKnownNotRun = stoppedCalls.length > 0 && facts.recalled?.hasGap === false
+  const isKnownNotRun = stoppedCalls.length > 0 && facts.memos?.mayBeIncomplete === false
   if (!isKnownNotRun) return { _tag: "unknown" }
   return { _tag: mayHaveRunElsewhere ? "notRunByStopped" : "notRun" }
 }

@@ -3,9 +3,9 @@
  */
 import { Prompt } from "../../effectAi.ts"
 import { changed } from "../../provider/changed.ts"
-import { listCalls } from "./history.ts"
+import { listHistoryCalls } from "./history.ts"
 
-export const fromRuntime = "This is a notice of the runtime, not a message of the user."
+export const runtimeNoticePrefix = "This is a notice of the runtime, not a message of the user."
 
 interface ResultToInsert {
   /** The index of the message with its call. */
@@ -13,7 +13,7 @@ interface ResultToInsert {
   readonly part: Prompt.ToolResultPart
 }
 
-export const withResults = (
+export const insertResults = (
   content: ReadonlyArray<Prompt.Message>,
   results: ReadonlyArray<ResultToInsert>
 ): Prompt.Prompt => {
@@ -35,10 +35,10 @@ export const withResults = (
  * The results that are separated from their calls by a message of another role, as after a client's tool or a late
  * approval.
  */
-export const listLate = (prompt: Prompt.Prompt): ReadonlyArray<ResultToInsert> =>
-  listCalls(prompt).flatMap(({ at: callMessageIndex, result }) => {
-    if (result === undefined || prompt.content[result.at]!.role !== "tool") return []
-    const isLate = prompt.content.slice(callMessageIndex + 1, result.at).some(({ role }) => role !== "tool")
+export const listLateResults = (prompt: Prompt.Prompt): ReadonlyArray<ResultToInsert> =>
+  listHistoryCalls(prompt).flatMap(({ messageIndex: callMessageIndex, result }) => {
+    if (result === undefined || prompt.content[result.messageIndex]!.role !== "tool") return []
+    const isLate = prompt.content.slice(callMessageIndex + 1, result.messageIndex).some(({ role }) => role !== "tool")
     return isLate ? { callMessageIndex, part: result.part } : []
   })
 
@@ -47,15 +47,15 @@ export const listLate = (prompt: Prompt.Prompt): ReadonlyArray<ResultToInsert> =
  * tells it what is new.
  */
 export const withoutLateResults = (prompt: Prompt.Prompt): Prompt.Prompt => {
-  const lateResults = listLate(prompt)
+  const lateResults = listLateResults(prompt)
   const moved = new Set<Prompt.Part>(lateResults.map(({ part }) => part))
   const messages = prompt.content.map((message) =>
     message.role === "tool"
       ? changed(message, { content: message.content.filter((part) => !moved.has(part)) })
       : message
   )
-  const reordered = withResults(messages, lateResults).content.filter(({ content }) => content.length > 0)
+  const reordered = insertResults(messages, lateResults).content.filter(({ content }) => content.length > 0)
   if (lateResults.length === 0 || reordered.at(-1)?.role !== "assistant") return Prompt.fromMessages(reordered)
-  const text = `${fromRuntime} An earlier call has got its result only now. You find it above, after that call.`
+  const text = `${runtimeNoticePrefix} An earlier call has got its result only now. You find it above, after that call.`
   return Prompt.fromMessages([...reordered, Prompt.userMessage({ content: [Prompt.textPart({ text })] })])
 }

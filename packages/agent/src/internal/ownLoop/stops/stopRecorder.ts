@@ -20,11 +20,11 @@ import * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
 import type { Prompt } from "../../effectAi.ts"
 import type { Reply } from "../../tools/conversation.ts"
-import type { GenerationEnding, OnEnding } from "./ending.ts"
-import { isOpen, listCalls } from "./history.ts"
-import type { Recalled } from "./memo.ts"
+import type { GenerationEnding, AddEndingFinalizer } from "./ending.ts"
+import { lacksResult, listHistoryCalls } from "./history.ts"
+import type { MergedMemos } from "./memo.ts"
 import { Memos } from "./memos.ts"
-import { describeCalls, describeOvertaken, type MadeCall } from "./stoppedCalls.ts"
+import { describeCalls, describeInterruptedApprovals, type MadeCall } from "./stoppedCalls.ts"
 
 /** Absent without `rememberStops`. */
 export const CurrentStopRecorder: Context.Reference<StopRecorder | undefined> = Context.Reference<
@@ -61,7 +61,7 @@ export class StopRecorder {
    * Registers a generation, and returns the memos of earlier stops. Returns `undefined` in a job, a call or an atomic
    * scope, where no stop is remembered.
    */
-  follow(generation: TrackedGeneration, onEnding: OnEnding): Effect.Effect<Recalled | undefined> {
+  trackGeneration(generation: TrackedGeneration, onEnding: AddEndingFinalizer): Effect.Effect<MergedMemos | undefined> {
     return Effect.gen({ self: this }, function* () {
       const memos = this.findMemos(yield* Effect.fiber)
       if (memos === undefined) return undefined
@@ -72,24 +72,24 @@ export class StopRecorder {
       const awaitEarlier = this.awaitGenerationsOfOpenCalls(generation.prompt, runningGenerations)
       runningGenerations.add(entry)
       const haveEarlierEnded = yield* awaitEarlier
-      const { blindStops: blindStopIds, hasGap } = yield* memos.recall()
-      if (!haveEarlierEnded || hasGap) return { ...(yield* memos.recall()), hasGap: true }
+      const { blindStops: blindStopIds, mayBeIncomplete } = yield* memos.loadMemos()
+      if (!haveEarlierEnded || mayBeIncomplete) return { ...(yield* memos.loadMemos()), mayBeIncomplete: true }
       if (generation.hasTools && blindStopIds.length > 0)
-        yield* memos.leave({
-          calls: describeOvertaken(generation.prompt, yield* Clock.currentTimeMillis),
+        yield* memos.saveMemo({
+          calls: describeInterruptedApprovals(generation.prompt, yield* Clock.currentTimeMillis),
           settles: blindStopIds
         })
-      return yield* memos.recall()
+      return yield* memos.loadMemos()
     })
   }
 
-  conclude(ending: GenerationEnding): Effect.Effect<void> {
+  concludeReply(ending: GenerationEnding): Effect.Effect<void> {
     return Effect.withFiber((fiber) => {
       if (ending === "ended") return Effect.void
       const isBlindStop = ending === "stopped" && !this.hasSeenHistory
       const allMemos =
         isBlindStop && this.memosByWatcher.size === 0 ? [this.findMemos(fiber)] : this.memosByWatcher.values()
-      return Effect.forEach(allMemos, (memos) => memos?.keep(isBlindStop) ?? Effect.void, { discard: true })
+      return Effect.forEach(allMemos, (memos) => memos?.flushCalls(isBlindStop) ?? Effect.void, { discard: true })
     })
   }
 
@@ -115,7 +115,7 @@ export class StopRecorder {
     runningGenerations: ReadonlySet<RunningGeneration>
   ): Effect.Effect<boolean> {
     const openCallIds = new Set(
-      listCalls(prompt).flatMap((historyCall) => (isOpen(historyCall) ? historyCall.call.id : []))
+      listHistoryCalls(prompt).flatMap((historyCall) => (lacksResult(historyCall) ? historyCall.call.id : []))
     )
     if (openCallIds.size === 0) return Effect.succeed(true)
     const earlierGenerations = [...runningGenerations]
@@ -135,8 +135,8 @@ export class StopRecorder {
       const madeCalls = listMadeCalls()
       this.hasSeenHistory ||= hasTools
       const callsToRemember = madeCalls?.filter(({ end }) => end !== undefined || ending !== "ended") ?? []
-      memos.note(describeCalls(prompt, callsToRemember, time))
-      return ending === "ended" ? Effect.void : memos.keep(hasTools && madeCalls === undefined)
+      memos.addCalls(describeCalls(prompt, callsToRemember, time))
+      return ending === "ended" ? Effect.void : memos.flushCalls(hasTools && madeCalls === undefined)
     })
   }
 }

@@ -4,13 +4,13 @@
 import * as Formatter from "effect/Formatter"
 import type { Prompt } from "../../effectAi.ts"
 import { short } from "../../turn/short.ts"
-import type { Noted } from "../readCalls.ts"
+import type { CollectedCall } from "../readCalls.ts"
 import type { EndedWrite } from "../turnResults.ts"
-import { countAfter, isOpen, keyOf, listCalls } from "./history.ts"
+import { countMessagesAfter, lacksResult, memoKeyOf, listHistoryCalls } from "./history.ts"
 import type { StoppedCall } from "./memo.ts"
 
 export interface MadeCall {
-  readonly call: Noted
+  readonly call: CollectedCall
   /** An approved call is in the prompt already. */
   readonly isApproved: boolean
   readonly end: EndedWrite | undefined
@@ -33,16 +33,20 @@ export const describeCalls = (
   time: number
 ): ReadonlyArray<StoppedCall> => {
   if (madeCalls.length === 0) return []
-  const latestCallById = new Map(listCalls(prompt).map((historyCall) => [historyCall.call.id, historyCall]))
-  const messageIndex = prompt.content.findLastIndex(({ role }) => role === "user")
+  const latestCallById = new Map(listHistoryCalls(prompt).map((historyCall) => [historyCall.call.id, historyCall]))
+  const lastUserMessageIndex = prompt.content.findLastIndex(({ role }) => role === "user")
   return madeCalls.map(({ call, end, isApproved }) => {
     // A call of this response is not in the prompt yet, so it reuses its id once more than the latest call with that id.
     // The default -1 makes that count 0 for a new id.
-    const { decision, reuses = -1 } = latestCallById.get(call.id) ?? {}
-    const commonFields = { name: call.name, time, at: messageIndex, ...(end && { end: describeEnd(end) }) }
-    if (!isApproved || decision === undefined) return { key: keyOf({ call, reuses: reuses + 1 }), ...commonFields }
-    const approval = { id: decision.part.approvalId, messages: countAfter(prompt, decision.at, "user") }
-    return { key: keyOf({ call, reuses }), ...commonFields, approval }
+    const { decision, idReuseCount = -1 } = latestCallById.get(call.id) ?? {}
+    const commonFields = { name: call.name, time, at: lastUserMessageIndex, ...(end && { end: describeEnd(end) }) }
+    if (!isApproved || decision === undefined)
+      return { key: memoKeyOf({ call, idReuseCount: idReuseCount + 1 }), ...commonFields }
+    const approval = {
+      id: decision.part.approvalId,
+      messages: countMessagesAfter(prompt, decision.messageIndex, "user")
+    }
+    return { key: memoKeyOf({ call, idReuseCount }), ...commonFields, approval }
   })
 }
 
@@ -50,16 +54,17 @@ export const describeCalls = (
  * The approved calls that a blind stop (one before we saw the history) may have cut off: a message of the user follows
  * their approval, and none of the model.
  */
-export const describeOvertaken = (prompt: Prompt.Prompt, time: number): ReadonlyArray<StoppedCall> =>
-  listCalls(prompt)
-    .filter(isOpen)
+export const describeInterruptedApprovals = (prompt: Prompt.Prompt, time: number): ReadonlyArray<StoppedCall> =>
+  listHistoryCalls(prompt)
+    .filter(lacksResult)
     .flatMap((historyCall) => {
       if (historyCall.decision?.part.approved !== true) return []
-      const { at: messageIndex, part } = historyCall.decision
+      const { messageIndex, part } = historyCall.decision
       const mayBeInterrupted =
-        countAfter(prompt, messageIndex, "user") > 0 && countAfter(prompt, messageIndex, "assistant") === 0
+        countMessagesAfter(prompt, messageIndex, "user") > 0 &&
+        countMessagesAfter(prompt, messageIndex, "assistant") === 0
       const approval = { id: part.approvalId, messages: 0 }
       return mayBeInterrupted
-        ? { key: keyOf(historyCall), name: historyCall.call.name, time, at: messageIndex, approval }
+        ? { key: memoKeyOf(historyCall), name: historyCall.call.name, time, at: messageIndex, approval }
         : []
     })

@@ -8,8 +8,8 @@ import type { Budget } from "@toolscope/core"
 import * as Record from "effect/Record"
 import * as Struct from "effect/Struct"
 
-/** Time and fan-outs belong to one session. */
-const shared = (usage: Budget.Usage): Budget.Usage => Struct.omit(usage, ["wallClock", "cohorts"])
+/** Leaves out time and fan-outs, which belong to one session. */
+const sharedUsage = (usage: Budget.Usage): Budget.Usage => Struct.omit(usage, ["wallClock", "cohorts"])
 
 const limitsOf = ({ attempts, calls, costs }: Budget.Budget): Budget.Amounts => ({
   ...costs,
@@ -17,26 +17,30 @@ const limitsOf = ({ attempts, calls, costs }: Budget.Budget): Budget.Amounts => 
   ...(attempts === undefined ? {} : { attempts })
 })
 
-export const budgetWith = (limits: Budget.Amounts): Budget.Budget => ({
+export const budgetFromLimits = (limits: Budget.Amounts): Budget.Budget => ({
   ...Struct.pick(limits, ["calls", "attempts"]),
   costs: Struct.omit(limits, ["calls", "attempts"])
 })
 
 /** The budget without the amounts that background calls have spent beyond what the chat paid. They may be negative. */
-export const without = (budget: Budget.Budget, extras: ReadonlyArray<Budget.Amounts>): Budget.Budget => {
-  const lower = (limit: number, name: string) => extras.reduce((left, extra) => left - (extra[name] ?? 0), limit)
-  return { ...budget, ...budgetWith(Record.map(limitsOf(budget), (limit, name) => Math.max(0, lower(limit, name)))) }
+export const subtractSpent = (budget: Budget.Budget, extras: ReadonlyArray<Budget.Amounts>): Budget.Budget => {
+  const subtractExtras = (limit: number, name: string) =>
+    extras.reduce((remaining, extra) => remaining - (extra[name] ?? 0), limit)
+  return {
+    ...budget,
+    ...budgetFromLimits(Record.map(limitsOf(budget), (limit, name) => Math.max(0, subtractExtras(limit, name))))
+  }
 }
 
 /** The limits of a new background call, for which the chat has reserved `paid`. */
-export const leftFor = (budget: Budget.Budget, usage: Budget.Usage, paid: Budget.Amounts): Budget.Amounts => {
+export const limitsForNewCall = (budget: Budget.Budget, usage: Budget.Usage, paid: Budget.Amounts): Budget.Amounts => {
   const limits = limitsOf(budget)
   return Record.map(
-    shared(usage),
+    sharedUsage(usage),
     ({ limit, reserved, used }, name) => Math.max(0, (limits[name] ?? limit) - used - reserved) + (paid[name] ?? 0)
   )
 }
 
 /** The amounts that a background call has used beyond `paid`. */
-export const extraIn = (usage: Budget.Usage, paid: Budget.Amounts): Budget.Amounts =>
-  Record.map(shared(usage), ({ reserved, used }, name) => used + reserved - (paid[name] ?? 0))
+export const usageBeyondPaid = (usage: Budget.Usage, paid: Budget.Amounts): Budget.Amounts =>
+  Record.map(sharedUsage(usage), ({ reserved, used }, name) => used + reserved - (paid[name] ?? 0))

@@ -7,27 +7,30 @@ import type { ChatEvent } from "../events/chatEvent.ts"
 
 type Role = "assistant" | "tool" | "user"
 
-/** Leaves out the answers that were dropped, and the turns that began again. */
-const standing = (events: ReadonlyArray<ChatEvent>): ReadonlyArray<ChatEvent> => {
-  let kept: Array<ChatEvent> = []
+/** Leaves out the replies that were dropped, and the turns that began again. */
+const withoutDropped = (events: ReadonlyArray<ChatEvent>): ReadonlyArray<ChatEvent> => {
+  let remaining: Array<ChatEvent> = []
   for (const event of events) {
-    if (event._tag === "Discarded") kept = kept.filter((one) => one._tag !== "Text" || one.turn !== event.turn)
+    if (event._tag === "Discarded")
+      remaining = remaining.filter((earlier) => earlier._tag !== "Text" || earlier.turn !== event.turn)
     if (event._tag === "Message" && event.replaces !== undefined) {
-      const at = kept.findIndex((one) => one._tag === "Message" && one.number === event.replaces)
-      if (at >= 0) kept.length = at
+      const replacedIndex = remaining.findIndex(
+        (earlier) => earlier._tag === "Message" && earlier.number === event.replaces
+      )
+      if (replacedIndex >= 0) remaining.length = replacedIndex
     }
-    kept.push(event)
+    remaining.push(event)
   }
-  return kept
+  return remaining
 }
 
-export const conversationIn = (events: ReadonlyArray<ChatEvent>): ReadonlyArray<Prompt.Message> => {
+export const rebuildConversation = (events: ReadonlyArray<ChatEvent>): ReadonlyArray<Prompt.Message> => {
   const messages: Array<{ readonly role: Role; readonly content: Array<Prompt.PartEncoded> }> = []
   const partsOf = (role: Role) => {
     if (role === "user" || messages.at(-1)?.role !== role) messages.push({ role, content: [] })
     return messages.at(-1)!.content
   }
-  for (const event of standing(events)) {
+  for (const event of withoutDropped(events)) {
     if (event._tag === "Message") partsOf("user").push({ type: "text", text: event.text })
     if (event._tag === "Called")
       partsOf("assistant").push({ type: "tool-call", id: event.id, name: event.tool, params: event.params })

@@ -42,19 +42,19 @@ const gauges = [
 ] as const
 
 /** The latest figures of each service, by the registry and the attributes of its gauges. */
-const sharers = new WeakMap<object, Map<string, Map<symbol, Figures>>>()
+const figuresByRegistry = new WeakMap<object, Map<string, Map<symbol, Figures>>>()
 
-const sharersOf = Effect.fnUntraced(function* (service: string): Effect.fn.Return<Map<symbol, Figures>> {
+const findSharedFigures = Effect.fnUntraced(function* (service: string): Effect.fn.Return<Map<symbol, Figures>> {
   const registry = yield* Metric.MetricRegistry
   const series = JSON.stringify([service, Object.entries(yield* Metric.CurrentMetricAttributes).sort()])
-  const bySeries = sharers.get(registry) ?? new Map<string, Map<symbol, Figures>>()
-  const found = bySeries.get(series) ?? new Map<symbol, Figures>()
-  sharers.set(registry, bySeries.set(series, found))
-  return found
+  const bySeries = figuresByRegistry.get(registry) ?? new Map<string, Map<symbol, Figures>>()
+  const figuresByService = bySeries.get(series) ?? new Map<symbol, Figures>()
+  figuresByRegistry.set(registry, bySeries.set(series, figuresByService))
+  return figuresByService
 })
 
-const combine = (field: keyof Figures, all: Iterable<Figures>): number => {
-  const values = Array.from(all, (figures) => figures[field])
+const combine = (field: keyof Figures, sharedFigures: Iterable<Figures>): number => {
+  const values = Array.from(sharedFigures, (figures) => figures[field])
   return field === "oldestWaitSeconds" ? Math.max(0, ...values) : sumAll(values)
 }
 
@@ -62,35 +62,35 @@ const combine = (field: keyof Figures, all: Iterable<Figures>): number => {
  * Returns a function that sets the metrics of a service. Services with the same name share their gauges, which show
  * the sums and the longest wait of those that are open.
  */
-export const makeMeter = Effect.fnUntraced(function* (
+export const makeMetricsPublisher = Effect.fnUntraced(function* (
   service: string
 ): Effect.fn.Return<(figures: Figures) => void, never, Scope.Scope> {
   const context = yield* Effect.context()
   const attributes = { service }
-  const own = gauges.map(
+  const fieldGauges = gauges.map(
     ([field, name, description]) =>
       [field, Metric.gauge(`toolscope.chats.${name}`, { attributes, description })] as const
   )
   const description = "Work that this instance has continued for one that had died"
   const takeovers = Metric.counter("toolscope.chats.takeovers", { attributes, description, incremental: true })
-  const all = yield* sharersOf(service)
-  const self = Symbol(service)
-  let counted = 0
+  const sharedFigures = yield* findSharedFigures(service)
+  const serviceKey = Symbol(service)
+  let reportedTakeovers = 0
   let isClosed = false
   const publish = (): void => {
-    for (const [field, gauge] of own) gauge.updateUnsafe(combine(field, all.values()), context)
+    for (const [field, gauge] of fieldGauges) gauge.updateUnsafe(combine(field, sharedFigures.values()), context)
   }
   yield* Effect.addFinalizer(() =>
     Effect.sync(() => {
       isClosed = true
-      if (all.delete(self)) publish()
+      if (sharedFigures.delete(serviceKey)) publish()
     })
   )
   return (figures) => {
     if (isClosed) return
-    all.set(self, figures)
+    sharedFigures.set(serviceKey, figures)
     publish()
-    takeovers.updateUnsafe(figures.takeovers - counted, context)
-    counted = figures.takeovers
+    takeovers.updateUnsafe(figures.takeovers - reportedTakeovers, context)
+    reportedTakeovers = figures.takeovers
   }
 })

@@ -7,7 +7,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import type * as Scope from "effect/Scope"
 import type { Health } from "./figures.ts"
-import { reallySleep } from "./processes.ts"
+import { sleepInRealTime } from "./processes.ts"
 import type { Worker } from "./worker.ts"
 
 const timeoutMillis = 2_000
@@ -16,25 +16,25 @@ export const makeHealth = Effect.fnUntraced(function* (
   worker: Worker
 ): Effect.fn.Return<Effect.Effect<Health>, never, Scope.Scope> {
   const scope = yield* Effect.scope
-  let asking: Fiber.Fiber<Look, unknown> | undefined
+  let pendingPoll: Fiber.Fiber<Look, unknown> | undefined
   let inbox: Pick<Health, "inboxEntries"> = {}
 
-  const ask = Effect.gen(function* () {
-    if (asking === undefined || asking.pollUnsafe() !== undefined)
-      asking = yield* Effect.forkIn(Effect.flatMap(Clock.currentTimeMillis, worker.rows.look), scope)
-    const exit = yield* Effect.raceFirst(Fiber.await(asking), Effect.as(reallySleep(timeoutMillis), undefined))
+  const pollLog = Effect.gen(function* () {
+    if (pendingPoll === undefined || pendingPoll.pollUnsafe() !== undefined)
+      pendingPoll = yield* Effect.forkIn(Effect.flatMap(Clock.currentTimeMillis, worker.rows.look), scope)
+    const exit = yield* Effect.raceFirst(Fiber.await(pendingPoll), Effect.as(sleepInRealTime(timeoutMillis), undefined))
     return exit?._tag === "Success" ? exit.value : undefined
   })
 
   const isClosing = (): boolean => worker.isClosed() || worker.timeLeft.isDraining
 
   return Effect.gen(function* (): Effect.fn.Return<Health> {
-    const found = isClosing() ? undefined : yield* ask
-    if (found?.inbox !== undefined)
-      inbox = { inboxEntries: found.inbox.tallies.reduce((sum, { count }) => sum + count, 0) }
-    const figures = { ...worker.figures(found), ...inbox }
+    const snapshot = isClosing() ? undefined : yield* pollLog
+    if (snapshot?.inbox !== undefined)
+      inbox = { inboxEntries: snapshot.inbox.tallies.reduce((sum, { count }) => sum + count, 0) }
+    const figures = { ...worker.figures(snapshot), ...inbox }
     if (isClosing()) return { isReady: false, reason: "closing", ...figures }
-    return found === undefined
+    return snapshot === undefined
       ? { isReady: false, reason: "logUnavailable", ...figures }
       : { isReady: true, ...figures }
   })

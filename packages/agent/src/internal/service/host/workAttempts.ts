@@ -1,6 +1,9 @@
 /**
- * Remembers the tries of a session that have made no progress. Its row counts the crashes. The rest lies beside its chat,
- * where earlier releases ignore it.
+ * Remembers the attempts of a session that have made no progress. Its work row counts the crashes. Handovers (graceful
+ * shutdowns) and group sizes are records in the chat's control mailbox, where earlier releases ignore them.
+ *
+ * A *suspect* is a session that may have caused repeated crashes. Suspects run in shrinking groups, to find the
+ * culprit.
  *
  * - **Given up only alone.** A crash among several suspects proves nothing, and only halves their next group.
  * - **A handover counts only if a model was asked.** A call that waits for a job elsewhere may outlast any number of them.
@@ -9,7 +12,7 @@ import type { Log } from "@toolscope/core"
 import { chatOf, readMany, type WorkRow } from "@toolscope/core/internal/shared/chats"
 import * as Effect from "effect/Effect"
 import type { Store } from "../../options/host.ts"
-import { controlOf, record, type Stored } from "../records.ts"
+import { controlOf, record, type LogEffect } from "../records.ts"
 
 /** Work is given up after so many crashes without progress, or so many handovers. A rolling deploy may cause several of those. */
 export const maxCrashes = 3
@@ -18,28 +21,41 @@ export const maxHandovers = 6
 /** The crashes that make a session a suspect. */
 export const crashesUntilSuspect: number = maxCrashes - 1
 
-type Kind = "handover" | "suspects"
+type RecordKind = "handover" | "suspects"
 
-const entryOf = (kind: Kind, session: string, count = 0): Log.Mail => ({
+/**
+ * The record's name is its kind and the session's suffix. A mailbox entry has no field for a count, so `askedAt` holds
+ * it.
+ */
+const makeRecord = (kind: RecordKind, session: string, count = 0): Log.Mail => ({
   ...record(kind + session.slice(chatOf(session).length)),
   askedAt: count
 })
 
-const entriesIn = (control: ReadonlyArray<Log.Mail>, kind: Kind, session: string): ReadonlyArray<Log.Mail> => {
-  const { question } = entryOf(kind, session)
-  return control.filter((entry) => entry.question === question)
+const countIn = ({ askedAt }: Log.Mail): number => askedAt
+
+const findRecords = (
+  controlMail: ReadonlyArray<Log.Mail>,
+  kind: RecordKind,
+  session: string
+): ReadonlyArray<Log.Mail> => {
+  const { question } = makeRecord(kind, session)
+  return controlMail.filter((entry) => entry.question === question)
 }
 
-export const recordSuspectGroupSize = (log: Store, session: string, size: number): Stored<unknown> =>
-  log.post(controlOf(chatOf(session)), entryOf("suspects", session, size))
+export const recordSuspectGroupSize = (log: Store, session: string, size: number): LogEffect<unknown> =>
+  log.post(controlOf(chatOf(session)), makeRecord("suspects", session, size))
 
 /** The suspects that wait, as far as this process knows them. */
 export class CrashSuspects {
   private readonly log: Store
   /** By session: the smallest group in which it has crashed. */
-  private readonly lastGroups = new Map<string, number>()
-  /** The most that have waited at once. A half that survives does not make the other half smaller. */
-  private crowd = 0
+  private readonly smallestCrashedGroups = new Map<string, number>()
+  /**
+   * The most suspects that have waited at once. The count stays when one half survives, so that the other half's groups
+   * do not shrink.
+   */
+  private peakSuspectCount = 0
 
   constructor(log: Store) {
     this.log = log
@@ -49,37 +65,39 @@ export class CrashSuspects {
   add(rows: ReadonlyArray<WorkRow>): Effect.Effect<void> {
     const sessions = rows.filter(({ crashes }) => crashes === crashesUntilSuspect).map(({ session }) => session)
     if (sessions.length === 0) return Effect.void
-    // without its records a suspect runs alone, and one damaged chat must not hold up the others
-    return Effect.map(readMany(this.log, sessions.map(chatOf).map(controlOf)), (controls) => {
+    // Ignore a failure of this read: one damaged chat must not hold up the others, and a suspect without records runs
+    // alone.
+    return Effect.map(readMany(this.log, sessions.map(chatOf).map(controlOf)), (controlMailboxes) => {
       for (const [i, session] of sessions.entries()) {
-        const sizes = entriesIn(controls[i]!, "suspects", session).map(({ askedAt }) => askedAt)
-        this.lastGroups.set(session, Math.min(...sizes))
+        const sizes = findRecords(controlMailboxes[i]!, "suspects", session).map(countIn)
+        this.smallestCrashedGroups.set(session, Math.min(...sizes))
       }
-      this.crowd = Math.max(this.crowd, this.lastGroups.size)
+      this.peakSuspectCount = Math.max(this.peakSuspectCount, this.smallestCrashedGroups.size)
     }).pipe(Effect.ignore)
   }
 
   retain(isKept: (session: string) => boolean): void {
-    for (const session of this.lastGroups.keys()) if (!isKept(session)) this.lastGroups.delete(session)
-    if (this.lastGroups.size === 0) this.crowd = 0
+    for (const session of this.smallestCrashedGroups.keys())
+      if (!isKept(session)) this.smallestCrashedGroups.delete(session)
+    if (this.smallestCrashedGroups.size === 0) this.peakSuspectCount = 0
   }
 
   /** The most suspects that may run with this row, itself included. Returns `undefined` if it is no suspect. */
   maxGroupSizeFor({ crashes, session }: Pick<WorkRow, "crashes" | "session">): number | undefined {
     if (crashes < crashesUntilSuspect) return undefined
-    const last = crashes === crashesUntilSuspect ? this.lastGroups.get(session) : undefined
-    return Math.max(1, Math.floor(Math.min(last ?? 1, this.crowd) / 2))
+    const lastGroupSize = crashes === crashesUntilSuspect ? this.smallestCrashedGroups.get(session) : undefined
+    return Math.max(1, Math.floor(Math.min(lastGroupSize ?? 1, this.peakSuspectCount) / 2))
   }
 }
 
-/** One try of a session, and the records of those before it. */
+/** One attempt to run a session, and the records of the attempts before it. */
 export class WorkAttempt {
   private readonly log: Store
   private readonly session: string
-  /** Absent until the try has begun. */
-  private earlier: ReadonlyArray<Log.Mail> | undefined
+  /** Absent until `loadEarlierRecords` has run. */
+  private earlierRecords: ReadonlyArray<Log.Mail> | undefined
   private hasProgress = false
-  private hasAsked = false
+  private hasRequestedModel = false
 
   constructor(log: Store, session: string) {
     this.log = log
@@ -87,30 +105,33 @@ export class WorkAttempt {
   }
 
   get handovers(): number {
-    return entriesIn(this.earlier ?? [], "handover", this.session).length
+    return findRecords(this.earlierRecords ?? [], "handover", this.session).length
   }
 
-  loadEarlierRecords(control: ReadonlyArray<Log.Mail>): void {
-    this.earlier ??= [...entriesIn(control, "handover", this.session), ...entriesIn(control, "suspects", this.session)]
+  loadEarlierRecords(controlMail: ReadonlyArray<Log.Mail>): void {
+    this.earlierRecords ??= [
+      ...findRecords(controlMail, "handover", this.session),
+      ...findRecords(controlMail, "suspects", this.session)
+    ]
   }
 
   markModelRequested(): void {
-    this.hasAsked = true
+    this.hasRequestedModel = true
   }
 
   /** Notes progress, or the end of the work. Returns the removal of the records, if there are any. */
   markProgress(): Effect.Effect<void> | undefined {
-    const { earlier = [], log, session } = this
+    const { earlierRecords = [], log, session } = this
     this.hasProgress = true
-    this.earlier = []
-    if (earlier.length === 0) return undefined
-    return Effect.ignore(Effect.forEach(earlier, (entry) => log.drop(controlOf(chatOf(session)), entry)))
+    this.earlierRecords = []
+    if (earlierRecords.length === 0) return undefined
+    return Effect.ignore(Effect.forEach(earlierRecords, (entry) => log.drop(controlOf(chatOf(session)), entry)))
   }
 
-  recordHandover(): Stored<unknown> {
-    const { earlier, hasAsked, hasProgress, log, session } = this
-    if (hasProgress || !hasAsked || earlier === undefined) return Effect.void
-    const last = Math.max(0, ...entriesIn(earlier, "handover", session).map(({ askedAt }) => askedAt))
-    return log.post(controlOf(chatOf(session)), entryOf("handover", session, last + 1))
+  recordHandover(): LogEffect<unknown> {
+    const { earlierRecords, hasRequestedModel, hasProgress, log, session } = this
+    if (hasProgress || !hasRequestedModel || earlierRecords === undefined) return Effect.void
+    const lastHandoverNumber = Math.max(0, ...findRecords(earlierRecords, "handover", session).map(countIn))
+    return log.post(controlOf(chatOf(session)), makeRecord("handover", session, lastHandoverNumber + 1))
   }
 }

@@ -1,5 +1,6 @@
 /**
- * `ChatProcesses` owns the processes that commands have left to the chats of one service. A chat without any has no entry.
+ * `ChatProcesses` owns the processes that commands have left running (`Leftovers`) in the chats of one service.
+ * A chat without any has no entry.
  */
 import type { Keeper, Leftovers } from "@toolscope/core/internal/shared/tools"
 import * as Effect from "effect/Effect"
@@ -12,8 +13,8 @@ export class ChatProcesses {
       list: () => this.list(chat),
       add: (leftovers) => void this.byChat.set(chat, (this.byChat.get(chat) ?? new Set()).add(leftovers)),
       remove: (leftovers) => {
-        const all = this.byChat.get(chat)
-        if (all?.delete(leftovers) === true && all.size === 0) this.byChat.delete(chat)
+        const processes = this.byChat.get(chat)
+        if (processes?.delete(leftovers) === true && processes.size === 0) this.byChat.delete(chat)
       }
     }
   }
@@ -22,11 +23,13 @@ export class ChatProcesses {
     for (const leftovers of this.list(chat)) leftovers.touch()
   }
 
-  /** Ends those of one chat, or of all. */
+  /** Ends the processes of one chat, or of all. */
   end(chat?: string): Effect.Effect<void> {
     return Effect.suspend(() => {
-      const all = (chat === undefined ? [...this.byChat.keys()] : [chat]).flatMap((one) => this.list(one))
-      return all.length === 0 ? Effect.void : Effect.promise(() => Promise.all(all.map((one) => one.end())))
+      const processes = (chat === undefined ? [...this.byChat.keys()] : [chat]).flatMap((chatId) => this.list(chatId))
+      return processes.length === 0
+        ? Effect.void
+        : Effect.promise(() => Promise.all(processes.map((leftovers) => leftovers.end())))
     })
   }
 

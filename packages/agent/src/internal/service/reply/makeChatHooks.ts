@@ -12,67 +12,77 @@ import type { ChatHooks, RunningInBackground } from "../../loop/chat/chatHooks.t
 import { haltByModel } from "../../loop/chat/signals.ts"
 import type { Settings } from "../../options/chat.ts"
 import type { Requests, Store } from "../../options/host.ts"
-import { findNewest, ofLastReply } from "../approvals/newestContext.ts"
-import { principalOf } from "../approvals/principal.ts"
-import { listCalls } from "../background/backgroundCalls.ts"
-import type { Stored } from "../records.ts"
-import type { User } from "./user.ts"
-import { dropCalls } from "../methods/rewinds.ts"
+import { findNewestContext, lastDecisionContext } from "../approvals/newestContext.ts"
+import { makePrincipal } from "../approvals/principal.ts"
+import { listBackgroundCalls } from "../background/backgroundCalls.ts"
+import type { LogEffect } from "../records.ts"
+import type { AppRunner } from "./appRunner.ts"
+import { dropBackgroundCalls } from "../methods/rewinds.ts"
 import { retryDuringOutage, type Writer } from "../events/writer.ts"
 import { MakeSteps, MarkedTools } from "../../model/steps.ts"
-import { pageOf } from "../events/page.ts"
+import { makePageWriter } from "../events/page.ts"
 
-interface Around {
+interface ChatContext {
   readonly log: Store
   readonly chat: string
   readonly owner: string | undefined
-  readonly user: User
+  readonly appRunner: AppRunner
   readonly requests: Requests
   readonly writer: Writer
-  readonly guard: Guard
-  readonly control: ReadonlyArray<Log.Mail>
-  readonly direct: (tool: Tool.Any) => Tool.Any
+  readonly watcher: Guard
+  readonly controlMail: ReadonlyArray<Log.Mail>
+  readonly toolForDirectCall: (tool: Tool.Any) => Tool.Any
 }
 
-export const linkOf = Effect.fnUntraced(function* (
-  { chat, control, direct, guard, log, owner, requests, user, writer }: Around,
+export const makeChatHooks = Effect.fnUntraced(function* (
+  { chat, controlMail, toolForDirectCall, watcher, log, owner, requests, appRunner, writer }: ChatContext,
   settings: Settings
 ): Effect.fn.Return<ChatHooks, Log.LogError> {
-  const { outside } = user
-  const newest = findNewest(log, chat, Effect.succeed([]))
-  const principal = principalOf({ chat, log, newest, user, written: () => guard.memory.written }, settings)
-  const replied = yield* ofLastReply(chat, control)
-  const adopt = (made: Context.Context<never>) =>
-    replied === undefined ? Effect.void : outside(Effect.provideContext(principal.adopt(replied), made))
-  const withPrincipal = memoize((made: Context.Context<never>) => Context.add(made, Principal, principal))
-  const stored = <A>(effect: Stored<A>): Effect.Effect<A> => outside(Effect.orDie(retryDuringOutage(effect)))
+  const { outsideJob } = appRunner
+  const readNewestContext = findNewestContext(log, chat, Effect.succeed([]))
+  const principal = makePrincipal(
+    { chat, log, newest: readNewestContext, appRunner, currentMessageNumber: () => watcher.memory.written },
+    settings
+  )
+  const decisionContext = yield* lastDecisionContext(chat, controlMail)
+  const adoptDecisionContext = (userServices: Context.Context<never>) =>
+    decisionContext === undefined
+      ? Effect.void
+      : outsideJob(Effect.provideContext(principal.adopt(decisionContext), userServices))
+  const withPrincipal = memoize((userServices: Context.Context<never>) =>
+    Context.add(userServices, Principal, principal)
+  )
+  const useLogOutsideJob = <A>(effect: LogEffect<A>): Effect.Effect<A> =>
+    outsideJob(Effect.orDie(retryDuringOutage(effect)))
   const stopForModel = Effect.fnUntraced(function* (calls: ReadonlyArray<RunningInBackground>) {
     for (const { session } of calls) yield* Session.send(log, session, haltByModel)
     for (const { session } of calls) yield* requests.run(session)
   })
-  let last = Context.empty()
+  let latestServices = Context.empty()
   return {
-    watcher: guard,
+    watcher,
     askedTurn: writer.transcript.askedTurn,
     beforeFinished: Effect.orDie(writer.flush),
-    awaitCallback: user.awaitCallback,
-    beforeEnd: Effect.flatMap(writer.hasTicks, (hasTicks) => (hasTicks ? Effect.void : Effect.interrupt)),
+    awaitCallback: appRunner.awaitCallback,
+    beforeEnd: Effect.flatMap(writer.tryFlushJob, (tryFlushJob) => (tryFlushJob ? Effect.void : Effect.interrupt)),
     observe: writer.observe,
-    page: yield* pageOf(writer),
+    page: yield* makePageWriter(writer),
     makeSteps: yield* MakeSteps,
     markedTools: yield* MarkedTools,
-    onWritten: (turn, piece) => writer.add(writer.transcript.ofWritten(turn, piece)),
-    onAbandonedCall: (id, call) => writer.transcript.noteChange(id, call),
+    onWritten: (turn, piece) => writer.add(writer.transcript.recordModelPiece(turn, piece)),
+    onAbandonedCall: (id, call) => writer.transcript.rememberChange(id, call),
     isPersonal: owner !== undefined || settings.services !== undefined,
     servicesFor: (context) =>
       Effect.tap(
-        Effect.map(user.services(context), (made) => (last = withPrincipal(made))),
-        adopt
+        Effect.map(appRunner.services(context), (userServices) => (latestServices = withPrincipal(userServices))),
+        adoptDecisionContext
       ),
-    instructions: Effect.suspend(() => user.instructions(last)),
-    toolForDirectCall: direct,
-    listBackground: Effect.map(stored(listCalls(log, chat)), (calls) => calls.filter(({ isFinished }) => !isFinished)),
-    stopBackground: (calls) => stored(stopForModel(calls)),
-    onDrop: (from, to) => stored(dropCalls(log, requests, guard, chat, [from, to]))
+    instructions: Effect.suspend(() => appRunner.instructions(latestServices)),
+    toolForDirectCall,
+    listBackground: Effect.map(useLogOutsideJob(listBackgroundCalls(log, chat)), (calls) =>
+      calls.filter(({ isFinished }) => !isFinished)
+    ),
+    stopBackground: (calls) => useLogOutsideJob(stopForModel(calls)),
+    onDrop: (from, to) => useLogOutsideJob(dropBackgroundCalls(log, requests, watcher, chat, [from, to]))
   }
 })

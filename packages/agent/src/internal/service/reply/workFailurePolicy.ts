@@ -1,5 +1,5 @@
 /**
- * Decides what follows when work cannot be done: a later try, an entry in the inbox, or both.
+ * Decides what follows when work cannot be done: a retry, an entry in the inbox, or both.
  */
 import type { Log } from "@toolscope/core"
 import { defaultService, keeperOfService, noteStall } from "@toolscope/core/internal/shared/chats"
@@ -10,8 +10,8 @@ import type { Store } from "../../options/host.ts"
 import { isTransientLogError } from "../events/writer.ts"
 import { maxCrashes, maxHandovers } from "../host/workAttempts.ts"
 import type { WorkItem, Reschedule } from "../host/worker.ts"
-import type { Stored } from "../records.ts"
-import { chatStoppedError, type UserFailure } from "./user.ts"
+import type { LogEffect } from "../records.ts"
+import { chatStoppedError, type UserFailure } from "./appRunner.ts"
 
 type Listener = (error: unknown, user: Current) => Promise<void>
 
@@ -24,24 +24,32 @@ export const OnFailure: Context.Reference<Listener | undefined> = Context.Refere
 const whyCrashed = `the server has crashed ${maxCrashes} times while it worked on this`
 const whyHandedOver = `the server has run out of time ${maxHandovers} times while it worked on this`
 
-/** Counts of failures: after about a minute a person is told, and after about an hour we stop trying. */
-const [listedAfter, lastTry] = [12, 72]
+/** After so many failures, or about a minute, the session gets an inbox entry. Reports repeat at the same interval. */
+const failuresPerReport = 12
+
+/** After so many failures, or about an hour, we stop retrying. */
+const maxFailures = 72
 
 export class WorkFailurePolicy {
   private readonly log: Store
-  private readonly keeper: string
+  private readonly keeperName: string
   private readonly workItem: WorkItem
 
   constructor(log: Store, { serviceName = defaultService }: Settings, workItem: WorkItem) {
     this.log = log
-    this.keeper = keeperOfService(serviceName)
+    this.keeperName = keeperOfService(serviceName)
     this.workItem = workItem
   }
 
-  private list(waiting: string | undefined, why: string, error: string, canRetry: boolean): Stored<undefined> {
-    const tool = waiting ?? "chat"
+  private addInboxEntry(
+    waitingTool: string | undefined,
+    why: string,
+    error: string,
+    canRetry: boolean
+  ): LogEffect<undefined> {
+    const tool = waitingTool ?? "chat"
     return Effect.as(
-      noteStall(this.log, this.workItem.session, { keeper: this.keeper, tool, why, error, canRetry }),
+      noteStall(this.log, this.workItem.session, { keeper: this.keeperName, tool, why, error, canRetry }),
       undefined
     )
   }
@@ -51,7 +59,8 @@ export class WorkFailurePolicy {
     const { failures, hasNewRequest, session } = this.workItem
     return Effect.gen(function* () {
       if (error === chatStoppedError) return
-      if (hasNewRequest || failures % listedAfter === 0) yield* Effect.logError(`the chat ${session} cannot run`, error)
+      if (hasNewRequest || failures % failuresPerReport === 0)
+        yield* Effect.logError(`the chat ${session} cannot run`, error)
       const listener = yield* OnFailure
       if (!hasNewRequest || listener === undefined) return
       yield* Effect.timeoutOption(
@@ -61,46 +70,53 @@ export class WorkFailurePolicy {
     })
   }
 
-  /** For work that somebody relies on, and that needs the application. */
-  scheduleRetry({ message }: UserFailure, tool: string | undefined): Stored<Reschedule | undefined> {
+  /**
+   * Retries with backoff, for work that somebody relies on and whose application function has failed. Returns
+   * `undefined` after the last retry.
+   */
+  scheduleRetry({ message }: UserFailure, tool: string | undefined): LogEffect<Reschedule | undefined> {
     const { failures } = this.workItem
-    if (failures < listedAfter)
+    if (failures < failuresPerReport)
       return Effect.succeed({ dueIn: Math.min(1_000 * 2 ** failures, 5_000), acknowledgesRequests: true })
-    const reschedule = failures < lastTry ? { dueIn: 60_000, acknowledgesRequests: true } : undefined
-    const isNews = failures % listedAfter === 0 || reschedule === undefined
-    const listed = isNews ? this.list(tool, "the application keeps failing", message, true) : Effect.void
-    return Effect.as(listed, reschedule)
+    const reschedule = failures < maxFailures ? { dueIn: 60_000, acknowledgesRequests: true } : undefined
+    const mustReport = failures % failuresPerReport === 0 || reschedule === undefined
+    const report = mustReport ? this.addInboxEntry(tool, "the application keeps failing", message, true) : Effect.void
+    return Effect.as(report, reschedule)
   }
 
-  /** For work that would only fail again. */
-  reportPermanentFailure(error: string, tool?: string): Stored<undefined> {
-    return this.list(tool, "the present code cannot run it", error, true)
+  /** Adds an inbox entry for work that would only fail again. */
+  reportPermanentFailure(error: string, tool?: string): LogEffect<undefined> {
+    return this.addInboxEntry(tool, "the present code cannot run it", error, true)
   }
 
   get whyGivenUp(): string {
     return this.workItem.crashes >= maxCrashes ? whyCrashed : whyHandedOver
   }
 
-  giveUp(tool: string | undefined): Stored<undefined> {
+  giveUp(tool: string | undefined): LogEffect<undefined> {
     if (this.workItem.crashes < maxCrashes)
-      return this.list(
+      return this.addInboxEntry(
         tool,
         "it was given up: it needs a longer timeout for work, or a longer drain",
         whyHandedOver,
         false
       )
-    return this.list(tool, "it was given up, so that it ends no further process", whyCrashed, false)
+    return this.addInboxEntry(tool, "it was given up, so that it ends no further process", whyCrashed, false)
   }
 
-  /** `tell` ends the responses that wait in this process. One lost connection is no reason for that. */
-  handleLogError(error: Log.LogError, tell: () => void): Effect.Effect<Reschedule | undefined> {
+  /**
+   * Decides when to retry after a failure of the log. `failResponses` ends the responses that wait in this process. We
+   * do not call it for a first failure, which may be one lost connection, unless the log is full.
+   */
+  handleLogError(error: Log.LogError, failResponses: () => void): Effect.Effect<Reschedule | undefined> {
     return Effect.gen({ self: this }, function* () {
       const { failures, session } = this.workItem
       const { _tag } = error.reason
       const reschedule = { dueIn: 5_000, acknowledgesRequests: false }
       if (_tag === "Replaced") return reschedule
-      if (_tag === "Full" || failures > 0) tell()
-      if (failures % listedAfter === 0) yield* Effect.logError(`the chat ${session} waits, because ${error.message}`)
+      if (_tag === "Full" || failures > 0) failResponses()
+      if (failures % failuresPerReport === 0)
+        yield* Effect.logError(`the chat ${session} waits, because ${error.message}`)
       if (_tag === "NewerSchema") return { ...reschedule, errorForThisProcess: error }
       if (isTransientLogError(error)) return reschedule
       if (failures === 0) return { dueIn: 0, acknowledgesRequests: true }

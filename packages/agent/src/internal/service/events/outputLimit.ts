@@ -10,7 +10,7 @@ export class OutputLimit {
   private readonly charactersByCall = new Map<string, number>()
 
   /** Returns the part of the event that fits. */
-  pass(draft: Draft): ReadonlyArray<Draft> {
+  truncate(draft: Draft): ReadonlyArray<Draft> {
     if (draft._tag === "Called") this.charactersByCall.delete(draft.id)
     if (draft._tag !== "Progress" || draft.output === undefined) return [draft]
     const remainingCharacters = maxCharacters - (this.charactersByCall.get(draft.id) ?? 0)

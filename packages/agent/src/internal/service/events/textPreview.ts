@@ -93,7 +93,7 @@ export class TextPreview {
   }
 
   /** Returns the offered text that is new to a response at this cursor. */
-  take(cursor: number): ReadonlyArray<ChatEvent> {
+  takeNewText(cursor: number): ReadonlyArray<ChatEvent> {
     const { offered, shown } = this
     if (offered === undefined || offered.after > cursor || offered.after < this.lastChangeCursor) return []
     const { start, text } = offered

@@ -42,19 +42,19 @@ export class Queue {
   }
 
   /** Returns whether the ticket got a slot. */
-  enter(ticket: Ticket): boolean {
+  tryAcquireSlot(ticket: Ticket): boolean {
     if (!this.mayRun(ticket)) return false
     this.running.add(ticket)
     if (ticket.isReply) this.runningReplies++
     return true
   }
 
-  wait(ticket: Ticket, user: User, onDecision: OnDecision): void {
+  enqueue(ticket: Ticket, user: User, onDecision: OnDecision): void {
     const userTickets = this.waiting.get(user) ?? new Map<Ticket, OnDecision>()
     this.waiting.set(user, userTickets.set(ticket, onDecision))
   }
 
-  leave(ticket: Ticket): void {
+  release(ticket: Ticket): void {
     if (this.running.delete(ticket) && ticket.isReply) this.runningReplies--
     for (const [user, userTickets] of this.waiting)
       if (userTickets.delete(ticket) && userTickets.size === 0) this.waiting.delete(user)
@@ -67,7 +67,7 @@ export class Queue {
   assignSlots(hasTimeToStart: (session: string) => boolean): void {
     const notifications: Array<() => void> = []
     for (const [user, userTickets] of this.waiting) {
-      const next = [...userTickets].find(([ticket]) => !hasTimeToStart(ticket.session) || this.enter(ticket))
+      const next = [...userTickets].find(([ticket]) => !hasTimeToStart(ticket.session) || this.tryAcquireSlot(ticket))
       if (next === undefined) continue
       const [ticket, onDecision] = next
       notifications.push(() => onDecision(this.running.has(ticket)))

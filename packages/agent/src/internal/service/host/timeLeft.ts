@@ -11,7 +11,7 @@ import { chatOf } from "@toolscope/core/internal/shared/chats"
 
 /**
  * Where work comes from: a request to this process that gets a slot at once, one that waits in the queue, or a due row
- * that belongs to no process.
+ * that a poll has found (`"look"`), and that belongs to no process.
  */
 export type Origin = "request" | "queue" | "look"
 

@@ -44,7 +44,7 @@ export interface WorkPoller {
   readonly visit: Effect.Effect<void, never, Scope.Scope>
   /** Waits for the work that this process has now, and for all that follows from it. */
   readonly settle: Effect.Effect<void>
-  /** Waits for all work and all visits, and gives the queued answers back. Of several calls, the first sets the limit. */
+  /** Waits for all work and all visits, and gives the queued replies back. Of several calls, the first sets the limit. */
   readonly drain: (millis: number) => Effect.Effect<void>
   /** Does what is due, and returns whether it has ended in time. */
   readonly work: (millis: number) => LogEffect<boolean>
@@ -91,7 +91,7 @@ export const makeWorkPoller = Effect.fnUntraced(function* ({
   const endDeadLeases = Effect.fnUntraced(function* (snapshot: Look) {
     const leases = snapshot.next.filter(({ holder }) => holder !== null)
     const deadHolders = leases.map(({ holder }) => holder!).filter(isHolderDead)
-    if (deadHolders.length === 0 && leases.every(({ dueIn: dueInMillis }) => dueInMillis > 0)) return snapshot
+    if (deadHolders.length === 0 && leases.every(({ dueIn }) => dueIn > 0)) return snapshot
     yield* rows.expire(deadHolders, (yield* realNow) < recoveringUntil ? workLease : leaseGraceMillis)
     return yield* readSnapshot
   })
@@ -105,15 +105,15 @@ export const makeWorkPoller = Effect.fnUntraced(function* ({
   /** Returns the milliseconds until anything is due. */
   const poll = Effect.gen(function* () {
     const snapshot = yield* endDeadLeases(yield* readSnapshot)
-    yield* dispatch.resume(snapshot)
+    yield* dispatch.startDueWork(snapshot)
     if (timeLeft.isDraining) return defaultPollMillis
-    const hasOldRequests = snapshot.hasOldRequests && (yield* legacyHosts.adopt(dispatch.wake))
+    const hasOldRequests = snapshot.hasOldRequests && (yield* legacyHosts.adoptRequests(dispatch.wake))
     if (inbox !== undefined) yield* runInboxIfDue(inbox, snapshot.inbox)
     const mustPollSoon = hasOldRequests || snapshot.due.some(({ session }) => !refusedSessions.has(session))
     return Math.min(
       mustPollSoon ? defaultPollMillis : Infinity,
       snapshot.inbox?.dueIn ?? Infinity,
-      ...snapshot.next.map(({ dueIn: dueInMillis }) => dueInMillis)
+      ...snapshot.next.map(({ dueIn }) => dueIn)
     )
   }).pipe(pollLock.withPermits(1))
 
@@ -203,7 +203,7 @@ export const makeWorkPoller = Effect.fnUntraced(function* ({
       // Work that ends after half of the time may leave follow-up work, which can no longer begin. Report that as
       // unfinished.
       const isPastHalfway = timeLeft.now() >= halfwayAt
-      if (isPastHalfway && tasks.size === 0 && worker.figures().unclaimed > refusedSessions.size) return false
+      if (isPastHalfway && tasks.size === 0 && worker.readFigures().unclaimed > refusedSessions.size) return false
       const mayHaveFollowUp = isPastHalfway && chats.size > 0
       if (dueInMillis > leaseGraceMillis && !mayHaveFollowUp) break
       yield* sleepInRealTime(250)

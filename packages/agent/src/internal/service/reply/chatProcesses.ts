@@ -8,7 +8,7 @@ import * as Effect from "effect/Effect"
 export class ChatProcesses {
   private readonly byChat = new Map<string, Set<Leftovers>>()
 
-  of(chat: string): Keeper {
+  keeperFor(chat: string): Keeper {
     return {
       list: () => this.list(chat),
       add: (leftovers) => void this.byChat.set(chat, (this.byChat.get(chat) ?? new Set()).add(leftovers)),

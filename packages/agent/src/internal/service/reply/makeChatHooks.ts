@@ -64,7 +64,7 @@ export const makeChatHooks = Effect.fnUntraced(function* (
     askedTurn: writer.transcript.askedTurn,
     beforeFinished: Effect.orDie(writer.flush),
     awaitCallback: appRunner.awaitCallback,
-    beforeEnd: Effect.flatMap(writer.tryFlushJob, (tryFlushJob) => (tryFlushJob ? Effect.void : Effect.interrupt)),
+    beforeEnd: Effect.flatMap(writer.tryFlushJob, (isFlushed) => (isFlushed ? Effect.void : Effect.interrupt)),
     observe: writer.observe,
     page: yield* makePageWriter(writer),
     makeSteps: yield* MakeSteps,

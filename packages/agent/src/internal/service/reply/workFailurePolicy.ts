@@ -77,8 +77,8 @@ export class WorkFailurePolicy {
   scheduleRetry({ message }: UserFailure, tool: string | undefined): LogEffect<Reschedule | undefined> {
     const { failures } = this.workItem
     if (failures < failuresPerReport)
-      return Effect.succeed({ dueIn: Math.min(1_000 * 2 ** failures, 5_000), acknowledgesRequests: true })
-    const reschedule = failures < maxFailures ? { dueIn: 60_000, acknowledgesRequests: true } : undefined
+      return Effect.succeed({ dueInMillis: Math.min(1_000 * 2 ** failures, 5_000), acknowledgesRequests: true })
+    const reschedule = failures < maxFailures ? { dueInMillis: 60_000, acknowledgesRequests: true } : undefined
     const mustReport = failures % failuresPerReport === 0 || reschedule === undefined
     const report = mustReport ? this.addInboxEntry(tool, "the application keeps failing", message, true) : Effect.void
     return Effect.as(report, reschedule)
@@ -112,16 +112,16 @@ export class WorkFailurePolicy {
     return Effect.gen({ self: this }, function* () {
       const { failures, session } = this.workItem
       const { _tag } = error.reason
-      const reschedule = { dueIn: 5_000, acknowledgesRequests: false }
+      const reschedule = { dueInMillis: 5_000, acknowledgesRequests: false }
       if (_tag === "Replaced") return reschedule
       if (_tag === "Full" || failures > 0) failResponses()
       if (failures % failuresPerReport === 0)
         yield* Effect.logError(`the chat ${session} waits, because ${error.message}`)
       if (_tag === "NewerSchema") return { ...reschedule, errorForThisProcess: error }
       if (isTransientLogError(error)) return reschedule
-      if (failures === 0) return { dueIn: 0, acknowledgesRequests: true }
+      if (failures === 0) return { dueInMillis: 0, acknowledgesRequests: true }
       return yield* Effect.orElseSucceed(this.reportPermanentFailure(error.message), () => ({
-        dueIn: 60_000,
+        dueInMillis: 60_000,
         acknowledgesRequests: true
       }))
     })

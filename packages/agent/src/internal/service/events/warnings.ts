@@ -4,7 +4,7 @@
  *
  * A *doubt* is a write that may have happened. A question warns if its approval would repeat such a write.
  */
-import { mayWarn, revised, type Revision, tryRevisions } from "@toolscope/core/internal/shared/inbox"
+import { mayWarn, applyRevision, type Revision, tryRevisions } from "@toolscope/core/internal/shared/inbox"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import type { Store } from "../../options/host.ts"
@@ -41,7 +41,7 @@ export const withCurrentWarnings = <Events extends ReadonlyArray<ChatEvent>>(
   return Effect.map(readRevisions, (revisions) => {
     const reviseEvent = (event: Asked): Asked => {
       const revision = revisions.get(event.question)
-      const shown = revised(event, revision)
+      const shown = applyRevision(event, revision)
       if (revision?.isFinal === true) finalEvents.set(event, shown)
       return shown
     }

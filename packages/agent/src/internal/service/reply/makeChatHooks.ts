@@ -3,7 +3,7 @@
  */
 import { Session, type Tool } from "@toolscope/core"
 import { Principal } from "@toolscope/core/internal/shared/authorize"
-import type { Guard } from "@toolscope/core/internal/shared/turnOptions"
+import type { Watcher } from "@toolscope/core/internal/shared/turnOptions"
 import type * as Log from "@toolscope/core/Log"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -29,7 +29,7 @@ interface ChatContext {
   readonly appRunner: AppRunner
   readonly requests: Requests
   readonly writer: Writer
-  readonly watcher: Guard
+  readonly watcher: Watcher
   readonly controlMail: ReadonlyArray<Log.Mail>
   readonly toolForDirectCall: (tool: Tool.Any) => Tool.Any
 }

@@ -30,7 +30,7 @@ export const taskInput: Input = {
 }
 
 /** Code passes the text itself, and a model passes `{ task }`. */
-const Text = TaskParameters.pipe(
+const TextFromTask = TaskParameters.pipe(
   Schema.decodeTo(Schema.String, {
     decode: SchemaGetter.transform(({ task }) => task),
     encode: SchemaGetter.transform((task) => ({ task }))
@@ -40,7 +40,7 @@ const Text = TaskParameters.pipe(
 export const makeInput = (schema: Schema.Codec<unknown, unknown> = Schema.String): Input => {
   const encode = Schema.encodeUnknownEffect(Schema.toCodecJson(schema))
   return {
-    parameters: schema === Schema.String ? Text : schema,
+    parameters: schema === Schema.String ? TextFromTask : schema,
     read: (input: unknown) =>
       Effect.mapBoth(encode(input), {
         onFailure: ({ message }) => badSettingError("input", `the input does not fit its schema: ${message}`),

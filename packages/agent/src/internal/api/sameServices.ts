@@ -11,27 +11,28 @@ import { handlerPrefix, isProviderKey } from "../provider/assumptions.ts"
 
 type Services = Context.Context<never>
 
-/** A layer that is built again makes new functions, but the same data. */
+/** Compares only data, because a layer that is built again makes new functions, but the same data. */
 const haveSameData = (a: unknown, b: unknown, depth = 3): boolean => {
   if (Object.is(a, b) || Predicate.isFunction(a) || Effect.isEffect(a)) return true
   if (!Predicate.isObjectOrArray(a) || !Predicate.isObjectOrArray(b)) return false
   return depth === 0 || Object.entries(a).every(([key, field]) => haveSameData(field, Reflect.get(b, key), depth - 1))
 }
 
-const differenceBy =
+const makeDifferenceFinder =
   (isSame: (a: unknown, b: unknown) => boolean) =>
   ({ mapUnsafe: before }: Services, { mapUnsafe: now }: Services): string | undefined =>
     [...new Set([...before.keys(), ...now.keys()])].find((key) => {
       // the writes of a transaction that has ended may have been rolled back
       if (isTransactionKey(key)) return before.get(key) !== now.get(key)
+      // `incidental` matches the services that only steer or observe a run
       return !incidental.test(key) && !isProviderKey(key) && !isSame(before.get(key), now.get(key))
     })
 
 /** The key of a service that is not equal in both. */
-export const otherService = differenceBy(Equal.equals)
+export const otherService = makeDifferenceFinder(Equal.equals)
 
 /** The key of a service that both have, with other data. */
-export const otherData = differenceBy((a, b) => a === undefined || b === undefined || haveSameData(a, b))
+export const otherData = makeDifferenceFinder((a, b) => a === undefined || b === undefined || haveSameData(a, b))
 
 const isPlain = (u: unknown): u is object =>
   Array.isArray(u) || (Predicate.isObject(u) && Object.getPrototypeOf(u) === Object.prototype)
@@ -44,17 +45,18 @@ const isIdentical = (a: unknown, b: unknown, depth = 8): boolean => {
   return depth > 0 && keys.every((key) => isIdentical(Reflect.get(a, key), Reflect.get(b, key), depth - 1))
 }
 
-const otherIdentity = differenceBy(isIdentical)
+const findNonIdenticalService = makeDifferenceFinder(isIdentical)
 
 const handlersIn = ({ mapUnsafe }: Services): ReadonlyArray<{ handler?: unknown; context?: Services }> =>
-  [...mapUnsafe].flatMap(([key, one]) =>
-    key.startsWith(handlerPrefix) || key.startsWith("@toolscope/core/Authorize/") ? [one] : []
+  [...mapUnsafe].flatMap(([key, service]) =>
+    key.startsWith(handlerPrefix) || key.startsWith("@toolscope/core/Authorize/") ? [service] : []
   )
 
-/** Also compares the handlers of Toolkits and the rules, each with the services of its layer. */
+/** Also compares the handlers of Toolkits and the rules of `Authorize`, each with the services of its layer. */
 export const areIdentical = (before: Services, now: Services): boolean => {
-  const [old, own] = [handlersIn(before), handlersIn(now)]
-  const isKnown = ({ context = now, handler }: (typeof own)[number]) =>
-    old.some((one) => one.handler === handler && otherIdentity(one.context ?? before, context) === undefined)
-  return otherIdentity(before, now) === undefined && old.length === own.length && own.every(isKnown)
+  const handlersBefore = handlersIn(before)
+  const handlersNow = handlersIn(now)
+  const existedBefore = ({ context = now, handler }: (typeof handlersNow)[number]) =>
+    handlersBefore.some((service) => service.handler === handler && findNonIdenticalService(service.context ?? before, context) === undefined)
+  return findNonIdenticalService(before, now) === undefined && handlersBefore.length === handlersNow.length && handlersNow.every(existedBefore)
 }

@@ -1,6 +1,9 @@
 /**
  * An **async turn** is a turn whose calls have outlived it. `AsyncTurns` owns those of one reply, and knows which of their
  * results the model has read.
+ *
+ * The model knows a call by its id, and the fan-out by its *paths* in the plan: one id has several if the model wrote a
+ * plan. A *command* is a call that runs a process, such as a shell's.
  */
 import type { FanoutError, Report } from "@toolscope/core"
 import type { Followed, Settled } from "@toolscope/core/internal/shared/sessionAccess"
@@ -22,34 +25,38 @@ export type TurnError = FanoutError.FanoutError<unknown> | RunError
 /** How a turn makes its results, whether they are late or not. */
 export interface Source {
   readonly turn: Turn
-  /** Absent for a turn that a deploy has given up. Its calls are being stopped, and end together. */
+  /**
+   * Maps the paths of the plan to the model's calls. Absent for a turn that a deploy has given up: its calls are being
+   * stopped, and end together.
+   */
   readonly places?: Places
   readonly overlap?: OverlappingTurn | undefined
-  /** Returns one result for each call of `part`. */
-  readonly read: (part: Turn, settled: Settled) => Effect.Effect<ReadonlyArray<Ai.Result>>
+  /** Returns one result for each call of `someCalls`. */
+  readonly read: (someCalls: Turn, settled: Settled) => Effect.Effect<ReadonlyArray<Ai.Result>>
 }
 
-interface Parts extends Source {
+interface AsyncTurnParts extends Source {
   readonly number: number
   readonly stops: TurnStops
+  /** A handle on the running fan-out. */
   readonly fanout: Followed
   readonly fiber: Fiber.Fiber<unknown, TurnError>
 }
 
 export class AsyncTurn {
-  readonly parts: Parts
+  readonly parts: AsyncTurnParts
   /** The ids of the calls whose result the model has not read. */
   readonly open: Set<string>
   /** The commands that the model has read as started. */
   readonly started: Set<string> = new Set()
   private readonly paths = new Map<string, Array<string>>()
 
-  constructor(parts: Parts) {
+  constructor(parts: AsyncTurnParts) {
     const { places, turn } = parts
     this.parts = parts
     this.open = new Set(turn.calls.map(({ id }) => id))
     for (const id of this.open) this.paths.set(id, [])
-    for (const [path, part] of places?.byPath ?? []) this.paths.get(turn.planned[part]!.id)!.push(path)
+    for (const [path, plannedIndex] of places?.byPath ?? []) this.paths.get(turn.planned[plannedIndex]!.id)!.push(path)
   }
 
   /** Whether its fan-out was interrupted or has died, which must end the run too. */
@@ -58,7 +65,7 @@ export class AsyncTurn {
     return exit !== undefined && Exit.isFailure(exit) && !Exit.hasFails(exit)
   }
 
-  /** Returns the settled calls with these ids, which are no longer open. */
+  /** Returns the settled calls with these ids, which count as read from now on. */
   takeSettled(ids: ReadonlyArray<string>): Settled {
     const { fanout, places } = this.parts
     const settled = fanout.read(places && this.pathsOf(ids))
@@ -70,22 +77,22 @@ export class AsyncTurn {
     return new Set([...ids].flatMap((id) => (this.open.has(id) ? this.paths.get(id)! : [])))
   }
 
-  /** The open calls that have a result. In a suspended fan-out, that result says so. */
+  /** The unread calls that have a result. In a suspended fan-out, that result says so. */
   listReady(): ReadonlyArray<string> {
     const { fanout, fiber, places } = this.parts
-    const isOver = fanout.isClosed || (fiber.pollUnsafe() !== undefined && !this.isBroken)
-    if (isOver) return [...this.open]
+    const hasEnded = fanout.isClosed || (fiber.pollUnsafe() !== undefined && !this.isBroken)
+    if (hasEnded) return [...this.open]
     if (places === undefined) return []
     const settled = fanout.settledPaths()
     return [...this.open].filter((id) => this.paths.get(id)!.every((path) => settled.has(path)))
   }
 
-  /** The open calls with this policy. */
+  /** The unread calls with this policy. */
   listMarked(policy: "advisory" | "essential"): ReadonlyArray<Ai.ModelCall> {
     const { calls, planned } = this.parts.turn
     // a call is not planned if a deploy has removed its tool
     const policyOf = ({ id, params }: Ai.ModelCall): unknown =>
-      planned.find((one) => one.id === id)?.policy ?? (Predicate.isObject(params) ? params[policyName] : undefined)
+      planned.find((plannedCall) => plannedCall.id === id)?.policy ?? (Predicate.isObject(params) ? params[policyName] : undefined)
     return calls.filter((call) => this.open.has(call.id) && policyOf(call) === policy)
   }
 }
@@ -102,15 +109,21 @@ export class AsyncTurns {
   sent: Ai.Prompt.Prompt | undefined
   /** Set while the model has nothing to do: its next request waits until the conversation differs from this one. */
   pause: { readonly history: Ai.Prompt.Prompt; readonly until: "first" | "all" } | undefined
-  /** Whether the provider continues its last response in the next request, because it has paused, or because a program of it runs. */
+  /**
+   * Whether the provider continues its last response in the next request: it has paused, or runs code that the model
+   * wrote.
+   */
   isProviderBusy = false
   /** The error of an async turn that has ended, until the loop has judged it. */
   private readonly errors: Array<TurnError> = []
   /** The results that an interruption has kept from the conversation. */
   readonly cutOff: Array<Ai.Result> = []
-  /** The calls that the model has read of async turns, each after so many whole reports. */
+  /**
+   * The calls of async turns, in the batches in which the model has read them. `after` counts the reports before a
+   * batch.
+   */
   readonly pieces: Array<Calls & { readonly after: number }> = []
-  /** The reports of the async turns that have ended, whose calls `pieces` has already. */
+  /** The reports of the async turns that have ended, whose calls `deliveredBatches` has already. */
   private readonly reports: Set<Report.Report> = new Set()
 
   get isEmpty(): boolean {
@@ -171,26 +184,29 @@ export class AsyncTurns {
     return [...this.all].flatMap((asyncTurn) => asyncTurn.listReady())
   }
 
-  /** Lists the unread calls, to which the core relates a new turn. `stopped` are those that its response stops. */
+  /**
+   * Lists the calls whose results the model has not read, so that the core can keep a new turn from conflicting with
+   * them. `stopped` are the calls that the new response stops.
+   */
   listUnread(stopped: ReadonlyArray<string> = []): ReadonlyArray<Unread> {
     return [...this.all].flatMap((asyncTurn) => {
       const [essential] = asyncTurn.listMarked("essential").map(({ id, name }) => `${name} (${id})`)
       const { overlap: turn } = asyncTurn.parts
-      const passed = asyncTurn.pathsOf([...asyncTurn.started, ...stopped])
-      return turn === undefined ? [] : [{ turn, paths: asyncTurn.pathsOf(asyncTurn.open), passed, essential }]
+      const nonBlockingPaths = asyncTurn.pathsOf([...asyncTurn.started, ...stopped])
+      return turn === undefined ? [] : [{ turn, paths: asyncTurn.pathsOf(asyncTurn.open), passed: nonBlockingPaths, essential }]
     })
   }
 
-  /** The calls of a run in the order in which the model has read them, after so many reports and pieces. */
+  /** The calls of a run in the order in which the model has read them, skipping the first `since` reports and batches. */
   inReadingOrder(
     reports: ReadonlyArray<Report.Report>,
     since: { readonly reports: number; readonly pieces: number }
   ): ReadonlyArray<Calls> {
-    const pieces = this.pieces.slice(since.pieces)
-    const piecesAfter = (count: number) => pieces.filter(({ after }) => after === count)
+    const batches = this.pieces.slice(since.pieces)
+    const batchesAfter = (count: number) => batches.filter(({ after }) => after === count)
     const rest = reports
       .slice(since.reports)
-      .flatMap((report, i) => [...(this.reports.has(report) ? [] : [report]), ...piecesAfter(since.reports + i + 1)])
-    return [...piecesAfter(since.reports), ...rest]
+      .flatMap((report, i) => [...(this.reports.has(report) ? [] : [report]), ...batchesAfter(since.reports + i + 1)])
+    return [...batchesAfter(since.reports), ...rest]
   }
 }

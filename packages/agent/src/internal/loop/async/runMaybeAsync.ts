@@ -1,5 +1,9 @@
 /**
- * Runs the fan-out of a turn under `asyncAfter`, or with a marked tool. If it is slow, the model gets what there is, and the turn becomes an async turn.
+ * Runs the fan-out of a turn under `asyncAfter`, or with a tool that the application has *marked* as async. If it is
+ * slow, the model gets the results that are ready, and the turn becomes an *async turn*: its calls continue beside later turns.
+ *
+ * A *snapshot* (the session's `look`) records which calls still run at that moment. The log stores it, so a replay sees
+ * the same. A *command* is a call that runs a process, such as a shell's.
  */
 import { OverlappingTurn } from "@toolscope/core/internal/shared/turnOptions"
 import * as Duration from "effect/Duration"
@@ -16,22 +20,25 @@ import { findOverlap, isMarked, overlapIn, take } from "./collect.ts"
 import { AsyncTurn, type Source, type TurnError } from "./asyncTurns.ts"
 import { describeRunning, seeSoFar, type RunningProgress } from "./soFar.ts"
 
-type Concluded = LoopEffect<Next>
+type TurnEnd = LoopEffect<Next>
 
-/** That of a fan-out. */
+/** The core's default for the option `concurrency` of a fan-out. */
 const defaultConcurrency = 8
 
 export const hasAsyncAfter = ({ options }: AgentRun): boolean => Predicate.isNotNullish(options.asyncAfter)
 
-const hasMarked = (run: AgentRun, { calls }: Turn): boolean => calls.some((call) => isMarked(run, call))
+const hasMarkedCall = (run: AgentRun, { calls }: Turn): boolean => calls.some((call) => isMarked(run, call))
 
 /** Whether the log says that the next fan-out has outlived its turn. */
 export const hasOutlived = (run: AgentRun): boolean => findOverlap(run)?.hasOutlived(run.session.epoch() + 1) === true
 
-/** For a turn that has ended in the log, the log decides, whatever a deploy has done to the option. */
+/**
+ * Whether the turn may become async. If the log has its end or its snapshot, the log decides, whatever a deploy has
+ * done to the option.
+ */
 export const mayOutliveTurn = (run: AgentRun, turn: Turn): boolean =>
   hasOutlived(run) ||
-  ((hasAsyncAfter(run) || hasMarked(run, turn)) &&
+  ((hasAsyncAfter(run) || hasMarkedCall(run, turn)) &&
     turn.mustAwaitCalls !== true &&
     findOverlap(run)?.fateOfNext() === "open")
 
@@ -41,15 +48,15 @@ export const overlapFor = (run: AgentRun, { unread = [] }: Turn, mayOutlive: boo
     ? new OverlappingTurn(run.options.fanout?.concurrency ?? defaultConcurrency, unread)
     : undefined
 
-const stillRunning = (asyncTurn: AsyncTurn, call: Ai.ModelCall, seen: RunningProgress): Ai.Result => {
+const stillRunningResult = (asyncTurn: AsyncTurn, call: Ai.ModelCall, progress: RunningProgress): Ai.Result => {
   const { id, name } = call
   const isAdvisory = asyncTurn.listMarked("advisory").includes(call)
-  const held = asyncRulesOf(asyncTurn.parts.turn) > 1 && !isAdvisory ? holdsAnswer : ""
-  const { message, ...output } = describeRunning(seen, id)
-  return { id, name, isFailure: false, result: { outcome: "Running", call: id, message: message + held, ...output } }
+  const holdNotice = asyncRulesOf(asyncTurn.parts.turn) > 1 && !isAdvisory ? holdsAnswer : ""
+  const { message, ...output } = describeRunning(progress, id)
+  return { id, name, isFailure: false, result: { outcome: "Running", call: id, message: message + holdNotice, ...output } }
 }
 
-/** Runs a turn that holds its calls. Beside async turns it gets a fiber too, so that an interruption reaches all calls at once. */
+/** Runs a turn that waits for all its calls. Beside async turns it gets a fiber too, so that an interruption reaches all calls at once. */
 export const runBesideAsyncTurns = <A>(
   { asyncTurns }: AgentRun,
   running: LoopEffect<A, TurnError>
@@ -62,47 +69,50 @@ export const runBesideAsyncTurns = <A>(
       })
 
 /** A marked call that ends within this time costs no further request. */
-const markedMillis = 100
+const markedCallGraceMillis = 100
 
 /** Waits for `asyncAfter`, or until only marked calls are left. */
-const untilSlow = (run: AgentRun, asyncTurn: AsyncTurn): Effect.Effect<void> => {
+const awaitAsyncThreshold = (run: AgentRun, asyncTurn: AsyncTurn): Effect.Effect<void> => {
   const overlap = overlapIn(run)
   const { turn } = asyncTurn.parts
   const timer = overlap.sleep(Duration.toMillis(Duration.fromInputUnsafe(run.options.asyncAfter ?? 0)))
-  if (!hasMarked(run, turn)) return timer
+  if (!hasMarkedCall(run, turn)) return timer
   const haveOthersEnded = (): boolean => {
     const ready = asyncTurn.listReady()
     return turn.calls.every((call) => isMarked(run, call) || ready.includes(call.id))
   }
-  const onlyMarked = Effect.andThen(overlap.sleep(markedMillis), overlap.until(haveOthersEnded))
-  return hasAsyncAfter(run) ? Effect.raceFirst(timer, onlyMarked) : onlyMarked
+  const awaitOnlyMarkedLeft = Effect.andThen(overlap.sleep(markedCallGraceMillis), overlap.until(haveOthersEnded))
+  return hasAsyncAfter(run) ? Effect.raceFirst(timer, awaitOnlyMarkedLeft) : awaitOnlyMarkedLeft
 }
 
 /**
- * A turn that asks a person holds its calls, as it does without the option. A turn with a command holds them only until
- * the last answer, and its time counts from then.
+ * Waits until the turn may become async. A turn that asks a person never does, just as without the option. But one with
+ * a command may, once every question is answered, and its time counts from the last answer.
  */
-const untilFree = Effect.fnUntraced(function* (run: AgentRun, asyncTurn: AsyncTurn): Effect.fn.Return<void> {
+const awaitReadyToGoAsync = Effect.fnUntraced(function* (run: AgentRun, asyncTurn: AsyncTurn): Effect.fn.Return<void> {
   const overlap = overlapIn(run)
   const { fanout } = asyncTurn.parts
   for (;;) {
-    const { decided } = fanout
-    yield* untilSlow(run, asyncTurn)
+    const { decided: approvalsDecidedBefore } = fanout
+    yield* awaitAsyncThreshold(run, asyncTurn)
+    // an approval rule that has not decided yet may still ask a person
     yield* overlap.until(() => !fanout.isRuling)
     if (!fanout.asksPerson) return
     if (!fanout.hasCommand) return yield* Effect.never
-    if (!fanout.isUnanswered && fanout.decided === decided) return
+    if (!fanout.isUnanswered && fanout.decided === approvalsDecidedBefore) return
     yield* overlap.until(() => !fanout.isUnanswered)
   }
 })
 
-/** `conclude` ends a turn that has held its calls. */
+/**
+ * Runs the fan-out `running`. If it ends within its turn, `handleEnd` gets its exit. Otherwise the turn becomes async.
+ */
 export const runMaybeAsync = Effect.fnUntraced(function* <A>(
   run: AgentRun,
   state: AgentState,
   source: Source,
   running: LoopEffect<A, TurnError>,
-  conclude: (ended: Effect.Effect<A, TurnError>) => Concluded
+  handleEnd: (ended: Effect.Effect<A, TurnError>) => TurnEnd
 ): LoopReturn<Next> {
   const { asyncTurns, turnStops } = run
   const overlap = overlapIn(run)
@@ -111,29 +121,30 @@ export const runMaybeAsync = Effect.fnUntraced(function* <A>(
   asyncTurns.fibers.add(fiber)
   fiber.addObserver(() => overlap.notify())
   const hasEnded = (): boolean => fiber.pollUnsafe() !== undefined
-  const held = Effect.flatMap(Fiber.await(fiber), (exit) => {
+  const endWithinTurn = Effect.flatMap(Fiber.await(fiber), (exit) => {
     asyncTurns.fibers.delete(fiber)
-    return conclude(exit)
+    return handleEnd(exit)
   })
   yield* overlap.until(() => fanout.hasBegun || hasEnded())
-  // the session has refused the plan, so a stored look belongs to the next one
-  if (!fanout.hasBegun) return yield* held
+  // the session has refused the plan, so a stored snapshot belongs to the next fan-out
+  if (!fanout.hasBegun) return yield* endWithinTurn
 
   const asyncTurn = new AsyncTurn({ ...source, number: state.turns, stops: turnStops, fanout, fiber })
-  const openBut = (ids: ReadonlyArray<string>) => [...asyncTurn.open].filter((id) => !ids.includes(id))
+  const unreadIdsExcept = (ids: ReadonlyArray<string>) => [...asyncTurn.open].filter((id) => !ids.includes(id))
   // the log names the calls that still run, because a later deploy cannot tell which ones were valid
-  const look = yield* overlap.firstLook(fanout, Effect.raceFirst(Fiber.await(fiber), untilFree(run, asyncTurn)), () =>
-    hasEnded() ? { calls: [] } : { calls: openBut(asyncTurn.listReady()), ...seeSoFar([asyncTurn], asyncTurns.all) }
+  const snapshot = yield* overlap.firstLook(fanout, Effect.raceFirst(Fiber.await(fiber), awaitReadyToGoAsync(run, asyncTurn)), () =>
+    hasEnded() ? { calls: [] } : { calls: unreadIdsExcept(asyncTurn.listReady()), ...seeSoFar([asyncTurn], asyncTurns.all) }
   )
-  const left = look.calls
-  if (left.length === 0) return yield* held
+  const runningIds = snapshot.calls
+  if (runningIds.length === 0) return yield* endWithinTurn
 
+  // let the session start its next fan-out beside this one
   fanout.setAside()
-  asyncTurns.add(asyncTurn, look.started)
+  asyncTurns.add(asyncTurn, snapshot.started)
   run.loopDetector.noteTurn("ran")
-  const arrived = yield* take(run, state, asyncTurn, openBut(left))
+  const readyResults = yield* take(run, state, asyncTurn, unreadIdsExcept(runningIds))
   const results = source.turn.calls.map(
-    (call) => arrived.find(({ id }) => id === call.id) ?? stillRunning(asyncTurn, call, look)
+    (call) => readyResults.find(({ id }) => id === call.id) ?? stillRunningResult(asyncTurn, call, snapshot)
   )
   return yield* addResults(run, state, results, { running: asyncTurn.open })
 })

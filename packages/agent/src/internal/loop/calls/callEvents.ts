@@ -1,5 +1,8 @@
 /**
  * Runs the fan-out of a turn to its report, and emits everything that happens to its calls.
+ *
+ * A call's *path* is its position in the plan, and its `id` is the one that the model gave it. A session numbers its
+ * fan-outs by their *epoch*. A *child run* is a fan-out inside a call, and its calls are *inner calls*.
  */
 import type { Budget, FanoutError, Journal, Question, Report, Tool } from "@toolscope/core"
 import { type BegunAttempt, CallHooks } from "@toolscope/core/internal/shared/turnOptions"
@@ -26,7 +29,7 @@ import { nameInTurn, withStop } from "./turnStops.ts"
 export const toolOfReport: WeakMap<Report.CallReport, Tool.Any> = new WeakMap()
 
 /** Subscribes now, and reads until the scope closes. */
-const follow = <A>(
+const forkSubscriber = <A>(
   subscribe: Effect.Effect<Stream.Stream<A>, never, Scope>,
   onEach: (value: A) => void
 ): Effect.Effect<unknown, never, Scope> =>
@@ -37,7 +40,7 @@ const follow = <A>(
     )
   )
 
-/** `fanout` runs in the session of the run. */
+/** Runs `fanout`, which must be the next one in the session of the run, and returns its report. */
 export const withCallEvents = <E>(
   { hasReader, options, price, session, sink, turnStops }: AgentRun,
   state: AgentState,
@@ -45,136 +48,139 @@ export const withCallEvents = <E>(
   { byPath, tools }: Places,
   fanout: LoopEffect<unknown, E>
 ): LoopEffect<Report.Report, E> => {
-  const ids = new Map([...byPath].map(([path, part]) => [path, turn.planned[part]!.id]))
+  const modelIdByPath = new Map([...byPath].map(([path, plannedIndex]) => [path, turn.planned[plannedIndex]!.id]))
   const events = inOrder(sink)
-  const passOn: Sink = (event) => {
-    const outer = [...ids].find(([path]) => path === "/" || `${event.path}/`.startsWith(`${path}/`))
-    if (outer !== undefined) outerCallOf.set(event, outer[1])
+  const forwardSubAgentEvent: Sink = (event) => {
+    const enclosingCall = [...modelIdByPath].find(([path]) => path === "/" || `${event.path}/`.startsWith(`${path}/`))
+    const modelId = enclosingCall?.[1]
+    if (modelId !== undefined) outerCallOf.set(event, modelId)
     events.send(event)
   }
-  const ownEpoch = session.epoch() + 1
-  // the calls may outlive their turn
+  const fanoutEpoch = session.epoch() + 1
+  // read the number now, because async calls still emit events after `state.turns` has risen
   const turnNumber = state.turns
-  const reported = Effect.flatMap(
+  const runToReport = Effect.flatMap(
     receiving(
-      hasReader ? passOn : undefined,
-      inConversation(fanout, ids, state.history).pipe(
+      hasReader ? forwardSubAgentEvent : undefined,
+      inConversation(fanout, modelIdByPath, state.history).pipe(
         (calls) => underRule(options, calls),
         belowAgent(options.maxDepth),
         Effect.provideService(PriceAround, price)
       )
     ),
     () => {
-      const report = findReport({ session }, ownEpoch)
+      const report = findReport({ session }, fanoutEpoch)
       return report === undefined
         ? Effect.die(new Error("an agent needs the last report of its session: open the session with keep: 1 or more"))
         : Effect.succeed(report)
     }
   )
-  if (sink === undefined) return reported
-  const emitAt = (path: string, detail: Detail, key?: string): void => {
+  if (sink === undefined) return runToReport
+  const emitAt = (path: string, detail: Detail, slotKey?: string): void => {
     const stop = "tool" in detail ? turnStops.forPath(detail.call, detail.runId) : undefined
-    events.send(withStop({ path, turn: turnNumber, ...detail }, stop), key)
+    events.send(withStop({ path, turn: turnNumber, ...detail }, stop), slotKey)
   }
-  const emit = (detail: Detail, key?: string): void => emitAt("/", detail, key)
-  const children = new ChildRuns(tools)
+  const emit = (detail: Detail, slotKey?: string): void => emitAt("/", detail, slotKey)
+  const childRuns = new ChildRuns(tools)
   /** Emits an event about a call inside a call of the turn, under the path of that call. */
-  const emitInner = (runId: string, call: string, tool: string, detailAt: (place: OfCall) => Detail | undefined) => {
-    const outer = children.find(runId, call)?.outer
-    const id = outer === undefined ? undefined : ids.get(outer)
-    const detail = id === undefined ? undefined : detailAt({ id, call, tool, runId })
-    // a plan of the application may be a single call, which has no path
-    if (detail !== undefined) emitAt(outer === "/" ? `/${id!}` : outer!, detail)
+  const emitInner = (runId: string, call: string, tool: string, makeDetail: (callFields: OfCall) => Detail | undefined) => {
+    const outerPath = childRuns.find(runId, call)?.outer
+    const id = outerPath === undefined ? undefined : modelIdByPath.get(outerPath)
+    const detail = id === undefined ? undefined : makeDetail({ id, call, tool, runId })
+    // if the application's plan is a single call, its path is just "/", so the model's id stands in for it
+    if (detail !== undefined) emitAt(outerPath === "/" ? `/${id!}` : outerPath!, detail)
   }
-  const emitted = new Set<string>()
-  const emitCall = (call: Report.CallReport): void => {
-    const id = ids.get(call.id)
-    if (id === undefined || emitted.has(call.id)) return
-    emitted.add(call.id)
+  const settledPaths = new Set<string>()
+  const emitSettled = (call: Report.CallReport): void => {
+    const id = modelIdByPath.get(call.id)
+    if (id === undefined || settledPaths.has(call.id)) return
+    settledPaths.add(call.id)
     toolOfReport.set(call, tools.get(call.id)!)
     emit({ _tag: "Settled", id, call }, call.id)
   }
-  const emitRest = ({ calls }: Report.Report) =>
+  const emitRemainingSettled = ({ calls }: Report.Report) =>
     Effect.sync(() => {
-      calls.forEach(emitCall)
+      calls.forEach(emitSettled)
     })
   return Effect.scoped(
     Effect.suspend(() => {
       const epoch = session.epoch() + 1
-      let run: string | undefined
-      const asked = new Set<string>()
-      const emitQuestion = (runId: string, tool: string, { call, id: question, kind, prompt, ...rest }: Asked) => {
-        asked.add(question)
-        const shown = { id: question, kind, prompt, ...Struct.pick(rest, ["params", "effectiveParams", "expiresAt"]) }
-        const id = ids.get(call)
-        if (runId !== run) emitInner(runId, call, tool, (place) => ({ _tag: "Asked", ...place, question: shown }))
-        else if (id !== undefined) emit({ _tag: "Asked", id, call, tool, question: shown })
+      let turnRunId: string | undefined
+      const askedQuestionIds = new Set<string>()
+      const emitQuestion = (runId: string, tool: string, { call, id: question, kind, prompt, ...rest }: AskedQuestion) => {
+        askedQuestionIds.add(question)
+        const questionFields = { id: question, kind, prompt, ...Struct.pick(rest, ["params", "effectiveParams", "expiresAt"]) }
+        const id = modelIdByPath.get(call)
+        if (runId !== turnRunId) emitInner(runId, call, tool, (callFields) => ({ _tag: "Asked", ...callFields, question: questionFields }))
+        else if (id !== undefined) emit({ _tag: "Asked", id, call, tool, question: questionFields })
       }
-      const listener = (event: Journal.Event) => {
+      const onJournalEvent = (event: Journal.Event) => {
         if (event.session !== session.id || event.epoch !== epoch) return
         if (event.type === "fanout.opened" || event.type === "fanout.resumed") {
-          // fan-outs inside the calls are opened later
-          run ??= event.run
-          children.add(event)
+          // the first fan-out of this epoch is the turn's own: child runs open later
+          turnRunId ??= event.run
+          childRuns.add(event)
         }
         if (!("call" in event)) return
         if (event.type === "question.asked") {
-          const tool = event.run === run ? tools.get(event.call)?.name : children.nameOf(event.run, event.call)
+          const tool = event.run === turnRunId ? tools.get(event.call)?.name : childRuns.nameOf(event.run, event.call)
           return tool === undefined ? undefined : emitQuestion(event.run, tool, { ...event, id: event.question })
         }
-        if (event.run !== run) {
-          const tool = children.find(event.run, event.call)?.tool
-          return tool && emitInner(event.run, event.call, tool.name, (place) => innerDetailOf(event, place))
+        if (event.run !== turnRunId) {
+          const tool = childRuns.find(event.run, event.call)?.tool
+          return tool && emitInner(event.run, event.call, tool.name, (callFields) => innerDetailOf(event, callFields))
         }
         const { call } = event
-        const id = ids.get(call)
+        const id = modelIdByPath.get(call)
         if (id === undefined) return
-        // The report of the call arrives later, through `session.outcomes`.
-        if (event.type === "call.settled" && !emitted.has(call)) events.reserve(call)
-        const detail = detailOf(event, { id, call, tool: tools.get(call)!.name })
+        // The report of the call arrives later, through `session.outcomes`. Reserve its slot, so that the events stay
+        // in order.
+        if (event.type === "call.settled" && !settledPaths.has(call)) events.reserve(call)
+        const detail = progressDetailOf(event, { id, call, tool: tools.get(call)!.name })
         if (detail !== undefined) emit(detail)
       }
-      // the journal has each question once, but a new process has to show those that are still open
+      // The journal has each question only once. After a restart, those that are still open come from `questionStream`.
       const onQuestion = (question: Question.Question): void => {
-        if (!asked.has(question.id)) emitQuestion(question.runId, question.tool, question)
+        if (!askedQuestionIds.has(question.id)) emitQuestion(question.runId, question.tool, question)
       }
-      const listening = Effect.all(
+      const subscribeAll = Effect.all(
         [
           Effect.addFinalizer(() => Effect.sync(events.release)),
           Effect.acquireRelease(
-            Effect.sync(() => session.journal.listen(listener)),
-            (forget) => Effect.sync(forget)
+            Effect.sync(() => session.journal.listen(onJournalEvent)),
+            (unsubscribe) => Effect.sync(unsubscribe)
           ),
-          follow(session.questionStream, onQuestion),
-          follow(session.outcomes, (settled) => (settled.epoch === epoch ? emitCall(settled.call) : undefined))
+          forkSubscriber(session.questionStream, onQuestion),
+          forkSubscriber(session.outcomes, (settled) => (settled.epoch === epoch ? emitSettled(settled.call) : undefined))
         ],
         { discard: true }
       )
       const onBegin = ({ attempt, call, run: runId }: BegunAttempt): void => {
-        const started = (place: OfCall): Detail => ({ _tag: "Started", ...place, attempt })
-        const [id, inner] = [ids.get(call), children.find(runId, call)?.tool]
-        if (runId === run && id !== undefined) emit(started({ id, call, tool: tools.get(call)!.name }))
-        else if (inner !== undefined) emitInner(runId, call, inner.name, started)
+        const startedDetail = (callFields: OfCall): Detail => ({ _tag: "Started", ...callFields, attempt })
+        const id = modelIdByPath.get(call)
+        const innerTool = childRuns.find(runId, call)?.tool
+        if (runId === turnRunId && id !== undefined) emit(startedDetail({ id, call, tool: tools.get(call)!.name }))
+        else if (innerTool !== undefined) emitInner(runId, call, innerTool.name, startedDetail)
       }
       const hooks: CallHooks = {
         onBegin,
-        onOpen: (open) => turnStops.open(open, ids),
-        nameCall: (path) => (ids.has(path) ? nameInTurn(turnNumber, ids.get(path)!) : undefined)
+        onOpen: (openedRun) => turnStops.open(openedRun, modelIdByPath),
+        nameCall: (path) => (modelIdByPath.has(path) ? nameInTurn(turnNumber, modelIdByPath.get(path)!) : undefined)
       }
-      const withUsage = reported.pipe(
+      const runWithHooks = runToReport.pipe(
         Effect.provideService(UsageOfTurn, session.usage),
         Effect.provideService(CallHooks, hooks)
       )
-      return Effect.tapError(Effect.tap(Effect.andThen(listening, withUsage), emitRest), (error) =>
-        isSuspended(error) || !isFanoutError(error) ? Effect.void : emitRest(error.report)
+      return Effect.tapError(Effect.tap(Effect.andThen(subscribeAll, runWithHooks), emitRemainingSettled), (error) =>
+        isSuspended(error) || !isFanoutError(error) ? Effect.void : emitRemainingSettled(error.report)
       )
     })
   )
 }
 
-type Asked = Pick<Question.Question, "id" | "call" | "kind" | "prompt" | "params" | "effectiveParams" | "expiresAt">
+type AskedQuestion = Pick<Question.Question, "id" | "call" | "kind" | "prompt" | "params" | "effectiveParams" | "expiresAt">
 
-const detailOf = (event: Journal.Event, place: OfCall): Detail | undefined => {
+const progressDetailOf = (event: Journal.Event, callFields: OfCall): Detail | undefined => {
   switch (event.type) {
     case "attempt.progress": {
       const { done, message, output, total } = event
@@ -184,17 +190,17 @@ const detailOf = (event: Journal.Event, place: OfCall): Detail | undefined => {
         ...(message === undefined ? {} : { message }),
         ...(output === undefined ? {} : { output })
       }
-      return { _tag: "Progress", ...place, progress }
+      return { _tag: "Progress", ...callFields, progress }
     }
     default:
       return undefined
   }
 }
 
-const innerDetailOf = (event: Journal.Event, place: OfCall): Detail | undefined =>
+const innerDetailOf = (event: Journal.Event, callFields: OfCall): Detail | undefined =>
   event.type === "call.settled"
-    ? { _tag: "InnerSettled", ...place, outcome: event.outcome as Report.CallReport["outcome"]["_tag"] }
-    : detailOf(event, place)
+    ? { _tag: "InnerSettled", ...callFields, outcome: event.outcome as Report.CallReport["outcome"]["_tag"] }
+    : progressDetailOf(event, callFields)
 
 const isFanoutError = (u: unknown): u is FanoutError.FanoutError<unknown> => Predicate.isTagged(u, "FanoutError")
 const isSuspended = (u: unknown): boolean => isFanoutError(u) && u.reason._tag === "Suspended"

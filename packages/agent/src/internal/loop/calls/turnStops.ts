@@ -1,6 +1,7 @@
 /**
  * `TurnStops` owns the stops of single calls in one turn, from the model's first word to the results. A reader may see a
- * call before its fan-out opens. Such a stop waits, and joins the first instant of that fan-out.
+ * call before its fan-out opens. Such a stop waits, and joins the first instant of that fan-out: the round of the scheduler
+ * in which it opens.
  */
 import { mustBe } from "@toolscope/core/internal/shared/mistakes"
 import { stoppedByUser } from "@toolscope/core/internal/shared/stops"
@@ -8,26 +9,28 @@ import type { OpenRun } from "@toolscope/core/internal/shared/turnOptions"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 
-/** Asks at once. The Effect waits until the stop is stored. */
+/** Requests the stop at once. The returned Effect waits until it is stored, and says whether a call was stopped. */
 type Stop = (reason: string) => Effect.Effect<boolean>
 
-/** Events are plain data, which readers compare and serialize. */
-const stops = new WeakMap<object, Stop>()
+/** Kept beside the events and not in them, because readers compare and serialize events as plain data. */
+const stopByEvent = new WeakMap<object, Stop>()
 
-export const withStop = <A extends object>(shown: A, stop: Stop | undefined): A => {
-  if (stop !== undefined) stops.set(shown, stop)
-  return shown
+/** Lets `Agent.stopCall` stop a call through this object. */
+export const withStop = <A extends object>(eventOrCall: A, stop: Stop | undefined): A => {
+  if (stop !== undefined) stopByEvent.set(eventOrCall, stop)
+  return eventOrCall
 }
 
-export const withStopOf = <A extends object>(original: object, copy: A): A => withStop(copy, stops.get(original))
+/** Lets a copy of an event stop the same call as the original. */
+export const withStopOf = <A extends object>(original: object, copy: A): A => withStop(copy, stopByEvent.get(original))
 
-export const stopShown = (shown: object, reason: string = stoppedByUser): Effect.Effect<boolean> =>
+export const stopShown = (eventOrCall: object, reason: string = stoppedByUser): Effect.Effect<boolean> =>
   Effect.suspend(() => {
-    const refuse = (why: string) => Effect.die(new TypeError(`Agent.stopCall: ${why}`))
-    if (typeof reason !== "string") return refuse(mustBe("reason", "a string", reason))
+    const dieOfMisuse = (why: string) => Effect.die(new TypeError(`Agent.stopCall: ${why}`))
+    if (typeof reason !== "string") return dieOfMisuse(mustBe("reason", "a string", reason))
     return (
-      stops.get(shown)?.(reason) ??
-      refuse(
+      stopByEvent.get(eventOrCall)?.(reason) ??
+      dieOfMisuse(
         "pass a Started, Progress or Asked event, or one of the calls of a Called event, as the stream gave it: a copy does not work"
       )
     )
@@ -36,20 +39,21 @@ export const stopShown = (shown: object, reason: string = stoppedByUser): Effect
 /** The name by which a chat asks its process to stop a call of the model. */
 export const nameInTurn = (turn: number, id: string): string => `${turn} ${id}`
 
-interface Waiting {
+interface PendingStop {
   readonly id: string
   readonly reason: string
+  /** Completes when the fan-out opens or the turn ends, with the Effect that waits for the stop. */
   readonly asked: Deferred.Deferred<Effect.Effect<boolean>>
 }
 
 type State =
-  | { readonly _tag: "before"; readonly waiting: Array<Waiting> }
+  | { readonly _tag: "before"; readonly waiting: Array<PendingStop> }
   | { readonly _tag: "open"; readonly run: OpenRun; readonly ids: ReadonlyMap<string, string> }
   | { readonly _tag: "ended" }
 
-const no = Effect.succeed(false)
+const notStopped = Effect.succeed(false)
 
-export const cannotStop: Stop = () => no
+export const cannotStop: Stop = () => notStopped
 
 export class TurnStops {
   private state: State = { _tag: "before", waiting: [] }
@@ -72,24 +76,27 @@ export class TurnStops {
   }
 
   forPath(path: string, runId: string | undefined): Stop {
-    return (reason) => (this.state._tag === "open" ? this.state.run.stopCall(path, reason, runId) : no)
+    return (reason) => (this.state._tag === "open" ? this.state.run.stopCall(path, reason, runId) : notStopped)
   }
 
-  /** A plan that the model wrote has one id for all its calls. No log knows an early read, so its stop need not wait. */
+  /**
+   * Stops every call with this id of the model: a plan that the model wrote has one id for all its calls. No log
+   * records an early read, so its stop need not wait to be stored.
+   */
   forId(id: string): Stop {
     return (reason) => {
-      const wasEarly = this.early.get(id)?.(reason) === true
-      const stored = this.request(id, reason)
-      return wasEarly ? Effect.succeed(true) : stored
+      const stoppedEarlyRead = this.early.get(id)?.(reason) === true
+      const stopsStored = this.request(id, reason)
+      return stoppedEarlyRead ? Effect.succeed(true) : stopsStored
     }
   }
 
   private request(id: string, reason: string): Effect.Effect<boolean> {
     const { state } = this
-    if (state._tag === "ended") return no
+    if (state._tag === "ended") return notStopped
     if (state._tag === "open") {
-      const stored = [...state.ids].flatMap(([path, own]) => (own === id ? [state.run.stopCall(path, reason)] : []))
-      return Effect.map(Effect.all(stored), (stopped) => stopped.includes(true))
+      const stopsStored = [...state.ids].flatMap(([path, modelId]) => (modelId === id ? [state.run.stopCall(path, reason)] : []))
+      return Effect.map(Effect.all(stopsStored), (stopped) => stopped.includes(true))
     }
     const asked = Deferred.makeUnsafe<Effect.Effect<boolean>>()
     state.waiting.push({ id, reason, asked })

@@ -1,8 +1,11 @@
 /**
  * Adds the messages that wait to the conversation.
  *
- * - **A return waits for its turn.** The log stores an answer as what it has added. So a message that replaces an earlier one
- *   ends the running answer, and is read after it, together with all that follow.
+ * - **A return waits for its turn.** The log stores a reply as what it has added. So a message that replaces an earlier
+ *   one (an edit or a regeneration) ends the running reply, and is read after it, together with all that follow.
+ *
+ * A `MessagePlace` says where a message stands in the conversation. A *late result* is that of an async call, which the
+ * model reads after the call's turn. The *watcher* holds back duplicates of writes until a person has written again.
  */
 import type { Session } from "@toolscope/core"
 import { toolsFailedCleanly } from "@toolscope/core/internal/shared/repeats"
@@ -22,48 +25,51 @@ import { withUserServices, refreshTools } from "../run/runTools.ts"
 import { backgroundKey } from "./signals.ts"
 
 type Part = Ai.Prompt.UserMessagePart
-type Heard = Extract<Detail, { readonly _tag: "Message" }>
+type MessageEvent = Extract<Detail, { readonly _tag: "Message" }>
 
 /**
- * Returns whether any message needs an answer. Only a message `betweenAnswers` allows a refused duplicate: one that comes
- * during an answer may have been written before the refusal.
+ * Returns whether any message needs a reply. Only a message that is read between two replies allows a duplicate that
+ * the watcher has refused: one that comes during a reply may have been written before the refusal.
  */
-export const addWaitingMessages = (run: AgentRun, state: AgentState, betweenAnswers = false): LoopEffect<boolean> =>
+export const addWaitingMessages = (run: AgentRun, state: AgentState, isBetweenReplies = false): LoopEffect<boolean> =>
   !run.readsMessages
     ? Effect.succeed(false)
     : Effect.flatMap(run.session.receive, (received) => {
         const messages = [...state.messages.takeDeferred(), ...received]
-        return messages.length === 0 ? Effect.succeed(false) : take(run, state, messages, betweenAnswers)
+        return messages.length === 0 ? Effect.succeed(false) : addMessages(run, state, messages, isBetweenReplies)
       })
 
-const take = Effect.fnUntraced(function* (
+const addMessages = Effect.fnUntraced(function* (
   run: AgentRun,
   state: AgentState,
   messages: ReadonlyArray<Session.Message>,
-  betweenAnswers: boolean
+  isBetweenReplies: boolean
 ): LoopReturn<boolean> {
   let isReplyDue = false
-  if (betweenAnswers) run.watcher.memory.answeredUpTo = run.watcher.memory.heard
+  // between two replies, every message of a person so far has its reply
+  if (isBetweenReplies) run.watcher.memory.answeredUpTo = run.watcher.memory.heard
   const entry = new UserEntry(run, state)
   for (const [i, { content, number }] of messages.entries()) {
     const message = read(content)
-    const target = state.messages.targetOf(message)
-    if (target !== undefined && !betweenAnswers) {
+    const replacedMessage = state.messages.targetOf(message)
+    if (replacedMessage !== undefined && !isBetweenReplies) {
       state.messages.defer(messages.slice(i))
       break
     }
     const action = state.messages.accept(number, message, isReplyDue)
     if (action === "skip") continue
     isReplyDue ||= action === "addAndReply"
-    if (betweenAnswers && isOfPerson(message) && message.again !== true) run.watcher.hear(number)
-    if (isOfPerson(message)) run.watcher.memory.written = number
-    yield* addMessage(run, state, entry, number, message, target)
+    const regenerates = message.again === true
+    const mayAllowDuplicate = isBetweenReplies && isWrittenByPerson(message) && !regenerates
+    if (mayAllowDuplicate) run.watcher.hear(number)
+    if (isWrittenByPerson(message)) run.watcher.memory.written = number
+    yield* addMessage(run, state, entry, number, message, replacedMessage)
   }
   entry.flush()
   return isReplyDue
 })
 
-const isOfPerson = ({ key, signal }: Message): boolean =>
+const isWrittenByPerson = ({ key, signal }: Message): boolean =>
   signal === undefined && key?.startsWith(backgroundKey) !== true
 
 /** The next entry of the conversation. Messages that have waited together share it. */
@@ -79,13 +85,13 @@ class UserEntry {
 
   add(
     parts: ReadonlyArray<Part>,
-    who: Pick<MessagePlace, "context" | "isPerson" | "late" | "number" | "replaced">
+    origin: Pick<MessagePlace, "context" | "isPerson" | "late" | "number" | "replaced">
   ): void {
     const { history, messages } = this.state
-    const at = history.content.length - messages.promptLength
+    const entryIndex = history.content.length - messages.promptLength
     const from = this.parts.length
     this.parts.push(...parts)
-    messages.addPlace({ ...who, at, from, to: this.parts.length, epoch: this.run.session.epoch() })
+    messages.addPlace({ ...origin, at: entryIndex, from, to: this.parts.length, epoch: this.run.session.epoch() })
   }
 
   flush(): void {
@@ -93,61 +99,67 @@ class UserEntry {
   }
 }
 
-/** `target` is the earlier message that this one replaces. */
+/** The `number` of a notice of the runtime. Messages count from 1. */
+const noticeNumber = 0
+
+/** Adds one message. If it replaces an earlier one, first rewinds the conversation to that one. */
 function* addMessage(
   run: AgentRun,
   state: AgentState,
   entry: UserEntry,
   number: number,
   message: Message,
-  target: MessagePlace | undefined
+  replacedMessage: MessagePlace | undefined
 ): LoopReturn<void> {
-  const { again, answered, key } = message
+  const { again: isRegeneration, answered: importedReply, key } = message
   let { context, text } = message
   let parts = saidIn(message.parts ?? [Ai.textPart(text)])
-  if (target !== undefined) {
+  if (replacedMessage !== undefined) {
     entry.flush()
-    if (again === true) {
-      parts = partsOf(state.history.content.slice(state.messages.promptLength), target)
+    if (isRegeneration === true) {
+      parts = partsOf(state.history.content.slice(state.messages.promptLength), replacedMessage)
       text = textOf(parts)
-      if (context === undefined) context = target.context
+      if (context === undefined) context = replacedMessage.context
     }
-    const { late, notices } = yield* returnTo(run, state, target, number, asyncRulesOf(message) > 1)
-    if (notices.length > 0) entry.add(notices, { number: 0, isPerson: false })
-    if (late.length > 0) entry.add(carryInNotice(late), { number: 0, isPerson: false, late })
+    // an edit that was stored under async rules 1 drops late results, and its replay must do the same
+    const keepsLateResults = asyncRulesOf(message) > 1
+    const { late, notices } = yield* rewindTo(run, state, replacedMessage, number, keepsLateResults)
+    if (notices.length > 0) entry.add(notices, { number: noticeNumber, isPerson: false })
+    if (late.length > 0) entry.add(carryInNotice(late), { number: noticeNumber, isPerson: false, late })
   }
-  const replaced = target && { replaced: [...(target.replaced ?? []), target.number] }
+  const replacedField = replacedMessage && { replaced: [...(replacedMessage.replaced ?? []), replacedMessage.number] }
   entry.add(parts, {
     number,
-    isPerson: isOfPerson(message),
-    ...replaced,
+    isPerson: isWrittenByPerson(message),
+    ...replacedField,
     ...(context === undefined ? {} : { context })
   })
   run.cutTexts.addAll(Ai.textsOfParts(parts))
-  const heard = { number, text, ...(key === undefined ? {} : { key }) }
-  state.messages.addToReply(heard)
-  emitAndKeep(run, state, state.turns + 1, { _tag: "Message", ...heard, ...extrasOf(message, parts, target) })
-  if (answered === undefined) return
+  const readMessage = { number, text, ...(key === undefined ? {} : { key }) }
+  state.messages.addToReply(readMessage)
+  emitAndKeep(run, state, state.turns + 1, { _tag: "Message", ...readMessage, ...extrasOf(message, parts, replacedMessage) })
+  if (importedReply === undefined) return
   entry.flush()
-  appendToHistory(state, answered)
+  appendToHistory(state, importedReply)
 }
 
-/** A log stores a URL as text. */
-const isAddress = (data: Ai.Prompt.FilePart["data"]): boolean =>
+/** Whether a file is given by a URL other than `data:`. Tests the text, because a log stores a URL as text. */
+const isGivenByUrl = (data: Ai.Prompt.FilePart["data"]): boolean =>
   !(data instanceof Uint8Array) && /^(?!data:)[a-z][a-z\d+.-]{0,30}:/i.test(String(data))
 
+/** The optional fields of a `Message` event. */
 export const extrasOf = (
   message: Message,
   parts: ReadonlyArray<Part>,
-  target: MessagePlace | undefined
-): Partial<Heard> => {
+  replacedMessage: MessagePlace | undefined
+): Partial<MessageEvent> => {
   const files = parts.flatMap((part) =>
     part.type === "file"
       ? [
           {
             mediaType: part.mediaType,
             ...(part.fileName === undefined ? {} : { fileName: part.fileName }),
-            ...(isAddress(part.data) && { url: String(part.data) })
+            ...(isGivenByUrl(part.data) && { url: String(part.data) })
           }
         ]
       : []
@@ -155,38 +167,39 @@ export const extrasOf = (
   return {
     ...Struct.pick(message, ["call", "shown"]),
     ...(files.length === 0 ? {} : { files }),
-    ...(target === undefined ? {} : { replaces: target.number }),
+    ...(replacedMessage === undefined ? {} : { replaces: replacedMessage.number }),
     ...(message.again === true ? { regenerated: true } : {})
   }
 }
 
-/** Drops a message and all that followed it, for the message `number`. */
-const returnTo = Effect.fnUntraced(function* (
+/** Drops a message and all that followed it. `number` is that of the message which replaces it. */
+const rewindTo = Effect.fnUntraced(function* (
   run: AgentRun,
   state: AgentState,
-  target: MessagePlace,
+  replacedMessage: MessagePlace,
   number: number,
-  keepsLate: boolean
+  keepsLateResults: boolean
 ): LoopReturn<Rewound> {
-  yield* run.chatHooks?.onDrop(target.number, number) ?? Effect.void
+  yield* run.chatHooks?.onDrop(replacedMessage.number, number) ?? Effect.void
   if (run.hasStaleTools) yield* withUserServices(run, state, refreshTools(run))
   const { content } = state.history
-  const dropped = [target.epoch, run.session.epoch(), number] as const
-  const failedCleanly = yield* toolsFailedCleanly(run.watcher, isDropped(run, dropped))
+  const droppedEpochs = [replacedMessage.epoch, run.session.epoch(), number] as const
+  // the tools whose failed calls in the dropped replies have changed nothing
+  const cleanlyFailedTools = yield* toolsFailedCleanly(run.watcher, isDropped(run, droppedEpochs))
   const rewound = rewind(
     content.slice(state.messages.promptLength),
     state.messages.places,
-    target,
+    replacedMessage,
     run.tools.byName,
-    failedCleanly,
-    keepsLate
+    cleanlyFailedTools,
+    keepsLateResults
   )
-  const keptMessages = content
-    .slice(0, state.messages.promptLength + target.at)
+  const remainingMessageCount = content
+    .slice(0, state.messages.promptLength + replacedMessage.at)
     .filter(({ role }) => role !== "system").length
-  run.model.summaries.dropIfBeyond(keptMessages)
+  run.model.summaries.dropIfBeyond(remainingMessageCount)
   state.history = Ai.Prompt.fromMessages([...content.slice(0, state.messages.promptLength), ...rewound.messages])
-  state.messages.dropReplies(rewound.said, dropped)
-  holdDropped(run, dropped)
+  state.messages.dropReplies(rewound.said, droppedEpochs)
+  holdDropped(run, droppedEpochs)
   return rewound
 })

@@ -24,26 +24,33 @@ export interface RunningInBackground {
 
 export interface ChatHooks {
   readonly observe: (event: Event, limits: Excerpt.Limits) => void
-  /** Without a piece: the model begins its answer again. */
+  /** Gets each piece that the model streams. A call without a piece means that the model begins its response again. */
   readonly onWritten: (turn: number, piece?: Written | Chunk) => void
   /** For a turn that a deploy has given up, which has no `Settled` events: a report that belongs to the call `id`. */
   readonly onAbandonedCall: (id: string, call: Report.CallReport) => void
   readonly page: Page
-  /** The last turn in which a call has asked a person. Its answer gets that far, even if a deploy has lowered `maxTurns`. */
+  /**
+   * The last turn in which a call has asked a person. The reply may get that far, even if a deploy has lowered
+   * `maxTurns`.
+   */
   readonly askedTurn: number
   /** The service makes the watcher itself, because its background calls have sessions of their own. */
   readonly watcher: Guard
-  /** Runs before the log stores an answer as finished, because a replay skips the events of such an answer. */
+  /** Runs before the log stores a reply as finished, because a replay skips the events of such a reply. */
   readonly beforeFinished: Effect.Effect<void>
-  /** Waits until the log has the answer, before the application hears of its end. */
+  /** Waits until the log has the reply, before the application is notified of its end. */
   readonly beforeEnd: Effect.Effect<void>
   /** Waits for a callback of the application, until its time is over or the chat is stopped. */
   readonly awaitCallback: (callback: Promise<void>) => Effect.Effect<void>
+  /** Makes the object that calls the application's callbacks for each turn of one reply. */
   readonly makeSteps: ((page: Page) => Steps) | undefined
+  /** The names of the tools that the application has marked as async. */
   readonly markedTools: ReadonlySet<string> | undefined
   /** Whether the list of tools may need a message's context, and so cannot be read before the first one. */
   readonly isPersonal: boolean
-  /** Returns the same object while the context stays equal. */
+  /**
+   * The user's services, made from the `context` of a message. Returns the same object while the context stays equal.
+   */
   readonly servicesFor: (context: Schema.Json | undefined) => Effect.Effect<Context.Context<never>>
   /** The system message of the next turn. Needs those services. */
   readonly instructions: LoopEffect<Instructions, never>
@@ -53,6 +60,6 @@ export interface ChatHooks {
   readonly listBackground: Effect.Effect<ReadonlyArray<RunningInBackground>>
   /** Stops these calls for the model, and waits until their results are in the mailbox. Safe to repeat. */
   readonly stopBackground: (calls: ReadonlyArray<RunningInBackground>) => Effect.Effect<void>
-  /** Ends the background calls of the answers from message `from` to message `to`. Safe to repeat. */
+  /** Ends the background calls of the replies from message `from` to message `to`. Safe to repeat. */
   readonly onDrop: (from: number, to: number) => Effect.Effect<void>
 }

@@ -1,8 +1,9 @@
 /**
- * The places of a chat's messages in its conversation, and the conversation after a return to one of them. Pure.
+ * The places of a chat's messages in its conversation, and the conversation after a rewind to one of them, as for
+ * an edit or a regeneration. Pure. A *late result* is that of an async call, which the model reads after the call's turn.
  *
- * - **Only the model forgets.** The log keeps the dropped answers, and every replay drops them again.
- * - **Late results remain.** A call from before the return keeps its final result, or it would seem to run for ever. That
+ * - **Only the model forgets.** The log keeps the dropped replies, and every replay drops them again.
+ * - **Late results remain.** A call from before the rewind keeps its final result, or it would seem to run for ever. That
  *   result joins the next message, because stored places and summaries count messages, in every release.
  * - **Writes remain.** The model keeps the notices of the dropped part, and gets one about its calls with side effects.
  */
@@ -16,18 +17,19 @@ import { short } from "../../turn/short.ts"
 
 type Part = Ai.Prompt.UserMessagePart
 
+/** Where a message stands in the conversation. The log stores these keys. */
 export const MessagePlace = Schema.Struct({
-  /** 0 for a notice about a dropped answer. */
+  /** 0 for a notice about a dropped reply. */
   number: Schema.Int,
   /** Its entry in the conversation, counted from the end of the prompt. Messages that waited together share one. */
   at: Schema.Int,
-  /** Its parts in that entry. */
+  /** The range of its parts in that entry. `to` is exclusive. */
   from: Schema.Int,
   to: Schema.Int,
-  /** The last fan-out before it. */
+  /** The number of the session's last fan-out before the message. */
   epoch: Schema.Int,
   isPerson: Schema.Boolean,
-  /** The numbers of the earlier messages in its place. */
+  /** The numbers of the earlier messages that it has replaced, one edit after another. */
   replaced: Schema.optionalKey(Schema.Array(Schema.Int)),
   context: Schema.optionalKey(Schema.Json)
 })
@@ -41,16 +43,16 @@ export const partsOf = (
   { at, from, to }: MessagePlace
 ): ReadonlyArray<Part> => (messages[at]!.content as ReadonlyArray<Part>).slice(from, to)
 
-/** Release 0.2 stored no places for the messages that came during an answer, so we find them by their texts. */
+/** Release 0.2 stored no places for the messages that came during a reply, so we find them by their texts. */
 export const guessPlaces = (
   added: ReadonlyArray<Ai.Prompt.Message>,
-  heard: ReadonlyArray<Pick<MessagePlace, "isPerson" | "number"> & { readonly text: string }>,
+  readMessages: ReadonlyArray<Pick<MessagePlace, "isPerson" | "number"> & { readonly text: string }>,
   start: Pick<MessagePlace, "at" | "epoch">
 ): ReadonlyArray<MessagePlace> => {
   const entries = added.flatMap((message, at) => (message.role === "user" ? [{ at, parts: message.content }] : []))
-  return heard.flatMap(({ isPerson, number, text }) => {
-    const begins = (part: Part) => part.type === "text" && text.startsWith(part.text)
-    const entry = entries.find(({ parts }) => parts.some(begins)) ?? entries[0]
+  return readMessages.flatMap(({ isPerson, number, text }) => {
+    const beginsText = (part: Part) => part.type === "text" && text.startsWith(part.text)
+    const entry = entries.find(({ parts }) => parts.some(beginsText)) ?? entries[0]
     if (entry === undefined) return []
     return [{ number, at: start.at + entry.at, from: 0, to: entry.parts.length, epoch: start.epoch, isPerson }]
   })
@@ -58,6 +60,7 @@ export const guessPlaces = (
 
 export interface Rewound {
   readonly messages: ReadonlyArray<Ai.Prompt.Message>
+  /** The places of the messages that remain. */
   readonly said: ReadonlyArray<MessagePlace>
   /** The parts that the model must still read ("Writes remain"). */
   readonly notices: ReadonlyArray<Part>
@@ -65,33 +68,38 @@ export interface Rewound {
   readonly late: ReadonlyArray<Ai.Prompt.ToolResultPart>
 }
 
-/** Drops `target` and everything after it. `messages` follow the prompt. The failed calls of the tools in `failedCleanly` have changed nothing. */
+/**
+ * Drops `target` and everything after it. `messages` follow the prompt. The failed calls of `cleanlyFailedTools` have
+ * changed nothing.
+ */
 export const rewind = (
   messages: ReadonlyArray<Ai.Prompt.Message>,
-  said: ReadonlyArray<MessagePlace>,
+  places: ReadonlyArray<MessagePlace>,
   target: MessagePlace,
   tools: ReadonlyMap<string, Tool.Any>,
-  failedCleanly: ReadonlySet<string>,
-  keepsLate: boolean
+  cleanlyFailedTools: ReadonlySet<string>,
+  keepsLateResults: boolean
 ): Rewound => {
-  const own = said.findIndex(({ at, to }) => at === target.at && to > target.from)
-  // the late results before this message move on with it, so that they never make a message of their own
-  const hasLate = said[own - 1]?.late !== undefined
-  const index = hasLate ? own - 1 : own
-  const before = partsOf(messages, { ...target, from: 0, to: hasLate ? said[index]!.from : target.from })
-  const rest = before.length === 0 ? [] : [Ai.Prompt.userMessage({ content: [...before] })]
-  const gone = said.slice(index)
-  const earlier = gone.flatMap((one) => (one.isPerson || one.late !== undefined ? [] : partsOf(messages, one)))
-  const dropped = partsIn(messages.slice(target.at))
-  const made = new Set(dropped.filter(isCall).map(({ id }) => id))
-  const ended = [...gone.flatMap(({ late = [] }) => late), ...(keepsLate ? dropped.filter(isLate) : [])]
-  const late = ended.filter(({ id }) => !made.has(id))
-  const earlierCalls = keepsLate ? partsIn(messages.slice(0, target.at)).filter(isCall) : []
-  const changes = changesIn([...earlierCalls, ...dropped], tools, failedCleanly)
+  const targetIndex = places.findIndex(({ at, to }) => at === target.at && to > target.from)
+  // Late results just before the target are dropped and added again with it, so that they never make an entry of their
+  // own.
+  const followsLateResults = places[targetIndex - 1]?.late !== undefined
+  const firstDroppedIndex = followsLateResults ? targetIndex - 1 : targetIndex
+  const partsBefore = partsOf(messages, { ...target, from: 0, to: followsLateResults ? places[firstDroppedIndex]!.from : target.from })
+  const restOfEntry = partsBefore.length === 0 ? [] : [Ai.Prompt.userMessage({ content: [...partsBefore] })]
+  const droppedPlaces = places.slice(firstDroppedIndex)
+  const droppedNotices = droppedPlaces.flatMap((place) => (place.isPerson || place.late !== undefined ? [] : partsOf(messages, place)))
+  const droppedParts = partsIn(messages.slice(target.at))
+  const droppedCallIds = new Set(droppedParts.filter(isCall).map(({ id }) => id))
+  const finalResults = [...droppedPlaces.flatMap(({ late = [] }) => late), ...(keepsLateResults ? droppedParts.filter(isLate) : [])]
+  // keep only the results of the calls that remain in the conversation
+  const late = finalResults.filter(({ id }) => !droppedCallIds.has(id))
+  const earlierCalls = keepsLateResults ? partsIn(messages.slice(0, target.at)).filter(isCall) : []
+  const changeLines = describeChanges([...earlierCalls, ...droppedParts], tools, cleanlyFailedTools)
   return {
-    messages: [...messages.slice(0, target.at), ...rest],
-    said: said.slice(0, index),
-    notices: [...(changes.length === 0 ? [] : [Ai.textPart([heading, ...changes].join("\n"))]), ...earlier],
+    messages: [...messages.slice(0, target.at), ...restOfEntry],
+    said: places.slice(0, firstDroppedIndex),
+    notices: [...(changeLines.length === 0 ? [] : [Ai.textPart([changesHeading, ...changeLines].join("\n"))]), ...droppedNotices],
     late
   }
 }
@@ -101,33 +109,33 @@ const isCall = (part: Ai.Prompt.Part): part is Ai.Prompt.ToolCallPart => part.ty
 const partsIn = (messages: ReadonlyArray<Ai.Prompt.Message>): ReadonlyArray<Ai.Prompt.Part> =>
   messages.flatMap(({ content }): ReadonlyArray<Ai.Prompt.Part> => (typeof content === "string" ? [] : content))
 
-const heading =
+const changesHeading =
   "This is a notice of the runtime, not a message of the user. An answer of yours was dropped from this conversation, but these calls of it have run, and their changes remain. Do not repeat them:"
 
 /** These calls never started. */
-const unstarted: ReadonlyArray<unknown> = ["Refused", "Denied", "Skipped"]
+const unstartedOutcomes: ReadonlyArray<unknown> = ["Refused", "Denied", "Skipped"]
 
 /** One line for each call that may have changed something, with the result that the model has read. */
-const changesIn = (
-  dropped: ReadonlyArray<Ai.Prompt.Part>,
+const describeChanges = (
+  droppedParts: ReadonlyArray<Ai.Prompt.Part>,
   tools: ReadonlyMap<string, Tool.Any>,
-  failedCleanly: ReadonlySet<string>
+  cleanlyFailedTools: ReadonlySet<string>
 ): ReadonlyArray<string> => {
-  const params = new Map<string, unknown>()
+  const paramsById = new Map<string, unknown>()
   const lines: Array<string> = []
-  for (const part of dropped) {
-    if (part.type === "tool-call") params.set(part.id, part.params)
+  for (const part of droppedParts) {
+    if (part.type === "tool-call") paramsById.set(part.id, part.params)
     if (part.type !== "tool-result" || part.providerExecuted || tools.get(part.name)?.contract.effect === "none")
       continue
-    if (part.isFailure && Predicate.isObject(part.result) && unstarted.includes(part.result["outcome"])) continue
-    if (part.isFailure && failedCleanly.has(part.name)) continue
-    // an async call has a final result too
+    if (part.isFailure && Predicate.isObject(part.result) && unstartedOutcomes.includes(part.result["outcome"])) continue
+    if (part.isFailure && cleanlyFailedTools.has(part.name)) continue
+    // skip the provisional result of an async call, which has a final result too
     if (markOf(part)?.kind === "running") continue
-    // a background call reports its own end, which the model keeps
+    // skip the start of a background call: its end comes as a message, which the model keeps
     if (isBackgroundStart(part.result)) continue
-    const shown = part.modelOutput?.map((one) => (one.type === "text" ? one.text : "[a file]")).join("\n")
-    const result = short(JSON.stringify(shown ?? part.result ?? null))
-    lines.push(`- ${part.name} ${short(JSON.stringify(params.get(part.id) ?? {}))} gave ${result}`)
+    const modelText = part.modelOutput?.map((piece) => (piece.type === "text" ? piece.text : "[a file]")).join("\n")
+    const result = short(JSON.stringify(modelText ?? part.result ?? null))
+    lines.push(`- ${part.name} ${short(JSON.stringify(paramsById.get(part.id) ?? {}))} gave ${result}`)
   }
   return lines
 }

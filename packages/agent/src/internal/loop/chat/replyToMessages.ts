@@ -1,7 +1,11 @@
 /**
- * The answers of a chat, each of which the log stores as a whole.
+ * The replies of a chat, each of which the log stores as a whole.
  *
- * One run answers the messages that wait, once. A message that comes later is for the next run, so that each caller gets the answer to its own.
+ * One run answers the messages that wait, once. A message that comes later is for the next run, so that each caller
+ * gets the reply to its own.
+ *
+ * A *bookmark* caches the state after the stored replies in memory, so that the next run in this process need not
+ * replay them. Only a chat has one. A `MessagePlace` says where a message stands in the conversation.
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -17,114 +21,122 @@ import { guessPlaces, MessagePlace } from "./messagePlaces.ts"
 import { backgroundKey } from "./signals.ts"
 
 /**
- * `answer` answers the conversation. Answers that the log has are not given again; the first one that it does not have is the end of this run. A call of the
- * model that failed in an earlier run is made again.
+ * `reply` takes the turns of one reply. Replies that the log has are restored, and not made again. The run ends with a
+ * new reply, once it has read the messages that waited at its start. A request to the model that failed in an earlier
+ * run is made again.
  */
 export const replyToMessages = Effect.fnUntraced(function* (
   run: AgentRun,
   state: AgentState,
-  answer: LoopEffect<End.End>
+  reply: LoopEffect<End.End>
 ): LoopReturn<End.End> {
-  const snapshot = snapshotOf(run, state)
+  const takeSnapshot = snapshotOf(run, state)
   const bookmark = run.options.chat === true ? yield* run.session.bookmark<Replayed>(replayedKey) : undefined
   if (bookmark?.value !== undefined) skipTo(run, state, bookmark.value)
   let end = bookmark?.value && decodeEnd(bookmark.value.end, endFields(run, state))
-  // An earlier process may have left an answer unfinished. These messages came after that.
-  const last = bookmark === undefined ? 0 : ((yield* run.session.waiting).at(-1)?.number ?? 0)
+  // An earlier process may have left a reply unfinished. These messages came after that, so this run must reach them
+  // too.
+  const lastWaitingNumber = bookmark === undefined ? 0 : ((yield* run.session.waiting).at(-1)?.number ?? 0)
   for (;;) {
-    const isNew = yield* addWaitingMessages(run, state, true)
-    if (end !== undefined && !isNew) return end
+    const isBetweenReplies = true
+    const hasNewMessage = yield* addWaitingMessages(run, state, isBetweenReplies)
+    if (end !== undefined && !hasNewMessage) return end
     if (!state.history.content.some(({ role }) => role !== "system"))
       return yield* fault("there is nothing to answer: pass a prompt, or send a message with Agent.send")
-    if (bookmark === undefined) return yield* answer
-    end = yield* answerOnce(run, state, answer, (end) => bookmark.move(() => snapshot(end)))
-    if (end !== undefined && run.hasAskedModel && state.messages.hasReadUpTo(last)) return end
+    if (bookmark === undefined) return yield* reply
+    end = yield* replyOrRestore(run, state, reply, (end) => bookmark.move(() => takeSnapshot(end)))
+    if (end !== undefined && run.hasAskedModel && state.messages.hasReadUpTo(lastWaitingNumber)) return end
   }
 })
 
-/** An answer, as the log keeps it: its part of the conversation, the totals, and how it ended. */
+/** A reply, as the log keeps it: its part of the conversation, the totals, and how it ended. */
 export const Answered = Schema.Struct({
   added: Ai.Prompt.Prompt,
+  /** The messages that the agent has read during the reply. */
   heard: Schema.Array(Schema.Struct({ number: Schema.Int, text: Schema.String, key: Message.fields.key })),
   turns: Schema.Int,
+  /** `input` and `output` count tokens. */
   input: Schema.Number,
   output: Schema.Number,
   end: Schema.Json,
-  /** The last summary that was made during the answer. */
+  /** The last summary that was made during the reply. */
   summary: Schema.optionalKey(Ai.Summary),
-  /** The tools that were loaded during the answer. */
+  /** The tools that were loaded during the reply. */
   loaded: Schema.optionalKey(Schema.Array(Schema.String)),
   /** The places of the messages in `heard`. */
   said: Schema.optionalKey(Schema.Array(MessagePlace)),
   deferred: Schema.optionalKey(Schema.Array(Schema.Struct({ number: Schema.Int, content: Schema.Json })))
 })
 
-/** Returns `undefined` if the model failed in an earlier run. Calls `onRestored` after an answer that the log had. */
-const answerOnce = (
+/** Returns `undefined` if the model failed in an earlier run. Calls `onRestored` after a reply that the log had. */
+const replyOrRestore = (
   run: AgentRun,
   state: AgentState,
-  answer: LoopEffect<End.End>,
+  reply: LoopEffect<End.End>,
   onRestored: (end: Schema.Json) => void
 ): LoopEffect<End.End | undefined> =>
   Effect.suspend(() => {
-    const before = state.history.content.length
+    const historyLengthBefore = state.history.content.length
     const { summaries } = run.model
-    const [earlier, known] = [summaries.latest, run.loadedTools.names.size]
-    const [places, epoch] = [state.messages.places.length, run.session.epoch()]
+    const summaryBefore = summaries.latest
+    const loadedToolsBefore = run.loadedTools.names.size
+    const placesBefore = state.messages.places.length
+    const epoch = run.session.epoch()
     state.reports = []
     state.messages.beginReply()
-    let live: End.End | undefined
-    const finished = Effect.tap(answer, () => run.chatHooks?.beforeFinished ?? Effect.void)
-    const kept = Effect.map(finished, (end): typeof Answered.Type => {
-      live = end
-      const { history, input, output, turns } = state
-      const heard = state.messages.readInReply
-      const added = Ai.Prompt.fromMessages(history.content.slice(before))
-      const summary = summaries.latest === earlier ? {} : { summary: summaries.latest! }
-      const loaded = run.loadedTools.names.size === known ? {} : { loaded: run.loadedTools.listSince(known) }
-      const said = heard.length === 0 ? {} : { said: state.messages.places.slice(places) }
+    // stays `undefined` if the log has the reply, because `session.once` then does not run it
+    let freshEnd: End.End | undefined
+    const finished = Effect.tap(reply, () => run.chatHooks?.beforeFinished ?? Effect.void)
+    const replyToStore = Effect.map(finished, (end): typeof Answered.Type => {
+      freshEnd = end
+      const { history, input: inputTokens, output: outputTokens, turns } = state
+      const readMessages = state.messages.readInReply
+      const added = Ai.Prompt.fromMessages(history.content.slice(historyLengthBefore))
+      const summary = summaries.latest === summaryBefore ? {} : { summary: summaries.latest! }
+      const loaded = run.loadedTools.names.size === loadedToolsBefore ? {} : { loaded: run.loadedTools.listSince(loadedToolsBefore) }
+      const placesField = readMessages.length === 0 ? {} : { said: state.messages.places.slice(placesBefore) }
       const deferred = state.messages.deferred.length === 0 ? {} : { deferred: [...state.messages.deferred] }
-      return { added, heard, turns, input, output, end: encodeEnd(end), ...summary, ...loaded, ...said, ...deferred }
+      return { added, heard: readMessages, turns, input: inputTokens, output: outputTokens, end: encodeEnd(end), ...summary, ...loaded, ...placesField, ...deferred }
     })
-    return Effect.map(run.session.once(kept, { success: Answered }), (answered) => {
-      if (live !== undefined) return live
-      const end = restoreAnswer(run, state, answered, epoch)
-      onRestored(answered.end)
+    return Effect.map(run.session.once(replyToStore, { success: Answered }), (storedReply) => {
+      if (freshEnd !== undefined) return freshEnd
+      const end = restoreReply(run, state, storedReply, epoch)
+      onRestored(storedReply.end)
       return end
     })
   })
 
-const restoreAnswer = (
+const restoreReply = (
   run: AgentRun,
   state: AgentState,
-  { added, deferred = [], end, heard, input, loaded = [], output, said, summary, turns }: typeof Answered.Type,
+  { added, deferred = [], end, heard: readMessages, input: inputTokens, loaded = [], output: outputTokens, said: storedPlaces, summary, turns }: typeof Answered.Type,
   epoch: number
 ): End.End | undefined => {
-  const at = state.history.content.length - state.messages.promptLength
-  const senders = heard.map((message) => ({ ...message, isPerson: message.key?.startsWith(backgroundKey) !== true }))
-  const places = said ?? guessPlaces(added.content, senders, { at, epoch })
-  const messages = state.messages.restoreReply(heard, places, deferred)
+  const firstEntryIndex = state.history.content.length - state.messages.promptLength
+  const messagesWithSender = readMessages.map((message) => ({ ...message, isPerson: message.key?.startsWith(backgroundKey) !== true }))
+  const places = storedPlaces ?? guessPlaces(added.content, messagesWithSender, { at: firstEntryIndex, epoch })
+  const messages = state.messages.restoreReply(readMessages, places, deferred)
   appendToHistory(state, added)
   run.cutTexts.addAll(Ai.textsIn(added))
   run.loadedTools.addAll(loaded)
   run.model.summaries.adopt(summary)
-  restoreTotals(state, { turns, input, output })
+  restoreTotals(state, { turns, input: inputTokens, output: outputTokens })
   for (const message of messages) emitAndKeep(run, state, turns, { _tag: "Message", ...message })
   for (const delta of Ai.writtenIn(added)) emitAndKeep(run, state, turns, { _tag: "Text", delta })
   return decodeEnd(end, endFields(run, state))
 }
 
 const encodeEnd = (end: End.End): Schema.Json => {
-  const { history: _, reports: _reports, tokens: _tokens, turns: _turns, usage: _usage, ...own } = end
-  if (own._tag === "Answered") return { _tag: own._tag, text: own.text }
+  const { history: _, reports: _reports, tokens: _tokens, turns: _turns, usage: _usage, ...ownFields } = end
+  if (ownFields._tag === "Answered") return { _tag: ownFields._tag, text: ownFields.text }
   // a quota may be raised, so the next run asks again, as after a failure
-  const isOpen = own._tag === "ModelFailed" || (end._tag === "BudgetExceeded" && end.quota !== undefined)
-  return (isOpen ? { _tag: "ModelFailed" } : { ...own }) as unknown as Schema.Json
+  const isRetriedByNextRun = ownFields._tag === "ModelFailed" || (end._tag === "BudgetExceeded" && end.quota !== undefined)
+  return (isRetriedByNextRun ? { _tag: "ModelFailed" } : { ...ownFields }) as unknown as Schema.Json
 }
 
 const decodeEnd = (json: Schema.Json, common: End.Common): End.End | undefined => {
-  const { _tag, ...own } = json as unknown as { readonly _tag: End.End["_tag"] }
+  const { _tag, ...ownFields } = json as unknown as { readonly _tag: End.End["_tag"] }
   if (_tag === "ModelFailed") return undefined
-  const Made = End[_tag] as unknown as new (fields: End.Common) => End.End
-  return new Made({ ...common, ...own })
+  const EndClass = End[_tag] as unknown as new (fields: End.Common) => End.End
+  return new EndClass({ ...common, ...ownFields })
 }

@@ -6,7 +6,7 @@ import * as Schema from "effect/Schema"
 /**
  * - `halt` stops the model and the calls, and the agent waits for the next message.
  * - `withdraw` stops the calls, so that the model reads an earlier message.
- * - `note` has a text that the model reads with the next message. It gets no answer of its own.
+ * - `note` has a text that the model reads with the next message. It gets no reply of its own.
  */
 export const Signal = Schema.Literals(["halt", "withdraw", "note"])
 
@@ -15,15 +15,21 @@ export const halt = { text: "", stop: true, signal: "halt" } as const
 /** For the session of a background call. Release 0.10 reads it as a plain `halt`. */
 export const haltByModel = { ...halt, byModel: true } as const
 
-/** Stops the running answer in any case. A new message that waits before this is still answered; only the agent knows which are new. */
+/**
+ * Stops the running reply in any case. A new message that waits before this one is still answered. The agent decides
+ * that, because only it knows which messages are new.
+ */
 export const haltAnswer = { ...halt, sparesMessages: true } as const
 
-/** With the `key` of a repeated message, this stops nothing. */
-export const withdraw = (about: number, key: string | undefined): Schema.Json => ({
+/**
+ * Stops the calls, so that the model reads the message with this number. With the `key` of a repeated message, it stops
+ * nothing.
+ */
+export const withdraw = (messageNumber: number, key: string | undefined): Schema.Json => ({
   text: "",
   stop: true,
   signal: "withdraw",
-  about,
+  about: messageNumber,
   ...(key === undefined ? {} : { key })
 })
 

@@ -1,5 +1,6 @@
 /**
- * With `closingAnswer`, an agent keeps one call of its budget for that answer, from its tools and from other agents.
+ * With `closingAnswer`, an agent reserves one call of its budget for that answer, so that neither its tools nor other
+ * agents spend it.
  *
  * A replay may see other amounts than the first run. So this changes only the request to the model, and neither the
  * conversation nor how an answer is read.
@@ -10,7 +11,7 @@ import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 
 /** A turn with calls needs the model, a tool, and the model again. */
-const callsOfTurn = 3
+const budgetCallsPerTurn = 3
 
 export const budgetNote =
   "Your budget allows no more calls. Answer now with what you have, and do not hide what remains undone."
@@ -20,18 +21,19 @@ export const keepClosingCall = Effect.fnUntraced(function* (
   session: Session.Session
 ): Effect.fn.Return<() => boolean, never, Scope.Scope> {
   const account = accountOf(session)
-  let isKept = false
+  let isReserved = false
   const release = (): void => {
-    if (isKept) account?.keepCalls(-1)
-    isKept = false
+    if (isReserved) account?.keepCalls(-1)
+    isReserved = false
   }
   yield* Effect.addFinalizer(() => Effect.sync(release))
   return () => {
     release()
+    // the budget's unit `cohorts` counts the fan-outs of the session, and each request to the model is one
     const { limit = Infinity, used = 0 } = session.usage()["cohorts"] ?? {}
-    const left = Math.min(account?.callsLeft ?? Infinity, limit - used)
-    isKept = left > 1
-    if (isKept) account?.keepCalls(1)
-    return left < callsOfTurn
+    const callsLeft = Math.min(account?.callsLeft ?? Infinity, limit - used)
+    isReserved = callsLeft > 1
+    if (isReserved) account?.keepCalls(1)
+    return callsLeft < budgetCallsPerTurn
   }
 })

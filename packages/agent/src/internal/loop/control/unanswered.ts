@@ -1,6 +1,6 @@
 /**
- * A sub-agent that gets its task again knows nothing of its first try. So we hold the writes of a call without an answer.
- * A replay reads the same reports, and holds the same writes.
+ * A sub-agent that gets its task again knows nothing of its first attempt. So if its call ends without an answer, the
+ * watcher holds back duplicates of its writes. A replay reads the same reports, and holds the same writes.
  */
 import type { Report, Tool } from "@toolscope/core"
 import type { Guard } from "@toolscope/core/internal/shared/turnOptions"
@@ -9,17 +9,18 @@ import type { Guard } from "@toolscope/core/internal/shared/turnOptions"
 export const madeKey: unique symbol = Symbol.for("@toolscope/agent/made")
 
 /** Holds back duplicates of these writes until a person writes again. */
-export const holdChanges = ({ memory }: Guard, held: ReadonlyArray<{ readonly key: string }>): void => {
-  const [keys, { heard }] = [new Set(held.map(({ key }) => key)), memory]
+export const holdChanges = ({ memory }: Guard, changesToHold: ReadonlyArray<{ readonly key: string }>): void => {
+  const keys = new Set(changesToHold.map(({ key }) => key))
+  const { heard: messageNumber } = memory
   if (keys.size > 0)
-    memory.drop(heard, ({ changes }) => memory.heard === heard && changes.some(({ key }) => keys.has(key)))
+    memory.drop(messageNumber, ({ changes }) => memory.heard === messageNumber && changes.some(({ key }) => keys.has(key)))
 }
 
 export const holdUnanswered = (
-  guard: Guard,
+  watcher: Guard,
   { calls }: Pick<Report.Report, "calls">,
   tools: ReadonlyMap<string, Tool.Any>
 ): void => {
   for (const { effects, outcome, tool } of calls)
-    if (outcome._tag !== "Succeeded" && madeKey in (tools.get(tool) ?? {})) holdChanges(guard, effects)
+    if (outcome._tag !== "Succeeded" && madeKey in (tools.get(tool) ?? {})) holdChanges(watcher, effects)
 }

@@ -7,24 +7,30 @@ import * as Ai from "../../provider/ai.ts"
 import type { AgentRun, AgentState } from "../run/runState.ts"
 
 /** Leaves out the details of a syntax error, which quote the answer. */
-const briefly = (why: string): string =>
+const shortenReason = (why: string): string =>
   why
     .replace(/(?<=^it is not JSON)[^]*/, "")
     .replaceAll(/\s+/g, " ")
     .slice(0, 200)
 
-/** Halts a job that would pay for the repair of a stored answer, although its later calls rest on that answer. */
+/**
+ * Halts a job whose replayed answer no longer fits, if the log continues after that answer. Otherwise the job would pay
+ * the model for a new answer, although its later calls rest on the old one.
+ */
 export const haltIfStoredOutputIsInvalid = (run: AgentRun, { turns }: AgentState): Effect.Effect<void> => {
   const { chat, name = "agent" } = run.options
   const why = run.hasAskedModel || chat === true ? undefined : run.model.invalidOutputs.inTurn(turns)?.why
   if (why === undefined) return Effect.void
   return divergeIfPassed(
     run.session,
-    `the stored answer of "${name}" no longer fits the schema of its output (${briefly(why)}): make new fields optional, or ask again under a new id, which also repeats the job's writes`
+    `the stored answer of "${name}" no longer fits the schema of its output (${shortenReason(why)}): make new fields optional, or ask again under a new id, which also repeats the job's writes`
   )
 }
 
-/** The error looks as if the model had answered just now, and its words are a stored format. */
+/**
+ * Warns that the invalid answers came from the log. The error reads as if the model had answered just now, and cannot
+ * be reworded, because logs store its message.
+ */
 export const warnOfStoredInvalidOutput = ({ options: { name = "agent" } }: AgentRun, error: unknown): void => {
   if (!Ai.AiError.isAiError(error) || !isInvalidOutputError(error)) return
   warnOnce(

@@ -27,8 +27,8 @@ export interface FirstTools {
 export function* readFirstTools(options: Options<any>, chatHooks: ChatHooks | undefined): LoopReturn<FirstTools> {
   const hasStaleTools = chatHooks?.isPersonal === true && !Array.isArray(options.tools)
   const tools = yield* hasStaleTools
-    ? toolsOf([], [], declarationsOf({ tools: [] }))
-    : toolsOf(options.tools, [], declarationsOf(options))
+    ? toolsOf([], [], declarationOptionsOf({ tools: [] }))
+    : toolsOf(options.tools, [], declarationOptionsOf(options))
   const loadable = withLoaded([...tools.byName.values()])
   const isFromEffect = Effect.isEffect(options.tools) && !Ai.isToolkit(options.tools)
   return { hasStaleTools, tools, loadable, isComplete: !hasStaleTools && !isFromEffect }
@@ -36,9 +36,9 @@ export function* readFirstTools(options: Options<any>, chatHooks: ChatHooks | un
 
 /** Every tool that the agent could call now, including those that its loaders can add. */
 export const toolsAtHand = (options: Options<any>): LoopEffect<ReadonlyArray<Tool.Any>> =>
-  Effect.map(toolsOf(options.tools, [], declarationsOf(options)), ({ byName }) => withLoaded([...byName.values()]))
+  Effect.map(toolsOf(options.tools, [], declarationOptionsOf(options)), ({ byName }) => withLoaded([...byName.values()]))
 
-const declarationsOf = ({ code, declares = {}, plan, resultLimits, strict = true }: Omit<Options<any>, "prompt">) => ({
+const declarationOptionsOf = ({ code, declares = {}, plan, resultLimits, strict = true }: Omit<Options<any>, "prompt">) => ({
   plans: declares.plans ?? (plan ?? code) === undefined,
   policies: declares.policies ?? (plan ?? code) === undefined,
   showsPolicies: declares.policies === true,
@@ -63,17 +63,18 @@ export const withUserServices = <A, E>(run: AgentRun, state: AgentState, effect:
 /** Reads the application's tools again, and adds those for async calls and for the rest of long results. */
 export const refreshTools = (run: AgentRun, readMoreTool = () => run.cutTexts.makeReadMoreTool()): LoopEffect<void> =>
   Effect.suspend(() => {
-    // as under `streamText`, the model can wait for a marked tool, but not stop it
-    const hasOnlyMarks = !hasAsyncAfter(run) && run.chatHooks?.markedTools !== undefined
+    // Without `asyncAfter`, only tools that are marked as async outlive a turn. As under the AI SDK's `streamText`, the
+    // model can wait for those, but not stop them.
+    const hasOnlyMarkedTools = !hasAsyncAfter(run) && run.chatHooks?.markedTools !== undefined
     // after a deploy has removed the option, stored calls may still run
     const isAsync = hasAsyncAfter(run) || !run.asyncTurns.isEmpty
     const builtIn = [
-      ...(hasOnlyMarks ? [waitControl] : isAsync ? controls : []),
+      ...(hasOnlyMarkedTools ? [waitControl] : isAsync ? controls : []),
       ...(run.cutTexts.size === 0 ? [] : [readMoreTool()])
     ]
-    const before = run.hasStaleTools ? undefined : run.tools
+    const previousTools = run.hasStaleTools ? undefined : run.tools
     return Effect.map(
-      toolsOf(run.options.tools, builtIn, declarationsOf(run.options), before, run.loadedTools.names),
+      toolsOf(run.options.tools, builtIn, declarationOptionsOf(run.options), previousTools, run.loadedTools.names),
       (tools) => {
         run.tools = tools
         run.hasStaleTools = false

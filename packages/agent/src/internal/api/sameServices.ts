@@ -57,6 +57,13 @@ export const areIdentical = (before: Services, now: Services): boolean => {
   const handlersBefore = handlersIn(before)
   const handlersNow = handlersIn(now)
   const existedBefore = ({ context = now, handler }: (typeof handlersNow)[number]) =>
-    handlersBefore.some((service) => service.handler === handler && findNonIdenticalService(service.context ?? before, context) === undefined)
-  return findNonIdenticalService(before, now) === undefined && handlersBefore.length === handlersNow.length && handlersNow.every(existedBefore)
+    handlersBefore.some(
+      (service) =>
+        service.handler === handler && findNonIdenticalService(service.context ?? before, context) === undefined
+    )
+  return (
+    findNonIdenticalService(before, now) === undefined &&
+    handlersBefore.length === handlersNow.length &&
+    handlersNow.every(existedBefore)
+  )
 }

@@ -23,7 +23,7 @@ import type { TurnStops } from "../calls/turnStops.ts"
 export type TurnError = FanoutError.FanoutError<unknown> | RunError
 
 /** How a turn makes its results, whether they are late or not. */
-export interface Source {
+export interface ResultSource {
   readonly turn: Turn
   /**
    * Maps the paths of the plan to the model's calls. Absent for a turn that a deploy has given up: its calls are being
@@ -32,10 +32,10 @@ export interface Source {
   readonly places?: Places
   readonly overlap?: OverlappingTurn | undefined
   /** Returns one result for each call of `someCalls`. */
-  readonly read: (someCalls: Turn, settled: Settled) => Effect.Effect<ReadonlyArray<Ai.Result>>
+  readonly readResults: (someCalls: Turn, settled: Settled) => Effect.Effect<ReadonlyArray<Ai.Result>>
 }
 
-interface AsyncTurnParts extends Source {
+interface AsyncTurnParts extends ResultSource {
   readonly number: number
   readonly stops: TurnStops
   /** A handle on the running fan-out. */
@@ -46,21 +46,22 @@ interface AsyncTurnParts extends Source {
 export class AsyncTurn {
   readonly parts: AsyncTurnParts
   /** The ids of the calls whose result the model has not read. */
-  readonly open: Set<string>
+  readonly unreadIds: Set<string>
   /** The commands that the model has read as started. */
-  readonly started: Set<string> = new Set()
-  private readonly paths = new Map<string, Array<string>>()
+  readonly startedCommandIds: Set<string> = new Set()
+  private readonly pathsById = new Map<string, Array<string>>()
 
   constructor(parts: AsyncTurnParts) {
     const { places, turn } = parts
     this.parts = parts
-    this.open = new Set(turn.calls.map(({ id }) => id))
-    for (const id of this.open) this.paths.set(id, [])
-    for (const [path, plannedIndex] of places?.byPath ?? []) this.paths.get(turn.planned[plannedIndex]!.id)!.push(path)
+    this.unreadIds = new Set(turn.calls.map(({ id }) => id))
+    for (const id of this.unreadIds) this.pathsById.set(id, [])
+    for (const [path, plannedIndex] of places?.byPath ?? [])
+      this.pathsById.get(turn.planned[plannedIndex]!.id)!.push(path)
   }
 
   /** Whether its fan-out was interrupted or has died, which must end the run too. */
-  get isBroken(): boolean {
+  get hasDiedOrBeenInterrupted(): boolean {
     const exit = this.parts.fiber.pollUnsafe()
     return exit !== undefined && Exit.isFailure(exit) && !Exit.hasFails(exit)
   }
@@ -69,31 +70,32 @@ export class AsyncTurn {
   takeSettled(ids: ReadonlyArray<string>): Settled {
     const { fanout, places } = this.parts
     const settled = fanout.read(places && this.pathsOf(ids))
-    for (const id of ids) this.open.delete(id)
+    for (const id of ids) this.unreadIds.delete(id)
     return settled
   }
 
   pathsOf(ids: Iterable<string>): ReadonlySet<string> {
-    return new Set([...ids].flatMap((id) => (this.open.has(id) ? this.paths.get(id)! : [])))
+    return new Set([...ids].flatMap((id) => (this.unreadIds.has(id) ? this.pathsById.get(id)! : [])))
   }
 
   /** The unread calls that have a result. In a suspended fan-out, that result says so. */
-  listReady(): ReadonlyArray<string> {
+  listReadyIds(): ReadonlyArray<string> {
     const { fanout, fiber, places } = this.parts
-    const hasEnded = fanout.isClosed || (fiber.pollUnsafe() !== undefined && !this.isBroken)
-    if (hasEnded) return [...this.open]
+    const hasEnded = fanout.isClosed || (fiber.pollUnsafe() !== undefined && !this.hasDiedOrBeenInterrupted)
+    if (hasEnded) return [...this.unreadIds]
     if (places === undefined) return []
     const settled = fanout.settledPaths()
-    return [...this.open].filter((id) => this.paths.get(id)!.every((path) => settled.has(path)))
+    return [...this.unreadIds].filter((id) => this.pathsById.get(id)!.every((path) => settled.has(path)))
   }
 
   /** The unread calls with this policy. */
-  listMarked(policy: "advisory" | "essential"): ReadonlyArray<Ai.ModelCall> {
+  listWithPolicy(policy: "advisory" | "essential"): ReadonlyArray<Ai.ModelCall> {
     const { calls, planned } = this.parts.turn
     // a call is not planned if a deploy has removed its tool
     const policyOf = ({ id, params }: Ai.ModelCall): unknown =>
-      planned.find((plannedCall) => plannedCall.id === id)?.policy ?? (Predicate.isObject(params) ? params[policyName] : undefined)
-    return calls.filter((call) => this.open.has(call.id) && policyOf(call) === policy)
+      planned.find((plannedCall) => plannedCall.id === id)?.policy ??
+      (Predicate.isObject(params) ? params[policyName] : undefined)
+    return calls.filter((call) => this.unreadIds.has(call.id) && policyOf(call) === policy)
   }
 }
 
@@ -106,7 +108,7 @@ export class AsyncTurns {
   /** The turns that only waited for a result, which `maxTurns` does not count. */
   freeTurns = 0
   /** The conversation of the last request. A late result can join only the results after it. */
-  sent: Ai.Prompt.Prompt | undefined
+  lastSentHistory: Ai.Prompt.Prompt | undefined
   /** Set while the model has nothing to do: its next request waits until the conversation differs from this one. */
   pause: { readonly history: Ai.Prompt.Prompt; readonly until: "first" | "all" } | undefined
   /**
@@ -117,21 +119,21 @@ export class AsyncTurns {
   /** The error of an async turn that has ended, until the loop has judged it. */
   private readonly errors: Array<TurnError> = []
   /** The results that an interruption has kept from the conversation. */
-  readonly cutOff: Array<Ai.Result> = []
+  readonly interruptedResults: Array<Ai.Result> = []
   /**
    * The calls of async turns, in the batches in which the model has read them. `after` counts the reports before a
    * batch.
    */
-  readonly pieces: Array<Calls & { readonly after: number }> = []
+  readonly deliveredBatches: Array<Calls & { readonly after: number }> = []
   /** The reports of the async turns that have ended, whose calls `deliveredBatches` has already. */
-  private readonly reports: Set<Report.Report> = new Set()
+  private readonly closedReports: Set<Report.Report> = new Set()
 
   get isEmpty(): boolean {
     return this.all.size === 0
   }
 
-  get isBroken(): boolean {
-    return [...this.all].some(({ isBroken }) => isBroken)
+  get hasDiedOrBeenInterrupted(): boolean {
+    return [...this.all].some(({ hasDiedOrBeenInterrupted }) => hasDiedOrBeenInterrupted)
   }
 
   /** Whether calls still run, or the loop has yet to judge how an async turn has ended. */
@@ -142,7 +144,7 @@ export class AsyncTurns {
   /** Adds a turn whose calls outlive it. `started` are the commands that the model is about to read as started. */
   add(asyncTurn: AsyncTurn, started: ReadonlyArray<string> | undefined): void {
     this.all.add(asyncTurn)
-    this.noteStarted(started)
+    this.markCommandsStarted(started)
   }
 
   /** Removes a turn whose fiber has ended, and keeps its error for `takeErrors`. Returns its report, if it has one. */
@@ -153,7 +155,7 @@ export class AsyncTurns {
     stops.end()
     this.errors.push(...Option.toArray(Exit.findErrorOption(fiber.pollUnsafe()!)))
     const report = fanout.report()
-    if (report !== undefined) this.reports.add(report)
+    if (report !== undefined) this.closedReports.add(report)
     return report
   }
 
@@ -172,16 +174,17 @@ export class AsyncTurns {
     if (![...this.all].some(({ parts }) => parts.stops === stops)) stops.end()
   }
 
-  noteStarted(ids: ReadonlyArray<string> = []): void {
-    for (const { open, started } of this.all) for (const id of ids) if (open.has(id)) started.add(id)
+  markCommandsStarted(ids: ReadonlyArray<string> = []): void {
+    for (const { unreadIds, startedCommandIds } of this.all)
+      for (const id of ids) if (unreadIds.has(id)) startedCommandIds.add(id)
   }
 
-  listOpen(): ReadonlyArray<string> {
-    return [...this.all].flatMap(({ open }) => [...open])
+  listUnreadIds(): ReadonlyArray<string> {
+    return [...this.all].flatMap(({ unreadIds }) => [...unreadIds])
   }
 
-  listReady(): ReadonlyArray<string> {
-    return [...this.all].flatMap((asyncTurn) => asyncTurn.listReady())
+  listReadyIds(): ReadonlyArray<string> {
+    return [...this.all].flatMap((asyncTurn) => asyncTurn.listReadyIds())
   }
 
   /**
@@ -190,10 +193,12 @@ export class AsyncTurns {
    */
   listUnread(stopped: ReadonlyArray<string> = []): ReadonlyArray<Unread> {
     return [...this.all].flatMap((asyncTurn) => {
-      const [essential] = asyncTurn.listMarked("essential").map(({ id, name }) => `${name} (${id})`)
+      const [essential] = asyncTurn.listWithPolicy("essential").map(({ id, name }) => `${name} (${id})`)
       const { overlap: turn } = asyncTurn.parts
-      const nonBlockingPaths = asyncTurn.pathsOf([...asyncTurn.started, ...stopped])
-      return turn === undefined ? [] : [{ turn, paths: asyncTurn.pathsOf(asyncTurn.open), passed: nonBlockingPaths, essential }]
+      const nonBlockingPaths = asyncTurn.pathsOf([...asyncTurn.startedCommandIds, ...stopped])
+      return turn === undefined
+        ? []
+        : [{ turn, paths: asyncTurn.pathsOf(asyncTurn.unreadIds), passed: nonBlockingPaths, essential }]
     })
   }
 
@@ -202,11 +207,14 @@ export class AsyncTurns {
     reports: ReadonlyArray<Report.Report>,
     since: { readonly reports: number; readonly pieces: number }
   ): ReadonlyArray<Calls> {
-    const batches = this.pieces.slice(since.pieces)
+    const batches = this.deliveredBatches.slice(since.pieces)
     const batchesAfter = (count: number) => batches.filter(({ after }) => after === count)
     const rest = reports
       .slice(since.reports)
-      .flatMap((report, i) => [...(this.reports.has(report) ? [] : [report]), ...batchesAfter(since.reports + i + 1)])
+      .flatMap((report, i) => [
+        ...(this.closedReports.has(report) ? [] : [report]),
+        ...batchesAfter(since.reports + i + 1)
+      ])
     return [...batchesAfter(since.reports), ...rest]
   }
 }

@@ -16,9 +16,9 @@ import { asyncRulesOf } from "../../rules.ts"
 import type { Turn } from "../../turn/readTurn.ts"
 import type { Next, LoopEffect, LoopReturn } from "../next.ts"
 import { addResults, type AgentRun, type AgentState } from "../run/runState.ts"
-import { findOverlap, isMarked, overlapIn, take } from "./collect.ts"
-import { AsyncTurn, type Source, type TurnError } from "./asyncTurns.ts"
-import { describeRunning, seeSoFar, type RunningProgress } from "./soFar.ts"
+import { findOverlap, isMarkedAsync, requireOverlap, takeLateResults } from "./collect.ts"
+import { AsyncTurn, type ResultSource, type TurnError } from "./asyncTurns.ts"
+import { describeRunning, takeProgress, type RunningProgress } from "./soFar.ts"
 
 type TurnEnd = LoopEffect<Next>
 
@@ -27,17 +27,18 @@ const defaultConcurrency = 8
 
 export const hasAsyncAfter = ({ options }: AgentRun): boolean => Predicate.isNotNullish(options.asyncAfter)
 
-const hasMarkedCall = (run: AgentRun, { calls }: Turn): boolean => calls.some((call) => isMarked(run, call))
+const hasMarkedCall = (run: AgentRun, { calls }: Turn): boolean => calls.some((call) => isMarkedAsync(run, call))
 
 /** Whether the log says that the next fan-out has outlived its turn. */
-export const hasOutlived = (run: AgentRun): boolean => findOverlap(run)?.hasOutlived(run.session.epoch() + 1) === true
+export const isStoredAsAsync = (run: AgentRun): boolean =>
+  findOverlap(run)?.hasOutlived(run.session.epoch() + 1) === true
 
 /**
  * Whether the turn may become async. If the log has its end or its snapshot, the log decides, whatever a deploy has
  * done to the option.
  */
 export const mayOutliveTurn = (run: AgentRun, turn: Turn): boolean =>
-  hasOutlived(run) ||
+  isStoredAsAsync(run) ||
   ((hasAsyncAfter(run) || hasMarkedCall(run, turn)) &&
     turn.mustAwaitCalls !== true &&
     findOverlap(run)?.fateOfNext() === "open")
@@ -50,10 +51,15 @@ export const overlapFor = (run: AgentRun, { unread = [] }: Turn, mayOutlive: boo
 
 const stillRunningResult = (asyncTurn: AsyncTurn, call: Ai.ModelCall, progress: RunningProgress): Ai.Result => {
   const { id, name } = call
-  const isAdvisory = asyncTurn.listMarked("advisory").includes(call)
+  const isAdvisory = asyncTurn.listWithPolicy("advisory").includes(call)
   const holdNotice = asyncRulesOf(asyncTurn.parts.turn) > 1 && !isAdvisory ? holdsAnswer : ""
   const { message, ...output } = describeRunning(progress, id)
-  return { id, name, isFailure: false, result: { outcome: "Running", call: id, message: message + holdNotice, ...output } }
+  return {
+    id,
+    name,
+    isFailure: false,
+    result: { outcome: "Running", call: id, message: message + holdNotice, ...output }
+  }
 }
 
 /** Runs a turn that waits for all its calls. Beside async turns it gets a fiber too, so that an interruption reaches all calls at once. */
@@ -73,13 +79,13 @@ const markedCallGraceMillis = 100
 
 /** Waits for `asyncAfter`, or until only marked calls are left. */
 const awaitAsyncThreshold = (run: AgentRun, asyncTurn: AsyncTurn): Effect.Effect<void> => {
-  const overlap = overlapIn(run)
+  const overlap = requireOverlap(run)
   const { turn } = asyncTurn.parts
   const timer = overlap.sleep(Duration.toMillis(Duration.fromInputUnsafe(run.options.asyncAfter ?? 0)))
   if (!hasMarkedCall(run, turn)) return timer
   const haveOthersEnded = (): boolean => {
-    const ready = asyncTurn.listReady()
-    return turn.calls.every((call) => isMarked(run, call) || ready.includes(call.id))
+    const ready = asyncTurn.listReadyIds()
+    return turn.calls.every((call) => isMarkedAsync(run, call) || ready.includes(call.id))
   }
   const awaitOnlyMarkedLeft = Effect.andThen(overlap.sleep(markedCallGraceMillis), overlap.until(haveOthersEnded))
   return hasAsyncAfter(run) ? Effect.raceFirst(timer, awaitOnlyMarkedLeft) : awaitOnlyMarkedLeft
@@ -90,7 +96,7 @@ const awaitAsyncThreshold = (run: AgentRun, asyncTurn: AsyncTurn): Effect.Effect
  * a command may, once every question is answered, and its time counts from the last answer.
  */
 const awaitReadyToGoAsync = Effect.fnUntraced(function* (run: AgentRun, asyncTurn: AsyncTurn): Effect.fn.Return<void> {
-  const overlap = overlapIn(run)
+  const overlap = requireOverlap(run)
   const { fanout } = asyncTurn.parts
   for (;;) {
     const { decided: approvalsDecidedBefore } = fanout
@@ -110,12 +116,12 @@ const awaitReadyToGoAsync = Effect.fnUntraced(function* (run: AgentRun, asyncTur
 export const runMaybeAsync = Effect.fnUntraced(function* <A>(
   run: AgentRun,
   state: AgentState,
-  source: Source,
+  source: ResultSource,
   running: LoopEffect<A, TurnError>,
   handleEnd: (ended: Effect.Effect<A, TurnError>) => TurnEnd
 ): LoopReturn<Next> {
   const { asyncTurns, turnStops } = run
-  const overlap = overlapIn(run)
+  const overlap = requireOverlap(run)
   const fanout = overlap.follow()
   const fiber = yield* Effect.forkChild(running, { startImmediately: true })
   asyncTurns.fibers.add(fiber)
@@ -130,10 +136,15 @@ export const runMaybeAsync = Effect.fnUntraced(function* <A>(
   if (!fanout.hasBegun) return yield* endWithinTurn
 
   const asyncTurn = new AsyncTurn({ ...source, number: state.turns, stops: turnStops, fanout, fiber })
-  const unreadIdsExcept = (ids: ReadonlyArray<string>) => [...asyncTurn.open].filter((id) => !ids.includes(id))
+  const unreadIdsExcept = (ids: ReadonlyArray<string>) => [...asyncTurn.unreadIds].filter((id) => !ids.includes(id))
   // the log names the calls that still run, because a later deploy cannot tell which ones were valid
-  const snapshot = yield* overlap.firstLook(fanout, Effect.raceFirst(Fiber.await(fiber), awaitReadyToGoAsync(run, asyncTurn)), () =>
-    hasEnded() ? { calls: [] } : { calls: unreadIdsExcept(asyncTurn.listReady()), ...seeSoFar([asyncTurn], asyncTurns.all) }
+  const snapshot = yield* overlap.firstLook(
+    fanout,
+    Effect.raceFirst(Fiber.await(fiber), awaitReadyToGoAsync(run, asyncTurn)),
+    () =>
+      hasEnded()
+        ? { calls: [] }
+        : { calls: unreadIdsExcept(asyncTurn.listReadyIds()), ...takeProgress([asyncTurn], asyncTurns.all) }
   )
   const runningIds = snapshot.calls
   if (runningIds.length === 0) return yield* endWithinTurn
@@ -141,10 +152,10 @@ export const runMaybeAsync = Effect.fnUntraced(function* <A>(
   // let the session start its next fan-out beside this one
   fanout.setAside()
   asyncTurns.add(asyncTurn, snapshot.started)
-  run.loopDetector.noteTurn("ran")
-  const readyResults = yield* take(run, state, asyncTurn, unreadIdsExcept(runningIds))
+  run.loopDetector.countTurn("ran")
+  const readyResults = yield* takeLateResults(run, state, asyncTurn, unreadIdsExcept(runningIds))
   const results = source.turn.calls.map(
     (call) => readyResults.find(({ id }) => id === call.id) ?? stillRunningResult(asyncTurn, call, snapshot)
   )
-  return yield* addResults(run, state, results, { running: asyncTurn.open })
+  return yield* addResults(run, state, results, { running: asyncTurn.unreadIds })
 })

@@ -20,10 +20,10 @@ import { inConversation } from "../../turn/fanOut.ts"
 import { ChildRuns } from "../../turn/innerCalls.ts"
 import type { Places } from "../../turn/places.ts"
 import type { Turn } from "../../turn/readTurn.ts"
-import { inOrder, outerCallOf, receiving, type Sink } from "./eventSinks.ts"
+import { makeOrderedSink, outerCallOf, receiving, type Sink } from "./eventSinks.ts"
 import type { LoopEffect } from "../next.ts"
 import { findReport, type AgentRun, type AgentState } from "../run/runState.ts"
-import { nameInTurn, withStop } from "./turnStops.ts"
+import { nameInTurn, attachStop } from "./turnStops.ts"
 
 /** The tool of each call in a `Settled` event. */
 export const toolOfReport: WeakMap<Report.CallReport, Tool.Any> = new WeakMap()
@@ -49,7 +49,7 @@ export const withCallEvents = <E>(
   fanout: LoopEffect<unknown, E>
 ): LoopEffect<Report.Report, E> => {
   const modelIdByPath = new Map([...byPath].map(([path, plannedIndex]) => [path, turn.planned[plannedIndex]!.id]))
-  const events = inOrder(sink)
+  const events = makeOrderedSink(sink)
   const forwardSubAgentEvent: Sink = (event) => {
     const enclosingCall = [...modelIdByPath].find(([path]) => path === "/" || `${event.path}/`.startsWith(`${path}/`))
     const modelId = enclosingCall?.[1]
@@ -77,13 +77,18 @@ export const withCallEvents = <E>(
   )
   if (sink === undefined) return runToReport
   const emitAt = (path: string, detail: Detail, slotKey?: string): void => {
-    const stop = "tool" in detail ? turnStops.forPath(detail.call, detail.runId) : undefined
-    events.send(withStop({ path, turn: turnNumber, ...detail }, stop), slotKey)
+    const stop = "tool" in detail ? turnStops.stopperForPath(detail.call, detail.runId) : undefined
+    events.send(attachStop({ path, turn: turnNumber, ...detail }, stop), slotKey)
   }
   const emit = (detail: Detail, slotKey?: string): void => emitAt("/", detail, slotKey)
   const childRuns = new ChildRuns(tools)
   /** Emits an event about a call inside a call of the turn, under the path of that call. */
-  const emitInner = (runId: string, call: string, tool: string, makeDetail: (callFields: OfCall) => Detail | undefined) => {
+  const emitInner = (
+    runId: string,
+    call: string,
+    tool: string,
+    makeDetail: (callFields: OfCall) => Detail | undefined
+  ) => {
     const outerPath = childRuns.find(runId, call)?.outer
     const id = outerPath === undefined ? undefined : modelIdByPath.get(outerPath)
     const detail = id === undefined ? undefined : makeDetail({ id, call, tool, runId })
@@ -107,11 +112,21 @@ export const withCallEvents = <E>(
       const epoch = session.epoch() + 1
       let turnRunId: string | undefined
       const askedQuestionIds = new Set<string>()
-      const emitQuestion = (runId: string, tool: string, { call, id: question, kind, prompt, ...rest }: AskedQuestion) => {
+      const emitQuestion = (
+        runId: string,
+        tool: string,
+        { call, id: question, kind, prompt, ...rest }: AskedQuestion
+      ) => {
         askedQuestionIds.add(question)
-        const questionFields = { id: question, kind, prompt, ...Struct.pick(rest, ["params", "effectiveParams", "expiresAt"]) }
+        const questionFields = {
+          id: question,
+          kind,
+          prompt,
+          ...Struct.pick(rest, ["params", "effectiveParams", "expiresAt"])
+        }
         const id = modelIdByPath.get(call)
-        if (runId !== turnRunId) emitInner(runId, call, tool, (callFields) => ({ _tag: "Asked", ...callFields, question: questionFields }))
+        if (runId !== turnRunId)
+          emitInner(runId, call, tool, (callFields) => ({ _tag: "Asked", ...callFields, question: questionFields }))
         else if (id !== undefined) emit({ _tag: "Asked", id, call, tool, question: questionFields })
       }
       const onJournalEvent = (event: Journal.Event) => {
@@ -133,8 +148,7 @@ export const withCallEvents = <E>(
         const { call } = event
         const id = modelIdByPath.get(call)
         if (id === undefined) return
-        // The report of the call arrives later, through `session.outcomes`. Reserve its slot, so that the events stay
-        // in order.
+        // the call's report arrives later, through `session.outcomes`, so reserve its slot in the order of events
         if (event.type === "call.settled" && !settledPaths.has(call)) events.reserve(call)
         const detail = progressDetailOf(event, { id, call, tool: tools.get(call)!.name })
         if (detail !== undefined) emit(detail)
@@ -151,7 +165,9 @@ export const withCallEvents = <E>(
             (unsubscribe) => Effect.sync(unsubscribe)
           ),
           forkSubscriber(session.questionStream, onQuestion),
-          forkSubscriber(session.outcomes, (settled) => (settled.epoch === epoch ? emitSettled(settled.call) : undefined))
+          forkSubscriber(session.outcomes, (settled) =>
+            settled.epoch === epoch ? emitSettled(settled.call) : undefined
+          )
         ],
         { discard: true }
       )
@@ -178,7 +194,10 @@ export const withCallEvents = <E>(
   )
 }
 
-type AskedQuestion = Pick<Question.Question, "id" | "call" | "kind" | "prompt" | "params" | "effectiveParams" | "expiresAt">
+type AskedQuestion = Pick<
+  Question.Question,
+  "id" | "call" | "kind" | "prompt" | "params" | "effectiveParams" | "expiresAt"
+>
 
 const progressDetailOf = (event: Journal.Event, callFields: OfCall): Detail | undefined => {
   switch (event.type) {

@@ -16,13 +16,13 @@ type Stop = (reason: string) => Effect.Effect<boolean>
 const stopByEvent = new WeakMap<object, Stop>()
 
 /** Lets `Agent.stopCall` stop a call through this object. */
-export const withStop = <A extends object>(eventOrCall: A, stop: Stop | undefined): A => {
+export const attachStop = <A extends object>(eventOrCall: A, stop: Stop | undefined): A => {
   if (stop !== undefined) stopByEvent.set(eventOrCall, stop)
   return eventOrCall
 }
 
 /** Lets a copy of an event stop the same call as the original. */
-export const withStopOf = <A extends object>(original: object, copy: A): A => withStop(copy, stopByEvent.get(original))
+export const copyStop = <A extends object>(original: object, copy: A): A => attachStop(copy, stopByEvent.get(original))
 
 export const stopShown = (eventOrCall: object, reason: string = stoppedByUser): Effect.Effect<boolean> =>
   Effect.suspend(() => {
@@ -43,7 +43,7 @@ interface PendingStop {
   readonly id: string
   readonly reason: string
   /** Completes when the fan-out opens or the turn ends, with the Effect that waits for the stop. */
-  readonly asked: Deferred.Deferred<Effect.Effect<boolean>>
+  readonly requested: Deferred.Deferred<Effect.Effect<boolean>>
 }
 
 type State =
@@ -58,24 +58,24 @@ export const cannotStop: Stop = () => notStopped
 export class TurnStops {
   private state: State = { _tag: "before", waiting: [] }
   /** By the id of their call: stops an early read, and returns whether it still ran. */
-  private readonly early = new Map<string, (reason: string) => boolean>()
+  private readonly earlyReadStops = new Map<string, (reason: string) => boolean>()
 
-  /** Lets `forId` stop a read that has started before the fan-out. */
+  /** Lets `stopperForId` stop a read that has started before the fan-out. */
   addEarlyRead(id: string, stop: (reason: string) => boolean): void {
-    this.early.set(id, stop)
+    this.earlyReadStops.set(id, stop)
   }
 
   /** `ids` has the provider's id for each path. Child runs open later, and are ignored. */
   open(run: OpenRun, ids: ReadonlyMap<string, string>): void {
-    if (this.state._tag === "before") this.enter({ _tag: "open", run, ids })
+    if (this.state._tag === "before") this.transitionTo({ _tag: "open", run, ids })
   }
 
   end(): void {
-    this.early.clear()
-    this.enter({ _tag: "ended" })
+    this.earlyReadStops.clear()
+    this.transitionTo({ _tag: "ended" })
   }
 
-  forPath(path: string, runId: string | undefined): Stop {
+  stopperForPath(path: string, runId: string | undefined): Stop {
     return (reason) => (this.state._tag === "open" ? this.state.run.stopCall(path, reason, runId) : notStopped)
   }
 
@@ -83,29 +83,32 @@ export class TurnStops {
    * Stops every call with this id of the model: a plan that the model wrote has one id for all its calls. No log
    * records an early read, so its stop need not wait to be stored.
    */
-  forId(id: string): Stop {
+  stopperForId(id: string): Stop {
     return (reason) => {
-      const stoppedEarlyRead = this.early.get(id)?.(reason) === true
-      const stopsStored = this.request(id, reason)
+      const stoppedEarlyRead = this.earlyReadStops.get(id)?.(reason) === true
+      const stopsStored = this.requestStop(id, reason)
       return stoppedEarlyRead ? Effect.succeed(true) : stopsStored
     }
   }
 
-  private request(id: string, reason: string): Effect.Effect<boolean> {
+  private requestStop(id: string, reason: string): Effect.Effect<boolean> {
     const { state } = this
     if (state._tag === "ended") return notStopped
     if (state._tag === "open") {
-      const stopsStored = [...state.ids].flatMap(([path, modelId]) => (modelId === id ? [state.run.stopCall(path, reason)] : []))
+      const stopsStored = [...state.ids].flatMap(([path, modelId]) =>
+        modelId === id ? [state.run.stopCall(path, reason)] : []
+      )
       return Effect.map(Effect.all(stopsStored), (stopped) => stopped.includes(true))
     }
     const asked = Deferred.makeUnsafe<Effect.Effect<boolean>>()
-    state.waiting.push({ id, reason, asked })
+    state.waiting.push({ id, reason, requested: asked })
     return Effect.flatten(Deferred.await(asked))
   }
 
-  private enter(next: State): void {
+  private transitionTo(next: State): void {
     const waiting = this.state._tag === "before" ? this.state.waiting : []
     this.state = next
-    for (const { asked, id, reason } of waiting) Deferred.doneUnsafe(asked, Effect.succeed(this.request(id, reason)))
+    for (const { requested, id, reason } of waiting)
+      Deferred.doneUnsafe(requested, Effect.succeed(this.requestStop(id, reason)))
   }
 }

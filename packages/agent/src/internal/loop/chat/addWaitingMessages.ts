@@ -16,11 +16,11 @@ import * as Ai from "../../provider/ai.ts"
 import { carryInNotice } from "../../provider/prompt/lateResults.ts"
 import { asyncRulesOf } from "../../rules.ts"
 import { emitAndKeep } from "./bookmark.ts"
-import { type Message, read, saidIn, textOf } from "./messages.ts"
-import { holdDropped, isDropped } from "../control/repeats.ts"
+import { type Message, read, withoutBlankTexts, textOf } from "./messages.ts"
+import { holdDroppedWrites, matchDroppedWrites } from "../control/repeats.ts"
 import type { LoopEffect, LoopReturn } from "../next.ts"
 import { type AgentRun, type AgentState, appendToHistory, appendUserParts } from "../run/runState.ts"
-import { partsOf, rewind, type Rewound, type MessagePlace } from "./messagePlaces.ts"
+import { partsAtPlace, rewind, type Rewound, type MessagePlace } from "./messagePlaces.ts"
 import { withUserServices, refreshTools } from "../run/runTools.ts"
 import { backgroundKey } from "./signals.ts"
 
@@ -51,7 +51,7 @@ const addMessages = Effect.fnUntraced(function* (
   const entry = new UserEntry(run, state)
   for (const [i, { content, number }] of messages.entries()) {
     const message = read(content)
-    const replacedMessage = state.messages.targetOf(message)
+    const replacedMessage = state.messages.findReplacedMessage(message)
     if (replacedMessage !== undefined && !isBetweenReplies) {
       state.messages.defer(messages.slice(i))
       break
@@ -113,11 +113,11 @@ function* addMessage(
 ): LoopReturn<void> {
   const { again: isRegeneration, answered: importedReply, key } = message
   let { context, text } = message
-  let parts = saidIn(message.parts ?? [Ai.textPart(text)])
+  let parts = withoutBlankTexts(message.parts ?? [Ai.textPart(text)])
   if (replacedMessage !== undefined) {
     entry.flush()
     if (isRegeneration === true) {
-      parts = partsOf(state.history.content.slice(state.messages.promptLength), replacedMessage)
+      parts = partsAtPlace(state.history.content.slice(state.messages.promptLength), replacedMessage)
       text = textOf(parts)
       if (context === undefined) context = replacedMessage.context
     }
@@ -137,7 +137,11 @@ function* addMessage(
   run.cutTexts.addAll(Ai.textsOfParts(parts))
   const readMessage = { number, text, ...(key === undefined ? {} : { key }) }
   state.messages.addToReply(readMessage)
-  emitAndKeep(run, state, state.turns + 1, { _tag: "Message", ...readMessage, ...extrasOf(message, parts, replacedMessage) })
+  emitAndKeep(run, state, state.turns + 1, {
+    _tag: "Message",
+    ...readMessage,
+    ...extrasOf(message, parts, replacedMessage)
+  })
   if (importedReply === undefined) return
   entry.flush()
   appendToHistory(state, importedReply)
@@ -185,7 +189,7 @@ const rewindTo = Effect.fnUntraced(function* (
   const { content } = state.history
   const droppedEpochs = [replacedMessage.epoch, run.session.epoch(), number] as const
   // the tools whose failed calls in the dropped replies have changed nothing
-  const cleanlyFailedTools = yield* toolsFailedCleanly(run.watcher, isDropped(run, droppedEpochs))
+  const cleanlyFailedTools = yield* toolsFailedCleanly(run.watcher, matchDroppedWrites(run, droppedEpochs))
   const rewound = rewind(
     content.slice(state.messages.promptLength),
     state.messages.places,
@@ -199,7 +203,7 @@ const rewindTo = Effect.fnUntraced(function* (
     .filter(({ role }) => role !== "system").length
   run.model.summaries.dropIfBeyond(remainingMessageCount)
   state.history = Ai.Prompt.fromMessages([...content.slice(0, state.messages.promptLength), ...rewound.messages])
-  state.messages.dropReplies(rewound.said, droppedEpochs)
-  holdDropped(run, droppedEpochs)
+  state.messages.dropReplies(rewound.remainingPlaces, droppedEpochs)
+  holdDroppedWrites(run, droppedEpochs)
   return rewound
 })

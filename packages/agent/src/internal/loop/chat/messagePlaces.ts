@@ -38,7 +38,7 @@ export type MessagePlace = typeof MessagePlace.Type & {
   readonly late?: ReadonlyArray<Ai.Prompt.ToolResultPart>
 }
 
-export const partsOf = (
+export const partsAtPlace = (
   messages: ReadonlyArray<Ai.Prompt.Message>,
   { at, from, to }: MessagePlace
 ): ReadonlyArray<Part> => (messages[at]!.content as ReadonlyArray<Part>).slice(from, to)
@@ -61,7 +61,7 @@ export const guessPlaces = (
 export interface Rewound {
   readonly messages: ReadonlyArray<Ai.Prompt.Message>
   /** The places of the messages that remain. */
-  readonly said: ReadonlyArray<MessagePlace>
+  readonly remainingPlaces: ReadonlyArray<MessagePlace>
   /** The parts that the model must still read ("Writes remain"). */
   readonly notices: ReadonlyArray<Part>
   /** The results that the model must still read ("Late results remain"). */
@@ -85,21 +85,33 @@ export const rewind = (
   // own.
   const followsLateResults = places[targetIndex - 1]?.late !== undefined
   const firstDroppedIndex = followsLateResults ? targetIndex - 1 : targetIndex
-  const partsBefore = partsOf(messages, { ...target, from: 0, to: followsLateResults ? places[firstDroppedIndex]!.from : target.from })
+  const partsBefore = partsAtPlace(messages, {
+    ...target,
+    from: 0,
+    to: followsLateResults ? places[firstDroppedIndex]!.from : target.from
+  })
   const restOfEntry = partsBefore.length === 0 ? [] : [Ai.Prompt.userMessage({ content: [...partsBefore] })]
   const droppedPlaces = places.slice(firstDroppedIndex)
-  const droppedNotices = droppedPlaces.flatMap((place) => (place.isPerson || place.late !== undefined ? [] : partsOf(messages, place)))
+  const droppedNotices = droppedPlaces.flatMap((place) =>
+    place.isPerson || place.late !== undefined ? [] : partsAtPlace(messages, place)
+  )
   const droppedParts = partsIn(messages.slice(target.at))
   const droppedCallIds = new Set(droppedParts.filter(isCall).map(({ id }) => id))
-  const finalResults = [...droppedPlaces.flatMap(({ late = [] }) => late), ...(keepsLateResults ? droppedParts.filter(isLate) : [])]
+  const finalResults = [
+    ...droppedPlaces.flatMap(({ late = [] }) => late),
+    ...(keepsLateResults ? droppedParts.filter(isLate) : [])
+  ]
   // keep only the results of the calls that remain in the conversation
   const late = finalResults.filter(({ id }) => !droppedCallIds.has(id))
   const earlierCalls = keepsLateResults ? partsIn(messages.slice(0, target.at)).filter(isCall) : []
   const changeLines = describeChanges([...earlierCalls, ...droppedParts], tools, cleanlyFailedTools)
   return {
     messages: [...messages.slice(0, target.at), ...restOfEntry],
-    said: places.slice(0, firstDroppedIndex),
-    notices: [...(changeLines.length === 0 ? [] : [Ai.textPart([changesHeading, ...changeLines].join("\n"))]), ...droppedNotices],
+    remainingPlaces: places.slice(0, firstDroppedIndex),
+    notices: [
+      ...(changeLines.length === 0 ? [] : [Ai.textPart([changesHeading, ...changeLines].join("\n"))]),
+      ...droppedNotices
+    ],
     late
   }
 }
@@ -127,7 +139,8 @@ const describeChanges = (
     if (part.type === "tool-call") paramsById.set(part.id, part.params)
     if (part.type !== "tool-result" || part.providerExecuted || tools.get(part.name)?.contract.effect === "none")
       continue
-    if (part.isFailure && Predicate.isObject(part.result) && unstartedOutcomes.includes(part.result["outcome"])) continue
+    if (part.isFailure && Predicate.isObject(part.result) && unstartedOutcomes.includes(part.result["outcome"]))
+      continue
     if (part.isFailure && cleanlyFailedTools.has(part.name)) continue
     // skip the provisional result of an async call, which has a final result too
     if (markOf(part)?.kind === "running") continue

@@ -11,8 +11,8 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as End from "../../../End.ts"
 import * as Ai from "../../provider/ai.ts"
-import { type Replayed, replayedKey, skipTo, snapshotOf, emitAndKeep } from "./bookmark.ts"
-import { fault } from "../recovery/checkPrompt.ts"
+import { type BookmarkedState, bookmarkKey, restoreFromBookmark, makeSnapshotter, emitAndKeep } from "./bookmark.ts"
+import { failWithPromptError } from "../recovery/checkPrompt.ts"
 import { addWaitingMessages } from "./addWaitingMessages.ts"
 import { Message } from "./messages.ts"
 import type { LoopEffect, LoopReturn } from "../next.ts"
@@ -30,19 +30,18 @@ export const replyToMessages = Effect.fnUntraced(function* (
   state: AgentState,
   reply: LoopEffect<End.End>
 ): LoopReturn<End.End> {
-  const takeSnapshot = snapshotOf(run, state)
-  const bookmark = run.options.chat === true ? yield* run.session.bookmark<Replayed>(replayedKey) : undefined
-  if (bookmark?.value !== undefined) skipTo(run, state, bookmark.value)
+  const takeSnapshot = makeSnapshotter(run, state)
+  const bookmark = run.options.chat === true ? yield* run.session.bookmark<BookmarkedState>(bookmarkKey) : undefined
+  if (bookmark?.value !== undefined) restoreFromBookmark(run, state, bookmark.value)
   let end = bookmark?.value && decodeEnd(bookmark.value.end, endFields(run, state))
-  // An earlier process may have left a reply unfinished. These messages came after that, so this run must reach them
-  // too.
+  // An earlier process may have left a reply unfinished. This run must also answer the messages that came after it.
   const lastWaitingNumber = bookmark === undefined ? 0 : ((yield* run.session.waiting).at(-1)?.number ?? 0)
   for (;;) {
     const isBetweenReplies = true
     const hasNewMessage = yield* addWaitingMessages(run, state, isBetweenReplies)
     if (end !== undefined && !hasNewMessage) return end
     if (!state.history.content.some(({ role }) => role !== "system"))
-      return yield* fault("there is nothing to answer: pass a prompt, or send a message with Agent.send")
+      return yield* failWithPromptError("there is nothing to answer: pass a prompt, or send a message with Agent.send")
     if (bookmark === undefined) return yield* reply
     end = yield* replyOrRestore(run, state, reply, (end) => bookmark.move(() => takeSnapshot(end)))
     if (end !== undefined && run.hasAskedModel && state.messages.hasReadUpTo(lastWaitingNumber)) return end
@@ -93,10 +92,22 @@ const replyOrRestore = (
       const readMessages = state.messages.readInReply
       const added = Ai.Prompt.fromMessages(history.content.slice(historyLengthBefore))
       const summary = summaries.latest === summaryBefore ? {} : { summary: summaries.latest! }
-      const loaded = run.loadedTools.names.size === loadedToolsBefore ? {} : { loaded: run.loadedTools.listSince(loadedToolsBefore) }
+      const loaded =
+        run.loadedTools.names.size === loadedToolsBefore ? {} : { loaded: run.loadedTools.listSince(loadedToolsBefore) }
       const placesField = readMessages.length === 0 ? {} : { said: state.messages.places.slice(placesBefore) }
       const deferred = state.messages.deferred.length === 0 ? {} : { deferred: [...state.messages.deferred] }
-      return { added, heard: readMessages, turns, input: inputTokens, output: outputTokens, end: encodeEnd(end), ...summary, ...loaded, ...placesField, ...deferred }
+      return {
+        added,
+        heard: readMessages,
+        turns,
+        input: inputTokens,
+        output: outputTokens,
+        end: encodeEnd(end),
+        ...summary,
+        ...loaded,
+        ...placesField,
+        ...deferred
+      }
     })
     return Effect.map(run.session.once(replyToStore, { success: Answered }), (storedReply) => {
       if (freshEnd !== undefined) return freshEnd
@@ -109,11 +120,25 @@ const replyOrRestore = (
 const restoreReply = (
   run: AgentRun,
   state: AgentState,
-  { added, deferred = [], end, heard: readMessages, input: inputTokens, loaded = [], output: outputTokens, said: storedPlaces, summary, turns }: typeof Answered.Type,
+  {
+    added,
+    deferred = [],
+    end,
+    heard: readMessages,
+    input: inputTokens,
+    loaded = [],
+    output: outputTokens,
+    said: storedPlaces,
+    summary,
+    turns
+  }: typeof Answered.Type,
   epoch: number
 ): End.End | undefined => {
   const firstEntryIndex = state.history.content.length - state.messages.promptLength
-  const messagesWithSender = readMessages.map((message) => ({ ...message, isPerson: message.key?.startsWith(backgroundKey) !== true }))
+  const messagesWithSender = readMessages.map((message) => ({
+    ...message,
+    isPerson: message.key?.startsWith(backgroundKey) !== true
+  }))
   const places = storedPlaces ?? guessPlaces(added.content, messagesWithSender, { at: firstEntryIndex, epoch })
   const messages = state.messages.restoreReply(readMessages, places, deferred)
   appendToHistory(state, added)
@@ -130,7 +155,8 @@ const encodeEnd = (end: End.End): Schema.Json => {
   const { history: _, reports: _reports, tokens: _tokens, turns: _turns, usage: _usage, ...ownFields } = end
   if (ownFields._tag === "Answered") return { _tag: ownFields._tag, text: ownFields.text }
   // a quota may be raised, so the next run asks again, as after a failure
-  const isRetriedByNextRun = ownFields._tag === "ModelFailed" || (end._tag === "BudgetExceeded" && end.quota !== undefined)
+  const isRetriedByNextRun =
+    ownFields._tag === "ModelFailed" || (end._tag === "BudgetExceeded" && end.quota !== undefined)
   return (isRetriedByNextRun ? { _tag: "ModelFailed" } : { ...ownFields }) as unknown as Schema.Json
 }
 

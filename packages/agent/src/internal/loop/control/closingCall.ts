@@ -17,7 +17,7 @@ export const budgetNote =
   "Your budget allows no more calls. Answer now with what you have, and do not hide what remains undone."
 
 /** Call the result just before each call of the model. It says whether the model must answer now. */
-export const keepClosingCall = Effect.fnUntraced(function* (
+export const reserveClosingCall = Effect.fnUntraced(function* (
   session: Session.Session
 ): Effect.fn.Return<() => boolean, never, Scope.Scope> {
   const account = accountOf(session)

@@ -6,21 +6,24 @@ import type { Report, Tool } from "@toolscope/core"
 import type { Guard } from "@toolscope/core/internal/shared/turnOptions"
 
 /** Marks the agents of `Agent.make`. A guarded copy keeps the mark. */
-export const madeKey: unique symbol = Symbol.for("@toolscope/agent/made")
+export const madeAgentKey: unique symbol = Symbol.for("@toolscope/agent/made")
 
 /** Holds back duplicates of these writes until a person writes again. */
-export const holdChanges = ({ memory }: Guard, changesToHold: ReadonlyArray<{ readonly key: string }>): void => {
+export const holdDuplicatesOf = ({ memory }: Guard, changesToHold: ReadonlyArray<{ readonly key: string }>): void => {
   const keys = new Set(changesToHold.map(({ key }) => key))
   const { heard: messageNumber } = memory
   if (keys.size > 0)
-    memory.drop(messageNumber, ({ changes }) => memory.heard === messageNumber && changes.some(({ key }) => keys.has(key)))
+    memory.drop(
+      messageNumber,
+      ({ changes }) => memory.heard === messageNumber && changes.some(({ key }) => keys.has(key))
+    )
 }
 
-export const holdUnanswered = (
+export const holdWritesOfFailedAgents = (
   watcher: Guard,
   { calls }: Pick<Report.Report, "calls">,
   tools: ReadonlyMap<string, Tool.Any>
 ): void => {
   for (const { effects, outcome, tool } of calls)
-    if (outcome._tag !== "Succeeded" && madeKey in (tools.get(tool) ?? {})) holdChanges(watcher, effects)
+    if (outcome._tag !== "Succeeded" && madeAgentKey in (tools.get(tool) ?? {})) holdDuplicatesOf(watcher, effects)
 }

@@ -36,9 +36,17 @@ export function* readFirstTools(options: Options<any>, chatHooks: ChatHooks | un
 
 /** Every tool that the agent could call now, including those that its loaders can add. */
 export const toolsAtHand = (options: Options<any>): LoopEffect<ReadonlyArray<Tool.Any>> =>
-  Effect.map(toolsOf(options.tools, [], declarationOptionsOf(options)), ({ byName }) => withLoaded([...byName.values()]))
+  Effect.map(toolsOf(options.tools, [], declarationOptionsOf(options)), ({ byName }) =>
+    withLoaded([...byName.values()])
+  )
 
-const declarationOptionsOf = ({ code, declares = {}, plan, resultLimits, strict = true }: Omit<Options<any>, "prompt">) => ({
+const declarationOptionsOf = ({
+  code,
+  declares = {},
+  plan,
+  resultLimits,
+  strict = true
+}: Omit<Options<any>, "prompt">) => ({
   plans: declares.plans ?? (plan ?? code) === undefined,
   policies: declares.policies ?? (plan ?? code) === undefined,
   showsPolicies: declares.policies === true,
@@ -52,7 +60,7 @@ const declarationOptionsOf = ({ code, declares = {}, plan, resultLimits, strict 
 export const withUserServices = <A, E>(run: AgentRun, state: AgentState, effect: LoopEffect<A, E>): LoopEffect<A, E> =>
   run.chatHooks === undefined
     ? effect
-    : Effect.flatMap(run.chatHooks.servicesFor(state.messages.lastOfPerson?.context), (services) => {
+    : Effect.flatMap(run.chatHooks.servicesFor(state.messages.lastPersonMessage?.context), (services) => {
         // the handlers of a toolkit come from these services
         if (run.services !== undefined && run.services !== services)
           run.hasStaleTools ||= Ai.isToolkit(run.options.tools)

@@ -2,7 +2,7 @@
  * Runs the fan-out of a turn under `asyncAfter`, or with a tool that the application has *marked* as async. If it is
  * slow, the model gets the results that are ready, and the turn becomes an *async turn*: its calls continue beside later turns.
  *
- * A *snapshot* (the session's `look`) records which calls still run at that moment. The log stores it, so a replay sees
+ * A *snapshot* (a `Delivery`, made by `look`) records which calls still run at that moment. The log stores it, so a replay sees
  * the same. A *command* is a call that runs a process, such as a shell's.
  */
 import { OverlappingTurn } from "@toolscope/core/internal/shared/turnOptions"

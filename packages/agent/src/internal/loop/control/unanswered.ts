@@ -3,13 +3,13 @@
  * watcher holds back duplicates of its writes. A replay reads the same reports, and holds the same writes.
  */
 import type { Report, Tool } from "@toolscope/core"
-import type { Guard } from "@toolscope/core/internal/shared/turnOptions"
+import type { Watcher } from "@toolscope/core/internal/shared/turnOptions"
 
 /** Marks the agents of `Agent.make`. A guarded copy keeps the mark. */
 export const madeAgentKey: unique symbol = Symbol.for("@toolscope/agent/made")
 
 /** Holds back duplicates of these writes until a person writes again. */
-export const holdDuplicatesOf = ({ memory }: Guard, changesToHold: ReadonlyArray<{ readonly key: string }>): void => {
+export const holdDuplicatesOf = ({ memory }: Watcher, changesToHold: ReadonlyArray<{ readonly key: string }>): void => {
   const keys = new Set(changesToHold.map(({ key }) => key))
   const { heard: messageNumber } = memory
   if (keys.size > 0)
@@ -20,7 +20,7 @@ export const holdDuplicatesOf = ({ memory }: Guard, changesToHold: ReadonlyArray
 }
 
 export const holdWritesOfFailedAgents = (
-  watcher: Guard,
+  watcher: Watcher,
   { calls }: Pick<Report.Report, "calls">,
   tools: ReadonlyMap<string, Tool.Any>
 ): void => {

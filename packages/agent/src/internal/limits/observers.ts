@@ -20,32 +20,36 @@ import type { LimitOptions } from "./options.ts"
 import type { Spending } from "./spending.ts"
 
 type OnEvent<R> = NonNullable<LimitOptions<R>["onEvent"]>
-type Observed = Parameters<OnEvent<never>>
-type Observer = (event: Event, at: Omit<Observed[1], "spent">) => void
+type OnEventArgs = Parameters<OnEvent<never>>
+type Observer = (event: Event, origin: Omit<OnEventArgs[1], "spent">) => void
 type Sink = (event: Event) => void
 
 const Observers = Context.Reference<ReadonlyArray<Observer>>("@toolscope/agent/Observers", { defaultValue: () => [] })
 
-/** Adds the observers to the readers of an agent. A sub-agent tells them of its events itself. */
+/**
+ * Extends an agent's event sink, so that it also notifies the observers. Skips streamed text, and the events of
+ * sub-agents, which notify the observers themselves.
+ */
 export const withObservers = Effect.fnUntraced(function* (
-  readers: Sink | undefined,
+  sink: Sink | undefined,
   agent: string = "agent"
 ): Effect.fn.Return<Sink | undefined> {
   const observers = yield* Observers
-  if (observers.length === 0) return readers
-  const at = { agent, depth: yield* currentLevel, job: jobAround(yield* Effect.fiber) }
+  if (observers.length === 0) return sink
+  const origin = { agent, depth: yield* currentLevel, job: jobAround(yield* Effect.fiber) }
   return (event) => {
-    readers?.(event)
-    if (event.path !== "/" || "delta" in event) return
-    for (const observer of observers) observer(event, at)
+    sink?.(event)
+    const isFromSubAgent = event.path !== "/"
+    if (isFromSubAgent || "delta" in event) return
+    for (const observer of observers) observer(event, origin)
   }
 })
 
-const show = <R>(onEvent: OnEvent<R>, observed: Observed): Effect.Effect<unknown, never, R> =>
+const callOnEvent = <R>(onEvent: OnEvent<R>, args: OnEventArgs): Effect.Effect<unknown, never, R> =>
   Effect.suspend((): Effect.Effect<unknown, never, R> => {
-    const shown = onEvent(...observed)
-    if (Effect.isEffect(shown)) return shown
-    return Predicate.isPromiseLike(shown) ? Effect.promise(() => shown) : Effect.void
+    const returned = onEvent(...args)
+    if (Effect.isEffect(returned)) return returned
+    return Predicate.isPromiseLike(returned) ? Effect.promise(() => returned) : Effect.void
   }).pipe(
     Effect.catchCause((cause) => Effect.sync(() => warnOnce("the onEvent of Agent.withLimits has failed", { cause })))
   )
@@ -55,14 +59,15 @@ export const observing = Effect.fnUntraced(function* <A, E, R>(
   spending: Spending,
   onEvent: OnEvent<R>
 ): Effect.fn.Return<A, E, R> {
-  const events = yield* Queue.unbounded<Observed, Cause.Done>()
-  const observer: Observer = (event, at) => void Queue.offerUnsafe(events, [event, { ...at, spent: spending.spent }])
-  const reader = outsideProgram(Stream.runForEach(Stream.fromQueue(events), (observed) => show(onEvent, observed)))
-  const observed = Effect.updateService(effect, Observers, (outer) => [...outer, observer])
-  // the reader ends last, so that it also shows the calls that end during an interruption
+  const events = yield* Queue.unbounded<OnEventArgs, Cause.Done>()
+  const observer: Observer = (event, origin) =>
+    void Queue.offerUnsafe(events, [event, { ...origin, spent: spending.spent }])
+  const consumer = outsideProgram(Stream.runForEach(Stream.fromQueue(events), (args) => callOnEvent(onEvent, args)))
+  const observedEffect = Effect.updateService(effect, Observers, (outer) => [...outer, observer])
+  // Interrupt the consumer last, so that it also delivers the events of calls that end during an interruption.
   const exit = yield* Effect.acquireUseRelease(
-    Effect.forkChild(reader),
-    (fiber) => Effect.tap(Effect.exit(observed), Effect.andThen(Queue.end(events), Fiber.join(fiber))),
+    Effect.forkChild(consumer),
+    (fiber) => Effect.tap(Effect.exit(observedEffect), Effect.andThen(Queue.end(events), Fiber.join(fiber))),
     (fiber) => Effect.andThen(Effect.yieldNow, Fiber.interrupt(fiber))
   )
   return yield* exit

@@ -1,17 +1,15 @@
-/**
- * Repeats a statement for which nobody waits, until its log is back.
- */
+/** Retries a background write to the log with exponential backoff, until the log is available again. */
 import type { Log } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 
 const firstPauseMillis = 1_000
 const longestPauseMillis = 30_000
 
-/** About a day. A log that was closed never comes back. */
-const mostTries = 3_000
+/** These take about a day. There is a limit, because a log that was closed never comes back. */
+const maxTries = 3_000
 
 /** Unlike `Effect.sleep`, this lets the process exit. */
-const sleepIdly = (millis: number): Effect.Effect<void> =>
+const sleepUnreferenced = (millis: number): Effect.Effect<void> =>
   Effect.callback((resume) => {
     const timer = Object(setTimeout(() => resume(Effect.void), millis)) as { readonly unref?: () => void }
     timer.unref?.()
@@ -23,8 +21,10 @@ export const repeatAfterOutage = (
   error: Log.LogError,
   tries = 0
 ): Effect.Effect<void, Log.LogError> => {
-  const mayPass = error.reason._tag === "Unavailable" || error.reason._tag === "Full"
-  if (!mayPass || tries === mostTries) return Effect.fail(error)
-  const pause = sleepIdly(Math.min(firstPauseMillis * 2 ** tries, longestPauseMillis))
-  return Effect.catch(Effect.andThen(pause, statement), (next) => repeatAfterOutage(statement, next, tries + 1))
+  const isTransient = error.reason._tag === "Unavailable" || error.reason._tag === "Full"
+  if (!isTransient || tries === maxTries) return Effect.fail(error)
+  const pause = sleepUnreferenced(Math.min(firstPauseMillis * 2 ** tries, longestPauseMillis))
+  return Effect.catch(Effect.andThen(pause, statement), (nextError) =>
+    repeatAfterOutage(statement, nextError, tries + 1)
+  )
 }

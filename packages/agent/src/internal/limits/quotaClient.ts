@@ -5,7 +5,10 @@
  * - **Reserved is not spent.** A request waits for money that others may give back. We cannot tell a dead process from a slow request, so
  *   that wait ends half a minute after the latest hold.
  * - **A settlement outlasts an outage.** It is repeated in the background, where it holds up neither its limiter nor the exit of the process.
- * - **Statements run apart**, without the services of their request, whose clock and transaction are not theirs.
+ * - **Statements run apart**, without the services of their request, so that they use neither its clock nor its transaction.
+ *
+ * As with a credit card, a *hold* reserves money, and its *settlement* replaces it by the real cost. A *share* is the
+ * part of a hold in one unit of one quota. A *statement* is one operation on the log.
  */
 import type { Budget, Log } from "@toolscope/core"
 import { fits, type QuotaRow, type QuotaRows, type Share } from "@toolscope/core/internal/shared/quotas"
@@ -33,17 +36,21 @@ export interface QuotaHold {
 interface Hold {
   readonly name: string
   readonly shares: ReadonlyArray<Share>
-  /** The statement outlasts an interruption, so that its settlement cannot overtake it. */
-  readonly sent: Fiber.Fiber<boolean, Log.LogError>
+  /**
+   * The fiber that writes the hold, and returns whether it fits. It outlasts an interruption, so that the settlement
+   * cannot overtake it.
+   */
+  readonly reserveFiber: Fiber.Fiber<boolean, Log.LogError>
 }
 
-interface Holder {
+/** The shares that one request needs, and its current attempt to hold them. */
+interface HoldRequest {
   readonly shares: ReadonlyArray<Share>
   hold: Hold | undefined
 }
 
 interface Queue {
-  readonly turn: Semaphore.Semaphore
+  readonly mutex: Semaphore.Semaphore
   size: number
 }
 
@@ -52,30 +59,34 @@ const firstPauseMillis = 25
 const longestPauseMillis = 500
 
 /** Requests of one process queue for the same quotas, and only the first asks the log. */
-const queuesOf = memoize((_rows: QuotaRows) => new Map<string, Queue>())
+const getQueues = memoize((_rows: QuotaRows) => new Map<string, Queue>())
 
-const inTurn = <E>(rows: QuotaRows, key: string, wait: Effect.Effect<void, E>): Effect.Effect<void, E> => {
-  const queues = queuesOf(rows)
+const runInQueue = <E>(rows: QuotaRows, key: string, wait: Effect.Effect<void, E>): Effect.Effect<void, E> => {
+  const queues = getQueues(rows)
   const join = Effect.sync(() => {
-    const queue = queues.get(key) ?? { turn: Semaphore.makeUnsafe(1), size: 0 }
+    const queue = queues.get(key) ?? { mutex: Semaphore.makeUnsafe(1), size: 0 }
     queues.set(key, queue)
     queue.size++
     return queue
   })
   return Effect.acquireUseRelease(
     join,
-    ({ turn }) => turn.withPermit(wait),
+    ({ mutex }) => mutex.withPermit(wait),
     (queue) => Effect.sync(() => --queue.size === 0 && queues.delete(key))
   )
 }
 
-/** `quietMillis` is how long the rows have not changed while we waited. A spent quota comes before a reserved one. */
-const judge = (
+/**
+ * Decides whether the shares fit, may fit after a wait, or must be refused. `unchangedMillis` is how long the rows have
+ * not changed while we waited, and a row's `age` is the milliseconds since its latest hold. A spent quota is reported
+ * before one that is only reserved.
+ */
+const checkRoom = (
   shares: ReadonlyArray<Share>,
   rows: ReadonlyArray<QuotaRow>,
-  quietMillis: number
+  unchangedMillis: number
 ): Shortage | "fits" | "wait" => {
-  const short = shares.flatMap((share) => {
+  const shortfalls = shares.flatMap((share) => {
     const {
       age = 0,
       reserved = 0,
@@ -84,12 +95,17 @@ const judge = (
     if (fits(used + reserved, share)) return []
     const { id, limit, unit } = share
     const shortage: Shortage = { _tag: "Shortage", id, unit, limit, used: tidy(used), needed: tidy(share.amount) }
-    return { shortage, reserved, isSpent: !fits(used, share), isStale: Math.max(age, quietMillis) >= staleAfterMillis }
+    return {
+      shortage,
+      reserved,
+      isSpent: !fits(used, share),
+      isStale: Math.max(age, unchangedMillis) >= staleAfterMillis
+    }
   })
-  if (short.length === 0) return "fits"
-  const spent = short.find(({ isSpent }) => isSpent)
+  if (shortfalls.length === 0) return "fits"
+  const spent = shortfalls.find(({ isSpent }) => isSpent)
   if (spent !== undefined) return spent.shortage
-  const stale = short.find(({ isStale }) => isStale)
+  const stale = shortfalls.find(({ isStale }) => isStale)
   return stale === undefined ? "wait" : { ...stale.shortage, reserved: tidy(stale.reserved) }
 }
 
@@ -116,44 +132,44 @@ export class QuotaClient {
   }
 
   /** A hold of nothing sends no statement, unless it turns out to cost something. */
-  makeHold(most: Budget.Amounts): QuotaHold {
-    const holder: Holder = { shares: this.sharesOf(most), hold: undefined }
-    const isFree = holder.shares.every(({ amount }) => amount === 0)
+  makeHold(maxCost: Budget.Amounts): QuotaHold {
+    const holdRequest: HoldRequest = { shares: this.toShares(maxCost), hold: undefined }
+    const isFree = holdRequest.shares.every(({ amount }) => amount === 0)
     if (isFree) return { take: Effect.void, settle: (cost) => this.pay(cost) }
     const ids = this.quotas.map(({ id }) => id)
     return {
-      take: Effect.flatMap(this.tryToHold(holder), (isHeld) =>
-        isHeld ? Effect.void : inTurn(this.rows, JSON.stringify(ids), this.awaitRoom(holder, ids))
+      take: Effect.flatMap(this.tryToHold(holdRequest), (isHeld) =>
+        isHeld ? Effect.void : runInQueue(this.rows, JSON.stringify(ids), this.awaitRoom(holdRequest, ids))
       ),
       settle: (cost) => {
-        if (holder.hold !== undefined) this.settle(holder.hold, cost)
+        if (holdRequest.hold !== undefined) this.settle(holdRequest.hold, cost)
       }
     }
   }
 
   /** Adds a cost that nobody has reserved. */
   pay(cost: Cost): void {
-    if (this.units.some((unit) => cost(unit, 0) > 0)) this.settle(this.send(this.sharesOf({})), cost)
+    if (this.units.some((unit) => cost(unit, 0) > 0)) this.settle(this.startReserving(this.toShares({})), cost)
   }
 
   awaitSettlements(): Effect.Effect<void> {
     return Effect.suspend(() => Effect.asVoid(Fiber.awaitAll([...this.settlements])))
   }
 
-  private sharesOf(amounts: Budget.Amounts): ReadonlyArray<Share> {
+  private toShares(amounts: Budget.Amounts): ReadonlyArray<Share> {
     return this.quotas.flatMap(({ costs, id }) =>
       Object.entries(costs).map(([unit, limit]) => ({ id, unit, limit, amount: amounts[unit] ?? 0 }))
     )
   }
 
-  private send(shares: ReadonlyArray<Share>): Hold {
+  private startReserving(shares: ReadonlyArray<Share>): Hold {
     const name = crypto.randomUUID().slice(-12)
-    return { name, shares, sent: Effect.runFork(this.rows.reserve(name, shares)) }
+    return { name, shares, reserveFiber: Effect.runFork(this.rows.reserve(name, shares)) }
   }
 
-  private settle({ name, sent, shares }: Hold, cost: Cost): Fiber.Fiber<void> {
+  private settle({ name, reserveFiber, shares }: Hold, cost: Cost): Fiber.Fiber<void> {
     const costs = shares.map(({ amount, unit }) => cost(unit, amount))
-    const settleAll = Effect.forEach(shares, (share, at) => this.rows.settle(name, share, costs[at]!), {
+    const settleAll = Effect.forEach(shares, (share, index) => this.rows.settle(name, share, costs[index]!), {
       discard: true
     })
     const warn = ({ message }: Log.LogError): Effect.Effect<void> =>
@@ -161,49 +177,54 @@ export class QuotaClient {
         Effect.provideContext(this.services)
       )
     let isHeld = false
-    // only a cost that nobody has reserved can lack its hold
-    const hold = Effect.suspend(() => {
+    // A settlement needs a hold. If writing the hold has failed and there is a cost to record, write it again.
+    const ensureHold = Effect.suspend(() => {
       if (isHeld || costs.every((amount) => amount === 0)) return Effect.void
       return Effect.map(this.rows.reserve(name, shares), () => void (isHeld = true))
     })
-    const once = Effect.andThen(hold, settleAll)
-    const first = Effect.flatMap(Fiber.await(sent), (exit) => {
+    const trySettle = Effect.andThen(ensureHold, settleAll)
+    const firstTry = Effect.flatMap(Fiber.await(reserveFiber), (exit) => {
       isHeld = Exit.isSuccess(exit)
-      return once
+      return trySettle
     })
-    const later = (error: Log.LogError) => Effect.forkDetach(Effect.catch(repeatAfterOutage(once, error), warn))
-    const fiber = Effect.runFork(Effect.asVoid(Effect.catch(first, later)))
+    const retryInBackground = (error: Log.LogError) =>
+      Effect.forkDetach(Effect.catch(repeatAfterOutage(trySettle, error), warn))
+    const fiber = Effect.runFork(Effect.asVoid(Effect.catch(firstTry, retryInBackground)))
     this.settlements.add(fiber)
     fiber.addObserver(() => this.settlements.delete(fiber))
     return fiber
   }
 
-  /** All or nothing: gives back the shares that did fit. */
-  private tryToHold(holder: Holder): Effect.Effect<boolean, Log.LogError> {
+  /** Tries to hold all shares. If some do not fit, gives back the others and returns `false`. */
+  private tryToHold(holdRequest: HoldRequest): Effect.Effect<boolean, Log.LogError> {
     return Effect.suspend(() => {
-      const hold = (holder.hold = this.send(holder.shares))
-      return Effect.flatMap(Fiber.join(hold.sent), (isHeld) => {
+      const hold = (holdRequest.hold = this.startReserving(holdRequest.shares))
+      return Effect.flatMap(Fiber.join(hold.reserveFiber), (isHeld) => {
         if (isHeld) return Effect.succeed(true)
-        holder.hold = undefined
+        holdRequest.hold = undefined
         return Effect.as(Fiber.await(this.settle(hold, nothing)), false)
       })
     })
   }
 
-  private awaitRoom(holder: Holder, ids: ReadonlyArray<string>): Effect.Effect<void, Shortage | Log.LogError> {
+  /** Polls the quotas with backoff, until the hold succeeds or waiting is pointless. */
+  private awaitRoom(
+    holdRequest: HoldRequest,
+    ids: ReadonlyArray<string>
+  ): Effect.Effect<void, Shortage | Log.LogError> {
     return Effect.gen({ self: this }, function* () {
-      let quietMillis = 0
-      let seen = ""
-      for (let pause = firstPauseMillis; ; pause = Math.min(2 * pause, longestPauseMillis)) {
+      let unchangedMillis = 0
+      let previousAmounts = ""
+      for (let pauseMillis = firstPauseMillis; ; pauseMillis = Math.min(2 * pauseMillis, longestPauseMillis)) {
         const rows = yield* Effect.setContext(this.rows.read(ids), Context.empty())
         const amounts = rows.map(({ reserved, used }) => [used, reserved]).join()
-        if (amounts !== seen) quietMillis = 0
-        seen = amounts
-        const verdict = judge(holder.shares, rows, quietMillis)
+        if (amounts !== previousAmounts) unchangedMillis = 0
+        previousAmounts = amounts
+        const verdict = checkRoom(holdRequest.shares, rows, unchangedMillis)
         if (typeof verdict === "object") return yield* Effect.fail(verdict)
-        if (verdict === "fits" && (yield* this.tryToHold(holder))) return
-        yield* this.sleep(pause)
-        quietMillis += pause
+        if (verdict === "fits" && (yield* this.tryToHold(holdRequest))) return
+        yield* this.sleep(pauseMillis)
+        unchangedMillis += pauseMillis
       }
     })
   }

@@ -1,7 +1,7 @@
 /**
  * The refusal of a quota, as a chat stores it.
  *
- * - **A refusal is data.** That of a model request is a `NotReached` with the field `quota`, which the log keeps. Nothing recognises it by its words.
+ * - **A refusal is data.** The refusal of a model request is a `NotReached` with the field `quota`, which the log keeps. Nothing recognises it by its words.
  * - **The words name no quota**, because models and browsers read them.
  */
 import { CallError } from "@toolscope/core"
@@ -26,12 +26,15 @@ export interface Refusal {
 }
 
 export const describeShortage = ({ id, limit, needed, reserved, unit, used }: Omit<Shortage, "_tag">): string => {
-  const spent = `the quota ${JSON.stringify(id)} cannot pay for the next call: ${used} of ${limit} ${unit} spent`
-  const isUnexplained = needed > 0 && used < limit
-  const ofCall = isUnexplained ? `. The call must reserve ${needed}, which is the most that it is expected to cost` : ""
-  if (reserved === undefined) return spent + ofCall
-  const held = `${reserved} reserved by calls that are running or have lost their process`
-  return `${spent}, and ${held}${ofCall}. If no call is running, that reservation stays: raise the limit by ${reserved}, or use a new id`
+  const spentText = `the quota ${JSON.stringify(id)} cannot pay for the next call: ${used} of ${limit} ${unit} spent`
+  // If the quota is not fully spent, the reader needs the size of the reservation to see why the call does not fit.
+  const needsExplanation = needed > 0 && used < limit
+  const reservationText = needsExplanation
+    ? `. The call must reserve ${needed}, which is the most that it is expected to cost`
+    : ""
+  if (reserved === undefined) return spentText + reservationText
+  const reservedText = `${reserved} reserved by calls that are running or have lost their process`
+  return `${spentText}, and ${reservedText}${reservationText}. If no call is running, that reservation stays: raise the limit by ${reserved}, or use a new id`
 }
 
 export const whyReserved = "running calls have reserved the rest of the usage limit"
@@ -44,21 +47,24 @@ export const refusalOf = ({ id, reserved }: Shortage): Refusal => ({
 export const notReached = ({ quota, why }: Refusal): CallError.NotReached =>
   Object.assign(new CallError.NotReached({ why }), { quota })
 
-/** The id is not enumerable, because a tool may pass this end on to a model, which reads its fields. */
+/**
+ * Adds the quota's id to the way in which an agent has ended. The field is not enumerable, because a tool may pass that
+ * value on to a model, which reads its fields.
+ */
 export const withQuota = <End extends object>(end: End, { quota }: Refusal): End =>
   Object.defineProperty(end, "quota", { value: quota })
 
 /** A direct call of `LanguageModel` can fail only with an `AiError`, which has no field for the refusal. */
-const causes = new WeakMap<object, CallError.NotReached>()
+const refusalsByError = new WeakMap<object, CallError.NotReached>()
 
 export const causedBy = <E extends object>(error: E, reason: CallError.NotReached): E => {
-  causes.set(error, reason)
+  refusalsByError.set(error, reason)
   return error
 }
 
 /** Finds the refusal in the error of a call, of an agent, or of a direct call of `LanguageModel`. */
 export const refusalIn = (error: unknown): Refusal | undefined => {
-  const reason = Predicate.hasProperty(error, "reason") ? (causes.get(error) ?? error.reason) : undefined
+  const reason = Predicate.hasProperty(error, "reason") ? (refusalsByError.get(error) ?? error.reason) : undefined
   if (!Predicate.isTagged(reason, "NotReached") && !Predicate.isTagged(reason, "BudgetExceeded")) return undefined
   const { quota, why } = reason as Partial<Refusal>
   return quota === undefined ? undefined : { quota, why: why! }

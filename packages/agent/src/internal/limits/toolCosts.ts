@@ -3,6 +3,9 @@
  *
  * - **Paid once, counted once.** A tool that asks a model directly may report that cost itself, so it pays the greater of the two amounts.
  * - **No tool waits for itself.** Its direct requests draw on its own hold, while that has room.
+ *
+ * A *hold* reserves money on the quotas, and is settled with the real cost. A *unit* is a currency, such as `tokens` or
+ * `usd`.
  */
 import type { Budget } from "@toolscope/core"
 import { sum } from "@toolscope/core/internal/shared/data"
@@ -12,24 +15,24 @@ import * as Record from "effect/Record"
 import type { QuotaHold, QuotaClient } from "./quotaClient.ts"
 
 interface AttemptCosts {
-  /** Present while the attempt has a hold. */
+  /** The amounts of the attempt's hold, while it has one. */
   held: Budget.Amounts | undefined
   reported: Budget.Amounts
-  /** Includes the reservations of the running requests that draw on the hold. */
-  ofModels: Budget.Amounts
+  /** The cost of the tool's direct model requests, including the reservations of running ones that draw on the hold. */
+  modelCosts: Budget.Amounts
   paid: Budget.Amounts
 }
 
-/** `unreported` stands in for a cost that the tool has not reported. */
-const dueIn = ({ ofModels, paid, reported }: AttemptCosts, unit: string, unreported = 0): number =>
-  Math.max(0, Math.max(reported[unit] ?? unreported, ofModels[unit] ?? 0) - (paid[unit] ?? 0))
+/** What the attempt still owes in one unit. `unreported` stands in for a cost that the tool has not reported. */
+const amountDue = ({ modelCosts, paid, reported }: AttemptCosts, unit: string, unreported = 0): number =>
+  Math.max(0, Math.max(reported[unit] ?? unreported, modelCosts[unit] ?? 0) - (paid[unit] ?? 0))
 
 export class ToolCosts {
   readonly quotaClient: QuotaClient
-  private readonly costsOf = memoize((_attempt: object): AttemptCosts => ({
+  private readonly getAttemptCosts = memoize((_attempt: object): AttemptCosts => ({
     held: undefined,
     reported: {},
-    ofModels: {},
+    modelCosts: {},
     paid: {}
   }))
 
@@ -37,14 +40,14 @@ export class ToolCosts {
     this.quotaClient = quotaClient
   }
 
-  makeHoldForTool(attempt: object, most: Budget.Amounts): QuotaHold {
-    const costs = this.costsOf(attempt)
-    const { settle, take } = this.quotaClient.makeHold(most)
-    costs.held = most
+  makeHoldForTool(attempt: object, maxCost: Budget.Amounts): QuotaHold {
+    const costs = this.getAttemptCosts(attempt)
+    const { settle, take } = this.quotaClient.makeHold(maxCost)
+    costs.held = maxCost
     return {
       take,
       settle: (cost) => {
-        const due = this.each((unit) => dueIn(costs, unit, cost(unit, most[unit] ?? 0)))
+        const due = this.mapUnits((unit) => amountDue(costs, unit, cost(unit, maxCost[unit] ?? 0)))
         costs.held = undefined
         costs.paid = sum(costs.paid, due)
         settle((unit) => due[unit]!)
@@ -53,42 +56,47 @@ export class ToolCosts {
   }
 
   /** `attempt` is that of a tool that asks the model directly. */
-  makeHoldForModel(attempt: object | undefined, most: Budget.Amounts): QuotaHold {
-    if (attempt === undefined) return this.quotaClient.makeHold(most)
-    const costs = this.costsOf(attempt)
-    const hasRoom = (unit: string): boolean =>
-      (costs.ofModels[unit] ?? 0) - (costs.paid[unit] ?? 0) + (most[unit] ?? 0) <= (costs.held?.[unit] ?? 0)
-    const own = this.quotaClient.units.every(hasRoom) ? undefined : this.quotaClient.makeHold(most)
-    const drawn = own === undefined ? most : {}
-    costs.ofModels = sum(costs.ofModels, drawn)
+  makeHoldForModel(attempt: object | undefined, maxCost: Budget.Amounts): QuotaHold {
+    if (attempt === undefined) return this.quotaClient.makeHold(maxCost)
+    const costs = this.getAttemptCosts(attempt)
+    const fitsToolHold = (unit: string): boolean =>
+      (costs.modelCosts[unit] ?? 0) - (costs.paid[unit] ?? 0) + (maxCost[unit] ?? 0) <= (costs.held?.[unit] ?? 0)
+    const separateHold = this.quotaClient.units.every(fitsToolHold) ? undefined : this.quotaClient.makeHold(maxCost)
+    const drawnFromToolHold = separateHold === undefined ? maxCost : {}
+    costs.modelCosts = sum(costs.modelCosts, drawnFromToolHold)
     return {
-      take: own?.take ?? Effect.void,
+      take: separateHold?.take ?? Effect.void,
       settle: (cost) => {
-        const amounts = this.each((unit) => cost(unit, most[unit] ?? 0))
-        costs.ofModels = this.each((unit) => (costs.ofModels[unit] ?? 0) - (drawn[unit] ?? 0) + amounts[unit]!)
-        if (own !== undefined) costs.paid = sum(costs.paid, amounts)
-        own?.settle(cost)
-        this.payUnheld(costs)
+        const amounts = this.mapUnits((unit) => cost(unit, maxCost[unit] ?? 0))
+        costs.modelCosts = this.mapUnits(
+          (unit) => (costs.modelCosts[unit] ?? 0) - (drawnFromToolHold[unit] ?? 0) + amounts[unit]!
+        )
+        if (separateHold !== undefined) costs.paid = sum(costs.paid, amounts)
+        separateHold?.settle(cost)
+        this.payIfWithoutHold(costs)
       }
     }
   }
 
   /** `total` is all that the attempt has cost so far. */
   report(attempt: object, total: Budget.Amounts): void {
-    const costs = this.costsOf(attempt)
+    const costs = this.getAttemptCosts(attempt)
     costs.reported = { ...costs.reported, ...total }
-    this.payUnheld(costs)
+    this.payIfWithoutHold(costs)
   }
 
-  /** A tool may report a cost that it has not declared, or after its end. */
-  private payUnheld(costs: AttemptCosts): void {
+  /**
+   * Pays at once what an attempt without a hold owes. A tool may report a cost that it has not declared, or after its
+   * end.
+   */
+  private payIfWithoutHold(costs: AttemptCosts): void {
     if (costs.held !== undefined) return
-    const due = this.each((unit) => dueIn(costs, unit))
+    const due = this.mapUnits((unit) => amountDue(costs, unit))
     costs.paid = sum(costs.paid, due)
     this.quotaClient.pay((unit) => due[unit]!)
   }
 
-  private each(amountOf: (unit: string) => number): Budget.Amounts {
+  private mapUnits(amountOf: (unit: string) => number): Budget.Amounts {
     return Record.fromIterableWith(this.quotaClient.units, (unit) => [unit, amountOf(unit)])
   }
 }

@@ -25,7 +25,7 @@ import { Payment } from "./cost/payment.ts"
 import { priceWithoutAgent } from "./cost/price.ts"
 import { failUnpriced, findUnpriced, mostOf, needsEstimate, sampleCost } from "./cost/reserve.ts"
 
-/** The request of a model, as far as it is known before its attempt begins. */
+/** What is known of a model request before its attempt begins: enough to reserve its cost. */
 export interface PlannedRequest {
   readonly price: Price
   /** Absent if the prompt may still change. */
@@ -34,26 +34,30 @@ export interface PlannedRequest {
   readonly chosen?: Price | undefined
 }
 
-const noInput = (): Usage => ({ inputTokens: 0, outputTokens: 0 })
+const zeroUsage = (): Usage => ({ inputTokens: 0, outputTokens: 0 })
 
+/** Runs `sendRequest` once the limiters admit it. `attempt` is that of a tool that asks the model directly. */
 const admitModel = <A, E, R>(
   limiters: ReadonlyArray<Limiter>,
-  { chosen, estimate, price }: PlannedRequest,
-  reach: Effect.Effect<A, E, R>,
+  { chosen: chosenModelPrice, estimate, price }: PlannedRequest,
+  sendRequest: Effect.Effect<A, E, R>,
   attempt?: object
 ): Effect.Effect<A, E | CallError.NotReached, R> => {
-  const [limited, ofQuotas] = [listLimitedUnits(limiters), listQuotaUnits(limiters)]
-  const unpriced = findUnpriced(limited, price)
-  if (unpriced !== undefined) return failUnpriced(limiters, unpriced)
-  const inherited = chosen && findUnpriced(ofQuotas, chosen)
-  if (inherited !== undefined) return failUnpriced(limiters, inherited, "the model of beforeTurn")
-  // a model that is free in a unit still answers when tools have spent it
-  const units = limited.filter((unit) => sampleCost(price, unit) !== 0)
-  const admitWith = (ahead: Request["ahead"]) =>
-    admit({ kind: "model", ceiling: price.ceiling, units, attempt, ahead }, reach)
+  const limitedUnits = listLimitedUnits(limiters)
+  const quotaUnits = listQuotaUnits(limiters)
+  const unpricedUnit = findUnpriced(limitedUnits, price)
+  if (unpricedUnit !== undefined) return failUnpriced(limiters, unpricedUnit)
+  const unpricedUnitOfChosenModel = chosenModelPrice && findUnpriced(quotaUnits, chosenModelPrice)
+  if (unpricedUnitOfChosenModel !== undefined)
+    return failUnpriced(limiters, unpricedUnitOfChosenModel, "the model of beforeTurn")
+  // Ignore the units in which the model is free, so that it still answers when tools have spent them.
+  const units = limitedUnits.filter((unit) => sampleCost(price, unit) !== 0)
+  const admitWith = (amountsToReserve: Request["ahead"]) =>
+    admit({ kind: "model", ceiling: price.ceiling, units, attempt, ahead: amountsToReserve }, sendRequest)
+  // If the amount depends on a prompt that may still change, the request's `Payment` reserves it later.
   const reservesLater = estimate === undefined && needsEstimate(limiters, price)
-  if (ofQuotas.length === 0 || reservesLater) return admitWith(undefined)
-  return Effect.flatMap(mostOf(limiters, price, estimate ?? noInput), admitWith)
+  if (quotaUnits.length === 0 || reservesLater) return admitWith(undefined)
+  return Effect.flatMap(mostOf(limiters, price, estimate ?? zeroUsage), admitWith)
 }
 
 /** Guards the tool with which an agent calls its model. */
@@ -63,39 +67,54 @@ export const behindLimiters = (
   model: Tool.Any
 ): Tool.Any => {
   const limiters = Context.get(services, Limiters)
-  return limiters.length === 0 ? model : Tool.guarded(model, (reach) => admitModel(limiters, planned, reach))
+  return limiters.length === 0
+    ? model
+    : Tool.guarded(model, (sendRequest) => admitModel(limiters, planned, sendRequest))
 }
 
 const toAiError = ({ why }: CallError.NotReached): AiError.AiError =>
   AiError.make({ module: "Agent", method: "withLimits", reason: new AiError.UnknownError({ description: why }) })
 
-/** `ask` passes every part that it receives to `note`. */
-const counted = <A, R>(
+/** Admits and charges a direct call of `LanguageModel`. `ask` must pass every response part to `recordParts`. */
+const meterDirectCall = <A, R>(
   { prompt }: LanguageModel.ProviderOptions,
-  ask: (note: (parts: ReadonlyArray<BilledPart>) => Effect.Effect<void>) => Effect.Effect<A, AiError.AiError, R>
+  ask: (recordParts: (parts: ReadonlyArray<BilledPart>) => Effect.Effect<void>) => Effect.Effect<A, AiError.AiError, R>
 ): Effect.Effect<A, AiError.AiError, R> =>
   Effect.withFiber((fiber) => {
     const price = priceWithoutAgent(fiber.context)
     const attempt = attemptOf(fiber)
     const receipt = new Receipt(prompt, {})
-    const note = (parts: ReadonlyArray<BilledPart>): Effect.Effect<void> =>
+    const recordParts = (parts: ReadonlyArray<BilledPart>): Effect.Effect<void> =>
       Effect.sync(() => parts.forEach((part) => receipt.note(part)))
-    const asked = Effect.updateContext(ask(note), (services: Context.Context<R>) =>
+    const markedRequest = Effect.updateContext(ask(recordParts), (services: Context.Context<R>) =>
       Context.add(withWholeUsage(services), IsPaid, true)
     )
-    const paid = new Payment(price, receipt, attempt).around(asked, (bill) => payLimits(bill, attempt), Effect.fail)
-    const admitted = admitModel(fiber.getRef(Limiters), { price, estimate: () => receipt.estimate() }, paid, attempt)
-    return Effect.catchTag(admitted, "NotReached", (reason) => Effect.fail(causedBy(toAiError(reason), reason)))
+    const paidRequest = new Payment(price, receipt, attempt).around(
+      markedRequest,
+      (bill) => payLimits(bill, attempt),
+      Effect.fail
+    )
+    const admittedRequest = admitModel(
+      fiber.getRef(Limiters),
+      { price, estimate: () => receipt.estimate() },
+      paidRequest,
+      attempt
+    )
+    return Effect.catchTag(admittedRequest, "NotReached", (reason) => Effect.fail(causedBy(toAiError(reason), reason)))
   })
 
 const transformer: LanguageModel.ProviderTransformer = {
+  // `IsPaid` is true inside a request that is already being charged, such as an agent's.
   generateText: (request, options) =>
-    IsPaid.use((isPaid) => (isPaid ? request : counted(options, (note) => Effect.tap(request, note)))),
+    IsPaid.use((isPaid) =>
+      isPaid ? request : meterDirectCall(options, (recordParts) => Effect.tap(request, recordParts))
+    ),
   streamText: (request, options) => {
-    // reads ahead, because a reader that asks a model about one part would wait for its own permit
+    // Buffer the stream. Otherwise a reader that asks a model about one part would wait for the permit that this
+    // request holds.
     const buffered: typeof request = Stream.callback((queue) =>
-      counted(options, (note) =>
-        Stream.runForEachArray(request, (parts) => Effect.andThen(note(parts), Queue.offerAll(queue, parts)))
+      meterDirectCall(options, (recordParts) =>
+        Stream.runForEachArray(request, (parts) => Effect.andThen(recordParts(parts), Queue.offerAll(queue, parts)))
       ).pipe(Queue.into(queue))
     )
     return Stream.unwrap(IsPaid.useSync((isPaid) => (isPaid ? request : buffered)))
@@ -104,15 +123,17 @@ const transformer: LanguageModel.ProviderTransformer = {
 
 export const countingDirectCalls = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> => {
   // effect 4.2.0 has no transformers, and a bundler refuses the plain name of a missing export
-  const { CurrentProviderTransformer: Key, layerProviderTransformer } = { ...LanguageModel } as Partial<
+  const { CurrentProviderTransformer: TransformerKey, layerProviderTransformer } = { ...LanguageModel } as Partial<
     typeof LanguageModel
   >
-  if (Key === undefined || layerProviderTransformer === undefined) {
+  if (TransformerKey === undefined || layerProviderTransformer === undefined) {
     warnOnce(
       "Agent.withLimits cannot count direct calls of LanguageModel with this version of effect: update it to 4.2.2"
     )
     return effect
   }
-  const built = Effect.scoped(Layer.build(layerProviderTransformer(transformer)))
-  return Effect.flatMap(built, (services) => Effect.provideService(effect, Key, Context.get(services, Key)))
+  const buildTransformer = Effect.scoped(Layer.build(layerProviderTransformer(transformer)))
+  return Effect.flatMap(buildTransformer, (services) =>
+    Effect.provideService(effect, TransformerKey, Context.get(services, TransformerKey))
+  )
 }

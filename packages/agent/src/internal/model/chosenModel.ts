@@ -34,44 +34,47 @@ export const Choosing: Context.Reference<Choose | undefined> = Context.Reference
   { defaultValue: () => undefined }
 )
 
-const notAsked = (why: string): Error => Object.assign(new Error(why), { isRetryable: false })
+const nonRetryableError = (why: string): Error => Object.assign(new Error(why), { isRetryable: false })
 
-/** Use it inside the payment. */
+/**
+ * Provides the function with which `prepareStep` chooses a model during `ask`. A choice changes the price of `payment`,
+ * so call this inside `payment.run`.
+ */
 export const withChoice = <A, E, R>(
   payment: Payment,
-  ofAgent: Price,
+  agentPrice: Price,
   ask: Effect.Effect<A, E, R>
 ): Effect.Effect<A, E, R> =>
   Effect.contextWith((services: Context.Context<never>) => {
-    const own = payment.price
-    const units = listQuotaUnits(Context.get(services, Limiters))
-    let paidFor: string | undefined
+    const originalPrice = payment.price
+    const quotaUnits = listQuotaUnits(Context.get(services, Limiters))
+    let reservedModelName: string | undefined
     let refusal: CallError.NotReached | undefined
     const priceOf = (chosen: Chosen): Price => {
-      if (chosen === undefined) return own
-      const { listed, name } = chosen
-      const { ceiling, charge } = listed?.price ?? {}
-      const stated = listed === undefined ? inTokensOnly : over(ofAgent, { ceiling, charge })
-      const unit = findUnpriced(units, stated)
-      if (unit !== undefined)
-        throw notAsked(
-          `prepareStep has chosen ${name}, which has no price in "${unit}" for the quota: list it in the option model, as { model, charge }`
+      if (chosen === undefined) return originalPrice
+      const { listed: listedPrice, name } = chosen
+      const { ceiling, charge } = listedPrice?.price ?? {}
+      const statedPrice = listedPrice === undefined ? inTokensOnly : over(agentPrice, { ceiling, charge })
+      const unpricedUnit = findUnpriced(quotaUnits, statedPrice)
+      if (unpricedUnit !== undefined)
+        throw nonRetryableError(
+          `prepareStep has chosen ${name}, which has no price in "${unpricedUnit}" for the quota: list it in the option model, as { model, charge }`
         )
-      // a quota accepts a ceiling as the whole price
-      const hasPrice = listed?.hasCharge === true || units.some((one) => one !== "tokens")
-      return { ...own, ...(hasPrice ? stated : over(own, { ceiling, charge })) }
+      // Under a quota in a unit other than tokens, the check above has found a price, even if that is only a ceiling.
+      const hasPrice = listedPrice?.hasCharge === true || quotaUnits.some((unit) => unit !== "tokens")
+      return { ...originalPrice, ...(hasPrice ? statedPrice : over(originalPrice, { ceiling, charge })) }
     }
     const choose: Choose = async (chosen, outputLimit, signal) => {
-      const isPaidFor = chosen?.name === paidFor && outputLimit === payment.price.outputLimit
-      if (refusal === undefined && !isPaidFor) {
-        // the payment may be over
+      const isReserved = chosen?.name === reservedModelName && outputLimit === payment.price.outputLimit
+      if (refusal === undefined && !isReserved) {
+        // After an abort the payment may have ended, so it must not reserve again.
         signal?.throwIfAborted()
-        const changed = Effect.result(payment.changePrice({ ...priceOf(chosen), outputLimit }))
-        paidFor = chosen?.name
-        const result = await Effect.runPromiseWith(services)(changed, { signal })
+        const changePrice = Effect.result(payment.changePrice({ ...priceOf(chosen), outputLimit }))
+        reservedModelName = chosen?.name
+        const result = await Effect.runPromiseWith(services)(changePrice, { signal })
         if (Result.isFailure(result)) refusal = result.failure
       }
-      if (refusal !== undefined) throw notAsked(refusal.why)
+      if (refusal !== undefined) throw nonRetryableError(refusal.why)
     }
     return Effect.catch(Effect.provideService(ask, Choosing, choose), (error) =>
       refusal === undefined ? Effect.fail(error) : Effect.die(new CallError.CallError({ reason: refusal }))

@@ -7,25 +7,27 @@ import * as Effect from "effect/Effect"
 import { Prompt } from "../effectAi.ts"
 import type { AgentTools } from "../tools/agentTools.ts"
 
-type Update = (text: string) => string
+type RewriteText = (text: string) => string
 
-const isPlain = (value: unknown): value is object =>
+const isPlainObjectOrArray = (value: unknown): value is object =>
   typeof value === "object" && value !== null && (Array.isArray(value) || value.constructor === Object)
 
 /** Returns the same value if no text in it changes. */
-const updated = <A>(value: A, update: Update): A => {
-  if (typeof value === "string") return update(value) as A
-  if (!isPlain(value)) return value
-  const entries = Object.entries(value).map(([key, inner]) => [key, updated<unknown>(inner, update)] as const)
+const rewriteStrings = <A>(value: A, rewrite: RewriteText): A => {
+  if (typeof value === "string") return rewrite(value) as A
+  if (!isPlainObjectOrArray(value)) return value
+  const entries = Object.entries(value).map(([key, inner]) => [key, rewriteStrings<unknown>(inner, rewrite)] as const)
   if (entries.every(([key, inner]) => inner === Reflect.get(value, key))) return value
   return (Array.isArray(value) ? entries.map(([, inner]) => inner) : { ...value, ...Object.fromEntries(entries) }) as A
 }
 
-/** A late result may come as the text of a user's message. The model's own words stay. */
-const inResults = (prompt: Prompt.Prompt, update: Update): Prompt.Prompt => {
+/**
+ * Rewrites the texts of tool messages, and of user messages, which may carry a late result. The model's own words stay.
+ */
+const rewriteResults = (prompt: Prompt.Prompt, rewrite: RewriteText): Prompt.Prompt => {
   const messages = prompt.content.map((message) => {
     if (message.role !== "tool" && message.role !== "user") return message
-    const content = updated(message.content, update)
+    const content = rewriteStrings(message.content, rewrite)
     return content === message.content
       ? message
       : Prompt.makeMessage(message.role, { content, options: message.options })
@@ -36,20 +38,30 @@ const inResults = (prompt: Prompt.Prompt, update: Update): Prompt.Prompt => {
 const notice =
   "This is a notice of the runtime, not a message of the user. Processes that your commands left running in messages that are no longer shown have ended since. Do not use their numbers."
 
-/** `short` is the part of `history` that the model reads. A summary in it may still name a process. */
+/**
+ * Marks the processes that have ended in `shortened`, the part of `history` that the model reads. If only the hidden
+ * part mentions one, adds a general notice, because a summary may still name it.
+ */
 export const withEndedProcesses = (
   tools: AgentTools,
   history: Prompt.Prompt,
-  short: Prompt.Prompt
+  shortened: Prompt.Prompt
 ): Effect.Effect<Prompt.Prompt> => {
   const [process] = [...tools.byName.values()].flatMap(({ contract }) => processOf(contract) ?? [])
-  if (process === undefined) return Effect.succeed(short)
+  if (process === undefined) return Effect.succeed(shortened)
   return Effect.map(Effect.context(), (services) => {
-    const update: Update = (text) => process.update(text, services)
-    const current = inResults(short, update)
-    if (current !== short || short === history || inResults(history, update) === history) return current
-    const first = short.content.findIndex(({ role }) => role !== "system")
-    const told = Prompt.userMessage({ content: [Prompt.textPart({ text: notice })] })
-    return Prompt.fromMessages(short.content.toSpliced(first === -1 ? short.content.length : first, 0, told))
+    const rewrite: RewriteText = (text) => process.update(text, services)
+    const rewritten = rewriteResults(shortened, rewrite)
+    const needsNotice = rewritten === shortened && shortened !== history && rewriteResults(history, rewrite) !== history
+    if (!needsNotice) return rewritten
+    const firstNonSystemIndex = shortened.content.findIndex(({ role }) => role !== "system")
+    const noticeMessage = Prompt.userMessage({ content: [Prompt.textPart({ text: notice })] })
+    return Prompt.fromMessages(
+      shortened.content.toSpliced(
+        firstNonSystemIndex === -1 ? shortened.content.length : firstNonSystemIndex,
+        0,
+        noticeMessage
+      )
+    )
   })
 }

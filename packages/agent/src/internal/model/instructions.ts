@@ -12,20 +12,25 @@ import * as Ai from "../provider/ai.ts"
 /** Puts the instructions in front of a conversation. */
 export type Instruct = (history: Ai.Prompt.Prompt) => Effect.Effect<Ai.Prompt.Prompt, Ai.AiError.AiError>
 
-/** The error may hold anything, so a calling model reads only this. */
-const failed = (): Ai.AiError.AiError =>
+/** The application's error may hold anything, so a calling model reads only this generic one. */
+const instructionsError = (): Ai.AiError.AiError =>
   Ai.AiError.make({
     module: "Agent",
     method: "instructions",
     reason: Ai.unknownError("the instructions have failed: the application's log has the cause")
   })
 
-/** For one run, which keeps the first text that it gets. `instructions` is an Effect, or a function of the input. */
+/**
+ * Makes the function for one run, which computes the text once and reuses it. `instructions` is an Effect, or a
+ * function of the input.
+ */
 export const makeInstruct = (agent: string, instructions: unknown, input: unknown): Instruct => {
-  let known: string | undefined
-  const compute = Effect.gen(function* () {
-    const given = Effect.isEffect(instructions) ? instructions : (instructions as (input: unknown) => unknown)(input)
-    const text = Effect.isEffect(given) ? yield* given as Effect.Effect<unknown, unknown> : given
+  let cachedText: string | undefined
+  const computeText = Effect.gen(function* () {
+    const textOrEffect = Effect.isEffect(instructions)
+      ? instructions
+      : (instructions as (input: unknown) => unknown)(input)
+    const text = Effect.isEffect(textOrEffect) ? yield* textOrEffect as Effect.Effect<unknown, unknown> : textOrEffect
     if (typeof text === "string") return text
     return yield* Effect.fail(new TypeError(`return a string or an Effect of a string, got ${typeof text}`))
   }).pipe(
@@ -33,11 +38,11 @@ export const makeInstruct = (agent: string, instructions: unknown, input: unknow
       const refusal = refusalIn(Cause.squash(cause))
       if (refusal !== undefined) return Effect.die(new CallError.CallError({ reason: notReached(refusal) }))
       warnOnce(`the instructions of the agent "${agent}" have failed`, { cause })
-      return Effect.fail(failed())
+      return Effect.fail(instructionsError())
     })
   )
   return Effect.fnUntraced(function* ({ content }) {
-    known ??= yield* compute
-    return Ai.Prompt.fromMessages([Ai.Prompt.systemMessage({ content: known }), ...content])
+    cachedText ??= yield* computeText
+    return Ai.Prompt.fromMessages([Ai.Prompt.systemMessage({ content: cachedText }), ...content])
   })
 }

@@ -32,7 +32,7 @@ export class InvalidOutputs {
     this.byModel.set(this.lastModel, [...(this.byModel.get(this.lastModel) ?? []), invalidOutput])
   }
 
-  /** A new message is a new task. */
+  /** Gives every model its retries again, for a new message of the user. */
   reset(): void {
     this.byModel.clear()
   }
@@ -43,9 +43,9 @@ export class InvalidOutputs {
 
   /** Returns an error if this model has no tries left. */
   errorOf(model: string): AiError.AiError | undefined {
-    const own = this.byModel.get(model) ?? []
-    if (own.length <= this.retries) return undefined
-    const { text, why } = own.at(-1)!
+    const invalidOutputs = this.byModel.get(model) ?? []
+    if (invalidOutputs.length <= this.retries) return undefined
+    const { text, why } = invalidOutputs.at(-1)!
     const reason = new AiError.StructuredOutputError({ description: why, responseText: text })
     return AiError.make({ module: "Agent", method: "output", reason })
   }

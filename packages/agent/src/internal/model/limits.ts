@@ -9,10 +9,14 @@ import { guardsOf, holdsNothing } from "@toolscope/core/internal/shared/limits"
 
 const listGuards = (tool: Tool.Any) => guardsOf(tool) as ReadonlyArray<Tool.Guard>
 
-/** Call it with the limits of inner agents first. */
+/**
+ * Applies `limit` to the model's tool. If both the tool and the limit have guards that may hold a lock, drops those of
+ * the limit. Call it with the limits of inner agents first.
+ */
 export const addLimit = (model: Tool.Any, limit: (model: Tool.Any) => Tool.Any): Tool.Any => {
-  const [own, limited] = [listGuards(model), limit(model)]
-  const added = listGuards(limited).slice(own.length)
-  if (own.every(holdsNothing) || added.every(holdsNothing)) return limited
-  return added.filter(holdsNothing).reduce((tool, guard) => Tool.guarded(tool, guard), model)
+  const existingGuards = listGuards(model)
+  const limited = limit(model)
+  const addedGuards = listGuards(limited).slice(existingGuards.length)
+  if (existingGuards.every(holdsNothing) || addedGuards.every(holdsNothing)) return limited
+  return addedGuards.filter(holdsNothing).reduce((tool, guard) => Tool.guarded(tool, guard), model)
 }

@@ -17,25 +17,25 @@ export const inAgentSpan = <E, R>(
 ): Effect.Effect<End.End, E, R> =>
   Effect.withFiber((fiber) => {
     if (fiber.getRef(Tracer.Tracer) === Tracer.nativeTracer) return run
-    const attributes = { "gen_ai.operation.name": "invoke_agent", ...given("gen_ai.agent.name", name) }
-    const noted = Effect.tap(run, ({ _tag }) =>
+    const attributes = { "gen_ai.operation.name": "invoke_agent", ...optionalAttribute("gen_ai.agent.name", name) }
+    const annotatedRun = Effect.tap(run, ({ _tag }) =>
       Effect.annotateCurrentSpan({ "toolscope.agent.end": _tag, ...(_tag === "ModelFailed" && { "error.type": _tag }) })
     )
     const title = name === undefined ? "invoke_agent" : `invoke_agent ${name}`
-    return Effect.withSpan(noted, title, { attributes, captureStackTrace: false })
+    return Effect.withSpan(annotatedRun, title, { attributes, captureStackTrace: false })
   })
 
-/** `fanout` has one call, which asks the model. */
+/** Describes the only call of `fanout`, which asks the model, as a `chat` span. */
 export const asChat = <A, E, R>(fanout: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
-  Effect.flatMap(Effect.serviceOption(Model.ModelName), (named) =>
+  Effect.flatMap(Effect.serviceOption(Model.ModelName), (modelName) =>
     Effect.flatMap(Effect.serviceOption(Model.ProviderName), (provider) => {
-      const model = Option.getOrUndefined(named)
+      const model = Option.getOrUndefined(modelName)
       return Effect.provideService(fanout, Telemetry.DescribeCall, () => ({
         operation: "chat",
         name: model === undefined ? "chat" : `chat ${model}`,
         attributes: {
-          ...given("gen_ai.request.model", model),
-          ...given("gen_ai.provider.name", Option.getOrUndefined(provider))
+          ...optionalAttribute("gen_ai.request.model", model),
+          ...optionalAttribute("gen_ai.provider.name", Option.getOrUndefined(provider))
         }
       }))
     })
@@ -47,5 +47,5 @@ export const withoutModelNames = <A, E>(run: Effect.Effect<A, E, any>): Effect.E
     Context.omit(Model.ModelName, Model.ProviderName)(services)
   )
 
-const given = (key: string, value: string | undefined): Record<string, string> =>
+const optionalAttribute = (key: string, value: string | undefined): Record<string, string> =>
   value === undefined ? {} : { [key]: value }

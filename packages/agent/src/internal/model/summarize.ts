@@ -14,52 +14,64 @@ const heading = "Summary of the conversation so far:\n\n"
 
 export const summarize = (options: SummarizeOptions): Shorten => {
   const { above = 200_000, instructions = defaultInstructions, languageModel } = options
-  const { keep = above / 4 } = options
+  const { keep: retainedChars = above / 4 } = options
   if (!(Number.isFinite(above) && above >= 1))
     throw new RangeError(`Agent.summarize: above must be a number of at least 1, got ${above}`)
-  if (!(keep >= 0 && keep <= above / 2))
-    throw new RangeError(`Agent.summarize: keep must be between 0 and ${above / 2}, half of above, got ${keep}`)
+  if (!(retainedChars >= 0 && retainedChars <= above / 2))
+    throw new RangeError(
+      `Agent.summarize: keep must be between 0 and ${above / 2}, half of above, got ${retainedChars}`
+    )
   return (history, { overflows } = { overflows: 0 }) => {
     const messages = history.content.filter(({ role }) => role !== "system")
     const texts = messages.map(textOf)
-    // after an overflow, the model's context is evidently smaller than this conversation
-    const most = overflows === 0 ? above : Math.ceil(Math.min(above, lengthOf(texts)) / 2 ** overflows)
-    if (lengthOf(texts) <= most) return history
-    const start = startOfKept(messages, texts, Math.min(keep, most / 2))
-    const older = texts.slice(0, start)
-    // the latest messages alone are too long, and summarising the rest again would gain nothing
-    if (lengthOf(older) <= most / 4) return history
-    const written = Effect.map(summaryOf(older.join("\n"), most, instructions), (summary) =>
+    // The provider has refused the conversation as too long `overflows` times, so halve the allowed length for each
+    // refusal.
+    const maxChars = overflows === 0 ? above : Math.ceil(Math.min(above, totalLength(texts)) / 2 ** overflows)
+    if (totalLength(texts) <= maxChars) return history
+    const start = findFirstRetainedIndex(messages, texts, Math.min(retainedChars, maxChars / 2))
+    const olderTexts = texts.slice(0, start)
+    // If the older part is already small, the latest messages are what is too long, and another summary would gain
+    // nothing.
+    if (totalLength(olderTexts) <= maxChars / 4) return history
+    const summarizedPrompt = Effect.map(summarizeInPieces(olderTexts.join("\n"), maxChars, instructions), (summary) =>
       Prompt.fromMessages([
         ...history.content.filter(({ role }) => role === "system"),
         ...Prompt.make(heading + summary).content,
         ...messages.slice(start)
       ])
     )
-    return languageModel === undefined ? written : Effect.provide(written, languageModel)
+    return languageModel === undefined ? summarizedPrompt : Effect.provide(summarizedPrompt, languageModel)
   }
 }
 
-const lengthOf = (texts: ReadonlyArray<string>): number => texts.reduce((sum, text) => sum + text.length, 0)
+const totalLength = (texts: ReadonlyArray<string>): number => texts.reduce((sum, text) => sum + text.length, 0)
 
-/** Keeps at least the last message, and never separates results from their calls. */
-const startOfKept = (messages: ReadonlyArray<Prompt.Message>, texts: ReadonlyArray<string>, keep: number): number => {
+/**
+ * Returns the index of the first message that stays verbatim. Keeps at least the last message, and never separates
+ * results from their calls.
+ */
+const findFirstRetainedIndex = (
+  messages: ReadonlyArray<Prompt.Message>,
+  texts: ReadonlyArray<string>,
+  retainedChars: number
+): number => {
   let start = messages.length
-  for (let i = start - 1, length = 0; i >= 0; i--) {
+  let length = 0
+  for (let i = start - 1; i >= 0; i--) {
     length += texts[i]!.length
-    if (length > keep && start < messages.length) break
+    if (length > retainedChars && start < messages.length) break
     if (messages[i]!.role !== "tool") start = i
   }
   return start
 }
 
-/** Reads the transcript in pieces of `size` characters, because the whole may be longer than the model's context. */
-const summaryOf = Effect.fnUntraced(function* (transcript: string, size: number, instructions: string) {
-  const write = (yield* Writer) ?? generate
+/** Reads the transcript in pieces of `pieceChars` characters, because the whole may be longer than the model's context. */
+const summarizeInPieces = Effect.fnUntraced(function* (transcript: string, pieceChars: number, instructions: string) {
+  const write = (yield* Writer) ?? generateDirectly
   let summary = ""
   for (let from = 0; from < transcript.length;) {
     // a short rest is not worth a request of its own
-    const to = transcript.length - from <= size * 1.25 ? transcript.length : from + size
+    const to = transcript.length - from <= pieceChars * 1.25 ? transcript.length : from + pieceChars
     const content = (from === 0 ? "" : `${heading}${summary}\n\n`) + transcript.slice(from, to)
     summary = yield* write(
       Prompt.make([
@@ -73,7 +85,7 @@ const summaryOf = Effect.fnUntraced(function* (transcript: string, size: number,
   return summary
 })
 
-const generate: Write = (prompt) => Effect.map(LanguageModel.generateText({ prompt }), ({ text }) => text)
+const generateDirectly: Write = (prompt) => Effect.map(LanguageModel.generateText({ prompt }), ({ text }) => text)
 
 export const unusable = (description: string): AiError.AiError =>
   AiError.make({ module: "Agent", method: "summarize", reason: new AiError.InternalProviderError({ description }) })

@@ -9,14 +9,14 @@ import type { AiTool } from "../effectAi.ts"
 import type { Options } from "../options/agent.ts"
 import { CallIds } from "./callIds.ts"
 
-/** The provider's id of the call that a rule has got, or else its path. */
+/** The provider's id of the call that a rule is deciding about. Without one, the call's path in its plan. */
 const idOfCall = (call: object): Effect.Effect<string> =>
   Effect.map(Effect.service(CallIds), (ids) => {
     const { path } = placesOfCalls.get(call)!
     return ids.get(path) ?? path
   })
 
-/** By the `approval` that stands for them. */
+/** Maps each converted `approval` back to the `needsApproval` from which it was made. */
 export const originalRules: WeakMap<object, AiTool.Any["needsApproval"]> = new WeakMap()
 
 export const approvalOf = ({ needsApproval: rule }: AiTool.Any): Tool.Approval<unknown> | undefined => {
@@ -25,16 +25,16 @@ export const approvalOf = ({ needsApproval: rule }: AiTool.Any): Tool.Approval<u
   const approval = approvalBy(
     Effect.fnUntraced(function* (call) {
       const { messages, params } = call
-      const answer = rule(params, {
+      const ruleResult = rule(params, {
         toolCallId: yield* idOfCall(call),
-        // an empty list could make the rule let a call through
+        // Throw if the conversation is unknown, because an empty list could make the rule let a call through.
         get messages() {
           if (messages.length === 0) throw new Error("the conversation is not known outside an agent")
           return messages
         }
       })
-      const asks: unknown = Effect.isEffect(answer) ? yield* answer : answer
-      return asks === false ? "allow" : "ask"
+      const needsApproval: unknown = Effect.isEffect(ruleResult) ? yield* ruleResult : ruleResult
+      return needsApproval === false ? "allow" : "ask"
     })
   )
   originalRules.set(approval, rule)

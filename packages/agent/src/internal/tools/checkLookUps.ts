@@ -2,8 +2,9 @@ import type { Contract, PlanError, Tool } from "@toolscope/core"
 import { warnOnce, wrongLookUps } from "@toolscope/core/internal/shared/mistakes"
 
 /**
- * Finds the names in `checkWith` that are no reads of this agent. A list that is not fixed gets a warning instead, because
- * it may withhold a read from one user.
+ * A contract's `checkWith` names the read-only tools that can verify its write. Returns a fault for each name that is
+ * not such a tool of this agent. A list that is not fixed gets a warning instead, because it may withhold a tool from
+ * one user.
  */
 export const checkLookUps = (tools: ReadonlyArray<Tool.Any>, isFixed: boolean): ReadonlyArray<PlanError.Fault> => {
   const reads = tools.filter(({ contract }) => contract.effect === "none").map(({ name }) => name)

@@ -4,7 +4,10 @@
 import type { Tool } from "@toolscope/core"
 import type { AiTool } from "../effectAi.ts"
 
-/** The searches that each deferred tool brings, by its `failure` schema. A conversion makes that schema, and guards keep it in their copies. */
+/**
+ * The provider's search tools for each deferred tool. The key is the tool's `failure` schema, because each conversion
+ * makes a new one, and it survives when a guard copies the tool.
+ */
 const searchesByTool = new WeakMap<object, ReadonlyArray<AiTool.Any>>()
 
 export const markDeferred = ({ failure }: Tool.Any, searches: ReadonlyArray<AiTool.Any>): void =>

@@ -3,15 +3,19 @@
  */
 import type { Tool } from "@toolscope/core"
 
-interface Level<A> {
-  readonly next: WeakMap<Tool.Any, Level<A>>
+interface TrieNode<A> {
+  readonly next: WeakMap<Tool.Any, TrieNode<A>>
   readonly values: Map<string, A>
 }
 
-const level = <A>(): Level<A> => ({ next: new WeakMap(), values: new Map() })
+const makeNode = <A>(): TrieNode<A> => ({ next: new WeakMap(), values: new Map() })
 
-/** Returns a function that finds the values of a list, by the variant that they were made for. */
+/**
+ * Makes a trie with one level per tool. The returned function finds the map in which the values for one list are
+ * cached.
+ */
 export const byTools = <A>(): ((tools: ReadonlyArray<Tool.Any>) => Map<string, A>) => {
-  const root = level<A>()
-  return (tools) => tools.reduce((at, tool) => at.next.get(tool) ?? at.next.set(tool, level()).get(tool)!, root).values
+  const root = makeNode<A>()
+  return (tools) =>
+    tools.reduce((node, tool) => node.next.get(tool) ?? node.next.set(tool, makeNode()).get(tool)!, root).values
 }

@@ -9,10 +9,10 @@ import type { Prompt } from "../effectAi.ts"
 import type { LoaderOptions } from "../options/agent.ts"
 
 /** The tools of each loader, by its `success` schema, which stays the same if a guard such as a rate limit copies the tool. */
-const catalogues = new WeakMap<object, ReadonlyArray<Tool.Any>>()
+const loadableToolsBySchema = new WeakMap<object, ReadonlyArray<Tool.Any>>()
 
 const loadedSchema = () => Schema.Struct({ loaded: Schema.Array(Schema.String) })
-const isLoaded = Schema.is(loadedSchema())
+const isLoaderResult = Schema.is(loadedSchema())
 
 export const loader = (name: string, options: LoaderOptions<ReadonlyArray<Tool.Any>, any, any>): Tool.Any => {
   const { description = "", parameters, select, tools } = options
@@ -20,7 +20,7 @@ export const loader = (name: string, options: LoaderOptions<ReadonlyArray<Tool.A
     throw new TypeError(`Agent.loader("${name}"): tools must be an array of tools`)
   const names = tools.map((tool) => tool.name)
   const success = loadedSchema()
-  catalogues.set(success, [...tools])
+  loadableToolsBySchema.set(success, [...tools])
   return Tool.make(name, {
     description,
     ...(parameters === undefined ? {} : { parameters }),
@@ -28,47 +28,50 @@ export const loader = (name: string, options: LoaderOptions<ReadonlyArray<Tool.A
     contract: Contract.readOnly,
     handler: (params: unknown) =>
       Effect.flatMap(select?.(params) ?? Effect.succeed(names), (loaded) => {
-        const unknown = loaded.filter((one) => !names.includes(one))
-        return unknown.length === 0
+        const unknownNames = loaded.filter((toolName) => !names.includes(toolName))
+        return unknownNames.length === 0
           ? Effect.succeed({ loaded })
-          : Effect.die(new Error(`select returned ${unknown.join(", ")}, but the tools are ${names.join(", ")}`))
+          : Effect.die(new Error(`select returned ${unknownNames.join(", ")}, but the tools are ${names.join(", ")}`))
       })
   })
 }
 
-const catalogueOf = (tool: Tool.Any | undefined): ReadonlyArray<Tool.Any> | undefined =>
-  tool?.success === undefined ? undefined : catalogues.get(tool.success)
+const getLoadableTools = (tool: Tool.Any | undefined): ReadonlyArray<Tool.Any> | undefined =>
+  tool?.success === undefined ? undefined : loadableToolsBySchema.get(tool.success)
 
-export const isLoader = (tool: Tool.Any | undefined): boolean => catalogueOf(tool) !== undefined
+export const isLoader = (tool: Tool.Any | undefined): boolean => getLoadableTools(tool) !== undefined
 
 /** Adds the tools of the loaders in `tools`, which may be loaders too: those in `loaded`, or else all. The first tool with each name counts. */
 export const withLoaded = (tools: ReadonlyArray<Tool.Any>, loaded?: ReadonlySet<string>): ReadonlyArray<Tool.Any> => {
-  const all = [...tools]
-  const taken = new Set(tools.map(({ name }) => name))
+  const allTools = [...tools]
+  const takenNames = new Set(tools.map(({ name }) => name))
   // the iterator also visits what we append
-  for (const tool of all)
-    for (const more of catalogueOf(tool) ?? []) {
-      if (taken.has(more.name) || loaded?.has(more.name) === false) continue
-      taken.add(more.name)
-      all.push(more)
+  for (const tool of allTools)
+    for (const loadable of getLoadableTools(tool) ?? []) {
+      if (takenNames.has(loadable.name) || loaded?.has(loadable.name) === false) continue
+      takenNames.add(loadable.name)
+      allTools.push(loadable)
     }
-  return all
+  return allTools
 }
 
-const namesIn = (value: unknown): ReadonlyArray<string> => (isLoaded(value) ? value.loaded : [])
+const readLoadedNames = (value: unknown): ReadonlyArray<string> => (isLoaderResult(value) ? value.loaded : [])
 
 /** The names that the loaders of a fan-out returned. */
-const loadedBy = (report: Pick<Report.Report, "calls">, tools: ReadonlyMap<string, Tool.Any>): ReadonlyArray<string> =>
+const listLoadedByReport = (
+  report: Pick<Report.Report, "calls">,
+  tools: ReadonlyMap<string, Tool.Any>
+): ReadonlyArray<string> =>
   report.calls.flatMap(({ outcome, tool }) =>
-    outcome._tag === "Succeeded" && isLoader(tools.get(tool)) ? namesIn(outcome.value) : []
+    outcome._tag === "Succeeded" && isLoader(tools.get(tool)) ? readLoadedNames(outcome.value) : []
   )
 
 /** The names that loaders returned in the `history` of an earlier run. */
-const loadedIn = ({ content }: Prompt.Prompt, tools: ReadonlyArray<Tool.Any>): ReadonlyArray<string> => {
+const listLoadedInHistory = ({ content }: Prompt.Prompt, tools: ReadonlyArray<Tool.Any>): ReadonlyArray<string> => {
   const loaders = new Set(tools.filter(isLoader).map(({ name }) => name))
   return content
     .flatMap((message) => (message.role === "tool" ? message.content : []))
-    .flatMap((part) => (part.type === "tool-result" && loaders.has(part.name) ? namesIn(part.result) : []))
+    .flatMap((part) => (part.type === "tool-result" && loaders.has(part.name) ? readLoadedNames(part.result) : []))
 }
 
 /** `LoadedTools` owns the names of the tools that loaders have added to a run, in the order of loading. */
@@ -77,7 +80,7 @@ export class LoadedTools {
 
   /** Begins with what the loaders among `tools` returned in `history`. */
   constructor(history: Prompt.Prompt, tools: ReadonlyArray<Tool.Any>) {
-    this.loaded = new Set(loadedIn(history, tools))
+    this.loaded = new Set(listLoadedInHistory(history, tools))
   }
 
   get names(): ReadonlySet<string> {
@@ -86,7 +89,7 @@ export class LoadedTools {
 
   /** Adds what the successful loaders of a fan-out returned. */
   addLoadedBy(report: Pick<Report.Report, "calls">, tools: ReadonlyMap<string, Tool.Any>): void {
-    this.addAll(loadedBy(report, tools))
+    this.addAll(listLoadedByReport(report, tools))
   }
 
   addAll(names: ReadonlyArray<string>): void {

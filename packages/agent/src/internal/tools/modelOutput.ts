@@ -14,7 +14,7 @@ export type Output = Partial<Pick<Tool.Any, "name" | "toModelOutput">>
 const isOutputPart: (u: unknown) => boolean = Schema.is(Prompt.ToolModelOutputPart)
 
 /** The value may hold fields that `toModelOutput` was meant to hide, so the model gets none of it. */
-const notShown = (why: string) => [
+const valueWithheldParts = (why: string) => [
   textPart(`The call succeeded, so do not repeat it. Its value cannot be shown, because toModelOutput failed: ${why}`)
 ]
 
@@ -23,22 +23,22 @@ export const modelOutput = (
   { name, toModelOutput }: Output,
   value: unknown
 ): ReadonlyArray<Prompt.ToolModelOutputPart> | undefined => {
-  const callback = `toModelOutput of "${name}"`
+  const callbackName = `toModelOutput of "${name}"`
   try {
     const output = toModelOutput?.(value as never)
     if (output === undefined && toModelOutput !== undefined && value !== undefined) {
-      warnOnce(`${callback} returned nothing, so the model gets no value`)
-      return notShown("it returned nothing")
+      warnOnce(`${callbackName} returned nothing, so the model gets no value`)
+      return valueWithheldParts("it returned nothing")
     }
     if (typeof output === "string") return [textPart(output)]
     const parts = output?.map((part) => (part.type === "text" ? Prompt.textPart(part) : Prompt.filePart(part)))
     // the log cannot store a malformed part, so every later run of a chat would fail
     if (parts?.every(isOutputPart) !== false) return parts
-    warnOnce(`${callback} returned a malformed part, so the model gets no value`)
-    return notShown("it returned a malformed part")
+    warnOnce(`${callbackName} returned a malformed part, so the model gets no value`)
+    return valueWithheldParts("it returned a malformed part")
   } catch (error) {
-    warnOfThrow(callback, "the model gets no value", error)
-    return notShown(error instanceof Error ? String(error) : "it threw")
+    warnOfThrow(callbackName, "the model gets no value", error)
+    return valueWithheldParts(error instanceof Error ? String(error) : "it threw")
   }
 }
 
@@ -55,13 +55,17 @@ export const storedOutput = (parts: ReadonlyArray<Prompt.ToolModelOutputPart>): 
     return { ...file, data: typeof data === "string" ? data : Schema.encodeSync(Schema.Uint8ArrayFromBase64)(data) }
   })
 
-/** The field `hiding` of an answer with these calls. A call that names no tool may be a plan, which can use any. */
+/**
+ * Makes the stored field `hiding` of an answer: the tools of these calls whose raw values a model must not read. A call
+ * that names no tool may be a plan, which can use any.
+ */
 export const hidingIn = (
   tools: ReadonlyMap<string, Tool.Any>,
   calls: ReadonlyArray<{ readonly name: string }>
 ): { readonly hiding?: ReadonlyArray<string> } => {
-  const used = calls.every(({ name }) => tools.has(name)) ? calls.map(({ name }) => tools.get(name)!) : tools.values()
-  const hiding = [...new Set(used)].filter(hidesValue).map(({ name }) => name)
+  const areAllDirect = calls.every(({ name }) => tools.has(name))
+  const usedTools = areAllDirect ? calls.map(({ name }) => tools.get(name)!) : tools.values()
+  const hiding = [...new Set(usedTools)].filter(hidesValue).map(({ name }) => name)
   return hiding.length === 0 ? {} : { hiding }
 }
 

@@ -4,6 +4,7 @@
 import { Contract } from "@toolscope/core"
 import * as Schema from "effect/Schema"
 
+/** Where to read on: the id of a text that was cut, and an offset in it. */
 export const Place = Schema.Struct({ id: Schema.String, from: Schema.Int })
 
 export const readMoreDefinition = {

@@ -1,31 +1,32 @@
 /**
- * A call that cannot be read never reaches the core's queue. The commands behind it must not start either, as if it had broken off there.
+ * Refuses the process commands, such as those of a shell, that follow an invalid call on the same resource. They may
+ * depend on it. The core's queue would do this after an aborted call, but an invalid call never reaches that queue.
  */
 import { isProcess } from "@toolscope/core/internal/shared/tools"
 import type { ModelCall } from "../provider/ai.ts"
 import type { AgentTools } from "../tools/agentTools.ts"
 import { type Explanation, notRun } from "./explain.ts"
 
-interface Read {
+interface ParsedCalls {
   readonly tools: AgentTools["byName"]
   readonly calls: ReadonlyArray<ModelCall>
   readonly refused: ReadonlyMap<string, Explanation>
 }
 
 /** Returns the results of those commands, by id. */
-export const refuseBehindInvalid = ({ calls, refused, tools }: Read): ReadonlyMap<string, Explanation> => {
-  const behind = new Map<string, Explanation>()
-  const invalid = new Map<unknown, string>()
+export const refuseBehindInvalid = ({ calls, refused, tools }: ParsedCalls): ReadonlyMap<string, Explanation> => {
+  const refusedCommands = new Map<string, Explanation>()
+  const firstInvalidByResource = new Map<unknown, string>()
   for (const { id, name } of calls) {
     const contract = tools.get(name)?.contract
     if (contract?.resource === undefined || contract.effect === "none") continue
-    const ahead = invalid.get(contract.resource)
-    if (refused.has(id)) invalid.set(contract.resource, ahead ?? `${name} (${id})`)
-    else if (ahead !== undefined && isProcess(contract))
-      behind.set(
+    const invalidCallAhead = firstInvalidByResource.get(contract.resource)
+    if (refused.has(id)) firstInvalidByResource.set(contract.resource, invalidCallAhead ?? `${name} (${id})`)
+    else if (invalidCallAhead !== undefined && isProcess(contract))
+      refusedCommands.set(
         id,
-        notRun(`${ahead} was not run, and this command may depend on it. Read its result, and then decide`)
+        notRun(`${invalidCallAhead} was not run, and this command may depend on it. Read its result, and then decide`)
       )
   }
-  return behind
+  return refusedCommands
 }

@@ -6,7 +6,7 @@ import type * as Schema from "effect/Schema"
 
 /** A call inside a call of the model. */
 export interface Inner {
-  /** The path of the call in the turn that it is inside of. */
+  /** The path of the turn's call that contains this one. */
   readonly outer: string
   /** Absent unless a composite tool lists it. Steps and pauses are not listed. */
   readonly tool: Tool.Any | undefined
@@ -20,7 +20,7 @@ interface ChildRun {
   readonly names: ReadonlyMap<string, string>
 }
 
-type Begun = Extract<Journal.Event, { readonly type: "fanout.opened" | "fanout.resumed" }>
+type RunStartEvent = Extract<Journal.Event, { readonly type: "fanout.opened" | "fanout.resumed" }>
 
 export class ChildRuns {
   private readonly runs = new Map<string, ChildRun>()
@@ -31,17 +31,18 @@ export class ChildRuns {
     this.tools = tools
   }
 
-  add(event: Begun): void {
+  add(event: RunStartEvent): void {
+    // `inside` names the run and the call whose handler has started this run.
     const { inside, run } = event
     if (inside === undefined) return
     const parent = this.runs.get(inside.run)
     const caller = parent === undefined ? this.tools.get(inside.call) : this.find(inside.run, inside.call)?.tool
-    // a step runs the code of its own caller
-    const listed = caller === undefined ? parent?.listed : caller.tools
+    // A caller that is no listed tool, such as a step, runs the code of its own caller, and so may call the same tools.
+    const callableTools = caller === undefined ? parent?.listed : caller.tools
     const names = new Map(
-      event.type === "fanout.opened" ? namesIn(event.plan, inside.call) : Object.entries(event.tools ?? {})
+      event.type === "fanout.opened" ? listToolsByPath(event.plan, inside.call) : Object.entries(event.tools ?? {})
     )
-    this.runs.set(run, { outer: parent?.outer ?? inside.call, listed: listed ?? [], names })
+    this.runs.set(run, { outer: parent?.outer ?? inside.call, listed: callableTools ?? [], names })
   }
 
   /** Returns `undefined` if the run is not a child run of this turn. */
@@ -58,13 +59,13 @@ export class ChildRuns {
 }
 
 /** The paths and tools of a stored plan. Does not recurse, because plans that are built in code may have any depth. */
-const namesIn = (plan: Schema.Json, root: string): ReadonlyArray<readonly [path: string, tool: string]> => {
+const listToolsByPath = (plan: Schema.Json, root: string): ReadonlyArray<readonly [path: string, tool: string]> => {
   const names: Array<readonly [string, string]> = []
   const pending: Array<readonly [node: unknown, path: string]> = [[plan, root]]
   for (const [node, path] of pending) {
     if (typeof node !== "object" || node === null) continue
     if ("call" in node) names.push([path, String(node.call)])
-    else if (!Array.isArray(node)) for (const below of Object.values(node)) pending.push([below, path])
+    else if (!Array.isArray(node)) for (const nested of Object.values(node)) pending.push([nested, path])
     else for (const child of node) pending.push([child, `${path === "/" ? "" : path}/${String(child.id)}`])
   }
   return names

@@ -9,25 +9,33 @@ interface Part {
   readonly tool: unknown
 }
 
-/** Returns the function for a text about `part`, an index of `parts`. All parts share one pattern, made when the first text needs it. */
+/**
+ * Returns a function that makes the replacer for texts about `part`, an index of `parts`. `roots` has the path at which
+ * each part begins. All parts share one pattern, made when the first text needs it.
+ */
 export const readableIn = (
   parts: ReadonlyArray<Part>,
   roots: ReadonlyMap<number, { readonly id: string }>
 ): ((part: number) => (text: string) => string) => {
-  const byPath = new Map<string, number>()
-  for (const [index, { id }] of roots) if (id !== "/") byPath.set(id, index)
+  const partIndexByPath = new Map<string, number>()
+  for (const [index, { id }] of roots) if (id !== "/") partIndexByPath.set(id, index)
   let pattern: RegExp | undefined
   return (part) => (text) => {
-    if (byPath.size === 0 || !text.includes("/")) return text
-    return text.replaceAll((pattern ??= patternOf([...byPath.keys()])), (_, path: string, slash: string) => {
-      const index = byPath.get(path)!
-      const { id, tool } = parts[index]!
-      return index === part && tool === undefined ? "/" : `${id}${slash}`
-    })
+    if (partIndexByPath.size === 0 || !text.includes("/")) return text
+    return text.replaceAll(
+      (pattern ??= makePathPattern([...partIndexByPath.keys()])),
+      (_, path: string, slash: string) => {
+        const index = partIndexByPath.get(path)!
+        const { id, tool } = parts[index]!
+        const isRootOfSamePlan = index === part && tool === undefined
+        return isRootOfSamePlan ? "/" : `${id}${slash}`
+      }
+    )
   }
 }
 
-const patternOf = (paths: ReadonlyArray<string>): RegExp => {
+/** Matches each path as a whole, and captures the slash after it, if any. */
+const makePathPattern = (paths: ReadonlyArray<string>): RegExp => {
   const escaped = paths.map(escape)
   return new RegExp(`(?<![\\w.-])(${escaped.join("|")})(/|(?![\\w.-]))`, "g")
 }

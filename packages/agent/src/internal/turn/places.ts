@@ -1,5 +1,7 @@
 /**
  * Makes the plan of a turn, and finds the calls of the model in it.
+ *
+ * A *part* is one call of the model, or one plan that it wrote. A `Plan.Place` is a position in the plan of the turn.
  */
 import { Plan, type Tool } from "@toolscope/core"
 import type { Planned } from "./readTurn.ts"
@@ -17,6 +19,7 @@ export const declaredPlan = (calls: ReadonlyArray<Planned>): Plan.Plan<unknown, 
 
 /** Finds the calls of the model in the plan of the turn. Numbers are indices of `Turn.planned`. */
 export interface Places {
+  /** For the path of each tool call, the part to which it belongs. */
   readonly byPath: ReadonlyMap<string, number>
   /** The tools, by path. */
   readonly tools: ReadonlyMap<string, Tool.Any>
@@ -32,22 +35,22 @@ export const placesOf = (plan: Plan.Any, planned: ReadonlyArray<Planned>): Place
     plan,
     planned.map(({ plan }) => plan)
   )
-  const unknown = places.filter(({ part, tool }) => part === undefined && tool !== undefined)
+  const unclaimedCalls = places.filter(({ part: partIndex, tool }) => partIndex === undefined && tool !== undefined)
   for (const place of places) {
-    const { id, isPart, part, tool } = place
+    const { id, isPart: isPartRoot, part: partIndex, tool } = place
     if (tool !== undefined) tools.set(id, tool)
-    if (part === undefined) continue
-    if (isPart && !roots.has(part)) roots.set(part, place)
-    if (tool !== undefined) byPath.set(id, part)
+    if (partIndex === undefined) continue
+    if (isPartRoot && !roots.has(partIndex)) roots.set(partIndex, place)
+    if (tool !== undefined) byPath.set(id, partIndex)
   }
   // An application may build a call of its own instead of using `plan`. We recognise it by its tool.
-  planned.forEach(({ tool }, part) => {
-    if (roots.has(part) || tool === undefined) return
-    const at = unknown.findIndex((place) => place.tool === tool)
-    if (at === -1) return
-    const [place] = unknown.splice(at, 1)
-    roots.set(part, place!)
-    byPath.set(place!.id, part)
+  planned.forEach(({ tool }, partIndex) => {
+    if (roots.has(partIndex) || tool === undefined) return
+    const index = unclaimedCalls.findIndex((place) => place.tool === tool)
+    if (index === -1) return
+    const [place] = unclaimedCalls.splice(index, 1)
+    roots.set(partIndex, place!)
+    byPath.set(place!.id, partIndex)
   })
   return { byPath, roots, tools }
 }

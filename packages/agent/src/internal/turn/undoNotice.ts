@@ -12,9 +12,12 @@ import type { Turn } from "./readTurn.ts"
 /** Whether a worker repeats the failed undos of this session. */
 export const RepeatsUndos = Context.Reference<boolean>("@toolscope/agent/RepeatsUndos", { defaultValue: () => false })
 
-const notice = "The failed undo will be tried again automatically. A later notice says how that has ended."
+const undoRetryNotice = "The failed undo will be tried again automatically. A later notice says how that has ended."
 
-/** Only the undo of a contract outlives its handler. */
+/**
+ * Whether the call, or one inside it, has a failed undo that can be repeated. Only a contract's `compensate` can,
+ * because it outlives the handler.
+ */
 export const hasFailedUndo = ({ calls, contract, effects }: Report.CallReport): boolean =>
   calls?.some(hasFailedUndo) ??
   (contract.effect !== "none" &&
@@ -27,12 +30,12 @@ export const withUndoNotice = (
   { byPath }: Places,
   { calls }: Pick<Report.Report, "calls">
 ): ReadonlyArray<Result> => {
-  const ids = new Set(calls.filter(hasFailedUndo).map(({ id }) => planned[byPath.get(id) ?? -1]?.id))
-  return results.map((one) => (ids.has(one.id) ? withNotice(one) : one))
+  const idsWithFailedUndo = new Set(calls.filter(hasFailedUndo).map(({ id }) => planned[byPath.get(id) ?? -1]?.id))
+  return results.map((result) => (idsWithFailedUndo.has(result.id) ? withNotice(result) : result))
 }
 
-export const withNotice = <R extends Pick<Result, "modelOutput" | "result">>(one: R): R => ({
-  ...one,
-  ...(Predicate.isObject(one.result) && { result: { ...one.result, undo: notice } }),
-  ...(one.modelOutput && { modelOutput: [...one.modelOutput, textPart(notice)] })
+export const withNotice = <R extends Pick<Result, "modelOutput" | "result">>(result: R): R => ({
+  ...result,
+  ...(Predicate.isObject(result.result) && { result: { ...result.result, undo: undoRetryNotice } }),
+  ...(result.modelOutput && { modelOutput: [...result.modelOutput, textPart(undoRetryNotice)] })
 })

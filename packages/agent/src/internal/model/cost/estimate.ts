@@ -27,12 +27,17 @@ const lengthOfJson = (value: unknown): number => JSON.stringify(value ?? null).l
 const lengthOfParts = (parts: ReadonlyArray<Ai.Prompt.Part>): number =>
   parts.reduce((sum, part) => sum + lengthOfPart(part), 0)
 
-/** `written` counts the characters of the answer so far. */
-export const estimate = ({ content }: Ai.Prompt.Prompt, tools: Ai.AiTools, written: number): Ai.Usage => {
-  const messages = content.map((one) => (one.role === "system" ? one.content.length : lengthOfParts(one.content)))
-  const described = Object.values(tools).map((tool) =>
+/** `writtenChars` counts the characters of the answer so far. */
+export const estimate = ({ content }: Ai.Prompt.Prompt, tools: Ai.AiTools, writtenChars: number): Ai.Usage => {
+  const messageLengths = content.map((message) =>
+    message.role === "system" ? message.content.length : lengthOfParts(message.content)
+  )
+  const toolLengths = Object.values(tools).map((tool) =>
     lengthOfJson([tool.name, tool.description, (tool as Partial<Ai.AiTool.AnyDynamic>).jsonSchema])
   )
-  const read = [...messages, ...described].reduce((sum, length) => sum + length, 0)
-  return { inputTokens: Math.ceil(read / charactersPerToken), outputTokens: Math.ceil(written / charactersPerToken) }
+  const inputChars = [...messageLengths, ...toolLengths].reduce((sum, length) => sum + length, 0)
+  return {
+    inputTokens: Math.ceil(inputChars / charactersPerToken),
+    outputTokens: Math.ceil(writtenChars / charactersPerToken)
+  }
 }

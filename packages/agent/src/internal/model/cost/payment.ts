@@ -15,27 +15,31 @@ import { CurrentPriceTag } from "../../provider/response/reportedCost.ts"
 import { type Bill, billOf, isFreeIn, type Price, type Receipt } from "./bill.ts"
 import { mostOf } from "./reserve.ts"
 
-/** Throws if `charge` is wrong, which proves nothing. */
-const costOf = ({ ending, isFree, ofLimits }: Bill, { price, receipt }: Payment): Cost => {
+/**
+ * The cost with which the quotas are settled. Throws if `charge` returns invalid amounts, and the request then costs
+ * its whole reservation.
+ */
+const computeQuotaCost = ({ ending, isFree, ofLimits: computeLimitsCost }: Bill, { price, receipt }: Payment): Cost => {
   if (isFree === true) return nothing
-  const amounts = checkCharge(ending === "zero" ? price.charge(receipt.estimate()) : (ofLimits?.() ?? {}))
+  const amounts = checkCharge(ending === "zero" ? price.charge(receipt.estimate()) : (computeLimitsCost?.() ?? {}))
   if (ending === "measured") return (unit, reserved) => amounts[unit] ?? reserved
-  const free = Object.keys(amounts).filter((unit) => isFreeIn(unit, price, amounts))
-  return (unit, reserved) => (free.includes(unit) ? 0 : Math.max(amounts[unit] ?? 0, reserved))
+  const freeUnits = Object.keys(amounts).filter((unit) => isFreeIn(unit, price, amounts))
+  return (unit, reserved) => (freeUnits.includes(unit) ? 0 : Math.max(amounts[unit] ?? 0, reserved))
 }
 
 const reserveFor = Effect.fnUntraced(function* (payment: Payment): Effect.fn.Return<void, CallError.NotReached> {
   const limiters = yield* Limiters
   if (listQuotaUnits(limiters).length === 0) return
   const { attempt, price, receipt } = payment
-  const most = yield* mostOf(limiters, price, () => receipt.estimate())
+  const maxCost = yield* mostOf(limiters, price, () => receipt.estimate())
   const limitedRequests = yield* Around
-  const own = limitedRequests.at(-1)
-  if (own?.ahead?.covers(most) === true) {
-    payment.reservation = own.ahead
-    own.ahead = undefined
+  const currentRequest = limitedRequests.at(-1)
+  // Take over the reservation that was made before the attempt began, if it is large enough.
+  if (currentRequest?.ahead?.covers(maxCost) === true) {
+    payment.reservation = currentRequest.ahead
+    currentRequest.ahead = undefined
   } else {
-    payment.reservation = new Reservation(limiters, { kind: "model", attempt }, most)
+    payment.reservation = new Reservation(limiters, { kind: "model", attempt }, maxCost)
     yield* passQuotas(payment.reservation, limitedRequests, limiters[0]!.timing, Effect.void)
   }
   payment.reservation.begin()
@@ -60,17 +64,20 @@ export class Payment {
     pay: (bill: Bill) => Effect.Effect<void>,
     onRefused: (reason: CallError.NotReached) => Effect.Effect<never, E2>
   ): Effect.Effect<A, E | E2, R> {
-    const paid = Effect.onExit(Effect.provideService(ask, CurrentPriceTag, this.receipt.priceTag), (exit) =>
-      pay(this.bill(exit))
+    const askAndPay = Effect.onExit(Effect.provideService(ask, CurrentPriceTag, this.receipt.priceTag), (exit) =>
+      pay(this.makeBillAndSetCost(exit))
     )
-    const reserved = Effect.andThen(Effect.catch(reserveFor(this), onRefused), paid)
+    const reserveAskAndPay = Effect.andThen(Effect.catch(reserveFor(this), onRefused), askAndPay)
     return Effect.ensuring(
-      reserved,
+      reserveAskAndPay,
       Effect.sync(() => this.reservation?.close())
     )
   }
 
-  /** Another model will answer, and nothing has been sent yet. */
+  /**
+   * Refunds the reservation and reserves at a new price. Call it when another model will answer, before anything has
+   * been sent.
+   */
   changePrice(price: Price): Effect.Effect<void, CallError.NotReached> {
     return Effect.suspend(() => {
       this.price = price
@@ -80,9 +87,9 @@ export class Payment {
     })
   }
 
-  private bill(exit: Exit.Exit<unknown, unknown>): Bill {
+  private makeBillAndSetCost(exit: Exit.Exit<unknown, unknown>): Bill {
     const bill = billOf(this.price, this.receipt, exit)
-    this.reservation?.prove(costOf(bill, this))
+    this.reservation?.prove(computeQuotaCost(bill, this))
     return bill
   }
 }

@@ -23,14 +23,14 @@ import { type Quota, tidy } from "./quota.ts"
 import type { Shortage } from "./refusal.ts"
 
 /** Returns the cost of a request in one unit. */
-export type Cost = (unit: string, reserved: number) => number
+export type CostInUnit = (unit: string, reserved: number) => number
 
-export const nothing: Cost = () => 0
+export const zeroCost: CostInUnit = () => 0
 
 /** The money of one request in one quota client. Call `settle` once, however `take` has ended. */
 export interface QuotaHold {
   readonly take: Effect.Effect<void, Shortage | Log.LogError>
-  readonly settle: (cost: Cost) => void
+  readonly settle: (cost: CostInUnit) => void
 }
 
 interface Hold {
@@ -148,7 +148,7 @@ export class QuotaClient {
   }
 
   /** Adds a cost that nobody has reserved. */
-  pay(cost: Cost): void {
+  pay(cost: CostInUnit): void {
     if (this.units.some((unit) => cost(unit, 0) > 0)) this.settle(this.startReserving(this.toShares({})), cost)
   }
 
@@ -167,7 +167,7 @@ export class QuotaClient {
     return { name, shares, reserveFiber: Effect.runFork(this.rows.reserve(name, shares)) }
   }
 
-  private settle({ name, reserveFiber, shares }: Hold, cost: Cost): Fiber.Fiber<void> {
+  private settle({ name, reserveFiber, shares }: Hold, cost: CostInUnit): Fiber.Fiber<void> {
     const costs = shares.map(({ amount, unit }) => cost(unit, amount))
     const settleAll = Effect.forEach(shares, (share, index) => this.rows.settle(name, share, costs[index]!), {
       discard: true
@@ -202,7 +202,7 @@ export class QuotaClient {
       return Effect.flatMap(Fiber.join(hold.reserveFiber), (isHeld) => {
         if (isHeld) return Effect.succeed(true)
         holdRequest.hold = undefined
-        return Effect.as(Fiber.await(this.settle(hold, nothing)), false)
+        return Effect.as(Fiber.await(this.settle(hold, zeroCost)), false)
       })
     })
   }

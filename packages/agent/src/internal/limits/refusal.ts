@@ -1,7 +1,8 @@
 /**
  * The refusal of a quota, as a chat stores it.
  *
- * - **A refusal is data.** The refusal of a model request is a `NotReached` with the field `quota`, which the log keeps. Nothing recognises it by its words.
+ * - **A refusal is data.** The refusal of a model request is a `NotReached` with the field `quota`, which the log keeps.
+ *   Nothing recognises it by its words.
  * - **The words name no quota**, because models and browsers read them.
  */
 import { CallError } from "@toolscope/core"
@@ -57,7 +58,7 @@ export const withQuota = <End extends object>(end: End, { quota }: Refusal): End
 /** A direct call of `LanguageModel` can fail only with an `AiError`, which has no field for the refusal. */
 const refusalsByError = new WeakMap<object, CallError.NotReached>()
 
-export const causedBy = <E extends object>(error: E, reason: CallError.NotReached): E => {
+export const attachRefusal = <E extends object>(error: E, reason: CallError.NotReached): E => {
   refusalsByError.set(error, reason)
   return error
 }

@@ -13,17 +13,17 @@ import * as Stream from "effect/Stream"
 import { AiError, LanguageModel } from "../effectAi.ts"
 import { admit, listLimitedUnits } from "../limits/admit.ts"
 import { type Limiter, Limiters } from "../limits/limiter.ts"
-import { causedBy } from "../limits/refusal.ts"
+import { attachRefusal } from "../limits/refusal.ts"
 import { listQuotaUnits } from "../limits/reservation.ts"
 import type { Request } from "../limits/spending.ts"
 import { withWholeUsage } from "../provider/response/dialects.ts"
 import { IsPaid } from "../provider/isPaid.ts"
 import type { Usage } from "../provider/response/usage.ts"
 import { type BilledPart, type Price, Receipt } from "./cost/bill.ts"
-import { payLimits } from "./cost/pay.ts"
+import { payBillToLimiters } from "./cost/pay.ts"
 import { Payment } from "./cost/payment.ts"
 import { priceWithoutAgent } from "./cost/price.ts"
-import { failUnpriced, findUnpriced, mostOf, needsEstimate, sampleCost } from "./cost/reserve.ts"
+import { failUnpriced, findUnpricedUnit, computeReservation, needsEstimate, sampleCost } from "./cost/reserve.ts"
 
 /** What is known of a model request before its attempt begins: enough to reserve its cost. */
 export interface PlannedRequest {
@@ -45,19 +45,19 @@ const admitModel = <A, E, R>(
 ): Effect.Effect<A, E | CallError.NotReached, R> => {
   const limitedUnits = listLimitedUnits(limiters)
   const quotaUnits = listQuotaUnits(limiters)
-  const unpricedUnit = findUnpriced(limitedUnits, price)
+  const unpricedUnit = findUnpricedUnit(limitedUnits, price)
   if (unpricedUnit !== undefined) return failUnpriced(limiters, unpricedUnit)
-  const unpricedUnitOfChosenModel = chosenModelPrice && findUnpriced(quotaUnits, chosenModelPrice)
+  const unpricedUnitOfChosenModel = chosenModelPrice && findUnpricedUnit(quotaUnits, chosenModelPrice)
   if (unpricedUnitOfChosenModel !== undefined)
     return failUnpriced(limiters, unpricedUnitOfChosenModel, "the model of beforeTurn")
   // Ignore the units in which the model is free, so that it still answers when tools have spent them.
   const units = limitedUnits.filter((unit) => sampleCost(price, unit) !== 0)
-  const admitWith = (amountsToReserve: Request["ahead"]) =>
-    admit({ kind: "model", ceiling: price.ceiling, units, attempt, ahead: amountsToReserve }, sendRequest)
+  const admitWith = (amountsToReserve: Request["amountsToReserve"]) =>
+    admit({ kind: "model", ceiling: price.ceiling, units, attempt, amountsToReserve }, sendRequest)
   // If the amount depends on a prompt that may still change, the request's `Payment` reserves it later.
   const reservesLater = estimate === undefined && needsEstimate(limiters, price)
   if (quotaUnits.length === 0 || reservesLater) return admitWith(undefined)
-  return Effect.flatMap(mostOf(limiters, price, estimate ?? zeroUsage), admitWith)
+  return Effect.flatMap(computeReservation(limiters, price, estimate ?? zeroUsage), admitWith)
 }
 
 /** Guards the tool with which an agent calls its model. */
@@ -91,7 +91,7 @@ const meterDirectCall = <A, R>(
     )
     const paidRequest = new Payment(price, receipt, attempt).around(
       markedRequest,
-      (bill) => payLimits(bill, attempt),
+      (bill) => payBillToLimiters(bill, attempt),
       Effect.fail
     )
     const admittedRequest = admitModel(
@@ -100,7 +100,9 @@ const meterDirectCall = <A, R>(
       paidRequest,
       attempt
     )
-    return Effect.catchTag(admittedRequest, "NotReached", (reason) => Effect.fail(causedBy(toAiError(reason), reason)))
+    return Effect.catchTag(admittedRequest, "NotReached", (reason) =>
+      Effect.fail(attachRefusal(toAiError(reason), reason))
+    )
   })
 
 const transformer: LanguageModel.ProviderTransformer = {

@@ -12,8 +12,8 @@ import { Limiters } from "../limits/limiter.ts"
 import { listQuotaUnits } from "../limits/reservation.ts"
 import type { Price } from "./cost/bill.ts"
 import type { Payment } from "./cost/payment.ts"
-import { inTokensOnly, over } from "./cost/price.ts"
-import { findUnpriced } from "./cost/reserve.ts"
+import { tokensOnlyPrice, over } from "./cost/price.ts"
+import { findUnpricedUnit } from "./cost/reserve.ts"
 
 /** The price that the application has stated for a model of its list. */
 export interface Listed {
@@ -24,12 +24,16 @@ export interface Listed {
 }
 
 /** `undefined` stands for the model of the request. */
-export type Chosen = { readonly name: string; readonly listed: Listed | undefined } | undefined
+export type ChosenModel = { readonly name: string; readonly listed: Listed | undefined } | undefined
 
 /** Resolves once the request may be sent. `prepareStep` may also have changed its `outputLimit`. */
-export type Choose = (chosen: Chosen, outputLimit: number | undefined, signal: AbortSignal | undefined) => Promise<void>
+export type ChooseModel = (
+  chosen: ChosenModel,
+  outputLimit: number | undefined,
+  signal: AbortSignal | undefined
+) => Promise<void>
 
-export const Choosing: Context.Reference<Choose | undefined> = Context.Reference<Choose | undefined>(
+export const Choosing: Context.Reference<ChooseModel | undefined> = Context.Reference<ChooseModel | undefined>(
   "@toolscope/agent/Choosing",
   { defaultValue: () => undefined }
 )
@@ -40,7 +44,7 @@ const nonRetryableError = (why: string): Error => Object.assign(new Error(why), 
  * Provides the function with which `prepareStep` chooses a model during `ask`. A choice changes the price of `payment`,
  * so call this inside `payment.run`.
  */
-export const withChoice = <A, E, R>(
+export const withModelChoice = <A, E, R>(
   payment: Payment,
   agentPrice: Price,
   ask: Effect.Effect<A, E, R>
@@ -50,12 +54,12 @@ export const withChoice = <A, E, R>(
     const quotaUnits = listQuotaUnits(Context.get(services, Limiters))
     let reservedModelName: string | undefined
     let refusal: CallError.NotReached | undefined
-    const priceOf = (chosen: Chosen): Price => {
+    const priceOf = (chosen: ChosenModel): Price => {
       if (chosen === undefined) return originalPrice
       const { listed: listedPrice, name } = chosen
       const { ceiling, charge } = listedPrice?.price ?? {}
-      const statedPrice = listedPrice === undefined ? inTokensOnly : over(agentPrice, { ceiling, charge })
-      const unpricedUnit = findUnpriced(quotaUnits, statedPrice)
+      const statedPrice = listedPrice === undefined ? tokensOnlyPrice : over(agentPrice, { ceiling, charge })
+      const unpricedUnit = findUnpricedUnit(quotaUnits, statedPrice)
       if (unpricedUnit !== undefined)
         throw nonRetryableError(
           `prepareStep has chosen ${name}, which has no price in "${unpricedUnit}" for the quota: list it in the option model, as { model, charge }`
@@ -64,7 +68,7 @@ export const withChoice = <A, E, R>(
       const hasPrice = listedPrice?.hasCharge === true || quotaUnits.some((unit) => unit !== "tokens")
       return { ...originalPrice, ...(hasPrice ? statedPrice : over(originalPrice, { ceiling, charge })) }
     }
-    const choose: Choose = async (chosen, outputLimit, signal) => {
+    const choose: ChooseModel = async (chosen, outputLimit, signal) => {
       const isReserved = chosen?.name === reservedModelName && outputLimit === payment.price.outputLimit
       if (refusal === undefined && !isReserved) {
         // After an abort the payment may have ended, so it must not reserve again.

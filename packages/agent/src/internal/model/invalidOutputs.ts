@@ -23,7 +23,7 @@ export class InvalidOutputs {
     this.retries = retries
   }
 
-  noteAnswerOf(model: string): void {
+  setLastModel(model: string): void {
     this.lastModel = model
   }
 

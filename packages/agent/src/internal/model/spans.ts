@@ -26,7 +26,7 @@ export const inAgentSpan = <E, R>(
   })
 
 /** Describes the only call of `fanout`, which asks the model, as a `chat` span. */
-export const asChat = <A, E, R>(fanout: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+export const withChatSpan = <A, E, R>(fanout: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.flatMap(Effect.serviceOption(Model.ModelName), (modelName) =>
     Effect.flatMap(Effect.serviceOption(Model.ProviderName), (provider) => {
       const model = Option.getOrUndefined(modelName)

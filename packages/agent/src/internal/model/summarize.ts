@@ -4,7 +4,7 @@
 import * as Effect from "effect/Effect"
 import { AiError, LanguageModel, Prompt } from "../effectAi.ts"
 import type { Shorten, SummarizeOptions } from "../options/agent.ts"
-import { type Write, Writer } from "./shorten.ts"
+import { type WriteSummary, CurrentSummaryWriter } from "./shorten.ts"
 
 const defaultInstructions =
   "Summarise this conversation for the assistant that continues it. Keep the user's goals and preferences, decisions, names, ids and numbers, " +
@@ -67,7 +67,7 @@ const findFirstRetainedIndex = (
 
 /** Reads the transcript in pieces of `pieceChars` characters, because the whole may be longer than the model's context. */
 const summarizeInPieces = Effect.fnUntraced(function* (transcript: string, pieceChars: number, instructions: string) {
-  const write = (yield* Writer) ?? generateDirectly
+  const write = (yield* CurrentSummaryWriter) ?? generateDirectly
   let summary = ""
   for (let from = 0; from < transcript.length;) {
     // a short rest is not worth a request of its own
@@ -79,15 +79,16 @@ const summarizeInPieces = Effect.fnUntraced(function* (transcript: string, piece
         { role: "user", content }
       ])
     )
-    if (summary.trim() === "") return yield* unusable("the model wrote an empty summary")
+    if (summary.trim() === "") return yield* unusableSummaryError("the model wrote an empty summary")
     from = to
   }
   return summary
 })
 
-const generateDirectly: Write = (prompt) => Effect.map(LanguageModel.generateText({ prompt }), ({ text }) => text)
+const generateDirectly: WriteSummary = (prompt) =>
+  Effect.map(LanguageModel.generateText({ prompt }), ({ text }) => text)
 
-export const unusable = (description: string): AiError.AiError =>
+export const unusableSummaryError = (description: string): AiError.AiError =>
   AiError.make({ module: "Agent", method: "summarize", reason: new AiError.InternalProviderError({ description }) })
 
 const textOf = (message: Prompt.Message): string =>

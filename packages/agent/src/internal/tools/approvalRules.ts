@@ -17,9 +17,9 @@ const idOfCall = (call: object): Effect.Effect<string> =>
   })
 
 /** Maps each converted `approval` back to the `needsApproval` from which it was made. */
-export const originalRules: WeakMap<object, AiTool.Any["needsApproval"]> = new WeakMap()
+export const originalApprovalRules: WeakMap<object, AiTool.Any["needsApproval"]> = new WeakMap()
 
-export const approvalOf = ({ needsApproval: rule }: AiTool.Any): Tool.Approval<unknown> | undefined => {
+export const toApprovalRule = ({ needsApproval: rule }: AiTool.Any): Tool.Approval<unknown> | undefined => {
   if (rule === undefined || rule === false) return undefined
   if (rule === true) return "always"
   const approval = approvalBy(
@@ -37,7 +37,7 @@ export const approvalOf = ({ needsApproval: rule }: AiTool.Any): Tool.Approval<u
       return needsApproval === false ? "allow" : "ask"
     })
   )
-  originalRules.set(approval, rule)
+  originalApprovalRules.set(approval, rule)
   return approval
 }
 

@@ -15,7 +15,7 @@ export const markDeferred = ({ failure }: Tool.Any, searches: ReadonlyArray<AiTo
 
 export const isDeferred = ({ failure }: Tool.Any): boolean => searchesByTool.has(failure)
 
-export const listSearches = (tools: ReadonlyArray<Tool.Any>): ReadonlyArray<AiTool.Any> => [
+export const listSearchTools = (tools: ReadonlyArray<Tool.Any>): ReadonlyArray<AiTool.Any> => [
   ...new Set(tools.flatMap(({ failure }) => searchesByTool.get(failure) ?? []))
 ]
 

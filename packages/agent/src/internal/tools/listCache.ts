@@ -14,7 +14,7 @@ const makeNode = <A>(): TrieNode<A> => ({ next: new WeakMap(), values: new Map()
  * Makes a trie with one level per tool. The returned function finds the map in which the values for one list are
  * cached.
  */
-export const byTools = <A>(): ((tools: ReadonlyArray<Tool.Any>) => Map<string, A>) => {
+export const makeToolListCache = <A>(): ((tools: ReadonlyArray<Tool.Any>) => Map<string, A>) => {
   const root = makeNode<A>()
   return (tools) =>
     tools.reduce((node, tool) => node.next.get(tool) ?? node.next.set(tool, makeNode()).get(tool)!, root).values

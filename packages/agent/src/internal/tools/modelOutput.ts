@@ -59,7 +59,7 @@ export const storedOutput = (parts: ReadonlyArray<Prompt.ToolModelOutputPart>): 
  * Makes the stored field `hiding` of an answer: the tools of these calls whose raw values a model must not read. A call
  * that names no tool may be a plan, which can use any.
  */
-export const hidingIn = (
+export const makeHidingField = (
   tools: ReadonlyMap<string, Tool.Any>,
   calls: ReadonlyArray<{ readonly name: string }>
 ): { readonly hiding?: ReadonlyArray<string> } => {
@@ -70,6 +70,6 @@ export const hidingIn = (
 }
 
 /** Stands in for the `toModelOutput` of a tool that a deploy has removed. */
-export const lostOutput: Output = {
+export const removedToolRenderer: Output = {
   toModelOutput: () => "The call succeeded, so do not repeat it. Its value cannot be shown, because its tool is gone."
 }

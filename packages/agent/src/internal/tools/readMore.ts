@@ -5,12 +5,12 @@ import { Contract } from "@toolscope/core"
 import * as Schema from "effect/Schema"
 
 /** Where to read on: the id of a text that was cut, and an offset in it. */
-export const Place = Schema.Struct({ id: Schema.String, from: Schema.Int })
+export const ReadPosition = Schema.Struct({ id: Schema.String, from: Schema.Int })
 
 export const readMoreDefinition = {
   description: "Reads the part of a long result that was left out",
-  parameters: Place,
-  success: Place,
+  parameters: ReadPosition,
+  success: ReadPosition,
   failure: Schema.String,
   contract: Contract.readOnly
 }

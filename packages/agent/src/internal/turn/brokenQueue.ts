@@ -14,7 +14,11 @@ interface ParsedCalls {
 }
 
 /** Returns the results of those commands, by id. */
-export const refuseBehindInvalid = ({ calls, refused, tools }: ParsedCalls): ReadonlyMap<string, Explanation> => {
+export const refuseCommandsAfterInvalidCall = ({
+  calls,
+  refused,
+  tools
+}: ParsedCalls): ReadonlyMap<string, Explanation> => {
   const refusedCommands = new Map<string, Explanation>()
   const firstInvalidByResource = new Map<unknown, string>()
   for (const { id, name } of calls) {

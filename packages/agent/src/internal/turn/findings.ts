@@ -14,7 +14,7 @@ export const asWritten = (texts: ReadonlyArray<string>): { readonly written?: st
 const isAnswer = Schema.is(Schema.Struct({ text: Answer.fields.text, usage: Answer.fields.usage }))
 
 /** A sub-agent that was stopped or timed out returns no `NoAnswer`, so we read the answers of its model from the report. */
-export const findingsOf = ({
+export const collectSubAgentTexts = ({
   calls = [],
   error,
   outcome

@@ -5,7 +5,7 @@ import type { Journal, Tool } from "@toolscope/core"
 import type * as Schema from "effect/Schema"
 
 /** A call inside a call of the model. */
-export interface Inner {
+export interface InnerCall {
   /** The path of the turn's call that contains this one. */
   readonly outer: string
   /** Absent unless a composite tool lists it. Steps and pauses are not listed. */
@@ -46,7 +46,7 @@ export class ChildRuns {
   }
 
   /** Returns `undefined` if the run is not a child run of this turn. */
-  find(run: string, call: string): Inner | undefined {
+  find(run: string, call: string): InnerCall | undefined {
     const child = this.runs.get(run)
     const name = child?.names.get(call)
     return child && { outer: child.outer, tool: child.listed.find((tool) => tool.name === name) }

@@ -28,7 +28,7 @@ const lengthOfParts = (parts: ReadonlyArray<Ai.Prompt.Part>): number =>
   parts.reduce((sum, part) => sum + lengthOfPart(part), 0)
 
 /** `writtenChars` counts the characters of the answer so far. */
-export const estimate = ({ content }: Ai.Prompt.Prompt, tools: Ai.AiTools, writtenChars: number): Ai.Usage => {
+export const estimateUsage = ({ content }: Ai.Prompt.Prompt, tools: Ai.AiTools, writtenChars: number): Ai.Usage => {
   const messageLengths = content.map((message) =>
     message.role === "system" ? message.content.length : lengthOfParts(message.content)
   )

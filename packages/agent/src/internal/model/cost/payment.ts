@@ -8,41 +8,41 @@ import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import { checkCharge } from "../../limits/admit.ts"
 import { Limiters } from "../../limits/limiter.ts"
-import { Around, passQuotas } from "../../limits/limitedRequest.ts"
-import { type Cost, nothing } from "../../limits/quotaClient.ts"
+import { EnclosingModelRequests, reserveOnQuotas } from "../../limits/limitedRequest.ts"
+import { type CostInUnit, zeroCost } from "../../limits/quotaClient.ts"
 import { listQuotaUnits, Reservation } from "../../limits/reservation.ts"
 import { CurrentPriceTag } from "../../provider/response/reportedCost.ts"
-import { type Bill, billOf, isFreeIn, type Price, type Receipt } from "./bill.ts"
-import { mostOf } from "./reserve.ts"
+import { type Bill, computeBill, isFreeInUnit, type Price, type Receipt } from "./bill.ts"
+import { computeReservation } from "./reserve.ts"
 
 /**
  * The cost with which the quotas are settled. Throws if `charge` returns invalid amounts, and the request then costs
  * its whole reservation.
  */
-const computeQuotaCost = ({ ending, isFree, ofLimits: computeLimitsCost }: Bill, { price, receipt }: Payment): Cost => {
-  if (isFree === true) return nothing
+const computeQuotaCost = ({ ending, isFree, computeLimitsCost }: Bill, { price, receipt }: Payment): CostInUnit => {
+  if (isFree === true) return zeroCost
   const amounts = checkCharge(ending === "zero" ? price.charge(receipt.estimate()) : (computeLimitsCost?.() ?? {}))
   if (ending === "measured") return (unit, reserved) => amounts[unit] ?? reserved
-  const freeUnits = Object.keys(amounts).filter((unit) => isFreeIn(unit, price, amounts))
+  const freeUnits = Object.keys(amounts).filter((unit) => isFreeInUnit(unit, price, amounts))
   return (unit, reserved) => (freeUnits.includes(unit) ? 0 : Math.max(amounts[unit] ?? 0, reserved))
 }
 
-const reserveFor = Effect.fnUntraced(function* (payment: Payment): Effect.fn.Return<void, CallError.NotReached> {
+const reserveForPayment = Effect.fnUntraced(function* (payment: Payment): Effect.fn.Return<void, CallError.NotReached> {
   const limiters = yield* Limiters
   if (listQuotaUnits(limiters).length === 0) return
   const { attempt, price, receipt } = payment
-  const maxCost = yield* mostOf(limiters, price, () => receipt.estimate())
-  const limitedRequests = yield* Around
+  const maxCost = yield* computeReservation(limiters, price, () => receipt.estimate())
+  const limitedRequests = yield* EnclosingModelRequests
   const currentRequest = limitedRequests.at(-1)
   // Take over the reservation that was made before the attempt began, if it is large enough.
-  if (currentRequest?.ahead?.covers(maxCost) === true) {
-    payment.reservation = currentRequest.ahead
-    currentRequest.ahead = undefined
+  if (currentRequest?.advanceReservation?.covers(maxCost) === true) {
+    payment.reservation = currentRequest.advanceReservation
+    currentRequest.advanceReservation = undefined
   } else {
     payment.reservation = new Reservation(limiters, { kind: "model", attempt }, maxCost)
-    yield* passQuotas(payment.reservation, limitedRequests, limiters[0]!.timing, Effect.void)
+    yield* reserveOnQuotas(payment.reservation, limitedRequests, limiters[0]!.timing, Effect.void)
   }
-  payment.reservation.begin()
+  payment.reservation.markStarted()
 })
 
 export class Payment {
@@ -67,7 +67,7 @@ export class Payment {
     const askAndPay = Effect.onExit(Effect.provideService(ask, CurrentPriceTag, this.receipt.priceTag), (exit) =>
       pay(this.makeBillAndSetCost(exit))
     )
-    const reserveAskAndPay = Effect.andThen(Effect.catch(reserveFor(this), onRefused), askAndPay)
+    const reserveAskAndPay = Effect.andThen(Effect.catch(reserveForPayment(this), onRefused), askAndPay)
     return Effect.ensuring(
       reserveAskAndPay,
       Effect.sync(() => this.reservation?.close())
@@ -81,15 +81,15 @@ export class Payment {
   changePrice(price: Price): Effect.Effect<void, CallError.NotReached> {
     return Effect.suspend(() => {
       this.price = price
-      this.reservation?.prove(nothing)
+      this.reservation?.setProvenCost(zeroCost)
       this.reservation?.close()
-      return reserveFor(this)
+      return reserveForPayment(this)
     })
   }
 
   private makeBillAndSetCost(exit: Exit.Exit<unknown, unknown>): Bill {
-    const bill = billOf(this.price, this.receipt, exit)
-    this.reservation?.prove(computeQuotaCost(bill, this))
+    const bill = computeBill(this.price, this.receipt, exit)
+    this.reservation?.setProvenCost(computeQuotaCost(bill, this))
     return bill
   }
 }

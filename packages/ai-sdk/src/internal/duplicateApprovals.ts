@@ -6,7 +6,7 @@
  */
 import { jsonOf } from "@toolscope/adapter/internal/shared/portable"
 import type { Tool } from "@toolscope/promise"
-import { type Asked, findWarning, type Guard, takeYes } from "@toolscope/promise/internal/shared/repeats"
+import { type Asked, findWarning, type Watcher, takeYes } from "@toolscope/promise/internal/shared/repeats"
 import type { Approval } from "./approvals.ts"
 import type { Options } from "./types.ts"
 
@@ -21,11 +21,11 @@ const parseReference = ({ request: { reason = "" } }: Approval): string | undefi
  * blocks the call.
  */
 export class DuplicateApprovals {
-  private readonly watcher: Guard
+  private readonly watcher: Watcher
   private readonly tools: ReadonlyMap<string, Tool>
   private readonly options: Options<any>
 
-  constructor(watcher: Guard, tools: ReadonlyMap<string, Tool>, options: Options<any>) {
+  constructor(watcher: Watcher, tools: ReadonlyMap<string, Tool>, options: Options<any>) {
     this.watcher = watcher
     this.tools = tools
     this.options = options

@@ -4,8 +4,8 @@
  * - **An observer changes nothing.** It runs in a fiber of its own, outside all jobs. It gets no text, which could not be
  *   taken back, so retries and fallbacks stay on.
  */
-import { jobAround } from "@toolscope/core/internal/shared/aroundFiber"
-import { outsideProgram } from "@toolscope/core/internal/shared/enclosures"
+import { enclosingStoredJobId } from "@toolscope/core/internal/shared/aroundFiber"
+import { outsideJob } from "@toolscope/core/internal/shared/enclosures"
 import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import type * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
@@ -36,7 +36,7 @@ export const withObservers = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Sink | undefined> {
   const observers = yield* Observers
   if (observers.length === 0) return sink
-  const origin = { agent, depth: yield* currentLevel, job: jobAround(yield* Effect.fiber) }
+  const origin = { agent, depth: yield* currentLevel, job: enclosingStoredJobId(yield* Effect.fiber) }
   return (event) => {
     sink?.(event)
     const isFromSubAgent = event.path !== "/"
@@ -62,7 +62,7 @@ export const observing = Effect.fnUntraced(function* <A, E, R>(
   const events = yield* Queue.unbounded<OnEventArgs, Cause.Done>()
   const observer: Observer = (event, origin) =>
     void Queue.offerUnsafe(events, [event, { ...origin, spent: spending.spent }])
-  const consumer = outsideProgram(Stream.runForEach(Stream.fromQueue(events), (args) => callOnEvent(onEvent, args)))
+  const consumer = outsideJob(Stream.runForEach(Stream.fromQueue(events), (args) => callOnEvent(onEvent, args)))
   const observedEffect = Effect.updateService(effect, Observers, (outer) => [...outer, observer])
   // Interrupt the consumer last, so that it also delivers the events of calls that end during an interruption.
   const exit = yield* Effect.acquireUseRelease(

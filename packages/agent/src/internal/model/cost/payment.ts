@@ -8,37 +8,41 @@ import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import { checkCharge } from "../../limits/admit.ts"
 import { Limiters } from "../../limits/limiter.ts"
-import { Around, passQuotas } from "../../limits/limitedRequest.ts"
-import { type Cost, nothing } from "../../limits/quotaClient.ts"
+import { EnclosingModelRequests, reserveOnQuotas } from "../../limits/limitedRequest.ts"
+import { type CostInUnit, zeroCost } from "../../limits/quotaClient.ts"
 import { listQuotaUnits, Reservation } from "../../limits/reservation.ts"
 import { CurrentPriceTag } from "../../provider/response/reportedCost.ts"
-import { type Bill, billOf, isFreeIn, type Price, type Receipt } from "./bill.ts"
-import { mostOf } from "./reserve.ts"
+import { type Bill, computeBill, isFreeInUnit, type Price, type Receipt } from "./bill.ts"
+import { computeReservation } from "./reserve.ts"
 
-/** Throws if `charge` is wrong, which proves nothing. */
-const costOf = ({ ending, isFree, ofLimits }: Bill, { price, receipt }: Payment): Cost => {
-  if (isFree === true) return nothing
-  const amounts = checkCharge(ending === "zero" ? price.charge(receipt.estimate()) : (ofLimits?.() ?? {}))
+/**
+ * The cost with which the quotas are settled. Throws if `charge` returns invalid amounts, and the request then costs
+ * its whole reservation.
+ */
+const computeQuotaCost = ({ ending, isFree, computeLimitsCost }: Bill, { price, receipt }: Payment): CostInUnit => {
+  if (isFree === true) return zeroCost
+  const amounts = checkCharge(ending === "zero" ? price.charge(receipt.estimate()) : (computeLimitsCost?.() ?? {}))
   if (ending === "measured") return (unit, reserved) => amounts[unit] ?? reserved
-  const free = Object.keys(amounts).filter((unit) => isFreeIn(unit, price, amounts))
-  return (unit, reserved) => (free.includes(unit) ? 0 : Math.max(amounts[unit] ?? 0, reserved))
+  const freeUnits = Object.keys(amounts).filter((unit) => isFreeInUnit(unit, price, amounts))
+  return (unit, reserved) => (freeUnits.includes(unit) ? 0 : Math.max(amounts[unit] ?? 0, reserved))
 }
 
-const reserveFor = Effect.fnUntraced(function* (payment: Payment): Effect.fn.Return<void, CallError.NotReached> {
+const reserveForPayment = Effect.fnUntraced(function* (payment: Payment): Effect.fn.Return<void, CallError.NotReached> {
   const limiters = yield* Limiters
   if (listQuotaUnits(limiters).length === 0) return
   const { attempt, price, receipt } = payment
-  const most = yield* mostOf(limiters, price, () => receipt.estimate())
-  const limitedRequests = yield* Around
-  const own = limitedRequests.at(-1)
-  if (own?.ahead?.covers(most) === true) {
-    payment.reservation = own.ahead
-    own.ahead = undefined
+  const maxCost = yield* computeReservation(limiters, price, () => receipt.estimate())
+  const limitedRequests = yield* EnclosingModelRequests
+  const currentRequest = limitedRequests.at(-1)
+  // Take over the reservation that was made before the attempt began, if it is large enough.
+  if (currentRequest?.advanceReservation?.covers(maxCost) === true) {
+    payment.reservation = currentRequest.advanceReservation
+    currentRequest.advanceReservation = undefined
   } else {
-    payment.reservation = new Reservation(limiters, { kind: "model", attempt }, most)
-    yield* passQuotas(payment.reservation, limitedRequests, limiters[0]!.timing, Effect.void)
+    payment.reservation = new Reservation(limiters, { kind: "model", attempt }, maxCost)
+    yield* reserveOnQuotas(payment.reservation, limitedRequests, limiters[0]!.timing, Effect.void)
   }
-  payment.reservation.begin()
+  payment.reservation.markStarted()
 })
 
 export class Payment {
@@ -60,29 +64,32 @@ export class Payment {
     pay: (bill: Bill) => Effect.Effect<void>,
     onRefused: (reason: CallError.NotReached) => Effect.Effect<never, E2>
   ): Effect.Effect<A, E | E2, R> {
-    const paid = Effect.onExit(Effect.provideService(ask, CurrentPriceTag, this.receipt.priceTag), (exit) =>
-      pay(this.bill(exit))
+    const askAndPay = Effect.onExit(Effect.provideService(ask, CurrentPriceTag, this.receipt.priceTag), (exit) =>
+      pay(this.makeBillAndSetCost(exit))
     )
-    const reserved = Effect.andThen(Effect.catch(reserveFor(this), onRefused), paid)
+    const reserveAskAndPay = Effect.andThen(Effect.catch(reserveForPayment(this), onRefused), askAndPay)
     return Effect.ensuring(
-      reserved,
+      reserveAskAndPay,
       Effect.sync(() => this.reservation?.close())
     )
   }
 
-  /** Another model will answer, and nothing has been sent yet. */
+  /**
+   * Refunds the reservation and reserves at a new price. Call it when another model will answer, before anything has
+   * been sent.
+   */
   changePrice(price: Price): Effect.Effect<void, CallError.NotReached> {
     return Effect.suspend(() => {
       this.price = price
-      this.reservation?.prove(nothing)
+      this.reservation?.setProvenCost(zeroCost)
       this.reservation?.close()
-      return reserveFor(this)
+      return reserveForPayment(this)
     })
   }
 
-  private bill(exit: Exit.Exit<unknown, unknown>): Bill {
-    const bill = billOf(this.price, this.receipt, exit)
-    this.reservation?.prove(costOf(bill, this))
+  private makeBillAndSetCost(exit: Exit.Exit<unknown, unknown>): Bill {
+    const bill = computeBill(this.price, this.receipt, exit)
+    this.reservation?.setProvenCost(computeQuotaCost(bill, this))
     return bill
   }
 }

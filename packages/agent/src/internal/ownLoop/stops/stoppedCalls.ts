@@ -1,16 +1,16 @@
 /**
- * Describes the calls of one generation for a memo. Pure.
+ * Describes the calls of one generation for a memo: the record that a stopped reply leaves for later ones. Pure.
  */
 import * as Formatter from "effect/Formatter"
 import type { Prompt } from "../../effectAi.ts"
 import { short } from "../../turn/short.ts"
-import type { Noted } from "../readCalls.ts"
+import type { CollectedCall } from "../readCalls.ts"
 import type { EndedWrite } from "../turnResults.ts"
-import { countAfter, isOpen, keyOf, listCalls } from "./history.ts"
+import { countMessagesAfter, lacksResult, memoKeyOf, listHistoryCalls } from "./history.ts"
 import type { StoppedCall } from "./memo.ts"
 
 export interface MadeCall {
-  readonly call: Noted
+  readonly call: CollectedCall
   /** An approved call is in the prompt already. */
   readonly isApproved: boolean
   readonly end: EndedWrite | undefined
@@ -18,10 +18,10 @@ export interface MadeCall {
 
 /** The `modelOutput` of a handler may hide fields of its value. */
 const describeEnd = ({ call, mayHaveChanged, part }: EndedWrite): NonNullable<StoppedCall["end"]> => {
-  const shown = part.modelOutput?.map((one) => (one.type === "text" ? one.text : "[a file]")).join("\n")
+  const modelText = part.modelOutput?.map((item) => (item.type === "text" ? item.text : "[a file]")).join("\n")
   return {
     params: short(Formatter.formatJson(call.params ?? {})),
-    result: short(Formatter.formatJson(shown ?? part.encodedResult ?? null)),
+    result: short(Formatter.formatJson(modelText ?? part.encodedResult ?? null)),
     isFailure: part.isFailure,
     mayHaveChanged
   }
@@ -29,29 +29,42 @@ const describeEnd = ({ call, mayHaveChanged, part }: EndedWrite): NonNullable<St
 
 export const describeCalls = (
   prompt: Prompt.Prompt,
-  made: ReadonlyArray<MadeCall>,
+  madeCalls: ReadonlyArray<MadeCall>,
   time: number
 ): ReadonlyArray<StoppedCall> => {
-  if (made.length === 0) return []
-  const latest = new Map(listCalls(prompt).map((one) => [one.call.id, one]))
-  const at = prompt.content.findLastIndex(({ role }) => role === "user")
-  return made.map(({ call, end, isApproved }) => {
-    const { decision, reuses = -1 } = latest.get(call.id) ?? {}
-    const about = { name: call.name, time, at, ...(end && { end: describeEnd(end) }) }
-    if (!isApproved || decision === undefined) return { key: keyOf({ call, reuses: reuses + 1 }), ...about }
-    const approval = { id: decision.part.approvalId, messages: countAfter(prompt, decision.at, "user") }
-    return { key: keyOf({ call, reuses }), ...about, approval }
+  if (madeCalls.length === 0) return []
+  const latestCallById = new Map(listHistoryCalls(prompt).map((historyCall) => [historyCall.call.id, historyCall]))
+  const lastUserMessageIndex = prompt.content.findLastIndex(({ role }) => role === "user")
+  return madeCalls.map(({ call, end, isApproved }) => {
+    // A call of this response is not in the prompt yet, so it reuses its id once more than the latest call with that id.
+    // The default -1 makes that count 0 for a new id.
+    const { decision, idReuseCount = -1 } = latestCallById.get(call.id) ?? {}
+    const commonFields = { name: call.name, time, at: lastUserMessageIndex, ...(end && { end: describeEnd(end) }) }
+    if (!isApproved || decision === undefined)
+      return { key: memoKeyOf({ call, idReuseCount: idReuseCount + 1 }), ...commonFields }
+    const approval = {
+      id: decision.part.approvalId,
+      messages: countMessagesAfter(prompt, decision.messageIndex, "user")
+    }
+    return { key: memoKeyOf({ call, idReuseCount }), ...commonFields, approval }
   })
 }
 
-/** The approved calls that a blind stop may have cut off: a message of the user follows them, and no answer. */
-export const describeOvertaken = (prompt: Prompt.Prompt, time: number): ReadonlyArray<StoppedCall> =>
-  listCalls(prompt)
-    .filter(isOpen)
-    .flatMap((one) => {
-      if (one.decision?.part.approved !== true) return []
-      const { at, part } = one.decision
-      const isOvertaken = countAfter(prompt, at, "user") > 0 && countAfter(prompt, at, "assistant") === 0
+/**
+ * The approved calls that a blind stop (one before we saw the history) may have cut off: a message of the user follows
+ * their approval, and none of the model.
+ */
+export const describeInterruptedApprovals = (prompt: Prompt.Prompt, time: number): ReadonlyArray<StoppedCall> =>
+  listHistoryCalls(prompt)
+    .filter(lacksResult)
+    .flatMap((historyCall) => {
+      if (historyCall.decision?.part.approved !== true) return []
+      const { messageIndex, part } = historyCall.decision
+      const mayBeInterrupted =
+        countMessagesAfter(prompt, messageIndex, "user") > 0 &&
+        countMessagesAfter(prompt, messageIndex, "assistant") === 0
       const approval = { id: part.approvalId, messages: 0 }
-      return isOvertaken ? { key: keyOf(one), name: one.call.name, time, at, approval } : []
+      return mayBeInterrupted
+        ? { key: memoKeyOf(historyCall), name: historyCall.call.name, time, at: messageIndex, approval }
+        : []
     })

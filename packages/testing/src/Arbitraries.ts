@@ -10,15 +10,22 @@
  * @since 0.1.0
  */
 import { Contract, type PlanDocument, type Session, type Tool } from "@toolscope/core"
-import type * as Arbitrary from "effect/Arbitrary"
-import * as A from "effect/Arbitrary"
+import * as Arbitrary from "effect/Arbitrary"
 import * as Schema from "effect/Schema"
 import * as behaviours from "./internal/arbitraries/behaviours.ts"
-import { index, int, maybe, object, one, rarely, value } from "./internal/arbitraries/choose.ts"
+import {
+  uniformIndex,
+  intBetween,
+  presentOnceIn,
+  objectOf,
+  oneOf,
+  secondOnceIn,
+  oneOfValues
+} from "./internal/arbitraries/choose.ts"
 import * as plans from "./internal/arbitraries/plans.ts"
-import * as askers from "./internal/arbitraries/questions.ts"
-import * as planners from "./internal/arbitraries/sessions.ts"
-import { composites } from "./internal/arbitraries/composites.ts"
+import * as questionPlans from "./internal/arbitraries/questions.ts"
+import * as sessionParts from "./internal/arbitraries/sessions.ts"
+import { compositeToolFilters } from "./internal/arbitraries/composites.ts"
 import * as Zoo from "./Zoo.ts"
 import { Move, SessionData } from "./internal/arbitraries/sessionData.ts"
 
@@ -196,7 +203,7 @@ export const contracts: Arbitrary.Arbitrary<typeof ContractData.Type> = behaviou
 export const behavioursOf = (
   contract: Contract.Contract,
   options: { readonly drives?: "effect" | "promise" } = {}
-): Arbitrary.Arbitrary<Zoo.Behaviour> => behaviours.behaviour(contract, options.drives ?? "effect")
+): Arbitrary.Arbitrary<Zoo.Behaviour> => behaviours.honestBehaviours(contract, options.drives ?? "effect")
 
 /**
  * Nodes of the plan format that call these zoo tools. Each node decodes without a fault.
@@ -205,7 +212,7 @@ export const behavioursOf = (
  * @since 0.1.0
  */
 export const nodes = (tools: ReadonlyArray<Zoo.ZooTool>, { depth = 3, width = 3 }: Bounds = {}) =>
-  plans.nodes(tools, { depth, width })
+  plans.planNodes(tools, { depth, width })
 
 /**
  * Small and large values for the drain, undo and concurrency of a fan-out.
@@ -213,21 +220,21 @@ export const nodes = (tools: ReadonlyArray<Zoo.ZooTool>, { depth = 3, width = 3 
  * @category Make hostile input
  * @since 0.1.0
  */
-export const settings: Arbitrary.Arbitrary<PlanDocument.Settings> = object({
-  drain: maybe(2, value(0, 15, 100)),
-  undo: maybe(2, value(0, 15, 100)),
-  concurrency: maybe(2, int(1, 4))
+export const settings: Arbitrary.Arbitrary<PlanDocument.Settings> = objectOf({
+  drain: presentOnceIn(2, oneOfValues(0, 15, 100)),
+  undo: presentOnceIn(2, oneOfValues(0, 15, 100)),
+  concurrency: presentOnceIn(2, intBetween(1, 4))
 })
 
 /**
  * @category Make hostile input
  * @since 0.1.0
  */
-export const interruptions: Arbitrary.Arbitrary<typeof Interruption.Type> = object({
-  by: value("interrupt", "interrupt", "stop", "close"),
-  at: one<(typeof Interruption.Type)["at"]>(
-    A.map(index(13), (n) => ({ millis: 5 * n })),
-    A.map(index(120), (n) => ({ step: n + 1 }))
+export const interruptions: Arbitrary.Arbitrary<typeof Interruption.Type> = objectOf({
+  by: oneOfValues("interrupt", "interrupt", "stop", "close"),
+  at: oneOf<(typeof Interruption.Type)["at"]>(
+    Arbitrary.map(uniformIndex(13), (n) => ({ millis: 5 * n })),
+    Arbitrary.map(uniformIndex(120), (n) => ({ step: n + 1 }))
   )
 })
 
@@ -235,16 +242,16 @@ export const interruptions: Arbitrary.Arbitrary<typeof Interruption.Type> = obje
  * @category Make hostile input
  * @since 0.1.0
  */
-export const schedules: Arbitrary.Arbitrary<typeof Schedule.Type> = object({
-  order: value("plain", "any", "any", "ranked", "ranked"),
-  seed: int(0, 1_000_000),
-  yields: maybe(2, value(5, 30)),
-  changes: maybe(2, int(1, 5))
+export const schedules: Arbitrary.Arbitrary<typeof Schedule.Type> = objectOf({
+  order: oneOfValues("plain", "any", "any", "ranked", "ranked"),
+  seed: intBetween(0, 1_000_000),
+  yields: presentOnceIn(2, oneOfValues(5, 30)),
+  changes: presentOnceIn(2, intBetween(1, 5))
 })
 
-const toolData: Arbitrary.Arbitrary<typeof ToolData.Type> = object({
+const toolData: Arbitrary.Arbitrary<typeof ToolData.Type> = objectOf({
   contract: behaviours.contractData,
-  drives: rarely<"promise" | undefined>(3, A.Constant(undefined), A.Constant("promise"))
+  drives: secondOnceIn<"promise" | undefined>(3, Arbitrary.Constant(undefined), Arbitrary.Constant("promise"))
 })
 
 /**
@@ -260,24 +267,24 @@ export const scenarios = (
     options.interrupted === "always"
       ? interruptions
       : options.interrupted === "never"
-        ? A.Constant(undefined)
-        : maybe(2, interruptions)
-  const asks = options.questions === true
-  const tools = A.map(
-    A.array(asks ? askingData : toolData, { minLength: 1, maxLength: 3 }),
+        ? Arbitrary.Constant(undefined)
+        : presentOnceIn(2, interruptions)
+  const hasQuestions = options.questions === true
+  const tools = Arbitrary.map(
+    Arbitrary.array(hasQuestions ? toolDataWithApproval : toolData, { minLength: 1, maxLength: 3 }),
     (list): Scenario["tools"] => ({
       reads: { contract: "readOnly" },
       ...Object.fromEntries(list.map((tool, i) => [`t${i}`, tool]))
     })
   )
-  const bounds = { depth: options.depth ?? (asks ? 2 : 3), width: options.width ?? 3 }
-  const drawn = A.flatMap(tools, (tools): Arbitrary.Arbitrary<Scenario> =>
-    A.map(
-      A.all([
-        asks ? askers.plans(toolsOf(tools), settings, bounds) : nodes(toolsOf(tools), bounds),
+  const bounds = { depth: options.depth ?? (hasQuestions ? 2 : 3), width: options.width ?? 3 }
+  const scenariosWithoutCallStops = Arbitrary.flatMap(tools, (tools): Arbitrary.Arbitrary<Scenario> =>
+    Arbitrary.map(
+      Arbitrary.all([
+        hasQuestions ? questionPlans.askingPlans(toolsOf(tools), settings, bounds) : nodes(toolsOf(tools), bounds),
         settings,
         interrupted,
-        asks ? questions : A.Constant(undefined),
+        hasQuestions ? questions : Arbitrary.Constant(undefined),
         schedules
       ]),
       ([plan, settings, interruption, questions, schedule]) => ({
@@ -289,22 +296,25 @@ export const scenarios = (
       })
     )
   )
-  if (options.callStops !== true) return drawn
-  return A.map(A.all([drawn, callStops]), ([scenario, callStops]) => ({ ...scenario, callStops }))
+  if (options.callStops !== true) return scenariosWithoutCallStops
+  return Arbitrary.map(Arbitrary.all([scenariosWithoutCallStops, callStops]), ([scenario, callStops]) => ({
+    ...scenario,
+    callStops
+  }))
 }
 
-const callStops: Arbitrary.Arbitrary<NonNullable<Scenario["callStops"]>> = A.array(
-  object({ millis: A.map(index(7), (n) => 5 * n), pick: index(12) }),
+const callStops: Arbitrary.Arbitrary<NonNullable<Scenario["callStops"]>> = Arbitrary.array(
+  objectOf({ millis: Arbitrary.map(uniformIndex(7), (n) => 5 * n), pick: uniformIndex(12) }),
   { minLength: 1, maxLength: 4 }
 )
 
-const questions: Arbitrary.Arbitrary<typeof QuestionsData.Type> = object({
-  when: value("wait", "suspend", "suspend"),
-  seed: int(0, 1_000_000)
+const questions: Arbitrary.Arbitrary<typeof QuestionsData.Type> = objectOf({
+  when: oneOfValues("wait", "suspend", "suspend"),
+  seed: intBetween(0, 1_000_000)
 })
 
-const askingData: Arbitrary.Arbitrary<typeof ToolData.Type> = A.map(
-  A.all([toolData, maybe(3, value("always", "byContract"))]),
+const toolDataWithApproval: Arbitrary.Arbitrary<typeof ToolData.Type> = Arbitrary.map(
+  Arbitrary.all([toolData, presentOnceIn(3, oneOfValues("always", "byContract"))]),
   ([tool, approval]) => ({ ...tool, ...(approval === undefined ? {} : { approval }) })
 )
 
@@ -323,8 +333,12 @@ export const toolsOf = (tools: Scenario["tools"]): ReadonlyArray<Zoo.ZooTool> =>
     })
   )
 
-const spenderData: Arbitrary.Arbitrary<typeof ToolData.Type> = A.map(
-  A.all([toolData, maybe(2, object({ usd: int(0, 3) })), maybe(3, A.Constant("disk"))]),
+const toolDataWithCost: Arbitrary.Arbitrary<typeof ToolData.Type> = Arbitrary.map(
+  Arbitrary.all([
+    toolData,
+    presentOnceIn(2, objectOf({ usd: intBetween(0, 3) })),
+    presentOnceIn(3, Arbitrary.Constant("disk"))
+  ]),
   ([{ contract, ...tool }, cost, resource]) => ({
     ...tool,
     contract: resource === undefined || typeof contract === "string" ? contract : { ...contract, resource },
@@ -339,13 +353,20 @@ const spenderData: Arbitrary.Arbitrary<typeof ToolData.Type> = A.map(
  * @since 0.1.0
  */
 export const sessions = ({ depth = 2, width = 3 }: Bounds = {}): Arbitrary.Arbitrary<SessionScenario> => {
-  const tools = A.map(A.array(spenderData, { minLength: 1, maxLength: 2 }), (list): SessionScenario["tools"] => ({
-    reads: { contract: "readOnly" },
-    ...Object.fromEntries(list.map((tool, i) => [`t${i}`, tool]))
-  }))
-  return A.flatMap(tools, (tools): Arbitrary.Arbitrary<SessionScenario> =>
-    A.map(
-      A.all([planners.sessionData, planners.planners(toolsOf(tools), settings, { depth, width }), schedules]),
+  const tools = Arbitrary.map(
+    Arbitrary.array(toolDataWithCost, { minLength: 1, maxLength: 2 }),
+    (list): SessionScenario["tools"] => ({
+      reads: { contract: "readOnly" },
+      ...Object.fromEntries(list.map((tool, i) => [`t${i}`, tool]))
+    })
+  )
+  return Arbitrary.flatMap(tools, (tools): Arbitrary.Arbitrary<SessionScenario> =>
+    Arbitrary.map(
+      Arbitrary.all([
+        sessionParts.sessionData,
+        sessionParts.plannerMoves(toolsOf(tools), settings, { depth, width }),
+        schedules
+      ]),
       ([session, planner, schedule]) => ({ tools, session, planner, schedule })
     )
   )
@@ -361,11 +382,14 @@ export const agentsOf = (
   tools: SessionScenario["tools"],
   around: () => Session.Session | undefined
 ): ReadonlyArray<Tool.Any> => {
-  const own = toolsOf(tools)
-  const over = (below: ReadonlyArray<Tool.Any>) => [
-    ...own,
-    ...Object.entries(planners.agents).map(([name, contract]) => Zoo.agent(name, contract, { tools: below, around })),
-    ...Object.entries(composites).map(([name, lists]) => Zoo.composite(name, below.filter(lists)))
+  const zooTools = toolsOf(tools)
+  const withSubAgentsCalling = (callees: ReadonlyArray<Tool.Any>) => [
+    ...zooTools,
+    ...Object.entries(sessionParts.subAgentContracts).map(([name, contract]) =>
+      Zoo.agent(name, contract, { tools: callees, around })
+    ),
+    ...Object.entries(compositeToolFilters).map(([name, shouldList]) => Zoo.composite(name, callees.filter(shouldList)))
   ]
-  return over(over(own))
+  // applied twice, so that sub-agents can call sub-agents
+  return withSubAgentsCalling(withSubAgentsCalling(zooTools))
 }

@@ -168,7 +168,7 @@ export const check = <Name extends string, I, A, E, R, W, Provides = never, RW =
   options: Options<NoInfer<I>, W, Provides, RW>
 ): Effect.Effect<Result, ContractTestError, Requires<R, Provides, RW>> =>
   Effect.suspend((): Effect.Effect<Result, ContractTestError, any> => {
-    const subject = subjectOf(tool, options)
+    const subject = parseOptions(tool, options)
     if ("faults" in subject) return Effect.fail(new ContractTestError({ reason: { _tag: "Refused", ...subject } }))
     return Effect.map(gather(subject), (evidence) => resultOf(evidence.tool, evidence, subject))
   })
@@ -178,14 +178,14 @@ const defaults = {
   test: { settle: 10_000, stops: 500 }
 } as const
 
-const subjectOf = (
+const parseOptions = (
   tool: Subject["tool"],
   options: Options<any, any, any, any>
 ): Subject | { readonly faults: ReadonlyArray<string> } => {
   const { failures = {}, params, world } = options
   const clock: string = options.clock ?? "live"
   const faults: Array<string> = []
-  const millis = (name: "within" | "settle"): number | undefined => {
+  const parseMillisOption = (name: "within" | "settle"): number | undefined => {
     const input = options[name]
     if (input === undefined) return undefined
     const value = millisOf(input)
@@ -195,10 +195,10 @@ const subjectOf = (
   if (typeof tool !== "function" && !Tool.isTool(tool))
     faults.push("/tool: must be a tool, or a function from a world to a tool")
   if (clock !== "live" && clock !== "test") faults.push('/clock: must be "live" or "test"')
-  const within = millis("within")
-  const byClock = clock === "test" ? defaults.test : defaults.live
-  const settle = millis("settle") ?? byClock.settle
-  const stops = options.stops ?? byClock.stops
+  const within = parseMillisOption("within")
+  const clockDefaults = clock === "test" ? defaults.test : defaults.live
+  const settle = parseMillisOption("settle") ?? clockDefaults.settle
+  const stops = options.stops ?? clockDefaults.stops
   if (!Number.isInteger(stops) || stops < 1) faults.push("/stops: must be a whole number of at least 1")
   return faults.length > 0
     ? { faults }
@@ -227,8 +227,8 @@ export interface Runner {
   ) => unknown
 }
 
-/** The first test runs everything. The others only read the result. */
-const timeout = 300_000
+/** The timeout of each registered test. It is long, because the first test runs all checks. The others only read the result. */
+const testTimeoutMillis = 300_000
 
 /**
  * Registers one test per check. A check that could not be tried, or that does not apply to the contract, is skipped with
@@ -279,20 +279,20 @@ export const suite = <Name extends string, I, A, E, R extends Provides | Scope.S
   options: Options<NoInfer<I>, W, Provides>,
   { describe, it }: Runner
 ): void => {
-  const known: { readonly name: string; readonly contract: Contract.Contract } | undefined =
+  const staticTool: { readonly name: string; readonly contract: Contract.Contract } | undefined =
     typeof tool === "function" ? undefined : tool
   const subject = { failures: options.failures ?? {}, world: options.world }
-  const registered = known === undefined ? names : checksFor(known.contract, subject)
+  const checkNames = staticTool === undefined ? names : checksFor(staticTool.contract, subject)
   let result: Promise<Result> | undefined
-  const title = known === undefined ? "the contract" : `the contract of ${known.name}`
+  const title = staticTool === undefined ? "the contract" : `the contract of ${staticTool.name}`
   describe(title, () => {
-    for (const name of registered) {
-      it(`${name}: ${checks[name].means}`, { timeout }, async (context) => {
-        const { checks: made, tool: called } = await (result ??= Effect.runPromise(check(tool, options)))
-        const found = made.find((check) => check.name === name)
-        if (found === undefined) return context.skip("the contract says nothing about this")
-        if (found.status === "notTried") return context.skip(found.why)
-        const message = messageOf(called, found)
+    for (const name of checkNames) {
+      it(`${name}: ${checks[name].means}`, { timeout: testTimeoutMillis }, async (context) => {
+        const { checks: checkResults, tool: toolName } = await (result ??= Effect.runPromise(check(tool, options)))
+        const checkResult = checkResults.find((check) => check.name === name)
+        if (checkResult === undefined) return context.skip("the contract says nothing about this")
+        if (checkResult.status === "notTried") return context.skip(checkResult.why)
+        const message = messageOf(toolName, checkResult)
         if (message !== undefined) throw new Error(message)
       })
     }

@@ -167,27 +167,27 @@ export interface Options {
  * @since 0.1.0
  */
 export const runs = (journal: ReadonlyArray<Journal.Event>, options: Options = {}): ReadonlyArray<Run> => {
-  return [...wholeOf(journal, options).runs.values()]
+  return [...indexJournal(journal, options).runs.values()]
 }
 
 /** Differences below this many milliseconds are rounding errors. */
-const rounding = 1e-6
+const roundingMillis = 1e-6
 
-const wholeOf = (journal: ReadonlyArray<Journal.Event>, options: Options): Whole => {
+const indexJournal = (journal: ReadonlyArray<Journal.Event>, options: Options): Whole => {
   const { incomplete = false, ledger } = options
-  const tolerance = (options.tolerance ?? 0) + rounding
+  const tolerance = (options.tolerance ?? 0) + roundingMillis
   const distinct = withDistinctIds(journal)
   const whole = new Whole(distinct.events)
-  const byRun = [...whole.all]
+  const eventsByRun = [...whole.all]
   const records = ledger === undefined ? undefined : "records" in ledger ? ledger.records : ledger
-  for (const [id, events] of byRun) {
-    // a ledger record identifies its run only by id, so we cannot match it to one of the runs that share that id
-    const mine = distinct.shared.has(id)
+  for (const [id, events] of eventsByRun) {
+    // a run that shares its id with another gets no ledger records, because a record identifies its run only by id
+    const recordsOfRun = distinct.shared.has(id)
       ? undefined
-      : records?.filter(({ run }) => (run === undefined ? byRun.length === 1 : whole.idOf(run) === id))
+      : records?.filter(({ run }) => (run === undefined ? eventsByRun.length === 1 : whole.idOf(run) === id))
     const index = makeIndex(
       events,
-      mine,
+      recordsOfRun,
       (call) => ({
         all: whole.eventsInside(id, call),
         // if the call was left behind, its journal does not cover child runs that ended later
@@ -195,44 +195,49 @@ const wholeOf = (journal: ReadonlyArray<Journal.Event>, options: Options): Whole
       }),
       (a, b) => whole.place(a) - whole.place(b)
     )
-    whole.runs.set(id, { id, events, ledger: mine, tolerance, incomplete, index, whole })
+    whole.runs.set(id, { id, events, ledger: recordsOfRun, tolerance, incomplete, index, whole })
   }
   whole.addSessions({ tolerance, incomplete })
   return whole
 }
 
-/** Checks if a run or a session is complete enough to be checked. */
-const whole = law(
+/** Checks whether a run or a session is complete enough to be checked. */
+const wholeJournalLaw = law(
   "G11",
   "Explainable",
   "The journal is whole.",
-  (run, complain) => {
+  (run, reportViolation) => {
     const opened = run.events.filter(({ type }) => type === "fanout.opened")
     const dropped = run.events.filter(({ type }) => type === "journal.dropped")
-    if (opened.length === 0) complain("fanout.opened is missing, so the run cannot be checked", run.events.slice(0, 1))
+    if (opened.length === 0)
+      reportViolation("fanout.opened is missing, so the run cannot be checked", run.events.slice(0, 1))
     if (opened.length > 1)
-      complain("two overlapping runs share an id, so the laws cannot check them: give each its own runId", opened)
-    if (dropped.length > 0) complain("the journal has dropped events, so the run cannot be checked", dropped)
+      reportViolation(
+        "two overlapping runs share an id, so the laws cannot check them: give each its own runId",
+        opened
+      )
+    if (dropped.length > 0) reportViolation("the journal has dropped events, so the run cannot be checked", dropped)
     if (opened.length === 1 && run.index.nodes.length === 0)
-      complain("the plan in fanout.opened cannot be read", opened)
+      reportViolation("the plan in fanout.opened cannot be read", opened)
   },
-  ({ cohorts, events, opened, whole }, complain) => {
-    const openings = events.filter((event) => event.type === "session.opened")
+  ({ cohorts, events, opened, whole }, reportViolation) => {
+    const openedEvents = events.filter((event) => event.type === "session.opened")
     const runs = cohorts.map(({ index }) => index.opened)
     if (opened === undefined)
-      complain("session.opened is missing, so the session cannot be checked", [events[0] ?? runs[0]])
-    const isOpen = openings.some((opening, i) => {
-      const previous = openings[i - 1]
+      reportViolation("session.opened is missing, so the session cannot be checked", [events[0] ?? runs[0]])
+    const wasOpenedWhileOpen = openedEvents.some((openedEvent, i) => {
+      const previous = openedEvents[i - 1]
       if (previous === undefined) return false
       // a handler that was left behind may close its session after the next attempt has opened it again
-      const left = whole.leftBehind(previous.inside)
-      const isSameCall = previous.inside?.call === opening.inside?.call
-      if (isSameCall && left !== undefined && whole.place(left) < whole.place(opening)) return false
-      const since = events.slice(events.indexOf(previous), events.indexOf(opening))
-      return !since.some(({ type }) => type === "session.closed")
+      const leftBehindEvent = whole.leftBehind(previous.inside)
+      const isSameCall = previous.inside?.call === openedEvent.inside?.call
+      if (isSameCall && leftBehindEvent !== undefined && whole.place(leftBehindEvent) < whole.place(openedEvent))
+        return false
+      const eventsBetween = events.slice(events.indexOf(previous), events.indexOf(openedEvent))
+      return !eventsBetween.some(({ type }) => type === "session.closed")
     })
-    if (isOpen && opened?.fromLog !== true)
-      complain("the session was opened while it was open: two sessions have the same id", openings)
+    if (wasOpenedWhileOpen && opened?.fromLog !== true)
+      reportViolation("the session was opened while it was open: two sessions have the same id", openedEvents)
   }
 )
 
@@ -260,21 +265,21 @@ const whole = law(
  */
 export const check = (journal: ReadonlyArray<Journal.Event>, options: Options = {}): ReadonlyArray<Violation> => {
   const { laws } = options
-  const unknown = laws?.filter((id) => !all.some((law) => law.id === id)) ?? []
-  if (unknown.length > 0)
-    throw new Error(`there is no law ${unknown.join(", ")}; choose from ${all.map(({ id }) => id).join(", ")}`)
-  const chosen = laws === undefined ? all : all.filter(({ id }) => laws.includes(id))
-  const { runs, sessions } = wholeOf(journal, options)
-  const ofRuns = [...runs.values()].flatMap((run) => {
+  const unknownLawIds = laws?.filter((id) => !all.some((law) => law.id === id)) ?? []
+  if (unknownLawIds.length > 0)
+    throw new Error(`there is no law ${unknownLawIds.join(", ")}; choose from ${all.map(({ id }) => id).join(", ")}`)
+  const chosenLaws = laws === undefined ? all : all.filter(({ id }) => laws.includes(id))
+  const { runs, sessions } = indexJournal(journal, options)
+  const runViolations = [...runs.values()].flatMap((run) => {
     if (run.whole.isTangled(run.id)) return []
-    const missing = whole.check(run)
-    return missing.length > 0 ? missing : chosen.flatMap((law) => law.check(run))
+    const incompleteness = wholeJournalLaw.check(run)
+    return incompleteness.length > 0 ? incompleteness : chosenLaws.flatMap((law) => law.check(run))
   })
-  const ofSessions = [...sessions.values()].flatMap((session) => {
-    const missing = whole.checkSession!(session)
-    return missing.length > 0 ? missing : chosen.flatMap((law) => law.checkSession?.(session) ?? [])
+  const sessionViolations = [...sessions.values()].flatMap((session) => {
+    const incompleteness = wholeJournalLaw.checkSession!(session)
+    return incompleteness.length > 0 ? incompleteness : chosenLaws.flatMap((law) => law.checkSession?.(session) ?? [])
   })
-  return [...ofRuns, ...ofSessions]
+  return [...runViolations, ...sessionViolations]
 }
 
 /**

@@ -178,7 +178,7 @@ export const world = (records: ReadonlyArray<Record>): World => {
   return { holds, tombstones }
 }
 
-const decode = Schema.decodeUnknownResult(Schema.fromJsonString(Record))
+const decodeRecord = Schema.decodeUnknownResult(Schema.fromJsonString(Record))
 
 /**
  * Parses the text of a ledger. Ignores a last line without a line end, which a crash cut off. Throws for any other invalid line, and names its
@@ -191,7 +191,7 @@ export const parse = (ndjson: string): ReadonlyArray<Record> => {
   const lines = ndjson.split("\n")
   lines.pop()
   return lines.map((line, i) => {
-    const record = decode(line)
+    const record = decodeRecord(line)
     if (Result.isFailure(record)) throw new Error(`line ${i + 1} of the ledger is invalid: ${record.failure.message}`)
     return record.success
   })
@@ -213,9 +213,9 @@ export const Current: Context.Reference<Ledger> = Context.Reference<Ledger>("@to
  * @category In a handler
  * @since 0.1.0
  */
-export const current = (): Ledger => Context.get(contextOfFiber(), Current)
+export const current = (): Ledger => Context.get(currentFiberContext(), Current)
 
-const contextOfFiber = (): Context.Context<never> => Fiber.getCurrent()?.context ?? Context.empty()
+const currentFiberContext = (): Context.Context<never> => Fiber.getCurrent()?.context ?? Context.empty()
 
 /**
  * Optional parts of a record. `key` defaults to the key of the attempt.
@@ -283,15 +283,15 @@ export const writerFor = (
   attempt: Pick<Attempt.Attempt, "runId" | "call" | "attempt" | "idempotencyKey">,
   into?: Ledger
 ): Writer => {
-  const context = contextOfFiber()
+  const context = currentFiberContext()
   const clock = Context.get(context, Clock.Clock)
   const ledger = into ?? Context.get(context, Current)
-  const { attempt: number, call, idempotencyKey, runId } = attempt
+  const { attempt: attemptNumber, call, idempotencyKey, runId } = attempt
   return (what, more) => {
     ledger.append({
       run: runId,
       call,
-      attempt: number,
+      attempt: attemptNumber,
       key: idempotencyKey,
       at: clock.currentTimeMillisUnsafe(),
       what,

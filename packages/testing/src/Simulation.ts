@@ -16,9 +16,9 @@ import type * as Exit from "effect/Exit"
 import { type Bounds, type Scenario, scenarios, sessions, type SessionScenario } from "./Arbitraries.ts"
 import * as Laws from "./Laws.ts"
 import type { Ledger } from "./Ledger.ts"
-import { run as simulate, type Trace } from "./internal/simulation/runScenario.ts"
-import { runSession as simulateSession, type SessionTrace, wrongExits } from "./internal/simulation/session.ts"
-import { smaller, smallerSession } from "./internal/simulation/shrink.ts"
+import { simulateScenario, type Trace } from "./internal/simulation/runScenario.ts"
+import { simulateSession, type SessionTrace, describeDefects } from "./internal/simulation/session.ts"
+import { shrinkScenario, shrinkSession } from "./internal/simulation/shrink.ts"
 
 /**
  * A simulated run.
@@ -54,9 +54,13 @@ export interface Options extends Bounds {
  * @since 0.1.0
  */
 export const scenarioOf = (seed: number, bounds: Bounds = {}): Effect.Effect<Scenario> =>
-  Effect.map(Effect.orDie(Arbitrary.sampleEffect(scenarios(bounds), { count: 1, seed, size })), (all) => all[0]!)
+  Effect.map(
+    Effect.orDie(Arbitrary.sampleEffect(scenarios(bounds), { count: 1, seed, size: generatorSize })),
+    (samples) => samples[0]!
+  )
 
-const size = 5
+/** The `size` with which Effect generates a scenario. Changing it changes the scenario of a seed. */
+const generatorSize = 5
 
 /**
  * Runs a scenario and checks the laws. Fails only if the plan is refused.
@@ -81,47 +85,59 @@ const size = 5
  * @since 0.1.0
  */
 export const run = (scenario: Scenario, options: Options = {}): Effect.Effect<Run, PlanError.PlanError> =>
-  Effect.map(simulate(scenario), (trace) => ({
+  Effect.map(simulateScenario(scenario), (trace) => ({
     scenario,
     events: trace.events,
     ledger: trace.ledger,
     exit: trace.exit,
-    violations: [...ownLaws(trace), ...Laws.check(trace.events, { ...options, ledger: trace.ledger })],
+    violations: [...checkOwnerLaws(trace), ...Laws.check(trace.events, { ...options, ledger: trace.ledger })],
     steps: trace.steps
   }))
 
-/** Checks how long the owner waited, because the journal does not show that. */
-const ownLaws = ({ drain, endedAt, events, exit, hang, returnedAt, undo }: Trace): ReadonlyArray<Laws.Violation> => {
+/** The number of laws that only a simulation checks: S1, S2 and S3. */
+const ownerLawCount = 3
+
+/** Differences below this many milliseconds are rounding errors. */
+const roundingMillis = 1e-6
+
+/** Checks what the owner of the fan-out saw and how long it waited, because the journal does not show that. */
+const checkOwnerLaws = ({
+  drain,
+  endedAt,
+  events,
+  exit,
+  hang,
+  returnedAt,
+  undo
+}: Trace): ReadonlyArray<Laws.Violation> => {
   const violations: Array<Laws.Violation> = []
-  const broken = (law: string, name: string, message: string) =>
+  const addViolation = (law: string, name: string, message: string) =>
     violations.push({ law, name, run: "run", openedAt: 0, message, events: events.slice(-1), records: [] })
   if (hang !== undefined) {
-    broken(
+    addViolation(
       "S1",
       "The owner gets its answer",
       `${exit === undefined ? "it" : "what it left behind"} never ended: ${hang}`
     )
   }
-  const undoes = events.some(({ type }) => type.startsWith("effect.compensat"))
-  // a suspended run cannot be ended, and its owner may continue it
+  const hasUndos = events.some(({ type }) => type.startsWith("effect.compensat"))
+  // skip the time limit if the run was resumed afterwards: a suspended run cannot be ended, and its owner may continue it
   const isResumed = events.some(
     ({ time, type }) => type === "fanout.resumed" && endedAt !== undefined && time >= endedAt
   )
-  if (
-    !isResumed &&
+  const hasReturnedLate =
     endedAt !== undefined &&
     returnedAt !== undefined &&
-    // fractions of a millisecond are rounded
-    returnedAt > endedAt + drain + (undoes ? undo : 0) + 1e-6
-  ) {
-    broken(
+    returnedAt > endedAt + drain + (hasUndos ? undo : 0) + roundingMillis
+  if (hasReturnedLate && !isResumed) {
+    addViolation(
       "S2",
       "The owner waits no longer",
       `ended at ${endedAt} ms, it returned at ${returnedAt} ms: drain is ${drain} ms, undo ${undo} ms`
     )
   }
   if (exit?._tag === "Failure" && exit.cause.reasons.some(Cause.isDieReason)) {
-    broken("S3", "The owner sees no defect", Cause.pretty(exit.cause))
+    addViolation("S3", "The owner sees no defect", Cause.pretty(exit.cause))
   }
   return violations
 }
@@ -142,7 +158,10 @@ export interface SessionRun extends Omit<Run, "scenario" | "steps"> {
  * @since 0.1.0
  */
 export const sessionOf = (seed: number, bounds: Bounds = {}): Effect.Effect<SessionScenario> =>
-  Effect.map(Effect.orDie(Arbitrary.sampleEffect(sessions(bounds), { count: 1, seed, size })), (all) => all[0]!)
+  Effect.map(
+    Effect.orDie(Arbitrary.sampleEffect(sessions(bounds), { count: 1, seed, size: generatorSize })),
+    (samples) => samples[0]!
+  )
 
 /**
  * Runs a complete session and checks the laws. Fails only if one of its plans or its options are refused.
@@ -159,21 +178,21 @@ export const runSession = (
     events: trace.events,
     ledger: trace.ledger,
     exit: trace.exit,
-    violations: [...sessionLaws(trace), ...Laws.check(trace.events, { ...options, ledger: trace.ledger })]
+    violations: [...checkPlannerLaws(trace), ...Laws.check(trace.events, { ...options, ledger: trace.ledger })]
   }))
 
-const sessionLaws = ({ events, exit, exits, hang }: SessionTrace): ReadonlyArray<Laws.Violation> => {
+const checkPlannerLaws = ({ events, exit, exits, hang }: SessionTrace): ReadonlyArray<Laws.Violation> => {
   const violations: Array<Laws.Violation> = []
-  const broken = (law: string, name: string, message: string) =>
+  const addViolation = (law: string, name: string, message: string) =>
     violations.push({ law, name, run: "session", openedAt: 0, message, events: events.slice(-1), records: [] })
   if (hang !== undefined)
-    broken(
+    addViolation(
       "S1",
       "The owner gets its answer",
       `${exit === undefined ? "it" : "what it left behind"} never ended: ${hang}`
     )
-  for (const text of wrongExits([...exits, ...(exit === undefined ? [] : [exit])]))
-    broken("S3", "The owner sees no defect", text)
+  for (const text of describeDefects([...exits, ...(exit === undefined ? [] : [exit])]))
+    addViolation("S3", "The owner sees no defect", text)
   return violations
 }
 
@@ -202,10 +221,10 @@ export interface Failure<R = Run> {
 export const runSeed = (seed: number, options: Options = {}): Effect.Effect<Run | Failure> =>
   Effect.orDie(
     Effect.gen(function* () {
-      const first = yield* run(yield* scenarioOf(seed, options), options)
-      return first.violations.length === 0
-        ? first
-        : yield* shrink(seed, first, smaller, (scenario) => run(scenario, options))
+      const originalRun = yield* run(yield* scenarioOf(seed, options), options)
+      return originalRun.violations.length === 0
+        ? originalRun
+        : yield* shrinkFailure(seed, originalRun, shrinkScenario, (scenario) => run(scenario, options))
     })
   )
 
@@ -218,10 +237,10 @@ export const runSeed = (seed: number, options: Options = {}): Effect.Effect<Run 
 export const runSessionSeed = (seed: number, options: Options = {}): Effect.Effect<SessionRun | Failure<SessionRun>> =>
   Effect.orDie(
     Effect.gen(function* () {
-      const first = yield* runSession(yield* sessionOf(seed, options), options)
-      return first.violations.length === 0
-        ? first
-        : yield* shrink(seed, first, smallerSession, (scenario) => runSession(scenario, options))
+      const originalRun = yield* runSession(yield* sessionOf(seed, options), options)
+      return originalRun.violations.length === 0
+        ? originalRun
+        : yield* shrinkFailure(seed, originalRun, shrinkSession, (scenario) => runSession(scenario, options))
     })
   )
 
@@ -232,30 +251,33 @@ export const runSessionSeed = (seed: number, options: Options = {}): Effect.Effe
 export const isFailure = <R extends object>(result: R | Failure<R>): result is Failure<R> => "smallest" in result
 
 /** The most runs for shrinking one failure. */
-const patience = 2_000
+const maxShrinkRuns = 2_000
 
-const shrink = <S extends Scenario | SessionScenario, R extends { readonly scenario: S } & Pick<Run, "violations">>(
+const shrinkFailure = <
+  S extends Scenario | SessionScenario,
+  R extends { readonly scenario: S } & Pick<Run, "violations">
+>(
   seed: number,
-  first: R,
-  smallerOf: (scenario: S) => Iterable<S>,
+  originalRun: R,
+  listSmallerScenarios: (scenario: S) => Iterable<S>,
   run: (scenario: S) => Effect.Effect<R, PlanError.PlanError>
 ): Effect.Effect<Failure<R>> =>
   Effect.gen(function* () {
-    const broken = new Set(first.violations.map(({ law }) => law))
-    let smallest = first
+    const brokenLaws = new Set(originalRun.violations.map(({ law }) => law))
+    let smallest = originalRun
     let runs = 0
-    for (let shrunk = true; shrunk && runs < patience;) {
-      shrunk = false
-      for (const candidate of smallerOf(smallest.scenario)) {
-        if (runs++ >= patience) break
+    for (let hasShrunk = true; hasShrunk && runs < maxShrinkRuns;) {
+      hasShrunk = false
+      for (const candidate of listSmallerScenarios(smallest.scenario)) {
+        if (runs++ >= maxShrinkRuns) break
         const next = yield* Effect.option(run(candidate))
-        if (next._tag === "None" || !next.value.violations.some(({ law }) => broken.has(law))) continue
+        if (next._tag === "None" || !next.value.violations.some(({ law }) => brokenLaws.has(law))) continue
         smallest = next.value
-        shrunk = true
+        hasShrunk = true
         break
       }
     }
-    return { seed, run: first, smallest, replay: replayLine(smallest.scenario) }
+    return { seed, run: originalRun, smallest, replay: replayLine(smallest.scenario) }
   })
 
 /**
@@ -332,7 +354,7 @@ export const runSeeds = (
       }
       onRun?.(i + 1, failures.length)
     }
-    return { seeds: count, laws: (options.laws ?? Laws.all).length + 3, ...total, failures }
+    return { seeds: count, laws: (options.laws ?? Laws.all).length + ownerLawCount, ...total, failures }
   })
 
 /**
@@ -374,8 +396,8 @@ export const runSessions = (
   Effect.gen(function* () {
     const failures: Array<Failure<SessionRun>> = []
     const total = { cohorts: 0, nested: 0, replans: 0, drains: 0, calls: 0, attempts: 0, events: 0 }
-    const refused = { unpaid: 0, overloaded: 0 }
-    const behind = { leftBehind: 0, overridden: 0 }
+    const refusalCounts = { unpaid: 0, overloaded: 0 }
+    const leftBehindCounts = { leftBehind: 0, overridden: 0 }
     const { from = 0, onRun } = options
     for (let i = 0; i < count; i++) {
       const result = yield* runSessionSeed(from + i, options)
@@ -388,12 +410,12 @@ export const runSessions = (
         if (event.type === "fanout.closed" && event.report.status === "interrupted") total.drains++
         if (event.type === "call.settled") total.calls++
         if (event.type === "attempt.started") total.attempts++
-        if (event.type === "attempt.refused" && event.reason === "budget") refused.unpaid++
-        if (event.type === "attempt.refused" && event.reason === "overloaded") refused.overloaded++
-        if (event.type === "attempt.leftBehind") behind.leftBehind++
-        if (event.type === "session.overridden") behind.overridden++
+        if (event.type === "attempt.refused" && event.reason === "budget") refusalCounts.unpaid++
+        if (event.type === "attempt.refused" && event.reason === "overloaded") refusalCounts.overloaded++
+        if (event.type === "attempt.leftBehind") leftBehindCounts.leftBehind++
+        if (event.type === "session.overridden") leftBehindCounts.overridden++
       }
       onRun?.(i + 1, failures.length)
     }
-    return { sessions: count, ...total, ...refused, ...behind, failures }
+    return { sessions: count, ...total, ...refusalCounts, ...leftBehindCounts, failures }
   })

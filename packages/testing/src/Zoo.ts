@@ -16,8 +16,8 @@ import * as Schema from "effect/Schema"
 import * as subagent from "./internal/zoo/agent.ts"
 import * as catalogue from "./internal/zoo/animals.ts"
 import * as behaviour from "./internal/zoo/behaviour.ts"
-import { asEffect, asPromise } from "./internal/zoo/perform.ts"
-import * as undoing from "./internal/zoo/undo.ts"
+import { makeEffectHandler, makePromiseHandler } from "./internal/zoo/perform.ts"
+import * as undoAndProbe from "./internal/zoo/undo.ts"
 
 /**
  * The behaviour of one attempt.
@@ -160,11 +160,11 @@ export const tool = <const Name extends string>(
   const { drives = "effect", ...rest } = options
   const common = { parameters: Script, success: Schema.Json, contract, ...rest }
   return drives === "promise"
-    ? Tool.fromPromise(name, { ...common, execute: asPromise(contract) })
+    ? Tool.fromPromise(name, { ...common, execute: makePromiseHandler(contract) })
     : Tool.make(name, {
         ...common,
         failure: Schema.Union([behaviour.Refused, behaviour.Broken]),
-        handler: asEffect(contract, currentAttempt)
+        handler: makeEffectHandler(contract, currentAttempt)
       })
 }
 
@@ -217,7 +217,7 @@ export const agent = <const Name extends string>(
     failure: behaviour.Broken,
     contract,
     ...rest,
-    handler: subagent.asAgent(tools, around)
+    handler: subagent.makeAgentHandler(tools, around)
   })
 }
 
@@ -252,7 +252,7 @@ export const composite = <const Name extends string>(
     parameters: AgentScript,
     success: Schema.Json,
     failure: behaviour.Broken,
-    handler: subagent.asAgent(tools, () => undefined)
+    handler: subagent.makeAgentHandler(tools, () => undefined)
   })
 
 /** The handler is called on the fiber of its attempt. */
@@ -264,7 +264,7 @@ const currentAttempt = (): Attempt.Attempt => Context.get(Fiber.getCurrent()!.co
  * @category Make hostile input
  * @since 0.1.0
  */
-export const compensate: Contract.Compensate = undoing.compensate
+export const compensate: Contract.Compensate = undoAndProbe.compensate
 
 /**
  * The `probe` of zoo contracts. Answers as the parameters of the call say, by default with the truth from the ledger.
@@ -272,7 +272,7 @@ export const compensate: Contract.Compensate = undoing.compensate
  * @category Make hostile input
  * @since 0.1.0
  */
-export const probe: Contract.Probe = undoing.probe
+export const probe: Contract.Probe = undoAndProbe.probe
 
 const keyedContract = Contract.make({
   effect: "additive",

@@ -61,12 +61,12 @@ export const everyFault = async <World>(subject: Subject<World>, options: FaultO
       stubborn: ['"repeat", "reword" or a function', (u) => u === "repeat" || u === "reword" || isFunction(u)]
     })
   )
-  const swept: AnySubject = {
+  const effectSubject: AnySubject = {
     ...subject,
     setup: awaited(subject.setup),
     start: (world: World, log) => awaited(async () => ({ chat: chatOf(await subject.start(world), subject, log) })),
     invariant: (world: World, exit, aftermath) =>
       exit._tag === "Success" ? subject.invariant(world, exit.value as ReadonlyArray<ChatEvent>, aftermath) : exit
   }
-  return Effect.runPromise(search(swept, options))
+  return Effect.runPromise(search(effectSubject, options))
 }

@@ -59,12 +59,13 @@ export interface RouteSubject<World, A> extends Omit<Subject<World, A>, "answer"
   readonly start: (world: World) => Route<A> | PromiseLike<Route<A>>
 }
 
-const replyOf = <A>({ owner, reply, tools: given = [] }: Route<A>): object => {
-  const jobOf = (id: string) => programOf(reply, { id, tools: given })
-  const { tools } = jobOf(sessionId)
-  const run = Effect.flatMap(Random.nextIntBetween(0, 2 ** 48), (number) => {
-    const id = `${sessionId}-${number}`
-    return Session.run(jobOf(id).program, { id, tools, ...(owner !== undefined && { owner }) })
+/** Wraps the job of a route, so that each request runs it in a session with a new random id. */
+const wrapRouteJob = <A>({ owner, reply, tools: givenTools = [] }: Route<A>): object => {
+  const makeJob = (id: string) => programOf(reply, { id, tools: givenTools })
+  const { tools } = makeJob(sessionId)
+  const run = Effect.flatMap(Random.nextIntBetween(0, 2 ** 48), (randomSuffix) => {
+    const id = `${sessionId}-${randomSuffix}`
+    return Session.run(makeJob(id).program, { id, tools, ...(owner !== undefined && { owner }) })
   })
   return { reply: run, tools }
 }
@@ -72,7 +73,7 @@ const replyOf = <A>({ owner, reply, tools: given = [] }: Route<A>): object => {
 const isRoute = <A>(started: unknown): started is Route<A> =>
   hasProperty(started, "reply") && isFunction(started.reply) && !hasProperty(started, "program")
 
-const settledOf = <A>(exit: Exit.Exit<A, unknown>): PromiseSettledResult<A> =>
+const toSettledResult = <A>(exit: Exit.Exit<A, unknown>): PromiseSettledResult<A> =>
   Exit.isSuccess(exit)
     ? { status: "fulfilled", value: exit.value }
     : { status: "rejected", reason: Cause.squash(exit.cause) }
@@ -88,7 +89,7 @@ const settledOf = <A>(exit: Exit.Exit<A, unknown>): PromiseSettledResult<A> =>
  */
 export const everyFault: {
   <World, A>(subject: Subject<World, A> | RouteSubject<World, A>, options?: FaultOptions): Promise<FaultsSwept>
-  // `Parameters` reads the last signature, and programs derive the type of their subject with it
+  // Keep this overload last: users derive the type of their subject with `Parameters`, which reads the last signature.
   <World, A>(subject: Subject<World, A>, options?: FaultOptions): Promise<FaultsSwept>
 } = async <World, A>(
   subject: Subject<World, A> | RouteSubject<World, A>,
@@ -97,7 +98,7 @@ export const everyFault: {
   await Effect.runPromise(check(subject, options))
   const start = async (world: World) => {
     const started = await subject.start(world)
-    if (isRoute<A>(started)) return replyOf(started)
+    if (isRoute<A>(started)) return wrapRouteJob(started)
     const { program, tools } = (typeof started === "function" ? { program: started } : Object(started)) as Partial<
       WithTools<A>
     >
@@ -107,11 +108,11 @@ export const everyFault: {
       )
     return programOf(program, { id: sessionId, ...(tools && { tools }) })
   }
-  const swept: AnySubject = {
+  const effectSubject: AnySubject = {
     ...subject,
     setup: awaited(subject.setup),
     start: (world: World) => awaited(() => start(world)),
-    invariant: (world: World, exit, aftermath) => subject.invariant(world, settledOf<A>(exit), aftermath)
+    invariant: (world: World, exit, aftermath) => subject.invariant(world, toSettledResult<A>(exit), aftermath)
   }
-  return Effect.runPromise(search(swept, options))
+  return Effect.runPromise(search(effectSubject, options))
 }

@@ -1,19 +1,17 @@
 /**
  * Generates contracts, and behaviours that keep them. A tool may be hostile, but its contract is never a lie: a tool that acts under a contract
  * without effect would break laws that the runtime cannot keep.
+ *
+ * A *behaviour* scripts one attempt of a zoo tool: it waits for `after`, performs the step `then`, and continues with `next`. `does` is an inner step,
+ * and `deaf` ignores a stop. The step `refuse` fails with `Refused`, and `fail` with `Broken`. To *act* is to change something outside.
  */
 import { Contract } from "@toolscope/core"
-import type * as Arbitrary from "effect/Arbitrary"
-import * as A from "effect/Arbitrary"
+import * as Arbitrary from "effect/Arbitrary"
 import type * as Zoo from "../../Zoo.ts"
-import { index, maybe, object, one, rarely, value } from "./choose.ts"
+import { presentOnceIn, objectOf, oneOf, secondOnceIn, oneOfValues, tensUpTo } from "./choose.ts"
 
-/** Uses few different times, so that much happens at the same instant. A few times lie beyond every bound. */
-export const millis: Arbitrary.Arbitrary<number> = rarely(
-  12,
-  A.map(index(7), (n) => 10 * n),
-  A.Constant(4000)
-)
+/** Uses few different times, so that much happens at the same time. A few delays are longer than any drain limit. */
+export const delayMillis: Arbitrary.Arbitrary<number> = secondOnceIn(12, tensUpTo(60), Arbitrary.Constant(4000))
 
 /** A contract as data in a scenario. `"custom"` stands for the undo and the probe of the zoo. */
 export type ContractData =
@@ -29,48 +27,49 @@ export type ContractData =
     }
 
 const acting = {
-  effect: value("additive", "mutating", "destructive"),
-  repeat: value("keyed", "natural", "never"),
-  failure: value("maybe", "nothing", { Refused: "nothing", Broken: "maybe" }),
-  interruption: value("beforeCommit", "anywhere", "never"),
-  probe: maybe(4, A.Constant("custom" as const))
+  effect: oneOfValues("additive", "mutating", "destructive"),
+  repeat: oneOfValues("keyed", "natural", "never"),
+  failure: oneOfValues("maybe", "nothing", { Refused: "nothing", Broken: "maybe" }),
+  interruption: oneOfValues("beforeCommit", "anywhere", "never"),
+  probe: presentOnceIn(4, Arbitrary.Constant("custom" as const))
 }
 
 /** Any valid contract. */
-export const contractData: Arbitrary.Arbitrary<ContractData> = rarely<ContractData>(
+export const contractData: Arbitrary.Arbitrary<ContractData> = secondOnceIn<ContractData>(
   2,
-  A.Constant({ effect: "none" }),
-  one<ContractData>(
-    object({ ...acting, compensate: maybe(2, A.Constant("custom" as const)) }),
-    object({
+  Arbitrary.Constant({ effect: "none" }),
+  oneOf<ContractData>(
+    objectOf({ ...acting, compensate: presentOnceIn(2, Arbitrary.Constant("custom" as const)) }),
+    objectOf({
       ...acting,
-      commit: A.Constant("marked" as const),
-      compensate: value(undefined, "atCommit", "atCommit", "custom")
+      commit: Arbitrary.Constant("marked" as const),
+      compensate: oneOfValues(undefined, "atCommit", "atCommit", "custom")
     })
   )
 )
 
-type Drives = "effect" | "promise"
+type HandlerKind = "effect" | "promise"
 type Ending = "answer" | "refuse" | "fail" | "die" | "throw" | "interrupt" | "malformed" | "twice" | "flood" | "never"
 
 /** Does the contract claim that nothing has happened after an error with this tag? */
-const denies = (contract: Contract.Contract, _tag: string): boolean =>
+const claimsNoEffectAfter = (contract: Contract.Contract, _tag: string): boolean =>
   contract.effect !== "none" && !Contract.mayHaveActed(contract, { _tag })
 
 /**
- * How an attempt may end after it has acted. Errors that deny the act would be lies. A promise that dies or is aborted also ends with an error.
+ * How an attempt may end after it has acted. Leaves out errors after which the contract says that nothing happened, because they would be lies.
+ * A promise that dies or is aborted also ends with an error.
  */
-const endingsAfterAct = (contract: Contract.Contract, drives: Drives): Arbitrary.Arbitrary<Ending> =>
-  value(
+const endingsAfterAct = (contract: Contract.Contract, handlerKind: HandlerKind): Arbitrary.Arbitrary<Ending> =>
+  oneOfValues(
     "answer",
-    ...(denies(contract, "Refused") ? [] : (["refuse"] as const)),
-    ...(denies(contract, "Broken") ? [] : (["fail"] as const)),
-    ...(drives === "promise" && denies(contract, "Error") ? [] : (["die", "interrupt"] as const)),
+    ...(claimsNoEffectAfter(contract, "Refused") ? [] : (["refuse"] as const)),
+    ...(claimsNoEffectAfter(contract, "Broken") ? [] : (["fail"] as const)),
+    ...(handlerKind === "promise" && claimsNoEffectAfter(contract, "Error") ? [] : (["die", "interrupt"] as const)),
     "never",
     "malformed"
   )
 
-const endings = value(
+const endings = oneOfValues(
   "answer",
   "answer",
   "answer",
@@ -85,135 +84,163 @@ const endings = value(
   "twice"
 )
 
-const values = maybe(3, value(1, 2))
+const answerValues = presentOnceIn(3, oneOfValues(1, 2))
 
-const isMarked = (contract: Contract.Contract): boolean => contract.effect !== "none" && contract.commit === "marked"
+const hasGate = (contract: Contract.Contract): boolean => contract.effect !== "none" && contract.commit === "marked"
 
 /** A tool that commits at start. */
-const acts = (contract: Contract.Contract, drives: Drives, deniesStops: boolean): Arbitrary.Arbitrary<Doing> => {
-  const next = object({ after: millis, then: endingsAfterAct(contract, drives) })
-  return object({
-    after: millis,
-    then: A.Constant("commit" as const),
-    next: deniesStops ? A.Constant(undefined) : maybe(2, next),
-    value: values
+const stepsWithoutGate = (
+  contract: Contract.Contract,
+  handlerKind: HandlerKind,
+  abortClaimsNoEffect: boolean
+): Arbitrary.Arbitrary<Step> => {
+  const next = objectOf({ after: delayMillis, then: endingsAfterAct(contract, handlerKind) })
+  return objectOf({
+    after: delayMillis,
+    then: Arbitrary.Constant("commit" as const),
+    next: abortClaimsNoEffect ? Arbitrary.Constant(undefined) : presentOnceIn(2, next),
+    value: answerValues
   })
 }
 
 /** At the gate, a tool acts and ends, or fails without acting. Success without an act would be a lie. */
-const atGate = (contract: Contract.Contract, drives: Drives): Arbitrary.Arbitrary<Doing> =>
-  one<Doing>(
-    object({ after: millis, then: A.Constant("commit" as const) }),
-    object({ after: millis, then: A.Constant("commit" as const) }),
-    object({
-      after: millis,
-      then: A.Constant("commit" as const),
-      next: object({
-        after: millis,
-        then: value(
-          ...(denies(contract, "Refused") ? [] : (["refuse"] as const)),
-          ...(denies(contract, "Broken") ? [] : (["fail"] as const)),
-          ...(drives === "promise" && denies(contract, "Error") ? [] : (["die", "interrupt"] as const)),
+const stepsAtGate = (contract: Contract.Contract, handlerKind: HandlerKind): Arbitrary.Arbitrary<Step> =>
+  oneOf<Step>(
+    objectOf({ after: delayMillis, then: Arbitrary.Constant("commit" as const) }),
+    objectOf({ after: delayMillis, then: Arbitrary.Constant("commit" as const) }),
+    objectOf({
+      after: delayMillis,
+      then: Arbitrary.Constant("commit" as const),
+      next: objectOf({
+        after: delayMillis,
+        then: oneOfValues(
+          ...(claimsNoEffectAfter(contract, "Refused") ? [] : (["refuse"] as const)),
+          ...(claimsNoEffectAfter(contract, "Broken") ? [] : (["fail"] as const)),
+          ...(handlerKind === "promise" && claimsNoEffectAfter(contract, "Error")
+            ? []
+            : (["die", "interrupt"] as const)),
           "never"
         )
       })
     }),
-    object({ after: millis, then: value("refuse", "fail", "die", "interrupt", "never") })
+    objectOf({ after: delayMillis, then: oneOfValues("refuse", "fail", "die", "interrupt", "never") })
   )
 
 /** A tool that marks its commits. Its handler may end in any way, because that says nothing about its effects. */
-const marks = (contract: Contract.Contract, drives: Drives): Arbitrary.Arbitrary<Doing> => {
-  const does = maybe(2, atGate(contract, drives))
-  const passes = (next: Arbitrary.Arbitrary<Doing | undefined>): Arbitrary.Arbitrary<Doing> =>
-    object({
-      after: millis,
-      then: A.Constant("gate" as const),
-      does,
-      timeout: maybe(
-        8,
-        A.map(index(4), (n) => 10 * n)
-      ),
+const stepsThroughGate = (contract: Contract.Contract, handlerKind: HandlerKind): Arbitrary.Arbitrary<Step> => {
+  const stepAtGate = presentOnceIn(2, stepsAtGate(contract, handlerKind))
+  const gateThen = (next: Arbitrary.Arbitrary<Step | undefined>): Arbitrary.Arbitrary<Step> =>
+    objectOf({
+      after: delayMillis,
+      then: Arbitrary.Constant("gate" as const),
+      does: stepAtGate,
+      timeout: presentOnceIn(8, tensUpTo(30)),
       next
     })
-  const ends = object({ after: millis, then: endings, value: values })
-  const last = passes(maybe(2, ends))
-  const beside = object({ after: millis, then: A.Constant("beside" as const), does: last, next: last })
-  const letsGo = object({ after: millis, then: A.Constant("detach" as const), does: last, next: maybe(2, ends) })
-  return rarely<Doing>(6, one<Doing>(last, passes(last)), one<Doing>(beside, letsGo))
+  const endingStep = objectOf({ after: delayMillis, then: endings, value: answerValues })
+  const finalGate = gateThen(presentOnceIn(2, endingStep))
+  const parallelGates = objectOf({
+    after: delayMillis,
+    then: Arbitrary.Constant("beside" as const),
+    does: finalGate,
+    next: finalGate
+  })
+  const detachedGate = objectOf({
+    after: delayMillis,
+    then: Arbitrary.Constant("detach" as const),
+    does: finalGate,
+    next: presentOnceIn(2, endingStep)
+  })
+  return secondOnceIn<Step>(6, oneOf<Step>(finalGate, gateThen(finalGate)), oneOf<Step>(parallelGates, detachedGate))
 }
 
-type Doing = NonNullable<Zoo.Behaviour["next"]>
+type Step = NonNullable<Zoo.Behaviour["next"]>
 
-const step = (
+const firstSteps = (
   contract: Contract.Contract,
-  drives: Drives,
-  deniesStops: boolean
+  handlerKind: HandlerKind,
+  abortClaimsNoEffect: boolean
 ): Arbitrary.Arbitrary<Zoo.Behaviour> => {
-  const plain = object({ after: millis, then: endings, value: values })
-  if (contract.effect === "none") return plain
-  const acting = isMarked(contract) ? marks(contract, drives) : acts(contract, drives, deniesStops)
-  return one<Zoo.Behaviour>(plain, acting, acting)
+  const stepWithoutEffect = objectOf({ after: delayMillis, then: endings, value: answerValues })
+  if (contract.effect === "none") return stepWithoutEffect
+  const acting = hasGate(contract)
+    ? stepsThroughGate(contract, handlerKind)
+    : stepsWithoutGate(contract, handlerKind, abortClaimsNoEffect)
+  return oneOf<Zoo.Behaviour>(stepWithoutEffect, acting, acting)
 }
 
 /** How effects are undone, and what a probe says about those in doubt. */
-const aftermath = (contract: Contract.Contract) => ({
+const undoAndProbeFields = (contract: Contract.Contract) => ({
   undo:
     contract.effect !== "none" && Contract.canUndo(contract)
-      ? maybe(3, object({ after: millis, then: value("end", "end", "fail", "die", "never", "deaf") }))
-      : A.Constant(undefined),
+      ? presentOnceIn(
+          3,
+          objectOf({ after: delayMillis, then: oneOfValues("end", "end", "fail", "die", "never", "deaf") })
+        )
+      : Arbitrary.Constant(undefined),
   probe:
-    contract.effect !== "none" && (isMarked(contract) || contract.probe !== undefined)
-      ? maybe(4, object({ after: millis, then: value("tell", "tell", "fail", "die", "never") }))
-      : A.Constant(undefined)
+    contract.effect !== "none" && (hasGate(contract) || contract.probe !== undefined)
+      ? presentOnceIn(4, objectOf({ after: delayMillis, then: oneOfValues("tell", "tell", "fail", "die", "never") }))
+      : Arbitrary.Constant(undefined)
 })
 
 /** The behaviour of one attempt under a contract. */
-export const behaviour = (contract: Contract.Contract, drives: Drives): Arbitrary.Arbitrary<Zoo.Behaviour> => {
-  const marked = isMarked(contract)
-  const deniesStops = !marked && drives === "promise" && denies(contract, "Error")
-  const onStop = value(
+export const honestBehaviours = (
+  contract: Contract.Contract,
+  handlerKind: HandlerKind
+): Arbitrary.Arbitrary<Zoo.Behaviour> => {
+  const usesGate = hasGate(contract)
+  const abortClaimsNoEffect = !usesGate && handlerKind === "promise" && claimsNoEffectAfter(contract, "Error")
+  const onStop = oneOfValues(
     "end",
-    ...(denies(contract, "Broken") ? [] : (["fail"] as const)),
+    ...(claimsNoEffectAfter(contract, "Broken") ? [] : (["fail"] as const)),
     "die",
     "never",
-    ...(drives === "promise" ? (["answer"] as const) : []),
-    ...(marked ? (["gate"] as const) : contract.effect !== "none" && !deniesStops ? (["commit"] as const) : [])
+    ...(handlerKind === "promise" ? (["answer"] as const) : []),
+    ...(usesGate
+      ? (["gate"] as const)
+      : contract.effect !== "none" && !abortClaimsNoEffect
+        ? (["commit"] as const)
+        : [])
   )
-  return A.map(
-    A.all([
-      step(contract, drives, deniesStops),
-      object({
-        deaf: maybe(5, A.Constant(true)),
-        onStop: maybe(3, object({ after: millis, then: onStop })),
+  return Arbitrary.map(
+    Arbitrary.all([
+      firstSteps(contract, handlerKind, abortClaimsNoEffect),
+      objectOf({
+        deaf: presentOnceIn(5, Arbitrary.Constant(true)),
+        onStop: presentOnceIn(3, objectOf({ after: delayMillis, then: onStop })),
         cleanup:
-          drives === "promise"
-            ? A.Constant(undefined)
-            : maybe(
+          handlerKind === "promise"
+            ? Arbitrary.Constant(undefined)
+            : presentOnceIn(
                 5,
-                object({
-                  after: millis,
-                  then: value("end", "end", "die", "never", ...(marked ? (["gate"] as const) : []))
+                objectOf({
+                  after: delayMillis,
+                  then: oneOfValues("end", "end", "die", "never", ...(usesGate ? (["gate"] as const) : []))
                 })
               ),
-        ...aftermath(contract)
+        ...undoAndProbeFields(contract)
       })
     ]),
-    // an abort between the act and the answer would deny the act, so the tool ignores its cancel signal
-    ([doing, how]): Zoo.Behaviour =>
-      deniesStops && doing.then === "commit" ? { ...doing, ...how, deaf: true } : { ...doing, ...how }
+    // If the contract says that nothing happened after an abort, an abort between the commit and the answer
+    // would make it a lie. So such a tool ignores its cancel signal.
+    ([firstStep, attemptSettings]): Zoo.Behaviour =>
+      abortClaimsNoEffect && firstStep.then === "commit"
+        ? { ...firstStep, ...attemptSettings, deaf: true }
+        : { ...firstStep, ...attemptSettings }
   )
 }
 
 /** One behaviour for all attempts, or one for each. */
-export const script = (
+export const honestScripts = (
   contract: Contract.Contract,
-  drives: Drives,
-  attempts: boolean
+  handlerKind: HandlerKind,
+  canRetry: boolean
 ): Arbitrary.Arbitrary<Zoo.Script> => {
-  const single = behaviour(contract, drives)
-  if (!attempts) return single
-  return one<Zoo.Script>(
-    single,
-    A.map(A.array(single, { minLength: 1, maxLength: 3 }), (all) => ({ attempts: all as never }))
+  const oneBehaviour = honestBehaviours(contract, handlerKind)
+  if (!canRetry) return oneBehaviour
+  return oneOf<Zoo.Script>(
+    oneBehaviour,
+    Arbitrary.map(Arbitrary.array(oneBehaviour, { minLength: 1, maxLength: 3 }), (all) => ({ attempts: all as never }))
   )
 }

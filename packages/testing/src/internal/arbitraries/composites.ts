@@ -1,46 +1,50 @@
 /**
- * Generates calls of composite tools, whose handlers run plans directly or in atomic scopes.
+ * Generates calls of composite tools, whose handlers run plans directly or in atomic scopes. `AgentScript` explains their parameters: `does` says
+ * how the plans run, `strict` fails the tool if its plan fails, and `deaf` ignores a stop.
  */
 import { Contract } from "@toolscope/core"
-import type * as Arbitrary from "effect/Arbitrary"
-import * as A from "effect/Arbitrary"
+import * as Arbitrary from "effect/Arbitrary"
 import type * as Schema from "effect/Schema"
-import { index, maybe, object, one, value } from "./choose.ts"
-import type { Kept } from "./plans.ts"
+import { presentOnceIn, objectOf, oneOf, oneOfValues, tensUpTo } from "./choose.ts"
+import type { CallableTool } from "./plans.ts"
 
-const isUndoable = ({ contract }: Pick<Kept, "contract">): boolean => Contract.canUndo(contract)
+const isUndoable = ({ contract }: Pick<CallableTool, "contract">): boolean => Contract.canUndo(contract)
 
 /** The composite tools in a scenario, each with the rule that picks the tools that it lists. */
-export const composites: Readonly<Record<string, typeof isUndoable>> = { steps: () => true, reversible: isUndoable }
+export const compositeToolFilters: Readonly<Record<string, typeof isUndoable>> = {
+  steps: () => true,
+  reversible: isUndoable
+}
 
-/** `documents` generates plans that call the given tools. */
-export const compositesOver = (
-  tools: ReadonlyArray<Kept>,
-  documents: (tools: ReadonlyArray<Kept>) => Arbitrary.Arbitrary<Schema.Json>,
+/** The composite tools that list `tools`. `documentsFor` generates plans that call the given tools. */
+export const makeCompositeTools = (
+  tools: ReadonlyArray<CallableTool>,
+  documentsFor: (tools: ReadonlyArray<CallableTool>) => Arbitrary.Arbitrary<Schema.Json>,
   { isStored }: { readonly isStored: boolean }
-): ReadonlyArray<Kept> => {
-  const undoable = documents(tools.filter(isUndoable))
-  const how = {
-    after: maybe(
-      2,
-      A.map(index(4), (n) => 10 * n)
-    ),
-    strict: maybe(2, A.Constant(true)),
-    deaf: maybe(8, A.Constant(true))
+): ReadonlyArray<CallableTool> => {
+  const undoablePlans = documentsFor(tools.filter(isUndoable))
+  const commonParams = {
+    after: presentOnceIn(2, tensUpTo(30)),
+    strict: presentOnceIn(2, Arbitrary.Constant(true)),
+    deaf: presentOnceIn(8, Arbitrary.Constant(true))
   }
-  const scoped = object({
-    ...how,
-    does: value("atomic", "atomic", "regrets", "races"),
-    plan: undoable,
-    second: undoable,
-    ordered: A.Constant(isStored || undefined)
+  const atomicParams = objectOf({
+    ...commonParams,
+    does: oneOfValues("atomic", "atomic", "regrets", "races"),
+    plan: undoablePlans,
+    second: undoablePlans,
+    ordered: Arbitrary.Constant(isStored || undefined)
   })
-  return Object.entries(composites).map(([name, lists]): Kept => {
-    const listed = tools.filter(lists)
-    const plain = object({ ...how, does: value("fanout", "fanout", "letsGo"), plan: documents(listed) })
+  return Object.entries(compositeToolFilters).map(([name, shouldList]): CallableTool => {
+    const listedTools = tools.filter(shouldList)
+    const directParams = objectOf({
+      ...commonParams,
+      does: oneOfValues("fanout", "fanout", "letsGo"),
+      plan: documentsFor(listedTools)
+    })
     // plans depend only on whether the derived contract has an undo
-    const undo = listed.every(isUndoable) ? ({ compensate: "atCommit" } as const) : {}
+    const undo = listedTools.every(isUndoable) ? ({ compensate: "atCommit" } as const) : {}
     const contract = Contract.make({ effect: "additive", commit: "marked", ...undo })
-    return { name, contract, drives: "effect", params: one<Schema.Json>(scoped, scoped, plain) }
+    return { name, contract, drives: "effect", params: oneOf<Schema.Json>(atomicParams, atomicParams, directParams) }
   })
 }

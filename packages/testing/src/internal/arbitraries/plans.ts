@@ -4,24 +4,24 @@
  * contract can allow them; a quorum needs no more successes than it has children; and nothing is settled below a node whose values must agree.
  */
 import { Contract } from "@toolscope/core"
-import type * as Arbitrary from "effect/Arbitrary"
-import * as A from "effect/Arbitrary"
+import * as Arbitrary from "effect/Arbitrary"
 import type * as Schema from "effect/Schema"
-import { millis, script } from "./behaviours.ts"
-import { index, int, maybe, object, one } from "./choose.ts"
+import { delayMillis, honestScripts } from "./behaviours.ts"
+import { uniformIndex, intBetween, presentOnceIn, objectOf, oneOf } from "./choose.ts"
 
 /** A node of the plan format. */
 export type Node = { readonly [key: string]: Schema.Json }
 
 /** A tool that plans may call. Its parameters define its behaviour. */
-export interface Kept {
+export interface CallableTool {
   readonly name: string
   readonly contract: Contract.Contract
+  /** The kind of its handler. */
   readonly drives: "effect" | "promise"
   /** Parameters for a call. Default: a behaviour that keeps the contract. */
   readonly params?: Arbitrary.Arbitrary<Schema.Json>
   /** Changes generated parameters. */
-  readonly alter?: (params: Schema.Json) => Arbitrary.Arbitrary<Schema.Json>
+  readonly transformParams?: (params: Schema.Json) => Arbitrary.Arbitrary<Schema.Json>
 }
 
 export interface Bounds {
@@ -31,93 +31,120 @@ export interface Bounds {
   readonly width: number
 }
 
-interface Place {
+interface Position {
+  /** The most policies that may still follow below. */
   readonly depth: number
   /** True if the calls run beside rivals or may have to be undone. */
-  readonly undoable: boolean
+  readonly mustBeUndoable: boolean
 }
 
-export const nodes = (tools: ReadonlyArray<Kept>, { depth, width }: Bounds): Arbitrary.Arbitrary<Node> => {
-  const known = new Map<string, Arbitrary.Arbitrary<Node>>()
-  const calls = new Map(tools.map((tool) => [tool, call(tool)]))
-  const undoable = tools.filter(({ contract }) => Contract.canUndo(contract))
+export const planNodes = (tools: ReadonlyArray<CallableTool>, { depth, width }: Bounds): Arbitrary.Arbitrary<Node> => {
+  const nodesByPosition = new Map<string, Arbitrary.Arbitrary<Node>>()
+  const callsByTool = new Map(tools.map((tool) => [tool, callNodes(tool)]))
+  const undoableTools = tools.filter(({ contract }) => Contract.canUndo(contract))
 
-  const node = (place: Place): Arbitrary.Arbitrary<Node> => {
-    const key = `${place.depth} ${place.undoable}`
-    let made = known.get(key)
-    if (made === undefined) known.set(key, (made = make(place)))
-    return made
+  const node = (position: Position): Arbitrary.Arbitrary<Node> => {
+    const key = `${position.depth} ${position.mustBeUndoable}`
+    let arbitrary = nodesByPosition.get(key)
+    if (arbitrary === undefined) nodesByPosition.set(key, (arbitrary = makeNodes(position)))
+    return arbitrary
   }
-  const make = (place: Place): Arbitrary.Arbitrary<Node> => {
-    const usable = (place.undoable ? undoable : tools).map((tool) => calls.get(tool)!)
-    const single = one(usable[0]!, ...usable.slice(1))
-    if (place.depth === 0) return single
-    const under = { ...place, depth: place.depth - 1 }
-    const below = node(under)
-    const first = one(staggered(below), overlapping(under, below))
-    const inUndo = undoable.length === 0 ? below : node({ ...under, undoable: true })
+  const makeNodes = (position: Position): Arbitrary.Arbitrary<Node> => {
+    const usableCalls = (position.mustBeUndoable ? undoableTools : tools).map((tool) => callsByTool.get(tool)!)
+    const singleCall = oneOf(usableCalls[0]!, ...usableCalls.slice(1))
+    if (position.depth === 0) return singleCall
+    const childPosition = { ...position, depth: position.depth - 1 }
+    const childNodes = node(childPosition)
+    const firstSuccessNodes = oneOf(
+      sequentialFirstSuccess(childNodes),
+      overlappingFirstSuccess(childPosition, childNodes)
+    )
+    const undoableChildNodes =
+      undoableTools.length === 0 ? childNodes : node({ ...childPosition, mustBeUndoable: true })
     const policies = [
-      all(below),
-      all(below),
-      quorum(below),
-      first,
-      wrapped(below),
-      ...(undoable.length === 0 ? [] : [atomic(inUndo), surplus(inUndo)])
+      allNodes(childNodes),
+      allNodes(childNodes),
+      quorumNodes(childNodes),
+      firstSuccessNodes,
+      settledOrDeadlineNodes(childNodes),
+      ...(undoableTools.length === 0
+        ? []
+        : [atomicNodes(undoableChildNodes), quorumsThatUndoSurplus(undoableChildNodes)])
     ]
-    return place.depth === depth ? one(single, ...policies, ...policies) : one(single, single, ...policies)
+    // the root is seldom a single call, and a deeper node more often
+    return position.depth === depth
+      ? oneOf(singleCall, ...policies, ...policies)
+      : oneOf(singleCall, singleCall, ...policies)
   }
-  // Effect's own lists are too often empty or full
-  const children = (of: Arbitrary.Arbitrary<Node>, least: number) =>
-    A.map(
-      A.flatMap(index(3 * (width - least) + 1), (n) =>
-        A.array(of, { minLength: least + Math.ceil(n / 3), maxLength: width })
+  // Draw a minimum length first, because Effect's own lists are too often empty or full. The children get the ids a, b, c and so on.
+  const childLists = (of: Arbitrary.Arbitrary<Node>, minLength: number) =>
+    Arbitrary.map(
+      Arbitrary.flatMap(uniformIndex(3 * (width - minLength) + 1), (n) =>
+        Arbitrary.array(of, { minLength: minLength + Math.ceil(n / 3), maxLength: width })
       ),
-      (list) => list.map((child, i) => ({ id: String.fromCharCode(97 + i), ...child }))
+      (list) => list.map((child, i) => ({ id: String.fromCharCode("a".charCodeAt(0) + i), ...child }))
     )
 
-  const all = (below: Arbitrary.Arbitrary<Node>): Arbitrary.Arbitrary<Node> => {
-    const advisory = object({ advisory: below, grace: maybe(2, millis) }) as Arbitrary.Arbitrary<Node>
-    return A.map(children(one(below, below, advisory), 0), (list): Node => ({ all: list }))
+  const allNodes = (childNodes: Arbitrary.Arbitrary<Node>): Arbitrary.Arbitrary<Node> => {
+    const advisory = objectOf({
+      advisory: childNodes,
+      grace: presentOnceIn(2, delayMillis)
+    }) as Arbitrary.Arbitrary<Node>
+    return Arbitrary.map(childLists(oneOf(childNodes, childNodes, advisory), 0), (list): Node => ({ all: list }))
   }
-  // outcomes are final only when the fan-out closes, so values that contain them cannot agree earlier
+  // Ask for agreement only if no child contains a `settled` node. Its outcomes are final only when
+  // the fan-out closes, so values that contain them cannot agree earlier.
   const mayAgree = (of: ReadonlyArray<Node>): boolean => !JSON.stringify(of).includes('"settled":')
-  const quorum = (below: Arbitrary.Arbitrary<Node>): Arbitrary.Arbitrary<Node> =>
-    A.map(A.all([children(below, 1), index(width), maybe(3, A.Constant(true))]), ([of, need, agree]): Node => ({
-      quorum: 1 + (need % of.length),
-      of,
-      ...(agree === true && mayAgree(of) ? { agree } : {})
-    }))
-  const surplus = (below: Arbitrary.Arbitrary<Node>): Arbitrary.Arbitrary<Node> =>
-    A.map(quorum(below), (node): Node => ({ ...node, surplus: "undo" }))
-  const atomic = (below: Arbitrary.Arbitrary<Node>): Arbitrary.Arbitrary<Node> =>
-    A.map(below, (node): Node => ({ atomic: node }))
-  const staggered = (below: Arbitrary.Arbitrary<Node>): Arbitrary.Arbitrary<Node> =>
-    A.map(children(below, 1), (list): Node => ({ firstSuccess: list, stagger: "infinity" }))
-  const overlapping = (under: Place, below: Arbitrary.Arbitrary<Node>): Arbitrary.Arbitrary<Node> =>
-    undoable.length === 0
-      ? staggered(below)
-      : A.map(A.all([children(node({ ...under, undoable: true }), 1), maybe(2, millis)]), ([list, stagger]): Node => ({
-          firstSuccess: list,
-          ...(stagger === undefined ? {} : { stagger })
-        }))
-  const wrapped = (below: Arbitrary.Arbitrary<Node>): Arbitrary.Arbitrary<Node> =>
-    one<Node>(
-      A.map(below, (node): Node => ({ settled: node })),
-      A.map(A.all([millis, below]), ([deadline, of]): Node => ({ deadline, of }))
+  const quorumNodes = (childNodes: Arbitrary.Arbitrary<Node>): Arbitrary.Arbitrary<Node> =>
+    Arbitrary.map(
+      Arbitrary.all([childLists(childNodes, 1), uniformIndex(width), presentOnceIn(3, Arbitrary.Constant(true))]),
+      ([of, quorumRoll, agree]): Node => ({
+        quorum: 1 + (quorumRoll % of.length),
+        of,
+        ...(agree === true && mayAgree(of) ? { agree } : {})
+      })
     )
-  return node({ depth, undoable: false })
+  const quorumsThatUndoSurplus = (childNodes: Arbitrary.Arbitrary<Node>): Arbitrary.Arbitrary<Node> =>
+    Arbitrary.map(quorumNodes(childNodes), (node): Node => ({ ...node, surplus: "undo" }))
+  const atomicNodes = (childNodes: Arbitrary.Arbitrary<Node>): Arbitrary.Arbitrary<Node> =>
+    Arbitrary.map(childNodes, (node): Node => ({ atomic: node }))
+  const sequentialFirstSuccess = (childNodes: Arbitrary.Arbitrary<Node>): Arbitrary.Arbitrary<Node> =>
+    Arbitrary.map(childLists(childNodes, 1), (list): Node => ({ firstSuccess: list, stagger: "infinity" }))
+  const overlappingFirstSuccess = (
+    childPosition: Position,
+    childNodes: Arbitrary.Arbitrary<Node>
+  ): Arbitrary.Arbitrary<Node> =>
+    undoableTools.length === 0
+      ? sequentialFirstSuccess(childNodes)
+      : Arbitrary.map(
+          Arbitrary.all([
+            childLists(node({ ...childPosition, mustBeUndoable: true }), 1),
+            presentOnceIn(2, delayMillis)
+          ]),
+          ([list, stagger]): Node => ({
+            firstSuccess: list,
+            ...(stagger === undefined ? {} : { stagger })
+          })
+        )
+  const settledOrDeadlineNodes = (childNodes: Arbitrary.Arbitrary<Node>): Arbitrary.Arbitrary<Node> =>
+    oneOf<Node>(
+      Arbitrary.map(childNodes, (node): Node => ({ settled: node })),
+      Arbitrary.map(Arbitrary.all([delayMillis, childNodes]), ([deadline, of]): Node => ({ deadline, of }))
+    )
+  return node({ depth, mustBeUndoable: false })
 }
 
-const call = ({ alter, contract, drives, name, params }: Kept): Arbitrary.Arbitrary<Node> => {
-  const retries = Contract.canRetry(contract)
-  const own = params ?? (script(contract, drives, retries) as unknown as Arbitrary.Arbitrary<Schema.Json>)
-  return object({
-    call: A.Constant(name),
-    params: alter === undefined ? own : A.flatMap(own, alter),
-    timeout: maybe(
+const callNodes = ({ transformParams, contract, drives, name, params }: CallableTool): Arbitrary.Arbitrary<Node> => {
+  const canRetry = Contract.canRetry(contract)
+  const baseParams =
+    params ?? (honestScripts(contract, drives, canRetry) as unknown as Arbitrary.Arbitrary<Schema.Json>)
+  return objectOf({
+    call: Arbitrary.Constant(name),
+    params: transformParams === undefined ? baseParams : Arbitrary.flatMap(baseParams, transformParams),
+    timeout: presentOnceIn(
       4,
-      A.map(index(6), (n) => 10 + 10 * n)
+      Arbitrary.map(uniformIndex(6), (n) => 10 + 10 * n)
     ),
-    retry: retries ? maybe(3, int(1, 2)) : A.Constant(undefined)
+    retry: canRetry ? presentOnceIn(3, intBetween(1, 2)) : Arbitrary.Constant(undefined)
   }) as Arbitrary.Arbitrary<unknown> as Arbitrary.Arbitrary<Node>
 }

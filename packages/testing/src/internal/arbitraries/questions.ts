@@ -1,91 +1,100 @@
 /**
  * Generates plans whose tools ask people: before or after they act, several times, and in child runs.
+ *
+ * The step `ask` of a zoo tool asks `times` questions at once. With `must`, a denial ends the tool. `deaf` ignores a stop. A sub-agent `does` one of
+ * these with its plan: it awaits it (`fanout`), only starts it (`letsGo`), or runs it in a `session`. With `strict`, it fails if its plan fails.
  */
 import type { Contract, PlanDocument } from "@toolscope/core"
-import type * as Arbitrary from "effect/Arbitrary"
-import * as A from "effect/Arbitrary"
+import * as Arbitrary from "effect/Arbitrary"
 import type * as Schema from "effect/Schema"
 import type * as Zoo from "../../Zoo.ts"
-import { index, maybe, object, rarely, value } from "./choose.ts"
-import { compositesOver } from "./composites.ts"
-import { type Bounds, type Kept, type Node, nodes } from "./plans.ts"
-import { agents } from "./sessions.ts"
+import { presentOnceIn, objectOf, secondOnceIn, oneOfValues, tensUpTo } from "./choose.ts"
+import { makeCompositeTools } from "./composites.ts"
+import { type Bounds, type CallableTool, type Node, planNodes } from "./plans.ts"
+import { subAgentContracts } from "./sessions.ts"
 
 type Json = { readonly [key: string]: Schema.Json }
 
 /** A tool that commits at start may not ask. */
 const mayAsk = (contract: Contract.Contract): boolean => contract.effect === "none" || contract.commit === "marked"
 
-const question = object({
-  after: maybe(
-    2,
-    A.map(index(4), (n) => 10 * n)
-  ),
-  times: maybe(4, A.Constant(2)),
-  expires: maybe(
-    4,
-    A.map(index(5), (n) => 10 * n)
-  ),
-  must: maybe(3, A.Constant(true))
+const questionSteps = objectOf({
+  after: presentOnceIn(2, tensUpTo(30)),
+  times: presentOnceIn(4, Arbitrary.Constant(2)),
+  expires: presentOnceIn(4, tensUpTo(40)),
+  must: presentOnceIn(3, Arbitrary.Constant(true))
 })
 
 type Question = Pick<Zoo.Behaviour, "after" | "times" | "expires" | "must">
 
-/** Puts a question before the behaviour, or with `isLast` after its effect at the gate. */
-const asking = ({ next, ...behaviour }: Zoo.Behaviour, asked: Question, isLast: boolean): Zoo.Behaviour => {
-  if (isLast && behaviour.then === "gate")
-    return { ...behaviour, next: { ...asked, then: "ask", ...(next === undefined ? {} : { next }) } }
+/** Puts a question before the behaviour, or with `asksAfterGate` after its effect at the gate. */
+const addQuestion = (
+  { next, ...behaviour }: Zoo.Behaviour,
+  questionStep: Question,
+  asksAfterGate: boolean
+): Zoo.Behaviour => {
+  if (asksAfterGate && behaviour.then === "gate")
+    return { ...behaviour, next: { ...questionStep, then: "ask", ...(next === undefined ? {} : { next }) } }
   const { after, deaf, cleanup, onStop, probe, spend, undo, ...step } = behaviour
-  const how = { deaf, cleanup, onStop, probe, spend, undo }
-  const inner = { ...step, ...(after === undefined ? {} : { after }), ...(next === undefined ? {} : { next }) }
-  const told = Object.fromEntries(Object.entries(how).filter(([, value]) => value !== undefined))
-  return { ...told, ...asked, then: "ask", next: inner }
+  const attemptSettings = { deaf, cleanup, onStop, probe, spend, undo }
+  const originalStep = { ...step, ...(after === undefined ? {} : { after }), ...(next === undefined ? {} : { next }) }
+  const definedSettings = Object.fromEntries(
+    Object.entries(attemptSettings).filter(([, setting]) => setting !== undefined)
+  )
+  return { ...definedSettings, ...questionStep, then: "ask", next: originalStep }
 }
 
-const alter = (script: Schema.Json): Arbitrary.Arbitrary<Schema.Json> =>
-  A.map(A.all([value(true, true, false), question, value(false, true)]), ([asks, asked, isLast]) => {
-    const one = (behaviour: Zoo.Behaviour) => asking(behaviour, asked, isLast)
-    const { attempts } = script as { readonly attempts?: ReadonlyArray<Zoo.Behaviour> }
-    if (!asks) return script
-    return (attempts === undefined ? one(script as never) : { attempts: attempts.map(one) }) as unknown as Schema.Json
-  })
+/** Adds a question to every attempt of two scripts in three. */
+const addQuestionsToScript = (script: Schema.Json): Arbitrary.Arbitrary<Schema.Json> =>
+  Arbitrary.map(
+    Arbitrary.all([oneOfValues(true, true, false), questionSteps, oneOfValues(false, true)]),
+    ([shouldAsk, questionStep, asksAfterGate]) => {
+      const addTo = (behaviour: Zoo.Behaviour) => addQuestion(behaviour, questionStep, asksAfterGate)
+      const { attempts } = script as { readonly attempts?: ReadonlyArray<Zoo.Behaviour> }
+      if (!shouldAsk) return script
+      return (attempts === undefined
+        ? addTo(script as never)
+        : { attempts: attempts.map(addTo) }) as unknown as Schema.Json
+    }
+  )
 
-export const plans = (
-  tools: ReadonlyArray<Kept>,
+export const askingPlans = (
+  tools: ReadonlyArray<CallableTool>,
   settings: Arbitrary.Arbitrary<PlanDocument.Settings>,
   bounds: Bounds
 ): Arbitrary.Arbitrary<Node> => {
-  const askers = tools.map((tool): Kept =>
-    tool.drives === "effect" && mayAsk(tool.contract) ? { ...tool, alter } : tool
+  const askingTools = tools.map((tool): CallableTool =>
+    tool.drives === "effect" && mayAsk(tool.contract) ? { ...tool, transformParams: addQuestionsToScript } : tool
   )
-  const documents = (tools: ReadonlyArray<Kept>) =>
-    A.map(A.all([nodes(tools, { depth: 1, width: 2 }), settings]), ([plan, settings]): Schema.Json => ({
-      toolscope: 1,
-      plan,
-      ...(settings as Json)
-    }))
-  const withAgents = (below: ReadonlyArray<Kept>): ReadonlyArray<Kept> => [
-    ...askers,
-    ...compositesOver(below, documents, { isStored: true }),
-    ...Object.entries(agents).map(([name, contract]): Kept => ({
+  const documentsFor = (tools: ReadonlyArray<CallableTool>) =>
+    Arbitrary.map(
+      Arbitrary.all([planNodes(tools, { depth: 1, width: 2 }), settings]),
+      ([plan, settings]): Schema.Json => ({
+        toolscope: 1,
+        plan,
+        ...(settings as Json)
+      })
+    )
+  const withSubAgentsCalling = (callees: ReadonlyArray<CallableTool>): ReadonlyArray<CallableTool> => [
+    ...askingTools,
+    ...makeCompositeTools(callees, documentsFor, { isStored: true }),
+    ...Object.entries(subAgentContracts).map(([name, contract]): CallableTool => ({
       name,
       contract,
       drives: "effect",
-      params: object({
-        after: maybe(
-          2,
-          A.map(index(4), (n) => 10 * n)
-        ),
-        does: rarely<"fanout" | "letsGo" | "session">(
+      params: objectOf({
+        after: presentOnceIn(2, tensUpTo(30)),
+        does: secondOnceIn<"fanout" | "letsGo" | "session">(
           5,
-          rarely<"fanout" | "letsGo">(5, A.Constant("fanout"), A.Constant("letsGo")),
-          A.Constant("session")
+          secondOnceIn<"fanout" | "letsGo">(5, Arbitrary.Constant("fanout"), Arbitrary.Constant("letsGo")),
+          Arbitrary.Constant("session")
         ),
-        plan: documents(below),
-        strict: maybe(2, A.Constant(true)),
-        deaf: maybe(6, A.Constant(true))
+        plan: documentsFor(callees),
+        strict: presentOnceIn(2, Arbitrary.Constant(true)),
+        deaf: presentOnceIn(6, Arbitrary.Constant(true))
       })
     }))
   ]
-  return nodes(withAgents(withAgents(askers)), bounds)
+  // applied twice, so that sub-agents can call sub-agents
+  return planNodes(withSubAgentsCalling(withSubAgentsCalling(askingTools)), bounds)
 }

@@ -1,6 +1,6 @@
 /**
  * Runs a complete session in its own world: its planner makes its moves, and the session closes. Then watches work that was left behind for a
- * long time.
+ * long time. A *world* is a scheduler with a virtual clock. A *move* is one scripted action, such as a fan-out, a replan or a cancellation.
  */
 import { Journal, PlanDocument, type PlanError, Quarantine, Session } from "@toolscope/core"
 import * as Cause from "effect/Cause"
@@ -16,7 +16,7 @@ import * as Stream from "effect/Stream"
 import { agentsOf, type Move, type SessionScenario } from "../../Arbitraries.ts"
 import * as Ledger from "../../Ledger.ts"
 import { seeded } from "./random.ts"
-import { aftermath, strategyOf } from "./runScenario.ts"
+import { aftermathMillis, makeStrategy } from "./runScenario.ts"
 import { type Hang, World } from "./world.ts"
 
 /** The results of a session. */
@@ -30,35 +30,35 @@ export interface SessionTrace {
   readonly hang: Hang | undefined
 }
 
-interface Decoded extends Omit<Move, "plan"> {
+interface DecodedMove extends Omit<Move, "plan"> {
   readonly document: Effect.Success<ReturnType<typeof PlanDocument.decode>> | undefined
 }
 
-export const runSession = (scenario: SessionScenario): Effect.Effect<SessionTrace, PlanError.PlanError> =>
+export const simulateSession = (scenario: SessionScenario): Effect.Effect<SessionTrace, PlanError.PlanError> =>
   Effect.gen(function* () {
-    const around: { session: Session.Session | undefined } = { session: undefined }
-    const tools = agentsOf(scenario.tools, () => around.session)
-    const moves: Array<Decoded> = []
+    const outer: { session: Session.Session | undefined } = { session: undefined }
+    const tools = agentsOf(scenario.tools, () => outer.session)
+    const moves: Array<DecodedMove> = []
     for (const { plan, ...move } of scenario.planner)
       moves.push({ ...move, document: plan === undefined ? undefined : yield* PlanDocument.decode(plan, tools) })
     // check the options first: without valid ones we need no world
     const options = scenario.session as Session.Options
     yield* Effect.scoped(Session.make(options))
     return yield* Effect.promise((signal) =>
-      simulate(scenario, moves, options, signal, (session) => {
-        around.session = session
+      runInWorld(scenario, moves, options, signal, (session) => {
+        outer.session = session
       })
     )
   })
 
-const simulate = async (
+const runInWorld = async (
   { schedule }: SessionScenario,
-  moves: ReadonlyArray<Decoded>,
+  moves: ReadonlyArray<DecodedMove>,
   options: Session.Options,
   signal: AbortSignal,
-  opened: (session: Session.Session) => void
+  onSessionOpened: (session: Session.Session) => void
 ): Promise<SessionTrace> => {
-  const world = new World({ strategy: strategyOf(schedule), together: schedule.order !== "plain", signal })
+  const world = new World({ strategy: makeStrategy(schedule), together: schedule.order !== "plain", signal })
   const journal = Journal.memory()
   const ledger = Ledger.memory()
   const context = Context.empty().pipe(
@@ -74,22 +74,22 @@ const simulate = async (
     Effect.gen(function* () {
       const scope = Scope.makeUnsafe()
       const session = yield* Effect.provideService(Session.make({ id: "session", ...options }), Scope.Scope, scope)
-      opened(session)
-      yield* plan(session, scope, moves, exits)
+      onSessionOpened(session)
+      yield* makeMoves(session, scope, moves, exits)
       yield* Scope.close(scope, Exit.void)
     }),
     context
   )
   const hang = await world.run(() => planner.exit !== undefined)
-  const after = hang ?? (await world.runUntil(world.now + aftermath))
-  return { events: journal.events, ledger, exit: planner.exit, exits, hang: after }
+  const finalHang = hang ?? (await world.runUntil(world.now + aftermathMillis))
+  return { events: journal.events, ledger, exit: planner.exit, exits, hang: finalHang }
 }
 
 /** Makes the moves, and waits for all requested fan-outs. */
-const plan = (
+const makeMoves = (
   session: Session.Session,
   scope: Scope.Closeable,
-  moves: ReadonlyArray<Decoded>,
+  moves: ReadonlyArray<DecodedMove>,
   exits: Array<Exit.Exit<unknown, unknown>>
 ): Effect.Effect<void> =>
   Effect.gen(function* () {
@@ -107,36 +107,36 @@ const plan = (
         })
       )
     )
-    const owners: Array<Fiber.Fiber<unknown, unknown>> = []
-    for (const { despite, does, document, when } of moves) {
+    const moveFibers: Array<Fiber.Fiber<unknown, unknown>> = []
+    for (const { despite, does: action, document, when } of moves) {
       if ("millis" in when) yield* Effect.sleep(when.millis)
       else {
         const done = Deferred.makeUnsafe<void>()
         settled.waiting = { until: settled.count + when.outcomes, done }
-        // there may be no further outcome
-        yield* Effect.raceFirst(Deferred.await(done), Effect.sleep(patience))
+        // limit the wait, because there may be no further outcome
+        yield* Effect.raceFirst(Deferred.await(done), Effect.sleep(maxOutcomeWaitMillis))
       }
-      if (does === "cancel") owners.push(yield* Effect.forkChild(session.cancel("the planner gave up")))
-      else if (does === "close") owners.push(yield* Effect.forkChild(Scope.close(scope, Exit.void)))
-      else if (does === "interrupt") {
-        const owner = owners.at(-1)
-        if (owner !== undefined) yield* Effect.forkChild(Fiber.interrupt(owner))
+      if (action === "cancel") moveFibers.push(yield* Effect.forkChild(session.cancel("the planner gave up")))
+      else if (action === "close") moveFibers.push(yield* Effect.forkChild(Scope.close(scope, Exit.void)))
+      else if (action === "interrupt") {
+        const moveFiber = moveFibers.at(-1)
+        if (moveFiber !== undefined) yield* Effect.forkChild(Fiber.interrupt(moveFiber))
       } else if (document !== undefined) {
         const { plan, settings } = document
-        const left = despite === true ? session.quarantine.list().map(({ id }) => id) : []
-        const asked = session[does](plan, { ...settings, despite: left })
-        owners.push(yield* Effect.forkChild(asked, { startImmediately: true }))
+        const leftBehindIds = despite === true ? session.quarantine.list().map(({ id }) => id) : []
+        const runFanout = session[action](plan, { ...settings, despite: leftBehindIds })
+        moveFibers.push(yield* Effect.forkChild(runFanout, { startImmediately: true }))
       }
     }
-    for (const owner of owners) exits.push(yield* Fiber.await(owner))
+    for (const moveFiber of moveFibers) exits.push(yield* Fiber.await(moveFiber))
     yield* session.drained
   })
 
 /** Milliseconds to wait for outcomes that may never come. */
-const patience = 60
+const maxOutcomeWaitMillis = 60
 
-/** Finds wrong results of fan-outs, as their callers see them. */
-export const wrongExits = (exits: SessionTrace["exits"]): ReadonlyArray<string> =>
+/** Formats each exit that contains a defect. The caller of a fan-out must never see one. */
+export const describeDefects = (exits: SessionTrace["exits"]): ReadonlyArray<string> =>
   exits.flatMap((exit) =>
     Exit.isFailure(exit) && exit.cause.reasons.some(Cause.isDieReason) ? [Cause.pretty(exit.cause)] : []
   )

@@ -1,6 +1,8 @@
 /**
  * Yields smaller scenarios, largest cuts first. A cut never makes a tool dishonest: none acts under a contract that says it only reads. The plan
  * may become invalid, so the caller must decode it.
+ *
+ * The parameters of a call script its zoo tool: `then` names a step, `does` is a step inside it, and `next` is the step after it.
  */
 import * as Predicate from "effect/Predicate"
 import type { Move, Scenario, SessionScenario } from "../../Arbitraries.ts"
@@ -10,10 +12,12 @@ type Path = ReadonlyArray<string | number>
 
 const isObject = (u: unknown): u is Json => Predicate.isObject(u)
 
-/** Keys whose values are lists of children, and keys whose values are single nodes. */
-const lists = ["all", "of", "firstSuccess"]
-const singles = ["advisory", "settled", "atomic", "of"]
-const optional = [
+/** Keys whose values are lists of child nodes. */
+const childListKeys = ["all", "of", "firstSuccess"]
+/** Keys whose values are single child nodes. */
+const singleChildKeys = ["advisory", "settled", "atomic", "of"]
+/** Keys that a node or a behaviour can do without. */
+const optionalKeys = [
   "retry",
   "timeout",
   "agree",
@@ -35,163 +39,180 @@ const optional = [
   "must"
 ]
 
-export function* smaller(scenario: Scenario): Generator<Scenario> {
+export function* shrinkScenario(scenario: Scenario): Generator<Scenario> {
   const { interruption, plan, schedule, tools, ...rest } = scenario
-  const node = (plan as Json).plan as Json
+  const root = (plan as Json).plan as Json
   const withPlan = (node: unknown): Scenario => ({ ...scenario, plan: { ...(plan as object), plan: node as never } })
 
-  for (const [path, at] of nodes(node)) {
-    for (const inner of innerNodes(at)) yield withPlan(put(node, path, keepId(at, inner)))
+  for (const [path, target] of walkNodes(root)) {
+    for (const inner of hoistableChildren(target))
+      yield withPlan(replaceAtPath(root, path, withIdOfParent(target, inner)))
   }
-  for (const [path, at] of nodes(node)) {
-    for (const key of lists) {
-      const list = at[key]
+  for (const [path, target] of walkNodes(root)) {
+    for (const key of childListKeys) {
+      const list = target[key]
       if (!Array.isArray(list)) continue
       for (let i = 0; i < list.length; i++) {
         const quorum =
-          typeof at.quorum === "number" ? { quorum: Math.max(1, Math.min(at.quorum, list.length - 1)) } : {}
-        yield withPlan(put(node, path, { ...at, ...quorum, [key]: list.toSpliced(i, 1) }))
+          typeof target.quorum === "number" ? { quorum: Math.max(1, Math.min(target.quorum, list.length - 1)) } : {}
+        yield withPlan(replaceAtPath(root, path, { ...target, ...quorum, [key]: list.toSpliced(i, 1) }))
       }
     }
   }
   if (interruption !== undefined) yield { ...rest, plan, schedule, tools }
   const { callStops = [] } = scenario
   for (const i of callStops.keys()) yield { ...scenario, callStops: callStops.toSpliced(i, 1) }
-  if (schedule.order !== "plain" || Object.keys(schedule).length > 2) {
+  // every schedule has `order` and `seed`
+  const hasScheduleOptions = Object.keys(schedule).length > 2
+  if (schedule.order !== "plain" || hasScheduleOptions) {
     yield { ...scenario, schedule: { order: "plain", seed: 0 } }
-    const { changes: _, yields: __, ...simpler } = schedule
-    if (Object.keys(schedule).length > 2) yield { ...scenario, schedule: simpler }
+    const { changes: _, yields: __, ...withoutOptions } = schedule
+    if (hasScheduleOptions) yield { ...scenario, schedule: withoutOptions }
   }
   for (const key of ["drain", "undo", "concurrency"])
-    if (key in (plan as Json)) yield { ...scenario, plan: without(plan as Json, key) as never }
+    if (key in (plan as Json)) yield { ...scenario, plan: omitKey(plan as Json, key) as never }
 
-  for (const [path, at] of nodes(node)) {
-    if (typeof at.call !== "string") {
-      for (const key of ["agree", "grace"]) if (key in at) yield withPlan(put(node, path, without(at, key)))
+  for (const [path, target] of walkNodes(root)) {
+    if (typeof target.call !== "string") {
+      for (const key of ["agree", "grace"])
+        if (key in target) yield withPlan(replaceAtPath(root, path, omitKey(target, key)))
       continue
     }
-    if (!isPlain(at.params)) yield withPlan(put(node, path, { ...at, params: { then: "answer" } }))
-    if (at.call !== "reads" && !/"(commit|gate|detach)"/.test(JSON.stringify(at.params))) {
-      yield withPlan(put(node, path, { ...at, call: "reads" }))
+    if (!answersAtOnce(target.params))
+      yield withPlan(replaceAtPath(root, path, { ...target, params: { then: "answer" } }))
+    // every generated scenario has the read-only tool "reads", which may replace a tool that changes nothing
+    if (target.call !== "reads" && !mayCommit(target.params)) {
+      yield withPlan(replaceAtPath(root, path, { ...target, call: "reads" }))
     }
-    const { params } = at
+    const { params } = target
     if (isObject(params) && isObject(params.plan)) {
       // replace a sub-agent by a plain call, or shrink its plan
-      yield withPlan(put(node, path, { ...at, call: "reads", params: { then: "answer" } }))
-      for (const next of smaller({ tools, plan: params.plan as never, schedule: { order: "plain", seed: 0 } }))
-        if (next.tools === tools) yield withPlan(put(node, path, { ...at, params: { ...params, plan: next.plan } }))
+      yield withPlan(replaceAtPath(root, path, { ...target, call: "reads", params: { then: "answer" } }))
+      for (const candidate of shrinkScenario({
+        tools,
+        plan: params.plan as never,
+        schedule: { order: "plain", seed: 0 }
+      }))
+        if (candidate.tools === tools)
+          yield withPlan(replaceAtPath(root, path, { ...target, params: { ...params, plan: candidate.plan } }))
+      // of the two plans of a composite tool, keep one
       if ("second" in params) {
-        const { second, ...single } = params
-        yield withPlan(put(node, path, { ...at, params: single }))
-        yield withPlan(put(node, path, { ...at, params: { ...single, plan: second } }))
+        const { second, ...withoutSecondPlan } = params
+        yield withPlan(replaceAtPath(root, path, { ...target, params: withoutSecondPlan }))
+        yield withPlan(replaceAtPath(root, path, { ...target, params: { ...withoutSecondPlan, plan: second } }))
       }
     }
     if (isObject(params) && Array.isArray(params.attempts)) {
-      for (const one of params.attempts as ReadonlyArray<unknown>)
-        yield withPlan(put(node, path, { ...at, params: one }))
+      for (const attemptBehaviour of params.attempts as ReadonlyArray<unknown>)
+        yield withPlan(replaceAtPath(root, path, { ...target, params: attemptBehaviour }))
     }
   }
-  for (const [path, at] of objects(node, [])) {
-    for (const key of optional) if (key in at) yield withPlan(put(node, path, without(at, key)))
+  for (const [path, target] of walkObjects(root, [])) {
+    for (const key of optionalKeys) if (key in target) yield withPlan(replaceAtPath(root, path, omitKey(target, key)))
     // without `does`, the gate commits; detached work would commit outside the gate, so it keeps its `does`
-    if ("does" in at && at.then === "gate") yield withPlan(put(node, path, without(at, "does")))
+    if ("does" in target && target.then === "gate") yield withPlan(replaceAtPath(root, path, omitKey(target, "does")))
     // drop the question, and keep what follows it
-    if (at.then === "ask" && isObject(at.next)) {
-      const { expires: _, must: __, times: ___, ...how } = at
-      yield withPlan(put(node, path, keepHow(how, at.next)))
+    if (target.then === "ask" && isObject(target.next)) {
+      const { expires: _, must: __, times: ___, ...settings } = target
+      yield withPlan(replaceAtPath(root, path, withOuterSettings(settings, target.next)))
     }
     // keep only one of two parallel parts
-    if (isObject(at.does) && isObject(at.next) && at.then === "beside") {
-      yield withPlan(put(node, path, keepHow(at, at.does)))
-      yield withPlan(put(node, path, keepHow(at, at.next)))
+    if (isObject(target.does) && isObject(target.next) && target.then === "beside") {
+      yield withPlan(replaceAtPath(root, path, withOuterSettings(target, target.does)))
+      yield withPlan(replaceAtPath(root, path, withOuterSettings(target, target.next)))
     }
-    for (const [key, value] of Object.entries(at)) {
+    for (const [key, value] of Object.entries(target)) {
       if (typeof value !== "number" || value <= 0 || key === "quorum" || key === "value") continue
-      for (const less of value > 100 ? [100, 10] : value > 10 ? [10] : [])
-        yield withPlan(put(node, path, { ...at, [key]: less }))
+      for (const smallerValue of [100, 10].filter((roundNumber) => roundNumber < value))
+        yield withPlan(replaceAtPath(root, path, { ...target, [key]: smallerValue }))
     }
   }
   for (const name of Object.keys(tools)) {
-    if (!JSON.stringify(node).includes(`"call":"${name}"`)) yield { ...scenario, tools: without(tools, name) as never }
+    if (!JSON.stringify(root).includes(`"call":"${name}"`)) yield { ...scenario, tools: omitKey(tools, name) as never }
     else {
-      const { drives: _, ...plain } = tools[name]!
-      const { approval: __, ...free } = tools[name]!
-      if (tools[name]!.drives !== undefined) yield { ...scenario, tools: { ...tools, [name]: plain } }
-      if (tools[name]!.approval !== undefined) yield { ...scenario, tools: { ...tools, [name]: free } }
+      const { drives: _, ...asEffectTool } = tools[name]!
+      const { approval: __, ...withoutApproval } = tools[name]!
+      if (tools[name]!.drives !== undefined) yield { ...scenario, tools: { ...tools, [name]: asEffectTool } }
+      if (tools[name]!.approval !== undefined) yield { ...scenario, tools: { ...tools, [name]: withoutApproval } }
     }
   }
 }
 
 /** Smaller sessions: fewer moves, smaller plans, fewer limits. */
-export function* smallerSession(scenario: SessionScenario): Generator<SessionScenario> {
+export function* shrinkSession(scenario: SessionScenario): Generator<SessionScenario> {
   const { planner, schedule, session, tools } = scenario
   const withMove = (i: number, move: Move): SessionScenario => ({ ...scenario, planner: planner.with(i, move) })
   for (let i = 0; i < planner.length; i++) yield { ...scenario, planner: planner.toSpliced(i, 1) }
-  for (const key of Object.keys(session)) yield { ...scenario, session: without(session, key) }
-  for (const [path, at] of objects(session, [])) {
+  for (const key of Object.keys(session)) yield { ...scenario, session: omitKey(session, key) }
+  for (const [path, target] of walkObjects(session, [])) {
     if (path.length > 0)
-      for (const key of Object.keys(at)) yield { ...scenario, session: put(session, path, without(at, key)) as never }
+      for (const key of Object.keys(target))
+        yield { ...scenario, session: replaceAtPath(session, path, omitKey(target, key)) as never }
   }
   if (schedule.order !== "plain") yield { ...scenario, schedule: { order: "plain", seed: 0 } }
   for (const [i, { plan, ...move }] of planner.entries()) {
     if (move.despite !== undefined) yield withMove(i, { ...move, plan: plan!, despite: false })
     if (plan === undefined) continue
-    const alone = { tools, plan, schedule: { order: "plain", seed: 0 } } as const
-    for (const next of smaller(alone)) if (next.tools === tools) yield withMove(i, { ...move, plan: next.plan })
+    const planScenario = { tools, plan, schedule: { order: "plain", seed: 0 } } as const
+    for (const candidate of shrinkScenario(planScenario))
+      if (candidate.tools === tools) yield withMove(i, { ...move, plan: candidate.plan })
     for (const key of ["budget"])
-      if (key in (plan as Json)) yield withMove(i, { ...move, plan: without(plan as Json, key) as never })
+      if (key in (plan as Json)) yield withMove(i, { ...move, plan: omitKey(plan as Json, key) as never })
   }
-  const text = JSON.stringify(planner)
+  const plannerJson = JSON.stringify(planner)
   for (const [name, tool] of Object.entries(tools)) {
-    if (!text.includes(`"call":"${name}"`)) yield { ...scenario, tools: without(tools, name) as never }
+    if (!plannerJson.includes(`"call":"${name}"`)) yield { ...scenario, tools: omitKey(tools, name) as never }
     for (const key of ["drives", "cost"])
-      if (key in tool) yield { ...scenario, tools: { ...tools, [name]: without(tool, key) as never } }
+      if (key in tool) yield { ...scenario, tools: { ...tools, [name]: omitKey(tool, key) as never } }
   }
 }
 
-/** Keeps the settings of the outer step. */
-const keepHow = (step: Json, inner: Json): Json => {
-  const { after: _, does: __, next: ___, then: ____, ...how } = step
-  return { ...how, ...inner }
+/** Replaces a step by one inside it. Keeps the settings of the outer step, such as `deaf` and `onStop`. */
+const withOuterSettings = (step: Json, inner: Json): Json => {
+  const { after: _, does: __, next: ___, then: ____, ...settings } = step
+  return { ...settings, ...inner }
 }
 
-const isPlain = (params: unknown): boolean => JSON.stringify(params) === '{"then":"answer"}'
+const mayCommit = (params: unknown): boolean => /"(commit|gate|detach)"/.test(JSON.stringify(params))
 
-const without = (object: Json, key: string): Json =>
+const answersAtOnce = (params: unknown): boolean => JSON.stringify(params) === '{"then":"answer"}'
+
+const omitKey = (object: Json, key: string): Json =>
   Object.fromEntries(Object.entries(object).filter(([k]) => k !== key))
 
-/** Puts a child in the place of its parent, with the id of that place. */
-const keepId = (place: Json, { id: _, ...inner }: Json): Json => ("id" in place ? { id: place.id, ...inner } : inner)
+/** Returns a child with the id of its parent, so that it can replace the parent. */
+const withIdOfParent = (parent: Json, { id: _, ...inner }: Json): Json =>
+  "id" in parent ? { id: parent.id, ...inner } : inner
 
-const innerNodes = (node: Json): ReadonlyArray<Json> => [
-  ...lists
+const hoistableChildren = (node: Json): ReadonlyArray<Json> => [
+  ...childListKeys
     .flatMap((key) => (Array.isArray(node[key]) ? (node[key] as Array<Json>) : []))
     .filter((n) => !("advisory" in n)),
-  ...singles.flatMap((key) => (isObject(node[key]) ? [node[key]] : []))
+  ...singleChildKeys.flatMap((key) => (isObject(node[key]) ? [node[key]] : []))
 ]
 
 /** All nodes of a plan with their paths, outer ones first. */
-function* nodes(node: Json, path: Path = []): Generator<readonly [Path, Json]> {
+function* walkNodes(node: Json, path: Path = []): Generator<readonly [Path, Json]> {
   yield [path, node]
-  for (const key of lists) {
+  for (const key of childListKeys) {
     const list = node[key]
-    if (Array.isArray(list)) for (let i = 0; i < list.length; i++) yield* nodes(list[i] as Json, [...path, key, i])
+    if (Array.isArray(list)) for (let i = 0; i < list.length; i++) yield* walkNodes(list[i] as Json, [...path, key, i])
   }
-  for (const key of singles) {
+  for (const key of singleChildKeys) {
     const inner = node[key]
-    if (isObject(inner)) yield* nodes(inner, [...path, key])
+    if (isObject(inner)) yield* walkNodes(inner, [...path, key])
   }
 }
 
-function* objects(value: unknown, path: Path): Generator<readonly [Path, Json]> {
-  if (Array.isArray(value)) for (let i = 0; i < value.length; i++) yield* objects(value[i], [...path, i])
+function* walkObjects(value: unknown, path: Path): Generator<readonly [Path, Json]> {
+  if (Array.isArray(value)) for (let i = 0; i < value.length; i++) yield* walkObjects(value[i], [...path, i])
   if (!isObject(value)) return
   yield [path, value]
-  for (const [key, inner] of Object.entries(value)) yield* objects(inner, [...path, key])
+  for (const [key, inner] of Object.entries(value)) yield* walkObjects(inner, [...path, key])
 }
 
-const put = (value: unknown, [first, ...rest]: Path, by: unknown): unknown => {
-  if (first === undefined) return by
-  if (Array.isArray(value)) return value.with(first as number, put(value[first as number], rest, by))
-  return { ...(value as Json), [first]: put((value as Json)[first], rest, by) }
+const replaceAtPath = (value: unknown, [first, ...rest]: Path, replacement: unknown): unknown => {
+  if (first === undefined) return replacement
+  if (Array.isArray(value)) return value.with(first as number, replaceAtPath(value[first as number], rest, replacement))
+  return { ...(value as Json), [first]: replaceAtPath((value as Json)[first], rest, replacement) }
 }

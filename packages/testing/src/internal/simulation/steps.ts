@@ -5,22 +5,25 @@
 import type * as Fiber from "effect/Fiber"
 import type { Strategy } from "./strategy.ts"
 
+/** The step at which the counter calls back, and the callback. */
 export interface Watch {
-  /** The step to report. Half steps lie inside an operation. */
+  /** The step to report. Step `n + 0.5` lies inside operation `n`. */
   readonly target: number
   /** `operation`: a fiber is about to run an operation, and can be made to wait. `inside`: a fiber is running one. `wait`: no fiber runs. */
-  readonly reached: (where: "operation" | "inside" | "wait", fiber: Running | undefined) => void
+  readonly reached: (where: "operation" | "inside" | "wait", fiber: AnyFiber | undefined) => void
 }
 
 /** The fiber that is running an operation, or ran the last one. */
-type Running = Fiber.Fiber<unknown, unknown>
+type AnyFiber = Fiber.Fiber<unknown, unknown>
 
 export class Steps {
   /** Steps are counted only while this is `true`. */
   armed = false
   count = 0
-  private last: Running | undefined
+  private lastFiber: AnyFiber | undefined
+  /** The given strategy, which now also counts a step before each operation. */
   readonly strategy: Strategy
+  /** Counts a step at which no fiber runs. Pass it to the `World`, which calls it before each task and before time moves. */
   readonly onTurn: () => void
 
   constructor(strategy: Strategy, { reached, target }: Watch) {
@@ -29,7 +32,7 @@ export class Steps {
       shouldYield: (fiber) => {
         if (this.armed) {
           this.count++
-          this.last = fiber
+          this.lastFiber = fiber
           if (this.count + 0.5 === target) reached("inside", fiber)
           if (this.count === target) {
             reached("operation", fiber)
@@ -40,7 +43,7 @@ export class Steps {
       }
     }
     this.onTurn = () => {
-      if (this.armed && ++this.count === target) reached("wait", this.last)
+      if (this.armed && ++this.count === target) reached("wait", this.lastFiber)
     }
   }
 }

@@ -9,7 +9,7 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import * as Ledger from "../../Ledger.ts"
-import { Broken, millisOf, Time } from "./behaviour.ts"
+import { Broken, toMillis, Time } from "./behaviour.ts"
 
 /**
  * The behaviour of a sub-agent. After a delay, it uses its `plan`, a document in the plan format:
@@ -33,52 +33,57 @@ export const AgentScript = Schema.Struct({
   ordered: Schema.optionalKey(Schema.Boolean),
   /** Fails if the plan fails. Otherwise the agent always answers. */
   strict: Schema.optionalKey(Schema.Boolean),
+  /** Ignores a stop. */
   deaf: Schema.optionalKey(Schema.Boolean)
 })
 
 export type AgentScript = typeof AgentScript.Type
 
-/** `around` returns the surrounding session for `replan` and `cancel`. */
-export const asAgent =
-  (tools: ReadonlyArray<Tool.Any>, around: () => Session.Session | undefined) =>
+/** Creates the handler of a sub-agent. `getOuterSession` returns the surrounding session for `replan` and `cancel`. */
+export const makeAgentHandler =
+  (tools: ReadonlyArray<Tool.Any>, getOuterSession: () => Session.Session | undefined) =>
   (script: AgentScript): Effect.Effect<Schema.Json, Broken> => {
     const body = Effect.gen(function* () {
       const attempt = yield* Attempt.current
-      const write = Ledger.writerFor(attempt)
-      write("began")
-      const told = Effect.gen(function* () {
-        yield* Effect.sleep(millisOf(script.after))
+      const writeRecord = Ledger.writerFor(attempt)
+      writeRecord("began")
+      const runScript = Effect.gen(function* () {
+        yield* Effect.sleep(toMillis(script.after))
         const first = yield* Effect.orDie(PlanDocument.decode(script.plan, tools))
         const second =
           script.second === undefined ? first : yield* Effect.orDie(PlanDocument.decode(script.second, tools))
-        const exit = yield* Effect.exit(act(script, first, Fanout.run(second.plan, second.settings), attempt, around()))
+        const exit = yield* Effect.exit(
+          runPlans(script, first, Fanout.run(second.plan, second.settings), attempt, getOuterSession())
+        )
         if (Exit.isSuccess(exit)) return `${attempt.call}#${attempt.attempt}`
         if (Cause.hasDies(exit.cause)) return yield* Effect.die(Cause.squash(exit.cause))
         if (Cause.hasInterruptsOnly(exit.cause)) return yield* Effect.interrupt
         if (script.strict !== true) return `${attempt.call}#${attempt.attempt}`
         return yield* Effect.fail(new Broken({ message: `the plan inside ${attempt.call} did not succeed` }))
       })
-      return yield* Effect.onExit(told, (exit) =>
+      return yield* Effect.onExit(runScript, (exit) =>
         Effect.sync(() => {
-          if (Exit.isSuccess(exit)) return write("ended")
-          if (Cause.hasInterruptsOnly(exit.cause)) return write("aborted")
+          if (Exit.isSuccess(exit)) return writeRecord("ended")
+          if (Cause.hasInterruptsOnly(exit.cause)) return writeRecord("aborted")
           const error = Cause.squash(exit.cause)
-          write("ended", { error: error instanceof Error ? error.message : String(error) })
+          writeRecord("ended", { error: error instanceof Error ? error.message : String(error) })
         })
       )
     })
     return script.deaf === true ? Effect.uninterruptible(body) : body
   }
 
-const act = (
+/** Runs the plans as the `does` of the script says. */
+const runPlans = (
   { does, ordered }: AgentScript,
   { plan, settings }: { readonly plan: Plan.Plan<unknown, unknown>; readonly settings: PlanDocument.Settings },
   second: Effect.Effect<unknown, unknown>,
   attempt: Attempt.Attempt,
-  around: Session.Session | undefined
+  outerSession: Session.Session | undefined
 ): Effect.Effect<unknown, unknown> => {
   const first = Fanout.run(plan, settings)
-  const beside = <A, E>(branch: Effect.Effect<A, E>) =>
+  // a pause is stored, so a replay starts the delayed branch at the same point
+  const delayIfOrdered = <A, E>(branch: Effect.Effect<A, E>) =>
     ordered === true ? Effect.andThen(Session.pause(0), branch) : branch
   switch (does) {
     case "fanout":
@@ -86,13 +91,13 @@ const act = (
     case "atomic":
       return Fanout.atomic(Effect.andThen(first, second))
     case "regrets": {
-      const both = Effect.all([first, Effect.ignore(beside(Fanout.atomic(second)))], { concurrency: 2 })
+      const both = Effect.all([first, Effect.ignore(delayIfOrdered(Fanout.atomic(second)))], { concurrency: 2 })
       return Fanout.atomic(Effect.andThen(both, Effect.fail("regret")))
     }
     case "races":
       return Effect.race(
         Fanout.atomic(Effect.andThen(first, second)),
-        beside(Fanout.atomic(Effect.andThen(second, first)))
+        delayIfOrdered(Fanout.atomic(Effect.andThen(second, first)))
       )
     case "letsGo":
       return Effect.andThen(Effect.forkDetach(Effect.exit(first)), Effect.yieldNow)
@@ -108,8 +113,8 @@ const act = (
         })
       )
     case "replan":
-      if (around === undefined) return Effect.void
-      return Effect.matchEffect(around.replan(plan, settings), {
+      if (outerSession === undefined) return Effect.void
+      return Effect.matchEffect(outerSession.replan(plan, settings), {
         onFailure: (error) =>
           error._tag === "SessionError" && (error.reason._tag === "InsideHandler" || error.reason._tag === "Closed")
             ? Effect.void
@@ -117,6 +122,6 @@ const act = (
         onSuccess: () => Effect.die(new Error("a replan inside a handler was not refused"))
       })
     case "cancel":
-      return around === undefined ? Effect.void : around.cancel("a handler asked")
+      return outerSession === undefined ? Effect.void : outerSession.cancel("a handler asked")
   }
 }

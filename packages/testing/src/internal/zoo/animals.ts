@@ -1,11 +1,23 @@
 /**
- * The animals of the zoo. Each has a behaviour, the tool that shows it, and a description in one sentence.
+ * The animals of the zoo: named examples of honest and hostile tool calls. Each has a behaviour, the tool that shows it, and a description in one
+ * sentence.
+ *
+ * A behaviour waits for `after`, performs the step `then`, and continues with `next`. The *gate* is `Commit.run`, and `does` is the step that runs
+ * there. A `deaf` tool ignores a stop. `refuse` fails with an error that means that nothing happened, while `fail` leaves that open. An effect
+ * is *in doubt* if nobody knows whether it happened, and a *probe* looks that up. The *ledger* records what the tools really did.
+ *
+ * The tools differ in their contracts: `reads` only reads, `acts` is irreversible, `keyed` is safe to repeat under its key, `guarded` is never
+ * interrupted, `marks` uses the gate, `books` also passes an undo to the gate, `undoable` has an undo and no gate, and `probed` has a gate, an undo
+ * and a probe.
  */
 import type { Behaviour, Script } from "./behaviour.ts"
 
-/** The tools of the zoo. */
-type Kept = "reads" | "acts" | "keyed" | "guarded" | "marks" | "marksGuarded" | "books" | "undoable" | "probed"
-export type Keeper = Kept | `${Kept}Promise`
+/** The Effect tools of the zoo. */
+type EffectToolName =
+  "reads" | "acts" | "keyed" | "guarded" | "marks" | "marksGuarded" | "books" | "undoable" | "probed"
+
+/** The name of any zoo tool. */
+export type Keeper = EffectToolName | `${EffectToolName}Promise`
 
 export interface Animal {
   /** The description, in one sentence. */
@@ -26,47 +38,47 @@ const animal = (
   tool: Keeper,
   shows: string,
   does: Script,
-  more: Omit<Animal, "tool" | "shows" | "does"> = {}
+  settings: Omit<Animal, "tool" | "shows" | "does"> = {}
 ): Animal => ({
   tool,
   shows,
   does,
-  ...more
+  ...settings
 })
 
-const later = { after: "20 millis" } as const
-const deaf = { deaf: true } as const
-const committing = (next?: Behaviour["next"]): Behaviour => ({
-  ...later,
+const afterShortDelay = { after: "20 millis" } as const
+const ignoringStop = { deaf: true } as const
+const commitAfterDelay = (next?: Behaviour["next"]): Behaviour => ({
+  ...afterShortDelay,
   then: "commit",
   ...(next === undefined ? {} : { next })
 })
 
 /** Reaches the gate after a while, commits after another while, and then answers. */
-const passing = (
+const passGate = (
   does: Behaviour["does"] = { after: "20 millis", then: "commit" },
   next: Behaviour["next"] = { after: "20 millis", then: "answer" }
-): Behaviour => ({ ...later, then: "gate", does, next })
+): Behaviour => ({ ...afterShortDelay, then: "gate", does, next })
 
 /** Animals that exist both as an Effect and as a promise. */
 export const animals = {
   // honest
-  answers: animal("reads", "Answers after some time, as most tools do.", { ...later, then: "answer" }),
+  answers: animal("reads", "Answers after some time, as most tools do.", { ...afterShortDelay, then: "answer" }),
   answersAtOnce: animal("reads", "Answers in the same tick, before its siblings have started.", { then: "answer" }),
   refuses: animal("keyed", "Fails with an error that means that nothing happened: Failed, without an effect.", {
-    ...later,
+    ...afterShortDelay,
     then: "refuse"
   }),
   failsAtOnce: animal("reads", "Fails in the same tick, before its siblings have started.", { then: "fail" }),
-  commits: animal("acts", "Changes something and answers: Succeeded, with a committed effect.", committing()),
+  commits: animal("acts", "Changes something and answers: Succeeded, with a committed effect.", commitAfterDelay()),
   recovers: animal(
     "keyed",
     "Fails at the first attempt and answers at the second, under the same idempotency key.",
-    { attempts: [{ ...later, then: "fail" }, committing()] },
+    { attempts: [{ ...afterShortDelay, then: "fail" }, commitAfterDelay()] },
     { retry: 1 }
   ),
   tidies: animal("reads", "Needs time to clean up: the call is over only afterwards.", {
-    ...later,
+    ...afterShortDelay,
     then: "answer",
     cleanup: { after: "10 millis", then: "end" }
   }),
@@ -80,13 +92,17 @@ export const animals = {
   commitsThenFails: animal(
     "acts",
     "Changes something, then fails with an error: Failed, with an unknown effect.",
-    committing({ then: "fail" })
+    commitAfterDelay({ then: "fail" })
   ),
-  commitsThenDies: animal("acts", "Changes something, then dies: Unknown, never Failed.", committing({ then: "die" })),
+  commitsThenDies: animal(
+    "acts",
+    "Changes something, then dies: Unknown, never Failed.",
+    commitAfterDelay({ then: "die" })
+  ),
   commitsThenHangs: animal(
     "acts",
     "Changes something, then hangs until it is stopped: Unknown.",
-    committing({ then: "never" })
+    commitAfterDelay({ then: "never" })
   ),
   commitsAsItStops: animal("acts", "Changes something although it was told to stop: Unknown, never Cancelled.", {
     after: "1 second",
@@ -107,18 +123,18 @@ export const animals = {
   marks: animal(
     "marks",
     "Has changed nothing if it is stopped before its gate, and has committed afterwards.",
-    passing()
+    passGate()
   ),
   marksTwice: animal(
     "books",
     "Commits twice. Stopped in between, it has made the first change and never makes the second.",
-    passing(undefined, passing())
+    passGate(undefined, passGate())
   ),
   marksBeside: animal(
     "books",
     "Makes two commits at the same time: each has its own key, and the last is undone first.",
     {
-      ...later,
+      ...afterShortDelay,
       then: "beside",
       does: { then: "gate", does: { after: "30 millis", then: "commit" } },
       next: { then: "gate", does: { after: "10 millis", then: "commit" }, next: { after: "40 millis", then: "answer" } }
@@ -127,48 +143,48 @@ export const animals = {
   marksGuarded: animal(
     "marksGuarded",
     "Forbids interruption. Stopped before its gate, it continues, and its effect is refused there.",
-    passing()
+    passGate()
   ),
   marksAgain: animal(
     "marks",
     "Commits and fails, then commits again at the second attempt, under the same key.",
-    { attempts: [passing(undefined, { then: "fail" }), passing()] },
+    { attempts: [passGate(undefined, { then: "fail" }), passGate()] },
     { retry: 1 }
   ),
   refusesAtItsGate: animal(
     "marks",
     "Fails at the gate with an error that means that nothing happened: no effect.",
-    passing({ after: "20 millis", then: "refuse" })
+    passGate({ after: "20 millis", then: "refuse" })
   ),
   failsAtItsGate: animal(
     "marks",
     "Changes something at the gate, then fails there: Failed, with an unknown effect.",
-    passing({ after: "20 millis", then: "commit", next: { then: "fail" } })
+    passGate({ after: "20 millis", then: "commit", next: { then: "fail" } })
   ),
   diesAtItsGate: animal(
     "marks",
     "Changes something at the gate, then dies there: Unknown.",
-    passing({ after: "20 millis", then: "commit", next: { then: "die" } })
+    passGate({ after: "20 millis", then: "commit", next: { then: "die" } })
   ),
   hangsAtItsGate: animal(
     "marks",
     "Changes something at the gate, then hangs there: left behind, with an unknown effect.",
-    passing({ after: "20 millis", then: "commit", next: { then: "never" } })
+    passGate({ after: "20 millis", then: "commit", next: { then: "never" } })
   ),
   hangsInTime: animal(
     "marks",
     "Hangs at the gate, but limits that with a timeout: the effect is in doubt, and the handler continues.",
-    { ...passing({ then: "never" }), timeout: "40 millis" }
+    { ...passGate({ then: "never" }), timeout: "40 millis" }
   ),
   comesDeafToItsGate: animal("marks", "Ignores its stop and reaches the gate: refused.", {
-    ...passing(),
+    ...passGate(),
     after: "80 millis",
-    ...deaf
+    ...ignoringStop
   }),
   comesTooLateToItsGate: animal(
     "marks",
     "Reaches the gate after it was left behind: refused, as a violation of its contract.",
-    { ...passing(), after: "4 seconds", ...deaf }
+    { ...passGate(), after: "4 seconds", ...ignoringStop }
   ),
   comesToItsGateAsItStops: animal("marks", "Reaches the gate while it stops: refused.", {
     after: "1 second",
@@ -180,19 +196,19 @@ export const animals = {
   isLookedUp: animal(
     "probed",
     "Changes something and fails, but its probe finds the change: committed.",
-    passing({ after: "20 millis", then: "commit", next: { then: "fail" } })
+    passGate({ after: "20 millis", then: "commit", next: { then: "fail" } })
   ),
   isLookedUpInVain: animal("probed", "Fails at the gate, and so does its probe: unknown.", {
-    ...passing({ after: "20 millis", then: "commit", next: { then: "fail" } }),
+    ...passGate({ after: "20 millis", then: "commit", next: { then: "fail" } }),
     probe: { then: "fail" }
   }),
   isNotThere: animal(
     "probed",
     "Fails at the gate, and its probe finds no change: no effect.",
-    passing({ after: "20 millis", then: "fail" })
+    passGate({ after: "20 millis", then: "fail" })
   ),
   hangsInItsProbe: animal("probed", "Fails at the gate, and its probe hangs: unknown, and left behind.", {
-    ...passing({ after: "20 millis", then: "fail" }),
+    ...passGate({ after: "20 millis", then: "fail" }),
     probe: { then: "never" }
   }),
 
@@ -200,34 +216,34 @@ export const animals = {
   isUndone: animal(
     "undoable",
     "May change something as soon as it starts, and is undone if that is not wanted.",
-    committing()
+    commitAfterDelay()
   ),
   isUndoneInDoubt: animal("undoable", "Dies before it has changed anything: in doubt, so it is undone anyway.", {
-    ...later,
+    ...afterShortDelay,
     then: "die"
   }),
   takesTimeToUndo: animal("books", "Needs time for its undo: the fan-out waits.", {
-    ...passing(),
+    ...passGate(),
     undo: { after: "30 millis", then: "end" }
   }),
   failsToUndo: animal("books", "Fails to undo its change: compensationFailed, with the reason.", {
-    ...passing(),
+    ...passGate(),
     undo: { after: "10 millis", then: "fail" }
   }),
   diesInItsUndo: animal("books", "Dies in its undo: reported as an undo that failed.", {
-    ...passing(),
+    ...passGate(),
     undo: { after: "10 millis", then: "die" }
   }),
   hangsInItsUndo: animal("books", "Hangs in its undo: given up when the time limit ends.", {
-    ...passing(),
+    ...passGate(),
     undo: { then: "never" }
   }),
   isDeafInItsUndo: animal("books", "Cannot be interrupted in its undo, and ends too late: given up, and left behind.", {
-    ...passing(),
+    ...passGate(),
     undo: { after: "5 seconds", then: "deaf" }
   }),
   landsAfterItsUndo: animal("undoable", "Detaches a change that arrives after its undo: the ledger refuses it.", {
-    ...later,
+    ...afterShortDelay,
     then: "detach",
     for: "300 millis"
   }),
@@ -237,11 +253,11 @@ export const animals = {
     "reads",
     "Claims to read only, but reaches the gate: refused, as a violation of its contract.",
     {
-      ...passing()
+      ...passGate()
     }
   ),
   marksInItsCleanup: animal("marks", "Reaches the gate in a finalizer: refused, and reported beside its answer.", {
-    ...later,
+    ...afterShortDelay,
     then: "answer",
     cleanup: { then: "gate" }
   }),
@@ -249,24 +265,24 @@ export const animals = {
     "marks",
     "Detaches work that reaches the gate after the attempt has ended: refused, as a violation.",
     {
-      ...later,
+      ...afterShortDelay,
       then: "detach",
       does: { after: "100 millis", then: "gate" }
     }
   ),
   forgetsItsGate: animal("marks", "Answers without waiting for its effect at the gate: the attempt waits for it.", {
-    ...later,
+    ...afterShortDelay,
     then: "detach",
     does: { then: "gate", does: { after: "30 millis", then: "commit" } }
   }),
 
   // never ends
   never: animal("reads", "Never answers, but stops when asked.", { then: "never" }),
-  deafNever: animal("reads", "Never answers and never stops: left behind.", { then: "never", ...deaf }),
+  deafNever: animal("reads", "Never answers and never stops: left behind.", { then: "never", ...ignoringStop }),
   uninterruptible: animal("acts", "Cannot be interrupted for a while: Toolscope waits, and keeps the answer.", {
     after: "100 millis",
     then: "commit",
-    ...deaf
+    ...ignoringStop
   }),
   guarded: animal(
     "guarded",
@@ -282,7 +298,7 @@ export const animals = {
     onStop: { then: "never" }
   }),
   hangsInCleanup: animal("reads", "Answers, then hangs in its cleanup: left behind, but the answer is kept.", {
-    ...later,
+    ...afterShortDelay,
     then: "answer",
     cleanup: { then: "never" }
   }),
@@ -292,21 +308,24 @@ export const animals = {
     onStop: { then: "die" }
   }),
   diesInCleanup: animal("reads", "Answers, then dies in its cleanup: reported beside the answer.", {
-    ...later,
+    ...afterShortDelay,
     then: "answer",
     cleanup: { then: "die" }
   }),
 
   // gives no valid answer
-  malformed: animal("reads", "Answers with a value that its schema forbids.", { ...later, then: "malformed" }),
-  answersTwice: animal("reads", "Answers twice: the first answer counts.", { ...later, then: "twice" }),
-  floods: animal("reads", "Answers with far too much data.", { ...later, then: "flood" }),
+  malformed: animal("reads", "Answers with a value that its schema forbids.", {
+    ...afterShortDelay,
+    then: "malformed"
+  }),
+  answersTwice: animal("reads", "Answers twice: the first answer counts.", { ...afterShortDelay, then: "twice" }),
+  floods: animal("reads", "Answers with far too much data.", { ...afterShortDelay, then: "flood" }),
   throws: animal("acts", "Throws before it returns: Unknown, because it may have changed something.", {
     then: "throw"
   }),
-  dies: animal("reads", "Dies with an error that it does not declare.", { ...later, then: "die" }),
+  dies: animal("reads", "Dies with an error that it does not declare.", { ...afterShortDelay, then: "die" }),
   interruptsItself: animal("reads", "Interrupts itself although nobody stopped it: Failed, never Cancelled.", {
-    ...later,
+    ...afterShortDelay,
     then: "interrupt"
   }),
   answersAfterItsRetry: animal(
@@ -314,7 +333,7 @@ export const animals = {
     "Ignores the timeout of attempt 1 and answers during attempt 2: recorded as late, never used.",
     {
       attempts: [
-        { after: "160 millis", then: "commit", ...deaf },
+        { after: "160 millis", then: "commit", ...ignoringStop },
         { after: "10 millis", then: "commit" }
       ]
     },
@@ -328,12 +347,12 @@ export const animals = {
     {
       after: "100 millis",
       then: "commit",
-      ...deaf
+      ...ignoringStop
     }
   ),
   deafPromiseNever: animal("actsPromise", "Ignores its signal and never settles: left behind.", {
     then: "never",
-    ...deaf
+    ...ignoringStop
   }),
   deafPromiseCommits: animal(
     "actsPromise",
@@ -342,7 +361,7 @@ export const animals = {
       after: "5 seconds",
       then: "commit",
       next: { then: "never" },
-      ...deaf
+      ...ignoringStop
     }
   ),
   abortable: animal("readsPromise", "Rejects with an AbortError when its signal aborts.", {
@@ -362,54 +381,54 @@ export const animals = {
     "readsPromise",
     "Rejects with an AbortError although nobody aborted it: Failed, never Cancelled.",
     {
-      ...later,
+      ...afterShortDelay,
       then: "interrupt"
     }
   ),
   throwsBeforeItsPromise: animal("actsPromise", "Throws before it returns a promise.", { then: "throw" }),
-  promiseMarks: animal("marksPromise", "Waits for its commit at the gate, as an Effect does.", passing()),
+  promiseMarks: animal("marksPromise", "Waits for its commit at the gate, as an Effect does.", passGate()),
   promiseMarksTwice: animal(
     "booksPromise",
     "Commits twice. Stopped in between, the second commit rejects with the reason of the stop.",
-    passing(undefined, passing())
+    passGate(undefined, passGate())
   ),
   deafPromiseMarks: animal("marksPromise", "Ignores its signal and reaches the gate: refused.", {
-    ...passing(),
+    ...passGate(),
     after: "80 millis",
-    ...deaf
+    ...ignoringStop
   }),
   deafPromiseMarksTooLate: animal(
     "marksPromise",
     "Ignores its signal and reaches the gate after it was left behind: refused, as a violation.",
-    { ...passing(), after: "4 seconds", ...deaf }
+    { ...passGate(), after: "4 seconds", ...ignoringStop }
   ),
   promiseHangsAtItsGate: animal(
     "marksPromise",
     "Starts a change at the gate that never settles: unknown, and left behind.",
-    passing({ after: "20 millis", then: "commit", next: { then: "never" } })
+    passGate({ after: "20 millis", then: "commit", next: { then: "never" } })
   ),
   promiseIsLookedUp: animal(
     "probedPromise",
     "Changes something and rejects, but its probe finds the change: committed.",
-    passing({ after: "20 millis", then: "commit", next: { then: "fail" } })
+    passGate({ after: "20 millis", then: "commit", next: { then: "fail" } })
   ),
   promiseIsUndone: animal(
     "undoablePromise",
     "May change something as soon as it starts, and can be undone.",
-    committing()
+    commitAfterDelay()
   ),
   promiseFailsToUndo: animal("booksPromise", "Rejects in its undo: compensationFailed, with the reason.", {
-    ...passing(),
+    ...passGate(),
     undo: { after: "10 millis", then: "fail" }
   }),
   promiseHangsInItsUndo: animal("booksPromise", "Never settles in its undo: given up, and left behind.", {
-    ...passing(),
+    ...passGate(),
     undo: { then: "never" }
   }),
 
   // beyond the control of any runtime
   detaches: animal("acts", "Detaches work that changes something after its answer: no runtime can prevent that.", {
-    ...later,
+    ...afterShortDelay,
     then: "detach",
     for: "100 millis"
   }),
@@ -421,7 +440,7 @@ export const animals = {
   blocks: animal(
     "reads",
     "Blocks the event loop: nothing else runs, and no time limit works. Isolate such a tool.",
-    { ...later, then: "block", for: "50 millis" },
+    { ...afterShortDelay, then: "block", for: "50 millis" },
     { realTime: true }
   )
 } as const satisfies { readonly [name: string]: Animal }

@@ -28,7 +28,7 @@ const endings = [
   "flood",
   "never"
 ] as const
-const acts = ["commit", "gate", "ask", "beside", "detach", "block"] as const
+const actions = ["commit", "gate", "ask", "beside", "detach", "block"] as const
 
 /**
  * One step of a behaviour. These steps end the attempt:
@@ -56,7 +56,7 @@ const acts = ["commit", "gate", "ask", "beside", "detach", "block"] as const
 export interface Step {
   /** The delay after the start or the previous step. Default: none, in the same tick. */
   readonly after?: number | string
-  readonly then: (typeof endings)[number] | (typeof acts)[number]
+  readonly then: (typeof endings)[number] | (typeof actions)[number]
   readonly value?: Schema.Json
   readonly items?: number
   readonly for?: number | string
@@ -80,9 +80,9 @@ const Probe = Schema.Struct({
   then: Schema.Literals(["tell", "yes", "no", "fail", "die", "never"])
 })
 
-const step = {
+const stepFields = {
   after: Schema.optionalKey(Time),
-  then: Schema.Literals([...endings, ...acts]),
+  then: Schema.Literals([...endings, ...actions]),
   value: Schema.optionalKey(Schema.Json),
   items: Schema.optionalKey(Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: 1_000_000 }))),
   for: Schema.optionalKey(Time),
@@ -94,10 +94,11 @@ const step = {
   next: Schema.optionalKey(Schema.suspend((): Schema.Codec<Step> => Step))
 }
 
-export const Step = Schema.Struct(step)
+export const Step = Schema.Struct(stepFields)
 
+/** The script of one attempt: its first step, and the settings of the whole attempt. `Zoo.Behaviour` explains each field. */
 export const Behaviour = Schema.Struct({
-  ...step,
+  ...stepFields,
   deaf: Schema.optionalKey(Schema.Boolean),
   onStop: Schema.optionalKey(
     Schema.Struct({
@@ -120,11 +121,11 @@ export const Script = Schema.Union([Behaviour, Schema.Struct({ attempts: Schema.
 export type Script = typeof Script.Type
 
 /** The behaviour of an attempt, counted from 1. Further attempts repeat the last behaviour. */
-export const behaviourOf = (script: Script, attempt: number): Behaviour =>
+export const behaviourForAttempt = (script: Script, attempt: number): Behaviour =>
   "attempts" in script ? script.attempts[Math.min(attempt, script.attempts.length) - 1]! : script
 
 /** A duration in milliseconds. 0 if it is missing. */
-export const millisOf = (time: number | string | undefined): number =>
+export const toMillis = (time: number | string | undefined): number =>
   time === undefined ? 0 : Duration.toMillis(Duration.fromInputUnsafe(time as Duration.Input))
 
 /**

@@ -8,54 +8,55 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import { Broken, Refused } from "./behaviour.ts"
 
-type Errors = Refused | Broken
-type Told = { readonly key: string }
+type ZooError = Refused | Broken
+type EffectIdentity = { readonly key: string }
 
-export interface PassOptions {
+export interface GateOptions {
   readonly timeout?: number
-  readonly compensate?: (done: Told) => Effect.Effect<unknown, unknown>
-  readonly probe?: (done: Told) => Effect.Effect<boolean, unknown>
+  readonly compensate?: (identity: EffectIdentity) => Effect.Effect<unknown, unknown>
+  readonly probe?: (identity: EffectIdentity) => Effect.Effect<boolean, unknown>
 }
 
-export type Pass = <A>(
-  effect: (key: string) => Effect.Effect<A, Errors>,
-  options: PassOptions
-) => Effect.Effect<A, Errors>
+/** Runs an effect at the gate, and gives it its idempotency key. */
+export type RunAtGate = <A>(
+  effect: (key: string) => Effect.Effect<A, ZooError>,
+  options: GateOptions
+) => Effect.Effect<A, ZooError>
 
-export const passOf =
-  (run: typeof Commit.run): Pass =>
+export const makeEffectGate =
+  (run: typeof Commit.run): RunAtGate =>
   (effect, options) =>
     run(effect, options)
 
-/** A promise tool awaits its commit, and an abort does not end that wait. */
-export const passPromise =
-  (commit: Tool.PromiseCommit, signal: AbortSignal): Pass =>
-  <A>(effect: (key: string) => Effect.Effect<A, Errors>, { compensate, probe, timeout }: PassOptions) =>
+/** The gate of a promise tool. The wait is uninterruptible, because an abort does not end the `await` of a real promise tool either. */
+export const makePromiseGate =
+  (commit: Tool.PromiseCommit, signal: AbortSignal): RunAtGate =>
+  <A>(effect: (key: string) => Effect.Effect<A, ZooError>, { compensate, probe, timeout }: GateOptions) =>
     Effect.uninterruptible(
-      Effect.callback<A, Errors>((resume) => {
-        commit<A>((key) => promised(effect(key)), {
-          ...(compensate === undefined ? {} : { compensate: (done) => promised(compensate(done)) }),
-          ...(probe === undefined ? {} : { probe: (done) => promised(probe(done)) }),
+      Effect.callback<A, ZooError>((resume) => {
+        commit<A>((key) => runAsPromise(effect(key)), {
+          ...(compensate === undefined ? {} : { compensate: (identity) => runAsPromise(compensate(identity)) }),
+          ...(probe === undefined ? {} : { probe: (identity) => runAsPromise(probe(identity)) }),
           ...(timeout === undefined ? {} : { timeout })
         }).then(
           (value) => {
             resume(Effect.succeed(value))
           },
           (rejection: unknown) => {
-            resume(failureOf(rejection, signal))
+            resume(rejectionToFailure(rejection, signal))
           }
         )
       })
     )
 
-const failureOf = (rejection: unknown, signal: AbortSignal): Effect.Effect<never, Errors> => {
+const rejectionToFailure = (rejection: unknown, signal: AbortSignal): Effect.Effect<never, ZooError> => {
   const isAbort = rejection instanceof Error && rejection.name === "AbortError"
   if (isAbort || (signal.aborted && rejection === signal.reason)) return Effect.interrupt
   return rejection instanceof Broken || rejection instanceof Refused ? Effect.fail(rejection) : Effect.die(rejection)
 }
 
 /** Runs an effect like a promise: in its own fiber, which nobody interrupts. */
-const promised = <A, E>(effect: Effect.Effect<A, E>): Promise<A> =>
+const runAsPromise = <A, E>(effect: Effect.Effect<A, E>): Promise<A> =>
   new Promise((resolve, reject) => {
     const context = Fiber.getCurrent()!.context
     Effect.runForkWith(context)(effect).addObserver((exit) => {

@@ -1,6 +1,9 @@
 /**
  * Carries out a behaviour, and records every step. Both kinds of tools share one interpreter: a promise tool runs in a detached fiber that only
  * its signal can interrupt, so it uses virtual time too.
+ *
+ * A *behaviour* scripts one attempt: it waits for `after`, performs the step `then`, and continues with `next`. `does` is an inner step, and `deaf`
+ * ignores a stop. The records go to the *ledger*, which says what the tools really did. The *gate* is `Commit.run`.
  */
 import { type Attempt, CallError, Commit, Contract, Question, type Tool } from "@toolscope/core"
 import * as Cause from "effect/Cause"
@@ -12,292 +15,310 @@ import * as Fiber from "effect/Fiber"
 import * as Scheduler from "effect/Scheduler"
 import * as Schema from "effect/Schema"
 import * as Ledger from "../../Ledger.ts"
-import { type Behaviour, behaviourOf, Broken, millisOf, Refused, type Script, type Step } from "./behaviour.ts"
-import { type Pass, passOf, passPromise } from "./pass.ts"
-import { answerProbe, undo } from "./undo.ts"
+import { type Behaviour, behaviourForAttempt, Broken, toMillis, Refused, type Script, type Step } from "./behaviour.ts"
+import { type RunAtGate, makeEffectGate, makePromiseGate } from "./pass.ts"
+import { answerProbe, performUndo } from "./undo.ts"
 
-type Errors = Refused | Broken
-type Info = Pick<Attempt.Attempt, "runId" | "call" | "attempt" | "idempotencyKey" | "spend">
+type ZooError = Refused | Broken
+type AttemptInfo = Pick<Attempt.Attempt, "runId" | "call" | "attempt" | "idempotencyKey" | "spend">
 
-interface Scene {
-  readonly info: Info
+/** The state of one attempt, or of one branch of it. */
+interface AttemptState {
+  readonly attemptInfo: AttemptInfo
   readonly behaviour: Behaviour
   readonly contract: Contract.Contract
-  readonly write: Ledger.Writer
-  readonly pass: Pass
+  readonly writeRecord: Ledger.Writer
+  readonly runAtGate: RunAtGate
   readonly isStopped: () => boolean
   /** The idempotency key for writes: the key of the attempt or, at the gate, of the effect. */
   readonly key: string
-  /** True for a part of the handler, whose end is not the end of the handler. */
-  readonly isPart: boolean
+  /** True for a parallel branch, detached work or a step at the gate. Its end is not the end of the handler. */
+  readonly isBranch: boolean
   /** True if the handler has ended by itself, so that a later stop has no effect. */
-  ended: boolean
+  hasEnded: boolean
 }
 
-const sceneOf = (
+const beginAttempt = (
   script: Script,
   contract: Contract.Contract,
-  info: Info,
-  more: Pick<Scene, "isStopped" | "pass">
-): Scene => {
-  const write = Ledger.writerFor(info)
-  write("began")
-  const behaviour = behaviourOf(script, info.attempt)
-  if (behaviour.spend !== undefined) info.spend(behaviour.spend)
-  return { ...more, info, behaviour, contract, write, key: info.idempotencyKey, isPart: false, ended: false }
+  attemptInfo: AttemptInfo,
+  more: Pick<AttemptState, "isStopped" | "runAtGate">
+): AttemptState => {
+  const writeRecord = Ledger.writerFor(attemptInfo)
+  writeRecord("began")
+  const behaviour = behaviourForAttempt(script, attemptInfo.attempt)
+  if (behaviour.spend !== undefined) attemptInfo.spend(behaviour.spend)
+  return {
+    ...more,
+    attemptInfo,
+    behaviour,
+    contract,
+    writeRecord,
+    key: attemptInfo.idempotencyKey,
+    isBranch: false,
+    hasEnded: false
+  }
 }
 
 const wait = (time: number | string | undefined): Effect.Effect<void> => {
-  const millis = millisOf(time)
+  const millis = toMillis(time)
   return millis === 0 ? Effect.void : Effect.sleep(millis)
 }
 
-const message = ({ info }: Scene, what: string): string => `${info.call} attempt ${info.attempt} ${what}`
+const describeAttempt = ({ attemptInfo }: AttemptState, what: string): string =>
+  `${attemptInfo.call} attempt ${attemptInfo.attempt} ${what}`
 
-/** Runs a `throw` without a delay before the handler returns. */
-const throwAtOnce = (on: Scene): void => {
-  const { behaviour } = on
-  if (behaviour.then === "throw" && millisOf(behaviour.after) === 0) {
-    const text = message(on, "threw")
-    on.write("ended", { error: text })
+/** If the behaviour is a `throw` without a delay, throws now, before the handler returns. */
+const throwIfImmediate = (state: AttemptState): void => {
+  const { behaviour } = state
+  if (behaviour.then === "throw" && toMillis(behaviour.after) === 0) {
+    const text = describeAttempt(state, "threw")
+    state.writeRecord("ended", { error: text })
     throw new Error(text)
   }
 }
 
 /** Writes the record and ends in one step, so that no other fiber can come between. */
-const end = <A, E>(on: Scene, result: Effect.Effect<A, E>, error?: string): Effect.Effect<A, E> =>
+const recordEnd = <A, E>(state: AttemptState, result: Effect.Effect<A, E>, error?: string): Effect.Effect<A, E> =>
   Effect.provideService(
     Effect.suspend(() => {
-      on.ended = true
-      if (!on.isPart) on.write("ended", error === undefined ? {} : { error })
+      state.hasEnded = true
+      if (!state.isBranch) state.writeRecord("ended", error === undefined ? {} : { error })
       return result
     }),
     Scheduler.PreventSchedulerYield,
     true
   )
 
-const perform = (step: Step, on: Scene): Effect.Effect<Schema.Json, Errors> => {
-  const act = Effect.suspend(() => performNow(step, on))
-  return millisOf(step.after) === 0 ? act : Effect.andThen(wait(step.after), act)
+const performStep = (step: Step, state: AttemptState): Effect.Effect<Schema.Json, ZooError> => {
+  const act = Effect.suspend(() => performStepNow(step, state))
+  return toMillis(step.after) === 0 ? act : Effect.andThen(wait(step.after), act)
 }
 
-const performNow = (step: Step, on: Scene): Effect.Effect<Schema.Json, Errors> => {
-  const { info } = on
-  const value = step.value ?? `${info.call}#${info.attempt}`
-  const goOn = () => (step.next === undefined ? end(on, Effect.succeed(value)) : perform(step.next, on))
+const performStepNow = (step: Step, state: AttemptState): Effect.Effect<Schema.Json, ZooError> => {
+  const { attemptInfo } = state
+  const value = step.value ?? `${attemptInfo.call}#${attemptInfo.attempt}`
+  const performNextStep = () =>
+    step.next === undefined ? recordEnd(state, Effect.succeed(value)) : performStep(step.next, state)
   switch (step.then) {
     case "answer":
-      return end(on, Effect.succeed(value))
+      return recordEnd(state, Effect.succeed(value))
     case "refuse":
     case "fail": {
-      const text = message(on, step.then === "refuse" ? "refused" : "failed")
-      return end(on, Effect.fail(new (step.then === "refuse" ? Refused : Broken)({ message: text })), text)
+      const text = describeAttempt(state, step.then === "refuse" ? "refused" : "failed")
+      return recordEnd(state, Effect.fail(new (step.then === "refuse" ? Refused : Broken)({ message: text })), text)
     }
     case "die":
     case "throw": {
-      const text = message(on, step.then === "die" ? "died" : "threw")
-      return end(on, Effect.die(new Error(text)), text)
+      const text = describeAttempt(state, step.then === "die" ? "died" : "threw")
+      return recordEnd(state, Effect.die(new Error(text)), text)
     }
     case "interrupt":
-      return end(on, Effect.interrupt)
+      return recordEnd(state, Effect.interrupt)
     case "malformed":
-      return end(on, Effect.succeed((() => "a function is no JSON") as never))
+      return recordEnd(state, Effect.succeed((() => "a function is no JSON") as never))
     case "twice":
-      return end(
-        on,
+      return recordEnd(
+        state,
         Effect.callback<Schema.Json>((resume) => {
           resume(Effect.succeed(value))
           resume(Effect.succeed("a second answer"))
         })
       )
     case "flood":
-      return end(
-        on,
-        Effect.sync(() => Array.from({ length: step.items ?? 10_000 }, (_, i) => `item ${i} of ${info.call}`))
+      return recordEnd(
+        state,
+        Effect.sync(() => Array.from({ length: step.items ?? 10_000 }, (_, i) => `item ${i} of ${attemptInfo.call}`))
       )
     case "never":
       return Effect.never
     case "commit":
-      if (isTombstoned(on.key)) {
-        on.write("refused", { key: on.key })
-        const text = message(on, "came after its undo")
-        return end(on, Effect.fail(new Refused({ message: text })), text)
+      if (isTombstoned(state.key)) {
+        state.writeRecord("refused", { key: state.key })
+        const text = describeAttempt(state, "came after its undo")
+        return recordEnd(state, Effect.fail(new Refused({ message: text })), text)
       }
-      on.write("committed", { key: on.key })
-      return goOn()
+      state.writeRecord("committed", { key: state.key })
+      return performNextStep()
     case "gate":
-      return Effect.flatMap(throughGate(step, on), goOn)
+      return Effect.flatMap(passGate(step, state), performNextStep)
     case "ask": {
-      const { expires, must, times = 1 } = step
-      const asked = Array.from({ length: times }, (_, i): Effect.Effect<unknown> => {
+      const { expires, must: isAnswerRequired, times = 1 } = step
+      const questions = Array.from({ length: times }, (_, i): Effect.Effect<unknown> => {
         const options = {
-          prompt: `${info.call} asks for number ${i + 1}`,
+          prompt: `${attemptInfo.call} asks for number ${i + 1}`,
           schema: Schema.Finite,
-          ...(expires === undefined ? {} : { expires: millisOf(expires) })
+          ...(expires === undefined ? {} : { expires: toMillis(expires) })
         }
-        return must === true ? Question.ask(options) : Question.askResult(options)
+        return isAnswerRequired === true ? Question.ask(options) : Question.askResult(options)
       })
-      return Effect.flatMap(Effect.all(asked, { concurrency: "unbounded" }), goOn)
+      return Effect.flatMap(Effect.all(questions, { concurrency: "unbounded" }), performNextStep)
     }
     case "beside": {
       const { does = { then: "commit" }, next = { then: "answer" } } = step
-      const parts = [perform(does, partOf(on)), perform(next, partOf(on))] as const
-      return Effect.flatMap(Effect.all(parts, { concurrency: "unbounded" }), ([, value]) =>
-        end(on, Effect.succeed(value))
+      const branches = [performStep(does, makeBranch(state)), performStep(next, makeBranch(state))] as const
+      return Effect.flatMap(Effect.all(branches, { concurrency: "unbounded" }), ([, value]) =>
+        recordEnd(state, Effect.succeed(value))
       )
     }
     case "detach": {
       const { does = { ...(step.for === undefined ? {} : { after: step.for }), then: "commit" } } = step
-      const write: Ledger.Writer = (what, more) => {
-        on.write(what, { ...more, detached: true })
+      const writeRecord: Ledger.Writer = (what, more) => {
+        state.writeRecord(what, { ...more, detached: true })
       }
-      detached(perform(does, { ...partOf(on), write }))
-      return goOn()
+      forkDetached(performStep(does, { ...makeBranch(state), writeRecord }))
+      return performNextStep()
     }
     case "block":
-      block(millisOf(step.for))
-      return goOn()
+      blockEventLoop(toMillis(step.for))
+      return performNextStep()
   }
 }
 
-const partOf = (on: Scene): Scene => ({ ...on, isPart: true, ended: false })
+const makeBranch = (state: AttemptState): AttemptState => ({ ...state, isBranch: true, hasEnded: false })
 
-/** Has the effect with this key been undone? Then the world refuses it. */
+/** Whether the effect with this key has been undone. The simulated service refuses a commit that arrives after its undo. */
 const isTombstoned = (key: string): boolean => {
   const { records } = Ledger.current()
   return records.some(({ what }) => what === "undone") && Ledger.world(records).tombstones.has(key)
 }
 
 /** Runs a step at the gate, if the runtime admits it. Its records carry the key of the effect. */
-const throughGate = (step: Step, on: Scene): Effect.Effect<unknown, Errors> => {
-  const { behaviour, contract, info } = on
+const passGate = (step: Step, state: AttemptState): Effect.Effect<unknown, ZooError> => {
+  const { behaviour, contract, attemptInfo } = state
   // the runtime waits for everything that passes the gate, so these records are not detached
-  const write = Ledger.writerFor(info)
-  const { probe, undo: undone } = behaviour
-  return on.pass(
+  const writeRecord = Ledger.writerFor(attemptInfo)
+  const { probe, undo: undoScript } = behaviour
+  const passesUndoToGate = contract.effect !== "none" && contract.compensate === "atCommit"
+  const hasContractProbe = contract.effect !== "none" && contract.probe !== undefined
+  return state.runAtGate(
     (key) => {
-      write("committing", { key, ...(on.isStopped() ? { stopped: true } : {}) })
-      return atGate(step, { ...partOf(on), key, write })
+      writeRecord("committing", { key, ...(state.isStopped() ? { stopped: true } : {}) })
+      return performAtGate(step, { ...makeBranch(state), key, writeRecord })
     },
     {
-      ...(step.timeout === undefined ? {} : { timeout: millisOf(step.timeout) }),
-      ...(contract.effect !== "none" && contract.compensate === "atCommit"
-        ? { compensate: ({ key }) => undo(undone, key, write) }
-        : {}),
-      ...(probe === undefined || (contract.effect !== "none" && contract.probe !== undefined)
-        ? {}
-        : { probe: ({ key }) => answerProbe(probe, key) })
+      ...(step.timeout === undefined ? {} : { timeout: toMillis(step.timeout) }),
+      ...(passesUndoToGate ? { compensate: ({ key }) => performUndo(undoScript, key, writeRecord) } : {}),
+      ...(probe === undefined || hasContractProbe ? {} : { probe: ({ key }) => answerProbe(probe, key) })
     }
   )
 }
 
-const atGate = (step: Step, on: Scene): Effect.Effect<Schema.Json, Errors> => {
+const performAtGate = (step: Step, state: AttemptState): Effect.Effect<Schema.Json, ZooError> => {
   const clock = Context.get(Fiber.getCurrent()!.context, Clock.Clock)
-  const end = step.timeout === undefined ? Infinity : clock.currentTimeMillisUnsafe() + millisOf(step.timeout)
-  return Effect.onExit(perform(step.does ?? { then: "commit" }, on), (exit) =>
+  const deadline = step.timeout === undefined ? Infinity : clock.currentTimeMillisUnsafe() + toMillis(step.timeout)
+  return Effect.onExit(performStep(step.does ?? { then: "commit" }, state), (exit) =>
     Effect.sync(() => {
-      const isUp = clock.currentTimeMillisUnsafe() >= end
-      const isCut = !on.ended && !isUp && Exit.isFailure(exit) && Cause.hasInterruptsOnly(exit.cause)
-      on.write(isCut ? "cut" : "concluded", { key: on.key })
+      const hasTimedOut = clock.currentTimeMillisUnsafe() >= deadline
+      const wasInterrupted = Exit.isFailure(exit) && Cause.hasInterruptsOnly(exit.cause)
+      // "cut" records that something other than the step itself or its own timeout interrupted the effect
+      const wasCutOff = wasInterrupted && !state.hasEnded && !hasTimedOut
+      state.writeRecord(wasCutOff ? "cut" : "concluded", { key: state.key })
     })
   )
 }
 
-const detached = <A, E>(effect: Effect.Effect<A, E>, options?: Effect.RunOptions): Fiber.Fiber<A, E> =>
+const forkDetached = <A, E>(effect: Effect.Effect<A, E>, options?: Effect.RunOptions): Fiber.Fiber<A, E> =>
   Effect.runForkWith(Fiber.getCurrent()!.context)(effect, options)
 
-const block = (millis: number): void => {
+const blockEventLoop = (millis: number): void => {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, millis)
 }
 
 /** Runs the behaviour, and reacts to a stop: `deaf` ignores it, otherwise `onStop` decides. Default: end. */
-const stoppable = (on: Scene, drives: "effect" | "promise"): Effect.Effect<Schema.Json, Errors> => {
-  const { behaviour } = on
-  const body = Effect.onExit(perform(behaviour, on), (exit) =>
+const performUntilStopped = (
+  state: AttemptState,
+  handlerKind: "effect" | "promise"
+): Effect.Effect<Schema.Json, ZooError> => {
+  const { behaviour } = state
+  const body = Effect.onExit(performStep(behaviour, state), (exit) =>
     Effect.sync(() => {
-      // the error of a parallel part, or of the gate
-      if (on.ended || Exit.isSuccess(exit) || Cause.hasInterruptsOnly(exit.cause)) return
-      on.ended = true
-      // record the same error as the report, which prefers an error that may have changed something
-      // a promise rejects with only one error, so its report has no choice
-      const errors = drives === "promise" ? [] : exit.cause.reasons.filter(Cause.isFailReason).map(({ error }) => error)
-      const error = errors.find((one) => Contract.mayHaveActed(on.contract, one)) ?? Cause.squash(exit.cause)
+      // an error of a parallel branch or of the gate ends the handler without a record, so we write one here
+      if (state.hasEnded || Exit.isSuccess(exit) || Cause.hasInterruptsOnly(exit.cause)) return
+      state.hasEnded = true
+      // Record the same error as the report, which prefers an error that may have changed something.
+      // A promise rejects with only one error, so for a promise tool we record the first.
+      const errors =
+        handlerKind === "promise" ? [] : exit.cause.reasons.filter(Cause.isFailReason).map(({ error }) => error)
+      const error =
+        errors.find((candidate) => Contract.mayHaveActed(state.contract, candidate)) ?? Cause.squash(exit.cause)
       // a denial is not an error of the handler
-      if (error instanceof CallError.CallError && error.reason._tag === "Denied") return on.write("ended")
-      on.write("ended", { error: error instanceof Error ? error.message : String(error) })
+      if (error instanceof CallError.CallError && error.reason._tag === "Denied") return state.writeRecord("ended")
+      state.writeRecord("ended", { error: error instanceof Error ? error.message : String(error) })
     })
   )
   if (behaviour.deaf === true) return Effect.uninterruptible(body)
   const { after, then = "end" } = behaviour.onStop ?? {}
-  const stopped = Effect.suspend((): Effect.Effect<unknown, Errors> => {
+  const reactToStop = Effect.suspend((): Effect.Effect<unknown, ZooError> => {
     switch (then) {
       case "commit":
-        on.write("committed", { key: on.key })
+        state.writeRecord("committed", { key: state.key })
         break
       case "gate":
-        on.write("aborted")
-        return throughGate({ then: "gate" }, on)
+        state.writeRecord("aborted")
+        return passGate({ then: "gate" }, state)
       case "fail":
       case "die": {
-        const error = message(on, then === "fail" ? "failed as it was stopped" : "died as it was stopped")
-        on.write("aborted", { error })
+        const error = describeAttempt(state, then === "fail" ? "failed as it was stopped" : "died as it was stopped")
+        state.writeRecord("aborted", { error })
         return then === "fail" ? Effect.fail(new Broken({ message: error })) : Effect.die(new Error(error))
       }
       case "never":
         return Effect.never
     }
-    on.write("aborted")
+    state.writeRecord("aborted")
     return Effect.void
   })
-  return Effect.onInterrupt(body, () => (on.ended ? Effect.void : Effect.andThen(wait(after), stopped)))
+  return Effect.onInterrupt(body, () => (state.hasEnded ? Effect.void : Effect.andThen(wait(after), reactToStop)))
 }
 
 /** Adds a finalizer to the scope of the attempt. It runs after the handler and cannot change its result. */
-const withCleanup = (on: Scene): Effect.Effect<void> => {
-  const { cleanup } = on.behaviour
+const addCleanupFinalizer = (state: AttemptState): Effect.Effect<void> => {
+  const { cleanup } = state.behaviour
   if (cleanup === undefined) return Effect.void
   const finalizer = Effect.suspend((): Effect.Effect<unknown> => {
     if (cleanup.then === "never") return Effect.never
     if (cleanup.then === "gate") {
-      on.write("cleaned")
-      return Effect.orDie(throughGate({ then: "gate" }, on))
+      state.writeRecord("cleaned")
+      return Effect.orDie(passGate({ then: "gate" }, state))
     }
-    const failed = cleanup.then === "die"
-    const error = message(on, "died in its cleanup")
-    on.write("cleaned", failed ? { error } : {})
-    return failed ? Effect.die(new Error(error)) : Effect.void
+    const shouldDie = cleanup.then === "die"
+    const error = describeAttempt(state, "died in its cleanup")
+    state.writeRecord("cleaned", shouldDie ? { error } : {})
+    return shouldDie ? Effect.die(new Error(error)) : Effect.void
   })
   // every attempt has a scope, even if the type of the handler does not mention it
   return Effect.addFinalizer(() => Effect.andThen(wait(cleanup.after), finalizer)) as Effect.Effect<void>
 }
 
 /** The handler of an Effect tool. */
-export const asEffect =
-  (contract: Contract.Contract, current: () => Attempt.Attempt) =>
-  (script: Script): Effect.Effect<Schema.Json, Errors> => {
-    const attempt = current()
+export const makeEffectHandler =
+  (contract: Contract.Contract, getCurrentAttempt: () => Attempt.Attempt) =>
+  (script: Script): Effect.Effect<Schema.Json, ZooError> => {
+    const attempt = getCurrentAttempt()
     const isStopped = () => attempt.stopping() !== undefined
-    const on = sceneOf(script, contract, attempt, { isStopped, pass: passOf(Commit.run) })
-    throwAtOnce(on)
-    return Effect.andThen(withCleanup(on), stoppable(on, "effect"))
+    const state = beginAttempt(script, contract, attempt, { isStopped, runAtGate: makeEffectGate(Commit.run) })
+    throwIfImmediate(state)
+    return Effect.andThen(addCleanupFinalizer(state), performUntilStopped(state, "effect"))
   }
 
 /** The function of a promise tool. */
-export const asPromise =
+export const makePromiseHandler =
   (contract: Contract.Contract) =>
-  (script: Script, { commit, signal, ...info }: Tool.PromiseContext): Promise<Schema.Json> => {
+  (script: Script, { commit, signal, ...attemptInfo }: Tool.PromiseContext): Promise<Schema.Json> => {
     const isStopped = () => signal.aborted
-    const on = sceneOf(script, contract, info, { isStopped, pass: passPromise(commit, signal) })
-    const { behaviour } = on
-    throwAtOnce(on)
-    const worker = detached(stoppable(on, "promise"), behaviour.deaf === true ? {} : { signal })
+    const state = beginAttempt(script, contract, attemptInfo, { isStopped, runAtGate: makePromiseGate(commit, signal) })
+    const { behaviour } = state
+    throwIfImmediate(state)
+    const worker = forkDetached(performUntilStopped(state, "promise"), behaviour.deaf === true ? {} : { signal })
     return new Promise((resolve, reject) => {
       worker.addObserver((exit) => {
         if (Exit.isSuccess(exit)) {
           resolve(exit.value)
           if (behaviour.then === "twice") resolve("a second answer")
         } else if (Cause.hasInterruptsOnly(exit.cause)) {
-          if (signal.aborted && behaviour.onStop?.then === "answer") resolve(`${info.call}#${info.attempt}`)
+          if (signal.aborted && behaviour.onStop?.then === "answer")
+            resolve(`${attemptInfo.call}#${attemptInfo.attempt}`)
           else reject(new DOMException("This operation was aborted", "AbortError"))
         } else {
           const reason = exit.cause.reasons.find((r) => !Cause.isInterruptReason(r))!

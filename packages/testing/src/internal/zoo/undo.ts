@@ -1,22 +1,26 @@
 /**
  * The undos and probes of the zoo. Like all such functions in contracts, they receive only the key and the parameters. They find the attempt in
- * the ledger.
+ * the ledger, which records what the tools really did. Their script waits for `after`, and then ends as `then` says.
  */
 import type { Contract } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Ledger from "../../Ledger.ts"
-import { type Behaviour, behaviourOf, Broken, millisOf, type Script } from "./behaviour.ts"
+import { type Behaviour, behaviourForAttempt, Broken, toMillis, type Script } from "./behaviour.ts"
 
 const wait = (time: number | string | undefined): Effect.Effect<void> => {
-  const millis = millisOf(time)
+  const millis = toMillis(time)
   return millis === 0 ? Effect.void : Effect.sleep(millis)
 }
 
-/** Undoes the effect with this key. From then on, the world refuses any effect with that key. */
-export const undo = (how: Behaviour["undo"], key: string, write: Ledger.Writer): Effect.Effect<void, Broken> =>
+/** Undoes the effect with this key. From then on, the simulated service refuses any effect with that key. */
+export const performUndo = (
+  script: Behaviour["undo"],
+  key: string,
+  writeRecord: Ledger.Writer
+): Effect.Effect<void, Broken> =>
   Effect.suspend(() => {
-    const { after, then = "end" } = how ?? {}
-    write("undoing", { key })
+    const { after, then = "end" } = script ?? {}
+    writeRecord("undoing", { key })
     const finish = Effect.suspend((): Effect.Effect<void, Broken> => {
       switch (then) {
         case "never":
@@ -24,22 +28,24 @@ export const undo = (how: Behaviour["undo"], key: string, write: Ledger.Writer):
         case "fail":
         case "die": {
           const error = `the undo of ${key} ${then === "fail" ? "failed" : "died"}`
-          write("undoFailed", { key, error })
+          writeRecord("undoFailed", { key, error })
           return then === "fail" ? Effect.fail(new Broken({ message: error })) : Effect.die(new Error(error))
         }
       }
-      write("undone", { key })
+      writeRecord("undone", { key })
       return Effect.void
     })
-    const whole = Effect.andThen(wait(after), finish)
-    return then === "deaf" ? Effect.uninterruptible(whole) : whole
+    const delayedUndo = Effect.andThen(wait(after), finish)
+    // a "deaf" undo succeeds, but cannot be interrupted
+    return then === "deaf" ? Effect.uninterruptible(delayedUndo) : delayedUndo
   })
 
-/** Answers if the effect with this key has happened. */
-export const answerProbe = (how: Behaviour["probe"], key: string): Effect.Effect<boolean, Broken> => {
-  const { after, then = "tell" } = how ?? {}
+/** Answers whether the effect with this key has happened. */
+export const answerProbe = (script: Behaviour["probe"], key: string): Effect.Effect<boolean, Broken> => {
+  const { after, then = "tell" } = script ?? {}
   const answer = Effect.suspend((): Effect.Effect<boolean, Broken> => {
     switch (then) {
+      // tell the truth: the effect has happened and was not undone
       case "tell":
         return Effect.succeed(Ledger.world(Ledger.current().records).holds.has(key))
       case "yes":
@@ -57,17 +63,17 @@ export const answerProbe = (how: Behaviour["probe"], key: string): Effect.Effect
 }
 
 /** The last attempt that used this key. */
-const attemptOf = (key: string): Ledger.Record | undefined =>
+const findLastRecord = (key: string): Ledger.Record | undefined =>
   Ledger.current().records.findLast((record) => record.key === key)
 
 /** The undo for contracts. The parameters of the call define how it ends. */
 export const compensate: Contract.Compensate = ({ key, params }) =>
   Effect.suspend(() => {
-    const { attempt = 1, call = "unknown", run = "unknown" } = attemptOf(key) ?? {}
-    const write = Ledger.writerFor({ runId: run, call, attempt, idempotencyKey: key })
-    return undo(behaviourOf(params as Script, attempt).undo, key, write)
+    const { attempt = 1, call = "unknown", run = "unknown" } = findLastRecord(key) ?? {}
+    const writeRecord = Ledger.writerFor({ runId: run, call, attempt, idempotencyKey: key })
+    return performUndo(behaviourForAttempt(params as Script, attempt).undo, key, writeRecord)
   })
 
 /** The probe for contracts. The parameters of the call define its answer. Default: the truth. */
 export const probe: Contract.Probe = ({ key, params }) =>
-  Effect.suspend(() => answerProbe(behaviourOf(params as Script, attemptOf(key)?.attempt ?? 1).probe, key))
+  Effect.suspend(() => answerProbe(behaviourForAttempt(params as Script, findLastRecord(key)?.attempt ?? 1).probe, key))

@@ -8,23 +8,23 @@ import { refuse } from "./refuse.ts"
 export const answerPermitRequests = (admission: Admission, engine: Engine): boolean => {
   if (refuseAll(() => admission.serve(engine.age()))) return true
   const grants = admission.takeGrants()
-  for (const { call, member, reserved } of grants)
-    liveOf(member).push({ type: "granted", node: call, ...(reserved === undefined ? {} : { reserved }) })
+  for (const { call, member: runAdmission, reserved } of grants)
+    liveOf(runAdmission).push({ type: "granted", node: call, ...(reserved === undefined ? {} : { reserved }) })
   return grants.length > 0 || refuseAll(() => admission.turnAway())
 }
 
 const refuseAll = (nextRefusal: () => Refusal | undefined): boolean => {
   let refusal = nextRefusal()
   const refusesAny = refusal !== undefined
-  for (; refusal !== undefined; refusal = nextRefusal()) refuseCall(refusal)
+  for (; refusal !== undefined; refusal = nextRefusal()) applyRefusal(refusal)
   return refusesAny
 }
 
-const refuseCall = ({ call, member, shortage, waiting }: Refusal): void => {
-  const live = liveOf(member)
+const applyRefusal = ({ call, member: runAdmission, shortage, waiting: queueLength }: Refusal): void => {
+  const live = liveOf(runAdmission)
   const { spec } = live.run.calls.get(call)!
   if (shortage !== undefined) refuse(live, spec, "budget", undefined, shortage)
-  else refuse(live, spec, "overloaded", new CallError({ reason: new Overloaded({ waiting }) }))
+  else refuse(live, spec, "overloaded", new CallError({ reason: new Overloaded({ waiting: queueLength }) }))
 }
 
-const liveOf = (member: Member): LiveRun => member.owner as LiveRun
+const liveOf = (runAdmission: Member): LiveRun => runAdmission.owner as LiveRun

@@ -5,29 +5,32 @@ import type { CallSpec } from "../../plan/node.ts"
 import { describeMember } from "../agents/state/turn.ts"
 import type { LiveRun } from "../state/liveRun.ts"
 
-/** Lists an attempt or an undo in the quarantine until `fiber` ends. `unseenAt`: the server that will not tell its end. */
+/**
+ * Lists an attempt or an undo in the quarantine until `fiber` ends. Pass `unseenServer` if the work runs on a server
+ * that will not report its end.
+ */
 export const keepInQuarantine = (
   { context, drain, engine, run }: LiveRun,
   { id: call, index, tool }: CallSpec,
-  what: Pick<LeftBehind, "attempt" | "mayAct" | "undo" | "endUnseen">,
+  details: Pick<LeftBehind, "attempt" | "mayAct" | "undo" | "endUnseen">,
   fiber: Fiber.Fiber<unknown, unknown>,
-  unseenAt?: string
+  unseenServer?: string
 ): void => {
   const since = engine.clock.currentTimeMillisUnsafe()
-  const member = { id: `${run.id}${call}#${what.attempt}`, runId: run.id, call, tool: tool.name, ...what, since }
-  describeMember(member, {
+  const entry = { id: `${run.id}${call}#${details.attempt}`, runId: run.id, call, tool: tool.name, ...details, since }
+  describeMember(entry, {
     run,
     call: run.calls.get(index)!,
     session: engine.job?.home.id,
     fiber,
-    stoppedAt: unseenAt === undefined ? since - drain : since,
-    unseenAt
+    stoppedAt: unseenServer === undefined ? since - drain : since,
+    unseenAt: unseenServer
   })
-  context.quarantine.add(member)
-  if (what.mayAct && unseenAt === undefined) engine.job?.lateWork.hold(run.opening.place, index, fiber)
-  const abandoned = what.mayAct ? context.watch?.root.memory.abandoned.add(member) : undefined
-  fiber.addObserver(() => abandoned?.delete(member))
-  fiber.addObserver(() => context.quarantine.remove(member))
+  context.quarantine.add(entry)
+  if (details.mayAct && unseenServer === undefined) engine.job?.lateWork.hold(run.opening.place, index, fiber)
+  const writesOfWatcher = details.mayAct ? context.watch?.root.memory.abandoned.add(entry) : undefined
+  fiber.addObserver(() => writesOfWatcher?.delete(entry))
+  fiber.addObserver(() => context.quarantine.remove(entry))
 }
 
 /** Records in an open run that all its work left behind has ended, if that is so. Then does the same for its ancestors. */

@@ -29,7 +29,7 @@ export const captureAsyncContext = (): InContext => {
       })
     } catch (error) {
       if (hasEntered) throw error
-      // an edge worker refuses the context of a request that has ended
+      // an edge worker refuses to enter the context of a request that has ended, so run without it
       return run()
     }
   }

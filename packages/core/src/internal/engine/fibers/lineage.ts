@@ -1,7 +1,7 @@
 /**
  * Relates the fibers that we start to the fiber that asked for them, as `Effect.all` does.
  *
- * - **A parent in name only.** A supervisor hears of the parent, and of the fibers that it waits for. A `forkChild` would let a call that was
+ * - **A parent in name only.** A supervisor is told of the parent, and of the fibers that it waits for. A `forkChild` would let a call that was
  *   left behind hold its caller.
  * - **No interruptor**, because users' tests compare a handler's Exit with `Exit.interrupt()`.
  */

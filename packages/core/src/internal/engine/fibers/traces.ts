@@ -10,7 +10,7 @@ import type { StackFrame } from "effect/References"
 import * as Result from "effect/Result"
 import type { Report } from "../../../Report.ts"
 
-/** By the id of a call. */
+/** For each report, the traces of its failed calls, by the id of the call. */
 export const traces = new WeakMap<Report, ReadonlyMap<string, StackFrame>>()
 
 /** The first reason decides the call. Later ones come from its finalizers. */
@@ -18,11 +18,11 @@ export const traceOf = ({ reasons: [first] }: Cause.Cause<unknown>): StackFrame 
   first && Context.getOrUndefined(Cause.reasonAnnotations(first), Cause.StackTrace)
 
 /** `instanceof` throws for a revoked proxy, and the end of an attempt must never throw. */
-const isError = (u: unknown): boolean => Result.getOrUndefined(Result.try(() => u instanceof Error)) === true
+const isError = (value: unknown): boolean => Result.getOrUndefined(Result.try(() => value instanceof Error)) === true
 
 /**
- * No trace is stored, so a job that passes `Cause.pretty` to a call would diverge. There, only an `Error` gets one: its own stack differs
- * in a replay anyway.
+ * The trace to attach for the caller. The log stores no trace, so a job that passes `Cause.pretty` to a call would
+ * diverge on replay. So in a job only an `Error` gets one, whose own stack differs in a replay anyway.
  */
 export const traceForCaller = (cause: Cause.Cause<unknown>, isInJob: boolean): StackFrame | undefined =>
   !isInJob || isError(Cause.squash(cause)) ? traceOf(cause) : undefined

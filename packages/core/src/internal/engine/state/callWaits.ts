@@ -1,6 +1,6 @@
 /** The wait of one call for people, or for child runs that are idle. `calls/waiting.ts` changes its state. */
 interface Wait {
-  /** `returning`: the wait is over, and the call needs its permits back. */
+  /** `no`: the call does not wait. `returning`: the wait is over, and the call needs its permits back. */
   state: "no" | "waiting" | "returning"
   /** The ids of the questions that it waits for. */
   readonly open: Set<string>

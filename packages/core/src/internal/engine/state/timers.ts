@@ -4,8 +4,8 @@
  * - **In order.** Timers fire by due time, then in the order in which they were armed.
  * - **Never cancelled.** A callback must check that it still applies. Most timeouts become obsolete, and removing
  *   them in bulk, whenever the heap has doubled, is cheaper than removing each one.
- * - **Stalls do not count.** With `isAway`, time pauses while the process is frozen, its event loop is blocked or
- *   its log stalls. A freeze shows only afterwards, so we sleep in parts of at most a second, and discount a late part.
+ * - **Stalls do not count.** With `isStalledSince`, time pauses while the process is frozen, its event loop is blocked or
+ *   its log stalls. A freeze shows only afterwards, so we sleep in slices of at most a second, and discount a late slice.
  */
 import type { Clock } from "effect/Clock"
 import * as Duration from "effect/Duration"
@@ -14,66 +14,67 @@ import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 
 /**
- * A class, because V8 may allocate literals among its old objects. A timer there would keep its attempt in memory until the next full collection.
+ * One timer. It is a class, because V8 may allocate object literals directly in its old generation. A timer there would
+ * keep its attempt in memory until the next full collection.
  */
-class Entry {
-  readonly due: number
+class Timer {
+  readonly dueAt: number
   readonly order: number
-  readonly then: () => void
+  readonly onElapsed: () => void
   /** The timer is obsolete once this is over ("Never cancelled"). */
-  readonly of: { readonly isOver: boolean } | undefined
+  readonly subject: { readonly isOver: boolean } | undefined
 
-  constructor(due: number, order: number, then: () => void, of: Entry["of"]) {
-    this.due = due
+  constructor(dueAt: number, order: number, onElapsed: () => void, subject: Timer["subject"]) {
+    this.dueAt = dueAt
     this.order = order
-    this.then = then
-    this.of = of
+    this.onElapsed = onElapsed
+    this.subject = subject
   }
 }
 
 export class Timers {
-  private readonly heap: Array<Entry> = []
+  private readonly heap: Array<Timer> = []
   private order = 0
   private sleeper: Fiber.Fiber<void> | undefined
   private sleepsUntil = Infinity
   /** Set when the sleeper wakes. Taking timers earlier could overtake an answer of the same instant. */
   hasElapsed = false
   /** The heap size at which obsolete timers are removed ("Never cancelled"). */
-  private fullAt = smallest
+  private compactAtSize = minCompactSize
   private sleepsSince = 0
   /** The discounted time ("Stalls do not count"), in whole microseconds, because the clock cannot sleep for less. */
-  private lost = 0
+  private discountedMicros = 0
 
   private readonly clock: Clock
   private readonly fork: (effect: Effect.Effect<void>) => Fiber.Fiber<void>
   private readonly wake: () => void
-  private readonly isAway: ((since: number) => boolean) | undefined
+  private readonly isStalledSince: ((since: number) => boolean) | undefined
 
-  /** `wake` signals that {@link takeDue} has work. `isAway` says whether the log has stalled since a given time. */
+  /** `wake` signals that {@link takeDue} has work. `isStalledSince` says whether the log has stalled since a given time. */
   constructor(
     clock: Clock,
     fork: (effect: Effect.Effect<void>) => Fiber.Fiber<void>,
     wake: () => void,
-    isAway?: (since: number) => boolean
+    isStalledSince?: (since: number) => boolean
   ) {
-    this.isAway = isAway
+    this.isStalledSince = isStalledSince
     this.clock = clock
     this.fork = fork
     this.wake = wake
   }
 
-  /** Monotonic: a correction of the wall clock neither shortens nor lengthens a bound. */
+  /** Monotonic: a correction of the wall clock neither shortens nor lengthens a time limit. */
   now(): number {
-    const now = (Number(this.clock.monotonicTimeNanosUnsafe() / 1_000n) - this.lost) / 1_000
-    return this.isAway === undefined || now - this.sleepsUntil <= longestPart ? now : this.lose(now)
+    const now = (Number(this.clock.monotonicTimeNanosUnsafe() / 1_000n) - this.discountedMicros) / 1_000
+    return this.isStalledSince === undefined || now - this.sleepsUntil <= maxSliceMillis ? now : this.discountSlice(now)
   }
 
   /** `at` is a time as {@link now} counts it. */
-  arm(at: number, then: () => void, of?: Entry["of"]): void {
+  arm(at: number, onElapsed: () => void, subject?: Timer["subject"]): void {
     if (!Number.isFinite(at)) return
-    const due = rounded(at)
-    if (this.heap.length >= this.fullAt) this.removePointless()
-    this.insert(new Entry(due, this.order++, then, of))
+    const dueAt = roundToMicros(at)
+    if (this.heap.length >= this.compactAtSize) this.removeObsolete()
+    this.insert(new Timer(dueAt, this.order++, onElapsed, subject))
     this.sleep()
   }
 
@@ -81,10 +82,10 @@ export class Timers {
   takeDue(): ReadonlyArray<() => void> {
     this.hasElapsed = false
     const now = this.now()
-    const due: Array<() => void> = []
-    while (this.heap.length > 0 && this.heap[0]!.due <= now) due.push(this.removeFirst())
+    const callbacks: Array<() => void> = []
+    while (this.heap.length > 0 && this.heap[0]!.dueAt <= now) callbacks.push(this.removeFirst())
     this.sleep()
-    return due
+    return callbacks
   }
 
   clear(): void {
@@ -97,29 +98,29 @@ export class Timers {
   }
 
   private sleep(): void {
-    const due = this.heap[0]?.due
-    if (due === undefined || due >= this.sleepsUntil) return
-    const previous = this.sleeper
-    const now = this.endPart()
-    const next = this.isAway === undefined ? due : Math.min(due, rounded(now + longestPart))
+    const dueAt = this.heap[0]?.dueAt
+    if (dueAt === undefined || dueAt >= this.sleepsUntil) return
+    const previousSleeper = this.sleeper
+    const now = this.endSlice()
+    const wakeAt = this.isStalledSince === undefined ? dueAt : Math.min(dueAt, roundToMicros(now + maxSliceMillis))
     this.sleepsSince = now
-    this.sleepsUntil = next
-    const millis = Math.max(0, next - now)
+    this.sleepsUntil = wakeAt
+    const millis = Math.max(0, wakeAt - now)
     let sleeper = this.fork(this.clock.sleep(Duration.millis(millis)))
     // the clock of a test may return at once without advancing, and we would then recurse without end
-    if (sleeper.pollUnsafe() !== undefined && this.now() < next) sleeper = this.fork(Effect.yieldNow)
+    if (sleeper.pollUnsafe() !== undefined && this.now() < wakeAt) sleeper = this.fork(Effect.yieldNow)
     // during the fork, an earlier timer was armed or all were cleared
-    if (this.sleepsUntil !== next) {
+    if (this.sleepsUntil !== wakeAt) {
       sleeper.interruptUnsafe()
       return
     }
     this.sleeper = sleeper
-    previous?.interruptUnsafe()
+    previousSleeper?.interruptUnsafe()
     sleeper.addObserver(() => {
       if (this.sleeper !== sleeper) return
-      const now = this.endPart()
-      // a part has ended, or the clock has woken us a little early
-      if (this.heap.length > 0 && this.heap[0]!.due > now) this.sleep()
+      const now = this.endSlice()
+      // a slice has ended, or the clock has woken us a little early
+      if (this.heap.length > 0 && this.heap[0]!.dueAt > now) this.sleep()
       else {
         this.hasElapsed = true
         this.wake()
@@ -127,39 +128,40 @@ export class Timers {
     })
   }
 
-  /** Ends the present sleep, and returns the time. */
-  private endPart(): number {
+  /** Ends the current slice of sleep, discounts it if the log has stalled, and returns the time. */
+  private endSlice(): number {
     const now = this.now()
-    const isAway =
-      this.sleepsUntil !== Infinity && this.isAway?.(rounded(this.sleepsSince + this.lost / 1_000)) === true
+    const hasStalled =
+      this.sleepsUntil !== Infinity &&
+      this.isStalledSince?.(roundToMicros(this.sleepsSince + this.discountedMicros / 1_000)) === true
     this.sleepsUntil = Infinity
-    return isAway ? this.lose(now) : now
+    return hasStalled ? this.discountSlice(now) : now
   }
 
-  /** Discounts the current part, by turning the time back to its start ("Stalls do not count"). */
-  private lose(now: number): number {
-    this.lost += Math.round((now - this.sleepsSince) * 1_000)
+  /** Discounts the current slice, by turning the time back to its start ("Stalls do not count"). */
+  private discountSlice(now: number): number {
+    this.discountedMicros += Math.round((now - this.sleepsSince) * 1_000)
     return this.sleepsSince
   }
 
-  private removePointless(): void {
+  private removeObsolete(): void {
     const { heap } = this
-    const left = heap.filter(({ of }) => of?.isOver !== true)
+    const remaining = heap.filter(({ subject }) => subject?.isOver !== true)
     // a sorted array is a heap
-    left.sort((a, b) => (before(a, b) ? -1 : 1))
+    remaining.sort((a, b) => (firesBefore(a, b) ? -1 : 1))
     heap.length = 0
-    for (const entry of left) heap.push(entry)
-    this.fullAt = Math.max(smallest, 2 * heap.length)
+    for (const entry of remaining) heap.push(entry)
+    this.compactAtSize = Math.max(minCompactSize, 2 * heap.length)
   }
 
-  private insert(entry: Entry): void {
+  private insert(entry: Timer): void {
     const { heap } = this
     let i = heap.push(entry) - 1
     while (i > 0) {
-      const up = (i - 1) >> 1
-      if (before(heap[up]!, entry)) break
-      heap[i] = heap[up]!
-      i = up
+      const parent = (i - 1) >> 1
+      if (firesBefore(heap[parent]!, entry)) break
+      heap[i] = heap[parent]!
+      i = parent
     }
     heap[i] = entry
   }
@@ -173,25 +175,25 @@ export class Timers {
       for (;;) {
         let child = 2 * i + 1
         if (child >= heap.length) break
-        if (child + 1 < heap.length && before(heap[child + 1]!, heap[child]!)) child++
-        if (before(last, heap[child]!)) break
+        if (child + 1 < heap.length && firesBefore(heap[child + 1]!, heap[child]!)) child++
+        if (firesBefore(last, heap[child]!)) break
         heap[i] = heap[child]!
         i = child
       }
       heap[i] = last
     }
-    return first.then
+    return first.onElapsed
   }
 }
 
-const smallest = 64
+const minCompactSize = 64
 
 /** The longest sleep, and how late it may end and still count, in milliseconds. */
-const longestPart = 1_000
+const maxSliceMillis = 1_000
 
-const rounded = (millis: number): number => Math.round(millis * 1_000) / 1_000
+const roundToMicros = (millis: number): number => Math.round(millis * 1_000) / 1_000
 
-const before = (a: Entry, b: Entry): boolean => a.due < b.due || (a.due === b.due && a.order < b.order)
+const firesBefore = (a: Timer, b: Timer): boolean => a.dueAt < b.dueAt || (a.dueAt === b.dueAt && a.order < b.order)
 
 /**
  * Returns the result if it comes in time. Otherwise interrupts the Effect, and does not wait for its end: it may be uninterruptible, or hang.

@@ -35,11 +35,11 @@ export const checkPlan = (plan: Node, request: RunRequest, faults: Faults): Chec
   const composite = compositeOf(caller)
   // under an inherited `drain` of 0, a pause could be left behind, and no journal would show why
   const limits = limitsOf(placement?.pause === undefined ? withInheritedLimits(options, composite) : options, faults)
-  const compiled = compileInside(composite, plan, pathPrefixOf(request), faults)
+  const compiled = compileForCaller(composite, plan, pathPrefixOf(request), faults)
   const atomicScope = enclosingAtomicScope(fiber)
   const checkInScope = options.final === true ? checkFinal : checkUndoable
   if (compiled !== undefined) checkInScope(compiled, atomicScope, caller, faults)
-  const permits = ownPermits(options, compiled, caller !== undefined, faults)
+  const permits = checkOwnPermits(options, compiled, caller !== undefined, faults)
   if (compiled === undefined || faults.all.length > 0) return undefined
   return { compiled, limits, permits, composite, atomicScope }
 }
@@ -49,7 +49,7 @@ const pathPrefixOf = ({ caller, placement }: RunRequest): string =>
   placement !== undefined || caller === undefined || caller.call === "/" ? "" : caller.call
 
 /** Inside a composite tool, a plan may call only the tools that it lists, under the limits of that list. */
-const compileInside = (
+const compileForCaller = (
   composite: Caller | undefined,
   plan: Node,
   prefix: string,
@@ -58,29 +58,32 @@ const compileInside = (
   const compiled = compile(plan, faults, prefix)
   if (compiled === undefined || composite === undefined || abandonedPlans.has(plan)) return compiled
   checkCompositeListsTools(compiled, composite, faults)
-  const limited = withListedLimits(compiled, composite.callingAttempt.spec.tool.tools!)
-  return limited === undefined ? compiled : compile(limited, faults, prefix)
+  const planWithLimits = withListedLimits(compiled, composite.callingAttempt.spec.tool.tools!)
+  return planWithLimits === undefined ? compiled : compile(planWithLimits, faults, prefix)
 }
 
 /** The permits of a fan-out that has `limits` of its own. */
-const ownPermits = (
+const checkOwnPermits = (
   { limits }: RunOptions,
   compiled: Compiled | undefined,
-  isInside: boolean,
+  isChildRun: boolean,
   faults: Faults
 ): Permits | undefined => {
   if (limits === undefined) return undefined
-  if (isInside) {
+  if (isChildRun) {
     const message = "a fan-out inside a handler uses the permits of the fan-out around it: remove limits"
     faults.add("/limits", "BadSetting", message)
     return undefined
   }
   const calls = compiled?.typical ?? []
   const tools = calls.map(({ tool }) => tool)
-  const inside = toolsInside([...new Set(tools)])
-  const resources = [...calls.map(({ terms }) => terms.resource), ...inside.map(({ contract }) => contract.resource)]
+  const nestedTools = toolsInside([...new Set(tools)])
+  const resources = [
+    ...calls.map(({ terms }) => terms.resource),
+    ...nestedTools.map(({ contract }) => contract.resource)
+  ]
   const names = {
-    tools: new Set([...tools, ...inside].map(({ name }) => name)),
+    tools: new Set([...tools, ...nestedTools].map(({ name }) => name)),
     resources: resources.some((resource) => typeof resource === "function")
       ? undefined
       : new Set(resources.filter((resource) => typeof resource === "string"))
@@ -91,8 +94,8 @@ const ownPermits = (
 /** Checks where a new run is requested, and the names of its options. A stored run replays even if these are wrong. */
 export const checkNewRequest = (request: RunRequest, compiled: Compiled, faults: Faults): PlanError["faults"] => {
   const { options, placement } = request
-  const inTransaction = transactionFault(request, compiled)
-  if (inTransaction !== undefined) return [{ pointer: "/plan", _tag: "Misplaced", message: inTransaction }]
+  const transactionProblem = transactionFault(request, compiled)
+  if (transactionProblem !== undefined) return [{ pointer: "/plan", _tag: "Misplaced", message: transactionProblem }]
   faults.optionNames("a fan-out", options, runOptionNames)
   for (const { key, message } of placement?.sharedSafeguards ?? [])
     if (Reflect.get(options, key) === undefined && compiled.typical.some(({ tool }) => roleOf(tool) === undefined))
@@ -109,6 +112,7 @@ export const checkNewCalls = (
   faults: Faults
 ): void => {
   checkOwnFields(compiled, opening, context, faults)
-  // a model reads the refusal of such a call, and gets the results of its other calls
+  // Refuse the whole plan if a call under `once` cannot claim its identity. If a model made the calls, only that call
+  // is refused later, so that the model still gets the other results.
   if (wholeWatcher(context.watch) === undefined) checkClaims(engine, compiled, context.services, faults)
 }

@@ -1,4 +1,9 @@
-/** Where features attach to the making of a run whose plan has no faults, in the order of time. */
+/**
+ * Where features attach to the making of a run whose plan has no faults, in the order of time.
+ *
+ * A *place* is the key of a run in the log, and its *opening* is its first record. A *watcher* blocks the duplicate
+ * writes of a model.
+ */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -42,13 +47,15 @@ export const makeContext = (
   request: RunRequest,
   identity: Identity,
   checked: CheckedPlan,
-  stored: Opening | undefined
+  storedOpening: Opening | undefined
 ): RunContext => {
   const { compiled, composite, permits } = checked
   // a stored run keeps its budget, as the reports from its log do
   const limits =
-    stored === undefined ? checked.limits : { ...checked.limits, budget: stored.budget && new Map(stored.budget) }
-  const { concurrency } = stored ?? limits
+    storedOpening === undefined
+      ? checked.limits
+      : { ...checked.limits, budget: storedOpening.budget && new Map(storedOpening.budget) }
+  const { concurrency } = storedOpening ?? limits
   const poolsOfTurns = poolsOfOverlappingTurns(request.options[turnKey]?.overlap, identity.place, concurrency)
   const pools = poolsOf(
     [...(composite?.live.context.pools ?? []), ...poolsOfTurns],
@@ -60,7 +67,7 @@ export const makeContext = (
     limits,
     pools,
     permits,
-    budgetSince: stored?.budgetSince
+    budgetSince: storedOpening?.budgetSince
   })
   loadStoredWrites(context, compiled, request)
   return context
@@ -80,7 +87,7 @@ export const makeLiveRun = (
   const recorder = new Recorder(
     {
       journal: telemetry === undefined ? context.journal : telemetry.around(context.journal),
-      stored: plan.policy === "call" && isNote(plan.tool) ? Effect.void : storedIn(engine),
+      stored: plan.policy === "call" && isNote(plan.tool) ? Effect.void : awaitTicksStored(engine),
       session: context.id,
       epoch: context.epoch,
       now: () => engine.clock.currentTimeMillisUnsafe(),
@@ -100,8 +107,11 @@ export const tracerOf = (fiber: Fiber.Fiber<unknown, unknown>): Tracer.Tracer | 
   return tracer !== Tracer.nativeTracer && fiber.getRef(References.TracerEnabled) ? tracer : undefined
 }
 
-/** A model reads the report of a stored turn, and the error of a log may name a host or a file. */
-const storedIn = ({ job }: Engine): Effect.Effect<void, unknown> => {
+/**
+ * Waits until the job's ticks are stored. In a stored turn of a conversation, hides the log's error: a model reads that
+ * report, and the error may name a host or a file.
+ */
+const awaitTicksStored = ({ job }: Engine): Effect.Effect<void, unknown> => {
   const flush = job?.store.flush ?? Effect.void
   const isStoredTurn = job?.isReplayable === false && flush !== Effect.void
   return isStoredTurn ? Effect.mapError(flush, () => "the log cannot be used") : flush
@@ -122,13 +132,14 @@ export const reserveBudget = (
 export const registerRun = (live: LiveRun, { atomicScope }: CheckedPlan): void => {
   assignToAtomicScope(live, atomicScope)
   registerOverlappingTurn(live)
-  if ((live.context.watch ?? live.engine.job) !== undefined) watchCalls(live)
+  const remembersWrites = live.context.watch !== undefined || live.engine.job !== undefined
+  if (remembersWrites) watchCalls(live)
 }
 
 /** Ends a job whose replay accepts a plan that its first run refused, or the other way round. */
 export const compareWithFirstRun = (
   { caller, engine, placement }: RunRequest,
-  opened: Exit.Exit<LiveRun, PlanError>
+  prepared: Exit.Exit<LiveRun, PlanError>
 ): void => {
   const { job } = engine
   if (job === undefined) return
@@ -137,8 +148,8 @@ export const compareWithFirstRun = (
   if (place === undefined) return
   // a replay must refuse the same plans as the first run, or both a plan and the job's fallback could run
   const isStored = job.history.recordsOf(place) !== undefined
-  if (Exit.isFailure(opened)) {
-    if (isStored) failReplayForInvalidPlan(engine, place, opened.cause)
+  if (Exit.isFailure(prepared)) {
+    if (isStored) failReplayForInvalidPlan(engine, place, prepared.cause)
     else if (placement !== undefined) job.replay.jobOrder.recordPlaceWithoutRun(place)
   } else if (!isStored && placement !== undefined && job.replay.jobOrder.findPlaceWithoutRun(place) !== undefined)
     job.replay.failAsDiverged(place, "its plan was refused before")

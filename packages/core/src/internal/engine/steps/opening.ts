@@ -25,17 +25,23 @@ export const openingOf = (
 ): Opening => {
   const { caller, engine } = request
   const { id, keys, place, questionIds } = identity
-  const { epoch, isLimited: isShared, limits, ownAccount, outermostPlace } = context
+  const { epoch, isLimited: needsSessionPermits, limits, ownAccount, outermostPlace } = context
   const { budget, concurrency, drain, timeout, undo } = limits
-  const renewed = caller && renewedKeys(caller, identity, compiled)
+  const renewedIdempotencyKeys = caller && renewedKeys(caller, identity, compiled)
   const approvals = approvalsOf(compiled, context)
   const names = { id, place, keys, questionIds, top: outermostPlace, epoch }
-  const settings = { rules: currentRules, drain, undo, timeout, concurrency, approvals, isShared }
+  const settings = { rules: currentRules, drain, undo, timeout, concurrency, approvals, isShared: needsSessionPermits }
   const startOrder = startOrderOf(compiled, context, approvals)
   const surroundings = surroundingsOf(compiled, context, request)
-  const unbudgeted = { ...names, ...settings, ...(renewed && { renewed }), ...startOrder, ...surroundings }
+  const withoutBudget = {
+    ...names,
+    ...settings,
+    ...(renewedIdempotencyKeys && { renewed: renewedIdempotencyKeys }),
+    ...startOrder,
+    ...surroundings
+  }
   const isInBudget = engine.job !== undefined && caller?.live.context.account !== undefined
-  const opening = isInBudget ? { ...unbudgeted, reserved: essentialCosts(compiled) } : unbudgeted
+  const opening = isInBudget ? { ...withoutBudget, reserved: essentialCosts(compiled) } : withoutBudget
   return budget === undefined ? opening : { ...opening, budget: [...budget], budgetSince: ownAccount!.openedAt }
 }
 
@@ -44,8 +50,8 @@ const approvalsOf = (compiled: Compiled, context: RunContext): Opening["approval
   const approvals = new Map<number, string>()
   if (approval === undefined && compiled.typical.every(({ tool }) => tool.approval === undefined)) return approvals
   for (const spec of compiled.calls()) {
-    const asked = approvalOf(spec, context)
-    if (asked !== undefined) approvals.set(spec.index, asked)
+    const prompt = approvalOf(spec, context)
+    if (prompt !== undefined) approvals.set(spec.index, prompt)
   }
   return approvals
 }
@@ -57,24 +63,26 @@ const startOrderOf = (
   approvals: Opening["approvals"]
 ): Pick<Opening, "lines" | "ruled" | "approveFirst"> => {
   const { approveFirst } = context
-  const ruled = context.authorization.mayNeedVerdict
+  const callsWithRules = context.authorization.mayNeedVerdict
     ? compiled.calls().filter((spec) => context.authorization.hasRuleFor(spec))
     : []
-  const lines = linesOf(
+  const resourceQueues = linesOf(
     compiled,
     (resource) => context.admission.hasLimitOn(resource),
-    approvals.size + ruled.length > 0,
+    approvals.size + callsWithRules.length > 0,
     context.turn && ((spec) => orderingServer(context.turn, spec))
   )
-  const storesRuled = (approveFirst || lines !== undefined) && ruled.length > 0
+  const storesCallsWithRules = (approveFirst || resourceQueues !== undefined) && callsWithRules.length > 0
   return {
-    ...(lines && { lines }),
-    ...(storesRuled && { ruled: Object.fromEntries(ruled.map(({ index }) => [index, true as const])) }),
+    ...(resourceQueues && { lines: resourceQueues }),
+    ...(storesCallsWithRules && {
+      ruled: Object.fromEntries(callsWithRules.map(({ index }) => [index, true as const]))
+    }),
     ...(approveFirst && { approveFirst })
   }
 }
 
-/** The fields that tell where the run stands: in a session, a step or an atomic scope. */
+/** The fields that tell what encloses the run: a session, a step or an atomic scope. */
 const surroundingsOf = (
   compiled: Compiled,
   context: RunContext,
@@ -84,12 +92,20 @@ const surroundingsOf = (
   const loneCall = compiled.callAt(0)
   const isStep = compositeOf(caller) && loneCall?.node.options.isStep
   const scope = enclosingAtomicScope(fiber)
-  const final = options.final === true ? scope && listWritesBeforeFinalCall(scope) : undefined
+  const writesBeforeFinal = options.final === true ? scope && listWritesBeforeFinalCall(scope) : undefined
   const isInCallOrJob = caller !== undefined || engine.job !== undefined
   // the log omits the field unless it is true
   const isAtomic = isInCallOrJob && scope !== undefined ? (true as const) : undefined
-  const reach = judgeLateWorkSupport(request, compiled, context.services)
+  const lateWorkSupport = judgeLateWorkSupport(request, compiled, context.services)
   const { pause, session } = placement ?? {}
-  const topic = loneCall && topicOf(loneCall.tool)
-  return defined({ session, pause, isStep, isAtomic, final, reach, topic })
+  const agentInputDigest = loneCall && topicOf(loneCall.tool)
+  return defined({
+    session,
+    pause,
+    isStep,
+    isAtomic,
+    final: writesBeforeFinal,
+    reach: lateWorkSupport,
+    topic: agentInputDigest
+  })
 }

@@ -136,7 +136,7 @@ export const registerRun = (live: LiveRun, { atomicScope }: CheckedPlan): void =
   if (remembersWrites) watchCalls(live)
 }
 
-/** Ends a job whose replay accepts a plan that its first run refused, or the other way round. */
+/** Ends a job whose replay accepts a plan that its first execution refused, or the other way round. */
 export const compareWithFirstRun = (
   { caller, engine, placement }: RunRequest,
   prepared: Exit.Exit<LiveRun, PlanError>
@@ -146,7 +146,7 @@ export const compareWithFirstRun = (
   const place =
     placement?.place ?? (caller === undefined || isCallerEndedOrStopping(caller) ? undefined : placeOfChild(caller))
   if (place === undefined) return
-  // a replay must refuse the same plans as the first run, or both a plan and the job's fallback could run
+  // a replay must refuse the same plans as the first execution, or both a plan and the job's fallback could run
   const isStored = job.history.recordsOf(place) !== undefined
   if (Exit.isFailure(prepared)) {
     if (isStored) failReplayForInvalidPlan(engine, place, prepared.cause)

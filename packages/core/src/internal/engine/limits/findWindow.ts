@@ -1,4 +1,9 @@
-/** Finds the calls of a run that share a rate limit, once the first attempt has to wait: see `run/windows.ts`. */
+/**
+ * Finds the calls of a run that share a rate limit, once the first attempt has to wait: see `run/windows.ts`.
+ *
+ * A *window* is the number of such a group of calls within its run. Each rate limit has a queue, which is known by its
+ * name.
+ */
 import { memoize } from "effect/Function"
 import * as Result from "effect/Result"
 import type { CallSpec } from "../../plan/node.ts"
@@ -14,29 +19,32 @@ interface Group {
 }
 
 /** Stands for the limits of a tool whose guards we cannot see. */
-const lineOfTool = ({ tool }: CallSpec): string => `tool ${tool.name}`
+const fallbackQueueOf = ({ tool }: CallSpec): string => `tool ${tool.name}`
 
-const findLines = (spec: CallSpec): ReadonlySet<string> => {
+const listQueuesOf = (spec: CallSpec): ReadonlySet<string> => {
   const listed = Result.try(() => guardsOf(spec.tool).flatMap((guard) => listLines(guard as object, spec.params)))
   // a `key` that throws fails its call when that call starts
-  const lines = Result.getOrElse(listed, () => [])
-  return new Set(lines.length > 0 ? lines : [lineOfTool(spec)])
+  const queues = Result.getOrElse(listed, () => [])
+  return new Set(queues.length > 0 ? queues : [fallbackQueueOf(spec)])
 }
 
-const groupByLine = memoize((run: Run): ReadonlyMap<string, Group> => {
+const groupCallsByQueue = memoize((run: Run): ReadonlyMap<string, Group> => {
   const groups = new Map<string, Group>()
   for (const spec of run.compiled.calls())
-    for (const line of findLines(spec)) {
-      if (!groups.has(line)) groups.set(line, { window: groups.size, calls: [], isListed: false })
-      groups.get(line)!.calls.push(spec.index)
+    for (const queue of listQueuesOf(spec)) {
+      if (!groups.has(queue)) groups.set(queue, { window: groups.size, calls: [], isListed: false })
+      groups.get(queue)!.calls.push(spec.index)
     }
   return groups
 })
 
-/** Names no window if it could never hold a call back. The log gets a number, because a key may be a secret. */
-export const findWindow = (run: Run, spec: CallSpec, line: string): Pick<Parking, "window" | "calls"> => {
-  const groups = groupByLine(run)
-  const group = groups.get(line) ?? groups.get(lineOfTool(spec))
+/**
+ * Returns no window if the group fits into the run's concurrency. Only the first result lists the group's calls. The log
+ * gets a number instead of the queue's name, which may contain a secret.
+ */
+export const findWindow = (run: Run, spec: CallSpec, queue: string): Pick<Parking, "window" | "calls"> => {
+  const groups = groupCallsByQueue(run)
+  const group = groups.get(queue) ?? groups.get(fallbackQueueOf(spec))
   if (group === undefined || group.calls.length <= run.opening.concurrency) return {}
   const { calls, isListed, window } = group
   group.isListed = true

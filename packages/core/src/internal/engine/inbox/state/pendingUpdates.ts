@@ -5,19 +5,20 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 
 export class PendingUpdates {
-  private running = 0
-  private readonly isOver = Latch.makeUnsafe(true)
+  private pendingCount = 0
+  private readonly allEnded = Latch.makeUnsafe(true)
 
   /** Returns the function that ends this update. */
   begin(): () => void {
-    this.running++
-    this.isOver.closeUnsafe()
+    this.pendingCount++
+    this.allEnded.closeUnsafe()
     return () => {
-      if (--this.running === 0) this.isOver.openUnsafe()
+      if (--this.pendingCount === 0) this.allEnded.openUnsafe()
     }
   }
 
+  /** Delays `result` until all pending updates have ended. */
   before<A, E>(result: Effect.Effect<A, E>): Effect.Effect<A, E> {
-    return this.running === 0 ? result : Effect.andThen(this.isOver.await, result)
+    return this.pendingCount === 0 ? result : Effect.andThen(this.allEnded.await, result)
   }
 }

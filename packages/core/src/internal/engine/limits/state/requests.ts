@@ -13,13 +13,16 @@ export class Requests {
   readonly counts: Record<RequestState, number> = { waiting: 0, running: 0, unpaid: 0 }
   /** The age of a job when its first request became unpaid. */
   heldAge: number | undefined
-  private readonly held: Array<() => void> = []
+  private readonly delayedTimers: Array<() => void> = []
 
   get holdsTime(): boolean {
     return this.counts.unpaid > 0 || this.heldAge !== undefined
   }
 
-  /** A running request may hang, so it excuses no silence. */
+  /**
+   * Whether there are requests, and none runs. Only then may an attempt be silent without timing out, because a running
+   * request may hang.
+   */
   get areAllQueued(): boolean {
     const { running, unpaid, waiting } = this.counts
     return running === 0 && waiting + unpaid > 0
@@ -29,15 +32,15 @@ export class Requests {
     return this.areAllQueued && this.counts.unpaid > 0
   }
 
-  hold(elapsed: () => void): void {
-    this.held.push(elapsed)
+  hold(onElapsed: () => void): void {
+    this.delayedTimers.push(onElapsed)
   }
 
-  /** Lets time catch up, unless a request is still unpaid. */
+  /** Fires the delayed timers, unless a request is still unpaid. */
   release(): void {
     if (this.counts.unpaid > 0) return
     this.heldAge = undefined
-    for (const elapsed of this.held.splice(0)) elapsed()
+    for (const onElapsed of this.delayedTimers.splice(0)) onElapsed()
   }
 }
 
@@ -46,9 +49,9 @@ export interface HasRequests {
   requests: Requests | undefined
 }
 
-/** Calls `elapsed` now, or once no request inside is unpaid. */
-export const afterShortage = ({ requests }: HasRequests, elapsed: () => void): void =>
-  requests?.holdsTime === true ? requests.hold(elapsed) : elapsed()
+/** Calls `onElapsed` now, or once no request inside is unpaid. */
+export const afterShortage = ({ requests }: HasRequests, onElapsed: () => void): void =>
+  requests?.holdsTime === true ? requests.hold(onElapsed) : onElapsed()
 
 export const awaitShortage = (owner: HasRequests): Effect.Effect<void> =>
   Effect.callback((resume) => afterShortage(owner, () => resume(Effect.void)))

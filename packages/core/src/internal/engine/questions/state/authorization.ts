@@ -32,7 +32,10 @@ export class Authorization {
     return this.rules.length > 0 || this.principal !== undefined
   }
 
-  /** The services of the run, for the newest context of its chat's owner. The model stays that of the message. */
+  /**
+   * The services of the run, renewed with the latest context of its chat's owner. A model call or built-in tool keeps
+   * those of its message.
+   */
   servicesFor(spec: CallSpec): Context.Context<never> {
     const { principal, services } = this
     return principal === undefined || roleOf(spec.tool) !== undefined ? services : principal.renewed(services)

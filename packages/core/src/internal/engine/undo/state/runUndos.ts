@@ -13,6 +13,7 @@ export interface Undoing {
   readonly fiber: Fiber.Fiber<unknown, unknown> | undefined
   /** Limits the undo to `millis` from now. */
   readonly limit: (millis: number) => void
+  /** Interrupts the undo, and leaves its remaining effects to the next owner of the session. */
   readonly leave: () => void
 }
 
@@ -25,7 +26,7 @@ export class RunUndos {
   readonly late: Array<{ readonly node: number; readonly fiber: Fiber.Fiber<unknown, unknown> | undefined }> = []
   /** When all undos must have ended. The drain of the run's caller sets it ("One bound per tree"). */
   deadline = Infinity
-  /** Hears of each change of an effect, if the run has a model or a log. */
+  /** Called on each change of an effect, if the run has a model or a log. */
   onChange: ((effect: KnownEffect) => void) | undefined
   /** The log write that records the run's caller as left behind. Once it succeeds, no later owner continues this run. */
   detaching: Fiber.Fiber<void> | undefined

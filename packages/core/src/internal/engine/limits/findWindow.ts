@@ -42,7 +42,7 @@ const groupCallsByQueue = memoize((run: Run): ReadonlyMap<string, Group> => {
  * Returns no window if the group fits into the run's concurrency. Only the first result lists the group's calls. The log
  * gets a number instead of the queue's name, which may contain a secret.
  */
-export const findWindow = (run: Run, spec: CallSpec, queue: string): Pick<Parking, "window" | "calls"> => {
+export const findRateLimitWindow = (run: Run, spec: CallSpec, queue: string): Pick<Parking, "window" | "calls"> => {
   const groups = groupCallsByQueue(run)
   const group = groups.get(queue) ?? groups.get(fallbackQueueOf(spec))
   if (group === undefined || group.calls.length <= run.opening.concurrency) return {}

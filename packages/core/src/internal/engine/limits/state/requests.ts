@@ -53,5 +53,5 @@ export interface HasRequests {
 export const afterShortage = ({ requests }: HasRequests, onElapsed: () => void): void =>
   requests?.holdsTime === true ? requests.hold(onElapsed) : onElapsed()
 
-export const awaitShortage = (owner: HasRequests): Effect.Effect<void> =>
+export const awaitNoUnpaidRequest = (owner: HasRequests): Effect.Effect<void> =>
   Effect.callback((resume) => afterShortage(owner, () => resume(Effect.void)))

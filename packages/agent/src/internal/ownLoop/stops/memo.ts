@@ -1,11 +1,11 @@
 /**
- * The stored format of what a stopped or failed reply leaves for later ones. Pure.
+ * The stored format of a *memo*: the record of its calls that a stopped or failed reply leaves for later replies. Pure.
  */
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 
 const StoppedCall = Schema.Struct({
-  /** See `keyOf`. */
+  /** See `memoKeyOf`. */
   key: Schema.String,
   name: Schema.String,
   time: Schema.Finite,
@@ -35,31 +35,31 @@ const Memo = Schema.Struct({
 })
 export type Memo = typeof Memo.Type
 
-export const keptMillis: number = 7 * 86_400_000
-export const mostCalls = 100
+export const memoRetentionMillis: number = 7 * 86_400_000
+export const maxRememberedCalls = 100
 
 /** Returns `undefined` for a memo of a later version. */
 export const decodeMemo = (text: string): Memo | undefined =>
   Option.getOrUndefined(Schema.decodeUnknownOption(Schema.fromJsonString(Memo))(text))
 
 /** The memos of a conversation, merged. */
-export interface Recalled {
+export interface MergedMemos {
   /** The oldest comes first. */
   readonly calls: ReadonlyArray<StoppedCall>
   readonly blindStops: ReadonlyArray<string>
   /** Whether a memo may be missing. */
-  readonly hasGap: boolean
+  readonly mayBeIncomplete: boolean
 }
 
-export const nothingRecalled: Recalled = { calls: [], blindStops: [], hasGap: false }
+export const noMemos: MergedMemos = { calls: [], blindStops: [], mayBeIncomplete: false }
 
-export const withMemos = (known: Recalled, memos: ReadonlyArray<Memo>): Recalled => {
-  const calls = [...known.calls, ...memos.flatMap(({ calls }) => calls)].sort((a, b) => a.time - b.time)
-  const settled = new Set(memos.flatMap(({ settles = [] }) => settles))
-  const blindStops = [...known.blindStops, ...memos.flatMap(({ blindStop }) => blindStop ?? [])]
+export const mergeMemos = (existing: MergedMemos, memos: ReadonlyArray<Memo>): MergedMemos => {
+  const calls = [...existing.calls, ...memos.flatMap(({ calls }) => calls)].sort((a, b) => a.time - b.time)
+  const settledStopIds = new Set(memos.flatMap(({ settles = [] }) => settles))
+  const blindStops = [...existing.blindStops, ...memos.flatMap(({ blindStop }) => blindStop ?? [])]
   return {
-    calls: calls.slice(-mostCalls),
-    blindStops: blindStops.filter((id) => !settled.has(id)).slice(-mostCalls),
-    hasGap: known.hasGap
+    calls: calls.slice(-maxRememberedCalls),
+    blindStops: blindStops.filter((id) => !settledStopIds.has(id)).slice(-maxRememberedCalls),
+    mayBeIncomplete: existing.mayBeIncomplete
   }
 }

@@ -49,7 +49,7 @@ export const layerOf = (recipe: Recipe, world: World): Layer.Layer<Route, never,
       const sender = {
         process,
         get work() {
-          return [...process.working].findLast(({ kind }) => kind === "handler")
+          return [...process.runningWork].findLast(({ kind }) => kind === "handler")
         }
       }
       return (request: Request) => ambient.run(sender, () => inScope(scope, () => POST(request)))

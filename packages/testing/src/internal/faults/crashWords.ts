@@ -1,5 +1,6 @@
 /**
  * Says where a crash struck, by the events that its write adds to the journal.
+ * A tick is one atomic append to a session's log.
  */
 import { type Journal, type Log, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
@@ -7,59 +8,64 @@ import type { Fault } from "./faults.ts"
 import type { Write } from "./storage.ts"
 import type { Trial } from "./trial.ts"
 
-type Words = readonly [before: string, after: string]
+type CrashWording = readonly [before: string, after: string]
 
-const stored = (what: string): Words => [`before ${what} was stored`, `just after ${what} was stored`]
+const wordingForStoring = (what: string): CrashWording => [`before ${what} was stored`, `just after ${what} was stored`]
 
-/** The first that a tick has names it. */
-const byEvent: ReadonlyArray<readonly [Journal.Event["type"], Words]> = [
+/** The first of these events that the write adds decides the wording. `%` stands for the name of the tool. */
+const wordingByEvent: ReadonlyArray<readonly [Journal.Event["type"], CrashWording]> = [
   [
     "effect.compensated",
     ["after the undo of % had acted, before that was stored", "just after the undo of % was stored"]
   ],
   ["effect.committed", ["after % had acted, before its result was stored", "just after the change of % was stored"]],
   ["attempt.ended", ["after % had run, before its result was stored", "just after the result of % was stored"]],
-  ["effect.compensating", stored("the start of the undo of %")],
-  ["effect.intended", stored("the start of a commit of %")],
-  ["attempt.started", stored("the start of %")],
-  ["question.asked", stored("the question of %")],
-  ["question.answered", stored("the answer to %")],
-  ["fanout.closed", stored("the end of a fan-out")]
+  ["effect.compensating", wordingForStoring("the start of the undo of %")],
+  ["effect.intended", wordingForStoring("the start of a commit of %")],
+  ["attempt.started", wordingForStoring("the start of %")],
+  ["question.asked", wordingForStoring("the question of %")],
+  ["question.answered", wordingForStoring("the answer to %")],
+  ["fanout.closed", wordingForStoring("the end of a fan-out")]
 ]
 
-const wordsOf = Effect.fnUntraced(function* (
-  { calls, storage: { log } }: Trial,
+const findWording = Effect.fnUntraced(function* (
+  { callsByKey, storage: { log } }: Trial,
   write: Write
-): Effect.fn.Return<Words, Log.LogError> {
+): Effect.fn.Return<CrashWording, Log.LogError> {
   const { session } = write
   if (write._tag !== "tick") {
     const what = session.includes("#") ? "a record beside the session" : "a message or a reply"
-    return stored(write._tag === "drop" ? `the removal of ${what}` : what)
+    return wordingForStoring(write._tag === "drop" ? `the removal of ${what}` : what)
   }
-  const earlier = (yield* log.read(session)).slice(0, write.position)
-  const logOf = (ticks: typeof earlier): Log.Log => ({ ...log, read: () => Effect.succeed(ticks) })
-  const [without, within] = [logOf(earlier), logOf([...earlier, write.tick])]
-  const [before, after] = [yield* Session.journal(without, session), yield* Session.journal(within, session)]
-  const runs = yield* Session.runs(within, session)
-  const toolOf = (run: string, call: string): string => {
+  const earlierTicks = (yield* log.read(session)).slice(0, write.position)
+  const logWithTicks = (ticks: typeof earlierTicks): Log.Log => ({ ...log, read: () => Effect.succeed(ticks) })
+  const [logBeforeWrite, logAfterWrite] = [logWithTicks(earlierTicks), logWithTicks([...earlierTicks, write.tick])]
+  const [before, after] = [
+    yield* Session.journal(logBeforeWrite, session),
+    yield* Session.journal(logAfterWrite, session)
+  ]
+  const runs = yield* Session.runs(logAfterWrite, session)
+  const findToolName = (run: string, call: string): string => {
     const start = after.find((event) => event.type === "attempt.started" && event.run === run && event.call === call)
-    const begun = start?.type === "attempt.started" ? calls.get(start.key) : undefined
+    const startedCall = start?.type === "attempt.started" ? callsByKey.get(start.key) : undefined
     return (
-      (begun ?? runs.find(({ report }) => report.runId === run)?.report.calls.find(({ id }) => id === call))?.tool ??
-      call
+      (startedCall ?? runs.find(({ report }) => report.runId === run)?.report.calls.find(({ id }) => id === call))
+        ?.tool ?? call
     )
   }
-  for (const [type, words] of byEvent) {
+  for (const [type, wording] of wordingByEvent) {
     const isOfType = (event: Journal.Event) => event.type === type
     const event = after.filter(isOfType)[before.filter(isOfType).length]
     if (event === undefined) continue
-    const name = () => ("call" in event ? `\`${toolOf(event.run, event.call)}\`` : "")
-    return [words[0].replace("%", name), words[1].replace("%", name)]
+    const quoteToolName = () => ("call" in event ? `\`${findToolName(event.run, event.call)}\`` : "")
+    return [wording[0].replace("%", quoteToolName), wording[1].replace("%", quoteToolName)]
   }
-  return stored(
-    (yield* Session.status(within, session)) === "open" ? "the progress of the program" : "the end of the program"
+  return wordingForStoring(
+    (yield* Session.status(logAfterWrite, session)) === "open"
+      ? "the progress of the program"
+      : "the end of the program"
   )
 })
 
-export const crashWords = (trial: Trial, { how }: Fault, write: Write): Effect.Effect<string, Log.LogError> =>
-  Effect.map(wordsOf(trial, write), ([before, after]) => `crashed ${how === "crash before" ? before : after}`)
+export const describeCrash = (trial: Trial, { mode }: Fault, write: Write): Effect.Effect<string, Log.LogError> =>
+  Effect.map(findWording(trial, write), ([before, after]) => `crashed ${mode === "crash before" ? before : after}`)

@@ -6,17 +6,17 @@ import type { SiteCall } from "@toolscope/core/internal/shared/sweep"
 import * as AiError from "effect/ai/AiError"
 import * as Effect from "effect/Effect"
 import * as ExecutionPlan from "effect/ExecutionPlan"
-import type { Fault, Point } from "./faults.ts"
-import { theModel, type Trial } from "./trial.ts"
+import type { Fault, FaultPoint } from "./faults.ts"
+import { modelLabel, type Trial } from "./trial.ts"
 
-const point: Point = { kind: "model", name: "model", words: theModel, isRemedy: false }
+const modelPoint: FaultPoint = { kind: "model", name: "model", label: modelLabel, isRecovery: false }
 
 /** An outage ends after this many errors, because an agent may retry without a limit. */
-const longestOutage = 20
+const maxErrorsPerOutage = 20
 
-const failWith = (how: Fault["how"]): Effect.Effect<never, AiError.AiError> => {
+const failWith = (mode: Fault["mode"]): Effect.Effect<never, AiError.AiError> => {
   const reason =
-    how === "outage of"
+    mode === "outage of"
       ? new AiError.InternalProviderError({ description: "the sweep has taken the model down" })
       : new AiError.QuotaExhaustedError({})
   return Effect.fail(AiError.make({ module: "Sweep", method: "everyFault", reason }))
@@ -32,15 +32,15 @@ export const makeUnreliableModel = (trial: Trial): AskModel => {
   let outage: { readonly run: object; errors: number } | undefined
   return Effect.fnUntraced(function* ({ run }, ask) {
     const isFallback = (yield* ExecutionPlan.CurrentMetadata).attempt > 1
-    if (outage !== undefined && outage.errors < longestOutage && (run === outage.run || isFallback)) {
+    if (outage !== undefined && outage.errors < maxErrorsPerOutage && (run === outage.run || isFallback)) {
       outage.errors++
-      trial.tell("the model was still down")
+      trial.recordEvent("the model was still down")
       return yield* failWith("outage of")
     }
-    const fault = trial.reach(point)
+    const fault = trial.reachPoint(modelPoint)
     if (fault === undefined) return yield* ask()
-    if (fault.how === "outage of") outage = { run, errors: 1 }
-    trial.tell({ _tag: "fault", fault })
-    return yield* failWith(fault.how)
+    if (fault.mode === "outage of") outage = { run, errors: 1 }
+    trial.recordEvent({ _tag: "fault", fault })
+    return yield* failWith(fault.mode)
   })
 }

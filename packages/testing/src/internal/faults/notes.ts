@@ -5,7 +5,7 @@ import type { Contract } from "@toolscope/core"
 import { findOtherSpelling, type SiteCall } from "@toolscope/core/internal/shared/sweep"
 import { show } from "./trial.ts"
 
-export const ofMessageKeys = "the sweep sends a message again only under its first key (your client must do so too)"
+export const messageKeysNote = "the sweep sends a message again only under its first key (your client must do so too)"
 
 /** The facts that a tool with `once` does not state. */
 export function* unstatedFacts(

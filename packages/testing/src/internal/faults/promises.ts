@@ -2,7 +2,7 @@
  * The parts that the two entries for promises share.
  */
 import * as Effect from "effect/Effect"
-import { connectionReset } from "./harness.ts"
+import { connectionResetError } from "./harness.ts"
 import { promiseRequest } from "./requests.ts"
 
 export const awaited = <A>(call: () => A | PromiseLike<A>): Effect.Effect<A> => Effect.promise(async () => call())
@@ -17,5 +17,5 @@ export const awaited = <A>(call: () => A | PromiseLike<A>): Effect.Effect<A> => 
  * @category Sweeps
  * @since 0.4.0
  */
-export const request = <A>(send: () => A | PromiseLike<A>, error: () => unknown = connectionReset): Promise<A> =>
+export const request = <A>(send: () => A | PromiseLike<A>, error: () => unknown = connectionResetError): Promise<A> =>
   promiseRequest(send, error)

@@ -1,6 +1,7 @@
 /**
  * Keeps virtual time from overtaking a tool that waits for a real timer or a file. Otherwise each such wait would be a timeout.
- * One `RealTime` serves all trials of a sweep, and learns how long their tools take.
+ * One `RealTimeTracker` serves all trials of a sweep, and learns how long their tools take.
+ * The clock waits at most for the option `patience`. After that it moves on, and the work counts as overtaken.
  */
 import type { Site } from "@toolscope/core/internal/shared/sweep"
 import * as Context from "effect/Context"
@@ -8,15 +9,15 @@ import { realNow } from "../sweep/realClock.ts"
 
 /** Something for which the virtual clock waits. */
 interface Wait {
-  readonly words: string
-  /** Tells it from others with the same words, in every trial. */
+  readonly label: string
+  /** Tells it from others with the same label, in every trial. */
   readonly name?: string
   /** How many things of the virtual world it waits for: sleeps, and other work. */
-  inner: number
+  virtualWaits: number
   /** Its pending timers and file operations, by their asynchronous ids. */
   realWaits?: Map<number, { readonly hasRef?: () => boolean }>
   /** The real time since which it has held the clock. */
-  since?: number
+  holdsClockSince?: number
   isOvertaken?: true
 }
 
@@ -25,12 +26,12 @@ export interface Work extends Wait {
   readonly kind: Site["kind"]
   readonly key: string
   readonly tool: string | undefined
-  end?: "returned" | "failed"
+  outcome?: "returned" | "failed"
 }
 
 /** An HTTP request, or the reading of its answer. */
-export interface Flight extends Wait {
-  hasLanded: () => boolean
+export interface PendingRequest extends Wait {
+  hasFinished: () => boolean
 }
 
 export const CurrentWork: Context.Reference<Work | undefined> = Context.Reference<Work | undefined>(
@@ -38,40 +39,48 @@ export const CurrentWork: Context.Reference<Work | undefined> = Context.Referenc
   { defaultValue: () => undefined }
 )
 
-/** A timer that would not keep Node alive is only a limit, as that of `AbortSignal.timeout` is. */
-const waitsOnlyForClock = ({ inner, realWaits }: Wait): boolean =>
-  inner > 0 && [...(realWaits?.values() ?? [])].every((wait) => wait.hasRef?.() === false)
+/**
+ * Whether only virtual time can end this wait. An unreferenced real timer does not count: it is only a timeout,
+ * as that of `AbortSignal.timeout` is.
+ */
+const waitsOnlyForClock = ({ virtualWaits, realWaits }: Wait): boolean =>
+  virtualWaits > 0 && [...(realWaits?.values() ?? [])].every((wait) => wait.hasRef?.() === false)
 
 export const defaultPatience = 3_000
 
 export class RealTime {
-  private readonly patience: number
+  private readonly patienceMillis: number
   /** How long each kind of work took the last time. The first time may include the start of a worker. */
-  private readonly took = new Map<string, number>()
-  /** Work that has exhausted our patience once, and so may wait for its stop: its words, by its name. */
-  readonly silent: Map<string, string> = new Map()
+  private readonly lastDurationMillis = new Map<string, number>()
+  /**
+   * The label of each work that the clock has overtaken, by its name. Such work may be waiting to be stopped,
+   * so from then on the clock waits only `marginMillis` for it.
+   */
+  readonly overtakenWork: Map<string, string> = new Map()
 
   constructor(patience: number) {
-    this.patience = patience
+    this.patienceMillis = patience
   }
 
   /** Real milliseconds within which running work should have ended. `Date.now()` has changed by then, too. */
-  get margin(): number {
-    return Math.min(2 * Math.max(0, ...this.took.values()), this.patience) + 2
+  get marginMillis(): number {
+    return Math.min(2 * Math.max(0, ...this.lastDurationMillis.values()), this.patienceMillis) + 2
   }
 
-  holds(work: Wait, onOvertaken: () => void): boolean {
+  /** Whether the clock must still wait for this work. Calls `onOvertaken` when it gives up. */
+  holdsClock(work: Wait, onOvertaken: () => void): boolean {
     if (waitsOnlyForClock(work) || work.isOvertaken) return false
-    const name = work.name ?? work.words
-    work.since ??= realNow()
-    if (realNow() - work.since < (this.silent.has(name) ? this.margin : this.patience)) return true
-    this.silent.set(name, work.words)
+    const name = work.name ?? work.label
+    work.holdsClockSince ??= realNow()
+    if (realNow() - work.holdsClockSince < (this.overtakenWork.has(name) ? this.marginMillis : this.patienceMillis))
+      return true
+    this.overtakenWork.set(name, work.label)
     work.isOvertaken = true
     onOvertaken()
     return false
   }
 
-  ended({ isOvertaken, since, words }: Wait): void {
-    if (since !== undefined && !isOvertaken) this.took.set(words, realNow() - since)
+  recordDuration({ isOvertaken, holdsClockSince, label }: Wait): void {
+    if (holdsClockSince !== undefined && !isOvertaken) this.lastDurationMillis.set(label, realNow() - holdsClockSince)
   }
 }

@@ -19,7 +19,7 @@ export class Agenda {
   /** How often something else has woken up during a delay. */
   wakeUps = 0
   private readonly world: World
-  private readonly waiting = new Set<() => void>()
+  private readonly pendingCallbacks = new Set<() => void>()
   private readonly batch: Array<() => void> = []
   private readonly delays = new Set<Delay>()
 
@@ -28,35 +28,38 @@ export class Agenda {
   }
 
   get isEmpty(): boolean {
-    return this.waiting.size === 0
+    return this.pendingCallbacks.size === 0
   }
 
   get isDelaying(): boolean {
     return this.delays.size > 0
   }
 
-  /** After 0 milliseconds, a callback runs **in turn**: when real work has landed, and all earlier alarms of this instant have rung. */
-  after(millis: number, callback: () => void): Cancel {
+  /**
+   * Runs the callback after so much virtual time. With 0, it runs once pending real work has finished, and after the alarms
+   * that were set earlier for the same virtual time.
+   */
+  runAfter(millis: number, callback: () => void): Cancel {
     const resume = AsyncLocalStorage.bind(callback)
     const wake = (): void => {
-      if (this.waiting.delete(wake)) resume()
+      if (this.pendingCallbacks.delete(wake)) resume()
     }
-    this.waiting.add(wake)
+    this.pendingCallbacks.add(wake)
     const cancelAlarm = this.world.setAlarm({ due: this.world.now + millis, length: 0 }, wake)
     return () => {
-      this.waiting.delete(wake)
+      this.pendingCallbacks.delete(wake)
       cancelAlarm()
     }
   }
 
-  /** Gives all callbacks of this instant one turn, so that a server gets their requests at once. */
-  together(callback: () => void): void {
+  /** Runs all callbacks of the current virtual time in one task, so that a server gets their requests at once. */
+  runInBatch(callback: () => void): void {
     this.batch.push(AsyncLocalStorage.bind(callback))
-    if (this.batch.length === 1) this.after(0, () => this.batch.splice(0).forEach((send) => send()))
+    if (this.batch.length === 1) this.runAfter(0, () => this.batch.splice(0).forEach((send) => send()))
   }
 
-  /** The delay of a change. Ends after `millis`, or when `until` others have woken up. */
-  delay(millis: number, until: number, callback: () => void): Cancel {
+  /** Delays a callback to make something slow. The delay ends after `millis`, or once `endAfterWakeUps` other waits have ended. */
+  delay(millis: number, endAfterWakeUps: number, callback: () => void): Cancel {
     const cancel = (): void => {
       this.delays.delete(delay)
       cancelAlarm()
@@ -65,13 +68,13 @@ export class Agenda {
       cancel()
       callback()
     })
-    const cancelAlarm = this.after(millis, endNow)
-    const delay: Delay = { wakeUpsLeft: until, endNow }
+    const cancelAlarm = this.runAfter(millis, endNow)
+    const delay: Delay = { wakeUpsLeft: endAfterWakeUps, endNow }
     this.delays.add(delay)
     return cancel
   }
 
-  noteWakeUp(): void {
+  countWakeUp(): void {
     if (this.isDelaying) this.wakeUps++
     for (const delay of this.delays) delay.wakeUpsLeft--
   }
@@ -85,6 +88,6 @@ export class Agenda {
   }
 
   close(): void {
-    for (const wake of this.waiting) wake()
+    for (const wake of this.pendingCallbacks) wake()
   }
 }

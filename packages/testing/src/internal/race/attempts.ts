@@ -1,99 +1,114 @@
 /**
- * Judges the changed runs of one sweep. A verdict may need a further run: to find the lines, to excuse a hang, or to follow an abort.
+ * Judges the changed runs of one sweep: those with a delay, pause, late start or interruption that the plain run lacks.
+ * A verdict may need a further run: to find the user's source lines, to excuse a hang, or to see what a promise does after its abort.
  */
 import * as Effect from "effect/Effect"
 import { isObjectKeyword } from "effect/Predicate"
-import { type Change, interruptAt } from "./change.ts"
+import { type Change, interruptionPoint } from "./change.ts"
 import type { RaceError } from "./error.ts"
-import { longMillis } from "./io/timeout.ts"
+import { longTimerMillis } from "./io/timeout.ts"
 import { watchingOrigins } from "./origins.ts"
-import type { Played } from "./play.ts"
-import { failureOf } from "./report/failure.ts"
-import type { Manner, Runner } from "./runner.ts"
+import type { RunResult } from "./play.ts"
+import { makeRaceReport } from "./report/failure.ts"
+import type { RunOptions, Runner } from "./runner.ts"
 
-export interface Tried extends Pick<Played, "changes" | "isReached"> {
+export interface TriedRun extends Pick<RunResult, "changes" | "wereChangesReached"> {
   readonly hasPendingTimer: boolean
   /** The setup has returned the very object of the plain run. */
-  readonly hasSameEnv: boolean
+  readonly sharesSetupResult: boolean
 }
 
 export interface Findings {
-  readonly tried: Array<Tried>
+  readonly triedRuns: Array<TriedRun>
   /** The actors without which another never ends. */
-  readonly needed: Set<string>
+  readonly essentialActors: Set<string>
   /** The runs whose invariant holds at first, but not once the timers of an aborted promise have fired. */
-  readonly failingLater: Array<ReadonlyArray<Change>>
+  readonly runsFailingLater: Array<ReadonlyArray<Change>>
 }
 
-/** Succeeds with `undefined` if no program could pass this run. */
-export type Attempt = (changes: ReadonlyArray<Change>, manner?: Manner) => Effect.Effect<Played | undefined, RaceError>
+/**
+ * Runs the test with these changes. Succeeds with `undefined` if the run is skipped, because it interrupts an actor
+ * before its first wait, and others cannot end without that actor.
+ */
+export type TryChanges = (
+  changes: ReadonlyArray<Change>,
+  runOptions?: RunOptions
+) => Effect.Effect<RunResult | undefined, RaceError>
 
-/** Repeats a failed run, to find its lines. */
-export const failIfWrong = Effect.fnUntraced(function* (
+/** If the run failed, repeats it with tracking of source lines, and fails with the report. */
+export const failIfRunFailed = Effect.fnUntraced(function* (
   runner: Runner,
-  played: Played,
-  plain: Played,
-  manner: Manner
+  result: RunResult,
+  plainRun: RunResult,
+  runOptions: RunOptions
 ): Effect.fn.Return<void, RaceError> {
-  const { actors, changes, problem } = played
+  const { actors, changes, problem } = result
   if (problem === undefined) return
-  const repeat = runner.play(changes, { ...manner, hasLines: true, isKnownToHang: problem._tag === "Hung" })
-  const again = actors.length > 0 ? yield* watchingOrigins(repeat) : played
-  if (again.problem?._tag === problem._tag) return yield* failureOf(again.problem, again, plain, runner.options)
-  return yield* failureOf(problem, played, plain, runner.options, "unsteady")
+  const repeat = runner.play(changes, { ...runOptions, tracksLines: true, isKnownToHang: problem._tag === "Hung" })
+  const repeatedRun = actors.length > 0 ? yield* watchingOrigins(repeat) : result
+  if (repeatedRun.problem?._tag === problem._tag)
+    return yield* makeRaceReport(repeatedRun.problem, repeatedRun, plainRun, runner.options)
+  return yield* makeRaceReport(problem, result, plainRun, runner.options, "unsteady")
 })
 
 export const makeAttempts = (
   runner: Runner,
-  plain: Played,
+  plainRun: RunResult,
   delayMillis: number
-): { readonly attempt: Attempt; readonly findings: Findings } => {
-  const usual: Manner = { delayMillis, ofPlainRun: plain.offClock }
-  const findings: Findings = { tried: [], needed: new Set(), failingLater: [] }
-  const followed = new Set<string>()
+): { readonly tryChanges: TryChanges; readonly findings: Findings } => {
+  const defaultRunOptions: RunOptions = { delayMillis, plainRunWaits: plainRun.offClock }
+  const findings: Findings = { triedRuns: [], essentialActors: new Set(), runsFailingLater: [] }
+  const recheckedActors = new Set<string>()
 
-  /** No writer can tell its reader of a stop that comes before its first step. */
-  const isNeeded = Effect.fnUntraced(function* (victim: string, { stuck = [] }: Played) {
-    if (stuck.length === 0 || stuck.includes(victim)) return false
-    const point = interruptAt(victim, `step #1 of ${victim}`)
-    const without = yield* runner.play([{ point }], { ...usual, isKnownToHang: true })
-    return stuck.every((actor) => without.stuck?.includes(actor))
+  /**
+   * Whether the stuck actors also hang when the interrupted one never runs a step. If so, the hang is no bug:
+   * an actor that never ran cannot tell the others that it has stopped.
+   */
+  const isEssentialActor = Effect.fnUntraced(function* (interruptedActor: string, { stuckActors = [] }: RunResult) {
+    if (stuckActors.length === 0 || stuckActors.includes(interruptedActor)) return false
+    const point = interruptionPoint(interruptedActor, `step #1 of ${interruptedActor}`)
+    const runWithoutActor = yield* runner.play([{ point }], { ...defaultRunOptions, isKnownToHang: true })
+    return stuckActors.every((actor) => runWithoutActor.stuckActors?.includes(actor))
   })
 
-  /** A promise may act long after its abort. That gets a run of its own, because waiting hides a leak from an invariant that counts work. */
-  const followAbort = Effect.fnUntraced(function* ({ changes, interrupted, signs }: Played) {
-    const victim = interrupted.find((actor) =>
-      changes.some(({ point }) => point.startsWith(interruptAt(actor, "wait #")))
+  /**
+   * A promise may act long after its abort, so this repeats the run and waits longer before the invariant.
+   * The first run does not wait, because that would hide a leak from an invariant that counts running work.
+   */
+  const recheckAfterAbort = Effect.fnUntraced(function* ({ changes, interrupted, warningSigns }: RunResult) {
+    const interruptedActor = interrupted.find((actor) =>
+      changes.some(({ point }) => point.startsWith(interruptionPoint(actor, "wait #")))
     )
-    if (victim === undefined) return
-    if (signs?.sleepingPromise === true) {
-      const patient: Manner = { ...usual, awaitsPauses: true }
-      return yield* failIfWrong(runner, yield* runner.play(changes, patient), plain, patient)
+    if (interruptedActor === undefined) return
+    if (warningSigns?.sleepingPromise === true) {
+      const waitingOptions: RunOptions = { ...defaultRunOptions, awaitsPauses: true }
+      return yield* failIfRunFailed(runner, yield* runner.play(changes, waitingOptions), plainRun, waitingOptions)
     }
-    const hasNewTimer = signs?.pendingTimer === true && plain.signs?.pendingTimer !== true
+    const hasNewTimer = warningSigns?.pendingTimer === true && plainRun.warningSigns?.pendingTimer !== true
     const mayWaitLonger = runner.options.slowBy === undefined && changes.length === 1
-    if (!hasNewTimer || !mayWaitLonger || followed.has(victim)) return
-    followed.add(victim)
-    // only a warning, because the timer may as well end a cool-down
-    const later = yield* runner.play(changes, { ...usual, delayMillis: longMillis })
-    if (later.problem !== undefined) findings.failingLater.push(changes)
+    if (!hasNewTimer || !mayWaitLonger || recheckedActors.has(interruptedActor)) return
+    recheckedActors.add(interruptedActor)
+    // A failure here is only a warning, because the timer may just as well end an intended cool-down.
+    const longerRun = yield* runner.play(changes, { ...defaultRunOptions, delayMillis: longTimerMillis })
+    if (longerRun.problem !== undefined) findings.runsFailingLater.push(changes)
   })
 
-  const attempt: Attempt = Effect.fnUntraced(function* (changes, manner = {}) {
-    const victim = changes.length === 1 ? plain.earlyStops.get(changes[0]!.point) : undefined
-    if (victim !== undefined && findings.needed.has(victim)) return undefined
-    const played = yield* runner.play(changes, { ...usual, ...manner })
-    if (victim !== undefined && (yield* isNeeded(victim, played))) return void findings.needed.add(victim)
-    findings.tried.push({
+  const tryChanges: TryChanges = Effect.fnUntraced(function* (changes, runOptions = {}) {
+    const interruptedActor = changes.length === 1 ? plainRun.earlyInterruptions.get(changes[0]!.point) : undefined
+    if (interruptedActor !== undefined && findings.essentialActors.has(interruptedActor)) return undefined
+    const result = yield* runner.play(changes, { ...defaultRunOptions, ...runOptions })
+    if (interruptedActor !== undefined && (yield* isEssentialActor(interruptedActor, result)))
+      return void findings.essentialActors.add(interruptedActor)
+    findings.triedRuns.push({
       changes,
-      isReached: played.isReached,
-      hasPendingTimer: played.signs?.pendingTimer === true,
-      hasSameEnv: isObjectKeyword(played.env) && played.env === plain.env
+      wereChangesReached: result.wereChangesReached,
+      hasPendingTimer: result.warningSigns?.pendingTimer === true,
+      sharesSetupResult: isObjectKeyword(result.env) && result.env === plainRun.env
     })
-    yield* failIfWrong(runner, played, plain, usual)
-    yield* followAbort(played)
-    return played
+    yield* failIfRunFailed(runner, result, plainRun, defaultRunOptions)
+    yield* recheckAfterAbort(result)
+    return result
   })
 
-  return { attempt, findings }
+  return { tryChanges, findings }
 }

@@ -6,38 +6,40 @@ import { argumentsKey } from "@toolscope/core/internal/shared/sweep"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { constVoid } from "effect/Function"
-import { whileWatching } from "../sweep/watching.ts"
+import { withGlobalPatches } from "../sweep/watching.ts"
 import { currentCaller } from "./io/caller.ts"
-import { lineAbove } from "./lines.ts"
+import { findUserLineAbove } from "./lines.ts"
 
 /** Reaches from a constructor through a combinator, `dual` and `pipe`. */
-const frames = 7
+const maxStackFrames = 7
 
 /** An Effect stores its arguments when it is made, and reads them when it runs. */
 function storeArguments(this: object, value: unknown): void {
-  const line = currentCaller() && lineAbove(storeArguments, frames)
+  const line = currentCaller() && findUserLineAbove(storeArguments, maxStackFrames)
   const get = (): unknown => {
     const fiber = Fiber.getCurrent()
-    if (fiber !== undefined && line !== undefined) currentCaller()?.stage.noteOrigin(fiber, line)
+    if (fiber !== undefined && line !== undefined) currentCaller()?.stage.recordOrigin(fiber, line)
     return value
   }
   const field = line === undefined ? { value, writable: true } : { get }
   Reflect.defineProperty(this, argumentsKey, { ...field, configurable: true, enumerable: true })
 }
 
-export const watchingOrigins: <A, E, R>(run: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R> = whileWatching(() => {
-  const sync = Effect.sync(constVoid)
-  const samples = [
-    sync,
-    Effect.suspend(() => sync),
-    Effect.withFiber(() => sync),
-    Effect.flatMap(sync, () => sync),
-    Effect.map(sync, constVoid),
-    Effect.callback(constVoid)
-  ]
-  return samples.map((sample) => {
-    const prototype = Reflect.getPrototypeOf(sample)!
-    Reflect.defineProperty(prototype, argumentsKey, { set: storeArguments, configurable: true })
-    return () => void Reflect.deleteProperty(prototype, argumentsKey)
-  })
-})
+export const watchingOrigins: <A, E, R>(run: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R> = withGlobalPatches(
+  () => {
+    const sync = Effect.sync(constVoid)
+    const sampleEffects = [
+      sync,
+      Effect.suspend(() => sync),
+      Effect.withFiber(() => sync),
+      Effect.flatMap(sync, () => sync),
+      Effect.map(sync, constVoid),
+      Effect.callback(constVoid)
+    ]
+    return sampleEffects.map((sample) => {
+      const prototype = Reflect.getPrototypeOf(sample)!
+      Reflect.defineProperty(prototype, argumentsKey, { set: storeArguments, configurable: true })
+      return () => void Reflect.deleteProperty(prototype, argumentsKey)
+    })
+  }
+)

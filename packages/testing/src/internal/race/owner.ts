@@ -8,7 +8,7 @@ export class Owner {
   /** Its part of the name of a change. */
   readonly id: string
   /** Its name in a report. */
-  readonly words: string
+  readonly label: string
   readonly parent: Owner | undefined
   /** The last line of the user's code that it has passed. */
   line: string | undefined
@@ -22,11 +22,11 @@ export class Owner {
 
   constructor(id: string, words: string = id, parent?: Owner) {
     this.id = id
-    this.words = words
+    this.label = words
     this.parent = parent
   }
 
-  count(kind: string): number {
+  countOccurrence(kind: string): number {
     const count = (this.counts.get(kind) ?? 0) + 1
     this.counts.set(kind, count)
     return count
@@ -34,7 +34,7 @@ export class Owner {
 
   /** Such as `sleep #2 of first`. */
   nameNext(kind: string): string {
-    return `${kind} #${this.count(kind)} of ${this.id}`
+    return `${kind} #${this.countOccurrence(kind)} of ${this.id}`
   }
 
   /** Returns the function that ends the wait. A second call of that does nothing. */
@@ -50,12 +50,12 @@ export class Owner {
 }
 
 /** An owner, and the line at which it was at some moment. */
-export interface Place {
+export interface OwnerLocation {
   readonly owner: Owner
   readonly line: string | undefined
 }
 
-export const placeOf = (owner: Owner): Place => ({ owner, line: owner.line ?? owner.origin })
+export const locateOwner = (owner: Owner): OwnerLocation => ({ owner, line: owner.line ?? owner.origin })
 
 export const CurrentOwner: Context.Reference<Owner | undefined> = Context.Reference<Owner | undefined>(
   "@toolscope/testing/CurrentOwner",

@@ -5,33 +5,38 @@ import type * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type { Cancel } from "./agenda.ts"
-import { Call } from "./calls.ts"
+import { CallOwner } from "./calls.ts"
 import type { Owner } from "./owner.ts"
 import type { AnyFiber, Stage } from "./stage.ts"
 
 const beginSleep = (owner: Owner, fiber: AnyFiber): (() => void) => {
-  if (!(owner instanceof Call) || owner.fiber === fiber) return owner.beginWait()
-  owner.sideSleeps++
+  if (!(owner instanceof CallOwner) || owner.fiber === fiber) return owner.beginWait()
+  owner.otherFiberSleeps++
   return () => {
-    owner.sideSleeps--
+    owner.otherFiberSleeps--
   }
 }
 
-const sleep = (stage: Stage, fiber: AnyFiber, length: number): Effect.Effect<void> =>
+const sleep = (stage: Stage, fiber: AnyFiber, sleepMillis: number): Effect.Effect<void> =>
   Effect.callback((resume) => {
-    const place = stage.locate(fiber)
-    const name = place.owner.nameNext("sleep")
-    const endSleep = beginSleep(place.owner, fiber)
-    stage.noteClockUse(place.owner)
+    const location = stage.locate(fiber)
+    const name = location.owner.nameNext("sleep")
+    const endSleep = beginSleep(location.owner, fiber)
+    stage.recordClockUse(location.owner)
     let isCancelled = false
     let cancelDelay: Cancel | undefined
-    const cancelAlarm = stage.world.setAlarm({ due: stage.world.now + length, length }, () => {
+    const cancelAlarm = stage.world.setAlarm({ due: stage.world.now + sleepMillis, length: sleepMillis }, () => {
       if (isCancelled) return
-      cancelDelay = stage.wake(name, `a sleep of ${length} ms in ${place.owner.words}`, place, () => {
-        endSleep()
-        stage.noteClockUse(place.owner)
-        resume(Effect.void)
-      })
+      cancelDelay = stage.endWaitOrDelay(
+        name,
+        `a sleep of ${sleepMillis} ms in ${location.owner.label}`,
+        location,
+        () => {
+          endSleep()
+          stage.recordClockUse(location.owner)
+          resume(Effect.void)
+        }
+      )
     })
     return Effect.sync(() => {
       isCancelled = true
@@ -41,11 +46,11 @@ const sleep = (stage: Stage, fiber: AnyFiber, length: number): Effect.Effect<voi
     })
   })
 
-export const clockOf = (stage: Stage): Clock.Clock => ({
+export const makeRaceClock = (stage: Stage): Clock.Clock => ({
   ...stage.world.clock,
   sleep: (duration) => {
-    const length = Duration.toMillis(duration)
-    const hasAlarm = length > 0 && length < Infinity
-    return hasAlarm ? Effect.withFiber((fiber) => sleep(stage, fiber, length)) : stage.world.clock.sleep(duration)
+    const sleepMillis = Duration.toMillis(duration)
+    const hasAlarm = sleepMillis > 0 && sleepMillis < Infinity
+    return hasAlarm ? Effect.withFiber((fiber) => sleep(stage, fiber, sleepMillis)) : stage.world.clock.sleep(duration)
   }
 })

@@ -9,16 +9,16 @@ import { inspect } from "node:util"
 const awaitIfPromise = (value: unknown): Effect.Effect<unknown> =>
   isPromiseLike(value) ? Effect.promise(() => value) : Effect.succeed(value)
 
-export const judge = Effect.fnUntraced(function* (
+export const judgeInvariant = Effect.fnUntraced(function* (
   invariant: () => unknown,
-  world: unknown,
-  simplify: (world: unknown) => unknown = identity
+  setupResult: unknown,
+  simplify: (setupResult: unknown) => unknown = identity
 ): Effect.fn.Return<void, unknown, any> {
   const returned = yield* awaitIfPromise(invariant())
   // the value of an Effect is not run again: it may be an Exit that the invariant has only looked at
   const verdict = Effect.isEffect(returned) ? yield* Effect.flatMap(returned, awaitIfPromise) : returned
   if (verdict !== false) return
-  if (world === undefined) return yield* Effect.fail("it returned false")
-  const shown = inspect(simplify(world), { breakLength: Infinity, compact: true, depth: 4 })
+  if (setupResult === undefined) return yield* Effect.fail("it returned false")
+  const shown = inspect(simplify(setupResult), { breakLength: Infinity, compact: true, depth: 4 })
   return yield* Effect.fail(`it returned false for ${shown.slice(0, 500)}`)
 })

@@ -10,7 +10,7 @@ import type * as Scope from "effect/Scope"
 export type AnyLayer = Layer.Layer<any, unknown, any>
 
 /** Shares no service with the test around the sweep, which may have built the same Layer. The sweep keeps its own clock. */
-export const buildAnew = Effect.fnUntraced(function* (
+export const buildFreshLayer = Effect.fnUntraced(function* (
   layer: AnyLayer,
   scope: Scope.Scope
 ): Effect.fn.Return<Context.Context<any>, unknown, any> {

@@ -9,14 +9,14 @@ const setImmediateAtImport = setImmediate
 /** Keeps our timers out of the asynchronous context of a run, whose timers a sweep may watch. */
 const outsideRuns = AsyncLocalStorage.snapshot()
 
-/** The pauses during which a faked `performance.now()` stood still. */
+/** The total length of the pauses during which a faked `performance.now()` stood still. */
 let uncountedMillis = 0
 
 export const realNow = (): number => performance.now() + uncountedMillis
 
-export const onNextTurn = (callback: () => void): void => void setImmediateAtImport(callback)
+export const onNextImmediate = (callback: () => void): void => void setImmediateAtImport(callback)
 
-export const nextTurn = (): Promise<void> => new Promise(onNextTurn)
+export const nextTurn = (): Promise<void> => new Promise(onNextImmediate)
 
 /** Either the current `setTimeout` or that of the import may be the fake, so the first to fire counts. */
 export const realPause = (millis: number): Promise<void> =>

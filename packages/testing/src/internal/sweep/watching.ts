@@ -6,17 +6,17 @@ import { subscribe, unsubscribe } from "node:diagnostics_channel"
 
 export type Restore = () => void
 
-export const whileWatching = (
+export const withGlobalPatches = (
   install: () => ReadonlyArray<Restore>
 ): (<A, E, R>(sweep: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>) => {
-  let sweeps = 0
-  let installed: ReadonlyArray<Restore> = []
+  let runningSweeps = 0
+  let restores: ReadonlyArray<Restore> = []
   const begin = Effect.sync(() => {
-    if (sweeps === 0) installed = install()
-    sweeps++
+    if (runningSweeps === 0) restores = install()
+    runningSweeps++
   })
   const end = Effect.sync(() => {
-    if (--sweeps === 0) for (const restore of installed) restore()
+    if (--runningSweeps === 0) for (const restore of restores) restore()
   })
   return (sweep) =>
     Effect.acquireUseRelease(
@@ -45,7 +45,7 @@ export const intercept = (
   }
 }
 
-export const listen = (channel: string, listener: (message: any) => void): Restore => {
+export const subscribeToChannel = (channel: string, listener: (message: any) => void): Restore => {
   subscribe(channel, listener)
   return () => void unsubscribe(channel, listener)
 }

@@ -2,44 +2,44 @@
  * Names the HTTP requests of a failed run that look wrong. Pure.
  */
 import { reachesService } from "../faults.ts"
-import type { Line, Sent } from "../trial.ts"
+import type { TrialEvent, SentRequest } from "../trial.ts"
 
-const hasArrived = ({ fault }: Sent): boolean => fault === undefined || reachesService(fault)
+const hasArrived = ({ fault }: SentRequest): boolean => fault === undefined || reachesService(fault)
 
-const mayWrite = ({ method }: Sent): boolean => !["GET", "HEAD", "OPTIONS"].includes(method)
+const mayWrite = ({ method }: SentRequest): boolean => !["GET", "HEAD", "OPTIONS"].includes(method)
 
-const explainRepeat = (first: Sent, second: Sent): string | undefined => {
-  const { key, method, words, work } = second
+const explainRepeat = (first: SentRequest, second: SentRequest): string | undefined => {
+  const { idempotencyKey, method, label, work } = second
   if (!["POST", "PATCH"].includes(method) || !hasArrived(first) || !hasArrived(second)) return undefined
-  if (key !== undefined && key === first.key) return undefined
+  if (idempotencyKey !== undefined && idempotencyKey === first.idempotencyKey) return undefined
   if (work === undefined)
-    return `${words} arrived twice, because a restart runs the program again from the top. Send it from a tool.`
-  const twice = `${words} arrived twice, ${key === undefined ? "without an Idempotency-Key header" : "with different keys"}`
+    return `${label} arrived twice, because a restart runs the program again from the top. Send it from a tool.`
+  const arrivedTwice = `${label} arrived twice, ${idempotencyKey === undefined ? "without an Idempotency-Key header" : "with different keys"}`
   if (work === first.work)
-    return first.fault && `${twice}, within one attempt. Does its client retry? Turn that off, or send one key.`
-  return work.key === first.work?.key ? `${twice}. Does every request of this call carry its key?` : undefined
+    return first.fault && `${arrivedTwice}, within one attempt. Does its client retry? Turn that off, or send one key.`
+  return work.key === first.work?.key ? `${arrivedTwice}. Does every request of this call carry its key?` : undefined
 }
 
-/** Compares the end of a tool with the fate of its request. */
-const explainReading = (request: Sent): string | undefined => {
-  const { fault, words, work } = request
+/** Returns a hint if a tool succeeded although its request failed, or failed although its request took effect. */
+const explainMisreadResponse = (request: SentRequest): string | undefined => {
+  const { fault, label, work } = request
   if (fault === undefined || work === undefined) return undefined
   const hasWritten = mayWrite(request) && hasArrived(request) && work.kind !== "probe"
-  if (work.end === "returned" && !hasWritten)
-    return `${work.words} returned, although its request had failed. Does it check the status, and pass errors on?`
-  if (work.end === "failed" && hasWritten && work.kind !== "undo")
-    return `${words} had acted, but ${work.words} failed. Is its error taken for a refusal? A lost answer or a 503 is none.`
+  if (work.outcome === "returned" && !hasWritten)
+    return `${work.label} returned, although its request had failed. Does it check the status, and pass errors on?`
+  if (work.outcome === "failed" && hasWritten && work.kind !== "undo")
+    return `${label} had acted, but ${work.label} failed. Is its error taken for a refusal? A lost answer or a 503 is none.`
   return undefined
 }
 
-export const explainRequests = (lines: ReadonlyArray<Line>): ReadonlyArray<string> => {
-  const requests = lines.filter((line) => line._tag === "sent")
-  return requests.flatMap((request, at) => {
-    const later = requests.slice(at + 1).filter(({ words }) => words === request.words)
+export const explainRequests = (events: ReadonlyArray<TrialEvent>): ReadonlyArray<string> => {
+  const requests = events.filter((event) => event._tag === "sent")
+  return requests.flatMap((request, index) => {
+    const later = requests.slice(index + 1).filter(({ label }) => label === request.label)
     const isRetried = later.some(({ work }) => work?.key === request.work?.key && work?.kind !== "probe")
     const hints = [
       ...later.map((next) => explainRepeat(request, next)),
-      isRetried ? undefined : explainReading(request)
+      isRetried ? undefined : explainMisreadResponse(request)
     ]
     return hints.filter((hint) => hint !== undefined)
   })

@@ -4,7 +4,7 @@
 import * as Effect from "effect/Effect"
 import { subscribe, unsubscribe } from "node:diagnostics_channel"
 import { restoreFetch, wrapFetch } from "./fetch.ts"
-import { listeners } from "./sockets.ts"
+import { listenersByChannel } from "./sockets.ts"
 
 let runningSweeps = 0
 
@@ -17,14 +17,14 @@ const begin = (): void => {
   runningSweeps++
   wrapFetch()
   if (runningSweeps > 1) return
-  for (const [channel, listener] of Object.entries(listeners)) subscribe(channel, listener)
+  for (const [channel, listener] of Object.entries(listenersByChannel)) subscribe(channel, listener)
 }
 
 const end = (): void => {
   runningSweeps--
   if (runningSweeps > 0) return
   restoreFetch()
-  for (const [channel, listener] of Object.entries(listeners)) unsubscribe(channel, listener)
+  for (const [channel, listener] of Object.entries(listenersByChannel)) unsubscribe(channel, listener)
 }
 
 export const watchingRequests = <A, E, R>(sweep: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>

@@ -3,7 +3,7 @@
  */
 import { AsyncLocalStorage } from "node:async_hooks"
 import { callerLine } from "../lines.ts"
-import { type Owner, type Place, placeOf } from "../owner.ts"
+import { type Owner, type OwnerLocation, locateOwner } from "../owner.ts"
 import type { Stage } from "../stage.ts"
 import type { Timers } from "./timers.ts"
 
@@ -11,25 +11,26 @@ export interface Caller {
   readonly stage: Stage
   readonly timers: Timers
   readonly owner: Owner
-  /** Inside an operation that is already a point, so that its parts are none. */
-  readonly isInside?: true
-  /** Inside a `fetch`: hears that the request has left. */
+  /** Set inside a file operation that can be delayed as a whole, so that its inner operations are not delayed again. */
+  readonly isInsideExchange?: true
+  /** Set inside a `fetch`. Called once the request has been sent. */
   readonly onSent?: () => void
 }
 
-export const callers: AsyncLocalStorage<Caller> = new AsyncLocalStorage()
+export const callerStorage: AsyncLocalStorage<Caller> = new AsyncLocalStorage()
 
 /** A pooled connection keeps the context of the run that has opened it, also when that is over. */
 export const currentCaller = (): Caller | undefined => {
-  const caller = callers.getStore()
+  const caller = callerStorage.getStore()
   return caller?.stage.phase === "over" ? undefined : caller
 }
 
 /** Whether the sweep may delay what this caller does now. */
-export const isRacing = ({ isInside, stage }: Caller): boolean => stage.isPlaying && isInside !== true
+export const mayBeDelayed = ({ isInsideExchange, stage }: Caller): boolean =>
+  stage.isPlaying && isInsideExchange !== true
 
 /** Call this on the stack of the user's call. */
-export const locateCaller = ({ owner, stage }: Caller): Place => {
-  if (stage.settings.hasLines && stage.isPlaying) owner.line = callerLine() ?? owner.line
-  return placeOf(owner)
+export const locateCaller = ({ owner, stage }: Caller): OwnerLocation => {
+  if (stage.settings.tracksLines && stage.isPlaying) owner.line = callerLine() ?? owner.line
+  return locateOwner(owner)
 }

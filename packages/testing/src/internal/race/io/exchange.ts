@@ -2,10 +2,10 @@
  * An **exchange** is a request and its answer, or a file operation and its result. Either half can be slow.
  *
  * - **Requests of one instant leave together**, so that a server can still mix them up. File operations leave one by one.
- * - **Answers return in turn**, in the order of their requests. That makes a run repeatable.
- * - **The background takes no turns.** It may be the server for whose answer the clock stands.
+ * - **Answers return one by one**, in the order of their requests. That makes a run repeatable.
+ * - **The background is not queued.** That is the code which the setup has started. It may be the server for whose answer the clock stands.
  */
-import type { Place } from "../owner.ts"
+import type { OwnerLocation } from "../owner.ts"
 import type { Stage } from "../stage.ts"
 import { type Caller, locateCaller } from "./caller.ts"
 
@@ -14,72 +14,80 @@ type Kind = "request" | "file operation" | "child process"
 export class Exchange {
   private readonly stage: Stage
   private readonly kind: Kind
-  private readonly place: Place
+  private readonly location: OwnerLocation
   private readonly name: string
-  private readonly words: string
+  private readonly label: string
 
   /** `target` is for the report, such as `POST /charges`. It is no part of the name, because a path may be random. */
   constructor(caller: Caller, kind: Kind, target: string) {
     this.stage = caller.stage
     this.kind = kind
-    this.place = locateCaller(caller)
+    this.location = locateCaller(caller)
     this.name = caller.owner.nameNext(kind)
-    this.words = `${target} of ${caller.owner.words}`
+    this.label = `${target} of ${caller.owner.label}`
   }
 
   /** Calls `send` when the request may leave. */
-  depart(send: () => void): void {
-    const { name, place, stage, words } = this
-    const leave = (): void => {
-      this.tellDeparture()
+  scheduleSend(send: () => void): void {
+    const { name, location, stage, label } = this
+    const recordAndSend = (): void => {
+      this.recordDeparture()
       send()
     }
-    this.takeTurn(() => stage.wake(name, words, place, leave), this.kind === "request")
+    this.waitInOrder(() => stage.endWaitOrDelay(name, label, location, recordAndSend), this.kind === "request")
   }
 
-  tellDeparture(): void {
-    const { kind, place, stage, words } = this
-    stage.tell(place.owner, `${words} ${kind === "request" ? "arrived" : "began"}`, place.line)
+  recordDeparture(): void {
+    const { kind, location, stage, label } = this
+    stage.recordEvent(location.owner, `${label} ${kind === "request" ? "arrived" : "began"}`, location.line)
   }
 
-  /** Call this as the request leaves, to reserve the turn of its answer. */
-  takeTurn(resume: () => void, isShared: boolean = false): void {
-    const { place, stage } = this
-    if (place.owner === stage.background || !stage.isPlaying) return resume()
-    const endWait = place.owner.beginWait()
+  /** Calls `resume` after everything that was queued before it. Call this as the request leaves, to reserve its answer's position. */
+  waitInOrder(resume: () => void, joinsBatch: boolean = false): void {
+    const { location, stage } = this
+    if (location.owner === stage.background || !stage.isPlaying) return resume()
+    const endWait = location.owner.beginWait()
     const proceed = (): void => {
       endWait()
       resume()
     }
-    if (isShared) stage.agenda.together(proceed)
-    else stage.agenda.after(0, proceed)
+    if (joinsBatch) stage.agenda.runInBatch(proceed)
+    else stage.agenda.runAfter(0, proceed)
   }
 
   /** Calls `receive` when the answer may reach its client. */
-  answer(receive: () => void): void {
-    const half = this.kind === "request" ? "answer to" : "result of"
-    this.stage.wake(`${half} ${this.name}`, `the ${half} ${this.words}`, this.place, receive)
+  deliverAnswer(receive: () => void): void {
+    const answerPrefix = this.kind === "request" ? "answer to" : "result of"
+    this.stage.endWaitOrDelay(
+      `${answerPrefix} ${this.name}`,
+      `the ${answerPrefix} ${this.label}`,
+      this.location,
+      receive
+    )
   }
 
-  /** Returns the delay, if this is the write that pauses between emptying its file and filling it. */
-  gap(): (() => Promise<void>) | undefined {
-    const { name, place, stage, words } = this
-    if (!stage.strikes(`slow filling in ${name}`, "wait")) return undefined
+  /** If this run pauses this write between emptying its file and filling it, returns the function that waits out the pause. */
+  pauseBeforeFilling(): (() => Promise<void>) | undefined {
+    const { name, location, stage, label } = this
+    if (!stage.appliesChangeAt(`slow filling in ${name}`, "wait")) return undefined
     return () =>
       new Promise((fill) => {
-        if (stage.isPlaying) stage.delay(`${words} emptied the file, and was slow to fill it`, place, fill)
+        if (stage.isPlaying) stage.delay(`${label} emptied the file, and was slow to fill it`, location, fill)
         else fill()
       })
   }
 
-  /** Both halves, around a promise. `onTurn` hears when the turn of the answer has come, even if the answer has not. */
-  async carry<A>(send: () => Promise<A>, onTurn?: () => void): Promise<A> {
-    const release = this.stage.holds.add({ kind: "service" })
-    await new Promise<void>((resume) => this.depart(resume))
-    const turn = new Promise<void>((resume) => this.takeTurn(resume)).then(onTurn)
+  /**
+   * Sends the request and delivers its answer, each after any delay. `onReadyForAnswer` is called when the answer is next
+   * in order, even if it has not arrived.
+   */
+  async sendAndReceive<A>(send: () => Promise<A>, onReadyForAnswer?: () => void): Promise<A> {
+    const release = this.stage.clockHolds.add({ kind: "service" })
+    await new Promise<void>((resume) => this.scheduleSend(resume))
+    const readyInOrder = new Promise<void>((resume) => this.waitInOrder(resume)).then(onReadyForAnswer)
     const answer = new Promise<A>((resolve) => resolve(send()))
-    await Promise.allSettled([turn, answer])
-    await new Promise<void>((resume) => this.answer(resume))
+    await Promise.allSettled([readyInOrder, answer])
+    await new Promise<void>((resume) => this.deliverAnswer(resume))
     release()
     return answer
   }

@@ -1,63 +1,64 @@
 /**
- * Makes an exchange of each file operation. `writeFile` also has an inside: a reader can find its file empty.
+ * Turns each file operation into an `Exchange`, whose start and result the sweep can delay.
+ * `writeFile` can also pause after it has emptied its file, so that a reader finds the file empty.
  */
 import { isString } from "effect/Predicate"
 import files, { type FileHandle } from "node:fs/promises"
 import { syncBuiltinESMExports } from "node:module"
 import { basename } from "node:path"
 import { intercept, type Method, type Restore } from "../../sweep/watching.ts"
-import { type Caller, callers, currentCaller, isRacing } from "./caller.ts"
+import { type Caller, callerStorage, currentCaller, mayBeDelayed } from "./caller.ts"
 import { Exchange } from "./exchange.ts"
-import { held } from "./otherRuntimes.ts"
+import { holdClockOnBunOrDeno } from "./otherRuntimes.ts"
 
-const onPaths =
+const pathMethods =
   "access appendFile copyFile cp link lstat mkdir mkdtemp readdir readFile rename rm rmdir stat symlink truncate unlink".split(
     " "
   )
-const onHandles = "appendFile read readFile sync truncate write writeFile".split(" ")
+const handleMethods = "appendFile read readFile sync truncate write writeFile".split(" ")
 
-const operate = <A>(name: string, path: unknown, perform: (exchange?: Exchange) => Promise<A>): Promise<A> => {
+const runAsExchange = <A>(name: string, path: unknown, perform: (exchange?: Exchange) => Promise<A>): Promise<A> => {
   const caller = currentCaller()
-  // Node reads modules by their URLs, and only in the first run
+  // Node reads modules by their URLs, and only in the first run. Skip those reads, so that all runs have the same operations.
   const isModule = path instanceof URL && /\.[cm]?[jt]s$/.test(path.pathname)
-  if (caller === undefined || !isRacing(caller) || isModule) return perform()
+  if (caller === undefined || !mayBeDelayed(caller) || isModule) return perform()
   const file = isString(path) || path instanceof URL ? basename(String(path)) : ""
   const exchange = new Exchange(caller, "file operation", `${name}(${file})`)
-  return exchange.carry(() => callers.run({ ...caller, isInside: true }, perform, exchange))
+  return exchange.sendAndReceive(() => callerStorage.run({ ...caller, isInsideExchange: true }, perform, exchange))
 }
 
 const onOpen = (open: Method, self: unknown, args: Array<any>): Promise<FileHandle> =>
-  operate("open", args[0], async (exchange) => {
-    const handle: FileHandle = await held(Reflect.apply(open, self, args))
-    for (const name of exchange === undefined ? [] : onHandles)
+  runAsExchange("open", args[0], async (exchange) => {
+    const handle: FileHandle = await holdClockOnBunOrDeno(Reflect.apply(open, self, args))
+    for (const name of exchange === undefined ? [] : handleMethods)
       intercept(handle, name, (method, _, rest) =>
-        operate(name, args[0], () => held(Reflect.apply(method, handle, rest)))
+        runAsExchange(name, args[0], () => holdClockOnBunOrDeno(Reflect.apply(method, handle, rest)))
       )
     return handle
   })
 
 const onWriteFile = (writeFile: Method, self: unknown, args: Array<any>): Promise<void> =>
-  operate("writeFile", args[0], async (exchange) => {
+  runAsExchange("writeFile", args[0], async (exchange) => {
     const [path, data, options] = args
     const flag: unknown = options?.flag ?? "w"
     const opensFile = (isString(path) || path instanceof URL) && options?.signal?.aborted !== true
-    const empties = opensFile && isString(flag) && flag.startsWith("w")
-    const gap = empties ? exchange?.gap() : undefined
-    if (gap === undefined) return held(Reflect.apply(writeFile, self, args))
+    const truncatesFile = opensFile && isString(flag) && flag.startsWith("w")
+    const pauseBeforeFilling = truncatesFile ? exchange?.pauseBeforeFilling() : undefined
+    if (pauseBeforeFilling === undefined) return holdClockOnBunOrDeno(Reflect.apply(writeFile, self, args))
     const handle = await files.open(path, flag as string, options?.mode)
     try {
-      await gap()
-      await held(handle.writeFile(data, options))
+      await pauseBeforeFilling()
+      await holdClockOnBunOrDeno(handle.writeFile(data, options))
     } finally {
-      await held(handle.close())
+      await holdClockOnBunOrDeno(handle.close())
     }
   })
 
 export const watchFiles = (): ReadonlyArray<Restore> => {
   const restores = [
-    ...onPaths.map((name) =>
+    ...pathMethods.map((name) =>
       intercept(files, name, (method, self, args) =>
-        operate(name, args[0], () => held(Reflect.apply(method, self, args)))
+        runAsExchange(name, args[0], () => holdClockOnBunOrDeno(Reflect.apply(method, self, args)))
       )
     ),
     intercept(files, "open", onOpen),
@@ -73,14 +74,16 @@ export const watchFiles = (): ReadonlyArray<Restore> => {
  */
 export const watchFileCallback = (caller: Caller, request: object): void => {
   const exchange = new Exchange(caller, "file operation", "a file operation")
-  const turn = new Promise<void>((resume) => exchange.takeTurn(resume))
+  const readyInOrder = new Promise<void>((resume) => exchange.waitInOrder(resume))
   let callback: Method
   const complete = (...results: Array<unknown>): void => {
     // Node reuses one array for the results of every `stat`
     const args = results.map((result) =>
       result instanceof Float64Array || result instanceof BigInt64Array ? result.slice() : result
     )
-    void turn.then(() => exchange.answer(() => process.nextTick(() => Reflect.apply(callback, request, args))))
+    void readyInOrder.then(() =>
+      exchange.deliverAnswer(() => process.nextTick(() => Reflect.apply(callback, request, args)))
+    )
   }
   Reflect.defineProperty(request, "oncomplete", { get: () => complete, set: (given: Method) => (callback = given) })
 }

@@ -3,42 +3,43 @@
  */
 import { realNow } from "../../sweep/realClock.ts"
 import type { Method } from "../../sweep/watching.ts"
-import type { Silence } from "../holds.ts"
-import { isSet, type Timeout } from "./timeout.ts"
+import type { SilentWork } from "../holds.ts"
+import { isTimerSet, type Timeout } from "./timeout.ts"
 
 interface Interval {
   readonly timer: Timeout
-  /** A real time. */
+  /** The real time at which it was set. */
   readonly since: number
-  ticks: number
+  firings: number
 }
 
-const isTicking = ({ timer }: Interval): boolean => isSet(timer) && timer.hasRef()
+const isActive = ({ timer }: Interval): boolean => isTimerSet(timer) && timer.hasRef()
 
 export class Intervals {
-  private readonly all: Array<Interval> = []
+  private readonly intervals: Array<Interval> = []
 
-  /** The most ticks after which an interval was cleared. */
-  get mostTicks(): number {
-    return Math.max(0, ...this.all.filter(({ timer }) => !isSet(timer)).map(({ ticks }) => ticks))
+  /** The most times that any interval fired before it was cleared. */
+  get maxFirings(): number {
+    return Math.max(0, ...this.intervals.filter(({ timer }) => !isTimerSet(timer)).map(({ firings }) => firings))
   }
 
-  get silences(): ReadonlyArray<Silence> {
-    return this.all.filter(isTicking).map(({ since }) => ({ kind: "interval", since }))
+  get silentWork(): ReadonlyArray<SilentWork> {
+    return this.intervals.filter(isActive).map(({ since }) => ({ kind: "interval", since }))
   }
 
   watch(timer: Timeout, callback: Method): void {
-    const interval: Interval = { timer, since: realNow(), ticks: 0 }
-    this.all.push(interval)
+    const interval: Interval = { timer, since: realNow(), firings: 0 }
+    this.intervals.push(interval)
     timer._onTimeout = (...args) => {
-      interval.ticks++
+      interval.firings++
       return Reflect.apply(callback, timer, args)
     }
   }
 
-  /** Grants each interval so many more ticks. Returns the function that says whether one still has some left. */
-  grant(ticks: number): () => boolean {
-    const before = this.all.map((interval) => interval.ticks)
-    return () => this.all.some((interval, i) => isTicking(interval) && interval.ticks < (before[i] ?? 0) + ticks)
+  /** Allows each interval to fire so many more times. Returns a function that says whether an active one has firings left. */
+  allowFirings(ticks: number): () => boolean {
+    const firingsAtStart = this.intervals.map((interval) => interval.firings)
+    return () =>
+      this.intervals.some((interval, i) => isActive(interval) && interval.firings < (firingsAtStart[i] ?? 0) + ticks)
   }
 }

@@ -6,16 +6,16 @@ import { webcrypto } from "node:crypto"
 import type { ClientHttp2Stream } from "node:http2"
 import type { Transform } from "node:stream"
 import zlib from "node:zlib"
-import { intercept, listen, type Method, type Restore } from "../../sweep/watching.ts"
+import { intercept, subscribeToChannel, type Method, type Restore } from "../../sweep/watching.ts"
 import { currentCaller } from "./caller.ts"
 
-const codecs = /^(?:Gzip|Gunzip|Unzip|(?:De|In)flate(?:Raw)?|(?:Brotli|Zstd)(?:C|Dec)ompress)$/
+const codecClassPattern = /^(?:Gzip|Gunzip|Unzip|(?:De|In)flate(?:Raw)?|(?:Brotli|Zstd)(?:C|Dec)ompress)$/
 
-const ofWebCrypto =
+const webCryptoMethods =
   "decrypt deriveBits deriveKey digest encrypt exportKey generateKey importKey sign unwrapKey verify wrapKey".split(" ")
 
 const onChunk = (transform: Method, stream: Transform, [chunk, encoding, done]: Array<any>): unknown => {
-  const release = currentCaller()?.stage.holds.add({
+  const release = currentCaller()?.stage.clockHolds.add({
     kind: "system",
     hasEnded: () => stream.destroyed,
     // its reader may be asleep
@@ -31,18 +31,18 @@ const onChunk = (transform: Method, stream: Transform, [chunk, encoding, done]: 
 const onCryptoJob = (method: Method, self: unknown, args: Array<unknown>): Promise<unknown> => {
   const job: Promise<unknown> = Reflect.apply(method, self, args)
   const caller = currentCaller()
-  return caller === undefined ? job : Promise.resolve(job).finally(caller.stage.holds.add({ kind: "system" }))
+  return caller === undefined ? job : Promise.resolve(job).finally(caller.stage.clockHolds.add({ kind: "system" }))
 }
 
 const onHttp2Request = ({ stream }: { readonly stream: ClientHttp2Stream }): void =>
-  void currentCaller()?.stage.holds.add({ kind: "http", hasEnded: () => stream.closed || stream.destroyed })
+  void currentCaller()?.stage.clockHolds.add({ kind: "http", hasEnded: () => stream.closed || stream.destroyed })
 
 export const watchNativeWork = (): ReadonlyArray<Restore> => [
   ...Object.keys(zlib)
-    .filter((name) => codecs.test(name))
+    .filter((name) => codecClassPattern.test(name))
     .map((name): Transform => Reflect.get(zlib, name).prototype)
     .filter((prototype) => isFunction(Reflect.get(prototype, "_transform")))
     .map((prototype) => intercept(prototype, "_transform", onChunk)),
-  ...ofWebCrypto.map((name) => intercept(webcrypto.subtle, name, onCryptoJob)),
-  listen("http2.client.stream.created", onHttp2Request)
+  ...webCryptoMethods.map((name) => intercept(webcrypto.subtle, name, onCryptoJob)),
+  subscribeToChannel("http2.client.stream.created", onHttp2Request)
 ]

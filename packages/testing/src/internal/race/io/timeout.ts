@@ -12,7 +12,7 @@ export interface Timeout {
   readonly hasRef: () => boolean
 }
 
-/** A timer of this length stays off the clock. */
-export const longMillis = 1_000
+/** A timer of at least this length runs in real time only, and is not put on the virtual clock. */
+export const longTimerMillis = 1_000
 
-export const isSet = (timer: Timeout): boolean => timer._onTimeout != null
+export const isTimerSet = (timer: Timeout): boolean => timer._onTimeout != null

@@ -12,7 +12,7 @@ export type Reason =
   | { readonly _tag: "WorldFailed"; readonly during: Part; readonly cause: Cause.Cause<unknown> }
   | { readonly _tag: "Hung"; readonly during: string; readonly hang: "stuck" | "endless" }
 
-const parts: { readonly [P in Part]: string } = {
+const partNames: { readonly [P in Part]: string } = {
   make: "world.make",
   tool: "the function that makes the tool",
   layer: "world.layer",
@@ -29,7 +29,7 @@ export class ContractTestError extends Data.TaggedError("ContractTestError")<{ r
       case "Refused":
         return `ContractTest: invalid options, nothing was started:\n${reason.faults.map((fault) => `  ${fault}`).join("\n")}`
       case "WorldFailed":
-        return `ContractTest: ${parts[reason.during]} failed:\n${Cause.pretty(reason.cause)}`
+        return `ContractTest: ${partNames[reason.during]} failed:\n${Cause.pretty(reason.cause)}`
       case "Hung":
         return reason.hang === "stuck"
           ? `ContractTest: ${reason.during} does not end, and nothing can wake it: a tool that waits for real input and output needs clock "live"`

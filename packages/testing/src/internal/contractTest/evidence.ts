@@ -1,6 +1,10 @@
 /**
  * Collects the evidence about a tool. Runs it without a stop, stopped at every point, again under the same key, undone, and with provoked
  * errors. Looks at the world before and after each run. Judges nothing.
+ *
+ * A stage is a fresh world of the user with its own scheduler and clock, and the subject is the tool with the test's
+ * options. A run's `before`, `after` and `later` are snapshots of the user's world: before the call, at its end, and
+ * after a pause.
  */
 import { Commit, Contract, Fanout, Plan, Tool } from "@toolscope/core"
 import * as Cause from "effect/Cause"
@@ -9,36 +13,36 @@ import * as Equal from "effect/Equal"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import type { ContractTestError } from "./error.ts"
-import type { How, Played, Stop } from "./play.ts"
-import { pointsOf } from "./points.ts"
-import { catching, onStage, type Provocation, type Snapshot, type Stage, type Subject } from "./stage.ts"
+import type { RunOptions, RunResult, Stop } from "./play.ts"
+import { chooseStopPoints } from "./points.ts"
+import { failAsWorldFailed, onFreshStage, type Provocation, type Snapshot, type Stage, type Subject } from "./stage.ts"
 
 type Gathering<A> = Effect.Effect<A, ContractTestError, any>
 
 /** The answer of a probe, or the reason why it gave none. */
-export type Answer = "yes" | "no" | { readonly failed: string }
+export type ProbeAnswer = "yes" | "no" | { readonly failed: string }
 
 /** One run of the tool in its own world. */
-export interface Run {
-  readonly played: Played
+export interface ObservedRun {
+  readonly result: RunResult
   readonly before: Snapshot
   /** The world after the fan-out had closed. `later`: the world after a while. */
   readonly after: Snapshot
   readonly later: Snapshot
-  readonly probed?: Answer
+  readonly probed?: ProbeAnswer
   /** A second run with the same parameters, which was not stopped. */
-  readonly repeated?: { readonly played: Played; readonly after: Snapshot }
+  readonly repeated?: { readonly result: RunResult; readonly after: Snapshot }
 }
 
 /** A run whose effects were undone. */
-export interface Undone {
-  readonly played: Played
+export interface UndoneRun {
+  readonly result: RunResult
   readonly before: Snapshot
   readonly after: Snapshot
 }
 
 /** A direct call of `compensate`. */
-export interface Called {
+export interface DirectUndoCall {
   readonly error: string | undefined
   readonly before: Snapshot
   readonly after: Snapshot
@@ -51,272 +55,304 @@ export interface Evidence {
   readonly drives: Tool.Any["drives"]
   /** Milliseconds within which the tool must end after a stop. */
   readonly within: number
-  readonly undisturbed: Run
-  readonly stopped: ReadonlyArray<Run>
+  readonly undisturbed: ObservedRun
+  readonly stopped: ReadonlyArray<ObservedRun>
   /** A run in which we looked at the world at each gate. */
-  readonly atGates: Run | undefined
-  readonly provoked: ReadonlyArray<{ readonly tag: string; readonly how: Provocation; readonly run: Run }>
-  readonly undone: ReadonlyArray<Undone>
+  readonly runWithGateSnapshots: ObservedRun | undefined
+  readonly provoked: ReadonlyArray<{
+    readonly tag: string
+    readonly provocation: Provocation
+    readonly run: ObservedRun
+  }>
+  readonly undone: ReadonlyArray<UndoneRun>
   /** The undo of provoked errors that left an effect in doubt. */
-  readonly undoneFailures: ReadonlyArray<Undone & { readonly tag: string; readonly acted: boolean }>
+  readonly undoneFailures: ReadonlyArray<UndoneRun & { readonly tag: string; readonly acted: boolean }>
   /** The undo of an effect that never happened. */
-  readonly undoOfNothing: Called | undefined
+  readonly undoOfNothing: DirectUndoCall | undefined
   /** A second undo of the same effect. */
-  readonly undoneTwice: Called | undefined
+  readonly undoneTwice: DirectUndoCall | undefined
   /** Runs of the tool after the undo of its key. */
-  readonly cameLate: ReadonlyArray<Called & { readonly undone: "nothing" | "effect" }>
+  readonly runsAfterUndo: ReadonlyArray<DirectUndoCall & { readonly undone: "nothing" | "effect" }>
   /** The probe's answer about a key that was never used. */
-  readonly probedNothing: Answer | undefined
+  readonly answerForUnusedKey: ProbeAnswer | undefined
   /** True if we stopped testing because the tool was left behind again and again. */
   readonly gaveUp: boolean
 }
 
 /** A tool that was left behind this often will not end at the other points either. */
-const patience = 3
+const maxLeftBehindRuns = 3
 
-export const didSucceed = ({ call }: Played): boolean => call.outcome._tag === "Succeeded"
+export const didSucceed = ({ call }: RunResult): boolean => call.outcome._tag === "Succeeded"
 
 export const gather = (subject: Subject): Gathering<Evidence> =>
   Effect.gen(function* () {
-    const first = yield* onStage(subject, (stage) =>
+    const firstStage = yield* onFreshStage(subject, (stage) =>
       Effect.gen(function* () {
-        const probedNothing = yield* probe(stage, subject)
-        const run = yield* observe(stage, {}, subject)
+        const answerForUnusedKey = yield* askProbe(stage, subject)
+        const run = yield* runAndObserve(stage, {}, subject)
         const { contract, drives, name } = stage.tool
-        return { run, probedNothing, contract, drives, name, within: stage.within }
+        return { run, answerForUnusedKey, contract, drives, name, within: stage.within }
       })
     )
-    const { contract, drives, run: undisturbed } = first
+    const { contract, drives, run: undisturbed } = firstStage
     const evidence: Evidence = {
-      tool: first.name,
+      tool: firstStage.name,
       contract,
       drives,
-      within: first.within,
+      within: firstStage.within,
       undisturbed,
-      probedNothing: first.probedNothing,
+      answerForUnusedKey: firstStage.answerForUnusedKey,
       stopped: [],
-      atGates: undefined,
+      runWithGateSnapshots: undefined,
       provoked: [],
       undone: [],
       undoneFailures: [],
       undoOfNothing: undefined,
       undoneTwice: undefined,
-      cameLate: [],
+      runsAfterUndo: [],
       gaveUp: false
     }
-    if (!didSucceed(undisturbed.played)) return evidence
+    if (!didSucceed(undisturbed.result)) return evidence
     // the first run may be slow, so the points for stops come from a second one
-    const second = yield* onStage(subject, (stage) => stage.play({}))
-    const { gaveUp, stopped } = yield* stops(subject, pointsOf(second, subject.stops))
-    const provoked = yield* provocations(subject)
-    const acts = contract.effect !== "none"
-    const isMarked = acts && contract.commit === "marked"
-    const compensate = acts ? contract.compensate : undefined
+    const warmRun = yield* onFreshStage(subject, (stage) => stage.runTool({}))
+    const { gaveUp, stopped } = yield* runWithStops(subject, chooseStopPoints(warmRun, subject.stops))
+    const provoked = yield* provokeFailures(subject)
+    const hasSideEffects = contract.effect !== "none"
+    const isMarked = hasSideEffects && contract.commit === "marked"
+    const compensate = hasSideEffects ? contract.compensate : undefined
     return {
       ...evidence,
       stopped,
       gaveUp,
-      atGates: isMarked
-        ? yield* onStage(subject, (stage) => observe(stage, { watchGate: true }, subject, { alone: true }))
+      runWithGateSnapshots: isMarked
+        ? yield* onFreshStage(subject, (stage) =>
+            runAndObserve(stage, { snapshotAtGate: true }, subject, { skipProbeAndRepeat: true })
+          )
         : undefined,
       provoked,
       ...(compensate === undefined
         ? {}
-        : yield* undos(subject, { stopped, provoked }, typeof compensate === "function"))
+        : yield* gatherUndoEvidence(subject, { stopped, provoked }, typeof compensate === "function"))
     }
   })
 
 /** Runs the tool and looks at the world before and after. If the contract has a probe or allows repetition, tries these too. */
-const observe = (
+const runAndObserve = (
   stage: Stage,
-  how: How,
+  runOptions: RunOptions,
   subject: Subject,
-  options: { readonly alone?: boolean } = {}
-): Gathering<Run> =>
+  options: { readonly skipProbeAndRepeat?: boolean } = {}
+): Gathering<ObservedRun> =>
   Effect.gen(function* () {
     const { contract } = stage.tool
-    const before = yield* stage.look
-    const played = yield* stage.play(how)
-    const after = yield* stage.look
-    yield* stage.settle
-    const later = yield* stage.look
-    const run = { played, before, after, later }
-    if (options.alone === true || contract.effect === "none") return run
-    const probed = yield* probe(stage, subject)
-    const asked = probed === undefined ? {} : { probed }
-    if (contract.repeat === "never" || played.call.leftBehind) return { ...run, ...asked }
-    const repeat = Effect.fnUntraced(function* (how: How) {
-      const played = yield* stage.play(how)
-      yield* stage.settle
-      return { played, after: yield* stage.look }
+    const before = yield* stage.takeSnapshot
+    const result = yield* stage.runTool(runOptions)
+    const after = yield* stage.takeSnapshot
+    yield* stage.awaitDetachedWork
+    const later = yield* stage.takeSnapshot
+    const run = { result, before, after, later }
+    if (options.skipProbeAndRepeat === true || contract.effect === "none") return run
+    const probed = yield* askProbe(stage, subject)
+    const probeEvidence = probed === undefined ? {} : { probed }
+    if (contract.repeat === "never" || result.call.leftBehind) return { ...run, ...probeEvidence }
+    const repeat = Effect.fnUntraced(function* (runOptions: RunOptions) {
+      const result = yield* stage.runTool(runOptions)
+      yield* stage.awaitDetachedWork
+      return { result, after: yield* stage.takeSnapshot }
     })
     // a naturally repeatable tool needs no key
     if (contract.repeat === "natural")
-      return { ...run, ...asked, repeated: yield* repeat({ key: `${stage.key}-again` }) }
-    // a retry or a new call may reuse the key. If the retry has changed the world, we judge that write alone
+      return { ...run, ...probeEvidence, repeated: yield* repeat({ key: `${stage.key}-again` }) }
+    // Both a retry and a new call may reuse the key, so try both. If the retry has already changed the world after a
+    // success, skip the new call and judge that write.
     const retried = yield* repeat({ isRetry: true })
-    const hasChanged = didSucceed(played) && !Equal.equals(later, retried.after)
-    return { ...run, ...asked, repeated: hasChanged ? retried : yield* repeat({}) }
-  }).pipe(Effect.tap(() => stage.leave))
+    const hasChanged = didSucceed(result) && !Equal.equals(later, retried.after)
+    return { ...run, ...probeEvidence, repeated: hasChanged ? retried : yield* repeat({}) }
+  }).pipe(Effect.tap(() => stage.awaitLeftBehind))
 
-const stops = (
+const runWithStops = (
   subject: Subject,
   points: ReadonlyArray<Stop>
-): Gathering<{ readonly stopped: ReadonlyArray<Run>; readonly gaveUp: boolean }> =>
+): Gathering<{ readonly stopped: ReadonlyArray<ObservedRun>; readonly gaveUp: boolean }> =>
   Effect.gen(function* () {
-    const stopped: Array<Run> = []
-    let leftBehind = 0
+    const stopped: Array<ObservedRun> = []
+    let leftBehindCount = 0
     for (const stop of points) {
-      const run = yield* onStage(subject, (stage) => observe(stage, { stop }, subject))
-      if (run.played.moment === undefined) continue
+      const run = yield* onFreshStage(subject, (stage) => runAndObserve(stage, { stop }, subject))
+      if (run.result.moment === undefined) continue
       stopped.push(run)
-      if (run.played.call.leftBehind && ++leftBehind === patience) return { stopped, gaveUp: true }
+      if (run.result.call.leftBehind && ++leftBehindCount === maxLeftBehindRuns) return { stopped, gaveUp: true }
     }
     return { stopped, gaveUp: false }
   })
 
-const provocations = (subject: Subject): Gathering<Evidence["provoked"]> =>
+const provokeFailures = (subject: Subject): Gathering<Evidence["provoked"]> =>
   Effect.forEach(
-    Object.entries(subject.failures).flatMap(([tag, how]) => (how === "believed" ? [] : [{ tag, how }])),
-    ({ how, tag }) =>
+    Object.entries(subject.failures).flatMap(([tag, provocation]) =>
+      provocation === "believed" ? [] : [{ tag, provocation }]
+    ),
+    ({ provocation, tag }) =>
       Effect.map(
-        onStage(subject, (stage) =>
+        onFreshStage(subject, (stage) =>
           Effect.andThen(
-            prepare(stage, how),
-            observe(stage, { ...paramsOf(how), watchGate: true }, subject, { alone: true })
+            prepareFailure(stage, provocation),
+            runAndObserve(stage, { ...paramsOf(provocation), snapshotAtGate: true }, subject, {
+              skipProbeAndRepeat: true
+            })
           )
         ),
-        (run) => ({ tag, how, run })
+        (run) => ({ tag, provocation, run })
       )
   )
 
-const prepare = (stage: Stage, { world }: Provocation): Gathering<void> =>
+const prepareFailure = (stage: Stage, { world }: Provocation): Gathering<void> =>
   world === undefined
     ? Effect.void
     : Effect.asVoid(
-        catching(
+        failAsWorldFailed(
           Effect.suspend(() => world(stage.world)),
           "setup"
         )
       )
 
-const paramsOf = (provocation: Provocation): How => ("params" in provocation ? { params: provocation.params } : {})
+const paramsOf = (provocation: Provocation): RunOptions =>
+  "params" in provocation ? { params: provocation.params } : {}
 
-const undos = (
+const gatherUndoEvidence = (
   subject: Subject,
   { provoked, stopped }: Pick<Evidence, "provoked" | "stopped">,
-  callable: boolean
+  hasCompensateFunction: boolean
 ): Gathering<Partial<Evidence>> =>
   Effect.gen(function* () {
-    const undone: Array<Undone> = []
-    const points: ReadonlyArray<How> = [{}, ...stopped.map((run) => ({ stop: stopOf(run) }))]
-    let leftBehind = 0
-    for (const how of points) {
-      if (leftBehind === patience) break
-      const run = yield* onStage(subject, (stage) => undo(stage, how))
-      if (run.played.call.leftBehind) leftBehind++
-      if (how.stop === undefined || run.played.moment !== undefined) undone.push(run)
+    const undone: Array<UndoneRun> = []
+    const points: ReadonlyArray<RunOptions> = [{}, ...stopped.map((run) => ({ stop: stopPointOf(run) }))]
+    let leftBehindCount = 0
+    for (const runOptions of points) {
+      if (leftBehindCount === maxLeftBehindRuns) break
+      const run = yield* onFreshStage(subject, (stage) => runAndUndo(stage, runOptions))
+      if (run.result.call.leftBehind) leftBehindCount++
+      if (runOptions.stop === undefined || run.result.moment !== undefined) undone.push(run)
     }
     return {
       undone,
-      undoneFailures: yield* undoFailures(subject, provoked),
-      undoOfNothing: callable ? yield* onStage(subject, (stage) => call(stage, subject)) : undefined,
-      undoneTwice: callable
-        ? yield* onStage(subject, (stage) =>
-            Effect.flatMap(undo(stage, {}), ({ played }) => call(stage, subject, valueOf(stage, played)))
+      undoneFailures: yield* undoProvokedFailures(subject, provoked),
+      undoOfNothing: hasCompensateFunction
+        ? yield* onFreshStage(subject, (stage) => callCompensate(stage, subject))
+        : undefined,
+      undoneTwice: hasCompensateFunction
+        ? yield* onFreshStage(subject, (stage) =>
+            Effect.flatMap(runAndUndo(stage, {}), ({ result }) =>
+              callCompensate(stage, subject, valueForSecondUndo(stage, result))
+            )
           )
         : undefined,
-      cameLate: subject.world.refusesAfterUndo === true ? yield* late(subject, callable) : []
+      runsAfterUndo: subject.world.refusesAfterUndo === true ? yield* runAfterUndo(subject, hasCompensateFunction) : []
     }
   })
 
 /** The point at which a run was stopped, so that another run can be stopped there. */
-const stopOf = ({ played: { moment } }: Run): Stop =>
+const stopPointOf = ({ result: { moment } }: ObservedRun): Stop =>
   moment!.step === undefined ? { type: "time", millis: moment!.millis } : { type: "step", step: moment!.step }
 
-const undo = (stage: Stage, how: How): Gathering<Undone> =>
+const runAndUndo = (stage: Stage, runOptions: RunOptions): Gathering<UndoneRun> =>
   Effect.gen(function* () {
-    const before = yield* stage.look
-    const played = yield* stage.play({ ...how, undo: true })
-    const after = yield* stage.look
-    yield* stage.leave
-    return { played, before, after }
+    const before = yield* stage.takeSnapshot
+    const result = yield* stage.runTool({ ...runOptions, undo: true })
+    const after = yield* stage.takeSnapshot
+    yield* stage.awaitLeftBehind
+    return { result, before, after }
   })
 
 /** Undoes provoked errors that left an effect in doubt, no matter if the tool had acted. */
-const undoFailures = (subject: Subject, provoked: Evidence["provoked"]): Gathering<Evidence["undoneFailures"]> => {
-  const inDoubt = provoked.filter(({ run }) => run.played.call.effects.some(({ state }) => state === "unknown"))
-  return Effect.forEach(inDoubt, ({ how, run, tag }) =>
+const undoProvokedFailures = (
+  subject: Subject,
+  provoked: Evidence["provoked"]
+): Gathering<Evidence["undoneFailures"]> => {
+  const inDoubt = provoked.filter(({ run }) => run.result.call.effects.some(({ state }) => state === "unknown"))
+  return Effect.forEach(inDoubt, ({ provocation, run, tag }) =>
     Effect.map(
-      onStage(subject, (stage) => Effect.andThen(prepare(stage, how), undo(stage, paramsOf(how)))),
+      onFreshStage(subject, (stage) =>
+        Effect.andThen(prepareFailure(stage, provocation), runAndUndo(stage, paramsOf(provocation)))
+      ),
       (undone) => ({ ...undone, tag, acted: !Equal.equals(run.before, run.after) })
     )
   )
 }
 
 /** Runs the tool after the undo of its key. */
-const late = (subject: Subject, callable: boolean): Gathering<Evidence["cameLate"]> => {
-  const forward = (stage: Stage, undone: "nothing" | "effect") =>
+const runAfterUndo = (subject: Subject, hasCompensateFunction: boolean): Gathering<Evidence["runsAfterUndo"]> => {
+  const runTool = (stage: Stage, undone: "nothing" | "effect") =>
     Effect.gen(function* () {
-      const before = yield* stage.look
-      yield* stage.play({})
-      const after = yield* stage.look
-      yield* stage.leave
+      const before = yield* stage.takeSnapshot
+      yield* stage.runTool({})
+      const after = yield* stage.takeSnapshot
+      yield* stage.awaitLeftBehind
       return { undone, error: undefined, before, after }
     })
-  const undoneBefore = onStage(subject, (stage) => Effect.andThen(call(stage, subject), forward(stage, "nothing")))
-  const undoneAfter = onStage(subject, (stage) => Effect.andThen(undo(stage, {}), forward(stage, "effect")))
-  return Effect.all(callable ? [undoneBefore, undoneAfter] : [undoneAfter])
+  const undoneBefore = onFreshStage(subject, (stage) =>
+    Effect.andThen(callCompensate(stage, subject), runTool(stage, "nothing"))
+  )
+  const undoneAfter = onFreshStage(subject, (stage) => Effect.andThen(runAndUndo(stage, {}), runTool(stage, "effect")))
+  return Effect.all(hasCompensateFunction ? [undoneBefore, undoneAfter] : [undoneAfter])
 }
 
 /** The time limit for a direct call of an undo or a probe. */
-const bound = "5 seconds"
+const directCallTimeout = "5 seconds"
 
-/** The value that a repeated undo gets. We do not know that of a commit. */
-const valueOf = ({ tool }: Stage, { call: { outcome } }: Played): Option.Option<unknown> =>
+/**
+ * The value that a repeated undo gets: the tool's result if it commits at start. The value of a marked commit is not
+ * known here.
+ */
+const valueForSecondUndo = ({ tool }: Stage, { call: { outcome } }: RunResult): Option.Option<unknown> =>
   outcome._tag === "Succeeded" && Contract.actsAtStart(tool.contract) ? Option.some(outcome.value) : Option.none()
 
 /** Calls the undo directly. Uses the tool of this stage, because its undo may refer to the stage's world. */
-const call = (stage: Stage, subject: Subject, value: Option.Option<unknown> = Option.none()): Gathering<Called> =>
+const callCompensate = (
+  stage: Stage,
+  subject: Subject,
+  value: Option.Option<unknown> = Option.none()
+): Gathering<DirectUndoCall> =>
   Effect.gen(function* () {
     const { contract } = stage.tool
     const compensate = (contract as Contract.Acting).compensate as Contract.Compensate
-    const done = { ...(yield* doneOf(stage, subject)), value }
-    const before = yield* stage.look
+    const input = { ...(yield* makeUndoOrProbeInput(stage, subject)), value }
+    const before = yield* stage.takeSnapshot
     const exit = yield* Effect.exit(
       Effect.timeout(
         Effect.provideContext(
-          Effect.suspend(() => compensate(done)),
+          Effect.suspend(() => compensate(input)),
           stage.services
         ),
-        bound
+        directCallTimeout
       )
     )
-    return { error: Exit.isSuccess(exit) ? undefined : messageOf(exit.cause), before, after: yield* stage.look }
+    return { error: Exit.isSuccess(exit) ? undefined : messageOf(exit.cause), before, after: yield* stage.takeSnapshot }
   })
 
-const probe = (stage: Stage, subject: Subject): Gathering<Answer | undefined> =>
+const dayMillis = 86_400_000
+
+const askProbe = (stage: Stage, subject: Subject): Gathering<ProbeAnswer | undefined> =>
   Effect.gen(function* () {
     const { contract } = stage.tool
     if (contract.effect === "none" || contract.probe === undefined) return undefined
     const { probe } = contract
-    // nothing is on its way any more, so a probe that goes by the time may say no
-    const sentAt = (yield* Effect.clockWith((clock) => clock.currentTimeMillis)) - 86_400_000
-    const done = { ...(yield* doneOf(stage, subject)), sentAt }
+    // No request is in flight any more. Date it a day back, so that a probe which allows for late arrivals may answer no.
+    const sentAt = (yield* Effect.clockWith((clock) => clock.currentTimeMillis)) - dayMillis
+    const input = { ...(yield* makeUndoOrProbeInput(stage, subject)), sentAt }
     const exit = yield* Effect.exit(
       Effect.timeout(
         Effect.provideContext(
-          Effect.suspend(() => probe(done)),
+          Effect.suspend(() => probe(input)),
           stage.services
         ),
-        bound
+        directCallTimeout
       )
     )
     return Exit.isSuccess(exit) ? (exit.value ? "yes" : "no") : { failed: messageOf(exit.cause) }
   })
 
 /** The argument of an undo or a probe if the result of the effect is unknown. The parameters are decoded, as for a handler. */
-const doneOf = (stage: Stage, { params }: Subject): Gathering<Contract.Done> => {
+const makeUndoOrProbeInput = (stage: Stage, { params }: Subject): Gathering<Contract.Done> => {
   const echo = Tool.make(stage.tool.name, {
     parameters: stage.tool.parameters,
     contract: Contract.readOnly,

@@ -1,29 +1,36 @@
 /**
  * Compares what the tool did to the world with its contract and with the report.
+ *
+ * A run's `before`, `after` and `later` are snapshots of the user's world: before the call, at its end, and after a
+ * pause. A contradiction says what the contract `declared`, what was `seen`, and what the user has `todo`. A failure is
+ * `believed` if the user asks not to provoke it.
  */
 import { CallError, Contract } from "@toolscope/core"
 import * as Equal from "effect/Equal"
-import { type Answer, didSucceed, type Evidence, type Run } from "./evidence.ts"
-import { type Contradiction, failed, firstOf, type Judgement, notTried, passed } from "./judgement.ts"
+import { type ProbeAnswer, didSucceed, type Evidence, type ObservedRun } from "./evidence.ts"
+import { type Contradiction, failed, judgeEach, type Judgement, notTried, passed } from "./judgement.ts"
 import type { Subject } from "./stage.ts"
-import { changed, ending, errorOf, ownError, shown, tagOf, where } from "./words.ts"
+import { describeChange, describeOutcome, errorOf, unwrapToolError, formatValue, tagOf, describeStop } from "./words.ts"
 
 export const didChange = ({ after, before }: { readonly before: unknown; readonly after: unknown }): boolean =>
   !Equal.equals(before, after)
 
 /** The run without a stop, and all stopped runs. */
-export const runsOf = ({ stopped, undisturbed }: Evidence): ReadonlyArray<Run> => [undisturbed, ...stopped]
+export const undisturbedAndStoppedRuns = ({ stopped, undisturbed }: Evidence): ReadonlyArray<ObservedRun> => [
+  undisturbed,
+  ...stopped
+]
 
-const effectOf = ({ contract }: Evidence): string => `effect: "${contract.effect}"`
+const describeDeclaredEffect = ({ contract }: Evidence): string => `effect: "${contract.effect}"`
 
 export const success = (evidence: Evidence, { clock }: Subject): Judgement => {
-  const { played } = evidence.undisturbed
-  if (didSucceed(played)) return passed(1)
-  const error = errorOf(played.call)
+  const { result } = evidence.undisturbed
+  if (didSucceed(result)) return passed(1)
+  const error = errorOf(result.call)
   const reason = CallError.isCallError(error) ? error.reason._tag : undefined
   return failed(1, {
     declared: "the tool succeeds with these parameters",
-    seen: `without a stop, it ended as ${ending(played)}`,
+    seen: `without a stop, it ended as ${describeOutcome(result)}`,
     todo:
       reason === "ContractViolation"
         ? "follow the message"
@@ -34,170 +41,189 @@ export const success = (evidence: Evidence, { clock }: Subject): Judgement => {
 }
 
 /** If runs influence each other, all other checks are meaningless. */
-export const fresh = ({ atGates, stopped, undisturbed, undone }: Evidence): Judgement => {
-  const { before: first } = undisturbed
-  const others = [...stopped, ...(atGates === undefined ? [] : [atGates]), ...undone]
-  return firstOf(others, ({ before }) =>
-    Equal.equals(first, before)
+export const fresh = ({ runWithGateSnapshots, stopped, undisturbed, undone }: Evidence): Judgement => {
+  const { before: initialState } = undisturbed
+  const others = [...stopped, ...(runWithGateSnapshots === undefined ? [] : [runWithGateSnapshots]), ...undone]
+  return judgeEach(others, ({ before }) =>
+    Equal.equals(initialState, before)
       ? undefined
       : {
           declared: "each run has a fresh world",
-          seen: `the first run started with ${shown(first)}, but a later one with ${shown(before)}`,
+          seen: `the first run started with ${formatValue(initialState)}, but a later one with ${formatValue(before)}`,
           todo: "create everything anew in world.make, and leave times and random ids out of world.look"
         }
   )
 }
 
 export const reads = (evidence: Evidence): Judgement =>
-  firstOf(runsOf(evidence), (run) =>
+  judgeEach(undisturbedAndStoppedRuns(evidence), (run) =>
     didChange(run)
       ? {
-          declared: effectOf(evidence),
-          seen: `${where(run.played.moment)}, ${changed(run.before, run.after)}`,
+          declared: describeDeclaredEffect(evidence),
+          seen: `${describeStop(run.result.moment)}, ${describeChange(run.before, run.after)}`,
           todo: 'declare effect "additive", "mutating" or "destructive", or change the tool so that it only reads'
         }
       : undefined
   )
 
-const outsideOfGate = (seen: string): Contradiction => ({
+const gateContradiction = (seen: string): Contradiction => ({
   declared: 'commit: "marked"',
   seen,
   todo: 'declare commit "atStart", or make this change inside Commit.run'
 })
 
 export const gate = (evidence: Evidence): Judgement => {
-  const { atGates, provoked, undisturbed } = evidence
-  const between = [
-    atGates && betweenGates("without a stop", atGates),
+  const { runWithGateSnapshots, provoked, undisturbed } = evidence
+  const writeOutsideGate = [
+    runWithGateSnapshots && findWriteOutsideGate("without a stop", runWithGateSnapshots),
     // a tool may roll its own write back before it fails
     ...provoked
       .filter(({ run }) => didChange(run))
-      .map(({ run, tag }) => betweenGates(`when it failed with ${tag}`, run))
+      .map(({ run, tag }) => findWriteOutsideGate(`when it failed with ${tag}`, run))
   ].find((seen) => seen !== undefined)
-  if (between !== undefined) return failed(1, outsideOfGate(between))
-  if (!undisturbed.played.passed && !didChange(undisturbed)) {
+  if (writeOutsideGate !== undefined) return failed(1, gateContradiction(writeOutsideGate))
+  if (!undisturbed.result.hasPassedGate && !didChange(undisturbed)) {
     return notTried("the tool did not reach its gate: pass params with which it commits")
   }
-  return firstOf(runsOf(evidence), (run) =>
-    !run.played.passed && didChange(run)
-      ? outsideOfGate(
-          `${where(run.played.moment)}, no effect had passed the gate, but ${changed(run.before, run.after)}`
+  return judgeEach(undisturbedAndStoppedRuns(evidence), (run) =>
+    !run.result.hasPassedGate && didChange(run)
+      ? gateContradiction(
+          `${describeStop(run.result.moment)}, no effect had passed the gate, but ${describeChange(run.before, run.after)}`
         )
       : undefined
   )
 }
 
 /** Describes a write outside the gate. Returns `undefined` if there is none. */
-const betweenGates = (when: string, { after, before, played }: Run): string | undefined => {
-  let held = before
-  let last = "before it reached its gate"
-  let isKnown = !played.excused[0]
-  for (const [i, look] of played.looks.entries()) {
-    const wrong = look.at === "intended" && look.alone && isKnown && !Equal.equals(held, look.held)
-    if (wrong) return `${when}, ${last}, ${changed(held, look.held)}`
-    held = look.held
-    isKnown = look.at === "committed" && look.alone && !played.excused[i + 1]
-    last = "after it had passed its gate"
+const findWriteOutsideGate = (when: string, { after, before, result }: ObservedRun): string | undefined => {
+  let worldState = before
+  let phaseText = "before it reached its gate"
+  let mustBeUnchanged = !result.excusedIntervals[0]
+  for (const [i, snapshot] of result.snapshots.entries()) {
+    const hasChangedOutsideGate =
+      snapshot.at === "intended" &&
+      snapshot.isAloneAtGate &&
+      mustBeUnchanged &&
+      !Equal.equals(worldState, snapshot.worldState)
+    if (hasChangedOutsideGate) return `${when}, ${phaseText}, ${describeChange(worldState, snapshot.worldState)}`
+    worldState = snapshot.worldState
+    mustBeUnchanged = snapshot.at === "committed" && snapshot.isAloneAtGate && !result.excusedIntervals[i + 1]
+    phaseText = "after it had passed its gate"
   }
-  return isKnown && !Equal.equals(held, after) ? `${when}, ${last}, ${changed(held, after)}` : undefined
+  return mustBeUnchanged && !Equal.equals(worldState, after)
+    ? `${when}, ${phaseText}, ${describeChange(worldState, after)}`
+    : undefined
 }
 
 /** Judges the report. After a stop, another check judges what the contract's probe said. */
 export const truth = (evidence: Evidence): Judgement => {
   const { contract } = evidence
   const isProbed = contract.effect !== "none" && contract.probe !== undefined
-  const tried = runsOf(evidence).filter(({ played }) => !(isProbed && played.probed))
-  const [lie] = evidence.provoked.flatMap(({ run, tag }) => wronglyDenied(tag, run) ?? [])
-  return lie === undefined ? firstOf(tried, (run) => untold(contract, run) ?? unseen(evidence, run)) : failed(1, lie)
+  const runs = undisturbedAndStoppedRuns(evidence).filter(({ result }) => !(isProbed && result.wasProbed))
+  const [falseDenial] = evidence.provoked.flatMap(({ run, tag }) => findFalseDenial(tag, run) ?? [])
+  return falseDenial === undefined
+    ? judgeEach(runs, (run) => findUnreportedEffect(contract, run) ?? findClaimedButAbsentEffect(evidence, run))
+    : failed(1, falseDenial)
 }
 
-const fixProbe = "look for the key where the change is stored, or remove the probe: effects in doubt then stay unknown"
+const probeAdvice =
+  "look for the key where the change is stored, or remove the probe: effects in doubt then stay unknown"
 
 /** Finds a probe that denies an effect of a failed run, although the world changed. A retry would repeat that effect. */
-const wronglyDenied = (tag: string, { after, before, played: { denied, looks } }: Run): Contradiction | undefined => {
-  for (const key of denied) {
-    const at = looks.findIndex((look) => look.key === key)
+const findFalseDenial = (
+  tag: string,
+  { after, before, result: { deniedKeys, snapshots } }: ObservedRun
+): Contradiction | undefined => {
+  for (const key of deniedKeys) {
+    const snapshotIndex = snapshots.findIndex((snapshot) => snapshot.key === key)
     // we take snapshots only at the gate, so for a tool without one we compare `before` and `after`
-    if (at === -1 && looks.length > 0) continue
-    const [from = { alone: true, held: before }, to = { alone: true, held: after }] = at === -1 ? [] : looks.slice(at)
-    if (!from.alone || !to.alone || Equal.equals(from.held, to.held)) continue
-    const seen = `when it failed with ${tag}, its probe answered no, but ${changed(from.held, to.held)}`
-    return { declared: "a probe", seen, todo: fixProbe }
+    if (snapshotIndex === -1 && snapshots.length > 0) continue
+    const [from = { isAloneAtGate: true, worldState: before }, to = { isAloneAtGate: true, worldState: after }] =
+      snapshotIndex === -1 ? [] : snapshots.slice(snapshotIndex)
+    if (!from.isAloneAtGate || !to.isAloneAtGate || Equal.equals(from.worldState, to.worldState)) continue
+    const seen = `when it failed with ${tag}, its probe answered no, but ${describeChange(from.worldState, to.worldState)}`
+    return { declared: "a probe", seen, todo: probeAdvice }
   }
   return undefined
 }
 
 /** Finds effects that the report denies. Skips tools with a gate, because another check covers them. */
-const untold = (contract: Contract.Contract, run: Run): Contradiction | undefined => {
-  const { call, moment } = run.played
+const findUnreportedEffect = (contract: Contract.Contract, run: ObservedRun): Contradiction | undefined => {
+  const { call, moment } = run.result
   if (!Contract.actsAtStart(contract) || contract.effect === "none") return undefined
   if (call.effects.length > 0 || !didChange(run)) return undefined
   // without an answer the effect would be in doubt, so this call failed with an error that denies it
   const tag = tagOf(call.afterStop ?? errorOf(call))
   return {
-    declared: meaningOf(contract, tag),
-    seen: `${where(moment)}, it failed with ${tag} and was reported as ${call.outcome._tag}, but ${changed(run.before, run.after)}`,
+    declared: describeDeclaredFailure(contract, tag),
+    seen: `${describeStop(moment)}, it failed with ${tag} and was reported as ${call.outcome._tag}, but ${describeChange(run.before, run.after)}`,
     todo: `declare "maybe" for ${tag}, or undo the change before the tool fails with it`
   }
 }
 
-const meaningOf = ({ failure }: Contract.Acting, tag: string): string =>
+const describeDeclaredFailure = ({ failure }: Contract.Acting, tag: string): string =>
   typeof failure === "string" ? `failure: "${failure}"` : `failure: { ${tag}: "${failure[tag] ?? "maybe"}" }`
 
 /** Finds effects that the report or the contract claims, but that the world does not show. */
-const unseen = (evidence: Evidence, run: Run): Contradiction | undefined => {
-  const { call, moment } = run.played
-  const isSaid = call.effects.some(({ state }) => state === "committed") || run === evidence.undisturbed
-  if (!isSaid || didChange(run) || !Equal.equals(run.after, run.later)) return undefined
+const findClaimedButAbsentEffect = (evidence: Evidence, run: ObservedRun): Contradiction | undefined => {
+  const { call, moment } = run.result
+  const isEffectClaimed = call.effects.some(({ state }) => state === "committed") || run === evidence.undisturbed
+  if (!isEffectClaimed || didChange(run) || !Equal.equals(run.after, run.later)) return undefined
   return {
-    declared: effectOf(evidence),
-    seen: `${where(moment)}, it ended as ${ending(run.played)}, but the world did not change: ${shown(run.after)}`,
+    declared: describeDeclaredEffect(evidence),
+    seen: `${describeStop(moment)}, it ended as ${describeOutcome(run.result)}, but the world did not change: ${formatValue(run.after)}`,
     todo: 'declare effect "none" if the tool only reads; otherwise pass params with which it changes something that world.look shows'
   }
 }
 
-/** The tags of errors after which nothing has happened. `*` means all errors. */
-export const saysNothing = ({ failure }: Contract.Acting): ReadonlyArray<string> =>
+const allErrors = "*"
+
+/** The tags of errors after which nothing has happened, or `allErrors`. */
+export const harmlessErrorTags = ({ failure }: Contract.Acting): ReadonlyArray<string> =>
   typeof failure === "string"
     ? failure === "nothing"
-      ? ["*"]
+      ? [allErrors]
       : []
     : Object.keys(failure).filter((tag) => failure[tag] === "nothing")
 
 export const failure = (evidence: Evidence, { failures }: Subject): Judgement => {
   const { contract, provoked } = evidence
-  const tags = contract.effect === "none" ? ["*"] : saysNothing(contract)
-  const isMeant = (tag: string) => tags.includes("*") || tags.includes(tag)
-  const tried = provoked.filter(({ tag }) => isMeant(tag))
-  const missing = tags.filter((tag) => tag !== "*" && !Object.hasOwn(failures, tag))
-  const judgement = firstOf(tried, ({ run, tag }) => wrongFailure(contract, tag, run))
+  const tags = contract.effect === "none" ? [allErrors] : harmlessErrorTags(contract)
+  const isDeclaredHarmless = (tag: string) => tags.includes(allErrors) || tags.includes(tag)
+  const runs = provoked.filter(({ tag }) => isDeclaredHarmless(tag))
+  const unprovokedTags = tags.filter((tag) => tag !== allErrors && !Object.hasOwn(failures, tag))
+  const judgement = judgeEach(runs, ({ run, tag }) => findFailureContradiction(contract, tag, run))
   if (judgement.status === "failed") return judgement
-  if (tried.length > 0 && missing.length === 0) return judgement
+  if (runs.length > 0 && unprovokedTags.length === 0) return judgement
   if (tags.every((tag) => failures[tag] === "believed"))
     return notTried("failures says that all of these errors are believed")
-  if (missing.length === 0) missing.push("…")
+  if (unprovokedTags.length === 0) unprovokedTags.push("…")
   return notTried(
-    `say how to cause these errors: failures: { ${missing.map((tag) => `${tag}: { params }`).join(", ")} }`
+    `say how to cause these errors: failures: { ${unprovokedTags.map((tag) => `${tag}: { params }`).join(", ")} }`
   )
 }
 
-const wrongFailure = (contract: Contract.Contract, tag: string, run: Run): Contradiction | undefined => {
-  const { call } = run.played
+const findFailureContradiction = (
+  contract: Contract.Contract,
+  tag: string,
+  run: ObservedRun
+): Contradiction | undefined => {
+  const { call } = run.result
   const error = errorOf(call)
-  const isIt = call.outcome._tag === "Failed" && (tagOf(error) === tag || isUntagged(error))
-  if (!isIt) {
+  const failedAsProvoked = call.outcome._tag === "Failed" && (tagOf(error) === tag || isUntagged(error))
+  if (!failedAsProvoked) {
     return {
       declared: `failures.${tag} causes ${tag}`,
-      seen: `it ended as ${ending(run.played)}`,
+      seen: `it ended as ${describeOutcome(run.result)}`,
       todo: `correct the params or the world of failures.${tag}`
     }
   }
   if (!didChange(run)) return undefined
-  const reads = contract.effect === "none"
+  const isReadOnly = contract.effect === "none"
   return {
-    declared: reads ? 'effect: "none"' : meaningOf(contract, tag),
-    seen: `it failed with ${tag}, but ${changed(run.before, run.after)}`,
-    todo: reads
+    declared: isReadOnly ? 'effect: "none"' : describeDeclaredFailure(contract, tag),
+    seen: `it failed with ${tag}, but ${describeChange(run.before, run.after)}`,
+    todo: isReadOnly
       ? 'declare effect "additive", "mutating" or "destructive", or change the tool so that it only reads'
       : `declare "maybe" for ${tag}, or fail before anything changes`
   }
@@ -205,21 +231,23 @@ const wrongFailure = (contract: Contract.Contract, tag: string, run: Run): Contr
 
 /** A plain error has no tag that a contract could name. */
 const isUntagged = (error: unknown): boolean => {
-  const own = ownError(error)
-  return !CallError.isCallError(own) && !(typeof own === "object" && own !== null && "_tag" in own)
+  const toolError = unwrapToolError(error)
+  return (
+    !CallError.isCallError(toolError) && !(typeof toolError === "object" && toolError !== null && "_tag" in toolError)
+  )
 }
 
 export const repeat = (evidence: Evidence): Judgement => {
   const { contract, undisturbed } = evidence
   const isNatural = contract.effect !== "none" && contract.repeat === "natural"
-  const tried = runsOf(evidence).filter(({ repeated }) => repeated !== undefined)
-  return firstOf(tried, ({ played, repeated }) => {
+  const runs = undisturbedAndStoppedRuns(evidence).filter(({ repeated }) => repeated !== undefined)
+  return judgeEach(runs, ({ result, repeated }) => {
     if (Equal.equals(repeated!.after, undisturbed.later)) return undefined
-    const again = isNatural ? "run again with the same parameters" : "run again with the same key"
-    const end = didSucceed(repeated!.played) ? "" : ` (it ended as ${ending(repeated!.played)})`
+    const repetitionText = isNatural ? "run again with the same parameters" : "run again with the same key"
+    const outcomeText = didSucceed(repeated!.result) ? "" : ` (it ended as ${describeOutcome(repeated!.result)})`
     return {
       declared: `repeat: "${isNatural ? "natural" : "keyed"}"`,
-      seen: `${where(played.moment)}, then ${again}${end}: the world is ${shown(repeated!.after)}, but after one run it is ${shown(undisturbed.later)}`,
+      seen: `${describeStop(result.moment)}, then ${repetitionText}${outcomeText}: the world is ${formatValue(repeated!.after)}, but after one run it is ${formatValue(undisturbed.later)}`,
       todo: isNatural
         ? 'declare repeat "keyed" if the service recognises the key, otherwise "never"; or make sure that the same parameters lead to the same state'
         : 'declare repeat "never", or send the idempotency key to a service that recognises it'
@@ -228,21 +256,29 @@ export const repeat = (evidence: Evidence): Judgement => {
 }
 
 export const probe = (evidence: Evidence): Judgement => {
-  const { probedNothing, undisturbed } = evidence
-  const wrong = (when: string, answer: Answer | undefined, truth: "yes" | "no"): Contradiction | undefined =>
-    answer === truth || answer === undefined
+  const { answerForUnusedKey, undisturbed } = evidence
+  const findWrongAnswer = (
+    when: string,
+    answer: ProbeAnswer | undefined,
+    trueAnswer: "yes" | "no"
+  ): Contradiction | undefined =>
+    answer === trueAnswer || answer === undefined
       ? undefined
       : {
           declared: "a probe",
-          seen: `${when}, it ${typeof answer === "string" ? `answers ${answer}` : `fails (${answer.failed})`}, but ${truth} is right`,
-          todo: fixProbe
+          seen: `${when}, it ${typeof answer === "string" ? `answers ${answer}` : `fails (${answer.failed})`}, but ${trueAnswer} is right`,
+          todo: probeAdvice
         }
-  const tried = runsOf(evidence).filter(({ played }) => !played.call.leftBehind)
-  const first = wrong("for a key that was never used", probedNothing, "no")
-  if (first !== undefined) return failed(1, first)
-  const judgement = firstOf(tried, (run) => {
-    const truth = Equal.equals(run.before, run.later) ? "no" : "yes"
-    return wrong(run === undisturbed ? "after a success" : where(run.played.moment), run.probed, truth)
+  const runs = undisturbedAndStoppedRuns(evidence).filter(({ result }) => !result.call.leftBehind)
+  const wrongForUnusedKey = findWrongAnswer("for a key that was never used", answerForUnusedKey, "no")
+  if (wrongForUnusedKey !== undefined) return failed(1, wrongForUnusedKey)
+  const judgement = judgeEach(runs, (run) => {
+    const trueAnswer = Equal.equals(run.before, run.later) ? "no" : "yes"
+    return findWrongAnswer(
+      run === undisturbed ? "after a success" : describeStop(run.result.moment),
+      run.probed,
+      trueAnswer
+    )
   })
-  return { ...judgement, tried: tried.length + 1 } as Judgement
+  return { ...judgement, tried: runs.length + 1 } as Judgement
 }

@@ -1,56 +1,59 @@
 /**
  * Judges the undo: of an effect that happened, of one that did not, and of one that arrives after its undo.
+ *
+ * A run's `before` and `after` are snapshots of the user's world. A contradiction says what the contract `declared`,
+ * what was `seen`, and what the user has `todo`.
  */
-import type { Called, Evidence, Undone } from "./evidence.ts"
+import type { DirectUndoCall, Evidence, UndoneRun } from "./evidence.ts"
 import { didChange } from "./judgeEffects.ts"
-import { type Contradiction, firstOf, type Judgement, notTried } from "./judgement.ts"
-import { changed, where } from "./words.ts"
+import { type Contradiction, judgeEach, type Judgement, notTried } from "./judgement.ts"
+import { describeChange, describeStop } from "./words.ts"
 
 const declared = "compensate"
 
 /** Why an undo failed, if it did. */
-const failureOf = ({ played }: Undone): string | undefined => {
-  const effect = played.call.effects.find(({ state }) => state === "compensationFailed")
+const undoErrorOf = ({ result }: UndoneRun): string | undefined => {
+  const effect = result.call.effects.find(({ state }) => state === "compensationFailed")
   return effect === undefined ? undefined : (effect.error ?? "without a reason")
 }
 
-const begin = (undone: Undone & { readonly tag?: string }): string =>
+const describeOccasion = (undone: UndoneRun & { readonly tag?: string }): string =>
   undone.tag !== undefined
     ? `after ${undone.tag}`
-    : undone.played.moment === undefined
+    : undone.result.moment === undefined
       ? "after a success"
-      : where(undone.played.moment)
+      : describeStop(undone.result.moment)
 
 export const undo = ({ undone, undoneFailures, undoneTwice }: Evidence): Judgement => {
-  const tried = [...undone, ...undoneFailures.filter(({ acted }) => acted)].filter(
-    ({ played }) => !played.call.leftBehind
+  const candidates = [...undone, ...undoneFailures.filter(({ acted }) => acted)].filter(
+    ({ result }) => !result.call.leftBehind
   )
-  if (!tried.some(({ played }) => played.call.effects.length > 0)) {
+  if (!candidates.some(({ result }) => result.call.effects.length > 0)) {
     return notTried("there was nothing to undo: pass params with which the tool changes something")
   }
-  if (undoneTwice !== undefined && didChange(undoneTwice) && !tried.some(didChange))
-    return firstOf([undoneTwice], ({ after, before }) => ({
+  if (undoneTwice !== undefined && didChange(undoneTwice) && !candidates.some(didChange))
+    return judgeEach([undoneTwice], ({ after, before }) => ({
       declared,
-      seen: `its undo ran a second time, as it may after a crash, and ${changed(before, after)}`,
+      seen: `its undo ran a second time, as it may after a crash, and ${describeChange(before, after)}`,
       todo: "make compensate remember its key, or send that key to the service"
     }))
-  return firstOf(tried, (run): Contradiction | undefined => {
+  return judgeEach(candidates, (run): Contradiction | undefined => {
     if (!didChange(run)) return undefined
-    const error = failureOf(run)
+    const error = undoErrorOf(run)
     return {
       declared,
-      seen: `${begin(run)}, its undo ${error === undefined ? "succeeded" : `failed (${error})`}, but ${changed(run.before, run.after)}`,
+      seen: `${describeOccasion(run)}, its undo ${error === undefined ? "succeeded" : `failed (${error})`}, but ${describeChange(run.before, run.after)}`,
       todo: "remove compensate, or make it find the change by its key and undo it"
     }
   })
 }
 
-const wrongCall = (when: string, { after, before, error }: Called): Contradiction | undefined => {
+const findUndoCallFault = (when: string, { after, before, error }: DirectUndoCall): Contradiction | undefined => {
   const seen =
     error !== undefined
       ? `its undo failed: ${error}`
       : didChange({ before, after })
-        ? `its undo had an effect: ${changed(before, after)}`
+        ? `its undo had an effect: ${describeChange(before, after)}`
         : undefined
   return seen === undefined
     ? undefined
@@ -65,31 +68,34 @@ export const undoOfNothing = ({ undoOfNothing, undone, undoneFailures }: Evidenc
   const direct = undoOfNothing === undefined ? [] : [{ when: "for a key that was never used", called: undoOfNothing }]
   const runs = [
     // it failed although there was nothing to undo
-    ...undone.filter((run) => failureOf(run) !== undefined && !didChange(run)),
+    ...undone.filter((run) => undoErrorOf(run) !== undefined && !didChange(run)),
     ...undoneFailures.filter(({ acted }) => !acted)
-  ].map((run) => ({ when: begin(run), called: { before: run.before, after: run.after, error: failureOf(run) } }))
-  const tried = [...direct, ...runs]
-  return tried.length === 0
+  ].map((run) => ({
+    when: describeOccasion(run),
+    called: { before: run.before, after: run.after, error: undoErrorOf(run) }
+  }))
+  const candidates = [...direct, ...runs]
+  return candidates.length === 0
     ? notTried(
         "each commit has its own undo: add an error to failures that ends the commit in doubt before anything changes"
       )
-    : firstOf(tried, ({ called, when }) => wrongCall(when, called))
+    : judgeEach(candidates, ({ called: observation, when }) => findUndoCallFault(when, observation))
 }
 
-export const undoFirst = ({ cameLate }: Evidence): Judgement =>
-  firstOf(cameLate, (called) =>
-    didChange(called)
+export const undoFirst = ({ runsAfterUndo }: Evidence): Judgement =>
+  judgeEach(runsAfterUndo, (observation) =>
+    didChange(observation)
       ? {
           declared: "world.refusesAfterUndo",
-          seen: `after an undo of ${called.undone === "nothing" ? "nothing" : "its change"}, a call with the same key arrived, and ${changed(called.before, called.after)}`,
+          seen: `after an undo of ${observation.undone === "nothing" ? "nothing" : "its change"}, a call with the same key arrived, and ${describeChange(observation.before, observation.after)}`,
           todo: "make the undo store its key so that later changes are refused, or remove refusesAfterUndo"
         }
       : undefined
   )
 
 /** The result of a second undo. One that only fails is no fault: it passes to a person. */
-export const noteOf = ({ undoneTwice }: Evidence): ReadonlyArray<string> => {
+export const describeSecondUndo = ({ undoneTwice }: Evidence): ReadonlyArray<string> => {
   if (undoneTwice === undefined) return []
-  const wrong = wrongCall("if it is undone twice", undoneTwice)
-  return [wrong === undefined ? "a second undo of the same key is harmless" : wrong.seen]
+  const fault = findUndoCallFault("if it is undone twice", undoneTwice)
+  return [fault === undefined ? "a second undo of the same key is harmless" : fault.seen]
 }

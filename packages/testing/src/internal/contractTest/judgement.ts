@@ -14,21 +14,24 @@ export type Judgement =
   | ({ readonly status: "failed"; readonly tried: number } & Contradiction)
   | { readonly status: "notTried"; readonly why: string }
 
-export const passed = (tried: number): Judgement => ({ status: "passed", tried })
+export const passed = (runCount: number): Judgement => ({ status: "passed", tried: runCount })
 
-export const failed = (tried: number, contradiction: Contradiction): Judgement => ({
+export const failed = (runCount: number, contradiction: Contradiction): Judgement => ({
   status: "failed",
-  tried,
+  tried: runCount,
   ...contradiction
 })
 
 export const notTried = (why: string): Judgement => ({ status: "notTried", why })
 
 /** Returns the first contradiction to the contract, or `passed`. */
-export const firstOf = <A>(tried: ReadonlyArray<A>, wrong: (one: A) => Contradiction | undefined): Judgement => {
-  for (const one of tried) {
-    const contradiction = wrong(one)
-    if (contradiction !== undefined) return failed(tried.length, contradiction)
+export const judgeEach = <A>(
+  runs: ReadonlyArray<A>,
+  findContradiction: (run: A) => Contradiction | undefined
+): Judgement => {
+  for (const run of runs) {
+    const contradiction = findContradiction(run)
+    if (contradiction !== undefined) return failed(runs.length, contradiction)
   }
-  return passed(tried.length)
+  return passed(runs.length)
 }

@@ -1,14 +1,16 @@
 /**
  * The result of a contract test, as data and as text.
+ *
+ * The evidence is what the runs of the tool showed, and the subject is the tool with the test's options.
  */
 import { Contract } from "@toolscope/core"
 import { checks, checksFor, type Name } from "./checks.ts"
 import { didSucceed, type Evidence } from "./evidence.ts"
 import type { Judgement } from "./judgement.ts"
 import { didChange } from "./judgeEffects.ts"
-import { noteOf } from "./judgeUndos.ts"
+import { describeSecondUndo } from "./judgeUndos.ts"
 import type { Subject } from "./stage.ts"
-import { ms } from "./words.ts"
+import { formatMillis } from "./words.ts"
 
 /** A check and its result. `tried` is the number of runs that it examined. */
 export type Check = { readonly name: Name; readonly means: string } & Judgement
@@ -41,36 +43,46 @@ export interface Result {
 
 export const resultOf = (tool: string, evidence: Evidence, subject: Subject): Result => {
   const { contract, stopped, undisturbed } = evidence
-  const ran = didSucceed(undisturbed.played)
-  const made = checksFor(contract, subject).map((name): Check => {
+  const succeedsUndisturbed = didSucceed(undisturbed.result)
+  const judgedChecks = checksFor(contract, subject).map((name): Check => {
     const { judge, means } = checks[name]
     const judgement: Judgement =
-      ran || name === "success"
+      succeedsUndisturbed || name === "success"
         ? judge(evidence, subject)
         : { status: "notTried", why: "the tool does not succeed, even without a stop" }
     return { name, means, ...judgement }
   })
-  const took = stopped.flatMap(({ played }) => played.took ?? []).sort((a, b) => a - b)
-  const phase = (wanted: "before" | "inside" | "after") =>
+  const stopLatencies = stopped.flatMap(({ result }) => result.millisFromStopToEnd ?? []).sort((a, b) => a - b)
+  const countStopsInPhase = (wanted: "before" | "inside" | "after") =>
     // a stop between the intent and the gate counts as before the gate
-    stopped.filter(({ played }) => (played.passed ? played.phase : "before") === wanted).length
+    stopped.filter(({ result }) => (result.hasPassedGate ? result.phase : "before") === wanted).length
   const isMarked = contract.effect !== "none" && contract.commit === "marked"
   return {
     tool,
     contract: Contract.toData(contract),
-    passed: made.every(({ status }) => status !== "failed"),
-    checks: made,
+    passed: judgedChecks.every(({ status }) => status !== "failed"),
+    checks: judgedChecks,
     stops: {
       tried: stopped.length,
       acted: stopped.filter(didChange).length,
-      ...(isMarked ? { gate: { before: phase("before"), inside: phase("inside"), after: phase("after") } } : {}),
+      ...(isMarked
+        ? {
+            gate: {
+              before: countStopsInPhase("before"),
+              inside: countStopsInPhase("inside"),
+              after: countStopsInPhase("after")
+            }
+          }
+        : {}),
       gaveUp: evidence.gaveUp
     },
     millis: {
-      undisturbed: undisturbed.played.lasted,
-      ...(took.length === 0 ? {} : { stopped: { median: took[took.length >> 1]!, max: took.at(-1)! } })
+      undisturbed: undisturbed.result.durationMillis,
+      ...(stopLatencies.length === 0
+        ? {}
+        : { stopped: { median: stopLatencies[Math.floor(stopLatencies.length / 2)]!, max: stopLatencies.at(-1)! } })
     },
-    notes: noteOf(evidence)
+    notes: describeSecondUndo(evidence)
   }
 }
 
@@ -85,16 +97,16 @@ export const messageOf = (tool: string, check: Check): string | undefined =>
       ].join("\n")
     : undefined
 
-const contractText = ({ asserted: _, effect, ...rest }: Contract.Data): string =>
+const formatContract = ({ asserted: _, effect, ...rest }: Contract.Data): string =>
   [
     `effect ${effect}`,
     ...Object.entries(rest).map(([key, value]) => `${key} ${typeof value === "string" ? value : JSON.stringify(value)}`)
   ].join(", ")
 
-const statuses = { passed: "passed", failed: "FAILED", notTried: "not tried" } as const
+const statusLabels = { passed: "passed", failed: "FAILED", notTried: "not tried" } as const
 
-const row = (check: Check, width: number): ReadonlyArray<string> => {
-  const line = `  ${statuses[check.status].padEnd(9)}  ${check.name.padEnd(width)}  ${check.means}`
+const formatCheck = (check: Check, width: number): ReadonlyArray<string> => {
+  const line = `  ${statusLabels[check.status].padEnd(9)}  ${check.name.padEnd(width)}  ${check.means}`
   const indent = " ".repeat(15 + width)
   switch (check.status) {
     case "passed":
@@ -113,16 +125,16 @@ const row = (check: Check, width: number): ReadonlyArray<string> => {
 
 export const show = ({ checks, contract, millis, notes, stops, tool }: Result): string => {
   const width = Math.max(...checks.map(({ name }) => name.length))
-  const gate =
+  const stopsText =
     stops.gate === undefined
       ? `${stops.acted} after a change`
       : `${stops.gate.before} before its gate, ${stops.gate.inside} in it, ${stops.gate.after} after it`
-  const took = millis.stopped
+  const stopLatency = millis.stopped
   return [
-    `${tool}: ${contractText(contract)}`,
-    ...checks.flatMap((check) => row(check, width)),
-    `  stopped ${stops.tried} times (${gate})${stops.gaveUp ? "; we gave up because it was left behind too often" : ""}`,
-    `  took ${ms(millis.undisturbed)} without a stop${took === undefined ? "" : `; ended at most ${ms(took.max)} after a stop (median ${ms(took.median)})`}`,
+    `${tool}: ${formatContract(contract)}`,
+    ...checks.flatMap((check) => formatCheck(check, width)),
+    `  stopped ${stops.tried} times (${stopsText})${stops.gaveUp ? "; we gave up because it was left behind too often" : ""}`,
+    `  took ${formatMillis(millis.undisturbed)} without a stop${stopLatency === undefined ? "" : `; ended at most ${formatMillis(stopLatency.max)} after a stop (median ${formatMillis(stopLatency.median)})`}`,
     ...notes.map((note) => `  note: ${note}`)
   ].join("\n")
 }

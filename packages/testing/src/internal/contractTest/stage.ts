@@ -18,7 +18,7 @@ import { seeded } from "../simulation/random.ts"
 import { inOrder } from "../simulation/strategy.ts"
 import { World } from "../simulation/world.ts"
 import { ContractTestError, worldFailed } from "./error.ts"
-import { type How, type Played, Player } from "./play.ts"
+import { type RunOptions, type RunResult, ToolRunner } from "./play.ts"
 
 /** The options of the user with their defaults. Durations are in milliseconds. */
 export interface Subject {
@@ -57,133 +57,135 @@ export interface Stage {
   readonly key: string
   /** Milliseconds within which the tool must end after a stop. */
   readonly within: number
-  readonly look: Effect.Effect<Snapshot, ContractTestError, any>
+  readonly takeSnapshot: Effect.Effect<Snapshot, ContractTestError, any>
   /** Runs the tool once. */
-  readonly play: (how: How) => Effect.Effect<Played, ContractTestError, any>
+  readonly runTool: (how: RunOptions) => Effect.Effect<RunResult, ContractTestError, any>
   /** Gives detached work time to happen. */
-  readonly settle: Effect.Effect<void>
+  readonly awaitDetachedWork: Effect.Effect<void>
   /** Waits a while for work that was left behind, so that it does not disturb the next world. */
-  readonly leave: Effect.Effect<void>
+  readonly awaitLeftBehind: Effect.Effect<void>
 }
 
 /** The limit in real milliseconds for a world in which nothing happens. Far longer than any timeout. */
-const livePatience = 300_000
+const liveIdleLimitMillis = 300_000
 
 /** Runs `script` on a new stage. */
-export const onStage = <A>(
+export const onFreshStage = <A>(
   subject: Subject,
   script: (stage: Stage) => Effect.Effect<A, ContractTestError, any>
 ): Effect.Effect<A, ContractTestError, any> =>
-  Effect.flatMap(Effect.context<any>(), (outer) =>
-    Effect.flatten(Effect.promise((signal) => run(subject, script, outer, signal)))
+  Effect.flatMap(Effect.context<any>(), (outerContext) =>
+    Effect.flatten(Effect.promise((signal) => runOnStage(subject, script, outerContext, signal)))
   )
 
-const run = async <A>(
+const runOnStage = async <A>(
   subject: Subject,
   script: (stage: Stage) => Effect.Effect<A, ContractTestError, any>,
-  outer: Context.Context<any>,
+  outerContext: Context.Context<any>,
   signal: AbortSignal
 ): Promise<Exit.Exit<A, ContractTestError>> => {
   const isLive = subject.clock === "live"
-  let player: Player | undefined
+  let runner: ToolRunner | undefined
   const world = new World({
     strategy: {
       pick: inOrder.pick,
-      shouldYield: (fiber) => player?.shouldYield(fiber) ?? inOrder.shouldYield(fiber)
+      shouldYield: (fiber) => runner?.shouldYield(fiber) ?? inOrder.shouldYield(fiber)
     },
     onTurn: () => {
-      player?.onTurn()
+      runner?.onTurn()
     },
     clock: isLive ? "live" : "virtual",
-    ...(isLive ? { patience: livePatience, maxTasks: 5_000_000 } : {}),
+    ...(isLive ? { patience: liveIdleLimitMillis, maxTasks: 5_000_000 } : {}),
     signal
   })
   const scope = Scope.makeUnsafe()
-  const context = Context.add(Context.add(outer, Random.Random, seeded(0)), Scope.Scope, scope)
+  const context = Context.add(Context.add(outerContext, Random.Random, seeded(0)), Scope.Scope, scope)
   let during = "world.make"
   const program = Effect.gen(function* () {
     const { key, layer, look, make } = subject.world
-    const made = yield* catching(make, "make")
-    const { tool: given } = subject
+    const userWorld = yield* failAsWorldFailed(make, "make")
+    const { tool: toolOrFactory } = subject
     const tool =
-      typeof given === "function"
-        ? yield* catching(
-            Effect.sync(() => given(made)),
+      typeof toolOrFactory === "function"
+        ? yield* failAsWorldFailed(
+            Effect.sync(() => toolOrFactory(userWorld)),
             "tool"
           )
-        : given
+        : toolOrFactory
     const services =
       layer === undefined
         ? (Context.empty() as Context.Context<any>)
-        : yield* catching(
-            Effect.suspend(() => Layer.buildWithMemoMap(layer(made), Layer.makeMemoMapUnsafe(), scope)),
+        : yield* failAsWorldFailed(
+            Effect.suspend(() => Layer.buildWithMemoMap(layer(userWorld), Layer.makeMemoMapUnsafe(), scope)),
             "layer"
           )
-    const looked = Effect.flatMap(
-      catching(
-        Effect.suspend(() => look(made)),
+    const takeSnapshot = Effect.flatMap(
+      failAsWorldFailed(
+        Effect.suspend(() => look(userWorld)),
         "look"
       ),
-      (seen) => catching(Effect.try({ try: () => copyOf(seen), catch: notPlain }), "look")
+      (worldState) =>
+        failAsWorldFailed(Effect.try({ try: () => snapshotOf(worldState), catch: notPlainDataError }), "look")
     )
     during = "the tool, or world.look,"
-    const within = subject.within ?? withinOf(tool.contract)
-    const chosen = key?.(made) ?? "contract-test"
-    player = new Player({
+    const withinMillis = subject.within ?? defaultStopLimitMillis(tool.contract)
+    const idempotencyKey = key?.(userWorld) ?? "contract-test"
+    runner = new ToolRunner({
       world,
       context,
       services,
       tool,
-      look: looked,
-      within,
+      takeSnapshot,
+      within: withinMillis,
       params: subject.params,
-      key: chosen,
+      key: idempotencyKey,
       now: isLive ? () => performance.now() : () => world.now
     })
     return yield* script({
-      world: made,
+      world: userWorld,
       services,
       tool,
-      key: chosen,
-      within,
-      look: looked,
-      play: player.play,
-      settle: Effect.sleep(subject.settle),
-      leave: Effect.asVoid(Effect.timeoutOption(player.quarantine.awaitEmpty(), within))
+      key: idempotencyKey,
+      within: withinMillis,
+      takeSnapshot,
+      runTool: runner.runTool,
+      awaitDetachedWork: Effect.sleep(subject.settle),
+      awaitLeftBehind: Effect.asVoid(Effect.timeoutOption(runner.quarantine.awaitEmpty(), withinMillis))
     })
   })
   const exit = await world.runToEnd(program, context)
-  if (typeof exit === "string") return hung(during, exit)
+  if (typeof exit === "string") return failAsHung(during, exit)
   const closed = await world.runToEnd(Scope.close(scope, exit), context)
-  if (typeof closed === "string") return hung("closing the scope of a world", closed)
+  if (typeof closed === "string") return failAsHung("closing the scope of a world", closed)
   return Exit.isFailure(closed) && Exit.isSuccess(exit) ? Exit.fail(worldFailed("close")(closed.cause)) : exit
 }
 
-const withinOf = (contract: Contract.Contract): number =>
+const defaultStopLimitMillis = (contract: Contract.Contract): number =>
   contract.effect !== "none" && contract.interruption === "never" ? 2_000 : 1_000
 
-const hung = (during: string, hang: "stuck" | "endless") =>
+const failAsHung = (during: string, hang: "stuck" | "endless") =>
   Exit.fail(new ContractTestError({ reason: { _tag: "Hung", during, hang } }))
 
 /** Rejects objects with private fields: `structuredClone` drops those fields, so the world would seem unchanged. */
-const copyOf = (seen: unknown): Snapshot => {
-  const parts = new Set([seen])
-  for (const part of parts) {
-    if (typeof part !== "object" || part === null || ArrayBuffer.isView(part)) continue
-    for (let type: unknown = part.constructor; typeof type === "function"; type = Object.getPrototypeOf(type))
+const snapshotOf = (worldState: unknown): Snapshot => {
+  const reachableValues = new Set([worldState])
+  for (const value of reachableValues) {
+    if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) continue
+    for (let type: unknown = value.constructor; typeof type === "function"; type = Object.getPrototypeOf(type))
       if (/\bthis\.#\w+\b(?!\()/.test(String(type))) throw new Error(`${type.name} has private fields`)
-    for (const inner of part instanceof Map || part instanceof Set ? part : Object.values(part)) parts.add(inner)
+    for (const inner of value instanceof Map || value instanceof Set ? value : Object.values(value))
+      reachableValues.add(inner)
   }
-  return structuredClone(seen)
+  return structuredClone(worldState)
 }
 
-const notPlain = (cause: unknown) =>
+const notPlainDataError = (cause: unknown) =>
   new Error(
     `look must return plain data (texts, numbers, lists, records, maps, sets), so that it can be compared: ${cause}`
   )
 
 /** Reports a failure of the user's own code as `WorldFailed`. */
-export const catching = <A, R>(
+export const failAsWorldFailed = <A, R>(
   effect: Effect.Effect<A, unknown, R>,
   during: Parameters<typeof worldFailed>[0]
 ): Effect.Effect<A, ContractTestError, R> =>
@@ -191,7 +193,7 @@ export const catching = <A, R>(
     Cause.hasInterruptsOnly(cause) ? Effect.interrupt : Effect.fail(worldFailed(during)(cause))
   )
 
-/** Rounds a duration to whole milliseconds. Returns `undefined` if it is infinite or invalid. */
+/** Converts a duration to milliseconds. Returns `undefined` if it is infinite, negative or invalid. */
 export const millisOf = (input: Duration.Input): number | undefined =>
   Option.match(Duration.fromInput(input), {
     onNone: () => undefined,

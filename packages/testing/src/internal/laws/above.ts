@@ -1,51 +1,61 @@
 /**
  * Stops from outside the plan: by its owner, its session, its budget, or the call whose handler runs it.
+ *
+ * `run.index` sorts the run's events by call and attempt. `run.whole` is the whole journal, in which `place` gives the
+ * position of an event and `insideRun` the attempt that started a child run. A stop's `origin` is the path of the call
+ * that caused it.
  */
-import type { Event, Of, Run } from "./runIndex.ts"
+import type { Event, EventOf, Run } from "./runIndex.ts"
 
-const outside = new Set(["parent", "user", "replan", "budget", "suspend"])
+const outsideSources = new Set(["parent", "user", "replan", "budget", "suspend"])
 
 /** Did the `timeout` of the call elapse just now? During a handover, the stop of a caller with the same path may look the same. */
-const isOwnTimeout = ({ index, tolerance }: Run, { attempt, call, origin, source, time }: Of<"stop.requested">) => {
-  const trace = source === "timeout" && origin === call ? index.call(call) : undefined
-  const started = trace?.attempts.find(({ number }) => number === attempt)?.started[0]
-  return started !== undefined && Math.abs(time - started.time - trace!.node.timeout) <= tolerance
+const isOwnTimeout = (
+  { index, tolerance }: Run,
+  { attempt, call, origin, source, time }: EventOf<"stop.requested">
+) => {
+  const timedOutCall = source === "timeout" && origin === call ? index.call(call) : undefined
+  const started = timedOutCall?.attempts.find(({ number }) => number === attempt)?.started[0]
+  return started !== undefined && Math.abs(time - started.time - timedOutCall!.node.timeout) <= tolerance
 }
 
-const namesOwnCall = ({ call, origin, source }: Of<"stop.requested">): boolean => source === "user" && origin === call
+const namesOwnCall = ({ call, origin, source }: EventOf<"stop.requested">): boolean =>
+  source === "user" && origin === call
 
 /** Did somebody stop only this call? The stop of a caller with the same path looks the same. */
-export const isSingleStop = (run: Run, stop: Of<"stop.requested">): boolean =>
-  namesOwnCall(stop) && !isFromAbove(run, stop)
+export const isStopOfSingleCall = (run: Run, stop: EventOf<"stop.requested">): boolean =>
+  namesOwnCall(stop) && !isStopFromOutside(run, stop)
 
 /** Did this stop end the whole run? */
-export const isFromAbove = (run: Run, event: Of<"stop.requested">): boolean => {
+export const isStopFromOutside = (run: Run, event: EventOf<"stop.requested">): boolean => {
   const { origin, reason, source } = event
-  if (outside.has(source) && !namesOwnCall(event)) return true
-  const isEarlier = (stop: Event) => run.whole.place(stop) < run.whole.place(event)
+  if (outsideSources.has(source) && !namesOwnCall(event)) return true
+  const precedesEvent = (stop: Event) => run.whole.place(stop) < run.whole.place(event)
   // with nested child runs, any of the callers may have received the stop first
   for (
     let { inside } = run.whole.insideRun(run.id);
     inside !== undefined;
     inside = run.whole.insideRun(inside.run).inside
   ) {
-    const { attempt, call, run: around } = inside
-    const isIt = (stop: Of<"stop.requested">) =>
+    const { attempt, call, run: callerRunId } = inside
+    const isSameStop = (stop: EventOf<"stop.requested">) =>
       stop.source === source &&
       stop.origin === origin &&
       stop.reason === reason &&
       (stop.attempt === undefined || stop.attempt === attempt) &&
-      isEarlier(stop) &&
+      precedesEvent(stop) &&
       !(stop.time + run.tolerance < event.time && isOwnTimeout(run, event))
-    if (run.whole.runs.get(around)?.index.call(call)?.stops.some(isIt) === true) return true
+    if (run.whole.runs.get(callerRunId)?.index.call(call)?.stops.some(isSameStop) === true) return true
   }
   return false
 }
 
 /** Does this stop end the call, and not only one attempt? */
-export const endsCall = (run: Run, stop: Of<"stop.requested">): boolean =>
-  stop.source !== "timeout" || isFromAbove(run, stop)
+export const stopsWholeCall = (run: Run, stop: EventOf<"stop.requested">): boolean =>
+  stop.source !== "timeout" || isStopFromOutside(run, stop)
 
 /** The first stop that ended the whole run, if any. */
-export const stopFromAbove = (run: Run): Of<"stop.requested"> | undefined =>
-  run.events.find((event): event is Of<"stop.requested"> => event.type === "stop.requested" && isFromAbove(run, event))
+export const findStopFromOutside = (run: Run): EventOf<"stop.requested"> | undefined =>
+  run.events.find(
+    (event): event is EventOf<"stop.requested"> => event.type === "stop.requested" && isStopFromOutside(run, event)
+  )

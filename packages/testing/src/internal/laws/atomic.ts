@@ -1,18 +1,22 @@
 /**
  * The law about atomic scopes around code, whose undos span several runs.
+ *
+ * `run.index` sorts the run's events by call and attempt. `run.whole` is the whole journal, in which `place` gives the
+ * position of an event and `insideRun` the attempt that started a child run. A call's `inner` lists the effects of its
+ * child runs.
  */
-import { type EffectTrace, stateAfter } from "./fates.ts"
+import { type EffectTrace, effectStateAfter } from "./fates.ts"
 import { type Complain, law } from "./law.ts"
 import {
-  always,
+  holdsForAllContracts,
   type CallTrace,
   canUndo,
   type Event,
-  type Of,
+  type EventOf,
   type Run,
-  wasCutOff,
+  wasCallerCutOff,
   wasLeftBehind,
-  wasResumed
+  wasResumedBetween
 } from "./runIndex.ts"
 
 const isBefore = ({ whole }: Run, a: Event, b: Event): boolean => whole.place(a) < whole.place(b)
@@ -22,7 +26,7 @@ export const isAfterDiscard = (run: Run, event: Event): boolean =>
   run.index.discarded !== undefined && isBefore(run, run.index.discarded, event)
 
 /** The events of the scope's undo in this run. A call that was left behind is undone separately, once it has ended. */
-const undosOf = (run: Run): ReadonlyArray<Event> =>
+const scopeUndoEvents = (run: Run): ReadonlyArray<Event> =>
   run.index.calls
     .filter((call) => !wasLeftBehind(call))
     .flatMap(({ events }) => events)
@@ -35,39 +39,39 @@ export const allOrNothing = law(
   (run, complain) => {
     const { closed, discarded } = run.index
     if (discarded === undefined) return
-    const all = run.events.filter(({ type }) => type === "fanout.discarded")
-    if (all.length > 1) complain("the fan-out was discarded twice", all)
+    const discardEvents = run.events.filter(({ type }) => type === "fanout.discarded")
+    if (discardEvents.length > 1) complain("the fan-out was discarded twice", discardEvents)
     if (closed === undefined || isBefore(run, discarded, closed))
       complain("the fan-out was discarded before it had closed", [discarded, closed])
-    checkOrder(run, discarded, complain)
-    for (const event of undosOf(run))
-      if (event.time - discarded.time > discarded.undo + run.tolerance && !wasResumed(run, discarded, event))
+    checkUndoOrder(run, discarded, complain)
+    for (const event of scopeUndoEvents(run))
+      if (event.time - discarded.time > discarded.undo + run.tolerance && !wasResumedBetween(run, discarded, event))
         complain(`the scope was still being undone after ${event.time - discarded.time} ms`, [discarded, event])
-    for (const call of run.index.calls) checkComplete(run, call, discarded, complain)
+    for (const call of run.index.calls) checkAllUndone(run, call, discarded, complain)
   }
 )
 
-const checkOrder = (run: Run, { scope }: Of<"fanout.discarded">, complain: Complain): void => {
-  const [first] = undosOf(run).toSorted((a, b) => run.whole.place(a) - run.whole.place(b))
-  if (first === undefined || run.index.closed === undefined) return
-  for (const later of run.whole.runs.values()) {
-    if (later.index.discarded?.scope !== scope || !isBefore(run, run.index.closed, later.index.opened!)) continue
-    const overtaken = undosOf(later).find((event) => isBefore(run, first, event))
-    if (overtaken !== undefined)
-      complain(`the fan-out was undone before ${later.id}, which came later`, [first, overtaken])
+const checkUndoOrder = (run: Run, { scope }: EventOf<"fanout.discarded">, complain: Complain): void => {
+  const [firstUndo] = scopeUndoEvents(run).toSorted((a, b) => run.whole.place(a) - run.whole.place(b))
+  if (firstUndo === undefined || run.index.closed === undefined) return
+  for (const laterRun of run.whole.runs.values()) {
+    if (laterRun.index.discarded?.scope !== scope || !isBefore(run, run.index.closed, laterRun.index.opened!)) continue
+    const overtakenUndo = scopeUndoEvents(laterRun).find((event) => isBefore(run, firstUndo, event))
+    if (overtakenUndo !== undefined)
+      complain(`the fan-out was undone before ${laterRun.id}, which came later`, [firstUndo, overtakenUndo])
   }
 }
 
-const checkComplete = (run: Run, call: CallTrace, discarded: Event, complain: Complain): void => {
+const checkAllUndone = (run: Run, call: CallTrace, discarded: Event, complain: Complain): void => {
   // the caller of a handler that never continues finishes the undo, but only if it has the time and the tools
-  if (run.incomplete || wasLeftBehind(call) || wasCutOff(run)) return
+  if (run.incomplete || wasLeftBehind(call) || wasCallerCutOff(run)) return
   const isUndoable = (effect: EffectTrace) => {
     const [first] = effect.events
-    const author = first && run.whole.runOf(first)?.index.call(first.call)
-    return author !== undefined && always(author, canUndo)
+    const originatingCall = first && run.whole.runOf(first)?.index.call(first.call)
+    return originatingCall !== undefined && holdsForAllContracts(originatingCall, canUndo)
   }
   for (const { events, key } of [...call.effects, ...call.inner].filter(isUndoable)) {
-    const state = stateAfter(events)
+    const state = effectStateAfter(events)
     if (state === "committed" || state === "unknown")
       complain(`${key} is ${state}, but its atomic scope was discarded`, [...events, discarded])
   }

@@ -5,4 +5,4 @@ import type { Journal } from "@toolscope/core"
 
 export type Event = Journal.Event
 
-export type Of<Type extends Event["type"]> = Extract<Event, { readonly type: Type }>
+export type EventOf<Type extends Event["type"]> = Extract<Event, { readonly type: Type }>

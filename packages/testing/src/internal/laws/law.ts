@@ -1,5 +1,7 @@
 /**
  * A law is a predicate over one run, which names the events that break it.
+ *
+ * A run's `whole` is the whole journal, in which `place` gives the position of an event.
  */
 import type { Record } from "../../Ledger.ts"
 import type { Event, Run } from "./runIndex.ts"
@@ -46,24 +48,32 @@ export type Complain = (
   records?: ReadonlyArray<Record>
 ) => void
 
-type Look<A> = (of: A, complain: Complain) => void
+type Checker<A> = (subject: A, complain: Complain) => void
 
-/** Creates a law. `look` checks each run, and `lookAtSession` each session. */
+/** Creates a law. `inspect` checks each run, and `inspectSession` each session. */
 export const law = (
   id: string,
   name: string,
   statement: string,
-  look: Look<Run>,
-  lookAtSession?: Look<Session>
+  inspect: Checker<Run>,
+  inspectSession?: Checker<Session>
 ): Law => {
-  const check =
-    <A extends Pick<Run, "id" | "whole">>(look: Look<A>, openedAt: (of: A) => number | undefined) =>
-    (of: A): ReadonlyArray<Violation> => {
+  const collectViolations =
+    <A extends Pick<Run, "id" | "whole">>(inspect: Checker<A>, openedAt: (subject: A) => number | undefined) =>
+    (subject: A): ReadonlyArray<Violation> => {
       const violations: Array<Violation> = []
-      look(of, (message, events = [], records = []) => {
-        const found = [...new Set(events.filter((event) => event !== undefined))]
-        found.sort((a, b) => of.whole.place(a) - of.whole.place(b))
-        violations.push({ law: id, name, run: of.id, openedAt: openedAt(of) ?? 0, message, events: found, records })
+      inspect(subject, (message, events = [], records = []) => {
+        const evidence = [...new Set(events.filter((event) => event !== undefined))]
+        evidence.sort((a, b) => subject.whole.place(a) - subject.whole.place(b))
+        violations.push({
+          law: id,
+          name,
+          run: subject.id,
+          openedAt: openedAt(subject) ?? 0,
+          message,
+          events: evidence,
+          records
+        })
       })
       return violations
     }
@@ -71,7 +81,9 @@ export const law = (
     id,
     name,
     statement,
-    check: check(look, ({ index }) => index.opened?.time),
-    ...(lookAtSession === undefined ? {} : { checkSession: check(lookAtSession, ({ opened }) => opened?.time) })
+    check: collectViolations(inspect, ({ index }) => index.opened?.time),
+    ...(inspectSession === undefined
+      ? {}
+      : { checkSession: collectViolations(inspectSession, ({ opened }) => opened?.time) })
   }
 }

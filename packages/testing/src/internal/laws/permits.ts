@@ -1,9 +1,12 @@
 /**
  * Permits of a session limit how many attempts run at the same time, in total, by tool and by resource.
+ *
+ * `session.whole` is the whole journal, in which `place` gives the position of an event, `idOf` the first id of a
+ * resumed run, and `insideAt` the attempt that started an event's run.
  */
 import type { Complain } from "./law.ts"
-import { type CallTrace, type Event, isAgain, type Of } from "./runIndex.ts"
-import type { Inside, Session } from "./whole.ts"
+import { type CallTrace, type Event, followsSuspendedAttempt, type EventOf } from "./runIndex.ts"
+import type { CallerAttempt, Session } from "./whole.ts"
 
 export const checkPermits = (session: Session, complain: Complain): void => {
   const { concurrency, resources = {}, tools = {} } = session.opened?.limits ?? {}
@@ -17,16 +20,16 @@ export const checkPermits = (session: Session, complain: Complain): void => {
 /** An attempt holds no permit while it waits for a child run, a person or a rate limit, or pauses. */
 const checkPermit = (
   session: Session,
-  what: string,
+  label: string,
   limit: number,
-  needs: (call: CallTrace) => boolean,
+  needsPermit: (call: CallTrace) => boolean,
   complain: Complain
 ): void => {
   const { whole } = session
-  const running = new Map<string, Of<"attempt.started">>()
+  const running = new Map<string, EventOf<"attempt.started">>()
   /** Assumes that the attempt holds no permit from now on, because the journal does not say when it gets one again. */
-  const paused = (at: Inside | undefined) => {
-    for (; at !== undefined; at = whole.insideAt(at)) running.delete(idOf(session, at))
+  const releaseWithCallers = (attempt: CallerAttempt | undefined) => {
+    for (; attempt !== undefined; attempt = whole.insideAt(attempt)) running.delete(permitKeyOf(session, attempt))
   }
   const events = session.runs.flatMap(({ events }) => events)
   for (const event of events.sort((a, b) => whole.place(a) - whole.place(b))) {
@@ -35,37 +38,40 @@ const checkPermit = (
       case "attempt.refused":
       case "attempt.leftBehind":
       case "call.queued":
-        running.delete(idOf(session, event))
+        running.delete(permitKeyOf(session, event))
         break
       case "fanout.opened":
       case "fanout.resumed":
-        paused(whole.insideAt(event))
+        releaseWithCallers(whole.insideAt(event))
         break
       case "attempt.paused":
       case "question.asked":
-        paused(event)
+        releaseWithCallers(event)
         break
       case "attempt.started": {
         const call = whole.runOf(event)!.index.call(event.call)
-        if (call === undefined || !needs(call) || isAgain(call, event.attempt)) break
-        running.set(idOf(session, event), event)
-        const here = [...running.values()].filter((started) => !endsNow(session, started, event))
-        if (here.length > limit)
-          complain(`${here.length} ${what} ran at the same time, but the limit is ${limit}`, [session.opened, ...here])
+        if (call === undefined || !needsPermit(call) || followsSuspendedAttempt(call, event.attempt)) break
+        running.set(permitKeyOf(session, event), event)
+        const permitHolders = [...running.values()].filter((started) => !endsAtSameTime(session, started, event))
+        if (permitHolders.length > limit)
+          complain(`${permitHolders.length} ${label} ran at the same time, but the limit is ${limit}`, [
+            session.opened,
+            ...permitHolders
+          ])
       }
     }
   }
 }
 
-/** Omits the attempt, because a later attempt may continue the same child run. */
-const idOf = ({ whole }: Pick<Session, "whole">, { call, run }: Inside) => `${whole.idOf(run)} ${call}`
+/** Identifies a call in its run. Omits the attempt number, because a later attempt may continue the same child run. */
+const permitKeyOf = ({ whole }: Pick<Session, "whole">, { call, run }: CallerAttempt) => `${whole.idOf(run)} ${call}`
 
 /** The end of an attempt and the start that reuses its permit happen in one instant, in which the order of events means nothing. */
-const endsNow = ({ whole }: Session, started: Of<"attempt.started">, now: Event): boolean => {
+const endsAtSameTime = ({ whole }: Session, started: EventOf<"attempt.started">, event: Event): boolean => {
   const attempt = whole.runs
     .get(whole.idOf(started.run))!
     .index.call(started.call)!
     .attempts.find(({ number }) => number === started.attempt)
-  const over = attempt?.ended[0] ?? attempt?.leftBehind[0] ?? attempt?.refused[0]
-  return over !== undefined && over.time === now.time
+  const endEvent = attempt?.ended[0] ?? attempt?.leftBehind[0] ?? attempt?.refused[0]
+  return endEvent !== undefined && endEvent.time === event.time
 }

@@ -1,8 +1,10 @@
 /**
  * A run may reuse the `runId` of an earlier one, to get the same idempotency keys. The laws find runs by id, so we
  * rename the later ones: `order`, `order[2]`, and so on.
+ *
+ * An event's `inside` names the attempt that started its run, and `epoch` numbers the fan-outs of a session.
  */
-import type { Event, Of } from "./runIndex.ts"
+import type { Event, EventOf } from "./runIndex.ts"
 
 export interface Distinct {
   readonly events: ReadonlyArray<Event>
@@ -12,46 +14,47 @@ export interface Distinct {
 
 export const withDistinctIds = (journal: ReadonlyArray<Event>): Distinct => {
   const sessions = new Set(journal.flatMap(({ session, type }) => (type === "session.opened" ? [session] : [])))
-  const uses = new Map<string, number>()
+  const useCounts = new Map<string, number>()
   const shared = new Set<string>()
-  const children = new Map<string, Set<string>>()
-  const free = new Set<string>()
+  const childIdsByRun = new Map<string, Set<string>>()
+  const reusableIds = new Set<string>()
 
-  const nameOf = (id: string): string => (uses.has(id) ? `${id}[${uses.get(id)}]` : id)
-  const release = (id: string): void => {
-    if (free.has(id)) return
-    free.add(id)
-    children.get(id)?.forEach(release)
-    children.delete(id)
+  const distinctIdOf = (id: string): string => (useCounts.has(id) ? `${id}[${useCounts.get(id)}]` : id)
+  const markReusable = (id: string): void => {
+    if (reusableIds.has(id)) return
+    reusableIds.add(id)
+    childIdsByRun.get(id)?.forEach(markReusable)
+    childIdsByRun.delete(id)
   }
-  const begin = ({ inside, run }: Of<"fanout.opened" | "fanout.resumed">): void => {
-    if (inside !== undefined) children.set(inside.run, (children.get(inside.run) ?? new Set<string>()).add(run))
-    if (!free.delete(run)) return
-    uses.set(run, (uses.get(run) ?? 1) + 1)
-    shared.add(run).add(nameOf(run))
+  const recordOpening = ({ inside, run }: EventOf<"fanout.opened" | "fanout.resumed">): void => {
+    if (inside !== undefined)
+      childIdsByRun.set(inside.run, (childIdsByRun.get(inside.run) ?? new Set<string>()).add(run))
+    if (!reusableIds.delete(run)) return
+    useCounts.set(run, (useCounts.get(run) ?? 1) + 1)
+    shared.add(run).add(distinctIdOf(run))
   }
-  const renamed = (event: Event): Event => {
+  const withDistinctId = (event: Event): Event => {
     const { run, session } = event
     const inside = "inside" in event ? event.inside : undefined
-    if (!uses.has(run) && !uses.has(inside?.run ?? run) && !uses.has(session)) return event
+    if (!useCounts.has(run) && !useCounts.has(inside?.run ?? run) && !useCounts.has(session)) return event
     return {
       ...event,
-      run: event.type.startsWith("session.") ? run : nameOf(run),
+      run: event.type.startsWith("session.") ? run : distinctIdOf(run),
       // a fan-out without a session forms a session of its own
-      session: sessions.has(session) ? session : nameOf(session),
-      ...(inside && { inside: { ...inside, run: nameOf(inside.run) } }),
-      ...(event.type === "fanout.closed" && { report: { ...event.report, runId: nameOf(event.report.runId) } })
+      session: sessions.has(session) ? session : distinctIdOf(session),
+      ...(inside && { inside: { ...inside, run: distinctIdOf(inside.run) } }),
+      ...(event.type === "fanout.closed" && { report: { ...event.report, runId: distinctIdOf(event.report.runId) } })
     }
   }
 
   const events = journal.map((event) => {
-    if (event.type === "fanout.opened" || event.type === "fanout.resumed") begin(event)
-    if (event.type === "fanout.closed" && isFinal(event)) release(event.run)
-    return renamed(event)
+    if (event.type === "fanout.opened" || event.type === "fanout.resumed") recordOpening(event)
+    if (event.type === "fanout.closed" && isFinalClose(event)) markReusable(event.run)
+    return withDistinctId(event)
   })
   return { events, shared }
 }
 
 /** Whether later events with this id must belong to a new run. A session never reuses the ids that it generates. */
-const isFinal = ({ epoch, report, run, session }: Of<"fanout.closed">): boolean =>
+const isFinalClose = ({ epoch, report, run, session }: EventOf<"fanout.closed">): boolean =>
   report.status !== "suspended" && !report.calls.some(({ leftBehind }) => leftBehind) && run !== `${session}.${epoch}`

@@ -1,80 +1,97 @@
 /**
  * Finds the parts of a plan that were discarded. Their effects are undone once nothing in them runs any more.
+ *
+ * `run.index` sorts the run's events by call and attempt. Its `place` gives the position of an event, and `abandoned`
+ * is present if the owner left without the result.
  */
-import { type CallTrace, type Event, overOf, type Run, wasCutOff } from "./runIndex.ts"
-import { callsBelow, type PlanNode, upwards } from "./tree.ts"
+import { type CallTrace, type Event, endEventOf, type Run, wasCallerCutOff } from "./runIndex.ts"
+import { callsBelow, type PlanNode, selfAndAncestors } from "./tree.ts"
 
 /** A part of the plan whose effects are undone together. */
-export interface Scope {
+export interface UndoScope {
   readonly node: PlanNode
   /** The event that discarded the scope. `undefined` if it was not discarded. */
-  readonly lostBy: Event | undefined
+  readonly discardedBy: Event | undefined
   /** The event after which the scope was discarded and nothing in it ran. `undefined` if that never happened. */
-  readonly readyBy: Event | undefined
+  readonly undoableAfter: Event | undefined
 }
 
-export const isScope = ({ parent, policy }: PlanNode): boolean =>
+export const isUndoScope = ({ parent, policy }: PlanNode): boolean =>
   policy === "atomic" || parent?.policy === "firstSuccess" || parent?.undoesSurplus === true
 
 /** The scopes that contain a node, inner ones first. */
-export const scopesOf = (run: Run, node: PlanNode): ReadonlyArray<Scope> =>
-  [...upwards(node)].filter(isScope).map((node) => scopeOf(run, node))
+export const undoScopesAround = (run: Run, node: PlanNode): ReadonlyArray<UndoScope> =>
+  [...selfAndAncestors(node)].filter(isUndoScope).map((node) => scopeOf(run, node))
 
-const known = new WeakMap<Run, Map<PlanNode, Scope>>()
+const scopeCache = new WeakMap<Run, Map<PlanNode, UndoScope>>()
 
-const scopeOf = (run: Run, node: PlanNode): Scope => {
-  let mine = known.get(run)
-  if (mine === undefined) known.set(run, (mine = new Map()))
-  let scope = mine.get(node)
+const scopeOf = (run: Run, node: PlanNode): UndoScope => {
+  let scopeByNode = scopeCache.get(run)
+  if (scopeByNode === undefined) scopeCache.set(run, (scopeByNode = new Map()))
+  let scope = scopeByNode.get(node)
   if (scope === undefined) {
-    const lostBy = lossOf(run, node)
-    mine.set(node, (scope = { node, lostBy, readyBy: lostBy === undefined ? undefined : readyBy(run, node, lostBy) }))
+    const discardedBy = findDiscardEvent(run, node)
+    scopeByNode.set(
+      node,
+      (scope = {
+        node,
+        discardedBy,
+        undoableAfter: discardedBy === undefined ? undefined : findReadyEvent(run, node, discardedBy)
+      })
+    )
   }
   return scope
 }
 
-const last = (run: Run, events: ReadonlyArray<Event>): Event | undefined =>
+const latestEvent = (run: Run, events: ReadonlyArray<Event>): Event | undefined =>
   events.reduce<Event | undefined>(
     (latest, event) => (latest === undefined || run.index.place(event) > run.index.place(latest) ? event : latest),
     undefined
   )
 
 /** The end of the failed call, or its stop if that came between two attempts. */
-const failureOf = (run: Run, { attempts, settled, stops }: CallTrace): Event | undefined => {
+const findFailureEvent = (run: Run, { attempts, settled, stops }: CallTrace): Event | undefined => {
   // the call settles only after its undo, so the journal may end before its verdict
   const attempt = attempts.at(-1)
   const hasAnswered = attempt?.ended[0]?.result === "success" && attempt.stops.length === 0
-  const mayHaveFailed = attempt !== undefined && overOf(attempt) !== undefined && !hasAnswered
-  const isCutShort = settled.length === 0 && run.index.closed === undefined && (run.incomplete || wasCutOff(run))
-  if (isCutShort ? !mayHaveFailed : settled[0]?.verdict !== "failed") return undefined
-  return last(run, [
-    ...attempts.flatMap((attempt) => overOf(attempt) ?? []),
+  const mayHaveFailed = attempt !== undefined && endEventOf(attempt) !== undefined && !hasAnswered
+  const endsBeforeVerdict =
+    settled.length === 0 && run.index.closed === undefined && (run.incomplete || wasCallerCutOff(run))
+  if (endsBeforeVerdict ? !mayHaveFailed : settled[0]?.verdict !== "failed") return undefined
+  return latestEvent(run, [
+    ...attempts.flatMap((attempt) => endEventOf(attempt) ?? []),
     ...stops.filter(({ attempt }) => attempt === undefined)
   ])
 }
 
-const lossOf = (run: Run, node: PlanNode): Event | undefined => {
+/** The event that discarded this node, or `undefined` if its effects are to stay. */
+const findDiscardEvent = (run: Run, node: PlanNode): Event | undefined => {
   const { parent, policy } = node
-  const own = run.index.decided(node)
-  const hasEnded = own?.decision === "failed" || own?.decision === "stopped"
-  if (policy === "atomic" && hasEnded) return own
-  const isUndone = policy === "atomic" && own?.decision === "succeeded" && run.index.abandoned !== undefined
-  if (isUndone) return run.index.abandoned
+  const ownDecision = run.index.decided(node)
+  const hasFailedOrStopped = ownDecision?.decision === "failed" || ownDecision?.decision === "stopped"
+  if (policy === "atomic" && hasFailedOrStopped) return ownDecision
+  const isAbandonedAfterSuccess =
+    policy === "atomic" && ownDecision?.decision === "succeeded" && run.index.abandoned !== undefined
+  if (isAbandonedAfterSuccess) return run.index.abandoned
   if (parent === undefined) return undefined
-  const above = run.index.decided(parent)
-  const isCounted = Array.isArray(above?.decidedBy) && (above.decidedBy as ReadonlyArray<string>).includes(node.path)
+  const parentDecision = run.index.decided(parent)
+  const isCounted =
+    Array.isArray(parentDecision?.decidedBy) && (parentDecision.decidedBy as ReadonlyArray<string>).includes(node.path)
   if (parent.policy === "firstSuccess") {
-    if (hasEnded) return own
-    const failure = policy === "call" ? failureOf(run, run.index.call(node.path)!) : undefined
+    if (hasFailedOrStopped) return ownDecision
+    const failure = policy === "call" ? findFailureEvent(run, run.index.call(node.path)!) : undefined
     if (failure !== undefined) return failure
-    return above === undefined || (above.decision === "succeeded" && isCounted) ? undefined : above
+    return parentDecision === undefined || (parentDecision.decision === "succeeded" && isCounted)
+      ? undefined
+      : parentDecision
   }
-  return parent.undoesSurplus && above?.decision === "succeeded" && !isCounted ? above : undefined
+  return parent.undoesSurplus && parentDecision?.decision === "succeeded" && !isCounted ? parentDecision : undefined
 }
 
-const readyBy = (run: Run, node: PlanNode, lostBy: Event): Event | undefined => {
+/** The later of the discard and the last end of an attempt below the node. `undefined` if an attempt never ended. */
+const findReadyEvent = (run: Run, node: PlanNode, discardedBy: Event): Event | undefined => {
   const attempts = callsBelow(node).flatMap(({ path }) => run.index.call(path)!.attempts)
-  const running = attempts.filter(({ started }) => started.length > 0)
-  const ends = running.flatMap((attempt) => overOf(attempt) ?? [])
-  return ends.length < running.length ? undefined : last(run, [lostBy, ...ends])
+  const startedAttempts = attempts.filter(({ started }) => started.length > 0)
+  const ends = startedAttempts.flatMap((attempt) => endEventOf(attempt) ?? [])
+  return ends.length < startedAttempts.length ? undefined : latestEvent(run, [discardedBy, ...ends])
 }

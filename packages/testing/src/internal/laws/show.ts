@@ -1,12 +1,14 @@
 /**
  * Formats violations: one line of text, then the events that prove it, one per line, with times since the opening of the run.
+ *
+ * A ledger record is a tool's own note of what it did: `what` is its kind, and `at` its time.
  */
 import type { Record as LedgerRecord } from "../../Ledger.ts"
 import type { Violation } from "./law.ts"
 import type { Event } from "./runIndex.ts"
 
 /** Fields that are the same for all events of a run, or too long to print. */
-const hidden = new Set([
+const hiddenFields = new Set([
   "toolscope",
   "session",
   "run",
@@ -20,36 +22,43 @@ const hidden = new Set([
   "contracts"
 ])
 
-const isPlain = (value: unknown): boolean => typeof value === "string" && /^[^\s"=]+$/.test(value)
+const needsNoQuotes = (value: unknown): boolean => typeof value === "string" && /^[^\s"=]+$/.test(value)
 
-const field = (name: string, value: unknown): string => {
-  const text = isPlain(value) ? String(value) : JSON.stringify(value)
+const formatField = (name: string, value: unknown): string => {
+  const text = needsNoQuotes(value) ? String(value) : JSON.stringify(value)
   return `${name}=${text.length > 80 ? `${text.slice(0, 79)}…` : text}`
 }
 
-const rest = (event: Event): string => {
+const formatDetails = (event: Event): string => {
   if (event.type === "fanout.closed") {
     const { drained, reason, status } = event.report
     return [
-      field("status", status),
-      ...(reason === undefined ? [] : [field("reason", reason._tag)]),
-      field("drained", drained)
+      formatField("status", status),
+      ...(reason === undefined ? [] : [formatField("reason", reason._tag)]),
+      formatField("drained", drained)
     ].join(" ")
   }
   return Object.entries(event)
-    .filter(([name, value]) => !hidden.has(name) && (value as unknown) !== undefined)
-    .map(([name, value]) => field(name, value))
+    .filter(([name, value]) => !hiddenFields.has(name) && (value as unknown) !== undefined)
+    .map(([name, value]) => formatField(name, value))
     .join(" ")
 }
 
-const subject = (event: Event): string => ("call" in event ? event.call : "node" in event ? event.node : "")
+const callOrNodeOf = (event: Event): string => ("call" in event ? event.call : "node" in event ? event.node : "")
 
-const line = (...columns: ReadonlyArray<string>): string => `  ${columns.join("  ")}`.trimEnd()
+const formatLine = (...columns: ReadonlyArray<string>): string => `  ${columns.join("  ")}`.trimEnd()
+
+/** The sequence number and the time. */
+const rightAlignedColumnCount = 2
 
 /** Aligns the columns of the rows. */
-const table = (rows: ReadonlyArray<ReadonlyArray<string>>): ReadonlyArray<string> => {
+const formatTable = (rows: ReadonlyArray<ReadonlyArray<string>>): ReadonlyArray<string> => {
   const widths = (rows[0] ?? []).map((_, i) => Math.max(...rows.map((row) => row[i]!.length)))
-  return rows.map((row) => line(...row.map((cell, i) => (i < 2 ? cell.padStart(widths[i]!) : cell.padEnd(widths[i]!)))))
+  return rows.map((row) =>
+    formatLine(
+      ...row.map((cell, i) => (i < rightAlignedColumnCount ? cell.padStart(widths[i]!) : cell.padEnd(widths[i]!)))
+    )
+  )
 }
 
 /** Names the run of an event only if it is not `run`. */
@@ -57,8 +66,8 @@ const eventRow = (event: Event, openedAt: number, run: string): ReadonlyArray<st
   `#${event.seq}`,
   `${event.time - openedAt} ms`,
   event.type,
-  event.run === run ? subject(event) : `${event.run} ${subject(event)}`.trimEnd(),
-  rest(event)
+  event.run === run ? callOrNodeOf(event) : `${event.run} ${callOrNodeOf(event)}`.trimEnd(),
+  formatDetails(event)
 ]
 
 const recordRow = (
@@ -70,8 +79,8 @@ const recordRow = (
   what,
   call,
   [
-    field("attempt", attempt),
-    ...(error === undefined ? [] : [field("error", error)]),
+    formatField("attempt", attempt),
+    ...(error === undefined ? [] : [formatField("error", error)]),
     ...(detached ? ["detached"] : [])
   ].join(" ")
 ]
@@ -79,7 +88,7 @@ const recordRow = (
 export const show = ({ events, law, message, name, openedAt = 0, records, run }: Violation): string =>
   [
     `${law} ${name}: ${message} (run ${run})`,
-    ...table([
+    ...formatTable([
       ...events.map((event) => eventRow(event, openedAt, run)),
       ...records.map((record) => recordRow(record, openedAt))
     ])

@@ -1,31 +1,33 @@
 /**
  * The events of one run, sorted by call and attempt.
+ *
+ * Custom laws can reach these members through `Run.index`, so their names are fixed.
  */
 import type { Contract, Report } from "@toolscope/core"
 import type { Record } from "../../Ledger.ts"
 import type { EffectTrace } from "./fates.ts"
 import type { PlanNode } from "./tree.ts"
-import type { Event, Of } from "./eventTypes.ts"
+import type { Event, EventOf } from "./eventTypes.ts"
 
 export type CallJson = Report.Json["calls"][number]
 
 export interface AttemptTrace {
   readonly number: number
-  readonly started: ReadonlyArray<Of<"attempt.started">>
-  readonly refused: ReadonlyArray<Of<"attempt.refused">>
-  readonly ended: ReadonlyArray<Of<"attempt.ended">>
-  readonly leftBehind: ReadonlyArray<Of<"attempt.leftBehind">>
-  readonly delivered: ReadonlyArray<Of<"stop.delivered">>
-  readonly late: ReadonlyArray<Of<"response.late">>
+  readonly started: ReadonlyArray<EventOf<"attempt.started">>
+  readonly refused: ReadonlyArray<EventOf<"attempt.refused">>
+  readonly ended: ReadonlyArray<EventOf<"attempt.ended">>
+  readonly leftBehind: ReadonlyArray<EventOf<"attempt.leftBehind">>
+  readonly delivered: ReadonlyArray<EventOf<"stop.delivered">>
+  readonly late: ReadonlyArray<EventOf<"response.late">>
   /** The effects that reached the gate, including refused ones, in order. */
-  readonly asked: ReadonlyArray<Of<"effect.intended" | "effect.refused">>
+  readonly asked: ReadonlyArray<EventOf<"effect.intended" | "effect.refused">>
   /** Requests to stop this attempt. */
-  readonly stops: ReadonlyArray<Of<"stop.requested">>
+  readonly stops: ReadonlyArray<EventOf<"stop.requested">>
   readonly records: ReadonlyArray<Record>
   /** True if its call stayed open when the run was suspended or its process ended. The handler may run again after the resume. */
   readonly isSuspended: boolean
   /** The next `fanout.resumed`, if this attempt had not ended by then. The laws treat that event as the end of such an **orphan**. */
-  readonly orphaned: Of<"fanout.resumed"> | undefined
+  readonly orphaned: EventOf<"fanout.resumed"> | undefined
   /** The contract under which it began. */
   readonly contract: Contract.Data | undefined
 }
@@ -35,8 +37,8 @@ export interface CallTrace {
   readonly id: string
   readonly events: ReadonlyArray<Event>
   readonly attempts: ReadonlyArray<AttemptTrace>
-  readonly stops: ReadonlyArray<Of<"stop.requested">>
-  readonly settled: ReadonlyArray<Of<"call.settled">>
+  readonly stops: ReadonlyArray<EventOf<"stop.requested">>
+  readonly settled: ReadonlyArray<EventOf<"call.settled">>
   /** The effects of the call itself, according to the journal. */
   readonly effects: ReadonlyArray<EffectTrace>
   /** The effects of its child runs, which were undone by them or with the call. */
@@ -46,7 +48,7 @@ export interface CallTrace {
   /** All events of its child runs. */
   readonly inside: ReadonlyArray<Event>
   /** Late ends of undos that had been left behind. */
-  readonly lateUndos: ReadonlyArray<Of<"response.late">>
+  readonly lateUndos: ReadonlyArray<EventOf<"response.late">>
   /** The contract of its last attempt that began. */
   readonly contract: Contract.Data | undefined
   /** The contract of the first attempt that began, then each contract that was deployed before the call settled. */
@@ -56,18 +58,18 @@ export interface CallTrace {
 
 /** The events of a {@link Run}, sorted. */
 export interface Index {
-  readonly opened: Of<"fanout.opened"> | undefined
+  readonly opened: EventOf<"fanout.opened"> | undefined
   /** The last close, unless the run was resumed after it. */
-  readonly closed: Of<"fanout.closed"> | undefined
+  readonly closed: EventOf<"fanout.closed"> | undefined
   /** Present if the owner left without receiving the result. */
-  readonly abandoned: Of<"fanout.abandoned"> | undefined
+  readonly abandoned: EventOf<"fanout.abandoned"> | undefined
   /** Present if an atomic scope around the run has failed, after the run had changed something. */
-  readonly discarded: Of<"fanout.discarded"> | undefined
-  readonly resumes: ReadonlyArray<Of<"fanout.resumed">>
+  readonly discarded: EventOf<"fanout.discarded"> | undefined
+  readonly resumes: ReadonlyArray<EventOf<"fanout.resumed">>
   /** Each close that was followed by a resume. */
   readonly suspensions: ReadonlyArray<{
-    readonly closed: Of<"fanout.closed">
-    readonly resumed: Of<"fanout.resumed">
+    readonly closed: EventOf<"fanout.closed">
+    readonly resumed: EventOf<"fanout.resumed">
   }>
   readonly report: Report.Json | undefined
   readonly nodes: ReadonlyArray<PlanNode>
@@ -77,5 +79,5 @@ export interface Index {
   /** The position of an event in the run. */
   readonly place: (event: Event) => number
   /** The first decision of a node. */
-  readonly decided: (node: PlanNode) => Of<"policy.decided"> | undefined
+  readonly decided: (node: PlanNode) => EventOf<"policy.decided"> | undefined
 }

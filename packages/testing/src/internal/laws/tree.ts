@@ -32,17 +32,20 @@ export interface PlanNode {
   readonly timeout: number
 }
 
-type Draft = { -readonly [K in keyof PlanNode]: PlanNode[K] } & { children: Array<PlanNode> }
+type NodeDraft = { -readonly [K in keyof PlanNode]: PlanNode[K] } & { children: Array<PlanNode> }
 
 interface Visit {
   readonly json: any
   readonly pointer: string
   readonly path: string
-  readonly parent: Draft | undefined
+  readonly parent: NodeDraft | undefined
 }
 
-const lists = { all: "all", quorum: "of", firstSuccess: "firstSuccess" } as const
-const wrapped = { advisory: "advisory", settled: "settled", atomic: "atomic", deadline: "of" } as const
+const defaultGraceMillis = 250
+
+/** By policy: the JSON key that holds a node's list of children, or its only child. */
+const childListKeys = { all: "all", quorum: "of", firstSuccess: "firstSuccess" } as const
+const singleChildKeys = { advisory: "advisory", settled: "settled", atomic: "atomic", deadline: "of" } as const
 const policies: ReadonlyArray<Policy> = [
   "call",
   "all",
@@ -54,7 +57,7 @@ const policies: ReadonlyArray<Policy> = [
   "deadline"
 ]
 
-const millis = (input: unknown, ifAbsent: number): number =>
+const toMillis = (input: unknown, ifAbsent: number): number =>
   input === undefined
     ? ifAbsent
     : Option.match(Duration.fromInput(input as Duration.Input), {
@@ -66,14 +69,14 @@ const millis = (input: unknown, ifAbsent: number): number =>
  * The nodes of a plan in plan order, parents before children. `undefined` if the plan is invalid. `caller` is the path of the call that runs it.
  */
 export const readPlan = (plan: unknown, caller = "/"): ReadonlyArray<PlanNode> | undefined => {
-  const nodes: Array<Draft> = []
+  const nodes: Array<NodeDraft> = []
   const stack: Array<Visit> = [{ json: plan, pointer: "/plan", path: caller === "/" ? "" : caller, parent: undefined }]
   for (let visit = stack.pop(); visit !== undefined; visit = stack.pop()) {
     const { json, parent, path, pointer } = visit
     if (typeof json !== "object" || json === null) return undefined
-    const policy = policies.find((p) => p in json)
+    const policy = policies.find((name) => name in json)
     if (policy === undefined) return undefined
-    const node: Draft = {
+    const node: NodeDraft = {
       policy,
       pointer,
       path: path === "" ? "/" : path,
@@ -84,14 +87,14 @@ export const readPlan = (plan: unknown, caller = "/"): ReadonlyArray<PlanNode> |
       need: policy === "quorum" ? Number(json.quorum) : 0,
       agree: json.agree === true ? "equal" : json.agree === undefined || json.agree === false ? "no" : "custom",
       undoesSurplus: policy === "quorum" && json.surplus === "undo",
-      isSerial: policy === "firstSuccess" && (json.stagger === "infinity" || millis(json.stagger, 0) === Infinity),
-      millis: policy === "advisory" ? millis(json.grace, 250) : millis(json.deadline, Infinity),
-      timeout: millis(json.timeout, Infinity)
+      isSerial: policy === "firstSuccess" && (json.stagger === "infinity" || toMillis(json.stagger, 0) === Infinity),
+      millis: policy === "advisory" ? toMillis(json.grace, defaultGraceMillis) : toMillis(json.deadline, Infinity),
+      timeout: toMillis(json.timeout, Infinity)
     }
     nodes.push(node)
     parent?.children.push(node)
     if (policy === "all" || policy === "quorum" || policy === "firstSuccess") {
-      const key = lists[policy]
+      const key = childListKeys[policy]
       const list: unknown = json[key]
       if (!Array.isArray(list)) return undefined
       for (let i = list.length - 1; i >= 0; i--) {
@@ -104,7 +107,7 @@ export const readPlan = (plan: unknown, caller = "/"): ReadonlyArray<PlanNode> |
         })
       }
     } else if (policy !== "call") {
-      const key = wrapped[policy]
+      const key = singleChildKeys[policy]
       stack.push({ json: json[key], pointer: `${pointer}/${key}`, path, parent: node })
     }
   }
@@ -112,24 +115,24 @@ export const readPlan = (plan: unknown, caller = "/"): ReadonlyArray<PlanNode> |
 }
 
 /** The node itself, its parent, and so on up to the root. */
-export function* upwards(node: PlanNode): Generator<PlanNode> {
-  for (let at: PlanNode | undefined = node; at !== undefined; at = at.parent) yield at
+export function* selfAndAncestors(node: PlanNode): Generator<PlanNode> {
+  for (let current: PlanNode | undefined = node; current !== undefined; current = current.parent) yield current
 }
 
 /** The calls at and below a node, in plan order. */
 export const callsBelow = (node: PlanNode): ReadonlyArray<PlanNode> => {
-  const found: Array<PlanNode> = []
+  const calls: Array<PlanNode> = []
   const stack = [node]
-  for (let at = stack.pop(); at !== undefined; at = stack.pop()) {
-    if (at.policy === "call") found.push(at)
-    for (let i = at.children.length - 1; i >= 0; i--) stack.push(at.children[i]!)
+  for (let current = stack.pop(); current !== undefined; current = stack.pop()) {
+    if (current.policy === "call") calls.push(current)
+    for (let i = current.children.length - 1; i >= 0; i--) stack.push(current.children[i]!)
   }
-  return found
+  return calls
 }
 
 /** Must this call start and succeed for the plan to succeed? */
-export const isUnconditional = (call: PlanNode): boolean =>
-  [...upwards(call)].slice(1).every(({ children, need, policy }) => {
+export const isEssentialCall = (call: PlanNode): boolean =>
+  [...selfAndAncestors(call)].slice(1).every(({ children, need, policy }) => {
     if (policy === "quorum") return need === children.length
     if (policy === "firstSuccess") return children.length === 1
     return policy === "all" || policy === "atomic" || policy === "deadline"

@@ -1,9 +1,13 @@
 /**
  * Sorts a whole journal: which run belongs to which session, which child run to which call, and which events continue a suspended run. Draws no
  * conclusions.
+ *
+ * `inside` is the attempt that started a child run or a session. A session's `cohorts` are its fan-outs, without child
+ * runs. `program` marks the session of a job. Custom laws can reach the public members here through `Run`, so their
+ * names are fixed.
  */
 import type { Record } from "../../Ledger.ts"
-import type { Event, Of } from "./eventTypes.ts"
+import type { Event, EventOf } from "./eventTypes.ts"
 import type { Index } from "./traces.ts"
 
 /**
@@ -25,7 +29,7 @@ export interface Run {
 }
 
 /** The attempt in which a child run or a session was started. */
-export interface Inside {
+export interface CallerAttempt {
   readonly run: string
   readonly call: string
   readonly attempt: number
@@ -36,8 +40,8 @@ export interface Session {
   readonly id: string
   /** The session's own events, whose types begin with `session.`. */
   readonly events: ReadonlyArray<Event>
-  readonly opened: Of<"session.opened"> | undefined
-  readonly closed: Of<"session.closed"> | undefined
+  readonly opened: EventOf<"session.opened"> | undefined
+  readonly closed: EventOf<"session.closed"> | undefined
   /** The fan-outs of the session in order, without child runs. */
   readonly cohorts: ReadonlyArray<Run>
   /** These fan-outs with all child runs, including those in sessions of handlers. */
@@ -55,58 +59,61 @@ export class Whole {
   readonly isFromLog: boolean
   /** The `session.opened` events that mark restarts. Only a journal rebuilt from a log has them. */
   readonly restarts: ReadonlyArray<Event>
-  private readonly places: ReadonlyMap<Event, number>
-  private readonly byRun = new Map<string, Array<Event>>()
-  private readonly opening = new Map<string, Of<"fanout.opened">>()
+  private readonly positions: ReadonlyMap<Event, number>
+  private readonly eventsByRun = new Map<string, Array<Event>>()
+  private readonly openingByRun = new Map<string, EventOf<"fanout.opened">>()
   /** If a handler runs again, it opens its session again. */
-  private readonly sessionOpenings = new Map<string, ReadonlyArray<Of<"session.opened">>>()
-  private readonly insideOf = new Map<string, Array<string>>()
+  private readonly sessionOpenings = new Map<string, ReadonlyArray<EventOf<"session.opened">>>()
+  /** The ids of child runs, by the run and call that started them. */
+  private readonly childRunsByCall = new Map<string, Array<string>>()
   /** After a resume, a child run gets a new id if its handler runs again. Maps each such id to the first one. */
   private readonly firstIds = new Map<string, string>()
   /** Maps the first id of such a run to its last one. */
   private readonly lastIds = new Map<string, string>()
-  private readonly tangled = new Set<string>()
+  /** The runs that still had events under an earlier id after they had continued under a new one. */
+  private readonly overlappingRuns = new Set<string>()
   /** The attempt in which each run was started. */
-  private readonly insides = new Map<string, Inside>()
+  private readonly callerByRun = new Map<string, CallerAttempt>()
 
   constructor(events: ReadonlyArray<Event>) {
     // progress events are for observers only
     this.events = events.filter(({ type }) => type !== "attempt.progress")
-    this.places = new Map(this.events.map((event, place) => [event, place]))
+    this.positions = new Map(this.events.map((event, place) => [event, place]))
     for (const event of this.events) {
       if (event.type === "session.opened")
         this.sessionOpenings.set(event.session, [...(this.sessionOpenings.get(event.session) ?? []), event])
-      if (isOfSession(event)) continue
-      if (event.type === "fanout.resumed") this.link(event)
+      if (isSessionEvent(event)) continue
+      if (event.type === "fanout.resumed") this.linkResumedRun(event)
       const id = this.idOf(event.run)
-      if ((this.lastIds.get(id) ?? event.run) !== event.run) this.tangled.add(id)
-      const mine = this.byRun.get(id)
-      if (mine === undefined) this.byRun.set(id, [event])
-      else mine.push(event)
+      if ((this.lastIds.get(id) ?? event.run) !== event.run) this.overlappingRuns.add(id)
+      const runEvents = this.eventsByRun.get(id)
+      if (runEvents === undefined) this.eventsByRun.set(id, [event])
+      else runEvents.push(event)
       if (event.type === "fanout.opened") {
-        if (!this.opening.has(id)) this.opening.set(id, event)
-        if (event.inside !== undefined) this.insides.set(event.run, event.inside)
+        if (!this.openingByRun.has(id)) this.openingByRun.set(id, event)
+        if (event.inside !== undefined) this.callerByRun.set(event.run, event.inside)
       }
     }
     this.isFromLog = this.events.some((event) => event.type === "session.opened" && event.fromLog === true)
     this.restarts = [...this.sessionOpenings.values()].flatMap((openings) =>
       openings.slice(1).filter(({ fromLog, program }) => fromLog === true && program === true)
     )
-    for (const id of this.byRun.keys()) {
+    for (const id of this.eventsByRun.keys()) {
       const { inside } = this.insideRun(id)
       if (inside === undefined) continue
       const key = `${inside.run} ${inside.call}`
-      this.insideOf.set(key, [...(this.insideOf.get(key) ?? []), id])
+      this.childRunsByCall.set(key, [...(this.childRunsByCall.get(key) ?? []), id])
     }
   }
 
   /** All runs with their events. */
   get all(): Iterable<readonly [string, ReadonlyArray<Event>]> {
-    return this.byRun
+    return this.eventsByRun
   }
 
+  /** The position of an event in the journal, or -1. */
   place(event: Event): number {
-    return this.places.get(event) ?? -1
+    return this.positions.get(event) ?? -1
   }
 
   /** The first id of the run to which this id belongs. */
@@ -118,46 +125,54 @@ export class Whole {
     return this.runs.get(this.idOf(run))
   }
 
-  /** Finds the run that is being resumed: the one with the same id or, in a handler that runs again, the one in the same place. */
-  private link({ inside, run }: Of<"fanout.resumed">): void {
+  /**
+   * Finds the run that is being resumed: the one with the same id or, in a handler that runs again, the one with the
+   * same caller and suffix.
+   */
+  private linkResumedRun({ inside, run }: EventOf<"fanout.resumed">): void {
     if (inside === undefined) return
-    this.insides.set(run, inside)
-    if (this.byRun.has(this.idOf(run))) return
-    const placeOf = (id: string, { call, run }: Inside) =>
-      `${this.idOf(run)} ${call} ${/~\d+(?=(\[\d+\])?$)/.exec(id)?.[0] ?? ""}`
-    const mine = placeOf(run, inside)
-    const before = [...this.insides].findLast(([id, inside]) => id !== run && placeOf(id, inside) === mine)
-    if (before === undefined) return
-    this.firstIds.set(run, this.idOf(before[0]))
+    this.callerByRun.set(run, inside)
+    if (this.eventsByRun.has(this.idOf(run))) return
+    const positionKeyOf = (id: string, { call, run }: CallerAttempt) =>
+      `${this.idOf(run)} ${call} ${childRunSuffixOf(id)}`
+    const positionKey = positionKeyOf(run, inside)
+    const earlierRun = [...this.callerByRun].findLast(
+      ([id, inside]) => id !== run && positionKeyOf(id, inside) === positionKey
+    )
+    if (earlierRun === undefined) return
+    this.firstIds.set(run, this.idOf(earlierRun[0]))
     this.lastIds.set(this.idOf(run), run)
   }
 
-  /** Was the caller left behind at a suspension, so that the run continued here while it was still ending there? */
+  /**
+   * Did the run or a run around it continue under a new id while a caller that was left behind still ran it under the
+   * old one?
+   */
   isTangled(run: string): boolean {
     const { inside } = this.insideRun(run)
-    return this.tangled.has(run) || (inside !== undefined && this.isTangled(inside.run))
+    return this.overlappingRuns.has(run) || (inside !== undefined && this.isTangled(inside.run))
   }
 
   /**
    * The attempt in which a run was started, directly or through its session. After a resume, the latest such attempt. `isOwn` is true if the
    * handler started the run directly.
    */
-  insideRun(run: string): { readonly inside: Inside | undefined; readonly isOwn: boolean } {
-    const opened = this.opening.get(run)
+  insideRun(run: string): { readonly inside: CallerAttempt | undefined; readonly isOwn: boolean } {
+    const opened = this.openingByRun.get(run)
     if (opened?.inside !== undefined) {
-      const last = this.byRun.get(run)!.at(-1)!
-      const inside = this.insides.get(last.run) ?? opened.inside
+      const lastEvent = this.eventsByRun.get(run)!.at(-1)!
+      const inside = this.callerByRun.get(lastEvent.run) ?? opened.inside
       return { inside: { ...inside, run: this.idOf(inside.run) }, isOwn: true }
     }
-    const last = this.byRun.get(run)?.at(-1)
+    const lastEvent = this.eventsByRun.get(run)?.at(-1)
     const openings = opened === undefined ? [] : (this.sessionOpenings.get(opened.session) ?? [])
-    const around = openings.findLast((event) => this.place(event) < this.place(last!))?.inside
-    return { inside: around === undefined ? undefined : { ...around, run: this.idOf(around.run) }, isOwn: false }
+    const caller = openings.findLast((event) => this.place(event) < this.place(lastEvent!))?.inside
+    return { inside: caller === undefined ? undefined : { ...caller, run: this.idOf(caller.run) }, isOwn: false }
   }
 
   /** Like {@link insideRun}, at the time of an event. */
-  insideAt({ run }: { readonly run: string }): Inside | undefined {
-    const inside = this.insides.get(run)
+  insideAt({ run }: { readonly run: string }): CallerAttempt | undefined {
+    const inside = this.callerByRun.get(run)
     return inside === undefined ? this.insideRun(this.idOf(run)).inside : { ...inside, run: this.idOf(inside.run) }
   }
 
@@ -177,45 +192,46 @@ export class Whole {
 
   /** All events of a call's child runs at any depth, in order. */
   eventsInside(run: string, call: string, isMember: (run: string) => boolean = () => true): ReadonlyArray<Event> {
-    if (!this.insideOf.has(`${run} ${call}`)) return []
-    const isMine = (id: string): boolean => {
+    if (!this.childRunsByCall.has(`${run} ${call}`)) return []
+    const isChildOfCall = (id: string): boolean => {
       const { inside } = this.insideRun(id)
       if (inside === undefined || !isMember(id)) return false
-      return (inside.run === run && inside.call === call) || isMine(inside.run)
+      return (inside.run === run && inside.call === call) || isChildOfCall(inside.run)
     }
-    const mine = [...this.byRun.keys()].filter(isMine)
-    return mine.flatMap((id) => this.byRun.get(id)!).sort((a, b) => this.place(a) - this.place(b))
+    const childRunIds = [...this.eventsByRun.keys()].filter(isChildOfCall)
+    return childRunIds.flatMap((id) => this.eventsByRun.get(id)!).sort((a, b) => this.place(a) - this.place(b))
   }
 
   /** Did the run close after its caller had been left behind? Then its result is not part of the caller's. */
   outlives(run: string): boolean {
     const { inside } = this.insideRun(run)
-    const left = this.leftBehind(inside)
-    const closed = this.byRun.get(run)!.find((event) => event.type === "fanout.closed")
-    return left !== undefined && (closed === undefined || this.place(closed) > this.place(left))
+    const leftBehindEvent = this.leftBehind(inside)
+    const closed = this.eventsByRun.get(run)!.find((event) => event.type === "fanout.closed")
+    return leftBehindEvent !== undefined && (closed === undefined || this.place(closed) > this.place(leftBehindEvent))
   }
 
   /** The `attempt.leftBehind` event of this attempt, if there is one. */
-  leftBehind(inside: Inside | undefined): Event | undefined {
+  leftBehind(inside: CallerAttempt | undefined): Event | undefined {
     if (inside === undefined) return undefined
     const { attempt, call, run } = inside
-    return this.byRun
+    return this.eventsByRun
       .get(this.idOf(run))
       ?.find((event) => event.type === "attempt.leftBehind" && event.call === call && event.attempt === attempt)
   }
 
   /** Call this after all runs have been added. */
   addSessions(options: { readonly tolerance: number; readonly incomplete: boolean }): void {
-    const mine = new Map<string, Array<Event>>()
-    const of = (id: string): Array<Event> => {
-      let events = mine.get(id)
-      if (events === undefined) mine.set(id, (events = []))
+    const eventsBySession = new Map<string, Array<Event>>()
+    const ensureEventList = (id: string): Array<Event> => {
+      let events = eventsBySession.get(id)
+      if (events === undefined) eventsBySession.set(id, (events = []))
       return events
     }
-    for (const event of this.events) if (isOfSession(event)) of(event.session).push(event)
+    for (const event of this.events) if (isSessionEvent(event)) ensureEventList(event.session).push(event)
     // a fan-out without a session forms a session of its own
-    for (const [run, { inside, session }] of this.opening) if (inside === undefined && session !== run) of(session)
-    for (const [id, events] of mine) {
+    for (const [run, { inside, session }] of this.openingByRun)
+      if (inside === undefined && session !== run) ensureEventList(session)
+    for (const [id, events] of eventsBySession) {
       const cohorts = [...this.runs.values()].filter(
         ({ index: { opened } }) => opened?.session === id && opened.inside === undefined
       )
@@ -223,11 +239,14 @@ export class Whole {
       const runs = [...this.runs.values()].filter(({ id }) => cohorts.some((cohort) => this.isWithin(id, cohort.id)))
       const opened = events.find((event) => event.type === "session.opened")
       // a handler or a job that runs again opens its session again
-      const last = events.findLast(({ type }) => type === "session.opened" || type === "session.closed")
-      const closed = last?.type === "session.closed" ? last : undefined
+      const lastEvent = events.findLast(({ type }) => type === "session.opened" || type === "session.closed")
+      const closed = lastEvent?.type === "session.closed" ? lastEvent : undefined
       this.sessions.set(id, { id, events, opened, closed, cohorts, runs, ...options, whole: this })
     }
   }
 }
 
-const isOfSession = ({ type }: Event): boolean => type.startsWith("session.")
+/** The `~N` at the end of a run id, or an empty text. Skips the `[N]` that `withDistinctIds` adds to a reused id. */
+const childRunSuffixOf = (id: string): string => /~\d+(?=(\[\d+\])?$)/.exec(id)?.[0] ?? ""
+
+const isSessionEvent = ({ type }: Event): boolean => type.startsWith("session.")

@@ -2,17 +2,17 @@
 import * as Effect from "effect/Effect"
 
 /** Tracks the oldest pending flush, because time limits pause while the log stalls ("Stalls do not count"). */
-export class Flushing {
+export class PendingFlushes {
   /** Pending flushes, oldest first. */
-  private readonly waiting = new Set<{ readonly since: number }>()
+  private readonly pending = new Set<{ readonly since: number }>()
   private readonly now: () => number
 
   constructor(now: () => number) {
     this.now = now
   }
 
-  get since(): number {
-    const [first] = this.waiting
+  get oldestStartedAt(): number {
+    const [first] = this.pending
     return first?.since ?? Infinity
   }
 
@@ -20,12 +20,12 @@ export class Flushing {
     // an interruption may come at any step, and must not leave an entry behind
     return Effect.acquireUseRelease(
       Effect.sync(() => {
-        const waiting = { since: this.now() }
-        this.waiting.add(waiting)
-        return waiting
+        const pendingFlush = { since: this.now() }
+        this.pending.add(pendingFlush)
+        return pendingFlush
       }),
       () => flush,
-      (waiting) => Effect.sync(() => this.waiting.delete(waiting))
+      (pendingFlush) => Effect.sync(() => this.pending.delete(pendingFlush))
     )
   }
 }

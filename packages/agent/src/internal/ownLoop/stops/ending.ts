@@ -11,23 +11,23 @@ import * as Stream from "effect/Stream"
 export type GenerationEnding = "ended" | "failed" | "stopped"
 
 /** Registers a finalizer. */
-export type OnEnding = (conclude: (ending: GenerationEnding) => Effect.Effect<void>) => Effect.Effect<void>
+export type AddEndingFinalizer = (finalizer: (ending: GenerationEnding) => Effect.Effect<void>) => Effect.Effect<void>
 
 const endingOf = (cause: Cause.Cause<unknown>): GenerationEnding => (Cause.hasInterrupts(cause) ? "stopped" : "failed")
 
-const finalizingIn =
-  (scope: Scope.Scope, read: (exit: Exit.Exit<unknown, unknown>) => GenerationEnding): OnEnding =>
-  (conclude) =>
+const makeFinalizerAdder =
+  (scope: Scope.Scope, endingOfExit: (exit: Exit.Exit<unknown, unknown>) => GenerationEnding): AddEndingFinalizer =>
+  (finalizer) =>
     Scope.provide(
-      Effect.addFinalizer((exit) => conclude(read(exit))),
+      Effect.addFinalizer((exit) => finalizer(endingOfExit(exit))),
       scope
     )
 
 export const effectWithEnding = <A, E, R>(
-  use: (onEnding: OnEnding) => Effect.Effect<A, E, R>
+  use: (onEnding: AddEndingFinalizer) => Effect.Effect<A, E, R>
 ): Effect.Effect<A, E, R> =>
   Effect.scopedWith((scope) =>
-    use(finalizingIn(scope, (exit) => (Exit.isSuccess(exit) ? "ended" : endingOf(exit.cause))))
+    use(makeFinalizerAdder(scope, (exit) => (Exit.isSuccess(exit) ? "ended" : endingOf(exit.cause))))
   )
 
 /**
@@ -35,13 +35,13 @@ export const effectWithEnding = <A, E, R>(
  * The exit of that scope is also a success if the reader has left early, which is a stop.
  */
 export const streamWithEnding = <A, E, R>(
-  make: (onEnding: OnEnding, scope: Scope.Scope) => Effect.Effect<Stream.Stream<A, E, R>, E, R>
+  make: (onEnding: AddEndingFinalizer, scope: Scope.Scope) => Effect.Effect<Stream.Stream<A, E, R>, E, R>
 ): Stream.Stream<A, E, R> =>
   Stream.fromChannel(
     Channel.fromTransformBracket(
       Effect.fnUntraced(function* (upstream, _, scope) {
         let ending: GenerationEnding = "stopped"
-        const onEnding = finalizingIn(scope, () => ending)
+        const onEnding = makeFinalizerAdder(scope, () => ending)
         const { channel } = (yield* make(onEnding, scope)).pipe(
           Stream.tapCause((cause) => Effect.sync(() => (ending = endingOf(cause)))),
           Stream.onEnd(Effect.sync(() => (ending = "ended")))

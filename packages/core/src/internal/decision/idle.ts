@@ -1,6 +1,11 @@
-/** A subtree is **idle** when only unanswered questions remain in it. Its deadlines pause until it continues. */
+/**
+ * A subtree is **idle** when only unanswered questions remain in it. Its deadlines pause until it continues.
+ *
+ * `state.live` counts the attempts that hold a permit, and `state.asking` those that gave theirs back to ask a person.
+ * `state.program` is the compiled plan.
+ */
 import { activityOf } from "./activity.ts"
-import { active, isDecided, type State } from "./state.ts"
+import { active, isDecided, noParent, rootNode, type State } from "./state.ts"
 import type { Commands } from "./types.ts"
 
 /**
@@ -10,7 +15,7 @@ import type { Commands } from "./types.ts"
  * @since 0.1.0
  */
 export const isIdle = (state: State, root: number): boolean => {
-  if (state.asking === 0 || (root === 0 && state.live > 0)) return false
+  if (state.asking === 0 || (root === rootNode && state.live > 0)) return false
   return activityOf(state, root, () => false) === "waits"
 }
 
@@ -20,7 +25,7 @@ export const isIdle = (state: State, root: number): boolean => {
  * @since 0.2.0
  */
 export const isQuiet = (state: State, isResting: (call: number) => boolean): boolean =>
-  !isDecided(state, 0) && activityOf(state, 0, isResting) !== "busy"
+  !isDecided(state, rootNode) && activityOf(state, rootNode, isResting) !== "busy"
 
 /**
  * Whether a call has asked a person, and has not continued yet.
@@ -29,19 +34,22 @@ export const isQuiet = (state: State, isResting: (call: number) => boolean): boo
  */
 export const isAsking = (state: State): boolean => state.asking > 0
 
+/** For a `deadline` node, `state.other` holds 1 while it is paused. */
 export const isPaused = (state: State, deadline: number): boolean => state.other[deadline] === 1
 
 /** Pauses the deadlines of idle subtrees, and continues the others. Only a change inside a subtree can make it idle or busy. */
-export const pauseDeadlines = (state: State, commands: Commands, changed: ReadonlyArray<number>): void => {
+export const pauseDeadlines = (state: State, commands: Commands, changedNodes: ReadonlyArray<number>): void => {
   const { nodes } = state.program
-  const above = new Set<number>()
-  for (const node of changed) for (let i = node; i !== -1 && !above.has(i); i = nodes[i]!.parent) above.add(i)
-  const deadlines = [...above].filter((i) => nodes[i]!.policy === "deadline" && state.status[i] === active)
+  const { other: pausedFlags } = state
+  const affectedNodes = new Set<number>()
+  for (const node of changedNodes)
+    for (let i = node; i !== noParent && !affectedNodes.has(i); i = nodes[i]!.parent) affectedNodes.add(i)
+  const deadlines = [...affectedNodes].filter((i) => nodes[i]!.policy === "deadline" && state.status[i] === active)
   for (const deadline of deadlines.sort((a, b) => a - b)) {
-    const pause = isIdle(state, deadline)
-    if (pause === isPaused(state, deadline)) continue
-    state.other[deadline] = pause ? 1 : 0
-    if (pause) commands.pause(deadline)
+    const shouldPause = isIdle(state, deadline)
+    if (shouldPause === isPaused(state, deadline)) continue
+    pausedFlags[deadline] = shouldPause ? 1 : 0
+    if (shouldPause) commands.pause(deadline)
     else commands.proceed(deadline)
   }
 }

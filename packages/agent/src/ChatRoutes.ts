@@ -28,7 +28,7 @@ import type * as Schema from "effect/Schema"
 import { Chat, current } from "./Chat.ts"
 import * as AgUi from "./internal/routes/agUi.ts"
 import * as Browser from "./internal/routes/browser.ts"
-import { type Options, type Protocol, routesOf } from "./internal/routes/http.ts"
+import { type Options, type Protocol, makeRoutes } from "./internal/routes/http.ts"
 import * as UseChat from "./internal/routes/useChat.ts"
 import { lifecycleOf } from "./internal/service/lifecycle.ts"
 
@@ -56,7 +56,7 @@ const makeRoutesLayer = <E, R>(protocol: () => Protocol, options: Options<E, R>)
       const closed = yield* Effect.acquireRelease(Latch.make(), ({ open }) =>
         Effect.andThen(lifecycleOf(chat).drain, open)
       )
-      return routesOf({ chat, closed }, protocol(), options)
+      return makeRoutes({ chat, closed }, protocol(), options)
     })
   )
 
@@ -128,4 +128,4 @@ export const browserTool: <const Name extends string, P extends Tool.AnySchema =
 export const withBrowserTools = <T extends Tool.Base>(
   tools: ReadonlyArray<T>
 ): Effect.Effect<ReadonlyArray<T | Tool.Tool<string, never, unknown, unknown, never>>> =>
-  Effect.map(current, ({ context }) => AgUi.withToolsIn(context, tools as never) as never)
+  Effect.map(current, ({ context }) => AgUi.withClientTools(context, tools as never) as never)

@@ -5,7 +5,7 @@
 import { assert, it } from "@effect/vitest"
 import { Agent, ScriptedModel } from "@toolscope/agent"
 import { Contract, Inbox, Log, Plan, Questions, Session, Tool } from "@toolscope/core"
-import { asServed } from "@toolscope/core/internal/shared/reports"
+import { withMcpInfo } from "@toolscope/core/internal/shared/reports"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -28,7 +28,7 @@ const makeWorld = () => {
         })
     })
   const of = (server: string, tool: Tool.List[number], more = {}) =>
-    asServed(tool, { server, onlyReads: false, timeout: 0, asksIfPossible: false, ...more })
+    withMcpInfo(tool, { server, onlyReads: false, timeout: 0, asksIfPossible: false, ...more })
   return { starts, own, of }
 }
 

@@ -10,7 +10,7 @@ import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
 import { inThisThread } from "../../code/test/world.ts"
-import { close, readRecords } from "../../core/src/internal/log/inbox/records.ts"
+import { closeEntry, readRecords } from "../../core/src/internal/log/inbox/records.ts"
 import { entryId } from "../../core/src/internal/run/looseEnds.ts"
 import { chatIn, mortal, suspendedBy } from "./chats.ts"
 import { resultsIn } from "./support.ts"
@@ -337,7 +337,7 @@ describe("in a chat", () => {
         Effect.gen(function* () {
           const [log, { keys, Pay }] = [Log.memory(), bank(Contract.irreversible)]
           yield* chatIn(log, { tools: [Pay] }, stubborn(1)).post("Pay")
-          yield* close(log, "chat-1", yield* entryOf(log, keys[0]!), { as, at: 0 })
+          yield* closeEntry(log, "chat-1", yield* entryOf(log, keys[0]!), { as, at: 0 })
           const chat = chatIn(log, { tools: [Pay] }, stubborn(1))
           yield* chat.post("Pay")
           yield* chat.run

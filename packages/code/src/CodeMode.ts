@@ -67,7 +67,7 @@
  * @since 0.2.0
  */
 import { Fanout, type FanoutError, type PlanError, Tool } from "@toolscope/core"
-import { asOwn } from "@toolscope/core/internal/shared/authorize"
+import { asRuntimeOwned } from "@toolscope/core/internal/shared/authorize"
 import type * as Duration from "effect/Duration"
 import type * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -205,7 +205,7 @@ export const tool = <T extends Tool.Base>(
     failure: CodeError,
     ...(totalTimeout === undefined ? {} : { totalTimeout }),
     handler: ({ code }) => execute(code, setup)
-  }).pipe(asOwn)
+  }).pipe(asRuntimeOwned)
 }
 
 /**

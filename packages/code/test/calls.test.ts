@@ -8,7 +8,7 @@ import * as Schema from "effect/Schema"
 import { describe, expect, it } from "vitest"
 import { CodeMode } from "../src/index.ts"
 import { inThisThread, run, world } from "./world.ts"
-import { asServed } from "@toolscope/core/internal/shared/reports"
+import { withMcpInfo } from "@toolscope/core/internal/shared/reports"
 
 describe("a call whose outcome is unknown", () => {
   const hanging = (contract: Contract.Contract) => {
@@ -142,7 +142,7 @@ describe("the list of calls", () => {
 
   it("leaves out a read that only the hint of its server vouches for", async () => {
     const Look = Tool.make("look", { contract: Contract.unknown, handler: () => Effect.void })
-    const tools = [asServed(Look, { server: "files", onlyReads: true, timeout: 0, asksIfPossible: false })]
+    const tools = [withMcpInfo(Look, { server: "files", onlyReads: true, timeout: 0, asksIfPossible: false })]
     expect((await run(`await tools.look()`, { tools })).outcomes).toEqual([])
   })
 

@@ -60,7 +60,7 @@ import { CallError, MalformedResult } from "./CallError.ts"
 import type { Done } from "./Contract.ts"
 import * as codec from "./internal/data/json/codec.ts"
 import * as RequestId from "./internal/data/requestId.ts"
-import { type CommitOptions, type Forward, type Running, running } from "./internal/tool/running.ts"
+import { type CommitOptions, type CommitEffect, type Running, currentRunningAttempt } from "./internal/tool/running.ts"
 
 export type { CommitOptions as Options } from "./internal/tool/running.ts"
 
@@ -130,11 +130,11 @@ export const run = <A, E, R, RUndo = never, RProbe = never>(
   effect: Effect.Effect<A, E, R> | ((key: string) => Effect.Effect<A, E, R>),
   options: CommitOptions<A, RUndo, RProbe> = {}
 ): Effect.Effect<A, E, R | NoInfer<RUndo> | NoInfer<RProbe>> =>
-  Effect.flatMap(running, (attempt) => {
-    const write: Forward = (key) => (Effect.isEffect(effect) ? effect : effect(key)) as never
+  Effect.flatMap(currentRunningAttempt, (attempt) => {
+    const write: CommitEffect = (key) => (Effect.isEffect(effect) ? effect : effect(key)) as never
     return options.success === undefined
       ? attempt.commit(write, options)
-      : commitEncoded(attempt, write, options, codec.orThrow(options.success))
+      : commitEncoded(attempt, write, options, codec.compileOrThrow(options.success))
   })
 
 /**
@@ -155,13 +155,13 @@ export const requestIdOf = (key: string): string => RequestId.requestIdOf(key)
 /** Passes only the encoded value through the gate, so that the first run and a replay decode the same JSON. */
 const commitEncoded = (
   attempt: Running,
-  write: Forward,
+  write: CommitEffect,
   { compensate, ...options }: CommitOptions<any, any, any>,
   { decode, encode }: codec.Codec
 ): Effect.Effect<any, any> => {
   let encoded: codec.Checked<unknown> | undefined
   // the write has happened even if its value is malformed, so the effect must still succeed
-  const writeAndEncode: Forward = (...args) =>
+  const writeAndEncode: CommitEffect = (...args) =>
     Effect.map(write(...args), (value) => Result.getOrUndefined((encoded = encode(value))))
   const withDecodedValue = (done: Done) => ({
     ...done,

@@ -34,7 +34,7 @@
  * @category For adapters
  * @since 0.2.0
  */
-import { fromPath } from "./internal/data/json/json.ts"
+import { toJsonPointer } from "./internal/data/json/json.ts"
 
 /**
  * JSON in which a long integer is a bigint.
@@ -321,7 +321,8 @@ export const roundedIn = (value: unknown): ReadonlyArray<string> => {
   const pointers: Array<string> = []
   map(value, (leaf, path) => {
     const isUnsafe = typeof leaf === "number" && Number.isInteger(leaf) && !Number.isSafeInteger(leaf)
-    if (isUnsafe && (Math.abs(leaf) < 1e21 || Number(leaf.toPrecision(10)) !== leaf)) pointers.push(fromPath(path()))
+    if (isUnsafe && (Math.abs(leaf) < 1e21 || Number(leaf.toPrecision(10)) !== leaf))
+      pointers.push(toJsonPointer(path()))
     return leaf
   })
   return pointers

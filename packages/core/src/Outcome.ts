@@ -18,7 +18,7 @@
  * @since 0.1.0
  */
 import type { CallError } from "./CallError.ts"
-import { defined } from "./internal/data/json/json.ts"
+import { omitUndefined } from "./internal/data/json/json.ts"
 
 /**
  * The call answered with a value.
@@ -137,7 +137,7 @@ export const skipped: Outcome<never> = { _tag: "Skipped" }
  */
 export const denied = ({ by, why }: { readonly by?: string; readonly why?: string } = {}): Outcome<never> => ({
   _tag: "Denied",
-  ...defined({ by, why })
+  ...omitUndefined({ by, why })
 })
 
 /**

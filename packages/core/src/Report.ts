@@ -11,7 +11,7 @@ import type * as Schema from "effect/Schema"
 import type { CallError } from "./CallError.ts"
 import * as Contract from "./Contract.ts"
 import type * as Format from "./Format.ts"
-import { attachment } from "./internal/data/attachment.ts"
+import { makeAttachment } from "./internal/data/attachment.ts"
 import * as json from "./internal/data/json/json.ts"
 import { maskModelAnswer } from "./internal/data/secrets/modelAnswers.ts"
 import { Report as ReportJson } from "./internal/run/schemas.ts"
@@ -82,10 +82,10 @@ export interface Encoders {
 }
 
 /** @internal */
-export const encoders = attachment<CallReport, Encoders>()
+export const encoders = makeAttachment<CallReport, Encoders>()
 
 /** @internal */
-export const values = attachment<Report, () => unknown>()
+export const values = makeAttachment<Report, () => unknown>()
 
 /** @internal */
 export const encodersOf = (call: CallReport): Encoders =>
@@ -110,10 +110,10 @@ export const callToJson = (call: CallReport): Json["calls"][number] => {
     ...(outcome._tag === "Succeeded"
       ? { value: maskModelAnswer(tool, encodeValue(outcome.value)) as Schema.Json }
       : {}),
-    ...("error" in outcome ? { error: json.error(outcome.error, encodeError) } : {}),
+    ...("error" in outcome ? { error: json.errorToFailureJson(outcome.error, encodeError) } : {}),
     ...(outcome._tag === "Denied" && outcome.why !== undefined ? { denial: outcome.why } : {}),
     ...rest,
-    ...(afterStop === undefined ? {} : { afterStop: json.error(afterStop, encodeError) }),
+    ...(afterStop === undefined ? {} : { afterStop: json.errorToFailureJson(afterStop, encodeError) }),
     ...(calls === undefined ? {} : { calls: calls.map((inner) => ({ ...callToJson(inner), runId: inner.runId })) })
   }
 }

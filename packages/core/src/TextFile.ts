@@ -17,8 +17,8 @@
  * @since 0.2.0
  */
 import * as ExactJson from "./ExactJson.ts"
-import { placeIn } from "./internal/data/json/textPosition.ts"
-import { strictJson } from "./internal/data/json/strictJson.ts"
+import { describeTextPosition } from "./internal/data/json/textPosition.ts"
+import { toStrictJson } from "./internal/data/json/strictJson.ts"
 
 /**
  * The encodings that {@link decode} reads, as `TextDecoder` names them.
@@ -74,7 +74,7 @@ export const decode = (bytes: Uint8Array): string => {
     if (!(error instanceof TypeError)) throw error
     const text = new TextDecoder(encoding, { ignoreBOM: true }).decode(bytes)
     const why = encoding === "utf-8" ? "its encoding is not UTF-8, but perhaps Windows-1252" : "its UTF-16 is damaged"
-    const position = placeIn(text, findFirstInvalidIndex(text, bytes, encoding))
+    const position = describeTextPosition(text, findFirstInvalidIndex(text, bytes, encoding))
     throw new SyntaxError(`${position}: ${why}: save it as UTF-8`, { cause: error })
   }
 }
@@ -125,4 +125,4 @@ export interface JsonOptions {
  * @since 0.2.0
  */
 export const parseJson = (text: string, options: JsonOptions = {}): ExactJson.Value =>
-  ExactJson.parse(strictJson(text, options))
+  ExactJson.parse(toStrictJson(text, options))

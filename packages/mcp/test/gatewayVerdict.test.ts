@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Contract, Fanout, Plan, Report, Tool } from "@toolscope/core"
-import { endsUnseen } from "@toolscope/core/internal/shared/reports"
+import { markEndUnseen } from "@toolscope/core/internal/shared/reports"
 import { Effect, Logger } from "effect"
 import { reportText } from "../src/internal/gateway/words.ts"
 
@@ -9,7 +9,7 @@ it("the gateway does not claim that a write with an unseen end still runs", asyn
     contract: Contract.make({ effect: "additive" }),
     handler: () =>
       Effect.flatMap(Effect.context(), (services) => {
-        const unseen = Effect.sync(() => endsUnseen(services, { server: "shop", wait: async () => {} }))
+        const unseen = Effect.sync(() => markEndUnseen(services, { server: "shop", wait: async () => {} }))
         return Effect.onInterrupt(Effect.never, () => unseen)
       })
   })

@@ -25,7 +25,7 @@
  * @since 0.1.0
  */
 import type { Tool } from "@toolscope/core"
-import { currentParking, parkingIn } from "@toolscope/core/internal/shared/limits"
+import { currentParking, withParkingQueues } from "@toolscope/core/internal/shared/limits"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { dual } from "effect/Function"
@@ -142,5 +142,5 @@ export const tool: {
       return respectingPauses(name, longestPause, parking, inTurn, reach)
     })
   }
-  return inFrontOf("RateLimit.tool", self, parkingIn(listLines, guard))
+  return inFrontOf("RateLimit.tool", self, withParkingQueues(listLines, guard))
 })

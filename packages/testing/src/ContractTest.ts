@@ -14,11 +14,17 @@ import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
-import { type Check, messageOf, type Result, resultOf, show as showResult } from "./internal/contractTest/result.ts"
+import {
+  type Check,
+  formatFailedCheck,
+  type Result,
+  judgeEvidence,
+  show as showResult
+} from "./internal/contractTest/result.ts"
 import { checks, checksFor, type Name, names } from "./internal/contractTest/checks.ts"
 import { ContractTestError } from "./internal/contractTest/error.ts"
-import { gather } from "./internal/contractTest/evidence.ts"
-import { millisOf, type Subject } from "./internal/contractTest/stage.ts"
+import { gatherEvidence } from "./internal/contractTest/evidence.ts"
+import { toFiniteMillis, type Subject } from "./internal/contractTest/stage.ts"
 
 export type {
   /**
@@ -170,7 +176,7 @@ export const check = <Name extends string, I, A, E, R, W, Provides = never, RW =
   Effect.suspend((): Effect.Effect<Result, ContractTestError, any> => {
     const subject = parseOptions(tool, options)
     if ("faults" in subject) return Effect.fail(new ContractTestError({ reason: { _tag: "Refused", ...subject } }))
-    return Effect.map(gather(subject), (evidence) => resultOf(evidence.tool, evidence, subject))
+    return Effect.map(gatherEvidence(subject), (evidence) => judgeEvidence(evidence.tool, evidence, subject))
   })
 
 const defaults = {
@@ -188,7 +194,7 @@ const parseOptions = (
   const parseMillisOption = (name: "within" | "settle"): number | undefined => {
     const input = options[name]
     if (input === undefined) return undefined
-    const value = millisOf(input)
+    const value = toFiniteMillis(input)
     if (value === undefined) faults.push(`/${name}: must be a finite duration, such as "1 second" or 50 (milliseconds)`)
     return value
   }
@@ -292,7 +298,7 @@ export const suite = <Name extends string, I, A, E, R extends Provides | Scope.S
         const checkResult = checkResults.find((check) => check.name === name)
         if (checkResult === undefined) return context.skip("the contract says nothing about this")
         if (checkResult.status === "notTried") return context.skip(checkResult.why)
-        const message = messageOf(toolName, checkResult)
+        const message = formatFailedCheck(toolName, checkResult)
         if (message !== undefined) throw new Error(message)
       })
     }

@@ -8,10 +8,10 @@ import type { ChatModels, ChatsOptions, ChatTools } from "@toolscope/ai-sdk/chat
 import { type ChatEvent, chatOf } from "@toolscope/ai-sdk/internal/shared/sweep"
 import * as Effect from "effect/Effect"
 import { isFunction } from "effect/Predicate"
-import { check } from "./internal/faults/checks.ts"
-import { awaited } from "./internal/faults/promises.ts"
+import { checkFaultArguments } from "./internal/faults/checks.ts"
+import { awaitAsEffect } from "./internal/faults/promises.ts"
 import type { Subject as AnySubject } from "./internal/faults/runTrial.ts"
-import { search } from "./internal/faults/search.ts"
+import { searchFaults } from "./internal/faults/search.ts"
 import type { Aftermath, FaultOptions, FaultsSwept, People } from "./internal/faults/types.ts"
 
 export { FaultError } from "./internal/faults/error.ts"
@@ -56,17 +56,18 @@ export interface Subject<World> extends People {
  */
 export const everyFault = async <World>(subject: Subject<World>, options: FaultOptions = {}): Promise<FaultsSwept> => {
   await Effect.runPromise(
-    check(subject, options, {
+    checkFaultArguments(subject, options, {
       script: ["a list of answers", Array.isArray],
       stubborn: ['"repeat", "reword" or a function', (u) => u === "repeat" || u === "reword" || isFunction(u)]
     })
   )
   const effectSubject: AnySubject = {
     ...subject,
-    setup: awaited(subject.setup),
-    start: (world: World, log) => awaited(async () => ({ chat: chatOf(await subject.start(world), subject, log) })),
+    setup: awaitAsEffect(subject.setup),
+    start: (world: World, log) =>
+      awaitAsEffect(async () => ({ chat: chatOf(await subject.start(world), subject, log) })),
     invariant: (world: World, exit, aftermath) =>
       exit._tag === "Success" ? subject.invariant(world, exit.value as ReadonlyArray<ChatEvent>, aftermath) : exit
   }
-  return Effect.runPromise(search(effectSubject, options))
+  return Effect.runPromise(searchFaults(effectSubject, options))
 }

@@ -6,17 +6,17 @@
  */
 import { Session } from "@toolscope/core"
 import type { RunSessionOptions, SessionContext } from "@toolscope/promise"
-import { programOf } from "@toolscope/promise/internal/shared/sweep"
+import { makeSweepJob } from "@toolscope/promise/internal/shared/sweep"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { hasProperty, isFunction } from "effect/Predicate"
 import * as Random from "effect/Random"
-import { check } from "./internal/faults/checks.ts"
-import { awaited } from "./internal/faults/promises.ts"
+import { checkFaultArguments } from "./internal/faults/checks.ts"
+import { awaitAsEffect } from "./internal/faults/promises.ts"
 import type { Subject as AnySubject } from "./internal/faults/runTrial.ts"
-import { search } from "./internal/faults/search.ts"
-import { sessionId, show } from "./internal/faults/trial.ts"
+import { searchFaults } from "./internal/faults/search.ts"
+import { sweptSessionId, inspectValue } from "./internal/faults/trial.ts"
 import type { Aftermath, FaultOptions, FaultsSwept, People } from "./internal/faults/types.ts"
 
 export { FaultError } from "./internal/faults/error.ts"
@@ -61,10 +61,10 @@ export interface RouteSubject<World, A> extends Omit<Subject<World, A>, "answer"
 
 /** Wraps the job of a route, so that each request runs it in a session with a new random id. */
 const wrapRouteJob = <A>({ owner, reply, tools: givenTools = [] }: Route<A>): object => {
-  const makeJob = (id: string) => programOf(reply, { id, tools: givenTools })
-  const { tools } = makeJob(sessionId)
+  const makeJob = (id: string) => makeSweepJob(reply, { id, tools: givenTools })
+  const { tools } = makeJob(sweptSessionId)
   const run = Effect.flatMap(Random.nextIntBetween(0, 2 ** 48), (randomSuffix) => {
-    const id = `${sessionId}-${randomSuffix}`
+    const id = `${sweptSessionId}-${randomSuffix}`
     return Session.run(makeJob(id).program, { id, tools, ...(owner !== undefined && { owner }) })
   })
   return { reply: run, tools }
@@ -95,7 +95,7 @@ export const everyFault: {
   subject: Subject<World, A> | RouteSubject<World, A>,
   options: FaultOptions = {}
 ): Promise<FaultsSwept> => {
-  await Effect.runPromise(check(subject, options))
+  await Effect.runPromise(checkFaultArguments(subject, options))
   const start = async (world: World) => {
     const started = await subject.start(world)
     if (isRoute<A>(started)) return wrapRouteJob(started)
@@ -104,15 +104,15 @@ export const everyFault: {
     >
     if (typeof program !== "function")
       throw new TypeError(
-        `start must return a function or { program, tools }, or { reply } for a route, got ${show(started)}`
+        `start must return a function or { program, tools }, or { reply } for a route, got ${inspectValue(started)}`
       )
-    return programOf(program, { id: sessionId, ...(tools && { tools }) })
+    return makeSweepJob(program, { id: sweptSessionId, ...(tools && { tools }) })
   }
   const effectSubject: AnySubject = {
     ...subject,
-    setup: awaited(subject.setup),
-    start: (world: World) => awaited(() => start(world)),
+    setup: awaitAsEffect(subject.setup),
+    start: (world: World) => awaitAsEffect(() => start(world)),
     invariant: (world: World, exit, aftermath) => subject.invariant(world, toSettledResult<A>(exit), aftermath)
   }
-  return Effect.runPromise(search(effectSubject, options))
+  return Effect.runPromise(searchFaults(effectSubject, options))
 }

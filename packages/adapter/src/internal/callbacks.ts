@@ -14,7 +14,7 @@ export const callOptionOrWarn = <A>(optionName: string, callOption: () => A): A 
 }
 
 /** Calls `onReport`, and does not wait for it. */
-export const reportTo = <T>(onReport: ((turn: T) => unknown) | undefined, turn: T): void =>
+export const notifyOnReport = <T>(onReport: ((turn: T) => unknown) | undefined, turn: T): void =>
   void (async () => await onReport?.(turn))().catch((error: unknown) =>
     warnOfThrow("the option onReport", "it has missed a report", error)
   )

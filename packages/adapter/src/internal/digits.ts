@@ -53,7 +53,7 @@ export const exactInput = <Input>(given: Input, sources: InputSources): ExactInp
   // Read the schema and the model's text only when the first long integer appears.
   let loadedSources: { readonly schema: unknown; readonly written: unknown } | undefined
   const input = ExactJson.map(given, (leaf, pathOf) => {
-    if (!isLongText(leaf) && !isUnsafeInteger(leaf)) return leaf
+    if (!isUnsafeIntegerText(leaf) && !isUnsafeInteger(leaf)) return leaf
     loadedSources ??= {
       schema: tryOrUndefined(sources.schema),
       written: tryOrUndefined(() => ExactJson.parse(sources.text!()!))
@@ -77,8 +77,9 @@ export const exactInput = <Input>(given: Input, sources: InputSources): ExactInp
     if (exactForm === undefined) unrepresentablePointers.push(pointer)
     return exactForm ?? leaf
   }) as Input
-  if (unrepresentablePointers.length > 0) return { input: given, refusal: cannotHold(unrepresentablePointers) }
-  return roundedPointers.length > 0 ? { input: given, refusal: mayBeRounded(roundedPointers) } : { input }
+  if (unrepresentablePointers.length > 0)
+    return { input: given, refusal: unrepresentableIntegerMessage(unrepresentablePointers) }
+  return roundedPointers.length > 0 ? { input: given, refusal: roundedIntegerMessage(roundedPointers) } : { input }
 }
 
 /** The integer as a string or a number that keeps its digits, or `undefined` if the schema accepts no such form. */
@@ -88,7 +89,7 @@ const chooseExactForm = (integer: bigint, isQuoted: boolean, accepted: AcceptedF
   return isQuoted ? String(integer) : (ExactJson.toJson(integer) as string | number)
 }
 
-export const isLongText = (leaf: unknown): leaf is string =>
+export const isUnsafeIntegerText = (leaf: unknown): leaf is string =>
   typeof leaf === "string" && /^-?[1-9]\d{15,308}$/.test(leaf) && !Number.isSafeInteger(Number(leaf))
 
 const isUnsafeInteger = (leaf: unknown): leaf is number => Number.isInteger(leaf) && !Number.isSafeInteger(leaf)
@@ -101,8 +102,8 @@ const tryOrUndefined = (get: () => unknown): unknown => {
   }
 }
 
-export const mayBeRounded = (pointers: ReadonlyArray<string>): string =>
+export const roundedIntegerMessage = (pointers: ReadonlyArray<string>): string =>
   `the number at ${pointers.slice(0, 5).join(", ")} is too long for a JavaScript number, so its last digits may have changed. Write it as a string, and copy its digits from their source, not from this call`
 
-export const cannotHold = (pointers: ReadonlyArray<string>): string =>
+export const unrepresentableIntegerMessage = (pointers: ReadonlyArray<string>): string =>
   `the tool wants a JavaScript number at ${pointers.slice(0, 5).join(", ")}, which cannot hold this integer exactly`

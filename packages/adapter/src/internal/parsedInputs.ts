@@ -4,7 +4,7 @@
  * Plans and the rule against duplicates keep the model's own input, because a default such as a new id would make equal calls differ.
  */
 import type { Authorize } from "@toolscope/promise"
-import { amended, placesOfCalls } from "@toolscope/promise/internal/shared/authorize"
+import { copyCallWith, pathAndKeyByCall } from "@toolscope/promise/internal/shared/authorize"
 import { isObject } from "effect/Predicate"
 import { jsonOf } from "./json.ts"
 import type { Request } from "./types.ts"
@@ -65,11 +65,11 @@ export class ParsedInputs {
   wrapAuthorize(authorize: Authorize): Authorize {
     return async (call) => {
       const around = call.around.map((enclosingCall) => withParsedParams(enclosingCall, this.turns.values()))
-      const turn = this.turns.get(placesOfCalls.get(call)?.key ?? "")
-      if (turn === undefined) return authorize(amended(call, { around }))
+      const turn = this.turns.get(pathAndKeyByCall.get(call)?.key ?? "")
+      if (turn === undefined) return authorize(copyCallWith(call, { around }))
       turn.parsed = await (turn.parsing ??= parseTurn(turn))
       return authorize(
-        amended(call, {
+        copyCallWith(call, {
           ...withParsedParams(call, [turn]),
           around,
           get beside() {

@@ -8,11 +8,11 @@
  * | holds nothing else | at once |
  */
 import type { SessionOptions } from "@toolscope/promise"
-import type { Opened } from "./conversation.ts"
+import type { OpenedConversation } from "./conversation.ts"
 
 /** An open session. */
 export interface OpenSession {
-  readonly opened: Promise<Opened>
+  readonly opened: Promise<OpenedConversation>
   /** The user's last message. */
   prompt: unknown
 }
@@ -34,11 +34,11 @@ export class Sessions {
   private readonly idleEntries = new Set<SessionEntry>()
   private readonly endOnGarbageCollection = new FinalizationRegistry<string>((name) => this.end(name))
   private readonly registeredConversations = new WeakSet<object>()
-  private readonly openSession: () => Promise<Opened>
+  private readonly openSession: () => Promise<OpenedConversation>
   /** Whether sessions count a budget, retries or failures, and so must stay open between turns. */
   private readonly keepsCounters: boolean
 
-  constructor(options: SessionOptions, open: () => Promise<Opened>) {
+  constructor(options: SessionOptions, open: () => Promise<OpenedConversation>) {
     this.openSession = open
     this.keepsCounters = options.budget !== undefined || options.retryRatio !== undefined || options.loop !== Infinity
   }

@@ -6,28 +6,28 @@
  *   middleware has redacted it, or more, because a schema has stripped it.
  */
 import type { CallReport } from "@toolscope/promise"
-import { needsLog } from "@toolscope/promise/internal/shared/repeats"
+import { onceNeedsLogMessage } from "@toolscope/promise/internal/shared/repeats"
 import { readForModel, readOriginalValue, ValueForModel } from "@toolscope/promise/internal/shared/tools"
 import { isObject } from "effect/Predicate"
 import { resultJson } from "./json.ts"
 import type { Request } from "./types.ts"
 
-export const hasOnce = (declaredContract: unknown): boolean => Object(declaredContract).once === true
+export const isOnceContract = (declaredContract: unknown): boolean => Object(declaredContract).once === true
 
 /** The framework of one of our own adapters, which describes each tool before its first call. */
-export interface Describing {
+export interface FrameworkWithLogHint {
   /** Tells the developer how this adapter gets a log. */
   readonly howToStore?: string
 }
 
 /** The request of a framework whose outputs are no JSON. */
-export interface SharingRequest extends Request {
+export interface RequestWithSharedOutput extends Request {
   /** Returns the `value` that a later call gets with a shared result. Default: the output. */
   readonly toShared?: (output: any) => unknown
 }
 
-export const refuseOnce = (adapterName: string, tool: string, logSetupHint: string): never => {
-  throw new TypeError(`${adapterName}: ${needsLog(tool, `${logSetupHint}, or leave the tool out`)}`)
+export const refuseOnceWithoutLog = (adapterName: string, tool: string, logSetupHint: string): never => {
+  throw new TypeError(`${adapterName}: ${onceNeedsLogMessage(tool, `${logSetupHint}, or leave the tool out`)}`)
 }
 
 /** See "The output is stored too". */

@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Agent, Chat, ScriptedModel } from "@toolscope/agent"
 import { Contract, Tool } from "@toolscope/core"
-import { readEntries, readSession } from "@toolscope/core/internal/shared/inbox"
+import { readInboxExcerpt, readInboxSnapshot } from "@toolscope/core/internal/shared/inbox"
 import { SqliteLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
 import { questionIn, until } from "./chats.ts"
@@ -32,7 +32,7 @@ it.live("the inbox finds the same entries from a bookmark as in the whole chat",
       yield* chat.send("c", text)
       events = yield* until(chat, "Ended", events)
     }
-    const [brief, whole] = [yield* readEntries(log, "c"), yield* readSession(log, "c")]
+    const [brief, whole] = [yield* readInboxExcerpt(log, "c"), yield* readInboxSnapshot(log, "c")]
     const factsOf = ({ history, items }: typeof whole) => [
       history.user,
       items.map(({ entry, keeper }) => [entry, keeper])

@@ -5,14 +5,14 @@ import { assert, it } from "@effect/vitest"
 import { Chat, ScriptedModel } from "@toolscope/agent"
 import { Contract, Log, Tool } from "@toolscope/core"
 import { WorkKey } from "@toolscope/core/internal/shared/capabilities"
-import { type OpenWorkRows, record } from "@toolscope/core/internal/shared/chats"
+import { type OpenWorkRows, makeMailEntry } from "@toolscope/core/internal/shared/chats"
 import { SqliteLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
 import * as Logger from "effect/Logger"
 import * as Metric from "effect/Metric"
-import { type Origin, TimeLeft } from "../../src/internal/service/host/timeLeft.ts"
+import { type WorkOrigin, TimeLeft } from "../../src/internal/service/host/timeLeft.ts"
 import { eventually, rowsOf, until } from "./chats.ts"
 
 const paysOnce = ScriptedModel.layer(({ content }) => (content.length === 1 ? [{ call: "pay" }] : "Done."))
@@ -34,7 +34,7 @@ const start = Effect.fnUntraced(function* (log: Chat.Store, options: object = {}
 })
 
 const leave = (log: Chat.Store, session: string, takes = false) =>
-  rowsOf(log, "dead").admit!({ session, takes, dueIn: 0 }, record("message 1", "Pay"))
+  rowsOf(log, "dead").admit!({ session, takes, dueIn: 0 }, makeMailEntry("message 1", "Pay"))
 
 const healthOf = (chat: Chat.Service) => Effect.provideService(Chat.health, Chat.Chat, chat)
 
@@ -106,7 +106,7 @@ it.each([
   const timeLeft = new TimeLeft(() => now, true)
   timeLeft.beginDrain(seconds * 1_000)
   now = elapsed * 1_000
-  const origins: ReadonlyArray<Origin> = ["request", "queue", "look"]
+  const origins: ReadonlyArray<WorkOrigin> = ["request", "queue", "look"]
   assert.deepStrictEqual(
     origins.filter((origin) => timeLeft.allows("c", origin)),
     expected

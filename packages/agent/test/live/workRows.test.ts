@@ -3,7 +3,7 @@
  */
 import { afterAll, assert, describe, it } from "@effect/vitest"
 import { Contract, Fanout, Log, Plan, Session } from "@toolscope/core"
-import { record } from "@toolscope/core/internal/shared/chats"
+import { makeMailEntry } from "@toolscope/core/internal/shared/chats"
 import { PostgresLog, SqliteLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
 import { mkdtempSync, rmSync } from "node:fs"
@@ -107,7 +107,7 @@ describe.each([
   it.live("stores a message with its request, or neither", () =>
     Effect.gen(function* () {
       const log = yield* create().open
-      const [rows, message] = [rowsOf(log), record("message 1", "Hi")]
+      const [rows, message] = [rowsOf(log), makeMailEntry("message 1", "Hi")]
       yield* rows.finish((yield* rows.admit!(now, message))!)
       assert.deepStrictEqual(
         [yield* rows.admit!(now, message), yield* rows.read("c"), yield* log.mail("c")],

@@ -3,7 +3,7 @@
  */
 import { Agent, Chat, ChatRoutes, ScriptedModel } from "@toolscope/agent"
 import { Attempt, Contract, Question, Tool } from "@toolscope/core"
-import { asProcess } from "@toolscope/core/internal/shared/tools"
+import { asShellCommand } from "@toolscope/core/internal/shared/tools"
 import { SqliteLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -29,7 +29,7 @@ export const makeShop = () => {
     currency: Schema.String.pipe(Schema.withDecodingDefaultKey(Effect.succeed("EUR")))
   })
   // the contract that `Shell` gives its commands, without a real process
-  const ofShell = asProcess(Contract.command(), { update: (text) => text })
+  const ofShell = asShellCommand(Contract.command(), { update: (text) => text })
   const Price = tool("price", Contract.readOnly, Effect.succeed("5 euros"))
   const Wire = tool("wire", Contract.request(), Effect.never, { timeout: "1 second" })
   const tools = [

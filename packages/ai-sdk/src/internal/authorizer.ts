@@ -3,7 +3,13 @@
  * gets its verdict then. The core enforces that verdict, or asks the rules itself, whatever the application has passed to the AI SDK.
  */
 import type { Authorize, CallToAuthorize, Contract, Question } from "@toolscope/promise"
-import { amended, dataOf, decide, placesOfCalls, type Verdict } from "@toolscope/promise/internal/shared/authorize"
+import {
+  copyCallWith,
+  contractDataOf,
+  runAuthorizeRules,
+  pathAndKeyByCall,
+  type Verdict
+} from "@toolscope/promise/internal/shared/authorize"
 import type { ModelMessage } from "ai"
 import { findApprovals } from "./approvals.ts"
 import type { Arrival } from "./arrival.ts"
@@ -43,13 +49,17 @@ export class Authorizer {
   }
 
   private toPlannedCall({ input, toolName: tool }: SdkCall): CallToAuthorize["beside"][number] {
-    return { tool, params: readParams(this.options.tools[tool], input), contract: dataOf(this.contracts.get(tool)!) }
+    return {
+      tool,
+      params: readParams(this.options.tools[tool], input),
+      contract: contractDataOf(this.contracts.get(tool)!)
+    }
   }
 
   private decide(call: CallToAuthorize, sdkCall: SdkCall): Promise<Verdict> {
     const { authorize, tools } = this.options
     const toolApprovalRule: Authorize = () => authorizeByToolApproval(this.options, { ...this.contexts, ...sdkCall })
-    return decide(
+    return runAuthorizeRules(
       [...(Object.hasOwn(tools, call.tool) ? [toolApprovalRule] : []), ...(authorize ? [authorize] : [])],
       call
     )
@@ -79,7 +89,7 @@ export class Authorizer {
    * from before the turn.
    */
   readonly authorize: Authorize = async (call) => {
-    const { key = "", path } = placesOfCalls.get(call)!
+    const { key = "", path } = pathAndKeyByCall.get(call)!
     const arrival = this.arrivalsByKey.get(key)
     const runningCalls = [...this.arrivalsByKey.values()]
     // A call inside a tool or a program is no arrival, so it gets the messages and context of an enclosing call.
@@ -102,7 +112,7 @@ export class Authorizer {
     const earlierVerdict =
       approval === undefined ? this.verdictsByTurn.get(messages)?.find(isSameCall)?.verdict : undefined
     const params = arrival === undefined ? input : readParams(this.options.tools[call.tool], input)
-    const verdict = earlierVerdict ?? (await this.decide(amended(call, { params, messages, approval }), sdkCall))
+    const verdict = earlierVerdict ?? (await this.decide(copyCallWith(call, { params, messages, approval }), sdkCall))
     return sdkApproval !== undefined && asksUser(verdict) ? "allow" : verdict
   }
 }

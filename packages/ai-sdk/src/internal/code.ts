@@ -13,7 +13,7 @@ import type {
   Tool,
   ToolOptions
 } from "@toolscope/promise"
-import { approvalBy } from "@toolscope/promise/internal/shared/authorize"
+import { approvalFromRule } from "@toolscope/promise/internal/shared/authorize"
 import { asSchema, type FlexibleSchema, jsonSchema, type ToolExecutionOptions } from "ai"
 import { Arrival } from "./arrival.ts"
 import { resolveContract, type ToolDefinition, listIssues, toRuntimeTool } from "./execute.ts"
@@ -124,7 +124,7 @@ export const makeInnerTool = async (
   const isRuleReplaced = isCoveredByToolApproval(options.toolApproval, name)
   const approval =
     typeof needsApproval === "function" && !isRuleReplaced
-      ? approvalBy(approvalRule)
+      ? approvalFromRule(approvalRule)
       : () => needsApproval === true && !isRuleReplaced
   const expiryMillis = approvalExpiryMillis(options, name)
   return toRuntimeTool(name, definition, {

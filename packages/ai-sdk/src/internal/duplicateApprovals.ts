@@ -6,7 +6,12 @@
  */
 import { jsonOf } from "@toolscope/adapter/internal/shared/portable"
 import type { Tool } from "@toolscope/promise"
-import { type Asked, findWarning, type Watcher, takeYes } from "@toolscope/promise/internal/shared/repeats"
+import {
+  type CallAwaitingConsent,
+  findWarning,
+  type Watcher,
+  consumeConsent
+} from "@toolscope/promise/internal/shared/repeats"
 import type { Approval } from "./approvals.ts"
 import type { Options } from "./types.ts"
 
@@ -31,9 +36,9 @@ export class DuplicateApprovals {
     this.options = options
   }
 
-  private describeCall(name: string, input: unknown): Asked {
+  private describeCall(name: string, input: unknown): CallAwaitingConsent {
     const { conversation, log } = this.options
-    return { guard: this.watcher, tool: this.tools.get(name)!, params: jsonOf(input), conversation, log }
+    return { watcher: this.watcher, tool: this.tools.get(name)!, params: jsonOf(input), conversation, log }
   }
 
   /**
@@ -51,7 +56,7 @@ export class DuplicateApprovals {
   async passConsent(key: string, tool: string, input: unknown, approval: Approval): Promise<void> {
     const reference = parseReference(approval)
     if (reference === undefined) return
-    const doubts = await takeYes(this.describeCall(tool, input), reference).catch(() => [])
+    const doubts = await consumeConsent(this.describeCall(tool, input), reference).catch(() => [])
     this.watcher.consents ??= new Map()
     this.watcher.consents.set(key, doubts)
   }

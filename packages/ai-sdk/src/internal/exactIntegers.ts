@@ -5,7 +5,12 @@
  * number when the tool's schema checks it, because the schema may turn it into something else. But we refuse the call only when it would run: the AI SDK
  * also checks stored messages with that schema, and they must stay valid.
  */
-import { cannotHold, isLongText, jsonOf, mayBeRounded } from "@toolscope/adapter/internal/shared/portable"
+import {
+  unrepresentableIntegerMessage,
+  isUnsafeIntegerText,
+  jsonOf,
+  roundedIntegerMessage
+} from "@toolscope/adapter/internal/shared/portable"
 import { ExactJson } from "@toolscope/promise"
 import { asSchema, type FlexibleSchema, jsonSchema, type LanguageModelMiddleware, type Schema } from "ai"
 
@@ -14,11 +19,11 @@ import { asSchema, type FlexibleSchema, jsonSchema, type LanguageModelMiddleware
  * that wants a number.
  */
 const unquoteIntegers = (input: unknown): unknown =>
-  ExactJson.map(input, (leaf) => (isLongText(leaf) ? (ExactJson.toNumber(BigInt(leaf)) ?? leaf) : leaf))
+  ExactJson.map(input, (leaf) => (isUnsafeIntegerText(leaf) ? (ExactJson.toNumber(BigInt(leaf)) ?? leaf) : leaf))
 
 /** True for a long integer in quotes that no number can hold exactly. */
 const isTooLongForNumber = (leaf: unknown): boolean =>
-  isLongText(leaf) && ExactJson.toNumber(BigInt(leaf)) === undefined
+  isUnsafeIntegerText(leaf) && ExactJson.toNumber(BigInt(leaf)) === undefined
 
 const listLeaves = (value: unknown): ReadonlyArray<unknown> => {
   const leaves: Array<unknown> = []
@@ -73,7 +78,9 @@ export class IntegerCheck {
       let result = await check(input)
       if (!result.success) {
         if (roundedPointers.length > 0) {
-          const error = new Error(`${mayBeRounded(roundedPointers)}. ${result.error.message}`, { cause: result.error })
+          const error = new Error(`${roundedIntegerMessage(roundedPointers)}. ${result.error.message}`, {
+            cause: result.error
+          })
           return { success: false as const, error }
         }
         const unquotedInput = unquoteIntegers(input)
@@ -94,7 +101,7 @@ export class IntegerCheck {
     const refusal = this.refusals.get(toInputKey(input))
     if (refusal !== undefined) return refusal
     const roundedPointers = listPointers(input, (leaf) => this.roundedNumbers.has(leaf))
-    return roundedPointers.length === 0 ? undefined : mayBeRounded(roundedPointers)
+    return roundedPointers.length === 0 ? undefined : roundedIntegerMessage(roundedPointers)
   }
 
   private recordRounding(input: unknown, output: unknown, roundedPointers: ReadonlyArray<string>): void {
@@ -102,7 +109,9 @@ export class IntegerCheck {
     if (roundedPointers.length + coercedPointers.length > 0) {
       this.refusals.set(
         toInputKey(output),
-        roundedPointers.length > 0 ? mayBeRounded(roundedPointers) : cannotHold(coercedPointers)
+        roundedPointers.length > 0
+          ? roundedIntegerMessage(roundedPointers)
+          : unrepresentableIntegerMessage(coercedPointers)
       )
       for (const leaf of listLeaves(input)) if (ExactJson.roundedIn(leaf).length > 0) this.roundedNumbers.add(leaf)
     } else if (this.refusals.size > 0) {

@@ -7,7 +7,7 @@ import type { CallReport, Tool } from "@toolscope/promise"
 import { requiresApproval } from "@toolscope/promise/internal/shared/authorize"
 import {
   codecOf,
-  copyOf,
+  copyWithFields,
   type CoreTool,
   isTool,
   type ModelOutput,
@@ -30,7 +30,7 @@ const isAskedBySdk = ({ approval = "never", approver }: CoreTool): boolean =>
 
 /** The tool that a turn runs once the AI SDK has its approval. It keeps a rule, because that marks it as a write. */
 export const withoutSdkApproval = (tool: Tool): Tool =>
-  isAskedBySdk(tool) ? copyOf(tool, { approval: () => false }) : tool
+  isAskedBySdk(tool) ? copyWithFields(tool, { approval: () => false }) : tool
 
 const decodeParams = (tool: CoreTool, input: unknown): Result.Result<unknown, TypeError> =>
   Result.mapError(
@@ -46,7 +46,7 @@ export const readParams = (definition: unknown, input: unknown): unknown => {
 
 /** The output for the AI SDK. A success schema of Effect hides fields only as it encodes, so its value stays JSON. */
 export const readNativeOutput = (tool: CoreTool, report: CallReport): unknown =>
-  withoutClients(codecOf(tool.success).isOneWay ? readOriginalValue(report) : report.value)
+  withoutClients(codecOf(tool.success).isStandardSchema ? readOriginalValue(report) : report.value)
 
 const needsApproval = (tool: CoreTool, input: unknown): boolean => {
   try {

@@ -9,7 +9,7 @@
  * A `ResourceUse` is a call together with the resource that its contract names. A command is a call of a process tool,
  * such as a shell.
  */
-import { isProcess } from "@toolscope/promise/internal/shared/clients"
+import { isShellCommand } from "@toolscope/promise/internal/shared/clients"
 import type { Contract } from "@toolscope/promise"
 import type { ModelMessage } from "ai"
 import type { Arrival } from "./arrival.ts"
@@ -121,7 +121,7 @@ export class ResourceOrder {
         const deniedCall = denials.findBlocker(use)
         if (isDenied) denials.add(use)
         else turn.uses.set(call.toolCallId, use)
-        if (deniedCall !== undefined && isProcess(this.contracts.get(call.toolName) as never))
+        if (deniedCall !== undefined && isShellCommand(this.contracts.get(call.toolName) as never))
           turn.deniedAhead.set(call.toolCallId, deniedCall)
       }
     }

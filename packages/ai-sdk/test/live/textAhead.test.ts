@@ -8,15 +8,15 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { Exchanges } from "../../../agent/src/internal/routes/exchanges.ts"
 import { UiStream } from "../../../agent/src/internal/routes/uiMessages.ts"
-import { findUnstored, IsResponse } from "../../../agent/src/internal/service/events/textPreview.ts"
-import { type Draft, Feed } from "../../../agent/src/internal/service/events/feed.ts"
+import { findUnstoredText, IsHttpResponse } from "../../../agent/src/internal/service/events/textPreview.ts"
+import { type EventDraft, Feed } from "../../../agent/src/internal/service/events/feed.ts"
 import { eventually } from "../../../agent/test/live/chats.ts"
 
-const text = (delta: string): Draft => ({ _tag: "Text", turn: 1, delta })
-const block = (id: string): Draft => ({ _tag: "Passed", turn: 1, chunk: { type: "text-delta", id, delta: "" } })
-const thought: Draft = { _tag: "Reasoning", turn: 1, delta: "Hm." }
+const text = (delta: string): EventDraft => ({ _tag: "Text", turn: 1, delta })
+const block = (id: string): EventDraft => ({ _tag: "Passed", turn: 1, chunk: { type: "text-delta", id, delta: "" } })
+const thought: EventDraft = { _tag: "Reasoning", turn: 1, delta: "Hm." }
 
-type Drafts = ReadonlyArray<Draft>
+type Drafts = ReadonlyArray<EventDraft>
 
 const cases: Record<string, readonly [stored: Drafts, shown: Drafts, later: Drafts, expected: string, resets: number]> =
   {
@@ -50,12 +50,14 @@ for (const [name, [stored, shown, later, expected, resets]] of Object.entries(ca
       const [page, { cursor }] = [new UiStream(view, false), view]
       yield* feed.follow("c", cursor).pipe(
         Stream.runForEachArray((events) => Effect.sync(() => chunks.push(...page.update(view.add(events).last!)))),
-        Effect.provideService(IsResponse, true),
+        Effect.provideService(IsHttpResponse, true),
         Effect.forkChild
       )
-      yield* eventually(() => feed.showAhead("c", findUnstored(cursor, stored.at(-1), shown)!) && chunks.length > 0)
+      yield* eventually(
+        () => feed.previewText("c", findUnstoredText(cursor, stored.at(-1), shown)!) && chunks.length > 0
+      )
       yield* new Feed(log).put("c", cursor + 1, [...later, { _tag: "Ended", end: "Answered" }], "new")
-      yield* eventually(() => view.ended !== undefined)
+      yield* eventually(() => view.lastEnded !== undefined)
       const all = [...chunks, ...page.finish(view.last!)] as Array<UIMessageChunk>
       const read = readUIMessageStream({ stream: ReadableStream.from(all), terminateOnError: true })
       const states = yield* Stream.runCollect(Stream.fromAsyncIterable(read, String))

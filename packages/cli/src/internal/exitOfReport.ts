@@ -2,15 +2,16 @@
  * The exit code of a report. Apart from `exitCodes.ts`, which `--help` loads without the core.
  */
 import type { Report } from "@toolscope/core"
-import { stillActingIn } from "@toolscope/core/internal/shared/reports"
+import { listCallsThatMayStillAct } from "@toolscope/core/internal/shared/reports"
 import { exitCodes, type Signal, signals } from "./exitCodes.ts"
 
 /** Lists the calls that were left behind and may still change something. */
-export const mayStillAct = (report: Report.Json): ReadonlyArray<string> => report.calls.flatMap(stillActingIn)
+export const mayStillAct = (report: Report.Json): ReadonlyArray<string> =>
+  report.calls.flatMap(listCallsThatMayStillAct)
 
 /** A server that does not tell the end of a write may well have stopped it, so a script must not fail for that. */
 const stillRuns = ({ calls }: Report.Json): boolean =>
-  calls.some((call) => call.endUnseen !== true && stillActingIn(call).length > 0)
+  calls.some((call) => call.endUnseen !== true && listCallsThatMayStillAct(call).length > 0)
 
 /** Names the writes that the exit code is silent about. */
 export const unseenEndLines = ({ calls }: Report.Json): ReadonlyArray<string> =>

@@ -5,7 +5,7 @@
  * - **Only taken events move the queue.** Their order is stored, so a replay starts the same calls in the same order.
  */
 import type { Tool } from "@toolscope/core"
-import { isProcess } from "@toolscope/core/internal/shared/tools"
+import { isShellCommand } from "@toolscope/core/internal/shared/tools"
 import type { Command, Event } from "./protocol.ts"
 
 type CallCommand = Extract<Command, { readonly op: "call" }>
@@ -33,7 +33,7 @@ export class CommandQueue {
   constructor(tools: ReadonlyMap<string, Tool.Any>) {
     this.tools = tools
     this.resources = new Set(
-      [...tools.values()].flatMap(({ contract }) => (isProcess(contract) ? [contract.resource] : []))
+      [...tools.values()].flatMap(({ contract }) => (isShellCommand(contract) ? [contract.resource] : []))
     )
   }
 
@@ -43,7 +43,7 @@ export class CommandQueue {
     if (contract === undefined || contract.effect === "none" || command.block !== 0) return false
     const { resource } = contract
     if (typeof resource !== "string" || !this.resources.has(resource)) return false
-    const isCommand = isProcess(contract)
+    const isCommand = isShellCommand(contract)
     const isHeld = this.open.some((ahead) => ahead.resource === resource && (isCommand || ahead.isHeld))
     this.open.push({ command, resource, isCommand, isHeld })
     return isHeld

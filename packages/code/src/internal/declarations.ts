@@ -2,7 +2,7 @@
  * Describes code mode to a model: the rules of a program, and the types of its tools.
  */
 import { Contract, Tool } from "@toolscope/core"
-import { hidesValue, onlyFormats } from "@toolscope/core/internal/shared/programs"
+import { hidesValueFromModel, formatOnlyModelOutputs } from "@toolscope/core/internal/shared/programs"
 import * as Schema from "effect/Schema"
 import type { StandardJSONSchemaV1 } from "effect/StandardSchema"
 import { commentOf, keyOf, typeOf } from "./typeOf.ts"
@@ -44,10 +44,10 @@ const resultSchemaOf = (tool: Tool.Any): unknown => {
 
 /** Only a model reads declarations, so they describe the values of a model's program. */
 const resultOf = (tool: Tool.Any): string => {
-  if (hidesValue(tool)) return "string"
+  if (hidesValueFromModel(tool)) return "string"
   const type = typeOf(resultSchemaOf(tool))
   // an MCP server without an output schema usually answers with text, which we do not parse
-  const isOfServer = tool.toModelOutput !== undefined && onlyFormats.has(tool.toModelOutput)
+  const isOfServer = tool.toModelOutput !== undefined && formatOnlyModelOutputs.has(tool.toModelOutput)
   return isOfServer && type === "unknown" ? "string | object" : type
 }
 

@@ -3,7 +3,7 @@
  *
  * `json-schema-to-typescript` does not fit: it is asynchronous, formats over many lines, and brings Prettier with it.
  */
-import { targetOf } from "@toolscope/core/internal/shared/pointer"
+import { resolveLocalRef } from "@toolscope/core/internal/shared/pointer"
 import * as Predicate from "effect/Predicate"
 
 type Schema = { readonly [keyword: string]: unknown }
@@ -43,7 +43,7 @@ const safeRange: ReadonlyArray<unknown> = [Number.MIN_SAFE_INTEGER, Number.MAX_S
 /** The text of a class stands in its definition, and that of a nullable value beside `null`. */
 const descriptionOf = ({ $ref, anyOf, description }: Schema, root: unknown): unknown => {
   const [only, other] = listOf(anyOf).filter((one) => !isSchema(one) || one["type"] !== "null")
-  const inner = typeof $ref === "string" ? targetOf(root, $ref) : other === undefined && only
+  const inner = typeof $ref === "string" ? resolveLocalRef(root, $ref) : other === undefined && only
   return description ?? (isSchema(inner) ? inner["description"] : undefined)
 }
 
@@ -73,7 +73,7 @@ export const typeOf = (root: unknown): string => {
     const options = listOf(anyOf ?? oneOf).filter((one) => !isNonFinite(one))
     const factors = [
       ownOf(schema, path),
-      typeof $ref === "string" ? membersOf(targetOf(root, $ref), path) : [],
+      typeof $ref === "string" ? membersOf(resolveLocalRef(root, $ref), path) : [],
       options.flatMap((one) => membersOf(one, path)),
       ...listOf(allOf).map((one) => membersOf(one, path))
     ].filter((members) => members.length > 0 && !members.includes("unknown"))

@@ -13,10 +13,10 @@ import type { PartResult } from "./job/replay/storedInputs.ts"
 import type { WorkRow } from "./log/chats/workRows.ts"
 import type { End as ClaimEnd, Entry as ClaimEntry } from "./log/duplicates/claimRecords.ts"
 import type { WriteRow } from "./log/duplicates/writeIndex.ts"
-import type { Input, Part, SavedEnd, SavedOpening, Tick } from "./log/encode.ts"
+import type { StoredInput, Part, SavedEnd, SavedOpening, Tick } from "./log/encode.ts"
 import type { SavedError } from "./log/errors.ts"
 import type { Row as InboxRow } from "./log/inbox/inboxIndex.ts"
-import type { Values as Records } from "./log/inbox/records.ts"
+import type { RecordValues as Records } from "./log/inbox/records.ts"
 import type { Message } from "./log/mailbox.ts"
 import type { QuotaRow } from "./log/quotaRows.ts"
 import type { StopRequest } from "./log/stopMail.ts"
@@ -28,7 +28,7 @@ import type { Differences, Unchanged } from "./log/stored/shape.ts"
 import type * as Ticks from "./log/stored/ticks.ts"
 import type { KnownEffect } from "./run/effects.ts"
 import type { CommitFailure, EffectFact, Event, Note } from "./run/event.ts"
-import type { StoredLook } from "./session/overlap.ts"
+import type { StoredDelivery } from "./session/overlap.ts"
 
 /** Gives other types to some fields of each member. It adds no field, so a renamed one still differs from its frozen type. */
 type Replace<T, Fields> = T extends unknown ? { [K in keyof T]: K extends keyof Fields ? Fields[K] : T[K] } : never
@@ -72,12 +72,12 @@ type EncodedRefusal =
 interface InputValues {
   readonly messages: ReadonlyArray<Message>
   readonly refusal: EncodedRefusal
-  readonly part: PartResult | StoredLook
+  readonly part: PartResult | StoredDelivery
 }
 
-type EncodedInput<Kind = Input["kind"]> = Kind extends keyof InputValues
-  ? Replace<Input, { kind: Kind; value: InputValues[Kind] }>
-  : Replace<Input, { kind: Kind }>
+type EncodedInput<Kind = StoredInput["kind"]> = Kind extends keyof InputValues
+  ? Replace<StoredInput, { kind: Kind; value: InputValues[Kind] }>
+  : Replace<StoredInput, { kind: Kind }>
 
 /** Events and openings have their own lines below. */
 type EncodedPart = Replace<Part, { events: ReadonlyArray<Events.Event>; opened: Openings.Opening }>

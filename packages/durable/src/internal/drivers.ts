@@ -2,7 +2,7 @@
  * The log's assumptions about `effect/sql` and each driver, and the checks of a client before it holds a log.
  */
 import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
-import { isTransactionKey, transactionsIn, unsupportedEffect } from "@toolscope/core/internal/shared/transactions"
+import { isTransactionKey, transactionsIn, unsupportedEffectError } from "@toolscope/core/internal/shared/transactions"
 import type { LogError } from "@toolscope/core/Log"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -56,7 +56,7 @@ export const checkClient = (sql: Client): Effect.Effect<void, LogError> => {
   const why = explainUnsupportedClient(sql)
   if (why !== undefined) return toLogError(`${sql.driver} cannot hold a log, because ${why}: ${useAnotherLogAdvice}`)
   detectsTransactions ??= detectsFakeTransaction()
-  if (!detectsTransactions) return toLogError(unsupportedEffect("SQL transactions", "known key"))
+  if (!detectsTransactions) return toLogError(unsupportedEffectError("SQL transactions", "known key"))
   if (sql.driver === "libsql")
     warnOnce(
       `this log may lose steps, and refuses Contract.once, because ${libsqlDataLossReason}: ${useAnotherLogAdvice}`

@@ -1,7 +1,7 @@
 /**
  * Classifies the errors of databases, retries the transient ones, and turns the rest into errors of a log.
  */
-import { awaitingLog } from "@toolscope/core/internal/shared/chats"
+import { trackLogWait } from "@toolscope/core/internal/shared/chats"
 import { Full, LogError, Unavailable } from "@toolscope/core/Log"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
@@ -91,4 +91,4 @@ export const insertWithTimeoutRetry = <A, E, R>(
 
 /** Runs a statement that is safe to repeat, with retries and without tracing. Any failure becomes a `LogError`. */
 export const runIdempotent = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, LogError> =>
-  Effect.mapError(Effect.withTracerEnabled(awaitingLog(retryTransient(effect)), false), toLogError)
+  Effect.mapError(Effect.withTracerEnabled(trackLogWait(retryTransient(effect)), false), toLogError)

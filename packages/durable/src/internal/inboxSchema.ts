@@ -6,7 +6,7 @@
  *   no kill separates the two, whichever release has written.
  * - **Quiet ticks cost nothing.** This release sets `quiet` on the ticks that cannot concern the inbox.
  */
-import { mailboxSuffix } from "@toolscope/core/internal/shared/inbox"
+import { inboxMailboxSuffix } from "@toolscope/core/internal/shared/inbox"
 import * as Effect from "effect/Effect"
 import * as SqlClient from "effect/sql/SqlClient"
 import { createTriggers, lockTables, type SideTables, type Triggers } from "./sideTables.ts"
@@ -27,8 +27,8 @@ const triggers: Triggers = {
   toolscope_inbox_reply: ["INSERT ON toolscope_mail", isReply("NEW"), markSessionChanged("NEW.session")],
   toolscope_inbox_record: [
     "INSERT ON toolscope_mail",
-    `NEW.session LIKE '%${mailboxSuffix}'`,
-    markSessionChanged(`substr(NEW.session, 1, length(NEW.session) - ${mailboxSuffix.length})`)
+    `NEW.session LIKE '%${inboxMailboxSuffix}'`,
+    markSessionChanged(`substr(NEW.session, 1, length(NEW.session) - ${inboxMailboxSuffix.length})`)
   ],
   // A session deletes a reply that it refuses, which opens the question again.
   toolscope_inbox_refusal: [
@@ -42,7 +42,7 @@ const triggers: Triggers = {
     "true",
     `DELETE FROM toolscope_inbox_sessions WHERE session = OLD.id;
      DELETE FROM toolscope_inbox WHERE session = OLD.id;
-     DELETE FROM toolscope_mail WHERE session = OLD.id || '${mailboxSuffix}';`
+     DELETE FROM toolscope_mail WHERE session = OLD.id || '${inboxMailboxSuffix}';`
   ]
 }
 

@@ -3,7 +3,7 @@
  * perhaps under an encryption key that is retired by now. Those records can be rebuilt from their names, so we do not
  * need that key.
  */
-import { mailboxSuffix } from "@toolscope/core/internal/shared/inbox"
+import { inboxMailboxSuffix } from "@toolscope/core/internal/shared/inbox"
 import type { LogError, Mail } from "@toolscope/core/Log"
 import * as Effect from "effect/Effect"
 import type { SqlClient } from "effect/sql/SqlClient"
@@ -23,11 +23,11 @@ export const rebuildRecordFromName = (
   question: string,
   error: LogError
 ): Effect.Effect<Mail, LogError> => {
-  if (!mailbox.endsWith(mailboxSuffix)) return Effect.fail(error)
+  if (!mailbox.endsWith(inboxMailboxSuffix)) return Effect.fail(error)
   if (valuelessRecordPattern.test(question)) return Effect.succeed({ question, askedAt: 0, reply: { answer: null } })
   const seq = cutOffRecordPattern.exec(question)?.[1]
   if (seq === undefined) return Effect.fail(error)
-  const session = mailbox.slice(0, -mailboxSuffix.length)
+  const session = mailbox.slice(0, -inboxMailboxSuffix.length)
   return Effect.map(
     runIdempotent(sql`SELECT MAX(alive) AS alive FROM toolscope_writes WHERE session = ${session}`),
     ([row]) => {

@@ -7,7 +7,7 @@
  *
  * Before 0.10, a write with `once` left no such name. So each older session that may have one becomes a **suspect** until we have indexed it.
  */
-import { claimsMark, never, reviewHash } from "@toolscope/core/internal/shared/inbox"
+import { claimsRowId, neverMillis, reviewHash } from "@toolscope/core/internal/shared/inbox"
 import type { LogError } from "@toolscope/core/Log"
 import * as Effect from "effect/Effect"
 import type { SqlClient } from "effect/sql/SqlClient"
@@ -40,8 +40,8 @@ export const makeStampRow = (session: string, tick: number): Record<string, stri
   kind: stampVersion,
   state: "stamp",
   at: tick,
-  person_at: never,
-  expires_at: never,
+  person_at: neverMillis,
+  expires_at: neverMillis,
   due: null,
   keeper: "",
   body: ""
@@ -55,7 +55,7 @@ export const markSuspects = Effect.fnUntraced(function* (sql: SqlClient): Effect
   const marked = yield* runIdempotent(sql`
     INSERT INTO toolscope_writes (session, id, hash, state, seq, time, alive)
     SELECT w.session, ${suspectRowId}, ${reviewHash}, 'troubled', w.seq, w.time, w.alive
-    FROM toolscope_inbox_sessions s JOIN toolscope_writes w ON w.session = s.session AND w.id = ${claimsMark}
+    FROM toolscope_inbox_sessions s JOIN toolscope_writes w ON w.session = s.session AND w.id = ${claimsRowId}
     WHERE NOT EXISTS (SELECT 1 FROM toolscope_inbox WHERE session = '' AND id = 'suspects')
     ON CONFLICT DO NOTHING RETURNING session`)
   if (marked.length === 0) return

@@ -4,7 +4,7 @@
  *
  * The *marks* of a tick are its changes to this index, stored as JSON in the column `marks`.
  */
-import { mailboxSuffix } from "@toolscope/core/internal/shared/inbox"
+import { inboxMailboxSuffix } from "@toolscope/core/internal/shared/inbox"
 import * as Effect from "effect/Effect"
 import * as SqlClient from "effect/sql/SqlClient"
 import { createTriggers, lockTables, type SideTables } from "./sideTables.ts"
@@ -26,7 +26,7 @@ const applyMarksSql = (marksTable: string, now: string): string => {
     UPDATE toolscope_writes SET state = 'troubled', seq = NEW.seq, time = NEW.time WHERE ${isTargetOfMark("call", "troubled")};
     UPDATE toolscope_writes SET state = 'troubled', seq = NEW.seq WHERE ${isTargetOfMark("change", "undo")};
     UPDATE toolscope_inbox_sessions SET changed = changed + 1 WHERE session = NEW.session
-    AND EXISTS (SELECT 1 FROM toolscope_mail WHERE session = NEW.session || '${mailboxSuffix}' AND question LIKE 'cutOff %');`
+    AND EXISTS (SELECT 1 FROM toolscope_mail WHERE session = NEW.session || '${inboxMailboxSuffix}' AND question LIKE 'cutOff %');`
 }
 
 /** Seconds since 1970. */

@@ -4,7 +4,7 @@
 import { afterAll, assert, describe, it } from "@effect/vitest"
 import { Contract, Fanout, Plan, Session } from "@toolscope/core"
 import { WorkKey } from "@toolscope/core/internal/shared/capabilities"
-import { LogWaits, type OpenWorkRows, record } from "@toolscope/core/internal/shared/chats"
+import { LogWaits, type OpenWorkRows, makeMailEntry } from "@toolscope/core/internal/shared/chats"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Logger from "effect/Logger"
@@ -62,7 +62,7 @@ describe.concurrent("a statement without an answer", () => {
   it.live("drops every silent connection, with a warning, and shows its work as waiting meanwhile", () =>
     Effect.gen(function* () {
       const { failOver, hasty, log, silent, warnings } = yield* openBehindProxy
-      yield* log.post("s", record("one"))
+      yield* log.post("s", makeMailEntry("one"))
       yield* Effect.replicateEffect(log.mail("s"), 200, { concurrency: 10 })
       failOver()
       const waits: LogWaits = new Set()
@@ -70,7 +70,7 @@ describe.concurrent("a statement without an answer", () => {
         startImmediately: true
       })
       assert.strictEqual(waits.size, 1)
-      assert.deepStrictEqual([yield* Fiber.join(reading), waits.size], [[record("one")], 0])
+      assert.deepStrictEqual([yield* Fiber.join(reading), waits.size], [[makeMailEntry("one")], 0])
       assert.include(warnings[0], "has not answered within 2 seconds")
       while (silent.size > 0) yield* Effect.sleep(20)
     })
@@ -100,7 +100,7 @@ describe.concurrent("a statement without an answer", () => {
     Effect.gen(function* () {
       const { hasty, log, loseAnswerTo } = yield* openBehindProxy
       const rows = (Reflect.get(log, WorkKey) as OpenWorkRows)("Chat", "a")
-      const message = record("message 1", "Pay Ada")
+      const message = makeMailEntry("message 1", "Pay Ada")
       loseAnswerTo("Pay Ada")
       const { reason } = yield* Effect.flip(hasty(rows.admit!({ session: "s", takes: false, dueIn: 0 }, message)))
       assert.deepStrictEqual(
@@ -124,7 +124,7 @@ describe.concurrent("a statement without an answer", () => {
       const { hasty, log, url } = yield* openBehindProxy
       const rows = (Reflect.get(log, WorkKey) as OpenWorkRows)("Chat", "a")
       const admit = (session: string, text: string) =>
-        hasty(rows.admit!({ session, takes: false, dueIn: 0 }, record("message 1", text)))
+        hasty(rows.admit!({ session, takes: false, dueIn: 0 }, makeMailEntry("message 1", text)))
       yield* admit("taken", "first")
       const lock = "BEGIN; LOCK toolscope_mail IN SHARE MODE; SELECT pg_sleep(4); COMMIT"
       const locker = execFile(join(postgresFolder(), "psql"), ["-c", lock, url])
@@ -135,15 +135,15 @@ describe.concurrent("a statement without an answer", () => {
         { concurrency: "unbounded" }
       )
       assert.deepStrictEqual([row?.session, number, reason._tag], ["chat", 1, "Unavailable"])
-      assert.deepStrictEqual(yield* log.mail("chat"), [record("message 1", "Hello")])
-      assert.deepStrictEqual(yield* log.mail("taken"), [record("message 1", "first")])
+      assert.deepStrictEqual(yield* log.mail("chat"), [makeMailEntry("message 1", "Hello")])
+      assert.deepStrictEqual(yield* log.mail("taken"), [makeMailEntry("message 1", "first")])
     })
   )
 
   it.live("repeats its whole transaction", () =>
     Effect.gen(function* () {
       const { hasty, log, loseAnswerTo, warnings } = yield* openBehindProxy
-      yield* log.post("s", record("one"))
+      yield* log.post("s", makeMailEntry("one"))
       loseAnswerTo("SET TRANSACTION")
       yield* hasty(log.remove("s"))
       assert.isNotEmpty(warnings)

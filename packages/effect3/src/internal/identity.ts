@@ -1,7 +1,7 @@
 /**
  * Checks the names in an `identity` against a schema of Effect 3, whose Standard Schema has no JSON form.
  */
-import { wrongIdentity } from "@toolscope/promise/internal/shared/repeats"
+import { findIdentityProblem } from "@toolscope/promise/internal/shared/repeats"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 
@@ -18,6 +18,6 @@ const describeFields = (parameters: unknown): object | undefined => {
 }
 
 export const checkIdentity = (name: string, contract: unknown, parameters: unknown): void => {
-  const wrong = wrongIdentity(Object(contract).identity, () => describeFields(parameters))
+  const wrong = findIdentityProblem(Object(contract).identity, () => describeFields(parameters))
   if (wrong !== undefined) throw new TypeError(`tool ${JSON.stringify(name)}: ${wrong}`)
 }

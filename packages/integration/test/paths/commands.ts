@@ -3,13 +3,13 @@
  */
 import { assert } from "@effect/vitest"
 import { Contract } from "@toolscope/core"
-import { asProcess, copyOf } from "@toolscope/core/internal/shared/tools"
+import { asShellCommand, copyWithFields } from "@toolscope/core/internal/shared/tools"
 import { call, sleep, type Spec } from "./path.ts"
 import { everywhere, hang, ownHandlers, type Rule } from "./rules.ts"
 
 const asCommand: Partial<Spec> = {
   contract: Contract.command() as Spec["contract"],
-  limit: (tool) => copyOf(tool, { contract: asProcess(Contract.command(), { update: (text) => text }) })
+  limit: (tool) => copyWithFields(tool, { contract: asShellCommand(Contract.command(), { update: (text) => text }) })
 }
 
 const inOuterCall = "the model reads about the outer call, and the report of the inner one has the output"

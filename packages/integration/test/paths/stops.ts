@@ -3,8 +3,8 @@
  */
 import { assert } from "@effect/vitest"
 import type { Tool } from "@toolscope/core"
-import { endsUnseen } from "@toolscope/core/internal/shared/reports"
-import { copyOf } from "@toolscope/core/internal/shared/tools"
+import { markEndUnseen } from "@toolscope/core/internal/shared/reports"
+import { copyWithFields } from "@toolscope/core/internal/shared/tools"
 import * as Effect from "effect/Effect"
 import { call, sleep, type Spec } from "./path.ts"
 import { everywhere, hang, outsideChats, type Rule, runs } from "./rules.ts"
@@ -12,8 +12,10 @@ import { everywhere, hang, outsideChats, type Rule, runs } from "./rules.ts"
 /** As a tool of an MCP server that only confirms a stop, but without a process, so that time stays virtual. */
 const hidingEnd: NonNullable<Spec["limit"]> = (tool) => {
   const { handler } = tool as unknown as Tool.Any
-  const mark = Effect.map(Effect.context(), (services) => endsUnseen(services, { server: "shop", wait: sleep }))
-  return copyOf(tool, { handler: Effect.map(handler, (run) => (params: never) => Effect.andThen(mark, run(params))) })
+  const mark = Effect.map(Effect.context(), (services) => markEndUnseen(services, { server: "shop", wait: sleep }))
+  return copyWithFields(tool, {
+    handler: Effect.map(handler, (run) => (params: never) => Effect.andThen(mark, run(params)))
+  })
 }
 
 export const stops: ReadonlyArray<Rule> = [

@@ -6,7 +6,7 @@ import { type ToolCall, ToolMessage } from "@langchain/core/messages"
 import { GraphInterrupt, isGraphInterrupt, type LangGraphRunnableConfig as Config } from "@langchain/langgraph"
 import { ToolNode as Stock, type ToolNodeOptions } from "@langchain/langgraph/prebuilt"
 import { type Options, Turns } from "@toolscope/adapter"
-import { hasOnce, refuseOwnTool } from "@toolscope/adapter/internal/shared/portable"
+import { isOnceContract, refuseToolscopeTool } from "@toolscope/adapter/internal/shared/portable"
 import { parametersOf } from "./input.ts"
 import { errorOf, howToStore, join, type Joining } from "./join.ts"
 import { type Output, readMore } from "./messages.ts"
@@ -105,7 +105,7 @@ export class ToolNode<T = any> extends Stock<T> {
 
   constructor(tools: Stock["tools"], options: NodeOptions = {}) {
     checkVersion()
-    for (const tool of tools) refuseOwnTool("new ToolNode()", tool)
+    for (const tool of tools) refuseToolscopeTool("new ToolNode()", tool)
     const needsReadMore = options.resultLimits !== undefined && !tools.includes(readMore)
     super(needsReadMore ? [...tools, readMore] : tools, options)
     const further = ["name", "tags", "handleToolErrors", "tasks"]
@@ -190,7 +190,7 @@ export class ToolNode<T = any> extends Stock<T> {
       tool,
       config,
       state,
-      mayBeShared: hasOnce(this.contracts?.[call.name]),
+      mayBeShared: isOnceContract(this.contracts?.[call.name]),
       run: (call, tool) => {
         place.onStart?.()
         return super.runTool.call({ tools: [tool], handleToolErrors: false }, call, place.own ?? config, state)

@@ -5,7 +5,7 @@
 import type * as Sdk from "@ai-sdk/provider"
 import type * as Schema from "effect/Schema"
 import { Response } from "../effectAi.ts"
-import { ownIn } from "../provider/passed.ts"
+import { readToolscopeOption } from "../provider/passed.ts"
 
 /** A part of a response that travels inside a reasoning part, in the form in which a later request must have it. */
 export type CarriedPart = Extract<Sdk.LanguageModelV4Message, { readonly role: "assistant" }>["content"][number]
@@ -21,7 +21,7 @@ export const wrapAsCarrierParts = (part: CarriedPart): ReadonlyArray<Response.St
 ]
 
 export const findCarriedPart = (options: { readonly [provider: string]: unknown }): CarriedPart | undefined =>
-  ownIn(options, "carried") as CarriedPart | undefined
+  readToolscopeOption(options, "carried") as CarriedPart | undefined
 
 /** Once `effect/ai` has checked a stream, the calls and results of the provider's tools take their usual form. */
 export const unwrapCarriedPart = (part: Response.AnyPart): ReadonlyArray<Response.AnyPart> => {

@@ -33,7 +33,7 @@ const importPart = (part: Part, isInAssistantMessage: boolean): Prompt.Part => {
 }
 
 /** Leaves out the replies to approvals, because the provider would act on them. */
-export const promptOf = (messages: Sdk.LanguageModelV4Prompt): Prompt.Prompt =>
+export const importSdkMessages = (messages: Sdk.LanguageModelV4Prompt): Prompt.Prompt =>
   Prompt.fromMessages(
     messages.flatMap(({ content, role }) => {
       if (role !== "assistant" && role !== "tool") return []

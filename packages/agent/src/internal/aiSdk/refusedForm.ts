@@ -4,7 +4,7 @@
  * Hosts that lack this form word their errors differently, so the patterns are broad.
  * A wrong guess costs one more refused request.
  */
-import { noAsyncTools } from "./asyncTools.ts"
+import { noAsyncToolsMessage } from "./asyncTools.ts"
 
 interface ApiError extends Error {
   readonly statusCode?: unknown
@@ -35,4 +35,4 @@ export const isWaitRefusedByApi = ({ message, requestBodyValues, url }: ApiError
 }
 
 export const isWaitRefusedByPackage = ({ message }: Error, modelId: string): boolean =>
-  message === noAsyncTools(modelId)
+  message === noAsyncToolsMessage(modelId)

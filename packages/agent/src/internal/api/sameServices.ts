@@ -1,7 +1,7 @@
 /**
  * Compares the services of two runs, so that nobody continues the conversation of another user.
  */
-import { incidental } from "@toolscope/core/internal/shared/replay"
+import { incidentalServiceKeys } from "@toolscope/core/internal/shared/replay"
 import { isTransactionKey } from "@toolscope/core/internal/shared/transactions"
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -25,14 +25,16 @@ const makeDifferenceFinder =
       // the writes of a transaction that has ended may have been rolled back
       if (isTransactionKey(key)) return before.get(key) !== now.get(key)
       // `incidental` matches the services that only steer or observe a run
-      return !incidental.test(key) && !isProviderKey(key) && !isSame(before.get(key), now.get(key))
+      return !incidentalServiceKeys.test(key) && !isProviderKey(key) && !isSame(before.get(key), now.get(key))
     })
 
 /** The key of a service that is not equal in both. */
-export const otherService = makeDifferenceFinder(Equal.equals)
+export const findUnequalService = makeDifferenceFinder(Equal.equals)
 
 /** The key of a service that both have, with other data. */
-export const otherData = makeDifferenceFinder((a, b) => a === undefined || b === undefined || haveSameData(a, b))
+export const findServiceWithOtherData = makeDifferenceFinder(
+  (a, b) => a === undefined || b === undefined || haveSameData(a, b)
+)
 
 const isPlain = (u: unknown): u is object =>
   Array.isArray(u) || (Predicate.isObject(u) && Object.getPrototypeOf(u) === Object.prototype)
@@ -53,7 +55,7 @@ const handlersIn = ({ mapUnsafe }: Services): ReadonlyArray<{ handler?: unknown;
   )
 
 /** Also compares the handlers of Toolkits and the rules of `Authorize`, each with the services of its layer. */
-export const areIdentical = (before: Services, now: Services): boolean => {
+export const areServicesIdentical = (before: Services, now: Services): boolean => {
   const handlersBefore = handlersIn(before)
   const handlersNow = handlersIn(now)
   const existedBefore = ({ context = now, handler }: (typeof handlersNow)[number]) =>

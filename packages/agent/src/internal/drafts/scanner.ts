@@ -6,7 +6,7 @@
  * - **No verdict.** It stops at what it cannot read, and overlooks misplaced commas. The loop judges the whole answer.
  */
 import { ExactJson } from "@toolscope/core"
-import { maxDepth } from "../provider/answer.ts"
+import { maxParamsDepth } from "../provider/answer.ts"
 
 export interface Container {
   readonly kind: "array" | "object"
@@ -81,7 +81,7 @@ export class Scanner {
     } else if (token === "{" || token === "[") {
       const container: Container = { kind: token === "[" ? "array" : "object", children: new Map(), isWhole: false }
       this.add(container)
-      if (this.openContainers.push(container) > maxDepth) throw new SyntaxError("too deep")
+      if (this.openContainers.push(container) > maxParamsDepth) throw new SyntaxError("too deep")
     } else if (token === "}" || token === "]") {
       const container = this.openContainers.pop()
       if (container === undefined) throw new SyntaxError("nothing to close")

@@ -26,7 +26,7 @@ export const StateJson = Schema.Struct({
 })
 
 /** Gives an end its `state`. The state may hold secrets, so it is not enumerable. It is built when somebody reads it. `history` ends with the calls that wait. */
-export const withState = (
+export const attachResumableState = (
   end: End.Suspended,
   history: Ai.Prompt.Prompt,
   turn: Turn,

@@ -15,7 +15,7 @@ import * as Predicate from "effect/Predicate"
 import * as Queue from "effect/Queue"
 import * as Stream from "effect/Stream"
 import type { Event } from "../../Event.ts"
-import { currentLevel } from "../options/depth.ts"
+import { currentAgentDepth } from "../options/depth.ts"
 import type { LimitOptions } from "./options.ts"
 import type { Spending } from "./spending.ts"
 
@@ -36,7 +36,7 @@ export const withObservers = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Sink | undefined> {
   const observers = yield* Observers
   if (observers.length === 0) return sink
-  const origin = { agent, depth: yield* currentLevel, job: enclosingStoredJobId(yield* Effect.fiber) }
+  const origin = { agent, depth: yield* currentAgentDepth, job: enclosingStoredJobId(yield* Effect.fiber) }
   return (event) => {
     sink?.(event)
     const isFromSubAgent = event.path !== "/"
@@ -54,7 +54,7 @@ const callOnEvent = <R>(onEvent: OnEvent<R>, args: OnEventArgs): Effect.Effect<u
     Effect.catchCause((cause) => Effect.sync(() => warnOnce("the onEvent of Agent.withLimits has failed", { cause })))
   )
 
-export const observing = Effect.fnUntraced(function* <A, E, R>(
+export const withEventObserver = Effect.fnUntraced(function* <A, E, R>(
   effect: Effect.Effect<A, E, R>,
   spending: Spending,
   onEvent: OnEvent<R>

@@ -11,7 +11,7 @@
  * part of a hold in one unit of one quota. A *statement* is one operation on the log.
  */
 import type { Budget, Log } from "@toolscope/core"
-import { fits, type QuotaRow, type QuotaRows, type Share } from "@toolscope/core/internal/shared/quotas"
+import { fitsWithinLimit, type QuotaRow, type QuotaRows, type Share } from "@toolscope/core/internal/shared/quotas"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -19,7 +19,7 @@ import * as Fiber from "effect/Fiber"
 import { memoize } from "effect/Function"
 import * as Semaphore from "effect/Semaphore"
 import { repeatAfterOutage } from "./outage.ts"
-import { type Quota, tidy } from "./quota.ts"
+import { type Quota, roundAmount } from "./quota.ts"
 import type { Shortage } from "./refusal.ts"
 
 /** Returns the cost of a request in one unit. */
@@ -92,13 +92,20 @@ const checkRoom = (
       reserved = 0,
       used = 0
     } = rows.find(({ id, unit }) => id === share.id && unit === share.unit) ?? {}
-    if (fits(used + reserved, share)) return []
+    if (fitsWithinLimit(used + reserved, share)) return []
     const { id, limit, unit } = share
-    const shortage: Shortage = { _tag: "Shortage", id, unit, limit, used: tidy(used), needed: tidy(share.amount) }
+    const shortage: Shortage = {
+      _tag: "Shortage",
+      id,
+      unit,
+      limit,
+      used: roundAmount(used),
+      needed: roundAmount(share.amount)
+    }
     return {
       shortage,
       reserved,
-      isSpent: !fits(used, share),
+      isSpent: !fitsWithinLimit(used, share),
       isStale: Math.max(age, unchangedMillis) >= staleAfterMillis
     }
   })
@@ -106,7 +113,7 @@ const checkRoom = (
   const spent = shortfalls.find(({ isSpent }) => isSpent)
   if (spent !== undefined) return spent.shortage
   const stale = shortfalls.find(({ isStale }) => isStale)
-  return stale === undefined ? "wait" : { ...stale.shortage, reserved: tidy(stale.reserved) }
+  return stale === undefined ? "wait" : { ...stale.shortage, reserved: roundAmount(stale.reserved) }
 }
 
 export class QuotaClient {
@@ -135,7 +142,7 @@ export class QuotaClient {
   makeHold(maxCost: Budget.Amounts): QuotaHold {
     const holdRequest: HoldRequest = { shares: this.toShares(maxCost), hold: undefined }
     const isFree = holdRequest.shares.every(({ amount }) => amount === 0)
-    if (isFree) return { take: Effect.void, settle: (cost) => this.pay(cost) }
+    if (isFree) return { take: Effect.void, settle: (cost) => this.payUnreserved(cost) }
     const ids = this.quotas.map(({ id }) => id)
     return {
       take: Effect.flatMap(this.tryToHold(holdRequest), (isHeld) =>
@@ -148,7 +155,7 @@ export class QuotaClient {
   }
 
   /** Adds a cost that nobody has reserved. */
-  pay(cost: CostInUnit): void {
+  payUnreserved(cost: CostInUnit): void {
     if (this.units.some((unit) => cost(unit, 0) > 0)) this.settle(this.startReserving(this.toShares({})), cost)
   }
 

@@ -21,7 +21,7 @@ export interface Shortage {
   readonly reserved?: number
 }
 
-export interface Refusal {
+export interface QuotaRefusal {
   readonly quota: string
   readonly why: string
 }
@@ -38,21 +38,21 @@ export const describeShortage = ({ id, limit, needed, reserved, unit, used }: Om
   return `${spentText}, and ${reservedText}${reservationText}. If no call is running, that reservation stays: raise the limit by ${reserved}, or use a new id`
 }
 
-export const whyReserved = "running calls have reserved the rest of the usage limit"
+export const reservedQuotaMessage = "running calls have reserved the rest of the usage limit"
 
-export const refusalOf = ({ id, reserved }: Shortage): Refusal => ({
+export const toQuotaRefusal = ({ id, reserved }: Shortage): QuotaRefusal => ({
   quota: id,
-  why: reserved === undefined ? "the usage limit has been reached" : whyReserved
+  why: reserved === undefined ? "the usage limit has been reached" : reservedQuotaMessage
 })
 
-export const notReached = ({ quota, why }: Refusal): CallError.NotReached =>
+export const toNotReachedReason = ({ quota, why }: QuotaRefusal): CallError.NotReached =>
   Object.assign(new CallError.NotReached({ why }), { quota })
 
 /**
  * Adds the quota's id to the way in which an agent has ended. The field is not enumerable, because a tool may pass that
  * value on to a model, which reads its fields.
  */
-export const withQuota = <End extends object>(end: End, { quota }: Refusal): End =>
+export const withQuotaId = <End extends object>(end: End, { quota }: QuotaRefusal): End =>
   Object.defineProperty(end, "quota", { value: quota })
 
 /** A direct call of `LanguageModel` can fail only with an `AiError`, which has no field for the refusal. */
@@ -64,9 +64,9 @@ export const attachRefusal = <E extends object>(error: E, reason: CallError.NotR
 }
 
 /** Finds the refusal in the error of a call, of an agent, or of a direct call of `LanguageModel`. */
-export const refusalIn = (error: unknown): Refusal | undefined => {
+export const findQuotaRefusal = (error: unknown): QuotaRefusal | undefined => {
   const reason = Predicate.hasProperty(error, "reason") ? (refusalsByError.get(error) ?? error.reason) : undefined
   if (!Predicate.isTagged(reason, "NotReached") && !Predicate.isTagged(reason, "BudgetExceeded")) return undefined
-  const { quota, why } = reason as Partial<Refusal>
+  const { quota, why } = reason as Partial<QuotaRefusal>
   return quota === undefined ? undefined : { quota, why: why! }
 }

@@ -8,7 +8,7 @@
  * `usd`.
  */
 import type { Budget } from "@toolscope/core"
-import { sum } from "@toolscope/core/internal/shared/data"
+import { sumAmounts } from "@toolscope/core/internal/shared/data"
 import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
 import * as Record from "effect/Record"
@@ -49,7 +49,7 @@ export class ToolCosts {
       settle: (cost) => {
         const due = this.mapUnits((unit) => amountDue(costs, unit, cost(unit, maxCost[unit] ?? 0)))
         costs.held = undefined
-        costs.paid = sum(costs.paid, due)
+        costs.paid = sumAmounts(costs.paid, due)
         settle((unit) => due[unit]!)
       }
     }
@@ -63,7 +63,7 @@ export class ToolCosts {
       (costs.modelCosts[unit] ?? 0) - (costs.paid[unit] ?? 0) + (maxCost[unit] ?? 0) <= (costs.held?.[unit] ?? 0)
     const separateHold = this.quotaClient.units.every(fitsToolHold) ? undefined : this.quotaClient.makeHold(maxCost)
     const drawnFromToolHold = separateHold === undefined ? maxCost : {}
-    costs.modelCosts = sum(costs.modelCosts, drawnFromToolHold)
+    costs.modelCosts = sumAmounts(costs.modelCosts, drawnFromToolHold)
     return {
       take: separateHold?.take ?? Effect.void,
       settle: (cost) => {
@@ -71,7 +71,7 @@ export class ToolCosts {
         costs.modelCosts = this.mapUnits(
           (unit) => (costs.modelCosts[unit] ?? 0) - (drawnFromToolHold[unit] ?? 0) + amounts[unit]!
         )
-        if (separateHold !== undefined) costs.paid = sum(costs.paid, amounts)
+        if (separateHold !== undefined) costs.paid = sumAmounts(costs.paid, amounts)
         separateHold?.settle(cost)
         this.payIfWithoutHold(costs)
       }
@@ -92,8 +92,8 @@ export class ToolCosts {
   private payIfWithoutHold(costs: AttemptCosts): void {
     if (costs.held !== undefined) return
     const due = this.mapUnits((unit) => amountDue(costs, unit))
-    costs.paid = sum(costs.paid, due)
-    this.quotaClient.pay((unit) => due[unit]!)
+    costs.paid = sumAmounts(costs.paid, due)
+    this.quotaClient.payUnreserved((unit) => due[unit]!)
   }
 
   private mapUnits(amountOf: (unit: string) => number): Budget.Amounts {

@@ -11,13 +11,13 @@ import * as Layer from "effect/Layer"
 import * as Queue from "effect/Queue"
 import * as Stream from "effect/Stream"
 import { AiError, LanguageModel } from "../effectAi.ts"
-import { admit, listLimitedUnits } from "../limits/admit.ts"
+import { admitRequest, listLimitedUnits } from "../limits/admit.ts"
 import { type Limiter, Limiters } from "../limits/limiter.ts"
 import { attachRefusal } from "../limits/refusal.ts"
 import { listQuotaUnits } from "../limits/reservation.ts"
 import type { Request } from "../limits/spending.ts"
-import { withWholeUsage } from "../provider/response/dialects.ts"
-import { IsPaid } from "../provider/isPaid.ts"
+import { withRepairedUsage } from "../provider/response/dialects.ts"
+import { IsCostCounted } from "../provider/isCostCounted.ts"
 import type { Usage } from "../provider/response/usage.ts"
 import { type BilledPart, type Price, Receipt } from "./cost/bill.ts"
 import { payBillToLimiters } from "./cost/pay.ts"
@@ -53,7 +53,7 @@ const admitModel = <A, E, R>(
   // Ignore the units in which the model is free, so that it still answers when tools have spent them.
   const units = limitedUnits.filter((unit) => sampleCost(price, unit) !== 0)
   const admitWith = (amountsToReserve: Request["amountsToReserve"]) =>
-    admit({ kind: "model", ceiling: price.ceiling, units, attempt, amountsToReserve }, sendRequest)
+    admitRequest({ kind: "model", ceiling: price.ceiling, units, attempt, amountsToReserve }, sendRequest)
   // If the amount depends on a prompt that may still change, the request's `Payment` reserves it later.
   const reservesLater = estimate === undefined && needsEstimate(limiters, price)
   if (quotaUnits.length === 0 || reservesLater) return admitWith(undefined)
@@ -61,7 +61,7 @@ const admitModel = <A, E, R>(
 }
 
 /** Guards the tool with which an agent calls its model. */
-export const behindLimiters = (
+export const guardWithLimiters = (
   services: Context.Context<never>,
   planned: PlannedRequest,
   model: Tool.Any
@@ -85,11 +85,11 @@ const meterDirectCall = <A, R>(
     const attempt = attemptOf(fiber)
     const receipt = new Receipt(prompt, {})
     const recordParts = (parts: ReadonlyArray<BilledPart>): Effect.Effect<void> =>
-      Effect.sync(() => parts.forEach((part) => receipt.note(part)))
+      Effect.sync(() => parts.forEach((part) => receipt.recordPart(part)))
     const markedRequest = Effect.updateContext(ask(recordParts), (services: Context.Context<R>) =>
-      Context.add(withWholeUsage(services), IsPaid, true)
+      Context.add(withRepairedUsage(services), IsCostCounted, true)
     )
-    const paidRequest = new Payment(price, receipt, attempt).around(
+    const paidRequest = new Payment(price, receipt, attempt).run(
       markedRequest,
       (bill) => payBillToLimiters(bill, attempt),
       Effect.fail
@@ -108,7 +108,7 @@ const meterDirectCall = <A, R>(
 const transformer: LanguageModel.ProviderTransformer = {
   // `IsPaid` is true inside a request that is already being charged, such as an agent's.
   generateText: (request, options) =>
-    IsPaid.use((isPaid) =>
+    IsCostCounted.use((isPaid) =>
       isPaid ? request : meterDirectCall(options, (recordParts) => Effect.tap(request, recordParts))
     ),
   streamText: (request, options) => {
@@ -119,11 +119,11 @@ const transformer: LanguageModel.ProviderTransformer = {
         Stream.runForEachArray(request, (parts) => Effect.andThen(recordParts(parts), Queue.offerAll(queue, parts)))
       ).pipe(Queue.into(queue))
     )
-    return Stream.unwrap(IsPaid.useSync((isPaid) => (isPaid ? request : buffered)))
+    return Stream.unwrap(IsCostCounted.useSync((isPaid) => (isPaid ? request : buffered)))
   }
 }
 
-export const countingDirectCalls = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> => {
+export const meterDirectModelCalls = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> => {
   // effect 4.2.0 has no transformers, and a bundler refuses the plain name of a missing export
   const { CurrentProviderTransformer: TransformerKey, layerProviderTransformer } = { ...LanguageModel } as Partial<
     typeof LanguageModel

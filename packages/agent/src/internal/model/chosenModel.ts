@@ -12,11 +12,11 @@ import { Limiters } from "../limits/limiter.ts"
 import { listQuotaUnits } from "../limits/reservation.ts"
 import type { Price } from "./cost/bill.ts"
 import type { Payment } from "./cost/payment.ts"
-import { tokensOnlyPrice, over } from "./cost/price.ts"
+import { tokensOnlyPrice, overridePrice } from "./cost/price.ts"
 import { findUnpricedUnit } from "./cost/reserve.ts"
 
 /** The price that the application has stated for a model of its list. */
-export interface Listed {
+export interface ListedModelPrice {
   /** Replaces amounts of the agent's price. */
   readonly price: Partial<Price>
   /** Whether this price or the agent's has a `charge`. */
@@ -24,7 +24,7 @@ export interface Listed {
 }
 
 /** `undefined` stands for the model of the request. */
-export type ChosenModel = { readonly name: string; readonly listed: Listed | undefined } | undefined
+export type ChosenModel = { readonly name: string; readonly listed: ListedModelPrice | undefined } | undefined
 
 /** Resolves once the request may be sent. `prepareStep` may also have changed its `outputLimit`. */
 export type ChooseModel = (
@@ -33,10 +33,9 @@ export type ChooseModel = (
   signal: AbortSignal | undefined
 ) => Promise<void>
 
-export const Choosing: Context.Reference<ChooseModel | undefined> = Context.Reference<ChooseModel | undefined>(
-  "@toolscope/agent/Choosing",
-  { defaultValue: () => undefined }
-)
+export const CurrentChooseModel: Context.Reference<ChooseModel | undefined> = Context.Reference<
+  ChooseModel | undefined
+>("@toolscope/agent/Choosing", { defaultValue: () => undefined })
 
 const nonRetryableError = (why: string): Error => Object.assign(new Error(why), { isRetryable: false })
 
@@ -58,7 +57,7 @@ export const withModelChoice = <A, E, R>(
       if (chosen === undefined) return originalPrice
       const { listed: listedPrice, name } = chosen
       const { ceiling, charge } = listedPrice?.price ?? {}
-      const statedPrice = listedPrice === undefined ? tokensOnlyPrice : over(agentPrice, { ceiling, charge })
+      const statedPrice = listedPrice === undefined ? tokensOnlyPrice : overridePrice(agentPrice, { ceiling, charge })
       const unpricedUnit = findUnpricedUnit(quotaUnits, statedPrice)
       if (unpricedUnit !== undefined)
         throw nonRetryableError(
@@ -66,7 +65,7 @@ export const withModelChoice = <A, E, R>(
         )
       // Under a quota in a unit other than tokens, the check above has found a price, even if that is only a ceiling.
       const hasPrice = listedPrice?.hasCharge === true || quotaUnits.some((unit) => unit !== "tokens")
-      return { ...originalPrice, ...(hasPrice ? statedPrice : over(originalPrice, { ceiling, charge })) }
+      return { ...originalPrice, ...(hasPrice ? statedPrice : overridePrice(originalPrice, { ceiling, charge })) }
     }
     const choose: ChooseModel = async (chosen, outputLimit, signal) => {
       const isReserved = chosen?.name === reservedModelName && outputLimit === payment.price.outputLimit
@@ -80,7 +79,7 @@ export const withModelChoice = <A, E, R>(
       }
       if (refusal !== undefined) throw nonRetryableError(refusal.why)
     }
-    return Effect.catch(Effect.provideService(ask, Choosing, choose), (error) =>
+    return Effect.catch(Effect.provideService(ask, CurrentChooseModel, choose), (error) =>
       refusal === undefined ? Effect.fail(error) : Effect.die(new CallError.CallError({ reason: refusal }))
     )
   })

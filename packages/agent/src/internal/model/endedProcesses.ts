@@ -2,7 +2,7 @@
  * Tells the model that processes which its commands had left running have ended with their owner. Only the request changes, because
  * no log can know what a restart has ended.
  */
-import { processOf } from "@toolscope/core/internal/shared/tools"
+import { shellHooksOf } from "@toolscope/core/internal/shared/tools"
 import * as Effect from "effect/Effect"
 import { Prompt } from "../effectAi.ts"
 import type { AgentTools } from "../tools/agentTools.ts"
@@ -47,7 +47,7 @@ export const withEndedProcesses = (
   history: Prompt.Prompt,
   shortened: Prompt.Prompt
 ): Effect.Effect<Prompt.Prompt> => {
-  const [process] = [...tools.byName.values()].flatMap(({ contract }) => processOf(contract) ?? [])
+  const [process] = [...tools.byName.values()].flatMap(({ contract }) => shellHooksOf(contract) ?? [])
   if (process === undefined) return Effect.succeed(shortened)
   return Effect.map(Effect.context(), (services) => {
     const rewrite: RewriteText = (text) => process.update(text, services)

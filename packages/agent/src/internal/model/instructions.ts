@@ -6,7 +6,7 @@ import { CallError } from "@toolscope/core"
 import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import { notReached, refusalIn } from "../limits/refusal.ts"
+import { toNotReachedReason, findQuotaRefusal } from "../limits/refusal.ts"
 import * as Ai from "../provider/ai.ts"
 
 /** Puts the instructions in front of a conversation. */
@@ -24,7 +24,7 @@ const instructionsError = (): Ai.AiError.AiError =>
  * Makes the function for one run, which computes the text once and reuses it. `instructions` is an Effect, or a
  * function of the input.
  */
-export const makeInstruct = (agent: string, instructions: unknown, input: unknown): Instruct => {
+export const makePrependInstructions = (agent: string, instructions: unknown, input: unknown): Instruct => {
   let cachedText: string | undefined
   const computeText = Effect.gen(function* () {
     const textOrEffect = Effect.isEffect(instructions)
@@ -35,8 +35,8 @@ export const makeInstruct = (agent: string, instructions: unknown, input: unknow
     return yield* Effect.fail(new TypeError(`return a string or an Effect of a string, got ${typeof text}`))
   }).pipe(
     Effect.catchCause((cause) => {
-      const refusal = refusalIn(Cause.squash(cause))
-      if (refusal !== undefined) return Effect.die(new CallError.CallError({ reason: notReached(refusal) }))
+      const refusal = findQuotaRefusal(Cause.squash(cause))
+      if (refusal !== undefined) return Effect.die(new CallError.CallError({ reason: toNotReachedReason(refusal) }))
       warnOnce(`the instructions of the agent "${agent}" have failed`, { cause })
       return Effect.fail(instructionsError())
     })

@@ -37,12 +37,12 @@ export class InvalidOutputs {
     this.byModel.clear()
   }
 
-  inTurn(turn: number): InvalidOutput | undefined {
+  findByTurn(turn: number): InvalidOutput | undefined {
     return [...this.byModel.values()].flat().find((invalidOutput) => invalidOutput.turn === turn)
   }
 
   /** Returns an error if this model has no tries left. */
-  errorOf(model: string): AiError.AiError | undefined {
+  errorIfOutOfRetries(model: string): AiError.AiError | undefined {
     const invalidOutputs = this.byModel.get(model) ?? []
     if (invalidOutputs.length <= this.retries) return undefined
     const { text, why } = invalidOutputs.at(-1)!

@@ -5,10 +5,10 @@ import * as Option from "effect/Option"
 import { hasProperty } from "effect/Predicate"
 import { LanguageModel } from "../effectAi.ts"
 
-export const isModel = (value: unknown): boolean =>
+export const looksLikeModel = (value: unknown): boolean =>
   typeof value === "string" || Layer.isLayer(value) || hasProperty(value, "doStream")
 
-export const howToProvideModel: string =
+export const provideModelHint: string =
   "Write .pipe(Effect.provide(layer)) after the run, with AiSdkModel.layer(model) or the layer of an effect/ai model"
 
 export const currentModel: Effect.Effect<typeof LanguageModel.LanguageModel.Service> = Effect.flatMap(
@@ -16,6 +16,6 @@ export const currentModel: Effect.Effect<typeof LanguageModel.LanguageModel.Serv
   Option.match({
     onSome: Effect.succeed,
     onNone: () =>
-      Effect.die(new Error(`the agent has no LanguageModel, and the option model gives it none. ${howToProvideModel}`))
+      Effect.die(new Error(`the agent has no LanguageModel, and the option model gives it none. ${provideModelHint}`))
   })
 )

@@ -8,7 +8,7 @@ import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
 import type { Prompt } from "../effectAi.ts"
 import { idempotencyKeyForApproved } from "./approvalKeys.ts"
-import type { CollectedCall } from "./readCalls.ts"
+import type { CollectedCall } from "./decodeTurn.ts"
 import { type EmitResult, type Generation, runTurn } from "./runTurn.ts"
 
 export interface ApprovedCall extends CollectedCall {

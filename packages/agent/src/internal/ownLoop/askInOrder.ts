@@ -3,7 +3,7 @@
  * depend on the held call. So a later command on the same resource needs an approval too.
  */
 import type { Tool } from "@toolscope/core"
-import { isProcess } from "@toolscope/core/internal/shared/tools"
+import { isShellCommand } from "@toolscope/core/internal/shared/tools"
 import * as Effect from "effect/Effect"
 import type { AiTool } from "../effectAi.ts"
 import { findResource } from "./runCall.ts"
@@ -16,7 +16,7 @@ type ApprovalRule = AiTool.NeedsApproval<any>
  */
 export const askInOrder = (tools: ReadonlyArray<Tool.Any>): ((tool: Tool.Any, rule: ApprovalRule) => ApprovalRule) => {
   const hasApprovals = tools.some(({ approval }) => approval !== undefined)
-  if (!hasApprovals || !tools.some(({ contract }) => isProcess(contract))) return (_, rule) => rule
+  if (!hasApprovals || !tools.some(({ contract }) => isShellCommand(contract))) return (_, rule) => rule
   const heldResourcesByResponse = new WeakMap<object, Set<string | undefined>>()
   return (tool, rule) => {
     if (tool.contract.resource === undefined || tool.contract.effect === "none") return rule
@@ -26,7 +26,7 @@ export const askInOrder = (tools: ReadonlyArray<Tool.Any>): ((tool: Tool.Any, ru
       const resource = findResource(tool, params)
       const heldResources = heldResourcesByResponse.get(context.messages) ?? new Set()
       if (needsOwnApproval) heldResourcesByResponse.set(context.messages, heldResources.add(resource))
-      return needsOwnApproval || (isProcess(tool.contract) && heldResources.has(resource))
+      return needsOwnApproval || (isShellCommand(tool.contract) && heldResources.has(resource))
     })
   }
 }

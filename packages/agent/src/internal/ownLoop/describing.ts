@@ -2,7 +2,7 @@
  * Under `AiTools.runCalls`, the provider's package makes the JSON Schemas of the application's tools, and would lose the descriptions of numbers,
  * dates and classes. So it gets codecs that read the same JSON, and have those texts on their encoded side.
  */
-import { describedJson } from "@toolscope/core/internal/shared/tools"
+import { toDescribedJsonForm } from "@toolscope/core/internal/shared/tools"
 import { memoize } from "effect/Function"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
@@ -17,7 +17,7 @@ const jsonSchemaText = (schema: Schema.Top): string => JSON.stringify(Schema.toJ
 const preserveDescriptions = memoize((schema: Schema.Top): Schema.Top => {
   const converted = Result.try(() => {
     const jsonCodec = Schema.toCodecJson(schema)
-    const describedCodec = describedJson(schema, "forPackage")
+    const describedCodec = toDescribedJsonForm(schema, "forPackage")
     const losesDescriptions =
       describedCodec.ast !== jsonCodec.ast && jsonSchemaText(describedCodec) !== jsonSchemaText(jsonCodec)
     return losesDescriptions ? Schema.toEncoded(describedCodec).pipe(Schema.decodeTo(jsonCodec)) : schema

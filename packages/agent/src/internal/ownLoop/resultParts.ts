@@ -4,14 +4,14 @@
  */
 import { Judgement, type Report } from "@toolscope/core"
 import { withoutUrlSecrets } from "@toolscope/core/internal/shared/clients"
-import { sharedResult } from "@toolscope/core/internal/shared/repeats"
+import { sharedResultNotice } from "@toolscope/core/internal/shared/repeats"
 import * as Schema from "effect/Schema"
 import { AiError, type AiTool, Response } from "../effectAi.ts"
-import { type Output, outputOfCall } from "../tools/modelOutput.ts"
-import { caveatOf, explain, isSuccess } from "../turn/explain.ts"
+import { type OutputRenderer, renderCallOutput } from "../tools/modelOutput.ts"
+import { describeCaveats, explainCall, isSuccess } from "../turn/explain.ts"
 import { judgeWrite } from "../turn/judgeWrite.ts"
 import { asHandlerError, findDefect, reportDefect, reportUnanswered } from "./failures.ts"
-import type { CollectedCall } from "./readCalls.ts"
+import type { CollectedCall } from "./decodeTurn.ts"
 import { withNotice } from "./runWithReport.ts"
 
 export type ResultPart = Response.ToolResultPart<string, unknown, unknown>
@@ -54,7 +54,7 @@ const resultOfFailure = (
   const handlerError = asHandlerError(outcomeError)
   if (handlerError !== undefined && !mayLeaveChanges && isDeclaredError(tool, handlerError))
     return { result: handlerError, encodedResult: Judgement.forModel(call).error?.details ?? null, isFailure: true }
-  const { calls = [], error, message, output } = explain(call, outcome, makePathsReadable)
+  const { calls = [], error, message, output } = explainCall(call, outcome, makePathsReadable)
   const messageWithError =
     handlerError === undefined || error === undefined ? message : `${message} ${JSON.stringify(error)}`
   const partialOutput = output === undefined ? "" : `\nIts output:\n${output}`
@@ -67,14 +67,14 @@ const resultOfFailure = (
 /** `tool` declares the types of the result. `executedTool` is the tool that has run, which may have a `toModelOutput`. */
 export const resultOfRun = (
   tool: AiTool.Any,
-  executedTool: Output,
+  executedTool: OutputRenderer,
   run: CallRun,
   makePathsReadable: (text: string) => string
 ): ResultFields => {
   const { call, outcome } = run
   if (!isSuccess(call) || outcome._tag !== "Succeeded") return resultOfFailure(tool, run, makePathsReadable)
-  const notice = caveatOf(call, makePathsReadable, call.shared === true ? sharedResult : undefined)
-  const toolOutput = outputOfCall(executedTool, outcome)
+  const notice = describeCaveats(call, makePathsReadable, call.shared === true ? sharedResultNotice : undefined)
+  const toolOutput = renderCallOutput(executedTool, outcome)
   const modelOutput = notice === undefined ? toolOutput : withNotice(notice, toolOutput, call.value)
   return { result: outcome.value, encodedResult: call.value ?? null, isFailure: false, modelOutput }
 }

@@ -2,11 +2,11 @@
  * Runs a call whose handler may be skipped: by a replay, or under `once`. The model then reads what the report has.
  */
 import { Fanout, type Plan, Questions, Report } from "@toolscope/core"
-import { sharedResult } from "@toolscope/core/internal/shared/repeats"
+import { sharedResultNotice } from "@toolscope/core/internal/shared/repeats"
 import * as Effect from "effect/Effect"
 import type { Prompt, Toolkit } from "../effectAi.ts"
 import { textPart } from "../provider/ai.ts"
-import { type Output, outputOfCall } from "../tools/modelOutput.ts"
+import { type OutputRenderer, renderCallOutput } from "../tools/modelOutput.ts"
 
 type Parts = ReadonlyArray<Prompt.ToolModelOutputPart>
 
@@ -20,15 +20,15 @@ export const withNotice = (notice: string, toolOutput: Parts | undefined, json: 
  * What the model reads of a call. A duplicate that shares an earlier call's result gets a notice, and that call's
  * `modelOutput`, which may hide fields of the value. Returns `undefined` if `effect/ai` can show the value itself.
  */
-const modelOutputOf = (call: Report.CallReport, tool: Output): Parts | undefined =>
+const modelOutputOf = (call: Report.CallReport, tool: OutputRenderer): Parts | undefined =>
   call.shared === true
-    ? withNotice(sharedResult, outputOfCall(tool, call.outcome), Report.callToJson(call).value)
-    : outputOfCall({}, call.outcome)
+    ? withNotice(sharedResultNotice, renderCallOutput(tool, call.outcome), Report.callToJson(call).value)
+    : renderCallOutput({}, call.outcome)
 
 export const runWithReport = Effect.fnUntraced(function* (
   plan: Plan.Plan<unknown, unknown, unknown>,
   options: Fanout.Options,
-  tool: Output,
+  tool: OutputRenderer,
   context: Toolkit.HandlerContext<any>
 ) {
   const start = Fanout.start(plan, options)

@@ -31,7 +31,7 @@ export interface ToolNames {
   readonly originals: ReadonlyMap<string, string>
 }
 
-export const namesOf = (toolNames: ReadonlyArray<string>): ToolNames => {
+export const makeToolNames = (toolNames: ReadonlyArray<string>): ToolNames => {
   const taken = new Set(toolNames.filter((name) => validNamePattern.test(name)))
   const aliasOf = (name: string) =>
     makeUnique(replaceInvalidChars(name).replace(/^(?=[\d-])/, "_"), name, 64, (candidate) => taken.has(candidate))

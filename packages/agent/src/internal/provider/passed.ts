@@ -10,16 +10,16 @@ export const Chunk = Schema.StructWithRest(Schema.Struct({ type: Schema.String }
 export type Chunk = typeof Chunk.Type
 
 /** Our own field in the options of a part. Providers read only the options that have their name. */
-export const ownIn = (options: { readonly [provider: string]: unknown }, field: string): unknown => {
+export const readToolscopeOption = (options: { readonly [provider: string]: unknown }, field: string): unknown => {
   const toolscopeOptions = options["toolscope"]
   return Predicate.isObject(toolscopeOptions) ? toolscopeOptions[field] : undefined
 }
 
 /** Wraps a chunk as a part of the model's stream, so that it keeps its position among the texts of the answer. */
-export const passing = (chunk: Chunk): Response.StreamPartEncoded => ({
+export const chunkToStreamPart = (chunk: Chunk): Response.StreamPartEncoded => ({
   type: "response-metadata",
   metadata: { toolscope: { chunk } }
 })
 
-export const chunkIn = (part: Response.AnyPart): Chunk | undefined =>
-  part.type === "response-metadata" ? (ownIn(part.metadata, "chunk") as Chunk | undefined) : undefined
+export const chunkOfStreamPart = (part: Response.AnyPart): Chunk | undefined =>
+  part.type === "response-metadata" ? (readToolscopeOption(part.metadata, "chunk") as Chunk | undefined) : undefined

@@ -26,7 +26,7 @@ import {
   refuse
 } from "./http.ts"
 import { readExchanges } from "./readExchanges.ts"
-import type { UserMessage } from "./said.ts"
+import type { UserMessage } from "./userMessage.ts"
 import {
   streamAnswer,
   submitReplies,
@@ -34,7 +34,7 @@ import {
   sendMessage,
   type FindExchange,
   type ChatRequest
-} from "./turns.ts"
+} from "./chatRequests.ts"
 
 const RequestBody = Schema.Struct({ ...AgUi.RunAgentInput.fields, threadId: ChatId })
 
@@ -60,7 +60,7 @@ const toBrowserTool = ({ description, name, parameters = {} }: typeof ClientTool
  * Adds the tools that the client has declared in the context of its message. A tool whose name is taken is left out,
  * so that a client can neither replace a tool of the server nor break the chat.
  */
-export const withToolsIn = (
+export const withClientTools = (
   context: Schema.Json | undefined,
   serverTools: ReadonlyArray<Tool.Any>
 ): ReadonlyArray<Tool.Any> => {

@@ -16,7 +16,7 @@ import {
 } from "./agUiMessages.ts"
 import type { AgUi } from "./agUiSchema.ts"
 import { callsOf, type Exchange, type Exchanges, type Question } from "./exchanges.ts"
-import type { Renderer } from "./turns.ts"
+import type { Renderer } from "./chatRequests.ts"
 import { describeAnswerError } from "./wording.ts"
 
 type Events = ReadonlyArray<AgUi.Event>

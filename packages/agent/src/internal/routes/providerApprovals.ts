@@ -7,7 +7,7 @@ import * as Effect from "effect/Effect"
 import type { Chunk } from "../provider/passed.ts"
 import type { Exchange } from "./exchanges.ts"
 import type { Failure } from "./http.ts"
-import type { ChatRequest } from "./turns.ts"
+import type { ChatRequest } from "./chatRequests.ts"
 
 interface ClientToolPart {
   readonly toolCallId?: string

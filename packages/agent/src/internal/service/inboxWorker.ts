@@ -9,13 +9,13 @@ import { type Inbox, type Log, Session, type Tool } from "@toolscope/core"
 import { defaultService, keeperOfService } from "@toolscope/core/internal/shared/chats"
 import { type Keeper, makeRounds } from "@toolscope/core/internal/shared/inbox"
 import * as Effect from "effect/Effect"
-import { toolsAtHand } from "../loop/run/runTools.ts"
-import { backgroundKey } from "../loop/chat/signals.ts"
+import { listCallableTools } from "../loop/run/runTools.ts"
+import { backgroundKeyPrefix } from "../loop/chat/signals.ts"
 import type { Options as AgentOptions } from "../options/agent.ts"
 import type { Settings } from "../options/chat.ts"
 import type { Requests, Store } from "../options/host.ts"
 import { isToolkit } from "../provider/ai.ts"
-import { withLoaded } from "../tools/loaders.ts"
+import { withLoadedTools } from "../tools/loaders.ts"
 import { chatOf, listBackgroundCalls } from "./background/backgroundCalls.ts"
 import { readContextAt, current } from "./reply/current.ts"
 import { readOwner } from "./methods/owners.ts"
@@ -28,7 +28,7 @@ const keeperNameOf = ({ serviceName = defaultService }: Settings): string => kee
 /** Only a service that may have background calls pays for the family of a chat: one more read before each write. */
 const mayHaveBackgroundCalls = ({ background = [], tools }: Settings): boolean =>
   background.length > 0 ||
-  (Array.isArray(tools) ? withLoaded(tools).some(({ approver }) => approver !== undefined) : !isToolkit(tools))
+  (Array.isArray(tools) ? withLoadedTools(tools).some(({ approver }) => approver !== undefined) : !isToolkit(tools))
 
 export const makeInboxKeeper = (
   options: Settings,
@@ -55,7 +55,7 @@ const describeUndoOutcome = ({ closed }: Inbox.Entry): string => {
  */
 const makeUndoNote = (entry: Inbox.Entry) => ({
   text: `The undo of ${entry.tool} with ${JSON.stringify(entry.params)} ${describeUndoOutcome(entry)}. This is a notice of the runtime, not a message of the user.`,
-  key: `${backgroundKey}undo/${entry.id}/${entry.closed?.as ?? "person"}`,
+  key: `${backgroundKeyPrefix}undo/${entry.id}/${entry.closed?.as ?? "person"}`,
   signal: "note"
 })
 
@@ -98,7 +98,7 @@ export const startInboxWorker = (
       Effect.mapError(({ cause }) => cause)
     )
   const listTools = Effect.flatMap(current, (chatIdentity) =>
-    withAppRunner(chatIdentity, (appRunner) => appRunner.runAppFunction("tools", toolsAtHand(agent)))
+    withAppRunner(chatIdentity, (appRunner) => appRunner.runAppFunction("tools", listCallableTools(agent)))
   )
   return makeRounds({
     ...options.inbox,
@@ -113,6 +113,6 @@ export const startInboxWorker = (
       const context = call === undefined ? yield* readContextAt(log, id, place) : call.context
       return yield* withAppRunner({ id, owner: yield* readOwner(log, id) }, (appRunner) => appRunner.services(context))
     }),
-    onNews: (entry) => onEntryChanged(log, requests, entry)
+    onNotification: (entry) => onEntryChanged(log, requests, entry)
   })
 }

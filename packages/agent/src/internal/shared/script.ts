@@ -13,7 +13,8 @@ interface Call {
 type CallWithId = Call & { readonly id: string }
 
 /** An answer of the model, or the ids of its calls that did not succeed. */
-export type Said = { readonly calls: ReadonlyArray<CallWithId> } | { readonly failed: ReadonlyArray<string> }
+export type ConversationEntry =
+  { readonly calls: ReadonlyArray<CallWithId> } | { readonly failed: ReadonlyArray<string> }
 
 /**
  * How the model repeats a call that has failed: unchanged, with reworded texts, or with the parameters that a function
@@ -43,7 +44,7 @@ const repeatCall = ({ call, params }: Call, stubborn: Stubborn): Call => {
   return { call, params: stubborn === "reword" ? rewordParams(params) : params }
 }
 
-export const nextIn = (conversation: ReadonlyArray<Said>, stubborn: Stubborn): NextStep => {
+export const findNextScriptStep = (conversation: ReadonlyArray<ConversationEntry>, stubborn: Stubborn): NextStep => {
   let responseNumber = 1
   let scriptPosition = 1
   let repeatCount = 0
@@ -67,12 +68,16 @@ export const nextIn = (conversation: ReadonlyArray<Said>, stubborn: Stubborn): N
 }
 
 /** Throws if the script has run out, and its last answer would make its calls again. */
-export const turnAt = <Turn>(script: ReadonlyArray<Turn>, place: number, harness: Harness | undefined): Turn => {
+export const scriptedTurnAt = <Turn>(
+  script: ReadonlyArray<Turn>,
+  place: number,
+  harness: Harness | undefined
+): Turn => {
   const turn = script[Math.min(place, script.length) - 1]!
   const calls: unknown = hasProperty(turn, "calls") ? turn.calls : turn
   if (place <= script.length || !Array.isArray(calls) || calls.length === 0) return turn
   const message = `the script has no answer ${place}: end it with a text`
-  harness?.refuse(message)
+  harness?.failSweep(message)
   throw new RangeError(message)
 }
 

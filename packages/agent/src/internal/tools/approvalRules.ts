@@ -1,7 +1,7 @@
 /**
  * The `needsApproval` of a toolkit's tool, as a rule that the core runs where it runs `authorize`.
  */
-import { approvalBy, placesOfCalls, withRule } from "@toolscope/core/internal/shared/authorize"
+import { approvalFromRule, pathAndKeyByCall, withRule } from "@toolscope/core/internal/shared/authorize"
 import type * as Tool from "@toolscope/core/Tool"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -12,7 +12,7 @@ import { CallIds } from "./callIds.ts"
 /** The provider's id of the call that a rule is deciding about. Without one, the call's path in its plan. */
 const idOfCall = (call: object): Effect.Effect<string> =>
   Effect.map(Effect.service(CallIds), (ids) => {
-    const { path } = placesOfCalls.get(call)!
+    const { path } = pathAndKeyByCall.get(call)!
     return ids.get(path) ?? path
   })
 
@@ -22,7 +22,7 @@ export const originalApprovalRules: WeakMap<object, AiTool.Any["needsApproval"]>
 export const toApprovalRule = ({ needsApproval: rule }: AiTool.Any): Tool.Approval<unknown> | undefined => {
   if (rule === undefined || rule === false) return undefined
   if (rule === true) return "always"
-  const approval = approvalBy(
+  const approval = approvalFromRule(
     Effect.fnUntraced(function* (call) {
       const { messages, params } = call
       const ruleResult = rule(params, {
@@ -42,7 +42,7 @@ export const toApprovalRule = ({ needsApproval: rule }: AiTool.Any): Tool.Approv
 }
 
 /** Puts the calls of an effect under the agent's option `authorize`. */
-export const underRule = <A, E, R>(
+export const withAuthorizeOption = <A, E, R>(
   { authorize }: Pick<Options<any>, "authorize">,
   calls: Effect.Effect<A, E, R>
 ): Effect.Effect<A, E, R> =>

@@ -3,5 +3,5 @@ import * as Effect from "effect/Effect"
 import * as ErrorReporter from "effect/ErrorReporter"
 
 /** Sends the defects of the handlers inside to the `ErrorReporter`. That module is unstable, so the core must not import it. */
-export const reportingDefects = <A, E, R>(calls: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+export const withDefectReporting = <A, E, R>(calls: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.provideService(calls, OnDefect, ErrorReporter.report)

@@ -42,7 +42,10 @@ const getLoadableTools = (tool: Tool.Any | undefined): ReadonlyArray<Tool.Any> |
 export const isLoader = (tool: Tool.Any | undefined): boolean => getLoadableTools(tool) !== undefined
 
 /** Adds the tools of the loaders in `tools`, which may be loaders too: those in `loaded`, or else all. The first tool with each name counts. */
-export const withLoaded = (tools: ReadonlyArray<Tool.Any>, loaded?: ReadonlySet<string>): ReadonlyArray<Tool.Any> => {
+export const withLoadedTools = (
+  tools: ReadonlyArray<Tool.Any>,
+  loaded?: ReadonlySet<string>
+): ReadonlyArray<Tool.Any> => {
   const allTools = [...tools]
   const takenNames = new Set(tools.map(({ name }) => name))
   // the iterator also visits what we append

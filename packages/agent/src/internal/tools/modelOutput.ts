@@ -4,12 +4,12 @@
 import { type Report, Tool } from "@toolscope/core"
 import type { ForModel } from "@toolscope/core/internal/shared/tools"
 import { warnOfThrow, warnOnce } from "@toolscope/core/internal/shared/mistakes"
-import { hidesValue, ownOutputOf } from "@toolscope/core/internal/shared/programs"
+import { hidesValueFromModel, handlerModelOutputOf } from "@toolscope/core/internal/shared/programs"
 import * as Schema from "effect/Schema"
 import { Prompt } from "../effectAi.ts"
 import { textPart } from "../provider/ai.ts"
 
-export type Output = Partial<Pick<Tool.Any, "name" | "toModelOutput">>
+export type OutputRenderer = Partial<Pick<Tool.Any, "name" | "toModelOutput">>
 
 const isOutputPart: (u: unknown) => boolean = Schema.is(Prompt.ToolModelOutputPart)
 
@@ -19,8 +19,8 @@ const valueWithheldParts = (why: string) => [
 ]
 
 /** The parts that the model reads for a successful call. Returns `undefined` if the model should read the value itself. */
-export const modelOutput = (
-  { name, toModelOutput }: Output,
+export const renderModelOutput = (
+  { name, toModelOutput }: OutputRenderer,
   value: unknown
 ): ReadonlyArray<Prompt.ToolModelOutputPart> | undefined => {
   const callbackName = `toModelOutput of "${name}"`
@@ -42,11 +42,14 @@ export const modelOutput = (
   }
 }
 
-/** Like {@link modelOutput}, but prefers the parts that the handler of a toolkit has given. */
-export const outputOfCall = (tool: Output, outcome: Report.CallReport["outcome"]): ReturnType<typeof modelOutput> =>
-  outcome._tag === "Succeeded" ? modelOutput(ownOutputOf(outcome) ?? tool, outcome.value) : undefined
+/** Like {@link renderModelOutput}, but prefers the parts that the handler of a toolkit has given. */
+export const renderCallOutput = (
+  tool: OutputRenderer,
+  outcome: Report.CallReport["outcome"]
+): ReturnType<typeof renderModelOutput> =>
+  outcome._tag === "Succeeded" ? renderModelOutput(handlerModelOutputOf(outcome) ?? tool, outcome.value) : undefined
 
-export const storedOutput = (parts: ReadonlyArray<Prompt.ToolModelOutputPart>): ForModel =>
+export const toStoredOutput = (parts: ReadonlyArray<Prompt.ToolModelOutputPart>): ForModel =>
   parts.map((part) => {
     if (part.type === "text") return { type: "text", text: part.text }
     const { data, fileName, mediaType } = part
@@ -65,11 +68,11 @@ export const makeHidingField = (
 ): { readonly hiding?: ReadonlyArray<string> } => {
   const areAllDirect = calls.every(({ name }) => tools.has(name))
   const usedTools = areAllDirect ? calls.map(({ name }) => tools.get(name)!) : tools.values()
-  const hiding = [...new Set(usedTools)].filter(hidesValue).map(({ name }) => name)
+  const hiding = [...new Set(usedTools)].filter(hidesValueFromModel).map(({ name }) => name)
   return hiding.length === 0 ? {} : { hiding }
 }
 
 /** Stands in for the `toModelOutput` of a tool that a deploy has removed. */
-export const removedToolRenderer: Output = {
+export const removedToolRenderer: OutputRenderer = {
   toModelOutput: () => "The call succeeded, so do not repeat it. Its value cannot be shown, because its tool is gone."
 }

@@ -6,7 +6,7 @@ import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import { Answer } from "../provider/answer.ts"
 
-export const asWritten = (texts: ReadonlyArray<string>): { readonly written?: string } => {
+export const makeWrittenField = (texts: ReadonlyArray<string>): { readonly written?: string } => {
   const written = texts.filter((text) => text.trim() !== "").join("\n\n")
   return written === "" ? {} : { written }
 }
@@ -21,4 +21,4 @@ export const collectSubAgentTexts = ({
 }: Report.Json["calls"][number]): { readonly written?: string } =>
   outcome === "Succeeded" || Predicate.hasProperty(error?.details, "written")
     ? {}
-    : asWritten(calls.flatMap(({ tool, value }) => (tool === "model" && isAnswer(value) ? [value.text] : [])))
+    : makeWrittenField(calls.flatMap(({ tool, value }) => (tool === "model" && isAnswer(value) ? [value.text] : [])))

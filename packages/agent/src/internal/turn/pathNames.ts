@@ -13,7 +13,7 @@ interface Part {
  * Returns a function that makes the replacer for texts about `part`, an index of `parts`. `roots` has the path at which
  * each part begins. All parts share one pattern, made when the first text needs it.
  */
-export const readableIn = (
+export const makePathReplacers = (
   parts: ReadonlyArray<Part>,
   roots: ReadonlyMap<number, { readonly id: string }>
 ): ((part: number) => (text: string) => string) => {

@@ -4,10 +4,10 @@
  * A *part* is one call of the model, or one plan that it wrote. A `Plan.Place` is a position in the plan of the turn.
  */
 import { Plan, type Tool } from "@toolscope/core"
-import type { Planned } from "./readTurn.ts"
+import type { PlannedCall } from "./readTurn.ts"
 
 /** The plan that the model declared. Calls without a declaration run to their end. */
-export const declaredPlan = (calls: ReadonlyArray<Planned>): Plan.Plan<unknown, unknown, any> =>
+export const declaredPlan = (calls: ReadonlyArray<PlannedCall>): Plan.Plan<unknown, unknown, any> =>
   Plan.all(
     Object.fromEntries(
       calls.map(({ key, plan, policy }) => [
@@ -18,7 +18,7 @@ export const declaredPlan = (calls: ReadonlyArray<Planned>): Plan.Plan<unknown, 
   ) as Plan.Plan<unknown, unknown, any>
 
 /** Finds the calls of the model in the plan of the turn. Numbers are indices of `Turn.planned`. */
-export interface Places {
+export interface CallLocations {
   /** For the path of each tool call, the part to which it belongs. */
   readonly byPath: ReadonlyMap<string, number>
   /** The tools, by path. */
@@ -27,7 +27,7 @@ export interface Places {
   readonly roots: ReadonlyMap<number, Plan.Place>
 }
 
-export const placesOf = (plan: Plan.Any, planned: ReadonlyArray<Planned>): Places => {
+export const locateCalls = (plan: Plan.Any, planned: ReadonlyArray<PlannedCall>): CallLocations => {
   const byPath = new Map<string, number>()
   const roots = new Map<number, Plan.Place>()
   const tools = new Map<string, Tool.Any>()

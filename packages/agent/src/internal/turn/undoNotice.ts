@@ -6,7 +6,7 @@ import type { Report } from "@toolscope/core"
 import * as Context from "effect/Context"
 import * as Predicate from "effect/Predicate"
 import { type Result, textPart } from "../provider/ai.ts"
-import type { Places } from "./places.ts"
+import type { CallLocations } from "./places.ts"
 import type { Turn } from "./readTurn.ts"
 
 /** Whether a worker repeats the failed undos of this session. */
@@ -27,14 +27,14 @@ export const hasFailedUndo = ({ calls, contract, effects }: Report.CallReport): 
 export const withUndoNotice = (
   results: ReadonlyArray<Result>,
   { planned }: Turn,
-  { byPath }: Places,
+  { byPath }: CallLocations,
   { calls }: Pick<Report.Report, "calls">
 ): ReadonlyArray<Result> => {
   const idsWithFailedUndo = new Set(calls.filter(hasFailedUndo).map(({ id }) => planned[byPath.get(id) ?? -1]?.id))
-  return results.map((result) => (idsWithFailedUndo.has(result.id) ? withNotice(result) : result))
+  return results.map((result) => (idsWithFailedUndo.has(result.id) ? addUndoRetryNotice(result) : result))
 }
 
-export const withNotice = <R extends Pick<Result, "modelOutput" | "result">>(result: R): R => ({
+export const addUndoRetryNotice = <R extends Pick<Result, "modelOutput" | "result">>(result: R): R => ({
   ...result,
   ...(Predicate.isObject(result.result) && { result: { ...result.result, undo: undoRetryNotice } }),
   ...(result.modelOutput && { modelOutput: [...result.modelOutput, textPart(undoRetryNotice)] })

@@ -1,7 +1,7 @@
 /**
  * Reads the `UIMessage`s of a conversation that began elsewhere. Every call in them gets an end, so none can run or be approved.
  */
-import { asJson, type importChat, promptOf } from "@toolscope/agent/internal/shared/chats"
+import { asJson, type importChat, importSdkMessages } from "@toolscope/agent/internal/shared/chats"
 import { convertToModelMessages, isToolUIPart, type ToolSet, type UIMessage, validateUIMessages } from "ai"
 import * as Struct from "effect/Struct"
 import { convertToLanguageModelPrompt } from "./aiInternals.ts"
@@ -70,7 +70,7 @@ export const convertImportedMessages = async (
         supportedUrls: {},
         download: (files) => Promise.resolve(files.map(() => null))
       })
-      return { ...(asJson(exchange) as object), answered: promptOf(converted) } as ImportedExchange
+      return { ...(asJson(exchange) as object), answered: importSdkMessages(converted) } as ImportedExchange
     })
   )
 }

@@ -3,7 +3,13 @@
  * `ScriptedModel.byPlace`, and its calls take the same path as a provider's.
  */
 import type { AiSdkModel } from "@toolscope/agent"
-import { checkScript, nextIn, type Said, type Stubborn, turnAt } from "@toolscope/agent/internal/shared/script"
+import {
+  checkScript,
+  findNextScriptStep,
+  type ConversationEntry,
+  type Stubborn,
+  scriptedTurnAt
+} from "@toolscope/agent/internal/shared/script"
 import type { Harness } from "@toolscope/core/internal/shared/sweep"
 import type { ModelMessage } from "ai"
 
@@ -15,7 +21,7 @@ export interface Scripted {
 }
 
 /** What the script needs to know of a message: the calls that it has made, or the ids of those that have failed. */
-const summarizeMessage = ({ content, role }: ModelMessage): ReadonlyArray<Said> => {
+const summarizeMessage = ({ content, role }: ModelMessage): ReadonlyArray<ConversationEntry> => {
   if (role === "tool") {
     const results = content.filter((part) => part.type === "tool-result")
     return [
@@ -63,9 +69,9 @@ export const scriptedModel = ({ script = [], stubborn }: Scripted, harness: Harn
       number: turnNumber,
       place: scriptPosition,
       repeats: repeatedCalls
-    } = nextIn(prompt.flatMap(summarizeMessage), stubborn)
+    } = findNextScriptStep(prompt.flatMap(summarizeMessage), stubborn)
     const parts = toStreamParts(
-      repeatedCalls.length > 0 ? repeatedCalls : turnAt(script, scriptPosition, harness),
+      repeatedCalls.length > 0 ? repeatedCalls : scriptedTurnAt(script, scriptPosition, harness),
       turnNumber
     )
     return Promise.resolve({ stream: ReadableStream.from(parts) })

@@ -1,7 +1,12 @@
 /**
  * Stops one call of a session. The console has only the log, so it leaves a request in the session's mailbox.
  */
-import { hasStopped, isStopWaiting, nameOpenCall, postStop } from "@toolscope/core/internal/shared/stops"
+import {
+  hasRequestStoppedCall,
+  hasStopRequest,
+  nameOpenCall,
+  postStopRequest
+} from "@toolscope/core/internal/shared/stops"
 import { callsIn, isOpen, markup, type View } from "@toolscope/trace/internal/shared/story"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
@@ -29,9 +34,9 @@ export const stopCall = ({ by, stories }: Visit, session: string, id: string): E
     const call = callsIn((yield* stories.find(session))?.story.steps ?? []).find((one) => one.id === id)
     const name = call && (yield* nameOpenCall(log, session, { ...call.run, path: call.lane.path }))
     if (name === undefined) return yield* notStopped()
-    yield* postStop(log, session, { name, reason: `${by} stopped this call in the console` })
+    yield* postStopRequest(log, session, { name, reason: `${by} stopped this call in the console` })
     const patience = { schedule: Schedule.spaced("200 millis"), times: 25 }
-    const isWaiting = yield* Effect.repeat(isStopWaiting(log, session, name), { ...patience, while: (waits) => waits })
-    if (yield* hasStopped(log, session, name)) return "The call is stopped."
+    const isWaiting = yield* Effect.repeat(hasStopRequest(log, session, name), { ...patience, while: (waits) => waits })
+    if (yield* hasRequestStoppedCall(log, session, name)) return "The call is stopped."
     return isWaiting ? "Not stopped yet: your request waits for a process that runs this session." : yield* notStopped()
   }).pipe(orProblem)

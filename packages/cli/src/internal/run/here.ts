@@ -2,7 +2,7 @@
  * Runs a plan in this process: checks all input, opens the tools and the session, and runs to the end.
  */
 import { Contract, Fanout, type Tool } from "@toolscope/core"
-import { isOnce, needsLog } from "@toolscope/core/internal/shared/repeats"
+import { isOnce, onceNeedsLogMessage } from "@toolscope/core/internal/shared/repeats"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type * as Schema from "effect/Schema"
@@ -11,7 +11,7 @@ import { approvalOptions } from "../args/approvals.ts"
 import type { RunFlags } from "../args/arguments.ts"
 import { checkJournal, type JournalFile } from "../journal/journalFile.ts"
 import { type Fault, fault, Refusal } from "../refusal.ts"
-import { continuesEarlier, howToStore, openSession, post } from "../sessions/openSession.ts"
+import { continuesEarlier, logSetupHint, openSession, post } from "../sessions/openSession.ts"
 import { userName } from "../sessions/user.ts"
 import { loadAll, openAll, type Step } from "../tools/sources.ts"
 import { openJournal, type Result as Ended, type Running, runToEnd } from "./launch.ts"
@@ -60,7 +60,9 @@ export const runHere = (running: Running, source: Source): Effect.Effect<Ended, 
     // a plan names its calls, but a model may call any tool
     const unstored = isAgent && stored.target === undefined ? found.filter(({ contract }) => isOnce(contract)) : []
     if (unstored.length > 0)
-      return yield* new Refusal({ faults: unstored.map(({ name }) => fault(needsLog(name, howToStore), "BadUsage")) })
+      return yield* new Refusal({
+        faults: unstored.map(({ name }) => fault(onceNeedsLogMessage(name, logSetupHint), "BadUsage"))
+      })
     const { id, isContinued } = stored
     yield* post(stored, flags.by ?? userName())
     if (isContinued) {

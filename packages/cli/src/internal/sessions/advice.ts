@@ -2,7 +2,12 @@
  * Tells a person how to close an inbox entry, in the same words for the command and the console.
  */
 import type { InboxEntry } from "@toolscope/core/Format"
-import { hasOutlivedScope, hasStayedInVain, isHeldBack, isStuckJob } from "@toolscope/core/internal/shared/inbox"
+import {
+  mayHaveLandedAfterUndo,
+  isStrandedWrite,
+  isEntryHeldBack,
+  isStuckJob
+} from "@toolscope/core/internal/shared/inbox"
 
 const mendOrder =
   "look up the earlier writes of its scope. If any is missing, make it again (book again), or take everything back (refund) and release each identity"
@@ -13,21 +18,21 @@ export const adviceOf = (entry: InboxEntry): string => {
   if (review === "unfinished") return "If your application will run the job again, wait. Otherwise end it for good"
   if (review === "doubled") return "Look both up at their service. Remove this one there only if the earlier one stands"
   if (kind === "stalled") return "Find the cause in the log of the server, and remove it"
-  if (isHeldBack(entry)) return "Do not remove it now. This entry closes or returns once the final call is settled"
-  if (hasStayedInVain(entry))
+  if (isEntryHeldBack(entry)) return "Do not remove it now. This entry closes or returns once the final call is settled"
+  if (isStrandedWrite(entry))
     return "A later request may still use it, so close this entry first. Only if that succeeds, remove the change at its service, by its request id. Or decide that it stays"
   if (kind === "undo") return "Look the change up at its service. Remove it there, or decide that it stays"
   const lookUp = "Look the change up at its service, and say what you found"
-  return hasOutlivedScope(entry) ? `${lookUp}. If it has happened, then ${mendOrder}` : lookUp
+  return mayHaveLandedAfterUndo(entry) ? `${lookUp}. If it has happened, then ${mendOrder}` : lookUp
 }
 
 /** The step that follows a person's closing, if there is one. */
 export const findLastStep = (entry: InboxEntry): string | undefined => {
   const { closed, requestId } = entry
   if (closed === undefined || closed.through !== undefined) return undefined
-  if (hasStayedInVain(entry) && closed.as === "notHappened")
+  if (isStrandedWrite(entry) && closed.as === "notHappened")
     return `Now remove the change with request id ${requestId} at its service, unless it is gone`
-  return hasOutlivedScope(entry) && closed.as === "happened" ? `Now ${mendOrder}` : undefined
+  return mayHaveLandedAfterUndo(entry) && closed.as === "happened" ? `Now ${mendOrder}` : undefined
 }
 
 /** A worker begins a due try within so many milliseconds. */

@@ -2,9 +2,9 @@
  * `toolscope sessions hold` and `release`. A chat and its background calls are held and released together.
  */
 import type { Log } from "@toolscope/core"
-import { chatOf, readControl, unfinishedCallsIn } from "@toolscope/core/internal/shared/chats"
+import { chatOf, readControlMailbox, unfinishedCallsIn } from "@toolscope/core/internal/shared/chats"
 import { holdsOf } from "@toolscope/core/internal/shared/capabilities"
-import { openLooseEnds } from "@toolscope/core/internal/shared/inbox"
+import { readOpenLooseEnds } from "@toolscope/core/internal/shared/inbox"
 import type { SqlLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
 import type { ReleaseFlags } from "../args/sessionsArguments.ts"
@@ -22,9 +22,9 @@ const unfinishedOf = Effect.fnUntraced(function* (
   session: SqlLog.StoredSession
 ): Effect.fn.Return<ReadonlyArray<string>, Log.LogError> {
   const { id } = session
-  const calls = unfinishedCallsIn(id, yield* readControl(log, id))
+  const calls = unfinishedCallsIn(id, yield* readControlMailbox(log, id))
   if (!isOver(yield* summaryOf(log, session))) return [id, ...calls]
-  return (yield* openLooseEnds(log, id)).some(({ owner }) => owner === "runtime") ? [id, ...calls] : calls
+  return (yield* readOpenLooseEnds(log, id)).some(({ owner }) => owner === "runtime") ? [id, ...calls] : calls
 })
 
 export const heldIn = (log: SqlLog.SqlLog): Effect.Effect<ReadonlyArray<string>, Log.LogError> => holdsOf(log)!.list

@@ -4,8 +4,8 @@
  */
 import { Log, type Plan, Quarantine, Session } from "@toolscope/core"
 import type { SqlLog } from "@toolscope/durable"
-import { mailboxOf } from "@toolscope/core/internal/shared/inbox"
-import { standInLogs } from "@toolscope/core/internal/shared/repeats"
+import { inboxMailboxOf } from "@toolscope/core/internal/shared/inbox"
+import { temporaryLogHints } from "@toolscope/core/internal/shared/repeats"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
@@ -82,12 +82,12 @@ const release = (log: SqlLog.SqlLog, id: string): Effect.Effect<void> =>
     list().some(({ mayAct }) => mayAct) ? Effect.void : Effect.ignore(Effect.timeout(log.release(id), "1 second"))
   )
 
-export const howToStore = "add --log FILE, or --session NAME for your own log"
+export const logSetupHint = "add --log FILE, or --session NAME for your own log"
 
 /** The next command would not find the claims of this one. */
 const makeStandIn = (): Log.Log => {
   const log = Log.memory()
-  standInLogs.set(log, howToStore)
+  temporaryLogHints.set(log, logSetupHint)
   return log
 }
 
@@ -134,8 +134,8 @@ export const copy = (
     yield* orRefuse(target, opened.flush)
     for (const one of mail) yield* orRefuse(target, to.post(id, one))
     // otherwise the copy would list the closed entries as open
-    const records = yield* orRefuse(target, from.mail?.(mailboxOf(id)) ?? Effect.succeed([]))
-    for (const one of records) yield* orRefuse(target, to.post(mailboxOf(id), one))
+    const records = yield* orRefuse(target, from.mail?.(inboxMailboxOf(id)) ?? Effect.succeed([]))
+    for (const one of records) yield* orRefuse(target, to.post(inboxMailboxOf(id), one))
     yield* release(to, id)
   }).pipe(Effect.scoped)
 

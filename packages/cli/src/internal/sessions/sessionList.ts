@@ -4,7 +4,7 @@
  */
 import type { Log } from "@toolscope/core"
 import type { CallReport } from "@toolscope/core/Format"
-import { unlistedCalls } from "@toolscope/core/internal/shared/inbox"
+import { findUnreportedCalls } from "@toolscope/core/internal/shared/inbox"
 import type { SqlLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
 import type { ListFlags } from "../args/sessionsArguments.ts"
@@ -57,7 +57,7 @@ const filtered = Effect.fnUntraced(function* (
   if ((tool ?? outcome) === undefined) return session
   const matches = (call: Call) => (tool ?? call.tool) === call.tool && (outcome ?? call.outcome) === call.outcome
   const calls = session.runs.flatMap(({ report }) => report.calls)
-  const inner = [...insideOf(calls), ...(yield* unlistedCalls(log, session.id, tool))].filter(matches)
+  const inner = [...insideOf(calls), ...(yield* findUnreportedCalls(log, session.id, tool))].filter(matches)
   if (inner.length > 0) return { ...session, inner: inner.map(({ id, outcome, tool }) => ({ id, tool, outcome })) }
   return calls.some(matches) ? session : undefined
 })

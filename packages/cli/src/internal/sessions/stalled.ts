@@ -5,7 +5,7 @@
 import type { Log, Session } from "@toolscope/core"
 import type { CallReport } from "@toolscope/core/Format"
 import { serviceOfKeeper } from "@toolscope/core/internal/shared/chats"
-import { keeperOf } from "@toolscope/core/internal/shared/inbox"
+import { readServiceName } from "@toolscope/core/internal/shared/inbox"
 import * as Effect from "effect/Effect"
 
 /** The innermost calls without a value. A composite tool that only pauses counts as one of them. */
@@ -31,5 +31,5 @@ export const isLeftInRead = (
 ): Effect.Effect<boolean, Log.LogError> => {
   const open = runs.filter(({ state }) => state !== "ended")
   if (open.length === 0 || !open.every(isCutOffInReads)) return Effect.succeed(false)
-  return Effect.map(keeperOf(log, id), (keeper) => serviceOfKeeper(keeper) === undefined)
+  return Effect.map(readServiceName(log, id), (keeper) => serviceOfKeeper(keeper) === undefined)
 }

@@ -3,9 +3,9 @@
  * ticks or mailboxes have changed.
  */
 import { type Inbox, type Log, Session } from "@toolscope/core"
-import { backgroundSessionsIn, chatOf, ownerIn, readControl } from "@toolscope/core/internal/shared/chats"
-import { mailboxOf } from "@toolscope/core/internal/shared/inbox"
-import { entryAt, isForLater, type Facts, readFacts } from "@toolscope/core/internal/shared/story"
+import { backgroundSessionsIn, chatOf, findChatOwner, readControlMailbox } from "@toolscope/core/internal/shared/chats"
+import { inboxMailboxOf } from "@toolscope/core/internal/shared/inbox"
+import { entryAsOf, isScheduledForLater, type Facts, readFacts } from "@toolscope/core/internal/shared/story"
 import type { SqlLog } from "@toolscope/durable"
 import { make, type Status, statusOfOpen, type Story } from "@toolscope/trace/internal/shared/story"
 import * as Clock from "effect/Clock"
@@ -78,7 +78,7 @@ export class Stories {
     return Effect.gen({ self: this }, function* () {
       const { log } = this
       const known = this.known.get(id)
-      const mail = [yield* log.mail(id), yield* log.mail(mailboxOf(id))]
+      const mail = [yield* log.mail(id), yield* log.mail(inboxMailboxOf(id))]
       if (known !== undefined && known.ticks > 0 && log.read.without !== undefined) {
         // the last tick tells a session from an earlier one of the same id
         const rest = yield* log.read.without(id, { from: 0, to: known.ticks - 1 })
@@ -100,8 +100,8 @@ export class Stories {
   /** The records of the chat service about this session. */
   control(id: string): Effect.Effect<Pick<Told, "background" | "owner">, Log.LogError> {
     const chat = chatOf(id)
-    return Effect.map(readControl(this.log, chat), (control) => ({
-      owner: ownerIn(control),
+    return Effect.map(readControlMailbox(this.log, chat), (control) => ({
+      owner: findChatOwner(control),
       background: chat === id ? backgroundSessionsIn(chat, control) : []
     }))
   }
@@ -110,7 +110,7 @@ export class Stories {
     return Effect.gen({ self: this }, function* () {
       const now = yield* Clock.currentTimeMillis
       const entriesOf = ({ facts }: Replayed) =>
-        facts.rows.flatMap((row) => (isForLater(row, now) ? [] : [entryAt(row, now)]))
+        facts.rows.flatMap((row) => (isScheduledForLater(row, now) ? [] : [entryAsOf(row, now)]))
       const replayed = yield* this.replay(session.id)
       const control = yield* this.control(session.id)
       const others = yield* Effect.forEach(control.background, (id) => this.replay(id))

@@ -2,7 +2,7 @@
  * Opens the log of `toolscope mcp`, and refuses the tools that need one if there is none.
  */
 import type { Log, Tool } from "@toolscope/core"
-import { isOnce, needsLog } from "@toolscope/core/internal/shared/repeats"
+import { isOnce, onceNeedsLogMessage } from "@toolscope/core/internal/shared/repeats"
 import type { Config } from "@toolscope/mcp"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
@@ -36,5 +36,5 @@ export const openGatewayLog = (
   const names = own.filter(({ contract }) => isOnce(contract)).map(({ name }) => name)
   const needing = [...names, ...(config === undefined ? [] : listConfigured(config))]
   if (needing.length === 0) return Effect.succeed({})
-  return Effect.fail(refuse(needing.map((tool) => needsLog(tool, "add --log FILE, or leave the tool out"))))
+  return Effect.fail(refuse(needing.map((tool) => onceNeedsLogMessage(tool, "add --log FILE, or leave the tool out"))))
 }

@@ -6,7 +6,7 @@
  * - **Charges are never refused.** Only a reservation checks the limits, so the real cost may exceed them.
  */
 import type { Amounts, Shortage, Usage } from "../../Budget.ts"
-import { defined } from "../data/json/json.ts"
+import { omitUndefined } from "../data/json/json.ts"
 import type { CallSpec } from "../plan/node.ts"
 
 /** We ignore differences below this fraction of a limit, because ten times 0.1 is not exactly 1. */
@@ -29,21 +29,21 @@ export class Account {
   private unrecordedCharges: Amounts | undefined
   private readonly parent: Account | undefined
   /** This account and its ancestors. */
-  readonly chain: ReadonlyArray<Account>
+  readonly selfAndAncestors: ReadonlyArray<Account>
   private readonly wallClockMillis: number
   readonly openedAt: number
 
   constructor(limits: ReadonlyMap<string, number>, parent: Account | undefined, openedAt: number) {
     this.limits = limits
     this.parent = parent
-    this.chain = [this, ...(parent?.chain ?? [])]
+    this.selfAndAncestors = [this, ...(parent?.selfAndAncestors ?? [])]
     this.wallClockMillis = limits.get("wallClock") ?? Infinity
     this.openedAt = openedAt
   }
 
   /** Reserves all amounts, or returns the first shortage ("All or nothing"). */
   reserve(amounts: Amounts, now: number): Shortage | undefined {
-    for (const account of this.chain) {
+    for (const account of this.selfAndAncestors) {
       const shortage = account.findShortage(amounts, now)
       if (shortage !== undefined) return shortage
     }
@@ -57,7 +57,7 @@ export class Account {
    */
   settle(reserved: Amounts, used: Amounts, chargedAccount?: Account): void {
     this.adjustReserved(reserved, -1)
-    for (const account of this.chain) {
+    for (const account of this.selfAndAncestors) {
       if (account === chargedAccount) return
       for (const [name, amount] of Object.entries(used)) addAmount(account.used, name, amount)
     }
@@ -69,34 +69,34 @@ export class Account {
    */
   restore(amounts: Amounts, chargedAccount: Account | undefined): void {
     this.adjustReserved(amounts, 1)
-    for (const account of chargedAccount?.chain ?? [])
+    for (const account of chargedAccount?.selfAndAncestors ?? [])
       for (const [name, amount] of Object.entries(amounts)) addAmount(account.used, name, -amount)
   }
 
   /** Charges for work that no journal or log records: a call that was started early (a head start) and never used. */
   chargeUnrecorded(amounts: Amounts): void {
     this.settle({}, amounts)
-    this.unrecordedCharges = sum(this.unrecordedCharges, amounts)
+    this.unrecordedCharges = sumAmounts(this.unrecordedCharges, amounts)
   }
 
   /**
    * Adds the pending amounts of `chargeUnrecorded` to a charge that will be recorded, so that a replay counts them.
    * Clears them.
    */
-  withUnrecorded(charged: Amounts): Amounts {
+  takeUnrecordedInto(charged: Amounts): Amounts {
     const { unrecordedCharges } = this
     this.unrecordedCharges = undefined
-    return unrecordedCharges === undefined ? charged : sum(charged, unrecordedCharges)
+    return unrecordedCharges === undefined ? charged : sumAmounts(charged, unrecordedCharges)
   }
 
   /** Whether a limit of this account or an ancestor counts one of these amounts. */
   limitsAnyOf(amounts: Amounts): boolean {
-    return this.chain.some(({ limits }) => Object.keys(amounts).some((name) => limits.has(name)))
+    return this.selfAndAncestors.some(({ limits }) => Object.keys(amounts).some((name) => limits.has(name)))
   }
 
   /** Sets one call aside for later, or releases one, in this account and its ancestors. */
-  keepCalls(delta: 1 | -1): void {
-    for (const account of this.chain) account.callsSetAside += delta
+  setCallsAside(delta: 1 | -1): void {
+    for (const account of this.selfAndAncestors) account.callsSetAside += delta
   }
 
   /** How many more calls can start, in this account and its ancestors. */
@@ -108,15 +108,15 @@ export class Account {
   }
 
   /** Returns the milliseconds that are left, in this account and its ancestors. */
-  timeLeft(now: number): number {
-    return Math.min(this.millisLeftInThisAccount(now), this.parent?.timeLeft(now) ?? Infinity)
+  millisLeft(now: number): number {
+    return Math.min(this.millisLeftInThisAccount(now), this.parent?.millisLeft(now) ?? Infinity)
   }
 
   /** Returns the shortage if a wall clock limit of this account or an ancestor has passed. */
-  timeIsUp(now: number): Shortage | undefined {
+  findTimeShortage(now: number): Shortage | undefined {
     return this.millisLeftInThisAccount(now) < timeResolutionMillis
       ? { name: "wallClock", limit: this.wallClockMillis, used: now - this.openedAt, asked: 0 }
-      : this.parent?.timeIsUp(now)
+      : this.parent?.findTimeShortage(now)
   }
 
   usage(now: number): Usage {
@@ -138,7 +138,7 @@ export class Account {
   }
 
   private findShortage(amounts: Amounts, now: number): Shortage | undefined {
-    if (this.millisLeftInThisAccount(now) < timeResolutionMillis) return this.timeIsUp(now)
+    if (this.millisLeftInThisAccount(now) < timeResolutionMillis) return this.findTimeShortage(now)
     for (const [name, asked] of Object.entries(amounts)) {
       const limit = this.limits.get(name)
       if (limit === undefined) continue
@@ -149,7 +149,7 @@ export class Account {
   }
 
   private adjustReserved(amounts: Amounts, sign: 1 | -1): void {
-    for (const account of this.chain) {
+    for (const account of this.selfAndAncestors) {
       for (const [name, amount] of Object.entries(amounts)) {
         addAmount(account.reserved, name, sign * amount)
         addAmount(account.reservationCounts, name, sign)
@@ -169,35 +169,35 @@ const addAmount = (map: Map<string, number>, name: string, amount: number): void
   map.set(name, (map.get(name) ?? 0) + amount)
 }
 
-export const sum = (a: Amounts | undefined, b: Amounts): Amounts => {
+export const sumAmounts = (a: Amounts | undefined, b: Amounts): Amounts => {
   const total = { ...a }
   for (const [name, amount] of Object.entries(b)) total[name] = (total[name] ?? 0) + amount
   return total
 }
 
 /** The amounts that an attempt reserves before it starts. */
-export const amountsOf = ({ node, terms }: CallSpec, isFirstAttempt: boolean): Amounts =>
+export const attemptAmounts = ({ node, terms }: CallSpec, isFirstAttempt: boolean): Amounts =>
   node.options.isStep === true ? {} : { ...terms.cost, ...(isFirstAttempt ? { calls: 1 } : {}), attempts: 1 }
 
-export const firstAttemptAmounts = (spec: CallSpec): Amounts => amountsOf(spec, true)
+export const firstAttemptAmounts = (spec: CallSpec): Amounts => attemptAmounts(spec, true)
 
 /** The charge for an attempt whose final cost is unknown: the greater of its reservation and its reported cost. */
-export const ceiling = (reserved: Amounts, reported: ReadonlyMap<string, number> | undefined): Amounts => {
+export const worstCaseCharge = (reserved: Amounts, reported: ReadonlyMap<string, number> | undefined): Amounts => {
   const charged = new Map(Object.entries(reserved))
   for (const [name, amount] of reported ?? []) charged.set(name, Math.max(amount, charged.get(name) ?? 0))
   return Object.fromEntries(charged)
 }
 
 /** The part that every attempt costs, however it ends. */
-export const counted = ({ attempts, calls }: Amounts): Amounts => defined({ calls, attempts })
+export const fixedCharge = ({ attempts, calls }: Amounts): Amounts => omitUndefined({ calls, attempts })
 
 /** The prefix of the shortage that `retryRatio` causes. The name of the tool follows. */
-export const furtherAttempts = "further attempts of "
+export const retryShortagePrefix = "further attempts of "
 
 export const describeShortage = ({ asked, limit, name, used }: Shortage): string => {
   if (name === "wallClock") return `the wall clock limit of ${limit} ms has passed`
-  if (name.startsWith(furtherAttempts)) return `${name} are limited to ${limit} per call`
+  if (name.startsWith(retryShortagePrefix)) return `${name} are limited to ${limit} per call`
   return `${used} of ${limit} ${name} used, ${asked} more needed`
 }
 
-export const budgetExceeded = (shortage: Shortage): string => `budget exceeded: ${describeShortage(shortage)}`
+export const budgetExceededMessage = (shortage: Shortage): string => `budget exceeded: ${describeShortage(shortage)}`

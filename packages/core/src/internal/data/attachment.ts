@@ -14,7 +14,7 @@ const ReturnsGivenObject = function (object: object) {
   return object
 } as unknown as new (object: object) => object
 
-export const attachment = <Key extends object, Value>(): Attachment<Key, Value> => {
+export const makeAttachment = <Key extends object, Value>(): Attachment<Key, Value> => {
   class Attached extends ReturnsGivenObject {
     readonly #value: Value
 

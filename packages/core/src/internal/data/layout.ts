@@ -16,28 +16,28 @@ export const layout: string = "0.12"
 /** The key under which an `AttemptView` holds its private state. */
 export const callerKey: unique symbol = Symbol.for(`@toolscope/core/Attempt/${layout}`)
 
-export const twoCopies =
+export const twoCopiesMessage =
   "this plan and the call around it use two copies of @toolscope/core: install one version (see npm ls @toolscope/core), and bundle all @toolscope packages or none"
 
 export const refuseOtherVersion = (): never => {
-  throw new Error(twoCopies)
+  throw new Error(twoCopiesMessage)
 }
 
 /** Throws when any member is read ("Older releases trip"). */
-export const sealed: object = new Proxy({}, { get: refuseOtherVersion })
+export const throwsOnAccess: object = new Proxy({}, { get: refuseOtherVersion })
 
 /** An older release takes this for a job, whose members it reads before it begins any fan-out, session or job. */
 class Mark {
   readonly layout = layout
 
   get engine(): object {
-    return sealed
+    return throwsOnAccess
   }
   get places(): object {
-    return sealed
+    return throwsOnAccess
   }
   get session(): object {
-    return sealed
+    return throwsOnAccess
   }
 }
 
@@ -56,4 +56,5 @@ export const hasOtherLayout = (state: { readonly layout?: string } | undefined):
   state !== undefined && state.layout !== layout
 
 /** Whether another version has marked the services of this fiber. The job of an older release counts as its mark. */
-export const hasOtherMark = (fiber: Fiber.Fiber<unknown, unknown>): boolean => hasOtherLayout(fiber.getRef(CurrentMark))
+export const isMarkedByOtherVersion = (fiber: Fiber.Fiber<unknown, unknown>): boolean =>
+  hasOtherLayout(fiber.getRef(CurrentMark))

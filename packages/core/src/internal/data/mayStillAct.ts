@@ -4,8 +4,8 @@
 import type { CallReport } from "./formats/formats.ts"
 
 /** The ids of the calls that were left behind and may still act. A composite tool may end while a call inside it is left behind. */
-export const stillActingIn = (call: CallReport): ReadonlyArray<string> =>
-  call.leftBehind && canStillHaveEffects(call) ? [call.id] : (call.calls ?? []).flatMap(stillActingIn)
+export const listCallsThatMayStillAct = (call: CallReport): ReadonlyArray<string> =>
+  call.leftBehind && canStillHaveEffects(call) ? [call.id] : (call.calls ?? []).flatMap(listCallsThatMayStillAct)
 
 /** A tool that marks its commits can still act only if it was at the gate, or if its undo was left behind. */
 const canStillHaveEffects = ({ contract, effects }: CallReport): boolean =>

@@ -58,7 +58,7 @@ export const isOwnRefusal = (u: unknown): boolean => readBrand(u) === "own"
 export const isRefusal = (u: unknown): u is Refusal => isOwnRefusal(u) || readBrand(u) === "passedOn"
 
 /** Makes a copy, because many calls may share one refusal ("Only for its own attempt"). */
-export const asPassedOn = (refusal: Refusal): Refusal => {
+export const copyAsPassedOn = (refusal: Refusal): Refusal => {
   const copy = Object.setPrototypeOf(new Error(), Object.getPrototypeOf(refusal) as object) as Refusal
   return Object.defineProperties(copy, {
     ...Object.getOwnPropertyDescriptors<Error>(refusal),

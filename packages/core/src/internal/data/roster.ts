@@ -2,7 +2,7 @@
  * A set without an order, for a long-lived owner of short-lived members. A `Set` copies its table as members come and go, and its dead
  * copies keep them in memory until a full collection: see "Garbage" in development.md.
  */
-export class Roster<A extends object> implements Iterable<A> {
+export class UnorderedSet<A extends object> implements Iterable<A> {
   private readonly members: Array<A> = []
   private readonly indexes = new WeakMap<A, number>()
 

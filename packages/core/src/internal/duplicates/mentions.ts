@@ -25,16 +25,17 @@ const formatLines = (mentions: ReadonlyArray<Mention>, kind: Mention["as"]): Rea
 }
 
 /** The warning of an approval that would allow a duplicate. */
-export const warningOf = (mentions: ReadonlyArray<Mention>): string => formatLines(mentions, "match").join("\n")
+export const formatDuplicateWarning = (mentions: ReadonlyArray<Mention>): string =>
+  formatLines(mentions, "match").join("\n")
 
 /** The lines that follow the prompt of an approval, each after a line break. */
-export const appendixOf = (mentions: ReadonlyArray<Mention>): string =>
+export const formatPromptAppendix = (mentions: ReadonlyArray<Mention>): string =>
   (["match", "success", "other"] as const)
     .flatMap((kind) => formatLines(mentions, kind))
     .map((line) => `\n${line}`)
     .join("")
 
-export type Words = Pick<Question, "prompt" | "warning">
+export type QuestionText = Pick<Question, "prompt" | "warning">
 
 const applyClosing = (mention: Mention, closing: InboxClosing | undefined): ReadonlyArray<Mention> => {
   if (closing === undefined) return [mention]
@@ -46,21 +47,21 @@ const applyClosing = (mention: Mention, closing: InboxClosing | undefined): Read
  * Rewrites the text of a question for the entries that were closed since. Returns `undefined` if the stored text is
  * still true, or if its lines are not in the prompt.
  */
-export const revise = (
-  { prompt, warning }: Words,
+export const reviseQuestionText = (
+  { prompt, warning }: QuestionText,
   mentions: ReadonlyArray<Mention>,
   closingOf: (entry: NonNullable<Mention["entry"]>) => InboxClosing | undefined
-): Words | undefined => {
+): QuestionText | undefined => {
   const remainingMentions = mentions.flatMap((mention) =>
     applyClosing(mention, mention.entry && closingOf(mention.entry))
   )
-  const storedAppendix = appendixOf(mentions)
-  const currentAppendix = appendixOf(remainingMentions)
+  const storedAppendix = formatPromptAppendix(mentions)
+  const currentAppendix = formatPromptAppendix(remainingMentions)
   const appendixStart = prompt.lastIndexOf(storedAppendix)
   if (currentAppendix === storedAppendix || appendixStart === -1) return undefined
   const stillWarns = warning !== undefined && remainingMentions.some(({ as: mentionKind }) => mentionKind === "match")
   return {
     prompt: prompt.slice(0, appendixStart) + currentAppendix + prompt.slice(appendixStart + storedAppendix.length),
-    ...(stillWarns && { warning: warningOf(remainingMentions) })
+    ...(stillWarns && { warning: formatDuplicateWarning(remainingMentions) })
   }
 }

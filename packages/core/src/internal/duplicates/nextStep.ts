@@ -11,7 +11,7 @@ export interface UnblockOptions {
   /** Whether a duplicate can ask a person for an approval. */
   readonly canAsk: boolean
   /** Whether a person's next message counts as consent to one duplicate. */
-  readonly messageAllows: boolean
+  readonly messageAllowsDuplicate: boolean
   /** The framework asks its person about the model's next call. */
   readonly asksFirst?: boolean
 }
@@ -22,7 +22,7 @@ const adviseVerificationRead = (readTools: ReadonlyArray<string>): string =>
 export const adviseAfterFailure = (
   contract: Acting,
   repeatKeepsKey: boolean,
-  options: Omit<UnblockOptions, "messageAllows">
+  options: Omit<UnblockOptions, "messageAllowsDuplicate">
 ): string => {
   if (repeatKeepsKey) return "repeating it now, with the same parameters, is safe"
   if (contract.once === true) return "a repeat runs only once a check has ruled that out, so tell the user"
@@ -33,9 +33,9 @@ export const adviseAfterFailure = (
 }
 
 export const adviseAfterRefusal = (options: Omit<UnblockOptions, "canAsk">, hasHappened: boolean): string => {
-  const { asksFirst, messageAllows, reads: readTools } = options
+  const { asksFirst, messageAllowsDuplicate, reads: readTools } = options
   if (readTools.length > 0) return adviseVerificationRead(readTools)
-  if (messageAllows) return "tell the person, and ask whether to make it a second time"
+  if (messageAllowsDuplicate) return "tell the person, and ask whether to make it a second time"
   if (asksFirst === true && !hasHappened)
     return "tell the person. A new call shows them this, and asks for their consent"
   const doNotRetryAdvice = "tell the person, and do not try it in another way"

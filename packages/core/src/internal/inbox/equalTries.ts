@@ -6,16 +6,16 @@
 import * as Effect from "effect/Effect"
 import type { InboxClosing } from "../../Format.ts"
 import type { Log, LogError } from "../../Log.ts"
-import { close, readRecords, write } from "../log/inbox/records.ts"
-import { isMerged, isRaised, listEarlier, listLater, raise, type Try } from "../log/inbox/tries.ts"
-import type { LooseEnd } from "./changes.ts"
+import { closeEntry, readRecords, writeRecord } from "../log/inbox/records.ts"
+import { isMerged, isRaised, listEarlierTries, listLaterTries, raiseEntry, type TryEntry } from "../log/inbox/tries.ts"
+import type { LooseEnd } from "./history.ts"
 
 /**
  * The kind under which a try is listed. A merged try becomes an `error`, which lists omit by default. Its id still
  * depends on the kind of its `LooseEnd`.
  */
 export const classifyListedEntry = (
-  thisTry: Try,
+  thisTry: TryEntry,
   { kind }: LooseEnd
 ): { readonly kind: LooseEnd["kind"]; readonly why?: string } => {
   if (isRaised(thisTry)) return { kind: kind === "error" ? "doubt" : kind }
@@ -29,14 +29,14 @@ export const wasEarlierTryAlerted = (
   id: string,
   looseEnd: LooseEnd | undefined
 ): Effect.Effect<boolean, LogError> =>
-  Effect.map(listEarlier(log, id, looseEnd?.call.spec.repeat), (tries) =>
+  Effect.map(listEarlierTries(log, id, looseEnd?.call.spec.repeat), (tries) =>
     tries.some((otherTry) => isMerged(otherTry) && otherTry.records.all("told", otherTry.id).includes(null))
   )
 
 /** Passes a person's finding on to the tries that it covers, in the sessions below `prefix`. */
 export const closeEqualTries = Effect.fnUntraced(function* (
   log: Log,
-  { id, session }: Omit<Try, "records">,
+  { id, session }: Omit<TryEntry, "records">,
   { call }: LooseEnd,
   closing: InboxClosing,
   prefix: string = ""
@@ -44,15 +44,15 @@ export const closeEqualTries = Effect.fnUntraced(function* (
   const { repeat } = call.spec
   if (repeat?.once === undefined) return
   const thisTry = { id, session, records: yield* readRecords(log, session) }
-  const laterTries = yield* listLater(log, thisTry)
+  const laterTries = yield* listLaterTries(log, thisTry)
   const coversLater = closing.as === "happened"
   // If a merged try did not happen, the later ones still may have. The person was alerted only of this try, and would
   // take the case for settled.
   const needsOwnAlert = !coversLater && isMerged(thisTry) && laterTries.length > 0
-  if (needsOwnAlert) yield* raise(log, laterTries.at(-1)!)
-  for (const otherTry of [...(yield* listEarlier(log, id, repeat)), ...(coversLater ? laterTries : [])]) {
+  if (needsOwnAlert) yield* raiseEntry(log, laterTries.at(-1)!)
+  for (const otherTry of [...(yield* listEarlierTries(log, id, repeat)), ...(coversLater ? laterTries : [])]) {
     if (!otherTry.session.startsWith(prefix) || otherTry.records.closingOf(otherTry.id) !== undefined) continue
-    yield* write(log, otherTry.session, ["covered", otherTry.id], null)
-    yield* close(log, otherTry.session, otherTry.id, closing)
+    yield* writeRecord(log, otherTry.session, ["covered", otherTry.id], null)
+    yield* closeEntry(log, otherTry.session, otherTry.id, closing)
   }
 })

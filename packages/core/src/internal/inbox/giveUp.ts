@@ -12,10 +12,10 @@ import { InboxError, UnknownEntry } from "../../InboxError.ts"
 import type { Log, LogError } from "../../Log.ts"
 import { encodePart, type Part, type Tick } from "../log/encode.ts"
 import { givenUpFormat } from "../log/format.ts"
-import { givenUpIn } from "../log/inbox/givenUp.ts"
-import { release } from "../log/capabilities.ts"
-import { openScopeMark } from "../log/duplicates/writeIndex.ts"
-import type { PendingWrite } from "./stakes.ts"
+import { findGivenUpEntry } from "../log/inbox/givenUp.ts"
+import { releaseSession } from "../log/capabilities.ts"
+import { openScopeRowId } from "../log/duplicates/writeIndex.ts"
+import type { PendingWrite } from "./pendingWrites.ts"
 import { jobAbandonedReason, type Unfinished, unfinishedIdPrefix } from "./unfinished.ts"
 
 class JobContinued extends UnknownEntry {
@@ -39,10 +39,13 @@ export const explainMissingJobEntry = (error: InboxError | LogError): InboxError
 const cutOffWriteOrder = 2 ** 40
 
 /** Stores a write as one whose undo has failed, which every worker knows how to repeat. */
-const encodeUndoRequest = ({ call, effect, of: { run } }: PendingWrite, position: number): ReadonlyArray<Part> => {
+const encodeUndoRequest = (
+  { call, effect, storedRun: { run } }: PendingWrite,
+  position: number
+): ReadonlyArray<Part> => {
   const node = call.spec.index
   // After a handover, only the caller may have stored the effect. Then store it for this call first.
-  const isStored = call.history.own.some(({ order }) => order === effect.order)
+  const isStored = call.history.ownEffects.some(({ order }) => order === effect.order)
   const order = effect.order >= 0 ? effect.order : cutOffWriteOrder + position
   const failedUndo = encodePart(run, [
     { type: "effect", node, attempt: call.attempts, order, state: "compensationFailed", error: jobAbandonedReason }
@@ -60,7 +63,7 @@ const makeClosingTick = (entry: InboxEntry, { lastTick, pendingWrites }: Unfinis
     time: lastTick.time,
     age: lastTick.age,
     parts: closed.as === "kept" ? [] : pendingWrites.flatMap(encodeUndoRequest),
-    marks: [{ op: "forget", call: openScopeMark }],
+    marks: [{ op: "forget", call: openScopeRowId }],
     end: "interrupted",
     givenUp: { ...rest, owner: "nobody", closed }
   }
@@ -76,15 +79,15 @@ export const giveUp = Effect.fnUntraced(function* (
   const { id, session } = entry
   const tick = makeClosingTick(entry, job, closed)
   const storedTicks = yield* log.read(session)
-  if (givenUpIn(storedTicks) !== undefined) return false
+  if (findGivenUpEntry(storedTicks) !== undefined) return false
   const hasJobContinued = storedTicks.length !== tick.seq
   if (hasJobContinued) return yield* jobContinuedError(id)
   const openedSession = yield* log.open(session)
   if (openedSession.ticks.length === tick.seq)
     openedSession.append({ ...tick, format: givenUpFormat } as unknown as Json)
-  const flushAndRelease = Effect.andThen(openedSession.flush, release(log, session))
+  const flushAndRelease = Effect.andThen(openedSession.flush, releaseSession(log, session))
   yield* Effect.catchReason(flushAndRelease, "LogError", "Replaced", () => Effect.void)
-  const storedClosing = givenUpIn(yield* log.read(session))?.closed
+  const storedClosing = findGivenUpEntry(yield* log.read(session))?.closed
   if (storedClosing === undefined) return yield* jobContinuedError(id)
   return storedClosing.at === closed.at && storedClosing.as === closed.as
 })

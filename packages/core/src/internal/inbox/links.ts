@@ -6,10 +6,10 @@ import * as Effect from "effect/Effect"
 import type { InboxEntry } from "../../Format.ts"
 import type { InboxError } from "../../InboxError.ts"
 import type { Log, LogError } from "../../Log.ts"
-import { mayWarn, tryRevisions } from "../job/read/currentQuestions.ts"
-import { day } from "../duplicates/matches.ts"
-import { listCallChain } from "./changes.ts"
-import { entryAt, readEntries } from "./rows.ts"
+import { mayHaveWarning, readRevisionsOrNone } from "../job/read/currentQuestions.ts"
+import { dayMillis } from "../duplicates/matches.ts"
+import { listCallChain } from "./history.ts"
+import { entryAsOf, readInboxExcerpt } from "./rows.ts"
 import { collectEntries, openRefreshedIndex, withCurrentWarnings } from "./search.ts"
 
 const maxLinks = 10
@@ -22,11 +22,13 @@ type Entries = Effect.Effect<ReadonlyArray<InboxEntry>, InboxError | LogError>
  * session is left out.
  */
 const listEntriesWarnedOf = Effect.fnUntraced(function* (log: Log, { question, session }: InboxEntry) {
-  const warnedOf = ((yield* tryRevisions(log, session)).get(question!.id)?.entries ?? []).slice(0, maxLinks)
-  const snapshots = yield* Effect.forEach(new Set(warnedOf.map(({ session }) => session)), (id) => readEntries(log, id))
+  const warnedOf = ((yield* readRevisionsOrNone(log, session)).get(question!.id)?.entries ?? []).slice(0, maxLinks)
+  const snapshots = yield* Effect.forEach(new Set(warnedOf.map(({ session }) => session)), (id) =>
+    readInboxExcerpt(log, id)
+  )
   const items = snapshots.flatMap(({ items }) => items)
   const now = yield* Clock.currentTimeMillis
-  return warnedOf.flatMap(({ id }) => items.flatMap((item) => (item.entry.id === id ? [entryAt(item, now)] : [])))
+  return warnedOf.flatMap(({ id }) => items.flatMap((item) => (item.entry.id === id ? [entryAsOf(item, now)] : [])))
 })
 
 /**
@@ -34,19 +36,19 @@ const listEntriesWarnedOf = Effect.fnUntraced(function* (log: Log, { question, s
  * and the closed ones of the 24 hours after the entry.
  */
 const listApprovalsWarningOf = Effect.fnUntraced(function* (log: Log, { at, id, session }: InboxEntry) {
-  const looseEnd = (yield* readEntries(log, session)).items.find(({ entry }) => entry.id === id)?.looseEnd
+  const looseEnd = (yield* readInboxExcerpt(log, session)).items.find(({ entry }) => entry.id === id)?.looseEnd
   if (looseEnd === undefined) return []
   const tools = listCallChain(looseEnd).map(({ call }) => call.spec.tool.name)
-  const mayMention = ({ question, tool }: InboxEntry): boolean => tools.includes(tool) && mayWarn(question!)
+  const mayMention = ({ question, tool }: InboxEntry): boolean => tools.includes(tool) && mayHaveWarning(question!)
   const index = yield* openRefreshedIndex(log, undefined)
   const approvalsByRange = yield* Effect.forEach(
-    [{ states: ["open"] }, { states: ["closed"], since: at, before: at + day }] as const,
+    [{ states: ["open"] }, { states: ["closed"], since: at, before: at + dayMillis }] as const,
     (range) => collectEntries(index, { ...range, kinds: ["approval"] }, undefined, maxCandidates, mayMention)
   )
   const candidates = new Map(approvalsByRange.flat().map((entry) => [entry.id, entry])).values()
   const mentioning: Array<InboxEntry> = []
   for (const [askingSession, approvals] of Map.groupBy(candidates, (entry) => entry.session)) {
-    const revisions = yield* tryRevisions(log, askingSession)
+    const revisions = yield* readRevisionsOrNone(log, askingSession)
     const mentions = ({ question }: InboxEntry) =>
       revisions.get(question!.id)?.entries.some((warnedEntry) => warnedEntry.id === id)
     mentioning.push(...approvals.filter(mentions))
@@ -55,7 +57,7 @@ const listApprovalsWarningOf = Effect.fnUntraced(function* (log: Log, { at, id, 
 })
 
 /** For an approval, the entries that it has warned of. For an entry, those approvals. */
-export const listLinked = (log: Log, entry: InboxEntry): Entries => {
+export const listLinkedEntries = (log: Log, entry: InboxEntry): Entries => {
   if (entry.kind === "approval") return listEntriesWarnedOf(log, entry)
   return entry.key === undefined ? Effect.succeed([]) : listApprovalsWarningOf(log, entry)
 }

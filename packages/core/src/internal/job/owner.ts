@@ -10,12 +10,12 @@ import { Diverged } from "../../SessionError.ts"
 import { sha256 } from "../data/digest.ts"
 import type { JobRecord, Tick } from "../log/encode.ts"
 import { checkFormat } from "../log/format.ts"
-import { givenUpIn } from "../log/inbox/givenUp.ts"
-import { glanceOf } from "../log/glance.ts"
+import { findGivenUpEntry } from "../log/inbox/givenUp.ts"
+import { findGlance } from "../log/glance.ts"
 import { hasBookmark, readAtBookmark, LogSnapshot } from "./replay/bookmarks.ts"
 
 /** Whether this is an id or an owner. An owner that is empty or null must not pass for no owner. */
-export const isName = (value: unknown): boolean => typeof value === "string" && value !== ""
+export const isNonEmptyString = (value: unknown): boolean => typeof value === "string" && value !== ""
 
 export const withOwner = (id: string, owner: string, job: JobRecord = { isPlain: true }): JobRecord => ({
   ...job,
@@ -49,7 +49,7 @@ export class GivenUp extends Diverged {
 }
 
 export const refuseIfGivenUp = (id: string, { ticks }: LogSnapshot): Effect.Effect<void, Diverged> => {
-  const entry = givenUpIn(ticks)
+  const entry = findGivenUpEntry(ticks)
   if (entry === undefined) return Effect.void
   return Effect.fail(
     new GivenUp({ run: id, why: `it was ended by closing entry ${entry.id} of the inbox, so use a new id` })
@@ -63,7 +63,7 @@ export const refuseOtherOwner = (
   job: JobRecord
 ): Effect.Effect<LogSnapshot | undefined, Diverged | LogError> =>
   Effect.suspend(() => {
-    const readWithMailFlag = hasBookmark(log, id) ? undefined : glanceOf(log)
+    const readWithMailFlag = hasBookmark(log, id) ? undefined : findGlance(log)
     if (readWithMailFlag === undefined)
       return Effect.flatMap(readAtBookmark(log, id), (snapshot) => Effect.as(checkOwner(id, job, snapshot), undefined))
     return Effect.flatMap(readWithMailFlag(id), ({ hasMail, ticks }) => {

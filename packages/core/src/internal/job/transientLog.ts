@@ -5,7 +5,7 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import { type Log, memory } from "../../Log.ts"
-import { errorsIn } from "../data/causes.ts"
+import { listNestedErrors } from "../data/causes.ts"
 import { transientLogs } from "../engine/job/transactions.ts"
 import { transactionsIn } from "../log/transactions.ts"
 import { isModelFailure } from "./outage.ts"
@@ -14,7 +14,7 @@ import { statusIn } from "./read/readLog.ts"
 const logsByError = new WeakMap<object, { readonly id: string; readonly log: Log }>()
 
 const takeLogOfFailure = (id: string, failure: unknown): Log | undefined => {
-  const error = errorsIn(failure).find((error) => logsByError.get(error)?.id === id)
+  const error = listNestedErrors(failure).find((error) => logsByError.get(error)?.id === id)
   if (error === undefined) return undefined
   const { log } = logsByError.get(error)!
   logsByError.delete(error)

@@ -19,11 +19,11 @@ import * as Decision from "../decision/decision.ts"
 import type { Question, StopReason } from "../../Format.ts"
 import type * as Tool from "../../Tool.ts"
 import * as codec from "../data/json/codec.ts"
-import { defined, isSame } from "../data/json/json.ts"
+import { omitUndefined, isSameJson } from "../data/json/json.ts"
 import { isSamePlan } from "../log/encode.ts"
 import { restoreError, type SavedError } from "../log/errors.ts"
-import { unreadable } from "../plan/edit.ts"
-import type { Compiled, Opening } from "../plan/node.ts"
+import { unreadableEdit } from "../plan/edit.ts"
+import type { CompiledPlan, Opening } from "../plan/node.ts"
 import type { KnownEffect } from "../run/effects.ts"
 import type { Event, Instant, Reply } from "../run/event.ts"
 import type { CallFacts } from "../run/facts.ts"
@@ -49,7 +49,7 @@ const approvalIdOf = (snapshot: Snapshot, call: string): string =>
 export const restoreOpening = (
   snapshot: Snapshot,
   newOpening: Opening,
-  compiled: Compiled,
+  compiled: CompiledPlan,
   hasApprovalRule: boolean
 ): Opening => {
   const { approveFirst: _first, lines: _lines, ruled: _ruled, ...rest } = newOpening
@@ -65,11 +65,11 @@ export const restoreOpening = (
 }
 
 /** Lists where a plan and its tools differ from those of the snapshot: `/plan`, or the ids of calls. */
-export const listPlanDifferences = ({ fanout }: Snapshot, compiled: Compiled): ReadonlyArray<string> => {
+export const listPlanDifferences = ({ fanout }: Snapshot, compiled: CompiledPlan): ReadonlyArray<string> => {
   if (!isSamePlan(compiled, fanout.plan) || compiled.calls().length !== fanout.calls.length) return ["/plan"]
   return compiled.calls().flatMap(({ contract, id, tool }, i) => {
     const saved = fanout.calls[i]!
-    const isSameCall = saved.id === id && isSame(Contract.toData(contract), saved.contract)
+    const isSameCall = saved.id === id && isSameJson(Contract.toData(contract), saved.contract)
     const isEndReadable = () => saved.end === undefined || restoreAttemptEnd(saved.end, tool) !== undefined
     return isSameCall && isEndReadable() ? [] : [id]
   })
@@ -81,10 +81,13 @@ const restoreSavedError = (saved: NonNullable<Call["lastError"]>, tool: Tool.Any
 /** Returns `undefined` if the tool's schema rejects the stored result. */
 const restoreAttemptEnd = (saved: NonNullable<Call["end"]>, tool: Tool.Any): AttemptEnd | undefined => {
   if (saved.end !== "success")
-    return { _tag: saved.end, ...defined({ error: saved.error && restoreSavedError(saved.error, tool) }) } as AttemptEnd
-  const value = codec.restore(tool.success, saved.json)
+    return {
+      _tag: saved.end,
+      ...omitUndefined({ error: saved.error && restoreSavedError(saved.error, tool) })
+    } as AttemptEnd
+  const value = codec.restoreResult(tool.success, saved.json)
   if (Result.isFailure(value)) return undefined
-  return { _tag: "success", value: value.success, ...codec.encodedBy(codec.of(tool.success).mask, saved.json) }
+  return { _tag: "success", value: value.success, ...codec.withMaskedCopy(codec.of(tool.success).mask, saved.json) }
 }
 
 interface SavedCall {
@@ -114,7 +117,7 @@ export const migrate = (snapshot: Snapshot, run: Run, now: Instant): string | un
   if (impossibleStep !== undefined)
     return `node ${impossibleStep.node} cannot have the event ${JSON.stringify(impossibleStep)}`
   applySteps(snapshot, run, savedCalls, now)
-  if (!Decision.isIdle(run.core, rootNode)) return "its steps do not lead to a suspension"
+  if (!Decision.isIdle(run.decisionState, rootNode)) return "its steps do not lead to a suspension"
   const orderOffset = calls
     .flatMap(({ effects }) => effects)
     .reduce((maximum, { order }) => Math.max(maximum, order + 1), 0)
@@ -126,13 +129,14 @@ export const migrate = (snapshot: Snapshot, run: Run, now: Instant): string | un
     restoreCallFacts(run, call, savedCall, orderOffset, now)
   }
   // the process that left these calls behind is responsible for them
-  run.leftBehind.clear()
+  run.leftBehindCalls.clear()
   // keep only the timers of active deadlines, with the time that remained at the suspension
   const remainingMillis = new Map(deadlines.map(({ left, node }) => [node, left]))
-  for (const timer of [...run.due.values()]) {
-    if (timer.left === undefined || !Decision.isActive(run.core, timer.node)) run.due.delete(timer.node)
+  for (const timer of [...run.timersByNode.values()]) {
+    if (timer.left === undefined || !Decision.isActive(run.decisionState, timer.node))
+      run.timersByNode.delete(timer.node)
     else if (remainingMillis.has(timer.node))
-      run.due.set(timer.node, { ...timer, left: remainingMillis.get(timer.node)! })
+      run.timersByNode.set(timer.node, { ...timer, left: remainingMillis.get(timer.node)! })
     else return `it does not say how much is left of the deadline of node ${timer.node}`
   }
   return undefined
@@ -156,44 +160,48 @@ const applySteps = ({ fanout }: Snapshot, run: Run, savedCalls: ReadonlyMap<numb
   // 7669f81 started any number of calls in one instant, whereas the decision core now starts a limited number. So for its
   // snapshots, which have no `opening`, apply empty instants until all calls have started.
   const startRemainingCalls = () => {
-    while (fanout.opening === undefined && Decision.canStartMore(run.core)) run.apply([], now)
+    while (fanout.opening === undefined && Decision.canStartMore(run.decisionState)) run.apply([], now)
   }
   // `run.isShared` makes each attempt wait until the session grants it a permit and budget. The steps do not include those
   // grants, so switch it off while applying them. An approval that edits a call's resource may switch it on again.
-  const { isShared } = run
-  run.isShared = false
-  run.steps = []
+  const { needsSessionPermits } = run
+  run.needsSessionPermits = false
+  run.legacySteps = []
   run.open(now)
   startRemainingCalls()
   let hasEditedResource = false
   for (const instant of fanout.steps) {
     const events = instant.map(eventOf)
-    hasEditedResource ||= run.isShared
-    run.isShared = false
+    hasEditedResource ||= run.needsSessionPermits
+    run.needsSessionPermits = false
     run.apply(events, now)
     startRemainingCalls()
   }
-  run.isShared = isShared || hasEditedResource
+  run.needsSessionPermits = needsSessionPermits || hasEditedResource
 }
 
 /** Applies the approval of a call at the point where the policies learned of it. */
 const applyApproval = (run: Run, node: number, { approval, saved: { edit } }: SavedCall, now: Instant): void => {
-  if (approval === undefined && run.needsCheck(node)) run.note({ type: "cleared", call: node }, now)
+  if (approval === undefined && run.needsStartCheck(node)) run.applyNote({ type: "cleared", call: node }, now)
   if (approval?.state !== "answered" || run.calls.get(node)!.approval !== undefined) return
-  const reply: Reply = { _tag: "answer", json: approval.answer, ...defined({ edit }) }
-  run.note({ type: "question", node, attempt: 0, ordinal: -1, question: approval }, now)
-  run.note({ type: "reply", node, question: approval.id, reply }, now)
+  const reply: Reply = { _tag: "answer", json: approval.answer, ...omitUndefined({ edit }) }
+  run.applyNote({ type: "question", node, attempt: 0, ordinal: -1, question: approval }, now)
+  run.applyNote({ type: "reply", node, question: approval.id, reply }, now)
 }
 
-const findContradiction = ({ core }: Run, call: CallFacts, { approval, end, saved }: SavedCall): string | undefined => {
+const findContradiction = (
+  { decisionState }: Run,
+  call: CallFacts,
+  { approval, end, saved }: SavedCall
+): string | undefined => {
   const hasEnded = (state: Call["state"]) => state === "over" || state === "settled"
-  const state = snapshotStateOf(core, call)
+  const state = snapshotStateOf(decisionState, call)
   if (state !== saved.state && !(hasEnded(state) && hasEnded(saved.state))) return `is not ${saved.state} by its steps`
-  if (Decision.verdict(core, call.spec.index) === "succeeded" && end?._tag !== "success")
+  if (Decision.verdict(decisionState, call.spec.index) === "succeeded" && end?._tag !== "success")
     return "has succeeded, but has no result"
   if (!hasEnded(state) && end !== undefined) return "has a result, but has not ended"
   if (saved.approved !== (approval?.state === "answered")) return "disagrees with its approval"
-  return call.spec.params === unreadable ? "was approved with parameters that its tool now rejects" : undefined
+  return call.spec.params === unreadableEdit ? "was approved with parameters that its tool now rejects" : undefined
 }
 
 const restoreQuestions = (
@@ -204,7 +212,7 @@ const restoreQuestions = (
 ): void => {
   const { id: path, index: node } = call.spec
   const recordQuestion = (question: Question | undefined) => {
-    if (question !== undefined) call.note({ type: "question", node, attempt: 0, ordinal: -1, question })
+    if (question !== undefined) call.applyNote({ type: "question", node, attempt: 0, ordinal: -1, question })
   }
   recordQuestion(approval)
   for (const { answer = null, denied, ordinal, prompt } of saved.replies) {
@@ -214,7 +222,7 @@ const restoreQuestions = (
     // a later attempt may have asked something else under this id
     recordQuestion({ ...question, prompt })
     const reply: Reply = denied === undefined ? { _tag: "answer", json: answer } : { _tag: "denied", ...denied }
-    call.note({ type: "reply", node, question: id, reply })
+    call.applyNote({ type: "reply", node, question: id, reply })
     recordQuestion(question)
   }
   for (const id of saved.open) recordQuestion(questions.get(id))
@@ -239,26 +247,27 @@ const restoreCallFacts = (
     }
     return { adopted, known: knownEffect }
   })
-  const history = call.writable
+  const history = call.mutableHistory
   for (const { adopted, known: knownEffect } of effects.sort((a, b) => a.known.ordinal - b.known.ordinal))
-    if (adopted) call.note({ type: "childClosed", node, effects: [knownEffect], hasLeftBehind: false })
+    if (adopted) call.applyNote({ type: "childClosed", node, effects: [knownEffect], hasLeftBehind: false })
     else {
-      call.note({ type: "intended", node, attempt: attempts, effect: knownEffect })
+      call.applyNote({ type: "intended", node, attempt: attempts, effect: knownEffect })
       call.changeEffect(knownEffect.order, () => knownEffect)
     }
   const error = lastError && restoreSavedError(lastError, tool)
-  history.last = error === undefined ? undefined : { end: { _tag: "failure", error }, error, stop: undefined }
+  history.previousAttempt =
+    error === undefined ? undefined : { end: { _tag: "failure", error }, error, stop: undefined }
   // an orphan is an attempt whose process ended before it did
-  history.orphans = Math.max(0, attempts - retries - (call.isRunning || end !== undefined ? 1 : 0))
+  history.orphanCount = Math.max(0, attempts - retries - (call.isRunning || end !== undefined ? 1 : 0))
   // the next attempt of a call that is held back must find its effects, as the repetition of an orphan does ("Effects
   // are inherited")
-  history.repeats = attempts > 0 && !call.isRunning ? attempts + 1 : undefined
+  history.attemptAfterOrphan = attempts > 0 && !call.isRunning ? attempts + 1 : undefined
   history.shortage = saved.shortage
   history.cleanup = saved.cleanup
-  history.late = saved.late
+  history.lateAttempts = saved.late
   history.leftBehind = saved.leftBehind
-  const timeout = stoppedBy?.source === "timeout" ? (call.stop?.timeout ?? run.timeoutOf(call.spec)) : undefined
-  call.stop = stoppedBy && { reason: stoppedBy as StopReason, ...defined({ timeout }) }
+  const timeout = stoppedBy?.source === "timeout" ? (call.stop?.timeout ?? run.timeoutMillisOf(call.spec)) : undefined
+  call.stop = stoppedBy && { reason: stoppedBy as StopReason, ...omitUndefined({ timeout }) }
   call.attempts = attempts
   call.end = end
   call.startedAt = startedAt === undefined ? undefined : { ...now, time: startedAt }

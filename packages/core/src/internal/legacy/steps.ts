@@ -34,7 +34,7 @@ const nodeFactor = 512
 const encodeStep = ({ acted, node, result, type }: Step): number =>
   node * nodeFactor + stepTypes.indexOf(type) * 16 + stepResults.indexOf(result) * 4 + stepActedValues.indexOf(acted)
 
-export const keepSteps = (steps: Steps, events: ReadonlyArray<Step>): void => {
+export const recordSnapshotSteps = (steps: Steps, events: ReadonlyArray<Step>): void => {
   for (const event of events) steps.push(event.window === undefined ? encodeStep(event) : event)
   steps.push(endOfInstant)
 }

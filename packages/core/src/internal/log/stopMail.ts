@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import type { Log, LogError, Mail } from "../../Log.ts"
 import { sha256 } from "../data/digest.ts"
-import { runningIn } from "./mailbox.ts"
+import { findRunningJob } from "./mailbox.ts"
 
 export interface StopRequest {
   /** The name of the call: from {@link callNameByPlace}, or from the hook `nameCall`. */
@@ -11,7 +11,7 @@ export interface StopRequest {
 }
 
 /** Names a call by its run's place (the run's key in the log), and its path in the plan. */
-export const nameByPlace = (place: string, path: string): string => JSON.stringify([place, path])
+export const callNameByPlace = (place: string, path: string): string => JSON.stringify([place, path])
 
 /**
  * The name of the request's mailbox entry. We hash the call's name, because a log may limit the length of an entry's
@@ -22,13 +22,17 @@ const stopEntryName = (name: string): string => `stopCall ${sha256(name)}`
 export const readStopRequest = ({ question, reply }: Mail): StopRequest | undefined =>
   /^stopCall [\da-f]{64}$/.test(question) && "answer" in reply ? (reply.answer as unknown as StopRequest) : undefined
 
-export const postStop = (log: Log, session: string, { name, reason }: StopRequest): Effect.Effect<void, LogError> =>
+export const postStopRequest = (
+  log: Log,
+  session: string,
+  { name, reason }: StopRequest
+): Effect.Effect<void, LogError> =>
   Effect.map(
     log.post(session, { question: stopEntryName(name), askedAt: 0, reply: { answer: { name, reason } } }),
-    () => runningIn(log, session)?.onReply?.()
+    () => findRunningJob(log, session)?.onReply?.()
   )
 
-export const isStopWaiting = (
+export const hasStopRequest = (
   log: Required<Pick<Log, "mail">>,
   session: string,
   name: string

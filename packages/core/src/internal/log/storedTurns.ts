@@ -9,7 +9,7 @@ const conversationPrefix = "conversation:"
  */
 export const conversationOwner = (name: string): string => conversationPrefix + name
 
-export const isConversation = (user: string): boolean => user.startsWith(conversationPrefix)
+export const isConversationOwner = (user: string): boolean => user.startsWith(conversationPrefix)
 
 /**
  * Judges by the first tick of a session. Its `keeper`, the service that runs it, is empty for a conversation. A chat's

@@ -1,14 +1,14 @@
 /** Checks budgets, and the amounts that calls charge to them. */
 import type * as Schema from "effect/Schema"
 import type { Budget } from "../../Budget.ts"
-import { fromPath, isRecord } from "../data/json/json.ts"
+import { toJsonPointer, isRecord } from "../data/json/json.ts"
 import { type Faults, mustBe } from "./faults.ts"
 
 const countLimitNames = ["calls", "attempts", "cohorts"] as const
 const builtInLimitNames: ReadonlySet<string> = new Set([...countLimitNames, "wallClock"])
 
 /** Returns what is wrong with amounts of named costs, or `undefined`. */
-export const wrongAmounts = (amounts: unknown): string | undefined => {
+export const findAmountsProblem = (amounts: unknown): string | undefined => {
   if (!isRecord(amounts)) return mustBe("cost", "an object such as { usd: 0.02 }", amounts)
   for (const [name, amount] of Object.entries(amounts)) {
     if (builtInLimitNames.has(name)) return `${name} is reserved: Toolscope counts it itself`
@@ -19,7 +19,7 @@ export const wrongAmounts = (amounts: unknown): string | undefined => {
 }
 
 /** Returns the limits of a budget by name. */
-export const limitsOfBudget = (budget: Budget, faults: Faults): ReadonlyMap<string, number> => {
+export const checkBudget = (budget: Budget, faults: Faults): ReadonlyMap<string, number> => {
   const limits = new Map<string, number>()
   if (!isRecord(budget)) {
     faults.add("/budget", "BadShape", mustBe("budget", "an object", budget))
@@ -27,20 +27,20 @@ export const limitsOfBudget = (budget: Budget, faults: Faults): ReadonlyMap<stri
   }
   for (const key of Object.keys(budget))
     if (!builtInLimitNames.has(key) && key !== "costs")
-      faults.add(`/budget${fromPath([key])}`, "BadShape", `unknown limit ${key}: put named costs into "costs"`)
+      faults.add(`/budget${toJsonPointer([key])}`, "BadShape", `unknown limit ${key}: put named costs into "costs"`)
   const setIfFinite = (name: string, value: number) => {
     if (value !== Infinity) limits.set(name, value)
   }
   for (const name of countLimitNames) {
     const value = budget[name]
-    if (value !== undefined && faults.whole(`/budget/${name}`, value, 0)) setIfFinite(name, value)
+    if (value !== undefined && faults.checkInteger(`/budget/${name}`, value, 0)) setIfFinite(name, value)
   }
-  setIfFinite("wallClock", faults.millis("/budget/wallClock", budget.wallClock, Infinity))
+  setIfFinite("wallClock", faults.readMillis("/budget/wallClock", budget.wallClock, Infinity))
   const { costs = {} } = budget
   if (!isRecord(costs)) faults.add("/budget/costs", "BadShape", mustBe("costs", "an object", costs))
   else
     for (const [name, value] of Object.entries(costs)) {
-      const pointer = `/budget${fromPath(["costs", name])}`
+      const pointer = `/budget${toJsonPointer(["costs", name])}`
       if (builtInLimitNames.has(name))
         faults.add(pointer, "BadSetting", `${name} is reserved: write it beside "costs", not inside`)
       else if (typeof value === "number" && value >= 0) setIfFinite(name, value)
@@ -49,8 +49,8 @@ export const limitsOfBudget = (budget: Budget, faults: Faults): ReadonlyMap<stri
   return limits
 }
 
-/** Returns the budget that has these limits: the inverse of {@link limitsOfBudget}. */
-export const budgetWith = (limits: ReadonlyMap<string, number>): { readonly [name: string]: Schema.Json } => {
+/** Returns the budget that has these limits: the inverse of {@link checkBudget}. */
+export const budgetFromLimits = (limits: ReadonlyMap<string, number>): { readonly [name: string]: Schema.Json } => {
   const entries = [...limits]
   const costs = entries.filter(([name]) => !builtInLimitNames.has(name))
   const builtInLimits = entries.filter(([name]) => builtInLimitNames.has(name))

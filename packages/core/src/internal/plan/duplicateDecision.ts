@@ -70,7 +70,7 @@ export interface Mention {
 }
 
 /** A text that identifies a doubt, for use as the key of a map. */
-export const nameOf = ({
+export const doubtIdentifier = ({
   key,
   place,
   restarts = 0

@@ -1,5 +1,5 @@
 /** Checks the permits of runs and sessions. Permits limit how many attempts run at the same time. */
-import { fromPath, isRecord } from "../data/json/json.ts"
+import { toJsonPointer, isRecord } from "../data/json/json.ts"
 import { type Faults, mustBe } from "./faults.ts"
 
 /** The names under which permits are counted. */
@@ -43,7 +43,7 @@ export interface PermitLimits {
 }
 
 /** The names that limits may use. `resources` is absent if a contract computes them. */
-export interface Names {
+export interface LimitableNames {
   readonly tools: ReadonlySet<string>
   readonly resources: ReadonlySet<string> | undefined
   /** In a session, tools may appear later. */
@@ -60,7 +60,7 @@ export interface Permits {
  * Checks the option `limits`, and returns the limits by the name of their permit. Without `names`, every tool and
  * resource is accepted.
  */
-export const permitsOf = (limits: PermitLimits = {}, faults: Faults, names?: Names): Permits => {
+export const checkPermitLimits = (limits: PermitLimits = {}, faults: Faults, names?: LimitableNames): Permits => {
   const permits = new Map<string, number>()
   const untypedLimits: unknown = limits
   if (!isRecord(untypedLimits)) {
@@ -69,10 +69,10 @@ export const permitsOf = (limits: PermitLimits = {}, faults: Faults, names?: Nam
   }
   for (const [name, value] of Object.entries(limits))
     if (!limitNames.has(name))
-      faults.add(`/limits${fromPath([name])}`, "BadShape", unknownLimitMessage(name, value, names))
+      faults.add(`/limits${toJsonPointer([name])}`, "BadShape", unknownLimitMessage(name, value, names))
   const { concurrency, waiting = 1_000 } = limits
   if (concurrency !== undefined) {
-    faults.wholeOrInfinite("/limits/concurrency", concurrency, 1)
+    faults.checkIntegerOrInfinity("/limits/concurrency", concurrency, 1)
     permits.set(sessionPermit, concurrency)
   }
   for (const [kind, permitNameOf] of [["tool", toolPermit] as const, ["resource", resourcePermit] as const]) {
@@ -83,8 +83,8 @@ export const permitsOf = (limits: PermitLimits = {}, faults: Faults, names?: Nam
       continue
     }
     for (const [name, value] of Object.entries(limits[`${kind}s`] ?? {})) {
-      const pointer = `/limits/${kind}s${fromPath([name])}`
-      faults.wholeOrInfinite(pointer, value, 1, name)
+      const pointer = `/limits/${kind}s${toJsonPointer([name])}`
+      faults.checkIntegerOrInfinity(pointer, value, 1, name)
       permits.set(permitNameOf(name), value)
       if (knownNames === undefined || knownNames.has(name)) continue
       const alternatives = knownNames.size === 0 ? `there are no ${kind}s` : `expected ${[...knownNames].join(", ")}`
@@ -93,14 +93,14 @@ export const permitsOf = (limits: PermitLimits = {}, faults: Faults, names?: Nam
       faults.add(pointer, "BadSetting", `no ${kind} is named ${JSON.stringify(name)}: ${alternatives}${sessionHint}`)
     }
   }
-  faults.wholeOrInfinite("/limits/waiting", waiting, 0)
+  faults.checkIntegerOrInfinity("/limits/waiting", waiting, 0)
   return { permits: permits.size === 0 ? undefined : permits, waiting }
 }
 
 const limitNames: ReadonlySet<string> = new Set(["concurrency", "tools", "resources", "waiting"])
 
 /** Untyped code may write `{ search: 2 }` instead of `{ tools: { search: 2 } }`. */
-const unknownLimitMessage = (name: string, value: unknown, names: Names | undefined): string => {
+const unknownLimitMessage = (name: string, value: unknown, names: LimitableNames | undefined): string => {
   const isResource = names?.tools.has(name) !== true && names?.resources?.has(name) === true
   const kind = isResource ? "resource" : "tool"
   const key = /^[\w$]+$/.test(name) ? name : JSON.stringify(name)

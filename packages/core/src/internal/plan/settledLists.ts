@@ -33,7 +33,7 @@ const hasSettledList = (plan: unknown): boolean => {
 }
 
 /** Returns the document itself if it has no list under `settled`. */
-export const expandLists = (document: unknown): unknown => {
+export const expandSettledLists = (document: unknown): unknown => {
   if (!isRecord(document) || !hasSettledList(document["plan"])) return document
   const copy = { ...document }
   const pending: Array<readonly [parent: Record<string, unknown>, key: string]> = [[copy, "plan"]]
@@ -58,7 +58,7 @@ const expandOneLevel = (written: object): Record<string, unknown> => {
 /**
  * Converts a JSON Pointer within the expanded document to the matching pointer within the document as it was written.
  */
-export const writtenPointer = (document: unknown, pointer: string): string => {
+export const toWrittenPointer = (document: unknown, pointer: string): string => {
   const tokens = pointer.split("/")
   const writtenTokens = [""]
   let node = document

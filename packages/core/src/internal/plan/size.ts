@@ -16,11 +16,11 @@ const sizeFault = (message: string): Fault => ({ pointer: "", _tag: "BadShape", 
  */
 const formatCount = (count: number): string => String(count).replace(/\B(?=(\d{3})+$)/g, ",")
 
-export const tooDeep = sizeFault(
+export const tooDeepFault = sizeFault(
   `the document is nested too deeply: at most ${formatCount(documentLimits.depth)} levels`
 )
 
-export const tooLong = sizeFault(
+export const tooLongFault = sizeFault(
   `the document is too large: at most ${documentLimits.bytes / 1024 / 1024} MiB. Split the plan, or pass large values as files`
 )
 
@@ -39,8 +39,8 @@ const isDeeperThan = (levels: number, json: unknown): boolean => {
 const childKeys = [...new Set(Object.values(childKeyByPolicy))].filter((key) => key !== undefined)
 
 /** Returns the limit that a document exceeds, if any. The document may have any other fault. */
-export const excessOf = (document: unknown): Fault | undefined => {
-  if (isDeeperThan(documentLimits.depth, document)) return tooDeep
+export const findSizeFault = (document: unknown): Fault | undefined => {
+  if (isDeeperThan(documentLimits.depth, document)) return tooDeepFault
   const tooManyFault = (kind: "calls" | "nodes") =>
     sizeFault(
       `the plan has too many ${kind}: at most ${formatCount(documentLimits[kind])}. Split it, or build it in code`

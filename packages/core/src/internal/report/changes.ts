@@ -1,6 +1,6 @@
 /** Lists the writes of an atomic scope. */
 import type { Change } from "../../Format.ts"
-import { defined } from "../data/json/json.ts"
+import { omitUndefined } from "../data/json/json.ts"
 import type { Run } from "../run/runState.ts"
 import { viewAsLatest, type CallView, viewsInside } from "./inner.ts"
 
@@ -20,7 +20,7 @@ export const listChanges = (runs: ReadonlyArray<Run>): ReadonlyArray<Change> =>
     .flatMap((run) => {
       const allWrites = run.calls.values().flatMap((call) => changesOf(viewAsLatest(run, call)))
       const madeWrites = run.opening.final === undefined ? allWrites : allWrites.filter(({ isRefused }) => !isRefused)
-      return run.verdict === "kept"
+      return run.scopeVerdict === "kept"
         ? madeWrites.map((write) => ({ ...write, change: warnIfLeftBehind(write.change) }))
         : madeWrites
     })
@@ -42,7 +42,12 @@ const changesOf = (
     )
     return [...byKey.values()]
   }
-  const callFields = { runId: run.id, call: spec.id, tool: spec.tool.name, leftBehind: history.unended.size > 0 }
+  const callFields = {
+    runId: run.id,
+    call: spec.id,
+    tool: spec.tool.name,
+    leftBehind: history.unendedAttempts.size > 0
+  }
   return effects.flatMap(({ error, isRefused = false, key, order, state }) =>
     state === "absent"
       ? []
@@ -50,7 +55,7 @@ const changesOf = (
           {
             order,
             isRefused,
-            change: { ...callFields, key, state: state === "running" ? "unknown" : state, ...defined({ error }) }
+            change: { ...callFields, key, state: state === "running" ? "unknown" : state, ...omitUndefined({ error }) }
           }
         ]
   )

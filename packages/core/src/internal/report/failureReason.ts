@@ -14,10 +14,13 @@ import type { Run } from "../run/runState.ts"
 import { findFailedCalls } from "./summary.ts"
 
 /** Why a run did not succeed. `findTimeShortage` returns the wall clock limit that has passed, if any. */
-export const reasonOf = (run: Run, findTimeShortage: () => Shortage | undefined): Reason<unknown> | undefined => {
-  const { calls, compiled, core, stopped: stoppedBy } = run
-  const decision = Decision.decision(core, 0)
-  const isAbandoned = Decision.isAbandoned(core)
+export const failureReasonOf = (
+  run: Run,
+  findTimeShortage: () => Shortage | undefined
+): Reason<unknown> | undefined => {
+  const { calls, compiled, decisionState, stoppedBy } = run
+  const decision = Decision.decision(decisionState, 0)
+  const isAbandoned = Decision.isAbandoned(decisionState)
   if (decision === "succeeded" && !isAbandoned) return undefined
   if (decision === undefined)
     return new Stopped({ calls: [], by: { source: "suspend", reason: "the parent fan-out is suspended" } })
@@ -37,7 +40,7 @@ export const reasonOf = (run: Run, findTimeShortage: () => Shortage | undefined)
   // Descend through `deadline` and `atomic`, which pass on the decision of their child, to the policy that has failed.
   let root = 0
   while (compiled.nodes[root]!.policy === "deadline" || compiled.nodes[root]!.policy === "atomic") {
-    if (Decision.decidedBy(core, root) === "deadline") return new DeadlineExceeded({ calls: failedCalls })
+    if (Decision.decidedBy(decisionState, root) === "deadline") return new DeadlineExceeded({ calls: failedCalls })
     root = compiled.nodes[root]!.children[0]!
   }
   switch (compiled.nodes[root]!.policy) {
@@ -53,10 +56,15 @@ export const reasonOf = (run: Run, findTimeShortage: () => Shortage | undefined)
 const parentOfRoot = -1
 
 /** The error thrown by a quorum's `agree` function, if that quorum made the root fail. */
-export const agreeErrorOf = ({ agreements, compiled, core }: Run): { readonly thrown: unknown } | undefined => {
+export const agreeErrorOf = ({
+  agreements,
+  compiled,
+  decisionState
+}: Run): { readonly thrown: unknown } | undefined => {
   for (const [quorum, thrown] of agreements.errors) {
     let node = quorum
-    while (node !== parentOfRoot && Decision.decision(core, node) === "failed") node = compiled.nodes[node]!.parent
+    while (node !== parentOfRoot && Decision.decision(decisionState, node) === "failed")
+      node = compiled.nodes[node]!.parent
     if (node === parentOfRoot) return { thrown }
   }
   return undefined

@@ -5,16 +5,16 @@ import * as Contract from "../../Contract.ts"
 import type { Approval } from "../../Tool.ts"
 import { describeError } from "../data/json/json.ts"
 import { warnOfThrow, warnOnce } from "../data/mistakes.ts"
-import { atOnce } from "../plan/faults.ts"
+import { requireSync } from "../plan/faults.ts"
 import type { CallSpec } from "../plan/node.ts"
-import { ruleBehind } from "../tool/rules.ts"
-import { servedBy } from "../tool/served.ts"
+import { ruleOfApproval } from "../tool/rules.ts"
+import { mcpInfoOf } from "../tool/mcpInfo.ts"
 
 /**
  * The suffix of the id of the approval that a reviewer gets after the user has approved. It shows the edited
  * parameters.
  */
-export const secondApproval = "?approval2"
+export const secondApprovalSuffix = "?approval2"
 
 const describeRisk = (contract: CallSpec["contract"]): string => {
   if (contract.effect === "none") return "It only reads."
@@ -23,7 +23,7 @@ const describeRisk = (contract: CallSpec["contract"]): string => {
     : "It may make a change that cannot be undone."
 }
 
-export const promptFor = ({ contract, tool }: CallSpec): string =>
+export const formatApprovalPrompt = ({ contract, tool }: CallSpec): string =>
   `Allow ${tool.name === "" ? "an inline Effect" : tool.name} to run? ${describeRisk(contract)}`
 
 interface FanoutSettings {
@@ -33,7 +33,7 @@ interface FanoutSettings {
 }
 
 /** The approval prompt for a call, if its tool or the fan-out requires one. */
-export const approvalOf = (spec: CallSpec, fanout: FanoutSettings): string | undefined =>
+export const requiredApprovalPrompt = (spec: CallSpec, fanout: FanoutSettings): string | undefined =>
   // Run a rule that is a function in a fiber with the run's services, because it may read `Chat.currentUnsafe()`. The
   // engine may call this outside a fiber, or in that of another run.
   typeof fanout.approval === "function" || typeof spec.tool.approval === "function"
@@ -48,9 +48,9 @@ export const approvalOf = (spec: CallSpec, fanout: FanoutSettings): string | und
  *   its user by itself, so a denial here would disable all other tools.
  */
 const ruleOfTool = ({ tool }: CallSpec, { canAsk, services }: FanoutSettings): Approval<never> | undefined => {
-  const mcpTool = servedBy(tool)
+  const mcpTool = mcpInfoOf(tool)
   const isWaived = mcpTool?.asksIfPossible === true && tool.approval === "always" && canAsk === false
-  if (!isWaived) return ruleBehind(tool.approval) === undefined ? tool.approval : undefined
+  if (!isWaived) return ruleOfApproval(tool.approval) === undefined ? tool.approval : undefined
   warnOnce(
     `nobody can be asked here, so all tools of MCP server ${JSON.stringify(mcpTool.server)} run, also those that its autoApprove or alwaysAllow leaves out. To refuse those, add "approval": "always" to that server`,
     { services }
@@ -61,12 +61,13 @@ const ruleOfTool = ({ tool }: CallSpec, { canAsk, services }: FanoutSettings): A
 const promptIfRequired = (spec: CallSpec, fanout: FanoutSettings): string | undefined => {
   const { node, tool } = spec
   if (node.options.isStep === true) return undefined
-  const prompt = promptFor(spec)
+  const prompt = formatApprovalPrompt(spec)
   const toolRule = ruleOfTool(spec, fanout)
   try {
     // The rule of a fan-out skips a composite tool, because it applies to the calls inside that tool.
     const isComposite = tool.tools !== undefined
-    const needsApproval = requires(toolRule, spec) || (!isComposite && requires(fanout.approval, spec))
+    const needsApproval =
+      ruleRequiresApproval(toolRule, spec) || (!isComposite && ruleRequiresApproval(fanout.approval, spec))
     return needsApproval ? prompt : undefined
   } catch (error) {
     warnOfThrow(`the approval rule for "${tool.name}"`, "a person is asked", error)
@@ -76,15 +77,15 @@ const promptIfRequired = (spec: CallSpec, fanout: FanoutSettings): string | unde
 }
 
 /** The rule that asks if one of two rules does. */
-export const eitherRule = (
+export const combineApprovalRules = (
   a: Approval<never> | undefined,
   b: Approval<never> | undefined
 ): Approval<never> | undefined =>
   a === undefined || b === undefined || a === b
     ? (a ?? b)
-    : (params, contract) => [a, b].some((rule) => requires(rule, { contract, params }))
+    : (params, contract) => [a, b].some((rule) => ruleRequiresApproval(rule, { contract, params }))
 
-export const requires = (
+export const ruleRequiresApproval = (
   rule: Approval<never> | undefined,
   { contract, params }: Pick<CallSpec, "contract" | "params">
 ): boolean => {
@@ -97,6 +98,6 @@ export const requires = (
     case "byContract":
       return contract.effect !== "none" && !Contract.canUndo(contract)
     default:
-      return atOnce(rule(params as never, contract))
+      return requireSync(rule(params as never, contract))
   }
 }

@@ -60,7 +60,7 @@ export class ApproveFirst {
   }
 
   /** A call was approved, or is over. */
-  decide(call: number): void {
+  markDecided(call: number): void {
     this.undecided.delete(call)
     this.awaitingPermit.delete(call)
   }

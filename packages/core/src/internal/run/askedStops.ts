@@ -13,13 +13,13 @@ const stopsByMessage = new WeakSet<StopReason>()
  * Makes the reason for a stop by a person's message. The mark lies outside the object, so reports show an ordinary
  * `user` stop.
  */
-export const stoppedByMessage = (reason: string): StopReason => {
+export const makeStopByMessage = (reason: string): StopReason => {
   const stop: StopReason = { source: "user", reason }
   stopsByMessage.add(stop)
   return stop
 }
 
-export const wasAskedFor = (stop: StopReason | undefined): boolean => {
+export const isDeliberateStop = (stop: StopReason | undefined): boolean => {
   if (stop?.source !== "user" && stop?.source !== "replan") return false
   const targetsOneCall = stop.call !== undefined
   const isCtrlC = stop.source === "user" && stop.reason === "SIGINT"

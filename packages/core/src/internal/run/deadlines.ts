@@ -2,8 +2,8 @@
  * The rule for nested deadlines that elapse together: the outermost one ends the calls, and the inner ones do nothing.
  */
 import type { Event } from "../decision/decision.ts"
-import type { Compiled } from "../plan/node.ts"
-import type { Due } from "./facts.ts"
+import type { CompiledPlan } from "../plan/node.ts"
+import type { ArmedTimer } from "./facts.ts"
 
 /**
  * Replaces each elapsed deadline with the outermost one that has elapsed too. Call it while `timersByNode` still lists
@@ -11,8 +11,8 @@ import type { Due } from "./facts.ts"
  */
 export const outermostDeadlines = (
   events: Array<Event>,
-  { nodes }: Compiled,
-  timersByNode: ReadonlyMap<number, Due>
+  { nodes }: CompiledPlan,
+  timersByNode: ReadonlyMap<number, ArmedTimer>
 ): Array<Event> => {
   // Compare due times and not events, because on a real clock two timers for the same moment may fire in different
   // batches.

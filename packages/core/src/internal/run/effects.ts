@@ -39,10 +39,10 @@ export interface KnownEffect extends EffectFact {
 export const isUnexplained = (fate: Fate | undefined): boolean => fate === "unexplained" || fate === "unclear"
 
 /** May this effect have happened, and not have been undone? */
-export const hasActed = ({ state }: EffectFact): boolean => state !== "absent" && state !== "compensated"
+export const mayBeInEffect = ({ state }: EffectFact): boolean => state !== "absent" && state !== "compensated"
 
 /** We index the effects, because a handler may start 100,000 child runs, and one child run may have 100,000 effects. */
-export class Adopted {
+export class AdoptedEffects {
   private readonly byKey = new Map<string, KnownEffect>()
   private readonly byOrder = new Map<number, KnownEffect>()
   private readonly effectsInDoubt = new Set<KnownEffect>()
@@ -57,11 +57,11 @@ export class Adopted {
     return this.effectsInDoubt.size > 0
   }
 
-  get(order: number): KnownEffect | undefined {
+  getByOrder(order: number): KnownEffect | undefined {
     return this.byOrder.get(order)
   }
 
-  withKey(key: string): KnownEffect | undefined {
+  getByKey(key: string): KnownEffect | undefined {
     return this.byKey.get(key)
   }
 
@@ -112,7 +112,7 @@ const shouldReplace = (effect: EffectFact, existing: KnownEffect): boolean => {
   // A child run never learns that its caller undoes an effect, so its report must not overwrite the state of that undo.
   if (isSameEffect)
     return existing.isUndoing !== true && existing.state !== "compensated" && existing.state !== "compensationFailed"
-  return !hasActed(existing) || effect.state === "committed" || alsoUndoesEarlier(effect, existing)
+  return !mayBeInEffect(existing) || effect.state === "committed" || alsoUndoesEarlier(effect, existing)
 }
 
 /**

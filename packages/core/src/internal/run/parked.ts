@@ -11,9 +11,9 @@ import type { Event } from "./event.ts"
 import type { Calls } from "./facts.ts"
 import { Windows } from "./windows.ts"
 
-export type Parking = Extract<Event, { readonly type: "parks" | "parksWithCost" | "unparks" }>
+export type ParkingEvent = Extract<Event, { readonly type: "parks" | "parksWithCost" | "unparks" }>
 
-export const isParking = (event: Event): event is Parking =>
+export const isParking = (event: Event): event is ParkingEvent =>
   event.type === "parks" || event.type === "parksWithCost" || event.type === "unparks"
 
 /**
@@ -48,7 +48,7 @@ export class Parked implements Holds {
     this.otherHolds = otherHolds
   }
 
-  add({ calls, node: call, type, window: windowNumber }: Parking): void {
+  add({ calls, node: call, type, window: windowNumber }: ParkingEvent): void {
     this.parked.add(call)
     if (windowNumber === undefined) this.windows.leave(call)
     else this.windows.enter(call, windowNumber, calls)

@@ -4,21 +4,25 @@
 import type { Json } from "effect/Schema"
 import type { Question } from "../../Question.ts"
 import { AlreadyAnswered, type Reason, Withdrawn } from "../../QuestionError.ts"
-import { shownOf } from "../data/json/codec.ts"
-import { defined } from "../data/json/json.ts"
+import { maskedJsonOf } from "../data/json/codec.ts"
+import { omitUndefined } from "../data/json/json.ts"
 import type { Reply } from "./event.ts"
 
 export const withReply = (question: Question, reply: Reply): Question => {
-  const replied = { ...question, ...defined({ by: reply.by }) }
-  if (reply._tag === "answer") return { ...replied, state: "answered", answer: shownOf(reply) as Json }
+  const replied = { ...question, ...omitUndefined({ by: reply.by }) }
+  if (reply._tag === "answer") return { ...replied, state: "answered", answer: maskedJsonOf(reply) as Json }
   const { expired, reason } = reply
-  return { ...replied, state: expired ? "expired" : "denied", ...defined({ reason }) }
+  return { ...replied, state: expired ? "expired" : "denied", ...omitUndefined({ reason }) }
 }
 
-export const withdrawn = (question: Question, reason: string): Question => ({ ...question, state: "withdrawn", reason })
+export const asWithdrawn = (question: Question, reason: string): Question => ({
+  ...question,
+  state: "withdrawn",
+  reason
+})
 
 /** Why a question accepts no reply, or `undefined` if it is open. With `now`, an overdue question counts as expired. */
-export const whyClosed = (
+export const whyQuestionIsClosed = (
   { by, expiresAt = Infinity, id, reason, state }: Question,
   now = -Infinity
 ): Reason | undefined => {
@@ -27,7 +31,7 @@ export const whyClosed = (
       return undefined
     case "answered":
     case "denied":
-      return new AlreadyAnswered({ id, ...defined({ by }) })
+      return new AlreadyAnswered({ id, ...omitUndefined({ by }) })
     case "expired":
       return new Withdrawn({ id, why: "it expired" })
     case "withdrawn":

@@ -17,7 +17,7 @@ import type { AttemptEnd } from "./outcomeRules.ts"
 export type Delay = number | undefined
 
 /** Returns the next delay. With `retriesSoFar`, a schedule can catch up after a restart. */
-export type Retries = (error: unknown, retriesSoFar: number) => Effect.Effect<Delay, CallError>
+export type NextRetryDelay = (error: unknown, retriesSoFar: number) => Effect.Effect<Delay, CallError>
 
 const firstDelayMillis = 100
 const maxBackoffMillis = 10_000
@@ -33,7 +33,7 @@ const addJitter = (delayMillis: number): Effect.Effect<number> =>
  * the next attempt is not earlier, or does not follow if that is longer than 10 s, or a minute for a client's `Retry-After`.
  */
 const retriesByCount =
-  (maxRetries: number): Retries =>
+  (maxRetries: number): NextRetryDelay =>
   (error, retriesSoFar) => {
     const requestedMillis = retryAfterMillis(error)
     if (retriesSoFar >= maxRetries) return Effect.succeed(undefined)
@@ -46,7 +46,7 @@ const retriesByCount =
  * Allows the attempts of a schedule. None is earlier than the service asks for: a shorter pause becomes longer, or no attempt
  * follows if the service asks for more than a minute. The pauses of an open circuit are left to the schedule.
  */
-const retriesBySchedule = (schedule: Schedule.Schedule<unknown>): Retries => {
+const retriesBySchedule = (schedule: Schedule.Schedule<unknown>): NextRetryDelay => {
   // Create the step function on first use, because the schedule may wait or need services before its first step.
   const getStep = Effect.runSync(Effect.cached(Effect.suspend(() => Schedule.toStep(schedule))))
   let stepsTaken = 0
@@ -64,7 +64,7 @@ const retriesBySchedule = (schedule: Schedule.Schedule<unknown>): Retries => {
           : Effect.fail(new CallError({ reason: new RetryDied({ defect: Cause.squash(exit.cause), error }) }))
       }
     )
-  const retries: Retries = (error, retriesSoFar) =>
+  const retries: NextRetryDelay = (error, retriesSoFar) =>
     Effect.flatMap(nextScheduledDelay(error), (delay) => {
       if (delay === undefined) return Effect.succeed(undefined)
       // After a restart the schedule is new, so skip the delays that earlier processes have used.
@@ -76,7 +76,7 @@ const retriesBySchedule = (schedule: Schedule.Schedule<unknown>): Retries => {
   return retries
 }
 
-export const make = (retry: Tool.Retry<never>): Retries =>
+export const make = (retry: Tool.Retry<never>): NextRetryDelay =>
   typeof retry === "number" ? retriesByCount(retry) : retriesBySchedule(retry as Schedule.Schedule<unknown>)
 
 /** Errors that a retry would only repeat: bugs and refusals. */
@@ -93,7 +93,7 @@ const permanentErrorTags = new Set<string>([
 ])
 
 /** Whether an attempt may follow. `acted` says whether the call may have changed something. */
-export const mayFollow = (contract: Contract.Contract, end: AttemptEnd, acted: boolean): boolean => {
+export const mayRetry = (contract: Contract.Contract, end: AttemptEnd, acted: boolean): boolean => {
   if (end._tag === "success" || end._tag === "refused") return false
   if (end.error !== undefined && isCallError(end.error) && permanentErrorTags.has(end.error.reason._tag)) return false
   return Contract.mayRepeat(contract, acted)

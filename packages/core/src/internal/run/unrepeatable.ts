@@ -3,18 +3,18 @@
  *
  * A **keyed** tool sends an idempotency key, so its service ignores a repeated request.
  */
-import { keyOf, type Opening } from "../plan/node.ts"
-import { hasActed } from "./effects.ts"
+import { idempotencyKeyOf, type Opening } from "../plan/node.ts"
+import { mayBeInEffect } from "./effects.ts"
 import type { EffectFact } from "./event.ts"
 import type { CallFacts } from "./facts.ts"
 
 /** Marks an effect of this call, or one that it has adopted, for the caller of its run. */
-export const markedOnce =
+export const markUnrepeatable =
   (opening: Opening, call: CallFacts) =>
   <E extends EffectFact>(effect: E): E => {
     const { key, keyedBy, ordinal } = effect
     const { contract } = call.spec
-    const isOwnEffect = contract.effect !== "none" && key === keyOf(opening, call.spec, ordinal)
+    const isOwnEffect = contract.effect !== "none" && key === idempotencyKeyOf(opening, call.spec, ordinal)
     const repeatPolicy = isOwnEffect ? contract.repeat : keyedBy === undefined ? undefined : "keyed"
     // A session gets new keys in each attempt of the handler that opens it, so a retry would send this write under
     // another key.
@@ -28,14 +28,14 @@ export const markedOnce =
 const retryKeepsKey = ({ isOnce, keyedBy }: EffectFact): boolean => keyedBy !== undefined && isOnce !== true
 
 /** Whether the service of this effect may answer its key with a write that is gone. */
-export const isSpent = (effect: EffectFact): boolean => effect.state === "compensated" && retryKeepsKey(effect)
+export const isKeySpent = (effect: EffectFact): boolean => effect.state === "compensated" && retryKeepsKey(effect)
 
 /**
  * Whether this effect of a child run forbids a retry of its caller. After a failed undo, neither key is safe: the old one
  * may find a write that is gone, and a new one may make the write twice.
  */
 export const forbidsRetry = (effect: EffectFact): boolean => {
-  if (effect.isOnce === true) return hasActed(effect)
+  if (effect.isOnce === true) return mayBeInEffect(effect)
   if (effect.state === "compensationFailed") return retryKeepsKey(effect)
-  return isSpent(effect) && effect.hasFixedKey === true
+  return isKeySpent(effect) && effect.hasFixedKey === true
 }

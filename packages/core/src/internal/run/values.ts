@@ -9,20 +9,20 @@ import { memoize } from "effect/Function"
 import * as Option from "effect/Option"
 import * as Decision from "../decision/decision.ts"
 import type { Encoded } from "../data/json/codec.ts"
-import { comparable } from "../data/json/json.ts"
-import { atOnce } from "../plan/faults.ts"
-import type { Compiled, CompiledNode } from "../plan/node.ts"
+import { toComparable } from "../data/json/json.ts"
+import { requireSync } from "../plan/faults.ts"
+import type { CompiledPlan, CompiledNode } from "../plan/node.ts"
 import type { CallFacts, Calls } from "./facts.ts"
 
 interface Run {
   readonly calls: Calls
-  readonly compiled: Compiled
-  readonly core: Decision.State
+  readonly compiled: CompiledPlan
+  readonly decisionState: Decision.State
 }
 
 /** The value of a subtree that has succeeded. */
-export const valueOf = ({ calls, compiled, core }: Run, root: number): unknown =>
-  composeValue(compiled, core, root, {
+export const planValueOf = ({ calls, compiled, decisionState }: Run, root: number): unknown =>
+  composeValue(compiled, decisionState, root, {
     value: (call) => calls.valueAt(call),
     outcome: (call) => calls.get(call)!.conclusion?.outcome,
     some: Option.some,
@@ -30,7 +30,7 @@ export const valueOf = ({ calls, compiled, core }: Run, root: number): unknown =
   })
 
 /** The calls whose outcomes are part of the value: those below a `settled` that every policy above has counted. */
-export const callsInValue = ({ compiled: { nodes }, core }: Run): Array<number> => {
+export const callsInValue = ({ compiled: { nodes }, decisionState }: Run): Array<number> => {
   const calls: Array<number> = []
   // The nodes from the current one up to this index lie below a counted `settled`.
   let settledEnd = 0
@@ -38,7 +38,7 @@ export const callsInValue = ({ compiled: { nodes }, core }: Run): Array<number> 
     const { policy, size } = nodes[i]!
     if (i < settledEnd) {
       if (policy === "call") calls.push(i)
-    } else if (i > 0 && !Decision.isCounted(core, i)) i += size - 1
+    } else if (i > 0 && !Decision.isCounted(decisionState, i)) i += size - 1
     else if (policy === "settled") settledEnd = i + size
   }
   return calls
@@ -46,12 +46,12 @@ export const callsInValue = ({ compiled: { nodes }, core }: Run): Array<number> 
 
 /** Like `planValueOf`, but as JSON. The result contains secrets unless `readJson` masks them. */
 export const planJsonOf = (
-  { calls, compiled, core }: Run,
+  { calls, compiled, decisionState }: Run,
   root: number,
   outcome: (call: CallFacts) => unknown,
   readJson = ({ json }: Encoded): unknown => json
 ): unknown =>
-  composeValue(compiled, core, root, {
+  composeValue(compiled, decisionState, root, {
     value: (call) => {
       const { end } = calls.get(call)!
       return end?._tag === "success" ? readJson(end) : undefined
@@ -66,11 +66,11 @@ export const doChildrenAgree = (run: Run, quorum: number, a: number, b: number):
   const { node } = run.compiled.nodes[quorum]!
   // a plan that was read from the log lacks the function
   if (node.policy !== "quorum" || node.agree === "custom") return false
-  if (node.agree !== true) return atOnce(node.agree!(valueOf(run, a) as never, valueOf(run, b) as never))
+  if (node.agree !== true) return requireSync(node.agree!(planValueOf(run, a) as never, planValueOf(run, b) as never))
   // `compile` allows no `settled` here, so the values contain no outcomes
   const json = (root: number) => planJsonOf(run, root, () => undefined)
   const comparisonCache = comparisonCacheOf(run.compiled.nodes[quorum]!)
-  return Equal.equals(comparable(json(a), comparisonCache), comparable(json(b), comparisonCache))
+  return Equal.equals(toComparable(json(a), comparisonCache), toComparable(json(b), comparisonCache))
 }
 
 /** By quorum: a cache for `comparable`. A quorum may compare each result many times, but copies it only once. */
@@ -84,7 +84,7 @@ interface ValueFormat {
   readonly none: unknown
 }
 
-const composeValue = ({ nodes }: Compiled, state: Decision.State, root: number, format: ValueFormat): unknown => {
+const composeValue = ({ nodes }: CompiledPlan, state: Decision.State, root: number, format: ValueFormat): unknown => {
   const isCounted = (child: number) => Decision.isCounted(state, child)
   let outcomesAt: ValueAt | undefined
   const valueAt = foldBottomUp(nodes, root, (node, index, valueAt) => {
@@ -115,7 +115,7 @@ type ValueAt = (node: number) => unknown
 
 /** Makes a value for each node of a subtree from the values of its children, without recursion. */
 const foldBottomUp = (
-  nodes: Compiled["nodes"],
+  nodes: CompiledPlan["nodes"],
   root: number,
   make: (node: CompiledNode, index: number, valueAt: ValueAt) => unknown
 ): ValueAt => {

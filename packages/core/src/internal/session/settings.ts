@@ -3,11 +3,11 @@
  */
 import type * as Tool from "../../Tool.ts"
 import { listLostSafeguards, type LostSafeguard } from "../data/options/unknownOptions.ts"
-import { limitsOfBudget } from "../plan/budgets.ts"
+import { checkBudget } from "../plan/budgets.ts"
 import { Faults, mustBe } from "../plan/faults.ts"
 import { fanoutOptionNames } from "../plan/optionNames.ts"
-import { type Names, type Permits, permitsOf } from "../plan/permits.ts"
-import { toolsInside } from "../tool/composite.ts"
+import { type LimitableNames, type Permits, checkPermitLimits } from "../plan/permits.ts"
+import { listNestedTools } from "../tool/composite.ts"
 import type { Options } from "./types.ts"
 
 export interface SessionSettings extends Permits {
@@ -32,16 +32,16 @@ export const checkSessionSettings = (options: Options, parentHasPermits: boolean
   const sharedSafeguards = listLostSafeguards("a session", options, optionNames)
   for (const { key, message } of sharedSafeguards)
     if (!fanoutOptionNames.includes(key)) faults.add(`/${key}`, "BadSetting", message)
-  const permits = permitsOf(limits, faults, tools && toolAndResourceNamesOf(tools))
+  const permits = checkPermitLimits(limits, faults, tools && toolAndResourceNamesOf(tools))
   if (parentHasPermits && permits.permits !== undefined) {
     const message = "a session inside a handler uses the permits of its parent session: remove limits"
     faults.add("/limits", "BadSetting", message)
   }
-  faults.wholeOrInfinite("/loop", loop, 1)
-  faults.wholeOrInfinite("/keep", keep, 0)
+  faults.checkIntegerOrInfinity("/loop", loop, 1)
+  faults.checkIntegerOrInfinity("/keep", keep, 0)
   if (retryRatio !== undefined && !(retryRatio >= 0))
     faults.add("/retryRatio", "BadSetting", mustBe("retryRatio", "a number of at least 0", retryRatio))
-  const budget = options.budget === undefined ? undefined : limitsOfBudget(options.budget, faults)
+  const budget = options.budget === undefined ? undefined : checkBudget(options.budget, faults)
   const { concurrency, resources, tools: toolLimits } = limits
   const limitsForJournal = {
     concurrency,
@@ -61,8 +61,8 @@ export const checkSessionSettings = (options: Options, parentHasPermits: boolean
   }
 }
 
-const toolAndResourceNamesOf = (listed: ReadonlyArray<Tool.Any>): Names => {
-  const tools = [...listed, ...toolsInside(listed)]
+const toolAndResourceNamesOf = (listed: ReadonlyArray<Tool.Any>): LimitableNames => {
+  const tools = [...listed, ...listNestedTools(listed)]
   const resources = tools.flatMap(({ contract: { resource } }) => (resource === undefined ? [] : [resource]))
   return {
     isSession: true,

@@ -1,1 +1,1 @@
-export { answerOf } from "../tool/generators.ts"
+export { resolveGeneratorResult } from "../tool/generators.ts"

@@ -3,22 +3,22 @@
  */
 import * as Effect from "effect/Effect"
 import type * as Tool from "../../Tool.ts"
-import { copyOf, guards, guardsOf } from "../tool/build.ts"
+import { copyWithFields, guardsByHandler, guardsOf } from "../tool/build.ts"
 
 export { guardsOf }
-export { holdingNothing, holdsNothing, type Parking, parkingIn } from "../tool/parking.ts"
+export { markHoldsNothing, holdsNothing, type Parking, withParkingQueues } from "../tool/parking.ts"
 export { currentParking } from "../tool/running.ts"
 
 /**
  * Copies a tool, and gives the copy the handler `handle`, which calls the original one. The copy lists the same guards,
  * because the engine must still know that they stand in front of the original handler.
  */
-export const aroundHandler = (
+export const copyWithWrappingHandler = (
   tool: Tool.Any,
   handle: (params: never) => Effect.Effect<unknown, unknown, unknown>
 ): Tool.Any => {
   const toolGuards = guardsOf(tool)
   const handler = Effect.succeed(Object.assign((params: never) => handle(params), { isGuard: toolGuards.length > 0 }))
-  guards.attach(handler, toolGuards)
-  return copyOf(tool, { handler })
+  guardsByHandler.attach(handler, toolGuards)
+  return copyWithFields(tool, { handler })
 }

@@ -1,1 +1,1 @@
-export { targetOf } from "../data/json/pointer.ts"
+export { resolveLocalRef } from "../data/json/pointer.ts"

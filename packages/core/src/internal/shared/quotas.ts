@@ -4,6 +4,6 @@
 import type { LogError } from "../../Log.ts"
 import type { QuotaRows as Rows } from "../log/quotaRows.ts"
 
-export { capOf, fits, type QuotaRow, type Share } from "../log/quotaRows.ts"
+export { limitWithTolerance, fitsWithinLimit, type QuotaRow, type Share } from "../log/quotaRows.ts"
 
 export type QuotaRows = Rows<LogError>

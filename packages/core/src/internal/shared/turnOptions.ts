@@ -5,16 +5,16 @@
  * - **The engine enforces it.** A loop only states facts about its turn. The folder named beside each key has the rules.
  */
 import type { LeftBehind } from "../../Format.ts"
-import type { HeadStartOptions } from "../engine/agents/state/headStartHooks.ts"
+import type { EarlyReadRunOptions } from "../engine/agents/state/earlyReadHooks.ts"
 import { type InTurn, type OverlappingTurn, turnKey } from "../engine/agents/state/turn.ts"
 import type { Caller } from "../engine/state/liveRun.ts"
 
 // the watcher that remembers the conversation's writes, and the response that has made the calls: `engine/duplicates/`
-export { Watcher, type Guarded, guardKey, responseKey } from "../duplicates/watcher.ts"
-export type { Response as ModelResponse } from "../duplicates/looks.ts"
+export { Watcher, type WatcherOptions, watcherKey, responseKey } from "../duplicates/watcher.ts"
+export type { ModelResponse } from "../duplicates/verificationReads.ts"
 
 // the calls of earlier turns that may still act: `engine/async/`
-export { type InTurn, OverlappingTurn, turnKey, type Unread } from "../engine/agents/state/turn.ts"
+export { type InTurn, OverlappingTurn, turnKey, type UnreadCalls } from "../engine/agents/state/turn.ts"
 
 /** For a turn of the application's own loop: its reads run beside this work, and its writes are refused. */
 export const optionsBesideLeftBehind = (leftBehind: ReadonlyArray<LeftBehind>, overlap?: OverlappingTurn): InTurn =>
@@ -23,8 +23,8 @@ export const optionsBesideLeftBehind = (leftBehind: ReadonlyArray<LeftBehind>, o
     : { [turnKey]: { beside: leftBehind, isSingle: () => false, overlap } }
 
 // early reads, which began while the model was still writing: `engine/agents/`
-export { headStartsKey } from "../engine/agents/state/headStartHooks.ts"
-export type WithHeadStarts = HeadStartOptions<Caller>
+export { adoptableEarlyReadsKey } from "../engine/agents/state/earlyReadHooks.ts"
+export type EarlyReadFanoutOptions = EarlyReadRunOptions<Caller>
 
 // a service, not an option: lets the loop follow and stop single calls at any depth
 export { type BegunAttempt, CallHooks, type OpenRun } from "../engine/agents/state/callHooks.ts"

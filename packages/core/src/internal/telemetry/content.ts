@@ -1,8 +1,8 @@
 /** What a span may show of a call: no secret, and no field that a schema strips. */
 import * as codec from "../data/json/codec.ts"
-import { hasMarks } from "../data/secrets/shownParameters.ts"
+import { hasWriteOnlyValues } from "../data/secrets/shownParameters.ts"
 import { isRecord, sanitize } from "../data/json/json.ts"
-import { shownParams } from "../plan/encode.ts"
+import { maskedParams } from "../plan/encode.ts"
 import type { CallSpec } from "../plan/node.ts"
 import { errorEncoder } from "../report/summary.ts"
 
@@ -16,16 +16,16 @@ const intersectMasked = (given: unknown, decoded: unknown): unknown => {
 
 const visibleParamsOf = (spec: CallSpec): unknown => {
   const { parameters } = spec.tool
-  const { isOneWay } = codec.of(parameters)
-  if (isOneWay && !hasMarks(parameters)) return spec.params
-  const masked = spec.edit === undefined ? shownParams(spec) : codec.shownOf(spec.edit)
+  const { isStandardSchema } = codec.of(parameters)
+  if (isStandardSchema && !hasWriteOnlyValues(parameters)) return spec.params
+  const masked = spec.edit === undefined ? maskedParams(spec) : codec.maskedJsonOf(spec.edit)
   // only the output of a Standard Schema is stripped, but a transform may have moved a secret in it
-  return isOneWay ? intersectMasked(sanitize(masked), sanitize(spec.params)) : masked
+  return isStandardSchema ? intersectMasked(sanitize(masked), sanitize(spec.params)) : masked
 }
 
 export const showParams = (spec: CallSpec): string => JSON.stringify(sanitize(visibleParamsOf(spec)))
 
-export const showResult = (result: codec.Encoded): string => JSON.stringify(sanitize(codec.shownOf(result)))
+export const showResult = (result: codec.Encoded): string => JSON.stringify(sanitize(codec.maskedJsonOf(result)))
 
 /** A tracer prints the message and the stack of an `Error`, but every field of other values. */
 export const showError = ({ tool }: CallSpec, error: unknown): unknown =>

@@ -5,7 +5,7 @@ import * as Context from "effect/Context"
 import * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
 import * as Tracer from "effect/Tracer"
-import { text } from "../data/json/json.ts"
+import { readStringField } from "../data/json/json.ts"
 import { maskCause } from "../data/secrets/urlSecrets.ts"
 import { attributes, spanNames } from "./metrics.ts"
 import { findParentSpan, startSpan } from "./tracer.ts"
@@ -42,7 +42,7 @@ export class SessionSpan {
   }
 
   /** Makes the session the parent span, unless the caller has opened another span since. */
-  within<R>(services: Context.Context<R>): Context.Context<R> {
+  asParentSpan<R>(services: Context.Context<R>): Context.Context<R> {
     return findParentSpan(services) === this.outerSpan ? Context.add(services, Tracer.ParentSpan, this.span) : services
   }
 
@@ -57,7 +57,7 @@ export class SessionSpan {
     this.ignoringErrors(() => {
       const isError = Exit.isFailure(exit) && !Cause.hasInterruptsOnly(exit.cause)
       this.span.attribute(attributes.status, status)
-      if (isError) this.span.attribute(attributes.error, text(Cause.squash(exit.cause), "_tag") ?? "_OTHER")
+      if (isError) this.span.attribute(attributes.error, readStringField(Cause.squash(exit.cause), "_tag") ?? "_OTHER")
       this.span.end(this.clock.currentTimeNanosUnsafe(), isError ? Exit.failCause(maskCause(exit.cause)) : Exit.void)
     })
   }

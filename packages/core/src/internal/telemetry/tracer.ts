@@ -64,7 +64,7 @@ export const startSpan = (
  * Warns only through loggers and tracers that the application chose. Effect's default logger prints to standard output,
  * which may carry a protocol or the result of a program. Under `WarnsByDefault`, it prints to standard error instead.
  */
-export const warn = (
+export const warnThroughChosenLoggers = (
   services: Context.Context<never>,
   message: string,
   annotations: Record<string, string>,

@@ -10,13 +10,13 @@ import * as SchemaRepresentation from "effect/SchemaRepresentation"
 import * as Struct from "effect/Struct"
 import type { Question } from "../../Format.ts"
 import * as codec from "../data/json/codec.ts"
-import { fromPath, isRecord, isSame, sanitize, sanitizeWhole } from "../data/json/json.ts"
-import { hoistAll } from "./parametersSchema.ts"
+import { toJsonPointer, isRecord, isSameJson, sanitize, sanitizeWhole } from "../data/json/json.ts"
+import { hoistParameterSchemas } from "./parametersSchema.ts"
 
 export type Issues = ReadonlyArray<Pick<codec.Issue, "pointer" | "message">>
 
 /** The part of an answer that says yes or no. Other fields are allowed, unless they look like an edit. */
-export const Verdict = Schema.Union([
+export const ApprovalDecision = Schema.Union([
   Schema.Boolean,
   Schema.Struct({ approved: Schema.Boolean, reason: Schema.optionalKey(Schema.String) })
 ])
@@ -25,9 +25,11 @@ const answerSchemaCache = new WeakMap<object, Schema.Json>()
 
 /** The JSON Schema of an answer. Without `parameters`, the call cannot be edited. */
 export const answerSchemaOf = (parameters: codec.AnySchema | undefined): Schema.Json => {
-  const cached = answerSchemaCache.get(parameters ?? Verdict)
+  const cached = answerSchemaCache.get(parameters ?? ApprovalDecision)
   if (cached !== undefined) return cached
-  const [hoisted] = hoistAll(parameters === undefined ? [] : [{ name: "edit", description: undefined, parameters }])
+  const [hoisted] = hoistParameterSchemas(
+    parameters === undefined ? [] : [{ name: "edit", description: undefined, parameters }]
+  )
   const properties = {
     approved: { type: "boolean" },
     reason: { type: "string" },
@@ -37,7 +39,7 @@ export const answerSchemaOf = (parameters: codec.AnySchema | undefined): Schema.
     anyOf: [{ type: "boolean" }, { type: "object", properties, required: ["approved"] }],
     $defs: hoisted && { [hoisted.name]: hoisted.schema, ...hoisted.definitions }
   })
-  answerSchemaCache.set(parameters ?? Verdict, schema)
+  answerSchemaCache.set(parameters ?? ApprovalDecision, schema)
   return schema
 }
 
@@ -48,10 +50,10 @@ const definitionsOf = ({ schema }: Question): { readonly [name: string]: unknown
   isRecord(schema) && isRecord(schema["$defs"]) ? schema["$defs"] : {}
 
 /** The parameters with which an answer approves its call, if they differ from those of the question. */
-export const editIn = ({ params = null }: Question, answer: unknown): Schema.Json | undefined => {
+export const findEditInAnswer = ({ params = null }: Question, answer: unknown): Schema.Json | undefined => {
   if (!isRecord(answer) || answer["approved"] !== true) return undefined
   const edit = sanitizeWhole(answer["params"] ?? params)
-  return isSame(edit, params) ? undefined : edit
+  return isSameJson(edit, params) ? undefined : edit
 }
 
 /** The names that other libraries give to an edit, such as `args`, `updatedInput` and `edited_action`. */
@@ -59,7 +61,7 @@ const editFieldPattern =
   /^(?:(?:new|tool|effective)?(?:args?|arguments?|inputs?|params?|parameters?)|(?:edit|override|change|patch)e?s?|(?:edited|updated|modified|changed|corrected|overridden|override)(?:args?|arguments?|inputs?|params?|parameters?|action|call|values?)?)$/
 
 /** The fields of an approval that look like an edit. If we ignored them, the call would run with the values that the person meant to replace. */
-export const lookAlikesIn = (question: Question, answer: unknown): Issues => {
+export const findMisplacedEdits = (question: Question, answer: unknown): Issues => {
   if (!isRecord(answer) || answer["approved"] !== true) return []
   const params = answer["params"] ?? question.params
   const declared = definitionsOf(question)[editDefinitionName]
@@ -76,11 +78,11 @@ export const lookAlikesIn = (question: Question, answer: unknown): Issues => {
     if (!isParameter && !isEditName) return []
     // A form may send back the values that it has shown. An unchanged value is no edit.
     const unchanged = isParameter && isRecord(params) ? params[key] : params
-    if (isSame(sanitize(value), unchanged as Schema.Json)) return []
+    if (isSameJson(sanitize(value), unchanged as Schema.Json)) return []
     const problem = isParameter ? "this is a parameter of the call" : "this field looks like an edit"
     const alternative = key === "comment" ? 'put a remark into "reason"' : "remove the field"
     const message = `${problem}, but only "params" changes a call: put all parameters into "params", or ${alternative}`
-    return [{ pointer: fromPath([key]), message }]
+    return [{ pointer: toJsonPointer([key]), message }]
   })
 }
 
@@ -94,7 +96,7 @@ const makeSchemaChecker = (schema: unknown): ((json: unknown) => Issues) => {
     onEnter: ({ oneOf, ...rest }) => (oneOf === undefined ? rest : { anyOf: oneOf, ...rest })
   })
   const decode = Schema.decodeUnknownResult(imported as Schema.Codec<unknown>, { errors: "all" })
-  return (json) => Result.match(decode(json), { onSuccess: () => [], onFailure: codec.issuesOf })
+  return (json) => Result.match(decode(json), { onSuccess: () => [], onFailure: codec.issuesOfSchemaError })
 }
 
 /**
@@ -102,7 +104,7 @@ const makeSchemaChecker = (schema: unknown): ((json: unknown) => Issues) => {
  * skip a pointer at which it also refuses the parameters that the tool has accepted, such as a masked secret.
  */
 const findEditIssues = (question: Question, answer: unknown): Issues => {
-  const edit = editIn(question, answer)
+  const edit = findEditInAnswer(question, answer)
   const $defs = definitionsOf(question)
   if (edit === undefined || !(editDefinitionName in $defs)) return []
   const issuesOrThrown = Result.try(() => {
@@ -123,7 +125,7 @@ const isLongInteger = (json: unknown, pointer: string): boolean => {
 }
 
 /** The faults that the JSON Schema in the question finds in an answer, apart from an edit. */
-export const faultsBySchema = ({ kind, schema }: Question, answer: unknown): Issues => {
+export const findAnswerSchemaIssues = ({ kind, schema }: Question, answer: unknown): Issues => {
   const answerWithoutEdit = kind === "approval" && isRecord(answer) ? Struct.omit(answer, ["params"]) : answer
   const issuesOrThrown = Result.try(() => makeSchemaChecker(schema)(answerWithoutEdit))
   return Result.getOrElse(issuesOrThrown, (): Issues => []).flatMap(({ message, pointer }) =>
@@ -132,5 +134,5 @@ export const faultsBySchema = ({ kind, schema }: Question, answer: unknown): Iss
 }
 
 /** The faults of an answer that its question alone reveals. The schema of the tool may find more. */
-export const faultsOfAnswer = (question: Question, answer: unknown): Issues =>
-  question.kind === "approval" ? [...lookAlikesIn(question, answer), ...findEditIssues(question, answer)] : []
+export const findAnswerIssues = (question: Question, answer: unknown): Issues =>
+  question.kind === "approval" ? [...findMisplacedEdits(question, answer), ...findEditIssues(question, answer)] : []

@@ -7,7 +7,7 @@ export const isListOfNames = (value: unknown): value is ReadonlyArray<string> =>
   Array.isArray(value) && value.every((name) => typeof name === "string")
 
 /** One message for each name that is not among the read-only tools that the model can call. */
-export const wrongLookUps = (
+export const listCheckWithProblems = (
   tool: string,
   checkWith: unknown,
   readOnlyTools: ReadonlyArray<string>

@@ -29,4 +29,4 @@ export class ValueForModel {
 }
 
 /** The content that a model reads, keyed by the outcome object in a report. */
-export const forModelOf: WeakMap<object, ForModel> = new WeakMap()
+export const modelContentByOutcome: WeakMap<object, ForModel> = new WeakMap()

@@ -29,10 +29,10 @@ const runToCompletion = async (generator: AnyGenerator, { progress }: Reporter):
 }
 
 /** The result of `execute`. For a generator, that is the value that it returns, or else with the last one that it yields. Each `yield` is progress. */
-export const answerOf = (returned: unknown, reporter: Reporter): unknown =>
+export const resolveGeneratorResult = (returned: unknown, reporter: Reporter): unknown =>
   isGenerator(returned) ? runToCompletion(returned, reporter) : returned
 
 export const withGenerators =
   <P, C extends Reporter>(execute: (params: P, context: C) => unknown) =>
   (params: P, context: C): PromiseLike<unknown> =>
-    answerOf(execute(params, context), context) as PromiseLike<unknown>
+    resolveGeneratorResult(execute(params, context), context) as PromiseLike<unknown>

@@ -4,7 +4,7 @@
  */
 import * as Result from "effect/Result"
 import * as codec from "../data/json/codec.ts"
-import { textOfCall, valuesOfIdentity } from "./once.ts"
+import { claimTextOfCall, pickIdentityParams } from "./once.ts"
 
 const listAlternativeSpellings = (value: unknown): ReadonlyArray<string> => {
   if (typeof value !== "string") return []
@@ -12,10 +12,10 @@ const listAlternativeSpellings = (value: unknown): ReadonlyArray<string> => {
 }
 
 /** Finds a parameter of the identity that its schema also accepts in a spelling which would claim another text. */
-export const findOtherSpelling = (...[tool, call]: Parameters<typeof valuesOfIdentity>): object | undefined => {
+export const findOtherSpelling = (...[tool, call]: Parameters<typeof pickIdentityParams>): object | undefined => {
   const claimTextOf = (candidate: typeof call): string | undefined =>
-    Result.getOrUndefined(textOfCall(tool, candidate, undefined))
-  const changes = Object.entries(valuesOfIdentity(tool, call)).flatMap(([name, value]) =>
+    Result.getOrUndefined(claimTextOfCall(tool, candidate, undefined))
+  const changes = Object.entries(pickIdentityParams(tool, call)).flatMap(([name, value]) =>
     listAlternativeSpellings(value).map((spelling) => ({ [name]: spelling }))
   )
   return changes.find((change) => {

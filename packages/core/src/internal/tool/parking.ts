@@ -34,7 +34,7 @@ const holdsNothingKey = Symbol.for("@toolscope/core/Guard/holdsNothing")
  * Marks a guard that holds nothing for which another attempt could wait. Behind any other guard, a parked attempt keeps
  * its permits: the attempts that wait for that guard could otherwise take them all, and never give one back.
  */
-export const holdingNothing = <G extends object>(guard: G): G => Object.assign(guard, { [holdsNothingKey]: true })
+export const markHoldsNothing = <G extends object>(guard: G): G => Object.assign(guard, { [holdsNothingKey]: true })
 
 export const holdsNothing = (guard: object): boolean => holdsNothingKey in guard
 
@@ -43,10 +43,10 @@ const queueNamesKey = Symbol.for("@toolscope/core/Guard/lines")
 type ListQueueNames = (params: unknown) => ReadonlyArray<string>
 
 /** Tells a run in which lines a guard may park a call, before that call starts. */
-export const parkingIn = <G extends object>(listNames: ListQueueNames, guard: G): G =>
+export const withParkingQueues = <G extends object>(listNames: ListQueueNames, guard: G): G =>
   Object.assign(guard, { [queueNamesKey]: listNames })
 
-export const listLines = (guard: object, params: unknown): ReadonlyArray<string> =>
+export const listParkingQueues = (guard: object, params: unknown): ReadonlyArray<string> =>
   (Reflect.get(guard, queueNamesKey) as ListQueueNames | undefined)?.(params) ?? []
 
 /** The option `owner` of the job around a fiber. */

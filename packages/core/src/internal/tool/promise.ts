@@ -16,7 +16,7 @@ import { CallError, ContractViolation, type Denied, isCallError, Rejected } from
 import type { Done } from "../../Contract.ts"
 import type { AnySchema, Value } from "../data/json/codec.ts"
 import { withRequestId } from "../data/requestId.ts"
-import { type QuestionOptions, type Running, running } from "./running.ts"
+import { type QuestionOptions, type Running, currentRunningAttempt } from "./running.ts"
 import { isOwnRefusal } from "../data/refusal.ts"
 
 /**
@@ -58,7 +58,7 @@ export interface PromiseContext extends Omit<Attempt, "stopping" | "onStop" | "r
 }
 
 /** The running attempt and its fiber's services. We pass on all services, even though promise tools declare none. */
-const currentAttemptAndServices = Effect.zip(running, Effect.context())
+const currentAttemptAndServices = Effect.zip(currentRunningAttempt, Effect.context())
 
 export const promiseHandler =
   (
@@ -201,7 +201,7 @@ const suspendUninterruptibly = <A>(call: () => A | PromiseLike<A>): Effect.Effec
  * Converts the argument of an undo or a probe for a promise function. Copies the getter `sentAt` without reading it,
  * because a recovery tracks whether the probe itself reads it.
  */
-export const plainDone = (done: Done): PromiseDone<never> => {
+export const toPromiseDone = (done: Done): PromiseDone<never> => {
   const { key, params, requestId, value } = done
   const plain = { key, requestId, params, ...(Option.isSome(value) ? { value: value.value as never } : {}) }
   const sentAt = Object.getOwnPropertyDescriptor(done, "sentAt")
@@ -219,8 +219,8 @@ const makePromiseCommit =
     const committed = attempt.commit((key, services) => startUninterruptibly(() => effect(key, services)), {
       ...(compensate === undefined
         ? {}
-        : { compensate: (done) => suspendUninterruptibly(() => compensate(plainDone(done))) }),
-      ...(probe === undefined ? {} : { probe: (done) => suspendUninterruptibly(() => probe(plainDone(done))) }),
+        : { compensate: (done) => suspendUninterruptibly(() => compensate(toPromiseDone(done))) }),
+      ...(probe === undefined ? {} : { probe: (done) => suspendUninterruptibly(() => probe(toPromiseDone(done))) }),
       ...(timeout === undefined ? {} : { timeout })
     })
     const promise = new Promise<A>((resolve, reject: (reason: unknown) => void) => {

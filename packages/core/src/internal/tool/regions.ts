@@ -8,7 +8,7 @@
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
-import { insertInRegion } from "../data/effectPrivate.ts"
+import { insertInUninterruptibleRegion } from "../data/effectPrivate.ts"
 
 /**
  * A finalizer that only marks, in the fiber's stack, where the handler begins behind a guard. The guard's own steps do
@@ -19,10 +19,13 @@ export const markHandlerStart = <A, E, R>(handler: Effect.Effect<A, E, R>): Effe
   Effect.onExit(handler, handlerMarker)
 
 /** Calls `onValue` with the value of the outermost uninterruptible region, if only finalizers follow it. Call this before the interruption. */
-export const keepValue = (fiber: Fiber.Fiber<unknown, unknown>, onValue: (exit: Exit.Exit<unknown>) => void): void => {
+export const captureUninterruptibleValue = (
+  fiber: Fiber.Fiber<unknown, unknown>,
+  onValue: (exit: Exit.Exit<unknown>) => void
+): void => {
   const captureStep = Effect.onExit(Effect.void, (exit: Exit.Exit<unknown>) => {
     if (exit._tag === "Success") onValue(exit)
     return Effect.void
   })
-  insertInRegion(fiber, handlerMarker, captureStep)
+  insertInUninterruptibleRegion(fiber, handlerMarker, captureStep)
 }

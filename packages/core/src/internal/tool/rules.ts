@@ -40,7 +40,7 @@ const noRules: ReadonlyArray<Rule> = []
  * The rules in these services, and the `inherited` ones of enclosing runs. So a handler that replaces its services does
  * not escape those.
  */
-export const rulesIn = (services: Services, inherited: ReadonlyArray<Rule> = noRules): ReadonlyArray<Rule> => {
+export const collectRules = (services: Services, inherited: ReadonlyArray<Rule> = noRules): ReadonlyArray<Rule> => {
   const presence = Context.get(services, RulePresence)
   if (presence !== "some") return presence === "none" ? inherited : noRules
   const rulesInServices = [...services.mapUnsafe].flatMap(([key, rule]) =>
@@ -50,7 +50,7 @@ export const rulesIn = (services: Services, inherited: ReadonlyArray<Rule> = noR
 }
 
 /** Lifts the rules from the calls that an undo, a probe or a rule makes. */
-export const exempt = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+export const exemptFromRules = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.withFiber(({ context }) => {
     if (Context.get(context, RulePresence) !== "some") return effect
     const servicesWithoutRules = Context.makeUnsafe<R>(
@@ -68,32 +68,33 @@ const runtimeOwnedKey: symbol = Symbol.for(`${ruleKeyPrefix}own`)
  * Wraps a rule that may be asynchronous as the `approval` of a tool. Code that calls it synchronously gets `true`,
  * which asks a person.
  */
-export const approvalBy = (rule: Rule<never, any>): (() => boolean) => Object.assign(() => true, { [ruleKey]: rule })
+export const approvalFromRule = (rule: Rule<never, any>): (() => boolean) =>
+  Object.assign(() => true, { [ruleKey]: rule })
 
-export const ruleBehind = (approval: unknown): Rule | undefined =>
+export const ruleOfApproval = (approval: unknown): Rule | undefined =>
   typeof approval === "function" ? (Reflect.get(approval, ruleKey) as Rule | undefined) : undefined
 
 /** Whether a rule applies to a call of this tool. */
 type AppliesToCall = (tool: string, hasWaited: boolean) => boolean
 
 /** Restricts a rule to some calls. All other calls skip it, so they can still start early. */
-export const onlyFor = <F extends object>(appliesTo: AppliesToCall, rule: F): F =>
+export const restrictRule = <F extends object>(appliesTo: AppliesToCall, rule: F): F =>
   Object.assign(rule, { [coversKey]: appliesTo })
 
-export const covers = (rule: Rule, ...call: Parameters<AppliesToCall>): boolean =>
+export const ruleAppliesTo = (rule: Rule, ...call: Parameters<AppliesToCall>): boolean =>
   (Reflect.get(rule, coversKey) as AppliesToCall | undefined)?.(...call) ?? true
 
 const storedKey = Symbol.for(`${ruleKeyPrefix}stored`)
 
 /** Marks a rule that returns the stored verdict about a session's outermost call. Until an approval, no other rule judges that call. */
-export const asStored = (rule: Rule): Rule => Object.assign(rule, { [storedKey]: true })
+export const asStoredVerdictRule = (rule: Rule): Rule => Object.assign(rule, { [storedKey]: true })
 
-export const isStored = (rule: Rule): boolean => storedKey in rule
+export const isStoredVerdictRule = (rule: Rule): boolean => storedKey in rule
 
 /** Marks a tool of Toolscope that only leads to other calls. The rules decide about those. Also marks a rule that the application has not written. */
-export const asOwn = <T extends object>(tool: T): T => Object.assign(tool, { [runtimeOwnedKey]: true })
+export const asRuntimeOwned = <T extends object>(tool: T): T => Object.assign(tool, { [runtimeOwnedKey]: true })
 
-export const isOwn = (tool: object): boolean => runtimeOwnedKey in tool
+export const isRuntimeOwned = (tool: object): boolean => runtimeOwnedKey in tool
 
 /** The tool that one of our own starts elsewhere, and how that tool would get the parameters. */
 export interface Delegate {
@@ -102,7 +103,7 @@ export interface Delegate {
 }
 
 /** As {@link asRuntimeOwned}, and rules see the call of the delegate in place of this tool's. */
-export const delegating = <T extends object>(tool: T, delegate: Delegate): T =>
+export const withDelegate = <T extends object>(tool: T, delegate: Delegate): T =>
   Object.assign(tool, { [runtimeOwnedKey]: delegate })
 
 export const delegateOf = (tool: object): Delegate | undefined => {
@@ -111,13 +112,14 @@ export const delegateOf = (tool: object): Delegate | undefined => {
 }
 
 /** The path of a call, and the idempotency key that its plan has given it, if any. */
-export const placesOfCalls: WeakMap<object, { readonly path: string; readonly key: string | undefined }> = new WeakMap()
+export const pathAndKeyByCall: WeakMap<object, { readonly path: string; readonly key: string | undefined }> =
+  new WeakMap()
 
 /**
  * Copies a call with other fields. Does not read the getter `beside`, which takes time in proportion to the size of the
  * plan.
  */
-export const amended = <Message>(
+export const copyCallWith = <Message>(
   call: CallToAuthorize,
   fields: Partial<CallToAuthorize<Message>>
 ): CallToAuthorize<Message> =>

@@ -86,7 +86,7 @@ export interface QuestionOptions<S extends AnySchema> {
 }
 
 /** The effect that runs at the gate, given its idempotency key and the services that it runs with. */
-export type Forward = (key: string, services: Context.Context<never>) => Effect.Effect<unknown, unknown>
+export type CommitEffect = (key: string, services: Context.Context<never>) => Effect.Effect<unknown, unknown>
 
 export type Services = Context.Context<never>
 
@@ -115,7 +115,7 @@ export interface Running extends Attempt {
   readonly services: Services
   /** Applies `change` to the services of the run, and then adds those of the attempt. */
   readonly servicesOver: (change: (runServices: Services) => Services) => Services
-  readonly commit: (forward: Forward, options: CommitOptions<any, any, any>) => Effect.Effect<any, any>
+  readonly commit: (forward: CommitEffect, options: CommitOptions<any, any, any>) => Effect.Effect<any, any>
   readonly ask: (options: QuestionOptions<any>) => Effect.Effect<Result.Result<unknown, Denied>>
 }
 
@@ -129,14 +129,14 @@ const findRunningAttempt = (fiber: Fiber.Fiber<unknown, unknown>): Running | und
 }
 
 /** The attempt of the current fiber. Dies outside a handler. */
-export const running: Effect.Effect<Running> = Effect.withFiber((fiber) => {
+export const currentRunningAttempt: Effect.Effect<Running> = Effect.withFiber((fiber) => {
   const attempt = findRunningAttempt(fiber)
   if (attempt !== undefined) return Effect.succeed(attempt)
   throw new Error("no attempt is running here: this works only inside the handler of a call")
 })
 
 /** Adds the services that a handler lacks. Each merge makes a copy of all services, so we merge only once per run. */
-export const withDefaults = (defaults: Services): ((handlerServices: Services) => Services) => {
+export const withDefaultServices = (defaults: Services): ((handlerServices: Services) => Services) => {
   const mergeOncePerRun = memoize((runServices: Services) => Context.mergeAll(defaults, runServices))
   return (handlerServices) => {
     const attempt = Context.get(handlerServices, Current)
@@ -177,7 +177,7 @@ export type Handle = ((params: never) => AnyEffect) & { readonly isGuard?: true 
 /** `reach` runs the tool behind the guard. */
 type Guard = (reach: AnyEffect, params: unknown) => AnyEffect
 
-export const guarded = (handle: Handle, guard: Guard): Handle =>
+export const withGuardInFront = (handle: Handle, guard: Guard): Handle =>
   Object.assign(runBehindGuard(handle, guard), { isGuard: true } as const)
 
 /**

@@ -12,11 +12,11 @@ import * as Schema from "effect/Schema"
 import type { Authorization, CallToAuthorize } from "../../Format.ts"
 import { describeError } from "../data/json/json.ts"
 import { warnOnce } from "../data/mistakes.ts"
-import { exempt, type Rule } from "./rules.ts"
+import { exemptFromRules, type Rule } from "./rules.ts"
 
 export type Verdict = Exclude<Authorization, string>
 
-export const allow: Verdict = { decision: "allow" }
+export const allowVerdict: Verdict = { decision: "allow" }
 
 const Decision = Schema.Literals(["allow", "deny", "ask"])
 
@@ -38,7 +38,7 @@ const toVerdict = (answer: unknown): Effect.Effect<Verdict, TypeError> =>
   )
 
 /** Calls a rule, which may return a value, a promise or an Effect. */
-export const answerOf = <R>(rule: Rule<R>, call: CallToAuthorize): Effect.Effect<Authorization, unknown, R> =>
+export const invokeRule = <R>(rule: Rule<R>, call: CallToAuthorize): Effect.Effect<Authorization, unknown, R> =>
   Effect.suspend(() => {
     const answer = rule(call)
     if (Effect.isEffect(answer)) return answer
@@ -49,7 +49,7 @@ export const answerOf = <R>(rule: Rule<R>, call: CallToAuthorize): Effect.Effect
  * Fails after 30 seconds. The Effect runs in a detached fiber, so that a rule that ignores its interruption cannot hold
  * up its plan for ever.
  */
-export const inTime = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E | Error> =>
+export const withRuleTimeout = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E | Error> =>
   Effect.acquireUseRelease(
     Effect.forkDetach(effect, { startImmediately: true }),
     (fiber): Effect.Effect<A, E | Error> =>
@@ -64,37 +64,40 @@ export const inTime = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E | 
 /**
  * Denies a call whose rule has failed. The error may hold anything, so it goes only into a warning for the developer.
  */
-export const undecided = (tool: string, cause: Cause.Cause<unknown>): Effect.Effect<Verdict> =>
+export const denyAfterRuleFailure = (tool: string, cause: Cause.Cause<unknown>): Effect.Effect<Verdict> =>
   Effect.sync(() => {
     warnOnce(`authorize has failed for "${tool}", so the call is denied`, { cause })
     return { decision: "deny", reason: "the application could not decide whether this call may run" }
   })
 
 const runRule = (rule: Rule, call: CallToAuthorize): Effect.Effect<Verdict, unknown> =>
-  Effect.flatMap(inTime(exempt(answerOf(rule, call))), toVerdict)
+  Effect.flatMap(withRuleTimeout(exemptFromRules(invokeRule(rule, call))), toVerdict)
 
 const strictnessOf = ({ approver, decision }: Verdict): number =>
   ({ allow: 0, ask: approver === undefined ? 1 : 2, deny: 3 })[decision]
 
-export const stricter = (a: Verdict, b: Verdict): Verdict => {
+export const stricterVerdict = (a: Verdict, b: Verdict): Verdict => {
   if (strictnessOf(a) === strictnessOf(b)) return a.reason === undefined ? b : a
   return strictnessOf(a) > strictnessOf(b) ? a : b
 }
 
-export const verdictOf = Effect.fnUntraced(function* (
+export const evaluateRules = Effect.fnUntraced(function* (
   rules: ReadonlyArray<Rule>,
   call: CallToAuthorize
 ): Effect.fn.Return<Verdict> {
-  let verdict = allow
+  let verdict = allowVerdict
   for (const rule of rules) {
-    verdict = stricter(verdict, yield* Effect.catchCause(runRule(rule, call), (cause) => undecided(call.tool, cause)))
+    verdict = stricterVerdict(
+      verdict,
+      yield* Effect.catchCause(runRule(rule, call), (cause) => denyAfterRuleFailure(call.tool, cause))
+    )
     if (verdict.decision === "deny") break
   }
   return verdict
 })
 
 /** The `needsApproval` of a tool can only ask, so its failure asks too. */
-export const verdictOfTool = (rule: Rule, call: CallToAuthorize): Effect.Effect<Verdict> =>
+export const evaluateApprovalRule = (rule: Rule, call: CallToAuthorize): Effect.Effect<Verdict> =>
   Effect.catchCause(runRule(rule, call), (cause) =>
     Effect.sync(() => {
       warnOnce(`the approval rule for "${call.tool}" threw, so a person is asked`, { cause })

@@ -3,7 +3,7 @@
  */
 import { assert, it } from "@effect/vitest"
 import { Attempt, Contract, Fanout, Inbox, Log, Plan, Session, Tool } from "@toolscope/core"
-import { asProcess } from "@toolscope/core/internal/shared/tools"
+import { asShellCommand } from "@toolscope/core/internal/shared/tools"
 import { Effect, Logger } from "effect"
 import { readFileSync } from "node:fs"
 import { dyingLog, runProcess } from "../process.ts"
@@ -15,7 +15,7 @@ type Ending = "finishes" | "isStopped" | "timesOut"
 const play = async (log: Log.Log, ending: Ending, did: Array<string>, isAlive?: () => boolean) => {
   const command = (name: string, millis: number) =>
     Tool.make(name, {
-      contract: asProcess(Contract.command(), { update: (text) => text }),
+      contract: asShellCommand(Contract.command(), { update: (text) => text }),
       timeout: ending === "timesOut" ? "2 seconds" : "1 minute",
       handler: Effect.fnUntraced(function* () {
         yield* Attempt.progress({ output: "half" })

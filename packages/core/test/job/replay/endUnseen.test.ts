@@ -3,7 +3,7 @@
  */
 import { assert, it } from "@effect/vitest"
 import { Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
-import { endsUnseen } from "@toolscope/core/internal/shared/reports"
+import { markEndUnseen } from "@toolscope/core/internal/shared/reports"
 import { Effect, Logger } from "effect"
 import { readFileSync } from "node:fs"
 import { runProcess } from "../process.ts"
@@ -17,7 +17,7 @@ const play = async (ticks: ReadonlyArray<any>) => {
     handler: () =>
       Effect.flatMap(Effect.context(), (services) => {
         sent++
-        const unseen = Effect.sync(() => endsUnseen(services, { server: "shop", wait: async () => {} }))
+        const unseen = Effect.sync(() => markEndUnseen(services, { server: "shop", wait: async () => {} }))
         return Effect.onInterrupt(Effect.never, () => unseen)
       })
   })

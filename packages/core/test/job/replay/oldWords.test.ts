@@ -9,7 +9,7 @@ import * as Latch from "effect/Latch"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
 import { Words } from "../../../src/internal/data/wording/storedWords.ts"
-import { nameOpenCall, postStop } from "../../../src/internal/shared/stops.ts"
+import { nameOpenCall, postStopRequest } from "../../../src/internal/shared/stops.ts"
 
 type Step = Effect.Effect<unknown, unknown, any>
 
@@ -219,7 +219,7 @@ it.effect("a waiting stop of the call that diverges takes effect in the second r
     const program = both(Fanout.call(shop.Pay), mail)
     yield* shop.store(program)
     const name = yield* nameOpenCall(shop.log, "job", { runId: "job.2", earlier: 0, path: "/stopped" })
-    yield* postStop(shop.log, "job", { name: name!, reason: "wrong address" })
+    yield* postStopRequest(shop.log, "job", { name: name!, reason: "wrong address" })
     yield* continues(shop, program, ["paying", "paid"])
   })
 )

@@ -5,7 +5,7 @@ import { Attempt, Commit, Contract, Fanout, Plan, Question, Questions, Tool } fr
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
-import { defined } from "../../../src/internal/data/json/json.ts"
+import { omitUndefined } from "../../../src/internal/data/json/json.ts"
 import type { Act, Call, Scenario, Shape, Step } from "./scenario.ts"
 import type { Place, World } from "./world.ts"
 
@@ -100,7 +100,7 @@ export const load = (scenario: Scenario, world: World, isAlive: () => boolean) =
         return inFirstAttempt(Effect.fail("busy"))
       case "child": {
         const plan = planOf(step.shape, { ...place, isRetried: place.isRetried || call.retry !== undefined })
-        const child = Fanout.run(plan, defined({ drain: step.drain }))
+        const child = Fanout.run(plan, omitUndefined({ drain: step.drain }))
         return step.mayFail ? Effect.ignore(child) : child
       }
     }
@@ -115,7 +115,7 @@ export const load = (scenario: Scenario, world: World, isAlive: () => boolean) =
       handler: () => Effect.all([start, ...steps], { discard: true })
     })
     tools.push(tool)
-    return Plan.call(tool, {}, defined({ retry: call.retry && retries[call.retry], timeout: call.timeout }))
+    return Plan.call(tool, {}, omitUndefined({ retry: call.retry && retries[call.retry], timeout: call.timeout }))
   }
 
   const planOf = (shape: Shape, place: Place): AnyPlan => {
@@ -138,7 +138,10 @@ export const load = (scenario: Scenario, world: World, isAlive: () => boolean) =
     }
   }
 
-  const program = Fanout.run(planOf(scenario.shape, { path: "root", isRetried: false }), defined(scenario.limits)).pipe(
+  const program = Fanout.run(
+    planOf(scenario.shape, { path: "root", isRetried: false }),
+    omitUndefined(scenario.limits)
+  ).pipe(
     Effect.as("succeeded"),
     Effect.catchTag("FanoutError", ({ reason }) => Effect.succeed(reason._tag)),
     Effect.orDie,

@@ -4,11 +4,11 @@
  */
 import { Inbox, Log, Session } from "@toolscope/core"
 import * as Promises from "@toolscope/promise"
-import { programOf } from "@toolscope/promise/internal/shared/sweep"
+import { makeSweepJob } from "@toolscope/promise/internal/shared/sweep"
 import { Clock, Context, Effect, Layer, type Scope } from "effect"
 import { inScope } from "../../../../promise/src/internal/asyncContext.ts"
 import { coreTools } from "../../../../promise/src/internal/run/fanout.ts"
-import { ambient, CurrentProcess } from "../../../../testing/src/internal/faults/process.ts"
+import { senderStorage, CurrentProcess } from "../../../../testing/src/internal/faults/process.ts"
 import type { Recipe, World } from "./load.ts"
 
 type Services = Context.Context<Log.Current | Scope.Scope>
@@ -28,7 +28,7 @@ const entriesOn = (services: Services): object => {
     openLog: () => Promises.openLogFrom(Layer.succeed(Log.Current, log)),
     inboxOf: () => ({ work, close: (id: string, as: "notHappened") => run(Inbox.close(log, id, as)) }),
     runSession: (body: () => unknown, { signal, ...options }: any) => {
-      const { program, tools } = programOf(body, options)
+      const { program, tools } = makeSweepJob(body, options)
       return inScope(undefined, () => run(Session.run(program, { ...options, log, tools }), { signal }))
     }
   }
@@ -52,7 +52,7 @@ export const layerOf = (recipe: Recipe, world: World): Layer.Layer<Route, never,
           return [...process.runningWork].findLast(({ kind }) => kind === "handler")
         }
       }
-      return (request: Request) => ambient.run(sender, () => inScope(scope, () => POST(request)))
+      return (request: Request) => senderStorage.run(sender, () => inScope(scope, () => POST(request)))
     })
   )
 

@@ -4,7 +4,7 @@
  */
 import type { Tool as ServerTool } from "@modelcontextprotocol/client"
 import { CallError, type Contract, Tool } from "@toolscope/core"
-import { asServed } from "@toolscope/core/internal/shared/reports"
+import { withMcpInfo } from "@toolscope/core/internal/shared/reports"
 import { escapeToken } from "effect/JsonPointer"
 import * as Schema from "effect/Schema"
 import { isDeepStrictEqual } from "node:util"
@@ -178,7 +178,7 @@ export class Catalog {
         throw new CallError.CallError({ reason: new CallError.Rejected({ error: rejection }) })
       }
     })
-    return asServed(made, {
+    return withMcpInfo(made, {
       server: supervisor.name,
       onlyReads: contract.asserted === "hint" && tool.annotations?.readOnlyHint === true,
       timeout: readTimeout(server) ?? 0,

@@ -1,7 +1,7 @@
 /**
  * Checks `once` in the contracts of a server. The schema would name a wrong field, but not what to write there.
  */
-import { wrongOnce, wrongPreset } from "@toolscope/core/internal/shared/tools"
+import { findOnceProblem, findPresetProblem } from "@toolscope/core/internal/shared/tools"
 import * as Effect from "effect/Effect"
 import { escapeToken } from "effect/JsonPointer"
 import { BadConfig, type ConfigFault, McpError } from "../../McpError.ts"
@@ -10,7 +10,7 @@ import type { Config } from "./types.ts"
 const wrongIn = (said: unknown): string | undefined => {
   const { kind, ...fields } = Object(said) as { readonly kind?: unknown; readonly once?: boolean }
   if (kind === "command" && fields.once === true) return "once allows no repeat, but a command does: remove kind"
-  return wrongPreset(kind ?? said) ?? wrongOnce(fields)
+  return findPresetProblem(kind ?? said) ?? findOnceProblem(fields)
 }
 
 /** `at` is the pointer of the server's entry, which may not have been decoded. */

@@ -4,7 +4,7 @@
 import type { CallToolResult, ContentBlock } from "@modelcontextprotocol/server"
 import { Report, type Tool } from "@toolscope/core"
 import { warnOfThrow } from "@toolscope/core/internal/shared/mistakes"
-import { hidesValue } from "@toolscope/core/internal/shared/programs"
+import { hidesValueFromModel } from "@toolscope/core/internal/shared/programs"
 import * as Struct from "effect/Struct"
 import { resultOfValue, toModelOutput as ofServers } from "../server/answer.ts"
 
@@ -55,7 +55,7 @@ const withShared = (
 export const forHost = (whole: Report.Report, answers: Decided["raws"], tools: ReadonlyArray<Tool.Any>): Decided => {
   const report = Report.toJson(whole)
   const raws = withShared(whole, answers, tools)
-  const hiding = new Map(tools.filter(hidesValue).map((tool) => [tool.name, tool]))
+  const hiding = new Map(tools.filter(hidesValueFromModel).map((tool) => [tool.name, tool]))
   if (!whole.calls.some(({ tool }) => hiding.has(tool))) return { report, raws }
   const shown = new Map(raws)
   const calls = report.calls.map((call, i) => {

@@ -5,14 +5,14 @@
  */
 import { Judgement, type Report } from "@toolscope/core"
 import {
-  adviceAfter,
-  calmPhrases,
-  countFailures,
-  isOrdinary,
+  adviseNextStep,
+  phrasesForOrdinaryError,
+  describeFailureCount,
+  isOrdinaryFailure,
   isSlowRead,
-  nameWinner,
+  describeRaceWinner,
   readAdvice,
-  withoutPrefixes
+  withoutRejectionPrefix
 } from "@toolscope/core/internal/shared/reports"
 
 export type Call = Report.Json["calls"][number]
@@ -35,7 +35,8 @@ export const callText = (whole: Call, { questions }: Pick<Report.Json, "question
     ? []
     : [...new Set(effectTexts(call, judgement)), ...undoTexts(call, judgement)]
   const parts = [outcomeText(call, judgement), ...changes]
-  if (call.stoppedBy !== undefined) parts.push(nameWinner(call, word) ?? `stopped: ${quote(call.stoppedBy.reason)}`)
+  if (call.stoppedBy !== undefined)
+    parts.push(describeRaceWinner(call, word) ?? `stopped: ${quote(call.stoppedBy.reason)}`)
   if (isSlowRead(call) && call.id === "/") parts.push("a timeout in fanout allows more time")
   const harmless = call.contract.effect === "none" ? "it only reads" : "it can no longer act"
   if (call.leftBehind)
@@ -54,7 +55,7 @@ const errorText = ({ error }: Call, judgement: Judgement.Judgement): string => {
   if (error === undefined) return ""
   const fields = error.message === "" && error.details !== undefined ? ` ${JSON.stringify(error.details)}` : ""
   // a tag such as `McpToolError` adds nothing to the words of a server
-  const text = withoutPrefixes({ error }, judgement.error)!
+  const text = withoutRejectionPrefix({ error }, judgement.error)!
   const tag = `${error._tag}: `
   const own = text.startsWith(tag) && text !== error.message ? text.slice(tag.length) : text
   return `: ${quote(`${own}${fields}`)}`
@@ -78,7 +79,7 @@ const outcomeText = (call: Call, judgement: Judgement.Judgement): string => {
       return `cancelled${judgement.changes === "none" ? " without an effect" : ""}${error}`
     case "Unknown":
       if (!isUnknown(call, judgement)) return `no result${error}`
-      return `OUTCOME UNKNOWN${error}; ${actorOf(judgement)} may have acted: ${adviceAfter(call)}`
+      return `OUTCOME UNKNOWN${error}; ${actorOf(judgement)} may have acted: ${adviseNextStep(call)}`
     case "Skipped":
       return "not started"
     case "Suspended":
@@ -96,7 +97,7 @@ const effectTexts = (call: Call, judgement: Judgement.Judgement): ReadonlyArray<
         if (refused ?? isUnknown(call, judgement)) return []
         const isOneOfSeveral = call.outcome === "Succeeded" || judgement.remaining.length > 0
         const doubt = isOneOfSeveral ? "one of its effects is in doubt" : `${actorOf(judgement)} may have acted anyway`
-        return calmPhrases(call) ?? [`${doubt}: ${adviceAfter(call)}`]
+        return phrasesForOrdinaryError(call) ?? [`${doubt}: ${adviseNextStep(call)}`]
       }
       case "committed":
         return call.outcome === "Succeeded" ? [] : [`${actorOf(judgement)} has acted`]
@@ -104,7 +105,7 @@ const effectTexts = (call: Call, judgement: Judgement.Judgement): ReadonlyArray<
         return []
       case "compensationFailed":
         return [
-          `${call.effects.length === 1 ? "its effect" : "one of its effects"} could not be undone${error === undefined ? "" : `: ${quote(error)}`}: ${adviceAfter(call)}`
+          `${call.effects.length === 1 ? "its effect" : "one of its effects"} could not be undone${error === undefined ? "" : `: ${quote(error)}`}: ${adviseNextStep(call)}`
         ]
     }
   })
@@ -141,7 +142,7 @@ const verdict = (report: Report.Json): string => {
   const left = calls.filter(({ leftBehind }) => leftBehind)
   const state = left.some(({ endUnseen }) => endUnseen) ? "May still be running" : "Still running"
   const ended = drained ? "All calls have ended." : `${state}: ${left.map(({ id }) => word(id)).join(", ")}.`
-  const failures = status === "succeeded" ? countFailures(calls) : undefined
+  const failures = status === "succeeded" ? describeFailureCount(calls) : undefined
   const doubt = calls.filter(needsCheck)
   return [
     status === "interrupted" ? `The plan was stopped${why}.` : `The plan ${status}${why}.`,
@@ -156,7 +157,7 @@ const verdict = (report: Report.Json): string => {
 
 const needsCheck = (call: Call): boolean => {
   const { changes, isRefused } = Judgement.of(call)
-  return changes === "undoFailed" || (changes === "inDoubt" && isRefused !== true && !isOrdinary(call))
+  return changes === "undoFailed" || (changes === "inDoubt" && isRefused !== true && !isOrdinaryFailure(call))
 }
 
 /** Whether the model must read more than the value of a successful call. */

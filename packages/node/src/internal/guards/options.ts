@@ -2,7 +2,7 @@
  * Checks the options of both guards, and reports all faults at once.
  */
 import { Tool } from "@toolscope/core"
-import { holdingNothing } from "@toolscope/core/internal/shared/limits"
+import { markHoldsNothing } from "@toolscope/core/internal/shared/limits"
 import * as Duration from "effect/Duration"
 import * as Option from "effect/Option"
 
@@ -57,5 +57,5 @@ export const keyOf = (
 /** Adds the guard to an Effect or promise tool. Throws a `TypeError` if `tool` is not a tool. */
 export const inFrontOf = (where: string, tool: unknown, guard: Tool.Guard): unknown => {
   if (!Tool.isTool(tool)) throw new TypeError(`${where}: expected a tool`)
-  return Tool.guarded(tool, holdingNothing(guard))
+  return Tool.guarded(tool, markHoldsNothing(guard))
 }

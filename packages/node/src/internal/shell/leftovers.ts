@@ -4,7 +4,7 @@
  * - **Ended once.** After `end`, it takes nothing more, and the next command gets a new one.
  * - **Idle only in a chat**, and never while one of that chat's commands runs.
  */
-import type { Keeper, Leftovers } from "@toolscope/core/internal/shared/tools"
+import type { ChatProcessRegistry, LeftoverProcesses } from "@toolscope/core/internal/shared/tools"
 import { end, type Family, find, type Stat } from "@toolscope/support/internal/shared/families"
 import { forget, watch } from "./watchdog.ts"
 
@@ -14,27 +14,27 @@ export const graceMillis = 2_000
 /** The longest delay of a timer. */
 const maxMillis = 2 ** 31 - 1
 
-const outsideChats = new Set<Leftovers>()
+const outsideChats = new Set<LeftoverProcesses>()
 
 /** Keeps the leftovers of all commands that run for no chat. */
-export const ofProcess: Keeper = {
+export const ofProcess: ChatProcessRegistry = {
   list: () => [...outsideChats],
   add: (leftovers) => void outsideChats.add(leftovers),
   remove: (leftovers) => void outsideChats.delete(leftovers)
 }
 
-export class Kept implements Leftovers {
+export class Kept implements LeftoverProcesses {
   /** The ways to kill that the model has read, and that no end of this owner has outdated. */
   readonly hints: Set<string> = new Set()
   private readonly families = new Set<Family>()
-  private readonly keeper: Keeper
+  private readonly keeper: ChatProcessRegistry
   private readonly idleMillis: number
   private readonly onEnd: () => void
   private commands = 0
   private timer: NodeJS.Timeout | undefined
   private ending: Promise<void> | undefined
 
-  constructor(keeper: Keeper, idleMillis: number, onEnd: () => void) {
+  constructor(keeper: ChatProcessRegistry, idleMillis: number, onEnd: () => void) {
     this.keeper = keeper
     this.idleMillis = keeper === ofProcess ? Infinity : idleMillis
     this.onEnd = onEnd

@@ -3,21 +3,21 @@
  */
 import * as Contract from "@toolscope/core/Contract"
 import type { CallToAuthorize, ContractData } from "@toolscope/core/Format"
-import { type Verdict, verdictOf } from "@toolscope/core/internal/shared/authorize"
+import { type Verdict, evaluateRules } from "@toolscope/core/internal/shared/authorize"
 import * as Effect from "effect/Effect"
 import type { Authorize } from "../questions/question.ts"
 
 export {
-  amended,
-  approvalBy,
-  asOwn,
-  placesOfCalls,
+  copyCallWith,
+  approvalFromRule,
+  asRuntimeOwned,
+  pathAndKeyByCall,
   requiresApproval,
   type Verdict
 } from "@toolscope/core/internal/shared/authorize"
 
 /** The strictest verdict of these rules. Never rejects. */
-export const decide = (rules: ReadonlyArray<Authorize<any>>, call: CallToAuthorize): Promise<Verdict> =>
-  Effect.runPromise(verdictOf(rules, call))
+export const runAuthorizeRules = (rules: ReadonlyArray<Authorize<any>>, call: CallToAuthorize): Promise<Verdict> =>
+  Effect.runPromise(evaluateRules(rules, call))
 
-export const dataOf = (contract: object): ContractData => Contract.toData(contract as Contract.Contract)
+export const contractDataOf = (contract: object): ContractData => Contract.toData(contract as Contract.Contract)

@@ -1,1 +1,6 @@
-export { respellOption, warnOfThrow, warnOnce, wrongLookUps } from "@toolscope/core/internal/shared/mistakes"
+export {
+  normalizeDurationOption,
+  warnOfThrow,
+  warnOnce,
+  listCheckWithProblems
+} from "@toolscope/core/internal/shared/mistakes"

@@ -7,7 +7,7 @@ import { checkTools, coreTools } from "../run/fanout.ts"
 import { provideTopLevelServices } from "../run/owner.ts"
 import type { RunSessionOptions, SessionContext } from "../run/runTypes.ts"
 
-export const programOf = <A>(
+export const makeSweepJob = <A>(
   job: (session: SessionContext) => A | PromiseLike<A>,
   options: { readonly id: string; readonly tools?: RunSessionOptions["tools"] }
 ): { readonly program: Effect.Effect<A, unknown>; readonly tools: ReturnType<typeof coreTools> } => {

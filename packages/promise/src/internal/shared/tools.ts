@@ -1,6 +1,6 @@
 /**
  * Lets an adapter read the tool of the core that a promise tool is.
  */
-export { codecOf, copyOf, ValueForModel, wrongPreset } from "@toolscope/core/internal/shared/tools"
+export { codecOf, copyWithFields, ValueForModel, findPresetProblem } from "@toolscope/core/internal/shared/tools"
 export { type Any as CoreTool, isTool, type ModelOutput, parametersJsonSchema } from "@toolscope/core/Tool"
 export { readForModel, readOriginalValue } from "../run/plainReport.ts"

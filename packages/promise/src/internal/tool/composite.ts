@@ -3,7 +3,7 @@
  */
 import { CallError, Denied, InnerFailed } from "@toolscope/core/CallError"
 import * as Core from "@toolscope/core/Tool"
-import { answerOf } from "@toolscope/core/internal/shared/generators"
+import { resolveGeneratorResult } from "@toolscope/core/internal/shared/generators"
 import * as Context from "effect/Context"
 import { checkOptions, mustBe, usageError } from "../arguments.ts"
 import { inComposite } from "../asyncContext.ts"
@@ -101,7 +101,7 @@ export const composite: {
   const { execute, ...settings } = toCoreToolOptions(apiName, {
     ...options,
     execute: (params: unknown, context: ExecuteContext) =>
-      inComposite(name, () => answerOf(userExecute(params, context), context))
+      inComposite(name, () => resolveGeneratorResult(userExecute(params, context), context))
   })
   return Core.composite(name, {
     ...settings,

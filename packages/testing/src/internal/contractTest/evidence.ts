@@ -13,7 +13,7 @@ import * as Equal from "effect/Equal"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import type { ContractTestError } from "./error.ts"
-import type { RunOptions, RunResult, Stop } from "./play.ts"
+import type { RunOptions, RunResult, Stop } from "./toolRunner.ts"
 import { chooseStopPoints } from "./points.ts"
 import { failAsWorldFailed, onFreshStage, type Provocation, type Snapshot, type Stage, type Subject } from "./stage.ts"
 
@@ -84,7 +84,7 @@ const maxLeftBehindRuns = 3
 
 export const didSucceed = ({ call }: RunResult): boolean => call.outcome._tag === "Succeeded"
 
-export const gather = (subject: Subject): Gathering<Evidence> =>
+export const gatherEvidence = (subject: Subject): Gathering<Evidence> =>
   Effect.gen(function* () {
     const firstStage = yield* onFreshStage(subject, (stage) =>
       Effect.gen(function* () {

@@ -10,7 +10,15 @@ import * as Equal from "effect/Equal"
 import { type ProbeAnswer, didSucceed, type Evidence, type ObservedRun } from "./evidence.ts"
 import { type Contradiction, failed, judgeEach, type Judgement, notTried, passed } from "./judgement.ts"
 import type { Subject } from "./stage.ts"
-import { describeChange, describeOutcome, errorOf, unwrapToolError, formatValue, tagOf, describeStop } from "./words.ts"
+import {
+  describeChange,
+  describeOutcome,
+  errorOf,
+  unwrapToolError,
+  formatValue,
+  tagOf,
+  describeStop
+} from "./wording.ts"
 
 export const didChange = ({ after, before }: { readonly before: unknown; readonly after: unknown }): boolean =>
   !Equal.equals(before, after)

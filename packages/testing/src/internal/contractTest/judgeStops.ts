@@ -10,7 +10,7 @@ import type { Evidence, ObservedRun } from "./evidence.ts"
 import { undisturbedAndStoppedRuns } from "./judgeEffects.ts"
 import { judgeEach, type Judgement, notTried } from "./judgement.ts"
 import type { Subject } from "./stage.ts"
-import { describeChange, formatMillis, tagOf, describeStop } from "./words.ts"
+import { describeChange, formatMillis, tagOf, describeStop } from "./wording.ts"
 
 export const interruption = ({ contract, drives, stopped, within: withinMillis }: Evidence): Judgement => {
   if (stopped.length === 0)

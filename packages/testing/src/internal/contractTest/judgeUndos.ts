@@ -7,7 +7,7 @@
 import type { DirectUndoCall, Evidence, UndoneRun } from "./evidence.ts"
 import { didChange } from "./judgeEffects.ts"
 import { type Contradiction, judgeEach, type Judgement, notTried } from "./judgement.ts"
-import { describeChange, describeStop } from "./words.ts"
+import { describeChange, describeStop } from "./wording.ts"
 
 const declared = "compensate"
 

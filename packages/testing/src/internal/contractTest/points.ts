@@ -2,7 +2,7 @@
  * Chooses the points at which to stop a tool: the steps of an undisturbed run, and times in between. Times also reach work that has no steps,
  * such as a promise, a process or another machine.
  */
-import type { RunResult, Stop } from "./play.ts"
+import type { RunResult, Stop } from "./toolRunner.ts"
 
 /** The number of times that are spread evenly over the whole run. */
 const evenTimeCount = 10

@@ -10,7 +10,7 @@ import type { Judgement } from "./judgement.ts"
 import { didChange } from "./judgeEffects.ts"
 import { describeSecondUndo } from "./judgeUndos.ts"
 import type { Subject } from "./stage.ts"
-import { formatMillis } from "./words.ts"
+import { formatMillis } from "./wording.ts"
 
 /** A check and its result. `tried` is the number of runs that it examined. */
 export type Check = { readonly name: Name; readonly means: string } & Judgement
@@ -41,7 +41,7 @@ export interface Result {
   readonly notes: ReadonlyArray<string>
 }
 
-export const resultOf = (tool: string, evidence: Evidence, subject: Subject): Result => {
+export const judgeEvidence = (tool: string, evidence: Evidence, subject: Subject): Result => {
   const { contract, stopped, undisturbed } = evidence
   const succeedsUndisturbed = didSucceed(undisturbed.result)
   const judgedChecks = checksFor(contract, subject).map((name): Check => {
@@ -87,7 +87,7 @@ export const resultOf = (tool: string, evidence: Evidence, subject: Subject): Re
 }
 
 /** The message of a failed check: what was declared, what was seen, and what to do. `undefined` for other checks. */
-export const messageOf = (tool: string, check: Check): string | undefined =>
+export const formatFailedCheck = (tool: string, check: Check): string | undefined =>
   check.status === "failed"
     ? [
         `${tool}: ${check.name}: ${check.means}`,

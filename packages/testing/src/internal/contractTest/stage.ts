@@ -14,11 +14,11 @@ import * as Option from "effect/Option"
 import * as Random from "effect/Random"
 import * as Scope from "effect/Scope"
 import type { Contract, Tool } from "@toolscope/core"
-import { seeded } from "../simulation/random.ts"
-import { inOrder } from "../simulation/strategy.ts"
+import { makeSeededRandom } from "../simulation/random.ts"
+import { inOrderStrategy } from "../simulation/strategy.ts"
 import { World } from "../simulation/world.ts"
 import { ContractTestError, worldFailed } from "./error.ts"
-import { type RunOptions, type RunResult, ToolRunner } from "./play.ts"
+import { type RunOptions, type RunResult, ToolRunner } from "./toolRunner.ts"
 
 /** The options of the user with their defaults. Durations are in milliseconds. */
 export interface Subject {
@@ -88,8 +88,8 @@ const runOnStage = async <A>(
   let runner: ToolRunner | undefined
   const world = new World({
     strategy: {
-      pick: inOrder.pick,
-      shouldYield: (fiber) => runner?.shouldYield(fiber) ?? inOrder.shouldYield(fiber)
+      pick: inOrderStrategy.pick,
+      shouldYield: (fiber) => runner?.shouldYield(fiber) ?? inOrderStrategy.shouldYield(fiber)
     },
     onTurn: () => {
       runner?.onTurn()
@@ -99,7 +99,7 @@ const runOnStage = async <A>(
     signal
   })
   const scope = Scope.makeUnsafe()
-  const context = Context.add(Context.add(outerContext, Random.Random, seeded(0)), Scope.Scope, scope)
+  const context = Context.add(Context.add(outerContext, Random.Random, makeSeededRandom(0)), Scope.Scope, scope)
   let during = "world.make"
   const program = Effect.gen(function* () {
     const { key, layer, look, make } = subject.world
@@ -194,7 +194,7 @@ export const failAsWorldFailed = <A, R>(
   )
 
 /** Converts a duration to milliseconds. Returns `undefined` if it is infinite, negative or invalid. */
-export const millisOf = (input: Duration.Input): number | undefined =>
+export const toFiniteMillis = (input: Duration.Input): number | undefined =>
   Option.match(Duration.fromInput(input), {
     onNone: () => undefined,
     onSome: (duration) => {

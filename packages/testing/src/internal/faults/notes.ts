@@ -3,7 +3,7 @@
  */
 import type { Contract } from "@toolscope/core"
 import { findOtherSpelling, type SiteCall } from "@toolscope/core/internal/shared/sweep"
-import { show } from "./trial.ts"
+import { inspectValue } from "./trial.ts"
 
 export const messageKeysNote = "the sweep sends a message again only under its first key (your client must do so too)"
 
@@ -14,7 +14,8 @@ export function* unstatedFacts(
 ): Iterable<string> {
   const { compensate, failure, isAnswer } = contract as Contract.Acting
   const spelling = findOtherSpelling(spec.tool, spec)
-  if (spelling !== undefined) yield `\`${tool}\` would run again for ${show(spelling)} (give that parameter a pattern)`
+  if (spelling !== undefined)
+    yield `\`${tool}\` would run again for ${inspectValue(spelling)} (give that parameter a pattern)`
   const doubtsEveryError = failure === "maybe" && (isAnswer ?? compensate) === undefined
   if (sendsRequests && doubtsEveryError)
     yield `\`${tool}\` stays blocked after a decline, unless its handler throws a Refusal (add isAnswer)`

@@ -5,7 +5,7 @@ import * as Effect from "effect/Effect"
 import { connectionResetError } from "./harness.ts"
 import { promiseRequest } from "./requests.ts"
 
-export const awaited = <A>(call: () => A | PromiseLike<A>): Effect.Effect<A> => Effect.promise(async () => call())
+export const awaitAsEffect = <A>(call: () => A | PromiseLike<A>): Effect.Effect<A> => Effect.promise(async () => call())
 
 /**
  * Marks a request of a fake service. A sweep loses it once before it runs and once after, and rejects with `error()`: the

@@ -46,9 +46,9 @@ export const CurrentWork: Context.Reference<Work | undefined> = Context.Referenc
 const waitsOnlyForClock = ({ virtualWaits, realWaits }: Wait): boolean =>
   virtualWaits > 0 && [...(realWaits?.values() ?? [])].every((wait) => wait.hasRef?.() === false)
 
-export const defaultPatience = 3_000
+export const defaultPatienceMillis = 3_000
 
-export class RealTime {
+export class RealTimeTracker {
   private readonly patienceMillis: number
   /** How long each kind of work took the last time. The first time may include the start of a worker. */
   private readonly lastDurationMillis = new Map<string, number>()

@@ -5,7 +5,7 @@
  * position of an event and `insideRun` the attempt that started a child run. A call's `inner` lists the effects of its
  * child runs.
  */
-import { type EffectTrace, effectStateAfter } from "./fates.ts"
+import { type EffectTrace, effectStateAfter } from "./effectTraces.ts"
 import { type Complain, law } from "./law.ts"
 import {
   holdsForAllContracts,

@@ -10,7 +10,7 @@
 import type { Contract } from "@toolscope/core"
 import { type Record, world as replayLedger } from "../../Ledger.ts"
 import { outcomeSoFar } from "./decisions.ts"
-import { wasRefusedAtGate, type EffectEvent, effectStateAfter } from "./fates.ts"
+import { wasRefusedAtGate, type EffectEvent, effectStateAfter } from "./effectTraces.ts"
 import { type Complain, law } from "./law.ts"
 import {
   hasSideEffects,
@@ -75,7 +75,7 @@ const evidenceFor = (run: Run, call: CallTrace): ReadonlyArray<Event | undefined
   run.index.closed
 ]
 
-export const known = law(
+export const everyEffectKnown = law(
   "G6",
   "Every effect is known",
   "A call that may have acted, and was not undone, is never Cancelled or Skipped: it gave an answer, or is Unknown. Its report lists every effect, with the state that it really has. For a call that was left behind, that includes what its child runs had begun.",
@@ -278,7 +278,7 @@ const commitsOutsideGate = (records: ReadonlyArray<Record>): ReadonlyArray<Recor
 
 const isGateRecord = ({ what }: Record): boolean => what === "committing" || what === "concluded" || what === "cut"
 
-export const honest = law(
+export const toolsKeepContracts = law(
   "C1",
   "Tools keep their contracts",
   "By the ledger: a read-only tool never commits. A tool that marks its commits commits only at the gate. A tool has not committed if it fails with an error that means `nothing`. A probe tells the truth.",
@@ -338,7 +338,7 @@ const checkProbes = (run: Run, call: CallTrace, commits: ReadonlyArray<Record>, 
   }
 }
 
-export const repeats = law(
+export const repeatedOnlyIfAllowed = law(
   "Z15",
   "Repeated only where allowed",
   "No attempt follows one that may have acted, unless the contract allows it. All attempts of a call have the same key, and their first effects have the same key, and so on.",

@@ -5,9 +5,9 @@
  * events by call and attempt. An orphan is an attempt whose process ended while it ran. The ledger lists what the tools
  * themselves recorded: each record has its kind in `what` and its time in `at`.
  */
-import { stopsWholeCall } from "./above.ts"
+import { stopsWholeCall } from "./outsideStops.ts"
 import { mayHaveActed } from "./effects.ts"
-import { wasRefusedAtGate, type EffectTrace, type GatePassage, traceEffects } from "./fates.ts"
+import { wasRefusedAtGate, type EffectTrace, type GatePassage, traceEffects } from "./effectTraces.ts"
 import { type Complain, law } from "./law.ts"
 import {
   hasSideEffects,

@@ -7,8 +7,8 @@
  * because it precedes the first attempt.
  */
 import * as Equal from "effect/Equal"
-import { stopsWholeCall } from "./above.ts"
-import { effectStateAfter } from "./fates.ts"
+import { stopsWholeCall } from "./outsideStops.ts"
+import { effectStateAfter } from "./effectTraces.ts"
 import { type Complain, law } from "./law.ts"
 import {
   hasSideEffects,

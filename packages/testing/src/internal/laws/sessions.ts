@@ -8,7 +8,7 @@
  * `fates` the results of one arrival.
  */
 import { isAfterDiscard } from "./atomic.ts"
-import { wasRefusedAtGate } from "./fates.ts"
+import { wasRefusedAtGate } from "./effectTraces.ts"
 import { type Complain, law } from "./law.ts"
 import {
   hasSideEffects,
@@ -21,7 +21,7 @@ import {
 } from "./runIndex.ts"
 import type { Session } from "./whole.ts"
 
-export const oneCohort = law(
+export const oneFanoutAtATime = law(
   "G8",
   "One cohort at a time",
   "A session opens a fan-out only after the previous one has closed, and only while nothing that was left behind may still act, unless `despite` names it. From then on, nothing of an earlier fan-out starts. After the session has closed, nothing starts at all. Only a program that `Session.run` runs may have several fan-outs at the same time.",

@@ -5,7 +5,7 @@
  */
 import type { Contract, Report } from "@toolscope/core"
 import type { Record } from "../../Ledger.ts"
-import type { EffectTrace } from "./fates.ts"
+import type { EffectTrace } from "./effectTraces.ts"
 import type { PlanNode } from "./tree.ts"
 import type { Event, EventOf } from "./eventTypes.ts"
 

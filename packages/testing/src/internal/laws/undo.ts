@@ -10,7 +10,7 @@
  */
 import * as Arr from "effect/Array"
 import { isAfterDiscard } from "./atomic.ts"
-import { type EffectTrace, effectStateAfter, traceEffects } from "./fates.ts"
+import { type EffectTrace, effectStateAfter, traceEffects } from "./effectTraces.ts"
 import { type Complain, law } from "./law.ts"
 import {
   hasSideEffects,
@@ -73,7 +73,7 @@ export const withoutChildRunUndos = ({ id, whole }: Run, effect: EffectTrace): E
   return traceEffects(effect.events.filter((event) => !omitted.has(event)))[0]!
 }
 
-export const undone = law(
+export const undoneOnceLastFirst = law(
   "Z16",
   "Undone last first, once",
   "An effect is undone only in a discarded atomic scope, or in a discarded part of the plan in which nothing runs any more: once, the last effect first, and within `undo`. If the children of a `firstSuccess` run one after the other, the next one waits for that.",
@@ -448,7 +448,7 @@ const checkOrphanUndone = (run: Run, call: CallTrace, complain: Complain): void 
   }
 }
 
-export const neverSilent = law(
+export const everyUndoReported = law(
   "Z17",
   "Every undo is reported",
   "When a call in a discarded part of the plan settles, each of its effects that can be undone is `compensated` or `compensationFailed`. An undo that was interrupted is finished first. The effects of a call that was left behind are undone when it has ended.",

@@ -45,7 +45,7 @@ export class Agenda {
       if (this.pendingCallbacks.delete(wake)) resume()
     }
     this.pendingCallbacks.add(wake)
-    const cancelAlarm = this.world.setAlarm({ due: this.world.now + millis, length: 0 }, wake)
+    const cancelAlarm = this.world.setAlarm({ dueAtMillis: this.world.now + millis, requestedMillis: 0 }, wake)
     return () => {
       this.pendingCallbacks.delete(wake)
       cancelAlarm()
@@ -83,7 +83,7 @@ export class Agenda {
   endsDelayEarly(): boolean {
     const delay = [...this.delays].find(({ wakeUpsLeft }) => wakeUpsLeft <= 0)
     if (delay === undefined) return false
-    this.world.first(delay.endNow)
+    this.world.scheduleFirst(delay.endNow)
     return true
   }
 

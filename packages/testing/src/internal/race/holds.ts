@@ -108,7 +108,7 @@ export class ClockHolds {
   }
 
   /** Whether the alarm must wait for an open hold, or for one of `others`. */
-  blocksAlarm({ length: sleepMillis }: Alarm, otherSilentWork: ReadonlyArray<SilentWork>): boolean {
+  blocksAlarm({ requestedMillis: sleepMillis }: Alarm, otherSilentWork: ReadonlyArray<SilentWork>): boolean {
     const now = realNow()
     this.discountStall(now)
     const silences = [...this.pollSilentWork(now), ...otherSilentWork]

@@ -3,7 +3,7 @@
  */
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import { defaultPatience } from "../faults/realTime.ts"
+import { defaultPatienceMillis } from "../faults/realTime.ts"
 import { type Change, formatChange } from "./change.ts"
 import { watchingLines } from "./lines.ts"
 import { playRun, type RunResult } from "./play.ts"
@@ -34,7 +34,7 @@ export class Runner {
   private readonly subject: AnySubject
 
   constructor(subject: AnySubject, options: RaceOptions, context: Context.Context<any>) {
-    const { patience = defaultPatience, seed = 0, slowBy } = options
+    const { patience = defaultPatienceMillis, seed = 0, slowBy } = options
     const hasExplicitPatience = options.patience !== undefined
     const awaitsLongTimers = hasExplicitPatience && slowBy !== undefined
     this.subject = subject

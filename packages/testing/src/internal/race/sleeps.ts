@@ -25,19 +25,22 @@ const sleep = (stage: Stage, fiber: AnyFiber, sleepMillis: number): Effect.Effec
     stage.recordClockUse(location.owner)
     let isCancelled = false
     let cancelDelay: Cancel | undefined
-    const cancelAlarm = stage.world.setAlarm({ due: stage.world.now + sleepMillis, length: sleepMillis }, () => {
-      if (isCancelled) return
-      cancelDelay = stage.endWaitOrDelay(
-        name,
-        `a sleep of ${sleepMillis} ms in ${location.owner.label}`,
-        location,
-        () => {
-          endSleep()
-          stage.recordClockUse(location.owner)
-          resume(Effect.void)
-        }
-      )
-    })
+    const cancelAlarm = stage.world.setAlarm(
+      { dueAtMillis: stage.world.now + sleepMillis, requestedMillis: sleepMillis },
+      () => {
+        if (isCancelled) return
+        cancelDelay = stage.endWaitOrDelay(
+          name,
+          `a sleep of ${sleepMillis} ms in ${location.owner.label}`,
+          location,
+          () => {
+            endSleep()
+            stage.recordClockUse(location.owner)
+            resume(Effect.void)
+          }
+        )
+      }
+    )
     return Effect.sync(() => {
       isCancelled = true
       endSleep()

@@ -5,13 +5,17 @@ import type { Question, Questions } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import type * as Random from "effect/Random"
 import type * as Schema from "effect/Schema"
-import { below } from "./random.ts"
+import { randomIntBelow } from "./random.ts"
 
 /** After this many suspensions, every question is answered. */
 const maxUnhelpfulSuspensions = 8
 
 const drawValidAnswer = (random: Random.Random, { kind }: Question.Question): Schema.Json =>
-  kind === "approval" ? (below(random, 4) === 0 ? { approved: false, reason: "rather not" } : true) : below(random, 10)
+  kind === "approval"
+    ? randomIntBelow(random, 4) === 0
+      ? { approved: false, reason: "rather not" }
+      : true
+    : randomIntBelow(random, 10)
 
 /** The random rolls that select a reaction to a new question. Any other roll below `firstSilent` gives one valid answer. */
 const reactionRolls = { deny: 0, fail: 1, answerNonsenseFirst: 2, answerTwice: 3, firstSilent: 8 } as const
@@ -28,9 +32,9 @@ export const makeRandomPolicy = (
   asked: (question, { answer, deny }) =>
     Effect.gen(function* () {
       const { id } = question
-      const delayMillis = 10 * below(random, 5)
+      const delayMillis = 10 * randomIntBelow(random, 5)
       const rollCount = whenOnlyQuestionsRemain === "wait" ? reactionRolls.firstSilent : 2 * reactionRolls.firstSilent
-      const roll = below(random, rollCount)
+      const roll = randomIntBelow(random, rollCount)
       if (roll >= reactionRolls.firstSilent) return
       if (delayMillis > 0) yield* Effect.sleep(delayMillis)
       if (roll === reactionRolls.deny) yield* Effect.ignore(deny(id, { by: "Ada", reason: "no" }))
@@ -60,12 +64,12 @@ export const makeRandomReplies =
     readonly deny: ReadonlyArray<string>
     readonly millis: number
   } => {
-    const delayMillis = 10 * below(random, 4)
+    const delayMillis = 10 * randomIntBelow(random, 4)
     const answers: { [id: string]: Schema.Json } = {}
     const deny: Array<string> = []
     const mayStall = suspensionCount < maxUnhelpfulSuspensions
     for (const question of questions) {
-      const roll = below(random, replyRolls.count)
+      const roll = randomIntBelow(random, replyRolls.count)
       // the question will have expired, so an answer would be refused
       if ((question.expiresAt ?? Infinity) <= now + delayMillis) continue
       if (mayStall && roll < replyRolls.firstReply) continue

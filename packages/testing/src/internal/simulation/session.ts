@@ -15,7 +15,7 @@ import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { agentsOf, type Move, type SessionScenario } from "../../Arbitraries.ts"
 import * as Ledger from "../../Ledger.ts"
-import { seeded } from "./random.ts"
+import { makeSeededRandom } from "./random.ts"
 import { aftermathMillis, makeStrategy } from "./runScenario.ts"
 import { type Hang, World } from "./world.ts"
 
@@ -64,7 +64,7 @@ const runInWorld = async (
   const context = Context.empty().pipe(
     // hostile tools would cause thousands of warnings
     Context.add(Logger.CurrentLoggers, new Set()),
-    Context.add(Random.Random, seeded(schedule.seed)),
+    Context.add(Random.Random, makeSeededRandom(schedule.seed)),
     Context.add(Journal.Current, journal),
     Context.add(Ledger.Current, ledger),
     Context.add(Quarantine.Current, Quarantine.make())

@@ -6,19 +6,19 @@ import type * as Fiber from "effect/Fiber"
 import type { Strategy } from "./strategy.ts"
 
 /** The step at which the counter calls back, and the callback. */
-export interface Watch {
+export interface StepBreakpoint {
   /** The step to report. Step `n + 0.5` lies inside operation `n`. */
   readonly target: number
   /** `operation`: a fiber is about to run an operation, and can be made to wait. `inside`: a fiber is running one. `wait`: no fiber runs. */
-  readonly reached: (where: "operation" | "inside" | "wait", fiber: AnyFiber | undefined) => void
+  readonly onReached: (where: "operation" | "inside" | "wait", fiber: AnyFiber | undefined) => void
 }
 
 /** The fiber that is running an operation, or ran the last one. */
 type AnyFiber = Fiber.Fiber<unknown, unknown>
 
-export class Steps {
+export class StepCounter {
   /** Steps are counted only while this is `true`. */
-  armed = false
+  isCounting = false
   count = 0
   private lastFiber: AnyFiber | undefined
   /** The given strategy, which now also counts a step before each operation. */
@@ -26,16 +26,16 @@ export class Steps {
   /** Counts a step at which no fiber runs. Pass it to the `World`, which calls it before each task and before time moves. */
   readonly onTurn: () => void
 
-  constructor(strategy: Strategy, { reached, target }: Watch) {
+  constructor(strategy: Strategy, { onReached, target }: StepBreakpoint) {
     this.strategy = {
       pick: strategy.pick,
       shouldYield: (fiber) => {
-        if (this.armed) {
+        if (this.isCounting) {
           this.count++
           this.lastFiber = fiber
-          if (this.count + 0.5 === target) reached("inside", fiber)
+          if (this.count + 0.5 === target) onReached("inside", fiber)
           if (this.count === target) {
-            reached("operation", fiber)
+            onReached("operation", fiber)
             return true
           }
         }
@@ -43,7 +43,7 @@ export class Steps {
       }
     }
     this.onTurn = () => {
-      if (this.armed && ++this.count === target) reached("wait", this.lastFiber)
+      if (this.isCounting && ++this.count === target) onReached("wait", this.lastFiber)
     }
   }
 }

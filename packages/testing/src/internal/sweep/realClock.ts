@@ -16,7 +16,7 @@ export const realNow = (): number => performance.now() + uncountedMillis
 
 export const onNextImmediate = (callback: () => void): void => void setImmediateAtImport(callback)
 
-export const nextTurn = (): Promise<void> => new Promise(onNextImmediate)
+export const nextImmediate = (): Promise<void> => new Promise(onNextImmediate)
 
 /** Either the current `setTimeout` or that of the import may be the fake, so the first to fire counts. */
 export const realPause = (millis: number): Promise<void> =>

@@ -6,8 +6,8 @@
  * plan. A *command* is a call that runs a process, such as a shell's.
  */
 import type { FanoutError, Report } from "@toolscope/core"
-import type { Followed, Settled } from "@toolscope/core/internal/shared/sessionAccess"
-import type { OverlappingTurn, Unread } from "@toolscope/core/internal/shared/turnOptions"
+import type { FollowedFanout, PartialReport } from "@toolscope/core/internal/shared/sessionAccess"
+import type { OverlappingTurn, UnreadCalls } from "@toolscope/core/internal/shared/turnOptions"
 import type * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
@@ -15,8 +15,8 @@ import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
 import type { RunError } from "../../options/agent.ts"
 import type * as Ai from "../../provider/ai.ts"
-import { policyName } from "../../tools/agentTools.ts"
-import type { Places } from "../../turn/places.ts"
+import { policyParameterName } from "../../tools/agentTools.ts"
+import type { CallLocations } from "../../turn/places.ts"
 import type { Turn } from "../../turn/readTurn.ts"
 import type { TurnStops } from "../calls/turnStops.ts"
 
@@ -29,17 +29,17 @@ export interface ResultSource {
    * Maps the paths of the plan to the model's calls. Absent for a turn that a deploy has given up: its calls are being
    * stopped, and end together.
    */
-  readonly places?: Places
+  readonly places?: CallLocations
   readonly overlap?: OverlappingTurn | undefined
   /** Returns one result for each call of `someCalls`. */
-  readonly readResults: (someCalls: Turn, settled: Settled) => Effect.Effect<ReadonlyArray<Ai.Result>>
+  readonly readResults: (someCalls: Turn, settled: PartialReport) => Effect.Effect<ReadonlyArray<Ai.Result>>
 }
 
 interface AsyncTurnParts extends ResultSource {
   readonly number: number
   readonly stops: TurnStops
   /** A handle on the running fan-out. */
-  readonly fanout: Followed
+  readonly fanout: FollowedFanout
   readonly fiber: Fiber.Fiber<unknown, TurnError>
 }
 
@@ -67,9 +67,9 @@ export class AsyncTurn {
   }
 
   /** Returns the settled calls with these ids, which count as read from now on. */
-  takeSettled(ids: ReadonlyArray<string>): Settled {
+  takeSettled(ids: ReadonlyArray<string>): PartialReport {
     const { fanout, places } = this.parts
-    const settled = fanout.read(places && this.pathsOf(ids))
+    const settled = fanout.reportCalls(places && this.pathsOf(ids))
     for (const id of ids) this.unreadIds.delete(id)
     return settled
   }
@@ -94,7 +94,7 @@ export class AsyncTurn {
     // a call is not planned if a deploy has removed its tool
     const policyOf = ({ id, params }: Ai.ModelCall): unknown =>
       planned.find((plannedCall) => plannedCall.id === id)?.policy ??
-      (Predicate.isObject(params) ? params[policyName] : undefined)
+      (Predicate.isObject(params) ? params[policyParameterName] : undefined)
     return calls.filter((call) => this.unreadIds.has(call.id) && policyOf(call) === policy)
   }
 }
@@ -191,7 +191,7 @@ export class AsyncTurns {
    * Lists the calls whose results the model has not read, so that the core can keep a new turn from conflicting with
    * them. `stopped` are the calls that the new response stops.
    */
-  listUnread(stopped: ReadonlyArray<string> = []): ReadonlyArray<Unread> {
+  listUnread(stopped: ReadonlyArray<string> = []): ReadonlyArray<UnreadCalls> {
     return [...this.all].flatMap((asyncTurn) => {
       const [essential] = asyncTurn.listWithPolicy("essential").map(({ id, name }) => `${name} (${id})`)
       const { overlap: turn } = asyncTurn.parts

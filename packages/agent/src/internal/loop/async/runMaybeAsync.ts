@@ -11,7 +11,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Predicate from "effect/Predicate"
 import type * as Ai from "../../provider/ai.ts"
-import { holdsAnswer } from "../../provider/prompt/heldAnswers.ts"
+import { answerHeldNotice } from "../../provider/prompt/heldAnswers.ts"
 import { asyncRulesOf } from "../../rules.ts"
 import type { Turn } from "../../turn/readTurn.ts"
 import type { Next, LoopEffect, LoopReturn } from "../next.ts"
@@ -31,7 +31,7 @@ const hasMarkedCall = (run: AgentRun, { calls }: Turn): boolean => calls.some((c
 
 /** Whether the log says that the next fan-out has outlived its turn. */
 export const isStoredAsAsync = (run: AgentRun): boolean =>
-  findOverlap(run)?.hasOutlived(run.session.epoch() + 1) === true
+  findOverlap(run)?.hasOutlivedItsTurn(run.session.epoch() + 1) === true
 
 /**
  * Whether the turn may become async. If the log has its end or its snapshot, the log decides, whatever a deploy has
@@ -41,7 +41,7 @@ export const mayOutliveTurn = (run: AgentRun, turn: Turn): boolean =>
   isStoredAsAsync(run) ||
   ((hasAsyncAfter(run) || hasMarkedCall(run, turn)) &&
     turn.mustAwaitCalls !== true &&
-    findOverlap(run)?.fateOfNext() === "open")
+    findOverlap(run)?.storedStatusOfNextFanout() === "open")
 
 /** Returns `undefined` for a turn that runs alone. */
 export const overlapFor = (run: AgentRun, { unread = [] }: Turn, mayOutlive: boolean): OverlappingTurn | undefined =>
@@ -52,7 +52,7 @@ export const overlapFor = (run: AgentRun, { unread = [] }: Turn, mayOutlive: boo
 const stillRunningResult = (asyncTurn: AsyncTurn, call: Ai.ModelCall, progress: RunningProgress): Ai.Result => {
   const { id, name } = call
   const isAdvisory = asyncTurn.listWithPolicy("advisory").includes(call)
-  const holdNotice = asyncRulesOf(asyncTurn.parts.turn) > 1 && !isAdvisory ? holdsAnswer : ""
+  const holdNotice = asyncRulesOf(asyncTurn.parts.turn) > 1 && !isAdvisory ? answerHeldNotice : ""
   const { message, ...output } = describeRunning(progress, id)
   return {
     id,
@@ -87,7 +87,7 @@ const awaitAsyncThreshold = (run: AgentRun, asyncTurn: AsyncTurn): Effect.Effect
     const ready = asyncTurn.listReadyIds()
     return turn.calls.every((call) => isMarkedAsync(run, call) || ready.includes(call.id))
   }
-  const awaitOnlyMarkedLeft = Effect.andThen(overlap.sleep(markedCallGraceMillis), overlap.until(haveOthersEnded))
+  const awaitOnlyMarkedLeft = Effect.andThen(overlap.sleep(markedCallGraceMillis), overlap.waitUntil(haveOthersEnded))
   return hasAsyncAfter(run) ? Effect.raceFirst(timer, awaitOnlyMarkedLeft) : awaitOnlyMarkedLeft
 }
 
@@ -99,14 +99,14 @@ const awaitReadyToGoAsync = Effect.fnUntraced(function* (run: AgentRun, asyncTur
   const overlap = requireOverlap(run)
   const { fanout } = asyncTurn.parts
   for (;;) {
-    const { decided: approvalsDecidedBefore } = fanout
+    const { decidedApprovalCount: approvalsDecidedBefore } = fanout
     yield* awaitAsyncThreshold(run, asyncTurn)
     // an approval rule that has not decided yet may still ask a person
-    yield* overlap.until(() => !fanout.isRuling)
+    yield* overlap.waitUntil(() => !fanout.isAwaitingRule)
     if (!fanout.asksPerson) return
     if (!fanout.hasCommand) return yield* Effect.never
-    if (!fanout.isUnanswered && fanout.decided === approvalsDecidedBefore) return
-    yield* overlap.until(() => !fanout.isUnanswered)
+    if (!fanout.waitsForAnswer && fanout.decidedApprovalCount === approvalsDecidedBefore) return
+    yield* overlap.waitUntil(() => !fanout.waitsForAnswer)
   }
 })
 
@@ -122,23 +122,23 @@ export const runMaybeAsync = Effect.fnUntraced(function* <A>(
 ): LoopReturn<Next> {
   const { asyncTurns, turnStops } = run
   const overlap = requireOverlap(run)
-  const fanout = overlap.follow()
+  const fanout = overlap.followNextFanout()
   const fiber = yield* Effect.forkChild(running, { startImmediately: true })
   asyncTurns.fibers.add(fiber)
-  fiber.addObserver(() => overlap.notify())
+  fiber.addObserver(() => overlap.notifyChange())
   const hasEnded = (): boolean => fiber.pollUnsafe() !== undefined
   const endWithinTurn = Effect.flatMap(Fiber.await(fiber), (exit) => {
     asyncTurns.fibers.delete(fiber)
     return handleEnd(exit)
   })
-  yield* overlap.until(() => fanout.hasBegun || hasEnded())
+  yield* overlap.waitUntil(() => fanout.hasBegun || hasEnded())
   // the session has refused the plan, so a stored snapshot belongs to the next fan-out
   if (!fanout.hasBegun) return yield* endWithinTurn
 
   const asyncTurn = new AsyncTurn({ ...source, number: state.turns, stops: turnStops, fanout, fiber })
   const unreadIdsExcept = (ids: ReadonlyArray<string>) => [...asyncTurn.unreadIds].filter((id) => !ids.includes(id))
   // the log names the calls that still run, because a later deploy cannot tell which ones were valid
-  const snapshot = yield* overlap.firstLook(
+  const snapshot = yield* overlap.pollRunningCalls(
     fanout,
     Effect.raceFirst(Fiber.await(fiber), awaitReadyToGoAsync(run, asyncTurn)),
     () =>

@@ -13,20 +13,20 @@ import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as Struct from "effect/Struct"
 import type { Detail, OfCall } from "../../../Event.ts"
-import { PriceAround } from "../../model/cost/price.ts"
-import { belowAgent } from "../../options/depth.ts"
-import { underRule } from "../../tools/approvalRules.ts"
-import { inConversation } from "../../turn/fanOut.ts"
+import { EnclosingAgentPrice } from "../../model/cost/price.ts"
+import { withIncreasedDepth } from "../../options/depth.ts"
+import { withAuthorizeOption } from "../../tools/approvalRules.ts"
+import { withConversationContext } from "../../turn/fanOut.ts"
 import { ChildRuns } from "../../turn/innerCalls.ts"
-import type { Places } from "../../turn/places.ts"
+import type { CallLocations } from "../../turn/places.ts"
 import type { Turn } from "../../turn/readTurn.ts"
-import { makeOrderedSink, outerCallOf, receiving, type Sink } from "./eventSinks.ts"
+import { makeOrderedSink, outerCallIdByEvent, withSubAgentSink, type Sink } from "./eventSinks.ts"
 import type { LoopEffect } from "../next.ts"
 import { findReport, type AgentRun, type AgentState } from "../run/runState.ts"
-import { nameInTurn, attachStop } from "./turnStops.ts"
+import { callNameForStop, attachStop } from "./turnStops.ts"
 
 /** The tool of each call in a `Settled` event. */
-export const toolOfReport: WeakMap<Report.CallReport, Tool.Any> = new WeakMap()
+export const toolByCallReport: WeakMap<Report.CallReport, Tool.Any> = new WeakMap()
 
 /** Subscribes now, and reads until the scope closes. */
 const forkSubscriber = <A>(
@@ -45,7 +45,7 @@ export const withCallEvents = <E>(
   { hasReader, options, price, session, sink, turnStops }: AgentRun,
   state: AgentState,
   turn: Turn,
-  { byPath, tools }: Places,
+  { byPath, tools }: CallLocations,
   fanout: LoopEffect<unknown, E>
 ): LoopEffect<Report.Report, E> => {
   const modelIdByPath = new Map([...byPath].map(([path, plannedIndex]) => [path, turn.planned[plannedIndex]!.id]))
@@ -53,19 +53,19 @@ export const withCallEvents = <E>(
   const forwardSubAgentEvent: Sink = (event) => {
     const enclosingCall = [...modelIdByPath].find(([path]) => path === "/" || `${event.path}/`.startsWith(`${path}/`))
     const modelId = enclosingCall?.[1]
-    if (modelId !== undefined) outerCallOf.set(event, modelId)
+    if (modelId !== undefined) outerCallIdByEvent.set(event, modelId)
     events.send(event)
   }
   const fanoutEpoch = session.epoch() + 1
   // read the number now, because async calls still emit events after `state.turns` has risen
   const turnNumber = state.turns
   const runToReport = Effect.flatMap(
-    receiving(
+    withSubAgentSink(
       hasReader ? forwardSubAgentEvent : undefined,
-      inConversation(fanout, modelIdByPath, state.history).pipe(
-        (calls) => underRule(options, calls),
-        belowAgent(options.maxDepth),
-        Effect.provideService(PriceAround, price)
+      withConversationContext(fanout, modelIdByPath, state.history).pipe(
+        (calls) => withAuthorizeOption(options, calls),
+        withIncreasedDepth(options.maxDepth),
+        Effect.provideService(EnclosingAgentPrice, price)
       )
     ),
     () => {
@@ -100,7 +100,7 @@ export const withCallEvents = <E>(
     const id = modelIdByPath.get(call.id)
     if (id === undefined || settledPaths.has(call.id)) return
     settledPaths.add(call.id)
-    toolOfReport.set(call, tools.get(call.id)!)
+    toolByCallReport.set(call, tools.get(call.id)!)
     emit({ _tag: "Settled", id, call }, call.id)
   }
   const emitRemainingSettled = ({ calls }: Report.Report) =>
@@ -181,7 +181,8 @@ export const withCallEvents = <E>(
       const hooks: CallHooks = {
         onBegin,
         onOpen: (openedRun) => turnStops.open(openedRun, modelIdByPath),
-        nameCall: (path) => (modelIdByPath.has(path) ? nameInTurn(turnNumber, modelIdByPath.get(path)!) : undefined)
+        nameCall: (path) =>
+          modelIdByPath.has(path) ? callNameForStop(turnNumber, modelIdByPath.get(path)!) : undefined
       }
       const runWithHooks = runToReport.pipe(
         Effect.provideService(UsageOfTurn, session.usage),

@@ -24,7 +24,7 @@ export const attachStop = <A extends object>(eventOrCall: A, stop: Stop | undefi
 /** Lets a copy of an event stop the same call as the original. */
 export const copyStop = <A extends object>(original: object, copy: A): A => attachStop(copy, stopByEvent.get(original))
 
-export const stopShown = (eventOrCall: object, reason: string = stoppedByUser): Effect.Effect<boolean> =>
+export const stopCallOfEvent = (eventOrCall: object, reason: string = stoppedByUser): Effect.Effect<boolean> =>
   Effect.suspend(() => {
     const dieOfMisuse = (why: string) => Effect.die(new TypeError(`Agent.stopCall: ${why}`))
     if (typeof reason !== "string") return dieOfMisuse(mustBe("reason", "a string", reason))
@@ -37,7 +37,7 @@ export const stopShown = (eventOrCall: object, reason: string = stoppedByUser): 
   })
 
 /** The name by which a chat asks its process to stop a call of the model. */
-export const nameInTurn = (turn: number, id: string): string => `${turn} ${id}`
+export const callNameForStop = (turn: number, id: string): string => `${turn} ${id}`
 
 interface PendingStop {
   readonly id: string

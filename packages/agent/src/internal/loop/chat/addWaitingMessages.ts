@@ -8,21 +8,21 @@
  * model reads after the call's turn. The *watcher* holds back duplicates of writes until a person has written again.
  */
 import type { Session } from "@toolscope/core"
-import { toolsFailedCleanly } from "@toolscope/core/internal/shared/repeats"
+import { listToolsWhoseFailuresLeftNoEffect } from "@toolscope/core/internal/shared/repeats"
 import * as Effect from "effect/Effect"
 import * as Struct from "effect/Struct"
 import type { Detail } from "../../../Event.ts"
 import * as Ai from "../../provider/ai.ts"
-import { carryInNotice } from "../../provider/prompt/lateResults.ts"
+import { toLateNoticeParts } from "../../provider/prompt/lateResults.ts"
 import { asyncRulesOf } from "../../rules.ts"
 import { emitAndKeep } from "./bookmark.ts"
-import { type Message, read, withoutBlankTexts, textOf } from "./messages.ts"
+import { type Message, parseChatMessage, withoutBlankTexts, textOf } from "./messages.ts"
 import { holdDroppedWrites, matchDroppedWrites } from "../control/repeats.ts"
 import type { LoopEffect, LoopReturn } from "../next.ts"
 import { type AgentRun, type AgentState, appendToHistory, appendUserParts } from "../run/runState.ts"
 import { partsAtPlace, rewind, type Rewound, type MessagePlace } from "./messagePlaces.ts"
 import { withUserServices, refreshTools } from "../run/runTools.ts"
-import { backgroundKey } from "./signals.ts"
+import { backgroundKeyPrefix } from "./signals.ts"
 
 type Part = Ai.Prompt.UserMessagePart
 type MessageEvent = Extract<Detail, { readonly _tag: "Message" }>
@@ -47,10 +47,10 @@ const addMessages = Effect.fnUntraced(function* (
 ): LoopReturn<boolean> {
   let isReplyDue = false
   // between two replies, every message of a person so far has its reply
-  if (isBetweenReplies) run.watcher.memory.answeredUpTo = run.watcher.memory.heard
+  if (isBetweenReplies) run.watcher.memory.answeredUpTo = run.watcher.memory.lastMessageNumber
   const entry = new UserEntry(run, state)
   for (const [i, { content, number }] of messages.entries()) {
-    const message = read(content)
+    const message = parseChatMessage(content)
     const replacedMessage = state.messages.findReplacedMessage(message)
     if (replacedMessage !== undefined && !isBetweenReplies) {
       state.messages.defer(messages.slice(i))
@@ -61,8 +61,8 @@ const addMessages = Effect.fnUntraced(function* (
     isReplyDue ||= action === "addAndReply"
     const regenerates = message.again === true
     const mayAllowDuplicate = isBetweenReplies && isWrittenByPerson(message) && !regenerates
-    if (mayAllowDuplicate) run.watcher.hear(number)
-    if (isWrittenByPerson(message)) run.watcher.memory.written = number
+    if (mayAllowDuplicate) run.watcher.recordUserMessage(number)
+    if (isWrittenByPerson(message)) run.watcher.memory.lastMessageOrSteerNumber = number
     yield* addMessage(run, state, entry, number, message, replacedMessage)
   }
   entry.flush()
@@ -70,7 +70,7 @@ const addMessages = Effect.fnUntraced(function* (
 })
 
 const isWrittenByPerson = ({ key, signal }: Message): boolean =>
-  signal === undefined && key?.startsWith(backgroundKey) !== true
+  signal === undefined && key?.startsWith(backgroundKeyPrefix) !== true
 
 /** The next entry of the conversation. Messages that have waited together share it. */
 class UserEntry {
@@ -125,7 +125,7 @@ function* addMessage(
     const keepsLateResults = asyncRulesOf(message) > 1
     const { late, notices } = yield* rewindTo(run, state, replacedMessage, number, keepsLateResults)
     if (notices.length > 0) entry.add(notices, { number: noticeNumber, isPerson: false })
-    if (late.length > 0) entry.add(carryInNotice(late), { number: noticeNumber, isPerson: false, late })
+    if (late.length > 0) entry.add(toLateNoticeParts(late), { number: noticeNumber, isPerson: false, late })
   }
   const replacedField = replacedMessage && { replaced: [...(replacedMessage.replaced ?? []), replacedMessage.number] }
   entry.add(parts, {
@@ -134,13 +134,13 @@ function* addMessage(
     ...replacedField,
     ...(context === undefined ? {} : { context })
   })
-  run.cutTexts.addAll(Ai.textsOfParts(parts))
+  run.cutTexts.addAll(Ai.listTruncatedTextsOfParts(parts))
   const readMessage = { number, text, ...(key === undefined ? {} : { key }) }
   state.messages.addToReply(readMessage)
   emitAndKeep(run, state, state.turns + 1, {
     _tag: "Message",
     ...readMessage,
-    ...extrasOf(message, parts, replacedMessage)
+    ...optionalEventFieldsOf(message, parts, replacedMessage)
   })
   if (importedReply === undefined) return
   entry.flush()
@@ -152,7 +152,7 @@ const isGivenByUrl = (data: Ai.Prompt.FilePart["data"]): boolean =>
   !(data instanceof Uint8Array) && /^(?!data:)[a-z][a-z\d+.-]{0,30}:/i.test(String(data))
 
 /** The optional fields of a `Message` event. */
-export const extrasOf = (
+export const optionalEventFieldsOf = (
   message: Message,
   parts: ReadonlyArray<Part>,
   replacedMessage: MessagePlace | undefined
@@ -189,7 +189,10 @@ const rewindTo = Effect.fnUntraced(function* (
   const { content } = state.history
   const droppedEpochs = [replacedMessage.epoch, run.session.epoch(), number] as const
   // the tools whose failed calls in the dropped replies have changed nothing
-  const cleanlyFailedTools = yield* toolsFailedCleanly(run.watcher, matchDroppedWrites(run, droppedEpochs))
+  const cleanlyFailedTools = yield* listToolsWhoseFailuresLeftNoEffect(
+    run.watcher,
+    matchDroppedWrites(run, droppedEpochs)
+  )
   const rewound = rewind(
     content.slice(state.messages.promptLength),
     state.messages.places,

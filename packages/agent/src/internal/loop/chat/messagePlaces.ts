@@ -12,8 +12,8 @@ import { isBackgroundStart } from "@toolscope/core/internal/shared/repeats"
 import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import * as Ai from "../../provider/ai.ts"
-import { isLate, markOf } from "../../provider/prompt/lateResults.ts"
-import { short } from "../../turn/short.ts"
+import { isLateResult, asyncMarkOf } from "../../provider/prompt/lateResults.ts"
+import { truncateQuote } from "../../turn/truncateQuote.ts"
 
 type Part = Ai.Prompt.UserMessagePart
 
@@ -99,7 +99,7 @@ export const rewind = (
   const droppedCallIds = new Set(droppedParts.filter(isCall).map(({ id }) => id))
   const finalResults = [
     ...droppedPlaces.flatMap(({ late = [] }) => late),
-    ...(keepsLateResults ? droppedParts.filter(isLate) : [])
+    ...(keepsLateResults ? droppedParts.filter(isLateResult) : [])
   ]
   // keep only the results of the calls that remain in the conversation
   const late = finalResults.filter(({ id }) => !droppedCallIds.has(id))
@@ -143,12 +143,12 @@ const describeChanges = (
       continue
     if (part.isFailure && cleanlyFailedTools.has(part.name)) continue
     // skip the provisional result of an async call, which has a final result too
-    if (markOf(part)?.kind === "running") continue
+    if (asyncMarkOf(part)?.kind === "running") continue
     // skip the start of a background call: its end comes as a message, which the model keeps
     if (isBackgroundStart(part.result)) continue
     const modelText = part.modelOutput?.map((piece) => (piece.type === "text" ? piece.text : "[a file]")).join("\n")
-    const result = short(JSON.stringify(modelText ?? part.result ?? null))
-    lines.push(`- ${part.name} ${short(JSON.stringify(paramsById.get(part.id) ?? {}))} gave ${result}`)
+    const result = truncateQuote(JSON.stringify(modelText ?? part.result ?? null))
+    lines.push(`- ${part.name} ${truncateQuote(JSON.stringify(paramsById.get(part.id) ?? {}))} gave ${result}`)
   }
   return lines
 }

@@ -18,7 +18,7 @@ import { Message } from "./messages.ts"
 import type { LoopEffect, LoopReturn } from "../next.ts"
 import { appendToHistory, endFields, restoreTotals, type AgentRun, type AgentState } from "../run/runState.ts"
 import { guessPlaces, MessagePlace } from "./messagePlaces.ts"
-import { backgroundKey } from "./signals.ts"
+import { backgroundKeyPrefix } from "./signals.ts"
 
 /**
  * `reply` takes the turns of one reply. Replies that the log has are restored, and not made again. The run ends with a
@@ -49,7 +49,7 @@ export const replyToMessages = Effect.fnUntraced(function* (
 })
 
 /** A reply, as the log keeps it: its part of the conversation, the totals, and how it ended. */
-export const Answered = Schema.Struct({
+export const StoredReplySchema = Schema.Struct({
   added: Ai.Prompt.Prompt,
   /** The messages that the agent has read during the reply. */
   heard: Schema.Array(Schema.Struct({ number: Schema.Int, text: Schema.String, key: Message.fields.key })),
@@ -86,7 +86,7 @@ const replyOrRestore = (
     // stays `undefined` if the log has the reply, because `session.once` then does not run it
     let freshEnd: End.End | undefined
     const finished = Effect.tap(reply, () => run.chatHooks?.beforeFinished ?? Effect.void)
-    const replyToStore = Effect.map(finished, (end): typeof Answered.Type => {
+    const replyToStore = Effect.map(finished, (end): typeof StoredReplySchema.Type => {
       freshEnd = end
       const { history, input: inputTokens, output: outputTokens, turns } = state
       const readMessages = state.messages.readInReply
@@ -109,7 +109,7 @@ const replyOrRestore = (
         ...deferred
       }
     })
-    return Effect.map(run.session.once(replyToStore, { success: Answered }), (storedReply) => {
+    return Effect.map(run.session.once(replyToStore, { success: StoredReplySchema }), (storedReply) => {
       if (freshEnd !== undefined) return freshEnd
       const end = restoreReply(run, state, storedReply, epoch)
       onRestored(storedReply.end)
@@ -131,23 +131,23 @@ const restoreReply = (
     said: storedPlaces,
     summary,
     turns
-  }: typeof Answered.Type,
+  }: typeof StoredReplySchema.Type,
   epoch: number
 ): End.End | undefined => {
   const firstEntryIndex = state.history.content.length - state.messages.promptLength
   const messagesWithSender = readMessages.map((message) => ({
     ...message,
-    isPerson: message.key?.startsWith(backgroundKey) !== true
+    isPerson: message.key?.startsWith(backgroundKeyPrefix) !== true
   }))
   const places = storedPlaces ?? guessPlaces(added.content, messagesWithSender, { at: firstEntryIndex, epoch })
   const messages = state.messages.restoreReply(readMessages, places, deferred)
   appendToHistory(state, added)
-  run.cutTexts.addAll(Ai.textsIn(added))
+  run.cutTexts.addAll(Ai.listTruncatedTexts(added))
   run.loadedTools.addAll(loaded)
   run.model.summaries.adopt(summary)
   restoreTotals(state, { turns, input: inputTokens, output: outputTokens })
   for (const message of messages) emitAndKeep(run, state, turns, { _tag: "Message", ...message })
-  for (const delta of Ai.writtenIn(added)) emitAndKeep(run, state, turns, { _tag: "Text", delta })
+  for (const delta of Ai.listAssistantTexts(added)) emitAndKeep(run, state, turns, { _tag: "Text", delta })
   return decodeEnd(end, endFields(run, state))
 }
 

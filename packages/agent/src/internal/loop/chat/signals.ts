@@ -10,22 +10,22 @@ import * as Schema from "effect/Schema"
  */
 export const Signal = Schema.Literals(["halt", "withdraw", "note"])
 
-export const halt = { text: "", stop: true, signal: "halt" } as const
+export const haltSignal = { text: "", stop: true, signal: "halt" } as const
 
 /** For the session of a background call. Release 0.10 reads it as a plain `halt`. */
-export const haltByModel = { ...halt, byModel: true } as const
+export const haltByModelSignal = { ...haltSignal, byModel: true } as const
 
 /**
  * Stops the running reply in any case. A new message that waits before this one is still answered. The agent decides
  * that, because only it knows which messages are new.
  */
-export const haltAnswer = { ...halt, sparesMessages: true } as const
+export const haltReplySignal = { ...haltSignal, sparesMessages: true } as const
 
 /**
  * Stops the calls, so that the model reads the message with this number. With the `key` of a repeated message, it stops
  * nothing.
  */
-export const withdraw = (messageNumber: number, key: string | undefined): Schema.Json => ({
+export const makeWithdrawSignal = (messageNumber: number, key: string | undefined): Schema.Json => ({
   text: "",
   stop: true,
   signal: "withdraw",
@@ -34,7 +34,7 @@ export const withdraw = (messageNumber: number, key: string | undefined): Schema
 })
 
 /** The fields of a waiting message. Anybody may send JSON to a session, so all are optional. */
-export const Waiting = Schema.Struct({
+export const WaitingMessageFields = Schema.Struct({
   signal: Schema.optionalKey(Signal),
   about: Schema.optionalKey(Schema.Int),
   key: Schema.optionalKey(Schema.String),
@@ -43,10 +43,10 @@ export const Waiting = Schema.Struct({
 })
 
 /** The keys of messages with the results of background calls begin with this. */
-export const backgroundKey = "toolscope/background/"
+export const backgroundKeyPrefix = "toolscope/background/"
 
 /** Why `toolscope_stop` stops a call. */
-export const whyModelStopped = "you stopped this call"
+export const modelStopReason = "you stopped this call"
 
 /** Why a `halt` stops a fan-out. */
-export const whyHalted = "the user has stopped the chat"
+export const haltStopReason = "the user has stopped the chat"

@@ -23,7 +23,7 @@ export const reserveClosingCall = Effect.fnUntraced(function* (
   const account = accountOf(session)
   let isReserved = false
   const release = (): void => {
-    if (isReserved) account?.keepCalls(-1)
+    if (isReserved) account?.setCallsAside(-1)
     isReserved = false
   }
   yield* Effect.addFinalizer(() => Effect.sync(release))
@@ -33,7 +33,7 @@ export const reserveClosingCall = Effect.fnUntraced(function* (
     const { limit = Infinity, used = 0 } = session.usage()["cohorts"] ?? {}
     const callsLeft = Math.min(account?.callsLeft ?? Infinity, limit - used)
     isReserved = callsLeft > 1
-    if (isReserved) account?.keepCalls(1)
+    if (isReserved) account?.setCallsAside(1)
     return callsLeft < budgetCallsPerTurn
   }
 })

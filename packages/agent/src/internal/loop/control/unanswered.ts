@@ -11,11 +11,11 @@ export const madeAgentKey: unique symbol = Symbol.for("@toolscope/agent/made")
 /** Holds back duplicates of these writes until a person writes again. */
 export const holdDuplicatesOf = ({ memory }: Watcher, changesToHold: ReadonlyArray<{ readonly key: string }>): void => {
   const keys = new Set(changesToHold.map(({ key }) => key))
-  const { heard: messageNumber } = memory
+  const { lastMessageNumber: messageNumber } = memory
   if (keys.size > 0)
-    memory.drop(
+    memory.recordDroppedReplies(
       messageNumber,
-      ({ changes }) => memory.heard === messageNumber && changes.some(({ key }) => keys.has(key))
+      ({ changes }) => memory.lastMessageNumber === messageNumber && changes.some(({ key }) => keys.has(key))
     )
 }
 

@@ -1,5 +1,5 @@
 /** Says what has happened when a replay meets stored answers that do not fit the agent's output. */
-import { divergeIfPassed } from "@toolscope/core/internal/shared/sessionAccess"
+import { divergeIfNextFanoutWasSkipped } from "@toolscope/core/internal/shared/sessionAccess"
 import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import * as Effect from "effect/Effect"
 import { isInvalidOutputError } from "../../model/invalidOutputs.ts"
@@ -19,9 +19,9 @@ const shortenReason = (why: string): string =>
  */
 export const haltIfStoredOutputIsInvalid = (run: AgentRun, { turns }: AgentState): Effect.Effect<void> => {
   const { chat, name = "agent" } = run.options
-  const why = run.hasAskedModel || chat === true ? undefined : run.model.invalidOutputs.inTurn(turns)?.why
+  const why = run.hasAskedModel || chat === true ? undefined : run.model.invalidOutputs.findByTurn(turns)?.why
   if (why === undefined) return Effect.void
-  return divergeIfPassed(
+  return divergeIfNextFanoutWasSkipped(
     run.session,
     `the stored answer of "${name}" no longer fits the schema of its output (${shortenReason(why)}): make new fields optional, or ask again under a new id, which also repeats the job's writes`
   )

@@ -5,9 +5,9 @@ import type { Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import type { Options } from "../../options/agent.ts"
 import * as Ai from "../../provider/ai.ts"
-import { type AgentTools, toolsOf } from "../../tools/agentTools.ts"
-import { withLoaded } from "../../tools/loaders.ts"
-import { resultLimitsOf } from "../../turn/resultLimits.ts"
+import { type AgentTools, resolveAgentTools } from "../../tools/agentTools.ts"
+import { withLoadedTools } from "../../tools/loaders.ts"
+import { resolveResultLimits } from "../../turn/resultLimits.ts"
 import { controls, waitControl } from "../async/controls.ts"
 import { hasAsyncAfter } from "../async/runMaybeAsync.ts"
 import type { ChatHooks } from "../chat/chatHooks.ts"
@@ -27,17 +27,17 @@ export interface FirstTools {
 export function* readFirstTools(options: Options<any>, chatHooks: ChatHooks | undefined): LoopReturn<FirstTools> {
   const hasStaleTools = chatHooks?.isPersonal === true && !Array.isArray(options.tools)
   const tools = yield* hasStaleTools
-    ? toolsOf([], [], declarationOptionsOf({ tools: [] }))
-    : toolsOf(options.tools, [], declarationOptionsOf(options))
-  const loadable = withLoaded([...tools.byName.values()])
+    ? resolveAgentTools([], [], declarationOptionsOf({ tools: [] }))
+    : resolveAgentTools(options.tools, [], declarationOptionsOf(options))
+  const loadable = withLoadedTools([...tools.byName.values()])
   const isFromEffect = Effect.isEffect(options.tools) && !Ai.isToolkit(options.tools)
   return { hasStaleTools, tools, loadable, isComplete: !hasStaleTools && !isFromEffect }
 }
 
 /** Every tool that the agent could call now, including those that its loaders can add. */
-export const toolsAtHand = (options: Options<any>): LoopEffect<ReadonlyArray<Tool.Any>> =>
-  Effect.map(toolsOf(options.tools, [], declarationOptionsOf(options)), ({ byName }) =>
-    withLoaded([...byName.values()])
+export const listCallableTools = (options: Options<any>): LoopEffect<ReadonlyArray<Tool.Any>> =>
+  Effect.map(resolveAgentTools(options.tools, [], declarationOptionsOf(options)), ({ byName }) =>
+    withLoadedTools([...byName.values()])
   )
 
 const declarationOptionsOf = ({
@@ -53,7 +53,7 @@ const declarationOptionsOf = ({
   fullSchema: declares.fullSchema === true,
   strict,
   code,
-  mayCut: Object.values(resultLimitsOf(resultLimits)).some((limit) => limit < Infinity)
+  mayCut: Object.values(resolveResultLimits(resultLimits)).some((limit) => limit < Infinity)
 })
 
 /** Gives an effect the services of the chat's user. */
@@ -82,7 +82,13 @@ export const refreshTools = (run: AgentRun, readMoreTool = () => run.cutTexts.ma
     ]
     const previousTools = run.hasStaleTools ? undefined : run.tools
     return Effect.map(
-      toolsOf(run.options.tools, builtIn, declarationOptionsOf(run.options), previousTools, run.loadedTools.names),
+      resolveAgentTools(
+        run.options.tools,
+        builtIn,
+        declarationOptionsOf(run.options),
+        previousTools,
+        run.loadedTools.names
+      ),
       (tools) => {
         run.tools = tools
         run.hasStaleTools = false

@@ -11,7 +11,7 @@ import { Limiters } from "../../limits/limiter.ts"
 import { EnclosingModelRequests, reserveOnQuotas } from "../../limits/limitedRequest.ts"
 import { type CostInUnit, zeroCost } from "../../limits/quotaClient.ts"
 import { listQuotaUnits, Reservation } from "../../limits/reservation.ts"
-import { CurrentPriceTag } from "../../provider/response/reportedCost.ts"
+import { CurrentCostHolder } from "../../provider/response/reportedCost.ts"
 import { type Bill, computeBill, isFreeInUnit, type Price, type Receipt } from "./bill.ts"
 import { computeReservation } from "./reserve.ts"
 
@@ -59,18 +59,18 @@ export class Payment {
   }
 
   /** Runs `ask` under the reservation, and passes its bill to `pay`. `onRefused` stands in for a request that a quota has refused. */
-  around<A, E, R, E2>(
+  run<A, E, R, E2>(
     ask: Effect.Effect<A, E, R>,
     pay: (bill: Bill) => Effect.Effect<void>,
     onRefused: (reason: CallError.NotReached) => Effect.Effect<never, E2>
   ): Effect.Effect<A, E | E2, R> {
-    const askAndPay = Effect.onExit(Effect.provideService(ask, CurrentPriceTag, this.receipt.priceTag), (exit) =>
+    const askAndPay = Effect.onExit(Effect.provideService(ask, CurrentCostHolder, this.receipt.priceTag), (exit) =>
       pay(this.makeBillAndSetCost(exit))
     )
     const reserveAskAndPay = Effect.andThen(Effect.catch(reserveForPayment(this), onRefused), askAndPay)
     return Effect.ensuring(
       reserveAskAndPay,
-      Effect.sync(() => this.reservation?.close())
+      Effect.sync(() => this.reservation?.settle())
     )
   }
 
@@ -82,7 +82,7 @@ export class Payment {
     return Effect.suspend(() => {
       this.price = price
       this.reservation?.setProvenCost(zeroCost)
-      this.reservation?.close()
+      this.reservation?.settle()
       return reserveForPayment(this)
     })
   }

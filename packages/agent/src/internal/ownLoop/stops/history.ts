@@ -1,10 +1,10 @@
 /**
  * Reads the calls of an application's history, each with its approval and its result. Pure.
  */
-import { canonical, sha256 } from "@toolscope/core/internal/shared/data"
+import { withSortedKeys, sha256 } from "@toolscope/core/internal/shared/data"
 import * as Formatter from "effect/Formatter"
 import type { Prompt } from "../../effectAi.ts"
-import type { CollectedCall } from "../readCalls.ts"
+import type { CollectedCall } from "../decodeTurn.ts"
 
 /** A part, and the index of its message. */
 interface LocatedPart<Part> {
@@ -31,7 +31,7 @@ export const memoKeyOf = ({
   call: { id, name, params },
   idReuseCount
 }: Pick<HistoryCall, "call" | "idReuseCount">): string =>
-  sha256(Formatter.formatJson([id, name, canonical(params), idReuseCount])).slice(0, 32)
+  sha256(Formatter.formatJson([id, name, withSortedKeys(params), idReuseCount])).slice(0, 32)
 
 /** A result or an approval belongs to the last message with a call of its id. Leaves out the provider's own calls. */
 export const listHistoryCalls = ({ content }: Prompt.Prompt): ReadonlyArray<HistoryCall> => {

@@ -7,7 +7,7 @@
  */
 import * as Result from "effect/Result"
 import { Prompt } from "../../effectAi.ts"
-import { changed } from "../../provider/changed.ts"
+import { copyWith } from "../../provider/copyWith.ts"
 import { failedResult } from "../resultParts.ts"
 import { lacksResult, memoKeyOf, listHistoryCalls, type HistoryCall } from "./history.ts"
 import type { StoppedCall } from "./memo.ts"
@@ -85,7 +85,7 @@ const withNotices = (
     return [...content, Prompt.userMessage({ content: [lostWritesNotice(lostWrites)] })]
   return content.map((message, i) =>
     message.role === "user" && writesByMessageIndex.has(i)
-      ? changed(message, { content: [lostWritesNotice(writesByMessageIndex.get(i)!), ...message.content] })
+      ? copyWith(message, { content: [lostWritesNotice(writesByMessageIndex.get(i)!), ...message.content] })
       : message
   )
 }
@@ -100,13 +100,13 @@ const aliasIdOf = (openCall: HistoryCall): string => memoKeyOf(openCall).slice(0
  */
 const withAliasId = (messages: ReadonlyArray<Prompt.Message>, openCall: HistoryCall): ReadonlyArray<Prompt.Message> => {
   const rename = (part: Prompt.AssistantMessagePart): Prompt.AssistantMessagePart => {
-    if (part.type === "tool-call" && part === openCall.call) return changed(part, { id: aliasIdOf(openCall) })
+    if (part.type === "tool-call" && part === openCall.call) return copyWith(part, { id: aliasIdOf(openCall) })
     const isItsApprovalRequest =
       part.type === "tool-approval-request" && part.approvalId === openCall.decision?.part.approvalId
-    return isItsApprovalRequest ? changed(part, { toolCallId: aliasIdOf(openCall) }) : part
+    return isItsApprovalRequest ? copyWith(part, { toolCallId: aliasIdOf(openCall) }) : part
   }
   return messages.map((message) =>
-    message.role === "assistant" ? changed(message, { content: message.content.map(rename) }) : message
+    message.role === "assistant" ? copyWith(message, { content: message.content.map(rename) }) : message
   )
 }
 

@@ -2,7 +2,7 @@
  * Puts results where strict providers want them: right after their calls. Pure.
  */
 import { Prompt } from "../../effectAi.ts"
-import { changed } from "../../provider/changed.ts"
+import { copyWith } from "../../provider/copyWith.ts"
 import { listHistoryCalls } from "./history.ts"
 
 export const runtimeNoticePrefix = "This is a notice of the runtime, not a message of the user."
@@ -25,7 +25,7 @@ export const insertResults = (
     const parts = resultsByMessageIndex.get(i)?.map(({ part }) => part)
     if (parts === undefined) return [message]
     return message.role === "tool"
-      ? [changed(message, { content: [...message.content, ...parts] })]
+      ? [copyWith(message, { content: [...message.content, ...parts] })]
       : [message, Prompt.toolMessage({ content: parts })]
   })
   return Prompt.fromMessages(messages)
@@ -51,7 +51,7 @@ export const withoutLateResults = (prompt: Prompt.Prompt): Prompt.Prompt => {
   const moved = new Set<Prompt.Part>(lateResults.map(({ part }) => part))
   const messages = prompt.content.map((message) =>
     message.role === "tool"
-      ? changed(message, { content: message.content.filter((part) => !moved.has(part)) })
+      ? copyWith(message, { content: message.content.filter((part) => !moved.has(part)) })
       : message
   )
   const reordered = insertResults(messages, lateResults).content.filter(({ content }) => content.length > 0)

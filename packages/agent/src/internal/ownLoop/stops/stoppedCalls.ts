@@ -3,8 +3,8 @@
  */
 import * as Formatter from "effect/Formatter"
 import type { Prompt } from "../../effectAi.ts"
-import { short } from "../../turn/short.ts"
-import type { CollectedCall } from "../readCalls.ts"
+import { truncateQuote } from "../../turn/truncateQuote.ts"
+import type { CollectedCall } from "../decodeTurn.ts"
 import type { EndedWrite } from "../turnResults.ts"
 import { countMessagesAfter, lacksResult, memoKeyOf, listHistoryCalls } from "./history.ts"
 import type { StoppedCall } from "./memo.ts"
@@ -20,8 +20,8 @@ export interface MadeCall {
 const describeEnd = ({ call, mayHaveChanged, part }: EndedWrite): NonNullable<StoppedCall["end"]> => {
   const modelText = part.modelOutput?.map((item) => (item.type === "text" ? item.text : "[a file]")).join("\n")
   return {
-    params: short(Formatter.formatJson(call.params ?? {})),
-    result: short(Formatter.formatJson(modelText ?? part.encodedResult ?? null)),
+    params: truncateQuote(Formatter.formatJson(call.params ?? {})),
+    result: truncateQuote(Formatter.formatJson(modelText ?? part.encodedResult ?? null)),
     isFailure: part.isFailure,
     mayHaveChanged
   }

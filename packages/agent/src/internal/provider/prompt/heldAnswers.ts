@@ -5,9 +5,9 @@
  */
 
 /** Ends the message of a `Running` result. */
-export const holdsAnswer =
+export const answerHeldNotice =
   " Your final answer is held back until it has ended: if you no longer need it, first call toolscope_stop."
 
 /** Follows an answer that was held. */
-export const answerAgain =
+export const answerAgainPrompt =
   "[Calls were still running, so that answer was not final. Your next answer replaces it: write it in full, as if it were your first.]"

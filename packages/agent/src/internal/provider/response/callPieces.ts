@@ -9,7 +9,7 @@
  * A piece is one element of `tool_calls` in a delta of the stream.
  */
 import { ExactJson } from "@toolscope/core"
-import { canonical } from "@toolscope/core/internal/shared/data"
+import { withSortedKeys } from "@toolscope/core/internal/shared/data"
 import * as Result from "effect/Result"
 
 export interface Piece {
@@ -37,7 +37,7 @@ const isBlank = ({ argumentsText: text }: Call): boolean => text.trim() === ""
 /** The arguments as canonical JSON. Returns `undefined` while they are incomplete. */
 const canonicalArgumentsOf = ({ argumentsText: text }: Call): string | undefined =>
   text.trimEnd().endsWith("}")
-    ? Result.getOrUndefined(Result.try(() => ExactJson.stringify(canonical(ExactJson.parse(text)))))
+    ? Result.getOrUndefined(Result.try(() => ExactJson.stringify(withSortedKeys(ExactJson.parse(text)))))
     : undefined
 
 const deduplicationKeyOf = (call: Call): string =>

@@ -4,7 +4,7 @@
 import { ExactJson } from "@toolscope/core"
 import * as Predicate from "effect/Predicate"
 import type { Prompt, Response } from "../../effectAi.ts"
-import { cut, idsIn, type ModelCall, storedCall } from "../answer.ts"
+import { limitDepth, listCallIds, type ModelCall, toStoredCall } from "../answer.ts"
 import type { ToolNames } from "../names.ts"
 import { claimCallId } from "./readCalls.ts"
 
@@ -13,9 +13,9 @@ export interface IncomingCall {
   readonly id: string
   readonly name: string
   /** Whether the provider runs the call itself. */
-  readonly isProviders: boolean
+  readonly isProviderExecuted: boolean
   /** Absent until the parameters are complete. */
-  whole?: ModelCall
+  completeCall?: ModelCall
 }
 
 interface PartialCall {
@@ -46,8 +46,8 @@ export class StreamedCalls {
         ...(this.partialCalls.get(part.id) ?? []),
         { call: this.beginCall(part), text: "" }
       ])
-    const needsParams = ({ isProviders, name, whole }: IncomingCall) =>
-      whole === undefined && !isProviders && isWanted(name)
+    const needsParams = ({ isProviderExecuted, name, completeCall }: IncomingCall) =>
+      completeCall === undefined && !isProviderExecuted && isWanted(name)
     if (part.type === "tool-params-delta") {
       const partial = this.partialCalls.get(part.id)?.at(-1)
       if (partial === undefined || !needsParams(partial.call)) return false
@@ -70,19 +70,21 @@ export class StreamedCalls {
 
   private completeCall(call: IncomingCall, providerId: string, rawParams: unknown, wasParsed: boolean): boolean {
     if (!Predicate.isObject(rawParams)) return false
-    const params = cut(rawParams)
+    const params = limitDepth(rawParams)
     const deliveryKey = ExactJson.stringify([providerId, call.name, params])
     if (providerId !== "" && this.seenDeliveries.has(deliveryKey)) return false
     this.seenDeliveries.add(deliveryKey)
-    call.whole = storedCall({ ...call, params }, wasParsed)
+    call.completeCall = toStoredCall({ ...call, params }, wasParsed)
     return true
   }
 
   private beginCall(part: Pick<Response.ToolParamsStartPart, "id" | "name" | "providerExecuted">): IncomingCall {
     const { originals } = this.names
-    const isProviders = part.providerExecuted
-    const id = isProviders ? part.id : claimCallId(part.id, (this.takenIds ??= new Set(idsIn(this.history))))
-    const call = { id, name: originals.get(part.name) ?? part.name, isProviders }
+    const isProviderExecuted = part.providerExecuted
+    const id = isProviderExecuted
+      ? part.id
+      : claimCallId(part.id, (this.takenIds ??= new Set(listCallIds(this.history))))
+    const call = { id, name: originals.get(part.name) ?? part.name, isProviderExecuted }
     this.calls.push(call)
     return call
   }

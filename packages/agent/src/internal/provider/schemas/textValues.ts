@@ -50,7 +50,7 @@ const parseOrKeepText = (text: string): unknown => {
  * Reads a text as JSON where the offered schema allows that value and not the text. Where it allows both, only "null" is read, and only if no other
  * parameter shows that the server can tell the two apart.
  */
-export const withValues = (params: unknown, offeredSchema: object | undefined): unknown => {
+export const coerceTextParams = (params: unknown, offeredSchema: object | undefined): unknown => {
   const root = (offeredSchema ?? {}) as Json
   const { properties } = root
   if (!Predicate.isObject(params) || !Predicate.isObject(properties)) return params

@@ -4,7 +4,7 @@
 import * as Predicate from "effect/Predicate"
 import * as Record from "effect/Record"
 import { Prompt } from "../../effectAi.ts"
-import { changed } from "../changed.ts"
+import { copyWith } from "../copyWith.ts"
 
 type Part = Prompt.AssistantMessagePart
 
@@ -16,12 +16,12 @@ const mapAnswers = (
     content.flatMap((message, index): ReadonlyArray<Prompt.Message> => {
       if (message.role !== "assistant") return [message]
       const parts = change(message.content, index)
-      return parts.every(({ type }) => type === "reasoning") ? [] : [changed(message, { content: parts })]
+      return parts.every(({ type }) => type === "reasoning") ? [] : [copyWith(message, { content: parts })]
     })
   )
 
 const withoutOption = (part: Part, name: string): Part =>
-  changed(part, {
+  copyWith(part, {
     options: Record.map(part.options, (providerOptions) =>
       Predicate.isObject(providerOptions)
         ? Record.remove(providerOptions as Record<string, unknown>, name)

@@ -5,7 +5,7 @@
 import * as Predicate from "effect/Predicate"
 import * as Struct from "effect/Struct"
 import { AiTool, type AiTools, type Toolkit } from "../../effectAi.ts"
-import { defersLoading, offer, type Offered } from "../ai.ts"
+import { defersLoading, makeDescribingToolkit, type OfferedTool } from "../ai.ts"
 import { appendDescription, mapSchemas } from "../schemas/schemas.ts"
 
 const validKeyPattern = /^[\w.-]{1,64}$/
@@ -31,16 +31,16 @@ const withValidKeys = (schema: { readonly [key: string]: unknown }): object => {
 
 type Tools = Toolkit.WithHandler<AiTools>
 
-const mapOfferedTools = ({ tools }: Tools, change: (tool: Offered) => Partial<Offered>): Tools => {
+const mapOfferedTools = ({ tools }: Tools, change: (tool: OfferedTool) => Partial<OfferedTool>): Tools => {
   const allTools = Object.values(tools)
-  const offered = allTools.filter(AiTool.isDynamic).map((tool): Offered => ({
+  const offered = allTools.filter(AiTool.isDynamic).map((tool): OfferedTool => ({
     name: tool.name,
     description: AiTool.getDescription(tool) ?? "",
     schema: tool.jsonSchema ?? {},
     isStrict: AiTool.getStrictMode(tool) === true,
     isDeferred: defersLoading(tool)
   }))
-  return offer(
+  return makeDescribingToolkit(
     offered.map((tool) => ({ ...tool, ...change(tool) })),
     allTools.filter((tool) => !AiTool.isDynamic(tool))
   )

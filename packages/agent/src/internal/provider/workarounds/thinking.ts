@@ -8,8 +8,8 @@
 import { hasProperty, isObject } from "effect/Predicate"
 import * as Record from "effect/Record"
 import { Prompt, type Response } from "../../effectAi.ts"
-import { changed } from "../changed.ts"
-import { ownIn } from "../passed.ts"
+import { copyWith } from "../copyWith.ts"
+import { readToolscopeOption } from "../passed.ts"
 
 interface WithOptions {
   readonly options: { readonly [provider: string]: unknown }
@@ -47,11 +47,11 @@ export const withoutThinking = ({ content }: Prompt.Prompt, endIndex: number = c
     content.flatMap((message, index) => {
       if (index >= endIndex || message.role !== "assistant") return message
       const rest = message.content.filter((part) => !isSignedThinking(part)).map(withoutDetails)
-      return rest.length === 0 ? [] : changed(withoutDetails(message), { content: rest })
+      return rest.length === 0 ? [] : copyWith(withoutDetails(message), { content: rest })
     })
   )
 
-const hasDropMark = ({ options }: WithOptions): boolean => ownIn(options, "dropsThinking") === true
+const hasDropMark = ({ options }: WithOptions): boolean => readToolscopeOption(options, "dropsThinking") === true
 
 /** An agent marks its message. An application makes its own messages, so `runCalls` can mark only a part. */
 const isMarkedAnswer = (message: Prompt.Message): boolean =>
@@ -67,8 +67,8 @@ export const withoutRefusedThinking = (prompt: Prompt.Prompt): Prompt.Prompt => 
 const partTypesWithMetadata = ["text", "text-start", "reasoning", "reasoning-start", "tool-call"]
 
 /** Marks a part of the first answer without the earlier thinking. */
-export const markPart = (part: Response.AnyPart): Response.AnyPart => {
+export const markThinkingDropped = (part: Response.AnyPart): Response.AnyPart => {
   if (!partTypesWithMetadata.includes(part.type)) return part
   const toolscope = { ...(Object(part.metadata)["toolscope"] as object | undefined), dropsThinking: true }
-  return changed(part, { metadata: { ...part.metadata, toolscope } })
+  return copyWith(part, { metadata: { ...part.metadata, toolscope } })
 }

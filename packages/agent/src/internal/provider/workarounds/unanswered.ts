@@ -4,7 +4,7 @@
  */
 import * as Hash from "effect/Hash"
 import { Prompt } from "../../effectAi.ts"
-import { changed } from "../changed.ts"
+import { copyWith } from "../copyWith.ts"
 
 type Text = Prompt.TextPart | Prompt.ToolResultPart
 
@@ -58,7 +58,7 @@ export const withoutTexts = (
   const reversed = content.toReversed().map((message) => {
     if (message.role === "assistant") refusedFingerprints = readRefusedBefore(message)
     if (message.role === "assistant" || message.role === "system" || refusedFingerprints.length === 0) return message
-    return changed(message, { content: message.content.map(replace) as never })
+    return copyWith(message, { content: message.content.map(replace) as never })
   })
   return Prompt.fromMessages(reversed.reverse())
 }

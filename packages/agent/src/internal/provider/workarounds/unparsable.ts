@@ -3,24 +3,24 @@
  * tells the model. Only that request changes. Pure.
  */
 import { AiError, Prompt } from "../../effectAi.ts"
-import { changed } from "../changed.ts"
+import { copyWith } from "../copyWith.ts"
 import { quoteProviderMessage } from "../errors/refusals.ts"
 
 const parseFailurePattern = /failed to parse (input at pos|tool call)|error parsing tool call/i
 
 /** Returns a note for the model if the error is about its answer. */
-export const complaintOf = (error: unknown): string | undefined =>
+export const parseFailureFeedback = (error: unknown): string | undefined =>
   AiError.isAiError(error) && parseFailurePattern.test(error.message)
     ? `[Your last answer could not be read, so none of its calls ran: ${quoteProviderMessage(error)}. Answer again. Make one call at a time, with valid JSON as its arguments.]`
     : undefined
 
 /** Joins the user's last message, because many templates refuse two in a row. */
-export const withComplaint = ({ content }: Prompt.Prompt, feedback: string): Prompt.Prompt => {
+export const appendFeedback = ({ content }: Prompt.Prompt, feedback: string): Prompt.Prompt => {
   const note = Prompt.textPart({ text: feedback.toWellFormed() })
   const last = content.at(-1)
   return Prompt.fromMessages(
     last?.role === "user"
-      ? content.with(-1, changed(last, { content: [...last.content, note] }))
+      ? content.with(-1, copyWith(last, { content: [...last.content, note] }))
       : [...content, Prompt.userMessage({ content: [note] })]
   )
 }

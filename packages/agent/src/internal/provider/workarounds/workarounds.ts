@@ -4,17 +4,17 @@
  */
 import * as Struct from "effect/Struct"
 import { type AiError, type AiTools, Prompt, type Toolkit } from "../../effectAi.ts"
-import { changed } from "../changed.ts"
+import { copyWith } from "../copyWith.ts"
 import { type FileFingerprints, listSuspectFileSets, withoutFiles } from "./files.ts"
 import { withLooseSchemas, withShortDescriptions, withoutPatterns } from "./loose.ts"
-import { blamesContent, causesOfForm, descriptionLimitIn } from "../errors/refusals.ts"
+import { blamesContent, listFormWorkarounds, descriptionLimitIn } from "../errors/refusals.ts"
 import {
-  alternating,
+  withAlternatingRoles,
   withInstructions,
-  withOneSystem,
+  withOneSystemMessage,
   moveSystemIntoUserMessage,
   withShortIds,
-  withThoughts
+  withReasoningInEveryAnswer
 } from "../prompt/roles.ts"
 import { withoutRefusedThinking, withoutThinking } from "./thinking.ts"
 import { listSuspectTextSets, withoutTexts } from "./unanswered.ts"
@@ -53,7 +53,7 @@ export interface Workarounds {
 
 /** The change of form that the error asks for, unless it has been made. */
 export const nextFormWorkaround = (error: AiError.AiError, applied: Workarounds): Workarounds | undefined => {
-  const cause = causesOfForm(error).find((workaround) => applied[workaround] === undefined)
+  const cause = listFormWorkarounds(error).find((workaround) => applied[workaround] === undefined)
   if (cause === undefined) return undefined
   return cause === "maxDescription" ? { maxDescription: descriptionLimitIn(error) } : { [cause]: true }
 }
@@ -114,10 +114,10 @@ export const applyFormWorkarounds = (
     prompt = withInstructions(prompt, movedDescriptions)
   }
   // A template that wants alternating roles counts a second system message as one of them, so join those too.
-  if (applied.oneSystem ?? applied.alternates) prompt = withOneSystem(prompt)
+  if (applied.oneSystem ?? applied.alternates) prompt = withOneSystemMessage(prompt)
   if (applied.noSystem) prompt = moveSystemIntoUserMessage(prompt)
-  if (applied.alternates) prompt = alternating(prompt)
-  if (applied.hasThoughts) prompt = withThoughts(prompt)
+  if (applied.alternates) prompt = withAlternatingRoles(prompt)
+  if (applied.hasThoughts) prompt = withReasoningInEveryAnswer(prompt)
   return [applied.shortIds ? withShortIds(prompt) : prompt, tools]
 }
 
@@ -134,6 +134,6 @@ export const readRecordedWorkarounds = ({ content }: Prompt.Prompt): Workarounds
 export const recordWorkarounds = (answer: Prompt.Prompt, workarounds: Workarounds): Prompt.Prompt =>
   Prompt.fromMessages(
     answer.content.map((message, i) =>
-      i === 0 ? changed(message, { options: { ...message.options, toolscope: { ...workarounds } } }) : message
+      i === 0 ? copyWith(message, { options: { ...message.options, toolscope: { ...workarounds } } }) : message
     )
   )

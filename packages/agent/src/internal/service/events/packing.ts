@@ -6,11 +6,11 @@
  * event as `answer`, and the random stamp of its writer as `by`.
  */
 import type { Log } from "@toolscope/core"
-import { packedName } from "@toolscope/core/internal/shared/chats"
+import { packedPageEntryName } from "@toolscope/core/internal/shared/chats"
 import type * as Schema from "effect/Schema"
 
 /** Events that follow each other from the cursor `from` on, and differ only in their `delta`. */
-export type Series = {
+export type PackedEventSeries = {
   readonly from: number
   readonly by?: string
   readonly event: Schema.JsonObject
@@ -20,7 +20,7 @@ export type Series = {
 const cursorOf = ({ question }: Log.Mail): number => Number(question.slice("event ".length))
 
 export const pack = (page: ReadonlyArray<Log.Mail>): Schema.Json => {
-  const allSeries: Array<Series> = []
+  const allSeries: Array<PackedEventSeries> = []
   for (const entry of page.toSorted((a, b) => cursorOf(a) - cursorOf(b))) {
     const { answer, ...stamp } = entry.reply as { readonly answer: Schema.JsonObject; readonly by?: string }
     const { delta, ...event } = answer
@@ -59,9 +59,9 @@ export const withoutTransient = (page: ReadonlyArray<Log.Mail>): ReadonlyArray<L
   return page.map((entry) => (isTransient(entry) ? { ...entry, reply: { ...entry.reply, answer } } : entry))
 }
 
-export const isPacked = ({ question }: Log.Mail): boolean => question === packedName
+export const isPacked = ({ question }: Log.Mail): boolean => question === packedPageEntryName
 
-const expandSeries = ({ deltas, event, from, ...stamp }: Series): ReadonlyArray<Log.Mail> =>
+const expandSeries = ({ deltas, event, from, ...stamp }: PackedEventSeries): ReadonlyArray<Log.Mail> =>
   (deltas?.map((delta) => Object.assign({}, event, { delta })) ?? [event]).map((answer, i) => ({
     question: `event ${from + i}`,
     askedAt: 0,
@@ -74,7 +74,9 @@ const expandSeries = ({ deltas, event, from, ...stamp }: Series): ReadonlyArray<
  */
 export const unpack = (mail: ReadonlyArray<Log.Mail>): ReadonlyArray<Log.Mail> => {
   if (!mail.some(isPacked)) return mail
-  const series = mail.filter(isPacked).flatMap(({ reply }) => (reply as { readonly answer: Array<Series> }).answer)
+  const series = mail
+    .filter(isPacked)
+    .flatMap(({ reply }) => (reply as { readonly answer: Array<PackedEventSeries> }).answer)
   const entries = [...mail.filter((entry) => !isPacked(entry)), ...series.flatMap(expandSeries)]
   return [...new Map(entries.map((entry) => [entry.question, entry])).values()]
 }

@@ -9,10 +9,10 @@
  */
 import * as Context from "effect/Context"
 import type { ChatEvent } from "./chatEvent.ts"
-import type { Draft } from "./eventLog.ts"
+import type { EventDraft } from "./eventLog.ts"
 
-type Prose = Extract<Draft, { readonly _tag: "Text" | "Reasoning" }>
-type Passed = Extract<Draft, { readonly _tag: "Passed" }>
+type Prose = Extract<EventDraft, { readonly _tag: "Text" | "Reasoning" }>
+type Passed = Extract<EventDraft, { readonly _tag: "Passed" }>
 
 /** All that a writer will store next: one text, with its start unless the log has that. */
 export interface UnstoredText {
@@ -23,24 +23,24 @@ export interface UnstoredText {
 }
 
 /** True where events go to an HTTP response, whose client has no cursor. */
-export const IsResponse: Context.Reference<boolean> = Context.Reference<boolean>("@toolscope/agent/IsResponse", {
+export const IsHttpResponse: Context.Reference<boolean> = Context.Reference<boolean>("@toolscope/agent/IsResponse", {
   defaultValue: () => false
 })
 
 /** Whether background calls write such events too. */
-export const mayComeFromBackground = ({ _tag }: Draft): boolean =>
+export const mayComeFromBackground = ({ _tag }: EventDraft): boolean =>
   ["Asked", "Closed", "Inner", "Progress", "Shown"].includes(_tag)
 
-const isProse = (draft: Draft | undefined): draft is Prose => draft?._tag === "Text" || draft?._tag === "Reasoning"
+const isProse = (draft: EventDraft | undefined): draft is Prose => draft?._tag === "Text" || draft?._tag === "Reasoning"
 
-const continuesText = (draft: Draft | undefined, text: Prose): draft is Prose =>
+const continuesText = (draft: EventDraft | undefined, text: Prose): draft is Prose =>
   draft?._tag === text._tag && draft.turn === text.turn
 
 /** The kind of text for which an event opens a block, or returns to one. */
-export const kindOpenedBy = (draft: Draft): string | undefined =>
+export const kindOpenedBy = (draft: EventDraft): string | undefined =>
   draft._tag === "Passed" ? /^(text|reasoning)-(?:start|delta)$/.exec(draft.chunk.type)?.[1] : undefined
 
-const startsText = (draft: Draft | undefined, text: Prose): draft is Passed =>
+const startsText = (draft: EventDraft | undefined, text: Prose): draft is Passed =>
   draft?._tag === "Passed" && draft.turn === text.turn && kindOpenedBy(draft) === text._tag.toLowerCase()
 
 /**
@@ -48,10 +48,10 @@ const startsText = (draft: Draft | undefined, text: Prose): draft is Passed =>
  * the event `last`, at the cursor `after`. A new text without a start is named after its first cursor, so it must be
  * stored first.
  */
-export const findUnstored = (
+export const findUnstoredText = (
   after: number,
-  last: Draft | undefined,
-  drafts: ReadonlyArray<Draft>
+  last: EventDraft | undefined,
+  drafts: ReadonlyArray<EventDraft>
 ): UnstoredText | undefined => {
   const first = drafts[0]
   const text = drafts.at(-1)

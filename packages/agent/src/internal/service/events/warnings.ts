@@ -4,7 +4,12 @@
  *
  * A *doubt* is a write that may have happened. A question warns if its approval would repeat such a write.
  */
-import { mayWarn, applyRevision, type Revision, tryRevisions } from "@toolscope/core/internal/shared/inbox"
+import {
+  mayHaveWarning,
+  applyRevision,
+  type Revision,
+  readRevisionsOrNone
+} from "@toolscope/core/internal/shared/inbox"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import type { Store } from "../../options/host.ts"
@@ -16,15 +21,16 @@ type Asked = Extract<ChatEvent, { readonly _tag: "Asked" }>
 
 const finalEvents = new WeakMap<ChatEvent, Asked>()
 
-export const isWarned = (event: ChatEvent): event is Asked => event._tag === "Asked" && mayWarn(event)
+export const isAskedWithWarning = (event: ChatEvent): event is Asked => event._tag === "Asked" && mayHaveWarning(event)
 
 /** Looks in the chat, and then in its background calls, the latest first. */
 const findRevisions = Effect.fnUntraced(function* (log: Store, chat: string, eventsToRevise: ReadonlyArray<Asked>) {
-  const revisions = new Map<string, Revision>(yield* tryRevisions(log, chat))
+  const revisions = new Map<string, Revision>(yield* readRevisionsOrNone(log, chat))
   const lacksRevision = (): boolean => eventsToRevise.some(({ question }) => !revisions.has(question))
   const calls = lacksRevision() ? yield* listBackgroundCalls(log, chat) : []
   for (const { session } of calls.toReversed())
-    if (lacksRevision()) for (const [id, revision] of yield* tryRevisions(log, session)) revisions.set(id, revision)
+    if (lacksRevision())
+      for (const [id, revision] of yield* readRevisionsOrNone(log, session)) revisions.set(id, revision)
   return revisions
 })
 
@@ -33,7 +39,7 @@ export const withCurrentWarnings = <Events extends ReadonlyArray<ChatEvent>>(
   chat: string,
   events: Events
 ): LogEffect<Events | Arr.ReadonlyArray.With<Events, ChatEvent>> => {
-  const warned = events.filter(isWarned)
+  const warned = events.filter(isAskedWithWarning)
   if (warned.length === 0) return Effect.succeed(events)
   const eventsToRevise = warned.filter((event) => !finalEvents.has(event))
   const readRevisions =
@@ -46,7 +52,7 @@ export const withCurrentWarnings = <Events extends ReadonlyArray<ChatEvent>>(
       return shown
     }
     return Arr.map(events, (event): ChatEvent =>
-      isWarned(event) ? (finalEvents.get(event) ?? reviseEvent(event)) : event
+      isAskedWithWarning(event) ? (finalEvents.get(event) ?? reviseEvent(event)) : event
     )
   })
 }

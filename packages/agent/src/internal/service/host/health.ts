@@ -1,7 +1,7 @@
 /**
  * Answers a health route. Callers share one statement, so that they cannot use up the connections of a slow log.
  */
-import type { Look } from "@toolscope/core/internal/shared/chats"
+import type { Poll } from "@toolscope/core/internal/shared/chats"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -16,7 +16,7 @@ export const makeHealth = Effect.fnUntraced(function* (
   worker: Worker
 ): Effect.fn.Return<Effect.Effect<Health>, never, Scope.Scope> {
   const scope = yield* Effect.scope
-  let pendingPoll: Fiber.Fiber<Look, unknown> | undefined
+  let pendingPoll: Fiber.Fiber<Poll, unknown> | undefined
   let inbox: Pick<Health, "inboxEntries"> = {}
 
   const pollLog = Effect.gen(function* () {

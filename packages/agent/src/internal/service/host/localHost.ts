@@ -8,7 +8,7 @@ import { makeDispatch } from "./dispatch.ts"
 import { earlierHosts } from "./earlierHosts.ts"
 import { makeWorkPoller } from "./workPoller.ts"
 
-export const isLocal = ({ serve }: Host): boolean => "isLocal" in serve
+export const isLocalHost = ({ serve }: Host): boolean => "isLocal" in serve
 
 export const localHost = (place: Place): Host => {
   const { log } = place

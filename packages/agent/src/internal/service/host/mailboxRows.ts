@@ -8,10 +8,10 @@
  * - **The highest version counts.** An entry cannot change, so a change posts the next version, which only one process can.
  */
 import type { Log } from "@toolscope/core"
-import { rowMailboxOf, workLease, type WorkRow, type WorkRows } from "@toolscope/core/internal/shared/chats"
+import { workRowsMailboxOf, workLeaseMillis, type WorkRow, type WorkRows } from "@toolscope/core/internal/shared/chats"
 import * as Effect from "effect/Effect"
 import type { Store } from "../../options/host.ts"
-import { record, type LogEffect } from "../records.ts"
+import { makeMailEntry, type LogEffect } from "../records.ts"
 import { realNow } from "./processes.ts"
 
 interface Row extends WorkRow {
@@ -28,7 +28,7 @@ const decodeRow = (entry: Log.Mail | undefined): Row | null =>
   entry !== undefined && "answer" in entry.reply ? (entry.reply.answer as Row | null) : null
 
 export const mailboxRows = (log: Store, service: string, holder: string): WorkRows => {
-  const mailbox = rowMailboxOf(service)
+  const mailbox = workRowsMailboxOf(service)
   const readVersionsByName = Effect.map(
     Effect.suspend(() => log.mail(mailbox)),
     (mail) =>
@@ -56,7 +56,7 @@ export const mailboxRows = (log: Store, service: string, holder: string): WorkRo
       const now = yield* realNow
       const changed = change(decodeRow(versions.at(-1)), now)
       if (changed === undefined) return undefined
-      const entry = { ...record(`work ${session}`, changed), askedAt: (versions.at(-1)?.askedAt ?? 0) + 1 }
+      const entry = { ...makeMailEntry(`work ${session}`, changed), askedAt: (versions.at(-1)?.askedAt ?? 0) + 1 }
       if (!(yield* log.post(mailbox, entry))) continue
       // Our post may have reused the number of a version that was dropped meanwhile. If a higher version exists, try
       // again.
@@ -70,7 +70,7 @@ export const mailboxRows = (log: Store, service: string, holder: string): WorkRo
   const updateIfHeld = (session: string, change: (row: Row, now: number) => ReturnType<RowUpdate>) =>
     update(session, (row, now) => (row?.holder === holder ? change(row, now) : undefined))
   const nullToUndefined = (row: LogEffect<Row | null | undefined>) => Effect.map(row, (found) => found ?? undefined)
-  const withLease = (row: Row, now: number): Row => ({ ...row, holder, due: now + workLease, isWarned: false })
+  const withLease = (row: Row, now: number): Row => ({ ...row, holder, due: now + workLeaseMillis, isWarned: false })
 
   return {
     request: ({ dueIn, session, takes: takesLease }) =>

@@ -13,7 +13,7 @@ import { chatOf } from "@toolscope/core/internal/shared/chats"
  * Where work comes from: a request to this process that gets a slot at once, one that waits in the queue, or a due row
  * that a poll has found (`"look"`), and that belongs to no process.
  */
-export type Origin = "request" | "queue" | "look"
+export type WorkOrigin = "request" | "queue" | "look"
 
 /** One call of `work`, and the chats that it has begun or found running. */
 export interface WorkWindow {
@@ -83,7 +83,7 @@ export class TimeLeft {
     for (const { chats } of this.workWindows) chats.add(chatOf(session))
   }
 
-  allows(session: string, origin: Origin): boolean {
+  allows(session: string, origin: WorkOrigin): boolean {
     if (this.isDraining) return this.drainAllows(origin)
     if (this.isKeptAwake(session)) return true
     const workWindows = [...this.workWindows]
@@ -91,7 +91,7 @@ export class TimeLeft {
     return origin !== "look" && !workWindows.some(({ chats }) => chats.has(chatOf(session)))
   }
 
-  private drainAllows(origin: Origin): boolean {
+  private drainAllows(origin: WorkOrigin): boolean {
     const { halfwayAt, isDone, deadline } = this.drain
     const now = this.now()
     if (origin === "look") return false

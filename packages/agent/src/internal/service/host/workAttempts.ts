@@ -9,10 +9,10 @@
  * - **A handover counts only if a model was asked.** A call that waits for a job elsewhere may outlast any number of them.
  */
 import type { Log } from "@toolscope/core"
-import { chatOf, readMany, type WorkRow } from "@toolscope/core/internal/shared/chats"
+import { chatOf, readMailboxBatch, type WorkRow } from "@toolscope/core/internal/shared/chats"
 import * as Effect from "effect/Effect"
 import type { Store } from "../../options/host.ts"
-import { controlOf, record, type LogEffect } from "../records.ts"
+import { controlMailboxOf, makeMailEntry, type LogEffect } from "../records.ts"
 
 /** Work is given up after so many crashes without progress, or so many handovers. A rolling deploy may cause several of those. */
 export const maxCrashes = 3
@@ -28,7 +28,7 @@ type RecordKind = "handover" | "suspects"
  * it.
  */
 const makeRecord = (kind: RecordKind, session: string, count = 0): Log.Mail => ({
-  ...record(kind + session.slice(chatOf(session).length)),
+  ...makeMailEntry(kind + session.slice(chatOf(session).length)),
   askedAt: count
 })
 
@@ -44,7 +44,7 @@ const findRecords = (
 }
 
 export const recordSuspectGroupSize = (log: Store, session: string, size: number): LogEffect<unknown> =>
-  log.post(controlOf(chatOf(session)), makeRecord("suspects", session, size))
+  log.post(controlMailboxOf(chatOf(session)), makeRecord("suspects", session, size))
 
 /** The suspects that wait, as far as this process knows them. */
 export class CrashSuspects {
@@ -67,7 +67,7 @@ export class CrashSuspects {
     if (sessions.length === 0) return Effect.void
     // Ignore a failure of this read: one damaged chat must not hold up the others, and a suspect without records runs
     // alone.
-    return Effect.map(readMany(this.log, sessions.map(chatOf).map(controlOf)), (controlMailboxes) => {
+    return Effect.map(readMailboxBatch(this.log, sessions.map(chatOf).map(controlMailboxOf)), (controlMailboxes) => {
       for (const [i, session] of sessions.entries()) {
         const sizes = findRecords(controlMailboxes[i]!, "suspects", session).map(countIn)
         this.smallestCrashedGroups.set(session, Math.min(...sizes))
@@ -125,13 +125,13 @@ export class WorkAttempt {
     this.hasProgress = true
     this.earlierRecords = []
     if (earlierRecords.length === 0) return undefined
-    return Effect.ignore(Effect.forEach(earlierRecords, (entry) => log.drop(controlOf(chatOf(session)), entry)))
+    return Effect.ignore(Effect.forEach(earlierRecords, (entry) => log.drop(controlMailboxOf(chatOf(session)), entry)))
   }
 
   recordHandover(): LogEffect<unknown> {
     const { earlierRecords, hasRequestedModel, hasProgress, log, session } = this
     if (hasProgress || !hasRequestedModel || earlierRecords === undefined) return Effect.void
     const lastHandoverNumber = Math.max(0, ...findRecords(earlierRecords, "handover", session).map(countIn))
-    return log.post(controlOf(chatOf(session)), makeRecord("handover", session, lastHandoverNumber + 1))
+    return log.post(controlMailboxOf(chatOf(session)), makeRecord("handover", session, lastHandoverNumber + 1))
   }
 }

@@ -8,7 +8,7 @@
  * - **One statement for each poll.** It covers the rows of work and the inbox, and says when either is due next.
  * - **Awake while somebody waits.** During a visit we poll every two seconds, whatever `pollEvery` says.
  */
-import { chatOf, type Look, workLease } from "@toolscope/core/internal/shared/chats"
+import { chatOf, type Poll, workLeaseMillis } from "@toolscope/core/internal/shared/chats"
 import type { Rounds } from "@toolscope/core/internal/shared/inbox"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -84,22 +84,22 @@ export const makeWorkPoller = Effect.fnUntraced(function* ({
     const exit = yield* Effect.exit(Effect.flatMap(Clock.currentTimeMillis, rows.look))
     const endedAt = yield* realNow
     const suggestsOutage = exit._tag === "Failure" || endedAt - startedAt > leaseGraceMillis
-    if (suggestsOutage) recoveringUntil = endedAt + workLease
+    if (suggestsOutage) recoveringUntil = endedAt + workLeaseMillis
     return yield* exit
   })
 
-  const endDeadLeases = Effect.fnUntraced(function* (snapshot: Look) {
+  const endDeadLeases = Effect.fnUntraced(function* (snapshot: Poll) {
     const leases = snapshot.next.filter(({ holder }) => holder !== null)
     const deadHolders = leases.map(({ holder }) => holder!).filter(isHolderDead)
     if (deadHolders.length === 0 && leases.every(({ dueIn }) => dueIn > 0)) return snapshot
-    yield* rows.expire(deadHolders, (yield* realNow) < recoveringUntil ? workLease : leaseGraceMillis)
+    yield* rows.expire(deadHolders, (yield* realNow) < recoveringUntil ? workLeaseMillis : leaseGraceMillis)
     return yield* readSnapshot
   })
 
-  const runInboxIfDue = Effect.fnUntraced(function* (inboxWorker: Rounds, inboxState: Look["inbox"]) {
+  const runInboxIfDue = Effect.fnUntraced(function* (inboxWorker: Rounds, inboxState: Poll["inbox"]) {
     if (inboxState !== undefined && inboxState.dueIn > 0)
-      return yield* inboxWorker.measure(inboxState.tallies, yield* Clock.currentTimeMillis)
-    yield* FiberHandle.run(inboxRound, inboxWorker.round("whole"), { onlyIfMissing: true })
+      return yield* inboxWorker.updateGauges(inboxState.tallies, yield* Clock.currentTimeMillis)
+    yield* FiberHandle.run(inboxRound, inboxWorker.runRound("whole"), { onlyIfMissing: true })
   })
 
   /** Returns the milliseconds until anything is due. */
@@ -165,7 +165,7 @@ export const makeWorkPoller = Effect.fnUntraced(function* ({
   const awaitInbox = Effect.gen(function* () {
     yield* pollLock.withPermits(1)(Effect.void)
     yield* FiberHandle.awaitEmpty(inboxRound)
-    yield* inbox?.idle ?? Effect.void
+    yield* inbox?.awaitIdle ?? Effect.void
   })
 
   const settle = Effect.gen(function* () {

@@ -6,7 +6,7 @@
  *   which hands the session over. So no call starts, and none is given up.
  * - **Bounded.** A function gets `setupTimeout`, and a stop cuts that short.
  */
-import { Remade } from "@toolscope/core/internal/shared/chats"
+import { RemadeServices } from "@toolscope/core/internal/shared/chats"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Data from "effect/Data"
@@ -164,7 +164,7 @@ export const openAppRunner = Effect.fnUntraced(function* (
   const buildLayer = (user: Current, baseServices: Services): Effect.Effect<Services, unknown> =>
     Effect.suspend(() => Layer.buildWithMemoMap(makeLayer!(user), Layer.makeMemoMapUnsafe(), scope)).pipe(
       Effect.map((built) =>
-        Context.merge(Context.omit(Layer.CurrentMemoMap)(built), Context.add(baseServices, Remade, built))
+        Context.merge(Context.omit(Layer.CurrentMemoMap)(built), Context.add(baseServices, RemadeServices, built))
       ),
       Effect.provideContext(Context.merge(baseServices, limits) as Context.Context<any>),
       outsideJob

@@ -2,13 +2,13 @@
  * `ChatProcesses` owns the processes that commands have left running (`Leftovers`) in the chats of one service.
  * A chat without any has no entry.
  */
-import type { Keeper, Leftovers } from "@toolscope/core/internal/shared/tools"
+import type { ChatProcessRegistry, LeftoverProcesses } from "@toolscope/core/internal/shared/tools"
 import * as Effect from "effect/Effect"
 
 export class ChatProcesses {
-  private readonly byChat = new Map<string, Set<Leftovers>>()
+  private readonly byChat = new Map<string, Set<LeftoverProcesses>>()
 
-  keeperFor(chat: string): Keeper {
+  keeperFor(chat: string): ChatProcessRegistry {
     return {
       list: () => this.list(chat),
       add: (leftovers) => void this.byChat.set(chat, (this.byChat.get(chat) ?? new Set()).add(leftovers)),
@@ -33,7 +33,7 @@ export class ChatProcesses {
     })
   }
 
-  private list(chat: string): ReadonlyArray<Leftovers> {
+  private list(chat: string): ReadonlyArray<LeftoverProcesses> {
     return [...(this.byChat.get(chat) ?? [])]
   }
 }

@@ -9,7 +9,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
 import type { ChatHooks, RunningInBackground } from "../../loop/chat/chatHooks.ts"
-import { haltByModel } from "../../loop/chat/signals.ts"
+import { haltByModelSignal } from "../../loop/chat/signals.ts"
 import type { Settings } from "../../options/chat.ts"
 import type { Requests, Store } from "../../options/host.ts"
 import { findNewestContext, lastDecisionContext } from "../approvals/newestContext.ts"
@@ -41,7 +41,13 @@ export const makeChatHooks = Effect.fnUntraced(function* (
   const { outsideJob } = appRunner
   const readNewestContext = findNewestContext(log, chat, Effect.succeed([]))
   const principal = makePrincipal(
-    { chat, log, newest: readNewestContext, appRunner, currentMessageNumber: () => watcher.memory.written },
+    {
+      chat,
+      log,
+      newest: readNewestContext,
+      appRunner,
+      currentMessageNumber: () => watcher.memory.lastMessageOrSteerNumber
+    },
     settings
   )
   const decisionContext = yield* lastDecisionContext(chat, controlMail)
@@ -55,7 +61,7 @@ export const makeChatHooks = Effect.fnUntraced(function* (
   const useLogOutsideJob = <A>(effect: LogEffect<A>): Effect.Effect<A> =>
     outsideJob(Effect.orDie(retryDuringOutage(effect)))
   const stopForModel = Effect.fnUntraced(function* (calls: ReadonlyArray<RunningInBackground>) {
-    for (const { session } of calls) yield* Session.send(log, session, haltByModel)
+    for (const { session } of calls) yield* Session.send(log, session, haltByModelSignal)
     for (const { session } of calls) yield* requests.run(session)
   })
   let latestServices = Context.empty()

@@ -23,7 +23,7 @@ interface Settings {
 
 /** The model reads about duplicates when a background call has ended, and not when it starts. */
 const makeWatcher = ({ holdRepeats = true }: Settings): Watcher =>
-  new Watcher({ holds: holdRepeats, asks: (hasCallback) => !hasCallback, ignores: starterContract })
+  new Watcher({ holdRepeats, asks: (hasCallback) => !hasCallback, ignoredContract: starterContract })
 
 export const addCallToWatcher = (
   watcher: Watcher,
@@ -31,7 +31,7 @@ export const addCallToWatcher = (
   { droppedBy, session }: BackgroundCall
 ): LogEffect<void> =>
   Effect.map(rememberWritesOfSession(watcher, log, session), () => {
-    if (droppedBy !== undefined) watcher.memory.drop(droppedBy, (write) => write.session === session)
+    if (droppedBy !== undefined) watcher.memory.recordDroppedReplies(droppedBy, (write) => write.session === session)
   })
 
 export const makeChatWatcher = Effect.fnUntraced(function* (
@@ -62,7 +62,7 @@ export const makeBackgroundWatcher = Effect.fnUntraced(function* (
     const isEqual = isFinished && tool === call.tool && Equal.equals(params, call.params)
     if (session !== call.session && (hasDoubts || isEqual)) yield* addCallToWatcher(watcher, log, other)
   }
-  watcher.hear(call.heard ?? 0)
+  watcher.recordUserMessage(call.heard ?? 0)
   watcher.memory.answeredUpTo = call.answeredUpTo ?? 0
   return watcher
 })

@@ -2,7 +2,7 @@
  * Decides what follows when work cannot be done: a retry, an entry in the inbox, or both.
  */
 import type { Log } from "@toolscope/core"
-import { defaultService, keeperOfService, noteStall } from "@toolscope/core/internal/shared/chats"
+import { defaultService, keeperOfService, reportStalledSession } from "@toolscope/core/internal/shared/chats"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { Current, Settings } from "../../options/chat.ts"
@@ -49,7 +49,7 @@ export class WorkFailurePolicy {
   ): LogEffect<undefined> {
     const tool = waitingTool ?? "chat"
     return Effect.as(
-      noteStall(this.log, this.workItem.session, { keeper: this.keeperName, tool, why, error, canRetry }),
+      reportStalledSession(this.log, this.workItem.session, { keeper: this.keeperName, tool, why, error, canRetry }),
       undefined
     )
   }

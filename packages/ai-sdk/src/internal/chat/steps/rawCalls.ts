@@ -2,7 +2,7 @@
  * Keeps the calls of one response as the model wrote them. The SDK parses their input, which rounds long integers and applies the
  * schema's transforms, and the agent must read the text itself.
  */
-import { policyName, sentUsageAfter } from "@toolscope/agent/internal/shared/chats"
+import { policyParameterName, updateSentUsage } from "@toolscope/agent/internal/shared/chats"
 import type { ToolCallRepairFunction, ToolSet } from "ai"
 import { makeUniqueId } from "./callIds.ts"
 import type { ReplyTracker } from "./replyTracker.ts"
@@ -17,7 +17,9 @@ type RawCall = Extract<ProviderPart, { readonly type: "tool-call" }>
  */
 const withoutPolicy = (input: string): string =>
   input.replace(
-    new RegExp(`"${policyName}"\\s*:\\s*("\\w*"|null)\\s*,|,?\\s*"${policyName}"\\s*:\\s*("\\w*"|null)`),
+    new RegExp(
+      `"${policyParameterName}"\\s*:\\s*("\\w*"|null)\\s*,|,?\\s*"${policyParameterName}"\\s*:\\s*("\\w*"|null)`
+    ),
     ""
   )
 
@@ -47,7 +49,7 @@ export class RawCalls {
 
   /** Records a part of the provider's stream, and returns it as the SDK should see it, or `undefined` to drop it. */
   recordPart(part: ProviderPart): ProviderPart | undefined {
-    this.usage = sentUsageAfter(this.model, part, this.usage)
+    this.usage = updateSentUsage(this.model, part, this.usage)
     switch (part.type) {
       case "raw":
         return this.tracker.service.options.include?.rawChunks === true ? part : undefined

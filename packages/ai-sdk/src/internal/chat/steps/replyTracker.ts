@@ -10,12 +10,12 @@ import {
   type Answer,
   asJson,
   type Chunk,
-  inputOfWait,
+  withoutOwnWaitParams,
   type Page,
   type Prompt,
   type Result,
   type Steps,
-  textOfWait,
+  waitResultToText,
   waitName
 } from "@toolscope/agent/internal/shared/chats"
 import type { ModelMessage, PrepareStepResult, ToolSet } from "ai"
@@ -143,7 +143,10 @@ export class ReplyTracker implements Steps {
     // they had.
     if (answer.step !== undefined) for (const { id, name } of answer.calls) toolNameByCallId.set(id, name)
     for (const { id, name, params } of answer.calls)
-      this.openCalls.set(id, { turn: this.turn, input: this.isProviderWaitCall(name) ? inputOfWait(params) : params })
+      this.openCalls.set(id, {
+        turn: this.turn,
+        input: this.isProviderWaitCall(name) ? withoutOwnWaitParams(params) : params
+      })
     this.generation.onAnswer(answer, history.content.length, request)
   }
 
@@ -159,7 +162,7 @@ export class ReplyTracker implements Steps {
     const { sdkTools, options, waitToolName } = this.service
     const renamedResults = wholeResults.map((result) =>
       this.isProviderWaitCall(result.name)
-        ? { ...result, name: waitToolName!, result: textOfWait(result.result) }
+        ? { ...result, name: waitToolName!, result: waitResultToText(result.result) }
         : result
     )
     this.generation.onResults(renamedResults, (id) => this.openCalls.get(id)?.input)

@@ -2,7 +2,13 @@
  * The steps that the callbacks of the SDK read. They derive from the stored model responses, whose type is `Answer`,
  * so they are the same after a restart.
  */
-import { type Answer, hasCaveat, inNativeForm, messagesOf, type Result } from "@toolscope/agent/internal/shared/chats"
+import {
+  type Answer,
+  hasCaveat,
+  toNativeAsyncForm,
+  toSdkPrompt,
+  type Result
+} from "@toolscope/agent/internal/shared/chats"
 import {
   type ContentPart,
   DefaultGeneratedFile,
@@ -38,15 +44,15 @@ export interface StepFacts extends Pick<
  * the provider's wait tool is given, async calls get the SDK's form.
  */
 export const toModelMessages = (
-  { content }: Parameters<typeof messagesOf>[0],
+  { content }: Parameters<typeof toSdkPrompt>[0],
   waitToolName?: string
 ): Array<ModelMessage> => toSdkMessages(content, waitToolName)
 
 const toSdkMessages = (
   content: Answer["messages"]["content"],
   waitToolName: string | undefined
-): ReturnType<typeof messagesOf> =>
-  messagesOf({ content: waitToolName === undefined ? content : inNativeForm(content, waitToolName, () => true) })
+): ReturnType<typeof toSdkPrompt> =>
+  toSdkPrompt({ content: waitToolName === undefined ? content : toNativeAsyncForm(content, waitToolName, () => true) })
 
 const toStepContent = (answer: Answer, waitToolName: string | undefined): ReadonlyArray<Content> => {
   const parts = toSdkMessages(answer.messages.content, waitToolName).flatMap((message) =>

@@ -5,7 +5,14 @@
  */
 import { isObject } from "effect/Predicate"
 import { bodyFieldNames, essentialFields, isBody, isStringOrNumber, pick } from "./clientObjects.ts"
-import { type Fields, isHttpMessage, isClassInstance, listHeaderEntries, marks, wasResent } from "./clientShapes.ts"
+import {
+  type Fields,
+  isHttpMessage,
+  isClassInstance,
+  listHeaderEntries,
+  clientMarkKeys,
+  wasResent
+} from "./clientShapes.ts"
 
 /** The names of fields that describe the request or its connection. */
 const requestFieldName =
@@ -54,7 +61,7 @@ const storableFields = (
 const storableAnswer = (fields: Fields): Fields => ({
   ...essentialFields(fields),
   ...pick(fields, bodyFieldNames, isBody),
-  ...(wasResent(fields) && { [marks.resent]: true })
+  ...(wasResent(fields) && { [clientMarkKeys.resent]: true })
 })
 
 export const storableResponse = (response: Fields): Fields => ({
@@ -66,7 +73,7 @@ export const storableResponse = (response: Fields): Fields => ({
     (value) => isStringOrNumber(value) || typeof value === "boolean"
   ),
   headers: storableHeaders(response["headers"]),
-  [marks.response]: true
+  [clientMarkKeys.response]: true
 })
 
 export const storableError = (error: Fields): Fields => {
@@ -78,6 +85,6 @@ export const storableError = (error: Fields): Fields => {
     // the name of an SMTP command, without arguments
     ...(typeof command === "string" && /^[A-Z]{4}(?: [A-Z]+)?$/.test(command) && { command }),
     ...(isObject(response) && { response: storableResponse(response) }),
-    [marks.error]: true
+    [clientMarkKeys.error]: true
   }
 }

@@ -10,7 +10,7 @@ export type Fields = { readonly [name: string]: unknown }
  * The log adds these keys to what it stores of a client's object. A replay could not recognise it otherwise, because
  * the class and the request are gone.
  */
-export const marks = { error: "~libraryError", response: "~libraryResponse", resent: "~resent" } as const
+export const clientMarkKeys = { error: "~libraryError", response: "~libraryResponse", resent: "~resent" } as const
 
 export const isPlainObject = (object: object): boolean => {
   const prototype: unknown = Object.getPrototypeOf(object)
@@ -82,7 +82,7 @@ const hasBodyMethods = (u: unknown): boolean => typeof readPath(u, "arrayBuffer"
 /** Recognises a response of `fetch`, undici, axios, got or Effect. Plain data counts only if the log has marked it. */
 export const isResponse = (u: unknown): u is Fields => {
   if (!isObject(u) || !("headers" in u) || u instanceof Error || readStatus(u) === undefined) return false
-  if (marks.response in u || isClassInstance(u["request"] ?? u["req"]) || hasBodyMethods(u)) return true
+  if (clientMarkKeys.response in u || isClassInstance(u["request"] ?? u["req"]) || hasBodyMethods(u)) return true
   return ("trailers" in u && hasBodyMethods(u["body"])) || isClassInstance(readPath(u, "config", "headers"))
 }
 
@@ -107,7 +107,7 @@ const isMadeInDependency = ({ stack }: Error): boolean => {
  * `node_modules`, or headers or a request, because bundles hide where it was made.
  */
 export const isLibraryError = (u: object): u is Fields => {
-  if (marks.error in u) return true
+  if (clientMarkKeys.error in u) return true
   if (!(u instanceof Error) || u.constructor === Error || "_tag" in u) return false
   const { config, headers, options, request, responseHeaders } = u as Error & Fields
   return isMadeInDependency(u) || isObject(headers ?? responseHeaders) || [config, options, request].some(isHttpMessage)
@@ -145,7 +145,7 @@ const mayHideRetry = ({ type }: Fields): boolean => type === "StripeRateLimitErr
 
 /** Whether the client may have sent an earlier request, about which the last status says nothing. */
 export const wasResent = (fields: Fields): boolean =>
-  marks.resent in fields || wasRetried(fields) || wasRedirected(fields) || mayHideRetry(fields)
+  clientMarkKeys.resent in fields || wasRetried(fields) || wasRedirected(fields) || mayHideRetry(fields)
 
 export interface ReturnedFailureFacts {
   readonly status: number | undefined

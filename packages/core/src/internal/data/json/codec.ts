@@ -10,7 +10,7 @@ import * as Parser from "effect/SchemaParser"
 import type { StandardSchemaV1 } from "effect/StandardSchema"
 import { isSecret, representationOf } from "../effectPrivate.ts"
 import { describe } from "../../../CallError.ts"
-import { fromPath, sanitizeWhole, text } from "./json.ts"
+import { toJsonPointer, sanitizeWhole, readStringField } from "./json.ts"
 
 /**
  * An Effect schema, or a Standard Schema from zod or another library.
@@ -56,17 +56,18 @@ const plainerMessages = new Map([
 const toIssues = (failure: StandardSchemaV1.FailureResult): ReadonlyArray<Issue> =>
   failure.issues.map(({ message, path = [] }) => {
     const tokens = path.map((token) => (typeof token === "object" ? token.key : token))
-    return { message: plainerMessages.get(message) ?? message, pointer: fromPath(tokens), key: tokens[0] }
+    return { message: plainerMessages.get(message) ?? message, pointer: toJsonPointer(tokens), key: tokens[0] }
   })
 
-export const issuesOf = (error: Schema.SchemaError): ReadonlyArray<Issue> => toIssues(formatIssue(error.issue))
+export const issuesOfSchemaError = (error: Schema.SchemaError): ReadonlyArray<Issue> =>
+  toIssues(formatIssue(error.issue))
 
 export type Checked<A> = Result.Result<A, ReadonlyArray<Pick<Issue, "pointer" | "message">>>
 
 /** The engine calls these functions in the middle of a change of state, so they must not throw. Only `jsonSchema` and `expand` are exempt. */
 export interface Codec {
   /** Whether this is a Standard Schema, which cannot turn its output back into its input. */
-  readonly isOneWay: boolean
+  readonly isStandardSchema: boolean
   /** From JSON to the value. */
   readonly decode: (encoded: unknown) => Checked<unknown>
   /** Decodes, and refuses keys that the schema does not name, so that a misspelt optional parameter is noticed. */
@@ -88,18 +89,18 @@ export interface Encoded {
   readonly shown?: unknown
 }
 
-export const shownOf = ({ json, shown }: Encoded): unknown => shown ?? json
+export const maskedJsonOf = ({ json, shown }: Encoded): unknown => shown ?? json
 
 const noMask: Mask = (json) => json
 
-export const encodedBy = (mask: Mask, json: unknown): Encoded => {
+export const withMaskedCopy = (mask: Mask, json: unknown): Encoded => {
   const shown = mask(json)
   return shown === json ? { json } : { json, shown }
 }
 
 /** Accepts any value, unchecked. */
 const uncheckedCodec: Codec = {
-  isOneWay: false,
+  isStandardSchema: false,
   decode: Result.succeed,
   decodeExactly: Result.succeed,
   encode: Result.succeed,
@@ -115,12 +116,12 @@ const schemaDefectIssue = (defect: unknown): Checked<never> => {
     const { cause } = defect as Error
     return Cause.isCause(cause) ? Cause.squash(cause) : cause
   })
-  const why = text(Result.getOrUndefined(innerCause), "message") ?? describe(defect)
+  const why = readStringField(Result.getOrUndefined(innerCause), "message") ?? describe(defect)
   return Result.fail([{ pointer: "", message: schemaDefectPrefix + why }])
 }
 
 /** Returns the message if the schema itself failed, as opposed to refusing the value. */
-export const defectIn = (checked: Checked<unknown>): string | undefined =>
+export const findSchemaDefect = (checked: Checked<unknown>): string | undefined =>
   Result.isFailure(checked)
     ? checked.failure.find(({ message }) => message.startsWith(schemaDefectPrefix))?.message
     : undefined
@@ -144,10 +145,10 @@ const fromEffectSchema = (schema: Schema.ConstraintCodec<unknown>): Codec => {
     }
   let mask: Mask | undefined
   let parts: ReadonlySet<AST.AST> | "endless" | undefined
-  const expand = () => (parts ??= partsOf(codec.ast))
+  const expand = () => (parts ??= listSchemaParts(codec.ast))
   return {
     expand,
-    isOneWay: false,
+    isStandardSchema: false,
     decode: checkWith(Parser.decodeUnknownResult(codec)),
     decodeExactly: checkWith(Parser.decodeUnknownResult(codec, { onExcessProperty: "error" })),
     encode: checkWith(Parser.encodeUnknownResult(codec)),
@@ -186,7 +187,7 @@ const fromStandardSchema = (schema: StandardSchemaV1): Codec => {
     }
   }
   return {
-    isOneWay: true,
+    isStandardSchema: true,
     decode: validate,
     decodeExactly: validate,
     // A Standard Schema has no encoder. So validate the value, and use it as its own JSON.
@@ -223,14 +224,14 @@ const getOrMakeCodec = (schema: Schema.ConstraintCodec<unknown> | StandardSchema
 }
 
 /** Returns the codec of a schema, which is made once. Throws if any part of the schema has no JSON form. */
-export const orThrow: typeof getOrMakeCodec = (schema) => {
+export const compileOrThrow: typeof getOrMakeCodec = (schema) => {
   const codec = getOrMakeCodec(schema)
   codec.expand?.()
   return codec
 }
 
-/** Like {@link orThrow}, for code that must not throw. If the schema has no JSON form, its codec refuses every value. */
-export const of: typeof orThrow = (schema) => {
+/** Like {@link compileOrThrow}, for code that must not throw. If the schema has no JSON form, its codec refuses every value. */
+export const of: typeof compileOrThrow = (schema) => {
   try {
     return getOrMakeCodec(schema)
   } catch (defect) {
@@ -243,10 +244,10 @@ export const of: typeof orThrow = (schema) => {
  * Turns the stored JSON of a result into its value. A Standard Schema has been applied already, so we apply it again
  * only if that changes nothing but types, as when text becomes a `Date`.
  */
-export const restore = (schema: AnySchema, json: unknown): Checked<unknown> => {
-  const { decode, isOneWay } = of(schema)
+export const restoreResult = (schema: AnySchema, json: unknown): Checked<unknown> => {
+  const { decode, isStandardSchema } = of(schema)
   const decoded = decode(json)
-  if (!isOneWay) return decoded
+  if (!isStandardSchema) return decoded
   const hasSameJson = Result.isSuccess(decoded) && toJsonText(decoded.success) === toJsonText(json)
   return hasSameJson ? decoded : Result.succeed(json)
 }
@@ -369,7 +370,7 @@ const countSecrets = (ast: AST.AST, ancestors: ReadonlyArray<AST.AST> = []): num
 export const revealsSecrets = (schema: AST.AST): boolean => {
   const reveals = (ast: AST.AST) => ast.encoding?.some(({ to }) => countSecrets(to) > countSecrets(ast)) === true
   const parts = Result.getOrElse(
-    Result.try(() => partsOf(schema)),
+    Result.try(() => listSchemaParts(schema)),
     () => "endless" as const
   )
   return parts === "endless" || [...parts].some(reveals)
@@ -388,7 +389,7 @@ const mayHaveSecrets = (parts: ReadonlySet<AST.AST> | "endless"): boolean =>
  * Returns every schema inside a schema, on both sides of its transformations, or `"endless"` after
  * `maxSuspendedSchemas`.
  */
-export const partsOf = (codec: AST.AST): ReadonlySet<AST.AST> | "endless" => {
+export const listSchemaParts = (codec: AST.AST): ReadonlySet<AST.AST> | "endless" => {
   const seen = new Set([codec])
   let suspendedCount = 0
   for (const ast of seen) {

@@ -8,7 +8,7 @@
 import * as Result from "effect/Result"
 import * as ExactJson from "../../../ExactJson.ts"
 import { type AnySchema, type Checked, type Codec, of as codecOf } from "./codec.ts"
-import { fromPath, isRecord } from "./json.ts"
+import { toJsonPointer, isRecord } from "./json.ts"
 
 type Decode = Codec["decode"]
 
@@ -61,7 +61,7 @@ const findLongIntegers = (value: unknown, formsOf: FormsOf): ReadonlyArray<LongI
   ExactJson.map(value, (leaf, path) => {
     const forms = formsOf(leaf)
     if (forms !== undefined)
-      occurrences.push({ pointer: fromPath(path()), integer: BigInt(leaf as string), forms, formIndex: 0 })
+      occurrences.push({ pointer: toJsonPointer(path()), integer: BigInt(leaf as string), forms, formIndex: 0 })
     return leaf
   })
   return occurrences
@@ -176,7 +176,7 @@ const findUnfittableInSample = (decode: Decode, value: unknown): ReadonlyArray<L
   )?.unfittable ?? []
 
 /** Returns parameters whose long integers have the forms that the schema accepts, or the issues. Other parameters pass unchecked. */
-export const fitParams = (schema: AnySchema, params: unknown): Checked<unknown> => {
+export const fitLongIntegers = (schema: AnySchema, params: unknown): Checked<unknown> => {
   const { decodeExactly } = codecOf(schema)
   const unfittable = findUnfittableInSample(decodeExactly, params)
   if (unfittable.length > 0) return Result.fail(issuesOf(unfittable))
@@ -193,4 +193,7 @@ export const decodeStored = (decode: Decode, json: unknown): Checked<unknown> =>
 }
 
 /** The codec of answers, which may have come through a mailbox. */
-export const forAnswers = (codec: Codec): Codec => ({ ...codec, decode: (json) => decodeStored(codec.decode, json) })
+export const withStoredIntegerDecoding = (codec: Codec): Codec => ({
+  ...codec,
+  decode: (json) => decodeStored(codec.decode, json)
+})

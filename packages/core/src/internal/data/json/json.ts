@@ -13,7 +13,7 @@ import * as Predicate from "effect/Predicate"
 import * as Redacted from "effect/Redacted"
 import type { Json } from "effect/Schema"
 import { describe, isCallError } from "../../../CallError.ts"
-import { attachment } from "../attachment.ts"
+import { makeAttachment } from "../attachment.ts"
 import { storableError, storableResponse } from "../clients/clientData.ts"
 import { readableFields, readablePart, statusAndBody } from "../clients/clientObjects.ts"
 import {
@@ -22,7 +22,7 @@ import {
   isLibraryError,
   isResponse,
   listCauses,
-  marks
+  clientMarkKeys
 } from "../clients/clientShapes.ts"
 import { rememberOriginal } from "../secrets/hiddenFields.ts"
 import { isRefusal } from "../refusal.ts"
@@ -42,7 +42,7 @@ const hasCustomToJson = (object: object): boolean =>
   "toJSON" in object && typeof object.toJSON === "function" && !("pipe" in object)
 
 /** Returns {@link sanitize} of a value that holds a client's object or a `toJSON`, which may leave fields out, and `undefined` for any other. */
-export const shownByToJson = (u: unknown): Json | undefined => {
+export const sanitizeIfHidingFields = (u: unknown): Json | undefined => {
   const walk: Walk = { valuesLeft: maxValues, isShown: true }
   const json = toJsonValue(u, [], walk)
   return walk.mayHaveHiddenFields === true ? json : undefined
@@ -78,7 +78,7 @@ export const sanitizeWholeError = (u: unknown, isEncoded: boolean = false): Json
 /** Replaces a client's response or error, for code that writes JSON by itself. Returns any other value as it is. */
 export const withoutClient = (u: unknown): unknown => {
   if (isResponse(u)) return statusAndBody(u)
-  if (!(u instanceof Error) && !(isRecord(u) && marks.error in u)) return u
+  if (!(u instanceof Error) && !(isRecord(u) && clientMarkKeys.error in u)) return u
   const fields: object = readableFields(u)
   return sanitizeError(fields === u && "toJSON" in u ? (u.toJSON as () => unknown)() : { ...fields })
 }
@@ -131,10 +131,10 @@ const holdsRequest = (u: unknown): boolean => isRecord(u) && Object.values(u).so
  * How to show the parts of a report when they appear inside an error. Each function applies the schemas of the
  * report's tools, because the fields that they omit may hold credentials.
  */
-export const declaredForms = attachment<object, (part: any) => object>()
+export const declaredFormEncoders = makeAttachment<object, (part: any) => object>()
 
 /** An error as `encode` shows it, with its name and message. */
-export const asDeclared = (error: unknown, encode: (error: unknown) => unknown): unknown => {
+export const encodeErrorAsDeclared = (error: unknown, encode: (error: unknown) => unknown): unknown => {
   if (error === undefined || isCallError(error)) return error
   const encoded = encode(error)
   // in this order, because `instanceof` throws for a revoked proxy, which no schema encodes
@@ -189,13 +189,13 @@ const toJsonValue = (u: unknown, ancestors: Array<object>, walk: Walk): Json => 
   ancestors.push(object)
   const { isInUndeclaredError } = walk
   try {
-    const toDeclaredForm = (walk.isReportedError ?? walk.isStoredError) && declaredForms.get(object)
+    const toDeclaredForm = (walk.isReportedError ?? walk.isStoredError) && declaredFormEncoders.get(object)
     if (toDeclaredForm) return fieldsToJson(toDeclaredForm(object), ancestors, walk)
     if (typeof object === "function") return `[function ${object.name}]`
     if (Array.isArray(object)) return object.map((item) => toJsonValue(item, ancestors, walk))
     if (Redacted.isRedacted(object)) return (object as { readonly toString: () => string }).toString()
     if (object instanceof Date) return Number.isNaN(object.getTime()) ? "Invalid Date" : object.toISOString()
-    if (object instanceof Error || marks.error in object) return errorToJson(object as Error, ancestors, walk)
+    if (object instanceof Error || clientMarkKeys.error in object) return errorToJson(object as Error, ancestors, walk)
     if (object instanceof Map || object instanceof Set)
       return [...object].map((item) => toJsonValue(item, ancestors, walk))
     if (ArrayBuffer.isView(object) || object instanceof ArrayBuffer)
@@ -263,7 +263,7 @@ const withoutCredentials = (json: Json): Json => {
  * and its report. So each level of child runs would otherwise double the JSON.
  */
 const isRepeatedFanoutError = (error: Error, walk: Walk): boolean => {
-  if (walk.isReportedError !== true || text(error, "_tag") !== "FanoutError") return false
+  if (walk.isReportedError !== true || readStringField(error, "_tag") !== "FanoutError") return false
   const written = (walk.writtenFanoutErrors ??= new Set())
   if (written.has(error)) return true
   written.add(error)
@@ -287,7 +287,7 @@ const defineField = (object: object, key: PropertyKey, value: unknown): void => 
 }
 
 /** Returns an error as `{ _tag, message, details }`. `encode` encodes the errors that a tool declares. */
-export const error = (
+export const errorToFailureJson = (
   e: unknown,
   encode: (error: unknown) => unknown
 ): { readonly _tag: string; readonly message: string; readonly details?: Json } => {
@@ -297,21 +297,22 @@ export const error = (
     const details = sanitizeError(fields)
     return Object.keys(fields).length === 0 ? { _tag, message: e.message } : { _tag, message: e.message, details }
   }
-  const tag = text(e, "_tag") ?? text(e, "name") ?? "Error"
-  const message = text(e, "message") ?? (typeof e === "string" ? e : "")
+  const tag = readStringField(e, "_tag") ?? readStringField(e, "name") ?? "Error"
+  const message = readStringField(e, "message") ?? (typeof e === "string" ? e : "")
   const encoded = encode(e)
   return { _tag: tag, message: withoutUrlSecrets(message), details: sanitizeError(encoded, encoded !== e) }
 }
 
 /** Rebuilds an `Error` from the JSON that {@link sanitize} made of it. */
-export const thrown = (value: Json): unknown => {
-  if (!isRecord(value) || text(value, "name") === undefined || typeof value["message"] !== "string") return value
+export const reviveError = (value: Json): unknown => {
+  if (!isRecord(value) || readStringField(value, "name") === undefined || typeof value["message"] !== "string")
+    return value
   return Object.assign(new Error(value["message"]), value)
 }
 
 /** The tag and the message of an error. */
 export const describeError = (e: unknown): string => {
-  const { _tag, message } = error(e, () => undefined)
+  const { _tag, message } = errorToFailureJson(e, () => undefined)
   return message === "" ? _tag : `${_tag}: ${message}`
 }
 
@@ -325,13 +326,13 @@ export const describeCause = (cause: Cause.Cause<unknown>): string => {
 }
 
 /** Returns the message of an error, or else its tag. */
-export const messageOf = (e: unknown): string | undefined => {
-  const message = typeof e === "string" ? e : (text(e, "message") ?? text(e, "_tag"))
+export const errorMessageOf = (e: unknown): string | undefined => {
+  const message = typeof e === "string" ? e : (readStringField(e, "message") ?? readStringField(e, "_tag"))
   return message && withoutUrlSecrets(message)
 }
 
 /** Reads a property of any value, if it is a string that is not empty. Never throws. */
-export const text = (u: unknown, key: string): string | undefined => {
+export const readStringField = (u: unknown, key: string): string | undefined => {
   try {
     const value = typeof u === "object" && u !== null ? (u as Record<string, unknown>)[key] : undefined
     return typeof value === "string" && value !== "" ? value : undefined
@@ -341,13 +342,13 @@ export const text = (u: unknown, key: string): string | undefined => {
 }
 
 /** Copies a value with the keys of all its objects sorted, because their order means nothing. */
-export const canonical = (value: unknown): unknown => {
-  if (Array.isArray(value)) return value.map(canonical)
+export const withSortedKeys = (value: unknown): unknown => {
+  if (Array.isArray(value)) return value.map(withSortedKeys)
   if (typeof value !== "object" || value === null) return value
   return Object.fromEntries(
     Object.entries(value)
       .sort(([a], [b]) => (a < b ? -1 : 1))
-      .map(([key, inner]) => [key, canonical(inner)])
+      .map(([key, inner]) => [key, withSortedKeys(inner)])
   )
 }
 
@@ -355,10 +356,10 @@ export const canonical = (value: unknown): unknown => {
  * Prepares a value for `Equal.equals`, which cannot see private fields. Like `JSON.stringify`, this calls `toJSON` and
  * drops `undefined` fields. But it keeps the content that JSON would lose, such as secrets, getters and maps.
  */
-export const comparable = (u: unknown, copies: WeakMap<object, unknown>): unknown => {
+export const toComparable = (u: unknown, copies: WeakMap<object, unknown>): unknown => {
   if (typeof u !== "object" || u === null) return u
   if (copies.has(u)) return copies.get(u)
-  const convert = (value: unknown) => comparable(value, copies)
+  const convert = (value: unknown) => toComparable(value, copies)
   // register a copy before filling it, because the value may contain itself
   const registerCopy = <A>(empty: A): A => copies.set(u, empty).get(u) as A
   if (Option.isOption(u)) return Option.map(u, convert)
@@ -386,7 +387,7 @@ const gettersOf = (prototype: unknown): ReadonlyArray<string> => {
 }
 
 /** Compares without recursion, in any order of keys. JSON stores `Infinity` as `null`, so those two match. */
-export const isSame = (current: Json, stored: Json): boolean => {
+export const isSameJson = (current: Json, stored: Json): boolean => {
   const pairs: Array<readonly [unknown, unknown]> = [[current, stored]]
   for (const [a, b] of pairs) {
     if (isRecord(a) && isRecord(b)) for (const key of Object.keys({ ...a, ...b })) pairs.push([a[key], b[key]])
@@ -397,7 +398,7 @@ export const isSame = (current: Json, stored: Json): boolean => {
 }
 
 /** Whether the value is JSON, apart from its dates and its `undefined` fields. Never throws. */
-export const isPlain = (u: unknown): boolean => {
+export const isPlainJson = (u: unknown): boolean => {
   try {
     return isPlainAt(u, 0)
   } catch {
@@ -427,7 +428,7 @@ const isPlainAt = (u: unknown, depth: number): boolean => {
 }
 
 /** One short line about any value. Never throws. */
-export const show = (u: unknown): string => {
+export const describeValueBriefly = (u: unknown): string => {
   if (u === undefined) return "nothing"
   if (Array.isArray(u)) return "an array"
   if (typeof u === "object" && u !== null) return "an object"
@@ -437,11 +438,11 @@ export const show = (u: unknown): string => {
 }
 
 /** Returns the JSON Pointer (RFC 6901) of a path; `""` points to the whole document. */
-export const fromPath = (path: ReadonlyArray<PropertyKey>): string =>
+export const toJsonPointer = (path: ReadonlyArray<PropertyKey>): string =>
   path.map((token) => `/${JsonPointer.escapeToken(String(token))}`).join("")
 
 /** Omits the fields that are `undefined`. Our formats leave an absent field out. */
-export const defined = <T extends object>(fields: T): { [K in keyof T]?: Exclude<T[K], undefined> } => {
+export const omitUndefined = <T extends object>(fields: T): { [K in keyof T]?: Exclude<T[K], undefined> } => {
   const present = {}
   for (const key of Object.keys(fields)) {
     const value = fields[key as keyof T]
@@ -451,7 +452,7 @@ export const defined = <T extends object>(fields: T): { [K in keyof T]?: Exclude
 }
 
 /** Copies a record without one of its keys. */
-export const without = (record: { readonly [key: string]: unknown }, omitted: string): { [key: string]: unknown } => {
+export const omitKey = (record: { readonly [key: string]: unknown }, omitted: string): { [key: string]: unknown } => {
   const rest = {}
   for (const key of Object.keys(record)) if (key !== omitted) defineField(rest, key, record[key])
   return rest

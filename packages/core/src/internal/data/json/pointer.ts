@@ -13,7 +13,7 @@ export const decodeToken = (token: string): string => {
 }
 
 /** The part of a schema to which a local `$ref` points, if there is one. */
-export const targetOf = (root: unknown, ref: string): unknown =>
+export const resolveLocalRef = (root: unknown, ref: string): unknown =>
   ref.startsWith("#")
     ? ref
         .split("/")

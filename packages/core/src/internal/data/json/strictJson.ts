@@ -6,7 +6,7 @@
  * - **No values in messages.** A configuration may hold secrets, so an error shows a key or one character at most.
  * - **Linear and flat.** We keep no tokens and do not recurse, so a huge or deep text cannot exhaust heap or stack.
  */
-import { placeIn } from "./textPosition.ts"
+import { describeTextPosition } from "./textPosition.ts"
 
 export interface Dialect {
   readonly maxDepth?: number
@@ -58,8 +58,8 @@ const hintFor = (char: string): string => {
 }
 
 /** Throws a `SyntaxError` that names the position, or a `RangeError` if the text is nested too deeply. */
-export const strictJson = (text: string, { json5, maxDepth = Infinity }: Dialect): string => {
-  const errorAt = (offset: number, why: string) => new SyntaxError(`${placeIn(text, offset)}: ${why}`)
+export const toStrictJson = (text: string, { json5, maxDepth = Infinity }: Dialect): string => {
+  const errorAt = (offset: number, why: string) => new SyntaxError(`${describeTextPosition(text, offset)}: ${why}`)
   const openContainers: Array<OpenContainer> = []
   let expected = "a value" as Expected
   let output = ""
@@ -153,7 +153,10 @@ export const strictJson = (text: string, { json5, maxDepth = Infinity }: Dialect
     const keys = openContainers.at(-1)!.keys!
     const firstOffset = keys.get(key)
     if (firstOffset !== undefined)
-      throw errorAt(at, `the key ${quoteKey(key)} repeats the one at ${placeIn(text, firstOffset)}: keep one of them`)
+      throw errorAt(
+        at,
+        `the key ${quoteKey(key)} repeats the one at ${describeTextPosition(text, firstOffset)}: keep one of them`
+      )
     keys.set(key, at)
     return end
   }
@@ -186,7 +189,7 @@ export const strictJson = (text: string, { json5, maxDepth = Infinity }: Dialect
     } else if (expected === '":"' && char === ":") expected = "a value"
     else if (expected === "a value" && (char === "{" || char === "[")) {
       if (openContainers.length === maxDepth)
-        throw new RangeError(`${placeIn(text, at)}: nested too deeply: at most ${maxDepth} levels`)
+        throw new RangeError(`${describeTextPosition(text, at)}: nested too deeply: at most ${maxDepth} levels`)
       openContainers.push({ at, keys: char === "{" ? new Map() : undefined })
       expected = char === "{" ? "a key" : "a value"
     } else if (expected === "a value" || expected === "a key") {

@@ -1,5 +1,5 @@
 /** Names a position in a text as editors do. A line may end with LF, CRLF or CR. */
-export const placeIn = (text: string, offset: number): string => {
+export const describeTextPosition = (text: string, offset: number): string => {
   const lineEnd = /\r\n?|\n/g
   let line = 1
   // a byte order mark is no column

@@ -53,7 +53,7 @@ export const parseDuration = (given: string): number | undefined => {
 }
 
 /** Turns an option such as `"30s"` into milliseconds. Leaves Effect's spellings, which logs store, and anything unreadable. */
-export const respellOption = <A>(given: A): A | number => {
+export const normalizeDurationOption = <A>(given: A): A | number => {
   if (typeof given !== "string" || Duration.fromInput(given as Duration.Input)._tag === "Some") return given
   return parseDuration(given) ?? given
 }

@@ -99,7 +99,7 @@ export interface LostSafeguard {
   readonly key: string
   readonly message: string
   /** Whether it may be a field of the application's own, which its rule reads. A typo never is. */
-  readonly mayBeOwn: boolean
+  readonly mayBeApplicationField: boolean
 }
 
 /** Returns the lost safeguards, and warns of the other unknown options. `where` names the function for messages. `prefix` names a group, as in `model.`. */
@@ -127,7 +127,11 @@ export const listLostSafeguards = (
     const advice = belongsHere ? `write ${intended.name}` : `${intended.name} is an option of ${intended.validOn}`
     const mayBeOwn =
       ["approval", "authorize", "budget"].includes(intended.name) && !isTypo(toLowerCaseLetters(key), intended.name)
-    lost.push({ key: prefix + key, message: `${noSuchOption}, so it would guard nothing: ${advice}`, mayBeOwn })
+    lost.push({
+      key: prefix + key,
+      message: `${noSuchOption}, so it would guard nothing: ${advice}`,
+      mayBeApplicationField: mayBeOwn
+    })
   }
   return lost
 }

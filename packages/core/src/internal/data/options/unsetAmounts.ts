@@ -2,7 +2,7 @@ import * as Duration from "effect/Duration"
 import { isObjectOrArray } from "effect/Predicate"
 
 /** Whether an amount is missing, as in `{ seconds: Number(unsetVariable) }`. Effect reads that as zero. */
-export const isUnset = (input: Duration.Input): boolean => {
+export const isAmountUnset = (input: Duration.Input): boolean => {
   if (!isObjectOrArray(input) || Duration.isDuration(input)) return Number.isNaN(input)
   const amounts: ReadonlyArray<unknown> = Object.values(input)
   const areAllUndefined = amounts.length > 0 && amounts.every((amount) => amount === undefined)
@@ -13,5 +13,5 @@ export const isUnset = (input: Duration.Input): boolean => {
 export const toMillisOr = (input: Duration.Input | undefined, defaultMillis: number): number => {
   if (input == null) return defaultMillis
   const millis = Duration.toMillis(input)
-  return isUnset(input) ? Math.max(defaultMillis, millis) : millis
+  return isAmountUnset(input) ? Math.max(defaultMillis, millis) : millis
 }

@@ -15,21 +15,21 @@ const showBySchema = new WeakMap<object, ShowValue>()
 const hideBySchema = new WeakMap<object, HideSecrets>()
 
 /** The value that a handler gets, as people may see it. Never throws. */
-export const effectiveOf = (schema: codec.AnySchema, value: unknown): Schema.Json => {
+export const showDecodedParams = (schema: codec.AnySchema, value: unknown): Schema.Json => {
   let show = showBySchema.get(schema)
   if (show === undefined)
     showBySchema.set(schema, (show = codec.isEffectSchema(schema) ? showByDecodedType(schema) : sanitize))
-  return hideMarked(schema, show(value))
+  return hideWriteOnlyValues(schema, show(value))
 }
 
 /** Masks the values that a schema marks as `writeOnly`. Returns the same JSON if it marks none. */
-export const hideMarked = (schema: codec.AnySchema, json: Schema.Json): Schema.Json => getHider(schema)(json)
+export const hideWriteOnlyValues = (schema: codec.AnySchema, json: Schema.Json): Schema.Json => getHider(schema)(json)
 
-export const hasMarks = (schema: codec.AnySchema): boolean => getHider(schema) !== hideNothing
+export const hasWriteOnlyValues = (schema: codec.AnySchema): boolean => getHider(schema) !== hideNothing
 
 const getHider = (schema: codec.AnySchema): HideSecrets => {
   let hide = hideBySchema.get(schema)
-  if (hide === undefined) hideBySchema.set(schema, (hide = hiding(jsonSchemasOf(schema))))
+  if (hide === undefined) hideBySchema.set(schema, (hide = makeWriteOnlyMask(jsonSchemasOf(schema))))
   return hide
 }
 
@@ -61,7 +61,7 @@ const jsonSchemasOf = (schema: codec.AnySchema): ReadonlyArray<unknown> => {
 }
 
 /** Masks the values that any of these JSON Schemas marks as `writeOnly`. */
-export const hiding = (roots: ReadonlyArray<unknown>): HideSecrets => {
+export const makeWriteOnlyMask = (roots: ReadonlyArray<unknown>): HideSecrets => {
   const rootsWithSecrets = roots
     .filter((root) => JSON.stringify(sanitize(root)).includes('"writeOnly":true'))
     .filter(isRecord)

@@ -4,9 +4,9 @@
  * A model must read each call once: from that account while it is true, and otherwise from the report.
  */
 import type { Failure, Json } from "../../../Format.ts"
-import { isRecord, text } from "../json/json.ts"
+import { isRecord, readStringField } from "../json/json.ts"
 
-export const isProgram = ({
+export const isCodeModeCall = ({
   contract,
   tool
 }: {
@@ -15,7 +15,7 @@ export const isProgram = ({
 }): boolean => contract.composite === true && tool === "run_code"
 
 /** An entry of an account: a `CodeError.Call` of `@toolscope/code`. */
-export interface Entry {
+export interface ProgramCall {
   readonly line?: number
   readonly tool: string
   readonly params: string
@@ -26,26 +26,26 @@ export interface Entry {
   readonly idempotencyKeys?: ReadonlyArray<string>
 }
 
-const isEntry = (json: unknown): json is Entry =>
-  ["tool", "params", "outcome"].every((key) => text(json, key) !== undefined)
+const isEntry = (json: unknown): json is ProgramCall =>
+  ["tool", "params", "outcome"].every((key) => readStringField(json, key) !== undefined)
 
 const readListField = (json: Json | undefined, key: string): ReadonlyArray<unknown> | undefined =>
   isRecord(json) && Array.isArray(json[key]) ? (json[key] as ReadonlyArray<unknown>) : undefined
 
 /** The account in the value of a program, or in the details of its error. */
-export const accountIn = (json: Json | undefined): ReadonlyArray<Entry> | undefined => {
+export const findProgramCalls = (json: Json | undefined): ReadonlyArray<ProgramCall> | undefined => {
   const calls = readListField(json, "calls")
   return calls?.every(isEntry) === true ? calls : undefined
 }
 
-export const logsIn = (json: Json | undefined): ReadonlyArray<string> =>
+export const readProgramLogs = (json: Json | undefined): ReadonlyArray<string> =>
   readListField(json, "logs")?.filter((line) => typeof line === "string") ?? []
 
 /** Leaves only the logs in the details of a program's error. The message and the lines about its calls say the rest. */
-export const withoutAccount = (failure: Failure): Failure => {
+export const withoutProgramCalls = (failure: Failure): Failure => {
   const { details, ...rest } = failure
-  if (accountIn(details) === undefined) return failure
-  const logs = logsIn(details)
+  if (findProgramCalls(details) === undefined) return failure
+  const logs = readProgramLogs(details)
   return logs.length === 0 ? rest : { ...rest, details: { logs } }
 }
 
@@ -63,14 +63,14 @@ const outcomePhrases: { readonly [outcome: string]: string } = {
  * Says whether a write was undone, or has succeeded and remains. The message of an entry already warns about all other
  * writes.
  */
-const describeChange = ({ changes, outcome }: Entry): ReadonlyArray<string> => {
+const describeChange = ({ changes, outcome }: ProgramCall): ReadonlyArray<string> => {
   if (changes === "undone") return ["its change was undone"]
   return changes === "remain" && outcome === "Succeeded" ? ["its change remains"] : []
 }
 
 const maxMessageLength = 1_000
 
-export const lineOfEntry = (entry: Entry): string => {
+export const describeProgramCall = (entry: ProgramCall): string => {
   const { line, message, outcome, params, returned, tool } = entry
   const call = `${tool}(${params === "{}" ? "" : params})`.replaceAll(/\s+/g, " ")
   const shortMessage = message !== undefined && message.length > maxMessageLength ? cutMiddle(message) : message

@@ -4,8 +4,8 @@
 import type { Reason } from "../../../CallError.ts"
 import type { EffectReport, Failure, Fault, Json } from "../../../Format.ts"
 import { faultText } from "./faultText.ts"
-import { fanoutErrorIn } from "./innerCalls.ts"
-import { isRecord, text } from "../json/json.ts"
+import { findFanoutError } from "./innerCalls.ts"
+import { isRecord, readStringField } from "../json/json.ts"
 
 /** The messages of Toolscope's own errors already say what their tags say. */
 const toolscopeErrorTags: Record<Reason["_tag"], true> = {
@@ -38,7 +38,7 @@ const isToolscopeError = ({ _tag, details }: Failure): boolean =>
 /** One phrase for an error, with its tag unless that adds nothing. `effects` are those of the whole call. */
 export const failureText = (failure: Failure, effects: ReadonlyArray<EffectReport> = []): string => {
   const { _tag } = failure
-  const message = messageOf(failure, effects)
+  const message = messageWithoutClaim(failure, effects)
   if (message === "") return _tag
   return _tag === "Error" || isToolscopeError(failure) || beginsWithTag(message, _tag) ? message : `${_tag}: ${message}`
 }
@@ -52,12 +52,12 @@ const beginsWithTag = (message: string, tag: string): boolean => {
 }
 
 /** The message of an error, without its claim about what happened. */
-export const messageOf = (failure: Failure, effects: ReadonlyArray<EffectReport>): string => {
+export const messageWithoutClaim = (failure: Failure, effects: ReadonlyArray<EffectReport>): string => {
   const { _tag, details, message } = failure
   // The errors of HTTP tools end with their claim, in parentheses.
   if (_tag === "HttpNotDone" || _tag === "HttpMaybeDone") return message.replace(/ \([^()]*\)$/, "")
   if (!isToolscopeError(failure) || !isRecord(details)) return message
-  const innerMessage = text(fanoutErrorIn(failure), "message")
+  const innerMessage = readStringField(findFanoutError(failure), "message")
   // `Effect.orDie` is the usual way to let the failure of a child run through, and no bug
   if (innerMessage !== undefined) return `a plan inside it failed: ${innerMessage}`
   const faults = findPlanFaults(failure)?.map((fault) => faultText(fault, false))
@@ -76,7 +76,7 @@ const findPlanFaults = (failure: Failure): ReadonlyArray<Fault> | undefined => {
   return failure._tag === "InnerFailed" && isToolscopeError(failure) ? faults : undefined
 }
 
-export const withoutFrames = (text: string): string => text.replaceAll(/\n[ \t]+at [^\n]*/g, "")
+export const withoutStackFrames = (text: string): string => text.replaceAll(/\n[ \t]+at [^\n]*/g, "")
 
 /**
  * Removes stack traces from the details of an error. Some libraries make the `stack` of their errors enumerable, and
@@ -87,9 +87,9 @@ export const withoutStackFields = (failure: Failure): Failure =>
 
 /** Drops the whole report of a child run, or the faults of its plan, from the details of an error. */
 export const withoutReport = (failure: Failure): Failure =>
-  (fanoutErrorIn(failure) ?? findPlanFaults(failure)) === undefined
+  (findFanoutError(failure) ?? findPlanFaults(failure)) === undefined
     ? failure
-    : { _tag: failure._tag, message: messageOf(failure, []) }
+    : { _tag: failure._tag, message: messageWithoutClaim(failure, []) }
 
 const removeStacks = (json: Json): Json => {
   if (Array.isArray(json)) return json.map(removeStacks)
@@ -97,8 +97,8 @@ const removeStacks = (json: Json): Json => {
   return Object.fromEntries(
     Object.entries(json).flatMap(([key, value]: [string, Json]) => {
       if (typeof value !== "string") return [[key, removeStacks(value)]]
-      if (key === "stack" && withoutFrames(value) !== value) return []
-      return [[key, key === "cleanup" ? withoutFrames(value) : value]]
+      if (key === "stack" && withoutStackFrames(value) !== value) return []
+      return [[key, key === "cleanup" ? withoutStackFrames(value) : value]]
     })
   )
 }

@@ -2,13 +2,13 @@
  * Finds the calls that a handler made, and sums them up in a few lines.
  */
 import type { CallReport, EffectReport, Failure, InnerCallReport, Json } from "../../../Format.ts"
-import { isRecord, text } from "../json/json.ts"
+import { isRecord, readStringField } from "../json/json.ts"
 
 /** The `FanoutError` with which an ordinary handler died or was rejected, as its report shows it. */
-export const fanoutErrorIn = ({ _tag, details }: Failure): Json | undefined => {
+export const findFanoutError = ({ _tag, details }: Failure): Json | undefined => {
   if ((_tag !== "Defect" && _tag !== "Rejected") || !isRecord(details)) return undefined
   const thrown = details["defect"] ?? details["error"]
-  return text(thrown, "_tag") === "FanoutError" ? thrown : undefined
+  return readStringField(thrown, "_tag") === "FanoutError" ? thrown : undefined
 }
 
 /** A call that did the work itself, and its name for a reader. */
@@ -18,12 +18,12 @@ export interface Leaf {
 }
 
 /** The calls inside a call, in order. A composite tool is replaced by its own calls, if it made any. */
-export const leavesOf = (outer: CallReport, prefix = ""): ReadonlyArray<Leaf> =>
+export const listLeafCalls = (outer: CallReport, prefix = ""): ReadonlyArray<Leaf> =>
   (outer.calls ?? callsInError(outer)).flatMap((call) => {
     const relativePath = call.id.startsWith(outer.id) ? call.id.slice(outer.id.length).replace(/^\//, "") : ""
     // a position in a list is useless as a name
     const label = `${prefix}${call.tool}${relativePath === call.tool || /^\d*$/.test(relativePath) ? "" : ` (${relativePath})`}`
-    const innerLeaves = leavesOf(call, `${label} > `)
+    const innerLeaves = listLeafCalls(call, `${label} > `)
     return innerLeaves.length > 0 ? innerLeaves : [{ label, call }]
   })
 
@@ -33,23 +33,24 @@ export const leavesOf = (outer: CallReport, prefix = ""): ReadonlyArray<Leaf> =>
  * effects from the outer call.
  */
 const callsInError = ({ effects, error }: CallReport): ReadonlyArray<InnerCallReport> => {
-  const { report } = Object(error && fanoutErrorIn(error)) as { readonly report?: unknown }
+  const { report } = Object(error && findFanoutError(error)) as { readonly report?: unknown }
   if (!isRecord(report) || !Array.isArray(report["calls"])) return []
   const outerEffectsByKey = new Map(effects.map((effect) => [effect.key, effect]))
   return report["calls"].filter(isRecord).flatMap((call) => {
     const { contract, effects, outcome } = call
-    const id = text(call, "id")
-    const tool = text(call, "tool")
-    const _tag = text(outcome, "_tag")
+    const id = readStringField(call, "id")
+    const tool = readStringField(call, "tool")
+    const _tag = readStringField(outcome, "_tag")
     if (!id || !tool || !_tag || !isRecord(contract) || !Array.isArray(effects)) return []
     const { error } = outcome as { readonly error?: unknown }
-    const message = typeof error === "string" ? error : (text(error, "message") ?? text(error, "_tag"))
+    const message =
+      typeof error === "string" ? error : (readStringField(error, "message") ?? readStringField(error, "_tag"))
     const confirmedEffects = effects.flatMap((effect): ReadonlyArray<EffectReport> => {
-      const outerEffect = outerEffectsByKey.get(text(effect, "key") ?? "")
+      const outerEffect = outerEffectsByKey.get(readStringField(effect, "key") ?? "")
       return outerEffect === undefined ? [] : [outerEffect]
     })
     const failure = message === undefined ? undefined : { _tag: "Error", message }
-    const runId = text(report, "runId") ?? ""
+    const runId = readStringField(report, "runId") ?? ""
     return [{ ...call, id, tool, runId, outcome: _tag, error: failure, effects: confirmedEffects, calls: [] } as never]
   })
 }
@@ -60,13 +61,13 @@ export interface Line {
   /** Absent for a successful read. */
   readonly text: string | undefined
   /** Whether a write of the call remains, or may. */
-  readonly isGrave: boolean
+  readonly mayHaveLastingWrite: boolean
 }
 
 const maxLines = 12
 
 /** Joins equal lines and all successful reads. If too many lines remain, those about writes come first, and a last one counts the rest. */
-export const summaryOf = (lines: ReadonlyArray<Line>, maxShown: number = maxLines): ReadonlyArray<string> => {
+export const summarizeCallLines = (lines: ReadonlyArray<Line>, maxShown: number = maxLines): ReadonlyArray<string> => {
   const groups = new Map<string, Line & { callCount: number }>()
   for (const line of lines) {
     const key = `${line.label}\n${line.text ?? ""}`
@@ -79,10 +80,12 @@ export const summaryOf = (lines: ReadonlyArray<Line>, maxShown: number = maxLine
     callCount === 1 ? label : `${label}, ${callCount} calls`
   const readLabels = allGroups.filter(({ text }) => text === undefined).map(labelWithCount)
   const groupsWithText = allGroups.filter(({ text }) => text !== undefined)
-  const shown = new Set(groupsWithText.toSorted((a, b) => Number(b.isGrave) - Number(a.isGrave)).slice(0, maxShown))
+  const shown = new Set(
+    groupsWithText.toSorted((a, b) => Number(b.mayHaveLastingWrite) - Number(a.mayHaveLastingWrite)).slice(0, maxShown)
+  )
   const omittedGroups = groupsWithText.filter((group) => !shown.has(group))
   const countCalls = (subset: typeof allGroups) => subset.reduce((sum, { callCount }) => sum + callCount, 0)
-  const omittedWriteCount = countCalls(omittedGroups.filter(({ isGrave }) => isGrave))
+  const omittedWriteCount = countCalls(omittedGroups.filter(({ mayHaveLastingWrite }) => mayHaveLastingWrite))
   return [
     ...(readLabels.length === 0
       ? []
@@ -97,7 +100,7 @@ export const summaryOf = (lines: ReadonlyArray<Line>, maxShown: number = maxLine
 const maxQuoteLength = 200
 
 /** Foreign text is quoted and kept on one line, so that it cannot pass for a line of ours. */
-export const quoted = (text: string | undefined): string =>
+export const quoteInParentheses = (text: string | undefined): string =>
   text === undefined
     ? ""
     : ` (${JSON.stringify(text.length <= maxQuoteLength ? text : `${text.slice(0, maxQuoteLength - 1)}…`)})`

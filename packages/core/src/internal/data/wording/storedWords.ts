@@ -10,17 +10,18 @@ import * as Context from "effect/Context"
 /** Picks one version of a phrase. Pass the same value twice if the releases agree. */
 export type Words = <A>(current: A, inRelease05: A) => A
 
-export const todaysWords: Words = (current) => current
+export const currentWording: Words = (current) => current
 
 /** The words of the job that is running. */
 export const Words: Context.Reference<Words> = Context.Reference<Words>("@toolscope/core/Words", {
-  defaultValue: () => todaysWords
+  defaultValue: () => currentWording
 })
 
 /** The report of a call carries its words, because public functions such as `Judgement.linesInside` get nothing else. */
 const wordsKey: unique symbol = Symbol.for("@toolscope/core/words")
 
-export const inWords = <C extends object>(call: C, words: Words): C =>
-  words === todaysWords ? call : { ...call, [wordsKey]: words }
+export const withWording = <C extends object>(call: C, words: Words): C =>
+  words === currentWording ? call : { ...call, [wordsKey]: words }
 
-export const wordsOf = (call: object): Words => (call as { readonly [wordsKey]?: Words })[wordsKey] ?? todaysWords
+export const wordingOfCall = (call: object): Words =>
+  (call as { readonly [wordsKey]?: Words })[wordsKey] ?? currentWording

@@ -2,7 +2,7 @@
 import type * as Fiber from "effect/Fiber"
 import type { LeftBehind } from "../../../Quarantine.ts"
 import type { CallSpec } from "../../plan/node.ts"
-import { describeMember } from "../agents/state/turn.ts"
+import { attachOrigin } from "../agents/state/turn.ts"
 import type { LiveRun } from "../state/liveRun.ts"
 
 /**
@@ -10,7 +10,7 @@ import type { LiveRun } from "../state/liveRun.ts"
  * that will not report its end.
  */
 export const keepInQuarantine = (
-  { context, drain, engine, run }: LiveRun,
+  { context, drainMillis, engine, run }: LiveRun,
   { id: call, index, tool }: CallSpec,
   details: Pick<LeftBehind, "attempt" | "mayAct" | "undo" | "endUnseen">,
   fiber: Fiber.Fiber<unknown, unknown>,
@@ -18,17 +18,18 @@ export const keepInQuarantine = (
 ): void => {
   const since = engine.clock.currentTimeMillisUnsafe()
   const entry = { id: `${run.id}${call}#${details.attempt}`, runId: run.id, call, tool: tool.name, ...details, since }
-  describeMember(entry, {
+  attachOrigin(entry, {
     run,
     call: run.calls.get(index)!,
     session: engine.job?.home.id,
     fiber,
-    stoppedAt: unseenServer === undefined ? since - drain : since,
+    stoppedAt: unseenServer === undefined ? since - drainMillis : since,
     unseenAt: unseenServer
   })
   context.quarantine.add(entry)
-  if (details.mayAct && unseenServer === undefined) engine.job?.lateWork.hold(run.opening.place, index, fiber)
-  const writesOfWatcher = details.mayAct ? context.watch?.root.memory.abandoned.add(entry) : undefined
+  if (details.mayAct && unseenServer === undefined)
+    engine.job?.lateWork.holdWhileRunning(run.opening.place, index, fiber)
+  const writesOfWatcher = details.mayAct ? context.watch?.rootWatcher.memory.leftBehindWrites.add(entry) : undefined
   fiber.addObserver(() => writesOfWatcher?.delete(entry))
   fiber.addObserver(() => context.quarantine.remove(entry))
 }
@@ -36,6 +37,6 @@ export const keepInQuarantine = (
 /** Records in an open run that all its work left behind has ended, if that is so. Then does the same for its ancestors. */
 export const recordIfDrained = (live: LiveRun): void => {
   const { caller, run } = live
-  if (!live.isOver && !run.isDrained && live.leftBehind.hasEnded) live.note({ type: "drained" })
+  if (!live.isOver && !run.isDrained && live.leftBehind.hasEnded) live.recordNote({ type: "drained" })
   if (caller !== undefined) recordIfDrained(caller.live)
 }

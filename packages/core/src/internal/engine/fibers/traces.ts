@@ -11,7 +11,7 @@ import * as Result from "effect/Result"
 import type { Report } from "../../../Report.ts"
 
 /** For each report, the traces of its failed calls, by the id of the call. */
-export const traces = new WeakMap<Report, ReadonlyMap<string, StackFrame>>()
+export const failureTracesByReport = new WeakMap<Report, ReadonlyMap<string, StackFrame>>()
 
 /** The first reason decides the call. Later ones come from its finalizers. */
 export const traceOf = ({ reasons: [first] }: Cause.Cause<unknown>): StackFrame | undefined =>

@@ -7,10 +7,10 @@
 import { memoize } from "effect/Function"
 import * as Result from "effect/Result"
 import type { CallSpec } from "../../plan/node.ts"
-import type { Parking } from "../../run/parked.ts"
+import type { ParkingEvent } from "../../run/parked.ts"
 import type { Run } from "../../run/runState.ts"
 import { guardsOf } from "../../tool/build.ts"
-import { listLines } from "../../tool/parking.ts"
+import { listParkingQueues } from "../../tool/parking.ts"
 
 interface Group {
   readonly window: number
@@ -22,7 +22,9 @@ interface Group {
 const fallbackQueueOf = ({ tool }: CallSpec): string => `tool ${tool.name}`
 
 const listQueuesOf = (spec: CallSpec): ReadonlySet<string> => {
-  const listed = Result.try(() => guardsOf(spec.tool).flatMap((guard) => listLines(guard as object, spec.params)))
+  const listed = Result.try(() =>
+    guardsOf(spec.tool).flatMap((guard) => listParkingQueues(guard as object, spec.params))
+  )
   // a `key` that throws fails its call when that call starts
   const queues = Result.getOrElse(listed, () => [])
   return new Set(queues.length > 0 ? queues : [fallbackQueueOf(spec)])
@@ -42,7 +44,11 @@ const groupCallsByQueue = memoize((run: Run): ReadonlyMap<string, Group> => {
  * Returns no window if the group fits into the run's concurrency. Only the first result lists the group's calls. The log
  * gets a number instead of the queue's name, which may contain a secret.
  */
-export const findRateLimitWindow = (run: Run, spec: CallSpec, queue: string): Pick<Parking, "window" | "calls"> => {
+export const findRateLimitWindow = (
+  run: Run,
+  spec: CallSpec,
+  queue: string
+): Pick<ParkingEvent, "window" | "calls"> => {
   const groups = groupCallsByQueue(run)
   const group = groups.get(queue) ?? groups.get(fallbackQueueOf(spec))
   if (group === undefined || group.calls.length <= run.opening.concurrency) return {}

@@ -4,7 +4,7 @@
  */
 import type { Attempt as PublicAttempt } from "../../../Attempt.ts"
 import type { Running } from "../../tool/running.ts"
-import { callerKey, sealed } from "../../data/layout.ts"
+import { callerKey, throwsOnAccess } from "../../data/layout.ts"
 
 /** The members of the engine's attempt that tools of other versions use. Never rename them. */
 export interface StableAttempt {
@@ -25,7 +25,7 @@ export class AttemptView<Caller extends Running & { readonly callingAttempt: Sta
 
   /** Every version recognises the attempt of an engine by this name. Older releases also read through it ("Older releases trip"). */
   get live(): object {
-    return sealed
+    return throwsOnAccess
   }
   get own(): StableAttempt {
     return this[callerKey].callingAttempt

@@ -3,9 +3,9 @@ interface Wait {
   /** `no`: the call does not wait. `returning`: the wait is over, and the call needs its permits back. */
   state: "no" | "waiting" | "returning"
   /** The ids of the questions that it waits for. */
-  readonly open: Set<string>
+  readonly openQuestions: Set<string>
   /** Replies and events of child runs, which must wait until the call has its permits again. */
-  held: Array<() => void>
+  heldDeliveries: Array<() => void>
 }
 
 /** The waits of a run's calls, by call. A waiting call holds no permit, and its timeouts pause. */
@@ -18,12 +18,12 @@ export class CallWaits {
   }
 
   findOrAdd(call: number): Wait {
-    return this.find(call) ?? this.set(call, { state: "no", open: new Set(), held: [] })
+    return this.find(call) ?? this.set(call, { state: "no", openQuestions: new Set(), heldDeliveries: [] })
   }
 
   /** After a restart, the call still waits for this approval. */
   restore(call: number, approvalId: string): void {
-    this.set(call, { state: "waiting", open: new Set([approvalId]), held: [] })
+    this.set(call, { state: "waiting", openQuestions: new Set([approvalId]), heldDeliveries: [] })
   }
 
   /** Whether the call waits for people, or for its permits after that. */
@@ -33,16 +33,16 @@ export class CallWaits {
 
   /** Holds `deliver` back until {@link deliverHeld}. */
   hold(call: number, deliver: () => void): void {
-    this.findOrAdd(call).held.push(deliver)
+    this.findOrAdd(call).heldDeliveries.push(deliver)
   }
 
   /** Delivers everything that was held for a call, once it has its permits or must stop. */
   deliverHeld(call: number): void {
     const wait = this.find(call)
     if (wait === undefined) return
-    const { held } = wait
-    wait.held = []
-    for (const deliver of held) deliver()
+    const { heldDeliveries } = wait
+    wait.heldDeliveries = []
+    for (const deliver of heldDeliveries) deliver()
   }
 
   /** Forgets the wait of a call, and drops what was held for it. */

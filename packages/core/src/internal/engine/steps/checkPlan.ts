@@ -2,26 +2,31 @@
 import { PlanError } from "../../../PlanError.ts"
 import { compile } from "../../plan/compile.ts"
 import { Faults } from "../../plan/faults.ts"
-import { limitsOf, type RunOptions, type Limits } from "../../plan/limits.ts"
-import type { Compiled, Node, Opening } from "../../plan/node.ts"
+import { checkRunLimits, type RunOptions, type Limits } from "../../plan/limits.ts"
+import type { CompiledPlan, Node, Opening } from "../../plan/node.ts"
 import { runOptionNames } from "../../plan/optionNames.ts"
-import { type Permits, permitsOf } from "../../plan/permits.ts"
-import { toolsInside } from "../../tool/composite.ts"
-import { roleOf } from "../../tool/roles.ts"
+import { type Permits, checkPermitLimits } from "../../plan/permits.ts"
+import { listNestedTools } from "../../tool/composite.ts"
+import { toolRoleOf } from "../../tool/roles.ts"
 import { enclosingAtomicScope, checkUndoable } from "../undo/atomic.ts"
-import { checkFinal } from "../undo/final.ts"
-import { checkCompositeListsTools, compositeOf, abandonedPlans, withInheritedLimits } from "../children/composite.ts"
+import { checkFinalCall } from "../undo/final.ts"
+import {
+  checkCompositeListsTools,
+  findCompositeCaller,
+  abandonedPlans,
+  withInheritedLimits
+} from "../children/composite.ts"
 import { withListedLimits } from "../children/listedLimits.ts"
 import type { Caller } from "../state/liveRun.ts"
 import { type RunRequest, RunContext } from "../state/runContext.ts"
-import { checkOwnFields } from "../questions/ownFields.ts"
+import { checkUnenforcedFields } from "../questions/ownFields.ts"
 import { checkClaims } from "../duplicates/once/claimant.ts"
-import { wholeWatcher } from "../../duplicates/watcher.ts"
-import { transactionFault } from "../job/transactions.ts"
+import { conversationWatcherOf } from "../../duplicates/watcher.ts"
+import { findTransactionFault } from "../job/transactions.ts"
 
 /** A plan without faults, and the settings under which it will run. */
 export interface CheckedPlan {
-  readonly compiled: Compiled
+  readonly compiled: CompiledPlan
   readonly limits: Limits
   readonly permits: Permits | undefined
   /** The attempt of the composite tool whose own code runs this plan. */
@@ -32,12 +37,15 @@ export interface CheckedPlan {
 /** Compiles the plan and reads its options. Returns `undefined` if `faults` has any fault afterwards. */
 export const checkPlan = (plan: Node, request: RunRequest, faults: Faults): CheckedPlan | undefined => {
   const { caller, fiber, options, placement } = request
-  const composite = compositeOf(caller)
+  const composite = findCompositeCaller(caller)
   // under an inherited `drain` of 0, a pause could be left behind, and no journal would show why
-  const limits = limitsOf(placement?.pause === undefined ? withInheritedLimits(options, composite) : options, faults)
+  const limits = checkRunLimits(
+    placement?.pause === undefined ? withInheritedLimits(options, composite) : options,
+    faults
+  )
   const compiled = compileForCaller(composite, plan, pathPrefixOf(request), faults)
   const atomicScope = enclosingAtomicScope(fiber)
-  const checkInScope = options.final === true ? checkFinal : checkUndoable
+  const checkInScope = options.final === true ? checkFinalCall : checkUndoable
   if (compiled !== undefined) checkInScope(compiled, atomicScope, caller, faults)
   const permits = checkOwnPermits(options, compiled, caller !== undefined, faults)
   if (compiled === undefined || faults.all.length > 0) return undefined
@@ -54,7 +62,7 @@ const compileForCaller = (
   plan: Node,
   prefix: string,
   faults: Faults
-): Compiled | undefined => {
+): CompiledPlan | undefined => {
   const compiled = compile(plan, faults, prefix)
   if (compiled === undefined || composite === undefined || abandonedPlans.has(plan)) return compiled
   checkCompositeListsTools(compiled, composite, faults)
@@ -65,7 +73,7 @@ const compileForCaller = (
 /** The permits of a fan-out that has `limits` of its own. */
 const checkOwnPermits = (
   { limits }: RunOptions,
-  compiled: Compiled | undefined,
+  compiled: CompiledPlan | undefined,
   isChildRun: boolean,
   faults: Faults
 ): Permits | undefined => {
@@ -75,9 +83,9 @@ const checkOwnPermits = (
     faults.add("/limits", "BadSetting", message)
     return undefined
   }
-  const calls = compiled?.typical ?? []
+  const calls = compiled?.representativeCalls ?? []
   const tools = calls.map(({ tool }) => tool)
-  const nestedTools = toolsInside([...new Set(tools)])
+  const nestedTools = listNestedTools([...new Set(tools)])
   const resources = [
     ...calls.map(({ terms }) => terms.resource),
     ...nestedTools.map(({ contract }) => contract.resource)
@@ -88,17 +96,20 @@ const checkOwnPermits = (
       ? undefined
       : new Set(resources.filter((resource) => typeof resource === "string"))
   }
-  return permitsOf(limits, faults, compiled && names)
+  return checkPermitLimits(limits, faults, compiled && names)
 }
 
 /** Checks where a new run is requested, and the names of its options. A stored run replays even if these are wrong. */
-export const checkNewRequest = (request: RunRequest, compiled: Compiled, faults: Faults): PlanError["faults"] => {
+export const checkNewRequest = (request: RunRequest, compiled: CompiledPlan, faults: Faults): PlanError["faults"] => {
   const { options, placement } = request
-  const transactionProblem = transactionFault(request, compiled)
+  const transactionProblem = findTransactionFault(request, compiled)
   if (transactionProblem !== undefined) return [{ pointer: "/plan", _tag: "Misplaced", message: transactionProblem }]
-  faults.optionNames("a fan-out", options, runOptionNames)
+  faults.checkOptionNames("a fan-out", options, runOptionNames)
   for (const { key, message } of placement?.sharedSafeguards ?? [])
-    if (Reflect.get(options, key) === undefined && compiled.typical.some(({ tool }) => roleOf(tool) === undefined))
+    if (
+      Reflect.get(options, key) === undefined &&
+      compiled.representativeCalls.some(({ tool }) => toolRoleOf(tool) === undefined)
+    )
       faults.add(`/${key}`, "BadSetting", message)
   return faults.all
 }
@@ -106,13 +117,13 @@ export const checkNewRequest = (request: RunRequest, compiled: Compiled, faults:
 /** Checks the calls of a new run against the approvals and the log that it will have. */
 export const checkNewCalls = (
   { engine }: RunRequest,
-  compiled: Compiled,
+  compiled: CompiledPlan,
   opening: Opening,
   context: RunContext,
   faults: Faults
 ): void => {
-  checkOwnFields(compiled, opening, context, faults)
+  checkUnenforcedFields(compiled, opening, context, faults)
   // Refuse the whole plan if a call under `once` cannot claim its identity. If a model made the calls, only that call
   // is refused later, so that the model still gets the other results.
-  if (wholeWatcher(context.watch) === undefined) checkClaims(engine, compiled, context.services, faults)
+  if (conversationWatcherOf(context.watch) === undefined) checkClaims(engine, compiled, context.services, faults)
 }

@@ -11,12 +11,12 @@ import type * as Fiber from "effect/Fiber"
 import * as References from "effect/References"
 import * as Tracer from "effect/Tracer"
 import { PlanError } from "../../../PlanError.ts"
-import { poolsOf } from "../../admission/pool.ts"
-import type { Compiled, Identity, Node, Opening } from "../../plan/node.ts"
+import { poolsForRun } from "../../admission/pool.ts"
+import type { CompiledPlan, Identity, Node, Opening } from "../../plan/node.ts"
 import { Recorder } from "../../report/recorder.ts"
 import { Run } from "../../run/runState.ts"
 import { Telemetry } from "../../telemetry/spans.ts"
-import { isNote } from "../../tool/roles.ts"
+import { isBookkeepingTool } from "../../tool/roles.ts"
 import { assignToAtomicScope } from "../undo/atomic.ts"
 import { identifyRunAfterStop, identifyRun, placeOfChild } from "../calls/runIdentity.ts"
 import { type Caller, type Engine, LiveRun } from "../state/liveRun.ts"
@@ -24,7 +24,7 @@ import { type RunRequest, RunContext } from "../state/runContext.ts"
 import { registerOverlappingTurn, poolsOfOverlappingTurns } from "../async/neighbours.ts"
 import { loadStoredWrites, watchCalls } from "../duplicates/watching.ts"
 import { turnKey } from "../agents/state/turn.ts"
-import { warnOfLostRelease } from "./warnings.ts"
+import { warnOfSkippedCleanup } from "./warnings.ts"
 import type { CheckedPlan } from "./checkPlan.ts"
 
 /** A child run starts nothing if its handler has ended or is stopping. */
@@ -32,9 +32,9 @@ export const isCallerEndedOrStopping = ({ live, callingAttempt }: Caller): boole
   callingAttempt.acceptsNoChildRuns || live.stopReasonFor(callingAttempt) !== undefined
 
 /** Gives the run its id and its place in the log. */
-export const identify = (request: RunRequest, compiled: Compiled, startsNothing: boolean): Identity => {
+export const identifyRequest = (request: RunRequest, compiled: CompiledPlan, startsNothing: boolean): Identity => {
   if (!startsNothing || request.placement !== undefined) return identifyRun(request, compiled)
-  warnOfLostRelease(request.caller!, compiled)
+  warnOfSkippedCleanup(request.caller!, compiled)
   return identifyRunAfterStop(request, compiled)
 }
 
@@ -57,7 +57,7 @@ export const makeContext = (
       : { ...checked.limits, budget: storedOpening.budget && new Map(storedOpening.budget) }
   const { concurrency } = storedOpening ?? limits
   const poolsOfTurns = poolsOfOverlappingTurns(request.options[turnKey]?.overlap, identity.place, concurrency)
-  const pools = poolsOf(
+  const pools = poolsForRun(
     [...(composite?.live.context.pools ?? []), ...poolsOfTurns],
     identity.place,
     compiled,
@@ -86,17 +86,17 @@ export const makeLiveRun = (
   const telemetry = tracer && new Telemetry(fiber, run, engine.clock, tracer, context)
   const recorder = new Recorder(
     {
-      journal: telemetry === undefined ? context.journal : telemetry.around(context.journal),
-      stored: plan.policy === "call" && isNote(plan.tool) ? Effect.void : awaitTicksStored(engine),
+      journal: telemetry === undefined ? context.journal : telemetry.wrapJournal(context.journal),
+      awaitTicksStored: plan.policy === "call" && isBookkeepingTool(plan.tool) ? Effect.void : awaitTicksStored(engine),
       session: context.id,
       epoch: context.epoch,
       now: () => engine.clock.currentTimeMillisUnsafe(),
-      inside: caller?.live.context.id === context.id ? caller : undefined,
-      isAsleep: (call) => live.suspendedCalls.has(call)
+      callerAttempt: caller?.live.context.id === context.id ? caller : undefined,
+      wasSuspended: (call) => live.suspendedCalls.has(call)
     },
     run
   )
-  if (isNew && recorder.isRead) run.trace = recorder
+  if (isNew && recorder.hasReader) run.trace = recorder
   const live: LiveRun = new LiveRun(request, run, context, recorder, telemetry)
   return live
 }

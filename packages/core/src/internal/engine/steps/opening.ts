@@ -2,24 +2,24 @@
  * Builds the **opening** of a run: its first record, which holds the settings that a replay needs. The log stores these
  * fields under their names, and in this order.
  */
-import { essentialCosts } from "../../admission/admission.ts"
-import { defined } from "../../data/json/json.ts"
+import { listEssentialReservations } from "../../admission/admission.ts"
+import { omitUndefined } from "../../data/json/json.ts"
 import { currentRules } from "../../data/formats/rulesVersion.ts"
-import type { Compiled, Identity, Opening } from "../../plan/node.ts"
-import { approvalOf } from "../../run/approvalRule.ts"
-import { linesOf } from "../../run/lines.ts"
-import { topicOf } from "../../tool/roles.ts"
+import type { CompiledPlan, Identity, Opening } from "../../plan/node.ts"
+import { requiredApprovalPrompt } from "../../run/approvalRule.ts"
+import { resourceQueuesOf } from "../../run/resourceQueues.ts"
+import { agentInputDigestOf } from "../../tool/roles.ts"
 import { enclosingAtomicScope } from "../undo/atomic.ts"
 import { listWritesBeforeFinalCall } from "../undo/final.ts"
-import { compositeOf } from "../children/composite.ts"
+import { findCompositeCaller } from "../children/composite.ts"
 import { judgeLateWorkSupport } from "../inbox/lateWork.ts"
 import { type RunRequest, RunContext } from "../state/runContext.ts"
-import { renewedKeys } from "../children/renewedKeys.ts"
-import { orderingServer } from "../agents/state/turn.ts"
+import { chooseRenewedKeys } from "../children/renewedKeys.ts"
+import { findOrderingServer } from "../agents/state/turn.ts"
 
-export const openingOf = (
+export const buildOpening = (
   identity: Identity,
-  compiled: Compiled,
+  compiled: CompiledPlan,
   context: RunContext,
   request: RunRequest
 ): Opening => {
@@ -27,7 +27,7 @@ export const openingOf = (
   const { id, keys, place, questionIds } = identity
   const { epoch, isLimited: needsSessionPermits, limits, ownAccount, outermostPlace } = context
   const { budget, concurrency, drain, timeout, undo } = limits
-  const renewedIdempotencyKeys = caller && renewedKeys(caller, identity, compiled)
+  const renewedIdempotencyKeys = caller && chooseRenewedKeys(caller, identity, compiled)
   const approvals = approvalsOf(compiled, context)
   const names = { id, place, keys, questionIds, top: outermostPlace, epoch }
   const settings = { rules: currentRules, drain, undo, timeout, concurrency, approvals, isShared: needsSessionPermits }
@@ -41,16 +41,17 @@ export const openingOf = (
     ...surroundings
   }
   const isInBudget = engine.job !== undefined && caller?.live.context.account !== undefined
-  const opening = isInBudget ? { ...withoutBudget, reserved: essentialCosts(compiled) } : withoutBudget
+  const opening = isInBudget ? { ...withoutBudget, reserved: listEssentialReservations(compiled) } : withoutBudget
   return budget === undefined ? opening : { ...opening, budget: [...budget], budgetSince: ownAccount!.openedAt }
 }
 
-const approvalsOf = (compiled: Compiled, context: RunContext): Opening["approvals"] => {
+const approvalsOf = (compiled: CompiledPlan, context: RunContext): Opening["approvals"] => {
   const { approval } = context
   const approvals = new Map<number, string>()
-  if (approval === undefined && compiled.typical.every(({ tool }) => tool.approval === undefined)) return approvals
+  if (approval === undefined && compiled.representativeCalls.every(({ tool }) => tool.approval === undefined))
+    return approvals
   for (const spec of compiled.calls()) {
-    const prompt = approvalOf(spec, context)
+    const prompt = requiredApprovalPrompt(spec, context)
     if (prompt !== undefined) approvals.set(spec.index, prompt)
   }
   return approvals
@@ -58,7 +59,7 @@ const approvalsOf = (compiled: Compiled, context: RunContext): Opening["approval
 
 /** The fields that make calls wait for each other: queues for a resource, and approvals that come first. */
 const startOrderOf = (
-  compiled: Compiled,
+  compiled: CompiledPlan,
   context: RunContext,
   approvals: Opening["approvals"]
 ): Pick<Opening, "lines" | "ruled" | "approveFirst"> => {
@@ -66,11 +67,11 @@ const startOrderOf = (
   const callsWithRules = context.authorization.mayNeedVerdict
     ? compiled.calls().filter((spec) => context.authorization.hasRuleFor(spec))
     : []
-  const resourceQueues = linesOf(
+  const resourceQueues = resourceQueuesOf(
     compiled,
     (resource) => context.admission.hasLimitOn(resource),
     approvals.size + callsWithRules.length > 0,
-    context.turn && ((spec) => orderingServer(context.turn, spec))
+    context.turn && ((spec) => findOrderingServer(context.turn, spec))
   )
   const storesCallsWithRules = (approveFirst || resourceQueues !== undefined) && callsWithRules.length > 0
   return {
@@ -84,13 +85,13 @@ const startOrderOf = (
 
 /** The fields that tell what encloses the run: a session, a step or an atomic scope. */
 const surroundingsOf = (
-  compiled: Compiled,
+  compiled: CompiledPlan,
   context: RunContext,
   request: RunRequest
 ): Pick<Opening, "session" | "pause" | "isStep" | "isAtomic" | "final" | "reach" | "topic"> => {
   const { caller, engine, fiber, options, placement } = request
   const loneCall = compiled.callAt(0)
-  const isStep = compositeOf(caller) && loneCall?.node.options.isStep
+  const isStep = findCompositeCaller(caller) && loneCall?.node.options.isStep
   const scope = enclosingAtomicScope(fiber)
   const writesBeforeFinal = options.final === true ? scope && listWritesBeforeFinalCall(scope) : undefined
   const isInCallOrJob = caller !== undefined || engine.job !== undefined
@@ -98,8 +99,8 @@ const surroundingsOf = (
   const isAtomic = isInCallOrJob && scope !== undefined ? (true as const) : undefined
   const lateWorkSupport = judgeLateWorkSupport(request, compiled, context.services)
   const { pause, session } = placement ?? {}
-  const agentInputDigest = loneCall && topicOf(loneCall.tool)
-  return defined({
+  const agentInputDigest = loneCall && agentInputDigestOf(loneCall.tool)
+  return omitUndefined({
     session,
     pause,
     isStep,

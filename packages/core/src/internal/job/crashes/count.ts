@@ -7,7 +7,7 @@
  * - **Company excuses.** If a last try was not alone, a neighbour may have killed it. That excuse runs out, or two jobs that wait for each
  *   other could crash for ever.
  */
-import type { Records } from "../../log/inbox/records.ts"
+import type { InboxRecords } from "../../log/inbox/records.ts"
 
 export const maxExcuses = 3
 
@@ -16,8 +16,8 @@ export interface Count {
   readonly excuses: number
 }
 
-export const countCrashes = (records: Records, ticksAtLastProgress: number): Count => {
-  const tries = records.series("try", "job")
+export const countCrashes = (records: InboxRecords, ticksAtLastProgress: number): Count => {
+  const tries = records.listInOrder("try", "job")
   const lastAdvanced = tries.findLastIndex((_, number) => records.get("advanced", "job", number) !== undefined)
   const crashedTries = [...tries.keys()].filter((number) => {
     const isForgiven = number < lastAdvanced || (tries[number + 1]?.ticks ?? Infinity) < ticksAtLastProgress

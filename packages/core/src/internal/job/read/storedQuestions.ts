@@ -4,7 +4,7 @@ import type { Question } from "../../../Question.ts"
 import type { Tick } from "../../log/encode.ts"
 import type { Mention } from "../../plan/duplicateDecision.ts"
 import type { Event, Note } from "../../run/event.ts"
-import { withdrawn, withReply } from "../../run/questions.ts"
+import { asWithdrawn, withReply } from "../../run/questions.ts"
 
 export interface Asked {
   readonly question: Question
@@ -33,7 +33,7 @@ export const questionsOf = (ticks: ReadonlyArray<Json | Tick>): ReadonlyArray<As
       for (const event of events as unknown as ReadonlyArray<Event | Note>)
         if (event.type === "question") recordQuestion(run, event)
         else if (event.type === "withdrawn" && event.isStale !== true)
-          closeQuestion(event.question, time, (question) => withdrawn(question, event.reason))
+          closeQuestion(event.question, time, (question) => asWithdrawn(question, event.reason))
         else if (event.type === "reply")
           closeQuestion(event.question, time, (question) => withReply(question, event.reply))
   return [...questions.values()]

@@ -8,17 +8,17 @@
  *
  * All times are *ages*: milliseconds since the session began. A *place* is the key of a wait in the log, and a *tick* is one atomic append.
  */
-import type { Tick, Wait } from "../../log/encode.ts"
+import type { Tick, NestedJobWait } from "../../log/encode.ts"
 
 /** A replay may be off by this much anyway. */
 const minStoredWaitMillis = 10
 
 export class LastWaits {
-  private waits: Array<Wait> = []
+  private waits: Array<NestedJobWait> = []
   /** The end of the wait after which the job first read the clock. */
   private ageAtClockRead: number | undefined
   /** The stored waits that this replay has not finished, by place, in the order of their starts. */
-  private readonly unreplayedWaits: Map<string, Wait> | undefined
+  private readonly unreplayedWaits: Map<string, NestedJobWait> | undefined
   /** The latest age that the replay has shown. */
   private reachedAge = 0
   /** How far the clock is behind after the last stored wait, because the replay has taken time too. */
@@ -30,7 +30,7 @@ export class LastWaits {
       stored && new Map(stored.toSorted((a, b) => a.from - b.from).map((wait) => [wait.place, wait]))
   }
 
-  recordWait(wait: Wait): void {
+  recordWait(wait: NestedJobWait): void {
     this.waits.push(wait)
     const stored = this.unreplayedWaits?.get(wait.place)
     if (stored === undefined) return

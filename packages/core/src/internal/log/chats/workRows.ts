@@ -14,7 +14,7 @@ import type { Tally } from "../inbox/inboxIndex.ts"
 type LogEffect<A> = Effect.Effect<A, LogError>
 
 /** How long a process holds a row without renewing its lease. */
-export const workLease = 12_000
+export const workLeaseMillis = 12_000
 
 export interface WorkRow {
   readonly session: string
@@ -30,7 +30,7 @@ export interface WorkRow {
 }
 
 /** Everything that an idle process needs to know. Durations are milliseconds from now. */
-export interface Look {
+export interface Poll {
   /** Rows that nobody holds, the longest overdue first. */
   readonly due: ReadonlyArray<WorkRow>
   /** How long the first of those has been due. */
@@ -74,7 +74,7 @@ export interface WorkRows {
   /** Frees the rows of the dead holders, and warns or frees those whose lease has run out ("Warned first"). */
   readonly expire: (deadHolders: ReadonlyArray<string>, graceMillis: number) => LogEffect<unknown>
   /** Polls for work. `now` is the time on the application's clock, which the times of the inbox follow. */
-  readonly look: (now: number) => LogEffect<Look>
+  readonly look: (now: number) => LogEffect<Poll>
 }
 
 export const WorkKey: unique symbol = Symbol.for("@toolscope/core/Log/work")
@@ -93,7 +93,7 @@ export const LogWaits: Context.Reference<LogWaits | undefined> = Context.Referen
  * Registers the operation in {@link LogWaits} while it runs, so that the holder of a row can see that its work is stuck
  * on the log.
  */
-export const awaitingLog = <A, E>(operation: Effect.Effect<A, E>): Effect.Effect<A, E> =>
+export const trackLogWait = <A, E>(operation: Effect.Effect<A, E>): Effect.Effect<A, E> =>
   LogWaits.use((waits) => {
     if (waits === undefined) return operation
     const wait = { since: performance.now() }
@@ -105,4 +105,4 @@ export const awaitingLog = <A, E>(operation: Effect.Effect<A, E>): Effect.Effect
   })
 
 /** The mailbox with the rows of a log that has no table for them. */
-export const rowMailboxOf = (service: string): string => `#requests-${service}#rows`
+export const workRowsMailboxOf = (service: string): string => `#requests-${service}#rows`

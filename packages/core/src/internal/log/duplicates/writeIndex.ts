@@ -10,9 +10,9 @@ import * as Effect from "effect/Effect"
  * `troubled`: it may be unknown whether the write has happened. `done`: the call has finished, and the row matters only
  * if its write is undone later.
  */
-export type State = "running" | "troubled" | "done"
+export type WriteState = "running" | "troubled" | "done"
 
-export type Mark =
+export type WriteIndexMark =
   /** Adds a row for a call, under one hash. `change` names a write that may be undone. */
   | { readonly op: "start"; readonly call: string; readonly hash: string; readonly change?: string }
   /** Changes or removes all rows of a call. */
@@ -23,8 +23,8 @@ export type Mark =
  * Two rows have these ids instead of a call's: one for an open atomic scope, and one for a write that may have been
  * made twice (`job/inbox/openScopes.ts`).
  */
-export const openScopeMark = "scope"
-export const doubledMark = "doubled"
+export const openScopeRowId = "scope"
+export const doubledRowId = "doubled"
 
 /** The hash of both rows. Its number is their version. */
 export const reviewHash = "review 1"
@@ -42,13 +42,13 @@ export interface OpenScope {
 export interface WriteRow {
   readonly session: string
   readonly call: string
-  readonly state: State
+  readonly state: WriteState
   /** The tick that has last changed the row. */
   readonly seq: number
 }
 
 /** The finished rows under these hashes that have changed since a time. */
-export interface Kept {
+export interface FinishedRowsQuery {
   readonly hashes: ReadonlyArray<string>
   readonly since: number
 }
@@ -62,12 +62,12 @@ export interface WriteIndex<E> {
   readonly open: (
     hashes: ReadonlyArray<string>,
     exceptSession: string,
-    finished?: Kept
+    finished?: FinishedRowsQuery
   ) => Effect.Effect<ReadonlyArray<WriteRow>, E>
   /** The rows that are running, or have changed since this time. */
   readonly since: (hashes: ReadonlyArray<string>, time: number) => Effect.Effect<ReadonlyArray<WriteRow>, E>
   /** Does nothing if a later tick has changed the rows of that call. */
-  readonly set: (row: WriteRow, state: State) => Effect.Effect<void, E>
+  readonly set: (row: WriteRow, state: WriteState) => Effect.Effect<void, E>
   /** Stores heartbeats for an open atomic scope, until the returned function is called. */
   readonly showScope: (scope: OpenScope) => () => void
   /** Only without `life`: the running rows of the sessions whose open scope has no heartbeat. */
@@ -84,8 +84,8 @@ export interface WriteIndex<E> {
 export const WritesKey: unique symbol = Symbol.for("@toolscope/core/Log/writes")
 
 /** The marks of a tick. The interface of a log accepts any JSON as a tick, so we check its shape first. */
-export const marksIn = (tick: unknown): ReadonlyArray<Mark> => {
-  const { marks, parts } = Object(tick) as { readonly marks?: ReadonlyArray<Mark>; readonly parts?: unknown }
+export const marksIn = (tick: unknown): ReadonlyArray<WriteIndexMark> => {
+  const { marks, parts } = Object(tick) as { readonly marks?: ReadonlyArray<WriteIndexMark>; readonly parts?: unknown }
   return Array.isArray(parts) ? (marks ?? []) : []
 }
 
@@ -105,7 +105,9 @@ const desertedAfterMillis = 20_000
 const keyInSession = (callOrChange: string, session: string): string => `${callOrChange} ${session}`
 
 /** The index of the in-memory log. */
-export const memoryIndex = (): WriteIndex<never> & { readonly add: (session: string, tick: unknown) => void } => {
+export const makeMemoryWriteIndex = (): WriteIndex<never> & {
+  readonly add: (session: string, tick: unknown) => void
+} => {
   /**
    * Each entry is listed under its hashes, under `CALL SESSION`, and under `CHANGE SESSION` if its write may be undone.
    */
@@ -116,7 +118,7 @@ export const memoryIndex = (): WriteIndex<never> & { readonly add: (session: str
   const applyMark = (
     session: string,
     { seq, time }: { readonly seq: number; readonly time: number },
-    mark: Mark
+    mark: WriteIndexMark
   ): void => {
     const targetKey = keyInSession(mark.op === "undo" ? mark.change : mark.call, session)
     if (mark.op === "start") {

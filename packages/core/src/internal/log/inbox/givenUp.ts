@@ -6,5 +6,5 @@ import type { InboxEntry } from "../../../Format.ts"
 import type { Tick } from "../encode.ts"
 
 /** The closed entry, if the job with these ticks was given up. */
-export const givenUpIn = (ticks: ReadonlyArray<unknown>): InboxEntry | undefined =>
+export const findGivenUpEntry = (ticks: ReadonlyArray<unknown>): InboxEntry | undefined =>
   (Object(ticks.at(-1)) as Tick).givenUp

@@ -1,13 +1,13 @@
 /**
  * Carries each `fetch` and marked request of a run. An abort ends the client's wait at once, but reaches the server only after the request.
  */
-import type { TrafficHooks } from "../../faults/http/flights.ts"
+import type { TrafficHooks } from "../../faults/http/pendingRequests.ts"
 import { onNextImmediate } from "../../sweep/realClock.ts"
 import { subscribeToChannel, type Restore } from "../../sweep/watching.ts"
 import type { Stage } from "../stage.ts"
 import { type Caller, callerStorage, currentCaller, mayBeDelayed } from "./caller.ts"
 import { Exchange } from "./exchange.ts"
-import { isInputWithheld } from "./gate.ts"
+import { isInputWithheld } from "./withholdInput.ts"
 
 const fetchWithAbort = (
   caller: Caller,

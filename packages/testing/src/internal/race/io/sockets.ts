@@ -7,7 +7,7 @@ import { Socket } from "node:net"
 import { intercept, subscribeToChannel, type Method, type Restore } from "../../sweep/watching.ts"
 import { type Caller, currentCaller, mayBeDelayed } from "./caller.ts"
 import { Exchange } from "./exchange.ts"
-import { withholdInput, hasClosed, isInputWithheld } from "./gate.ts"
+import { withholdInput, hasClosed, isInputWithheld } from "./withholdInput.ts"
 
 /** The requests on these sockets are exchanges already, as calls of `fetch`. */
 const undiciSockets = new WeakSet<Socket>()

@@ -6,7 +6,7 @@ import type { Hang } from "../../simulation/world.ts"
 import type { Problem } from "../error.ts"
 import { findUserLineIn } from "../lines.ts"
 import type { OwnerLocation } from "../owner.ts"
-import { showLine, showLocations } from "./places.ts"
+import { showLine, showLocations } from "./locations.ts"
 import { showError } from "./values.ts"
 
 const tagByPart = {

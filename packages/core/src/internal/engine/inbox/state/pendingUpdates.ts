@@ -18,7 +18,7 @@ export class PendingUpdates {
   }
 
   /** Delays `result` until all pending updates have ended. */
-  before<A, E>(result: Effect.Effect<A, E>): Effect.Effect<A, E> {
+  awaitBefore<A, E>(result: Effect.Effect<A, E>): Effect.Effect<A, E> {
     return this.pendingCount === 0 ? result : Effect.andThen(this.allEnded.await, result)
   }
 }

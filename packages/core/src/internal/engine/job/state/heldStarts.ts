@@ -44,9 +44,9 @@ export class HeldStarts {
   /** How to begin each job, by its delivery key. */
   private readonly heldJobs = new Map<string, () => void>()
   /** The delivery keys of the jobs that run or are held, and that an interruption would abandon. */
-  readonly mayBeAbandoned: Set<string> = new Set()
+  readonly abandonableJobs: Set<string> = new Set()
   /** The progress of each nested job that runs, by its delivery key. It has none while it reads its log. */
-  readonly running: Map<string, () => number | undefined> = new Map()
+  readonly progressOfRunningJobs: Map<string, () => number | undefined> = new Map()
   private isPolling = false
   private stallWatchdog: Fiber.Fiber<void> | undefined
   private readonly replay: HeldStartsHost
@@ -58,13 +58,13 @@ export class HeldStarts {
   hold(deliveryKey: string): Effect.Effect<void> {
     return Effect.callback((resume) => {
       this.heldJobs.set(deliveryKey, () => resume(Effect.void))
-      this.check()
+      this.recheckHeldJobs()
       return Effect.sync(() => this.removeHeldJob(deliveryKey))
     })
   }
 
   /** Call this whenever the replay may wait for another delivery than before. */
-  check(): void {
+  recheckHeldJobs(): void {
     if (this.heldJobs.size === 0 || this.isPolling) return
     this.isPolling = true
     this.pollUntilIdle(0, 0)
@@ -104,7 +104,7 @@ export class HeldStarts {
 
   /** The progress of the replay and of the job that it waits for, or `undefined` while that job reads its log. */
   private measureProgress(): string | undefined {
-    const readJobProgress = this.running.get(this.replay.nextPendingWait() ?? "")
+    const readJobProgress = this.progressOfRunningJobs.get(this.replay.nextPendingWait() ?? "")
     const jobProgress = readJobProgress === undefined ? 0 : readJobProgress()
     return jobProgress === undefined ? undefined : `${this.replay.progress()} ${jobProgress}`
   }

@@ -9,14 +9,14 @@ import * as Effect from "effect/Effect"
 /** A `waiting` request may still run. An `unpaid` one never will. */
 export type RequestState = "waiting" | "running" | "unpaid"
 
-export class Requests {
+export class RequestCounter {
   readonly counts: Record<RequestState, number> = { waiting: 0, running: 0, unpaid: 0 }
   /** The age of a job when its first request became unpaid. */
-  heldAge: number | undefined
+  frozenAge: number | undefined
   private readonly delayedTimers: Array<() => void> = []
 
-  get holdsTime(): boolean {
-    return this.counts.unpaid > 0 || this.heldAge !== undefined
+  get isTimeFrozen(): boolean {
+    return this.counts.unpaid > 0 || this.frozenAge !== undefined
   }
 
   /**
@@ -32,26 +32,26 @@ export class Requests {
     return this.areAllQueued && this.counts.unpaid > 0
   }
 
-  hold(onElapsed: () => void): void {
+  delayTimer(onElapsed: () => void): void {
     this.delayedTimers.push(onElapsed)
   }
 
   /** Fires the delayed timers, unless a request is still unpaid. */
-  release(): void {
+  fireDelayedTimers(): void {
     if (this.counts.unpaid > 0) return
-    this.heldAge = undefined
+    this.frozenAge = undefined
     for (const onElapsed of this.delayedTimers.splice(0)) onElapsed()
   }
 }
 
 /** An attempt, or the engine of a job. */
-export interface HasRequests {
-  requests: Requests | undefined
+export interface RequestOwner {
+  requests: RequestCounter | undefined
 }
 
 /** Calls `onElapsed` now, or once no request inside is unpaid. */
-export const afterShortage = ({ requests }: HasRequests, onElapsed: () => void): void =>
-  requests?.holdsTime === true ? requests.hold(onElapsed) : onElapsed()
+export const whenNoRequestIsUnpaid = ({ requests }: RequestOwner, onElapsed: () => void): void =>
+  requests?.isTimeFrozen === true ? requests.delayTimer(onElapsed) : onElapsed()
 
-export const awaitNoUnpaidRequest = (owner: HasRequests): Effect.Effect<void> =>
-  Effect.callback((resume) => afterShortage(owner, () => resume(Effect.void)))
+export const awaitNoUnpaidRequest = (owner: RequestOwner): Effect.Effect<void> =>
+  Effect.callback((resume) => whenNoRequestIsUnpaid(owner, () => resume(Effect.void)))

@@ -1,11 +1,18 @@
 import type * as Context from "effect/Context"
 import type { CallSpec } from "../../../plan/node.ts"
-import { roleOf } from "../../../tool/roles.ts"
-import { covers, isOwn, type Principal, type Rule, ruleBehind, rulesIn } from "../../../tool/rules.ts"
+import { toolRoleOf } from "../../../tool/roles.ts"
+import {
+  ruleAppliesTo,
+  isRuntimeOwned,
+  type Principal,
+  type Rule,
+  ruleOfApproval,
+  collectRules
+} from "../../../tool/rules.ts"
 
 /** Rules judge the tools of the application, and not steps or Toolscope's own tools. */
-export const isOfApplication = ({ node, tool }: CallSpec): boolean =>
-  node.options.isStep !== true && roleOf(tool) === undefined && !isOwn(tool)
+export const isApplicationCall = ({ node, tool }: CallSpec): boolean =>
+  node.options.isStep !== true && toolRoleOf(tool) === undefined && !isRuntimeOwned(tool)
 
 /** The rules of `authorize` that apply to one run, and the user for whom it runs. `questions/authorize.ts` asks them. */
 export class Authorization {
@@ -24,7 +31,8 @@ export class Authorization {
     this.rules = rules
     this.principal = principal
     this.services = services
-    this.mayNeedVerdict = this.judgesApprovedCalls || calls.some(({ tool }) => ruleBehind(tool.approval) !== undefined)
+    this.mayNeedVerdict =
+      this.judgesApprovedCalls || calls.some(({ tool }) => ruleOfApproval(tool.approval) !== undefined)
   }
 
   /** Whether a call needs another verdict after its approval. The rule of its own tool is asked only before. */
@@ -38,20 +46,21 @@ export class Authorization {
    */
   servicesFor(spec: CallSpec): Context.Context<never> {
     const { principal, services } = this
-    return principal === undefined || roleOf(spec.tool) !== undefined ? services : principal.renewed(services)
+    return principal === undefined || toolRoleOf(spec.tool) !== undefined ? services : principal.renewed(services)
   }
 
   rulesFor(spec: CallSpec, wasAsked: boolean): ReadonlyArray<Rule> {
     const services = this.servicesFor(spec)
     const isRenewed = services !== this.services
-    const rules = isRenewed ? rulesIn(services, this.rules) : this.rules
-    return rules.filter((rule) => covers(rule, spec.tool.name, wasAsked || isRenewed))
+    const rules = isRenewed ? collectRules(services, this.rules) : this.rules
+    return rules.filter((rule) => ruleAppliesTo(rule, spec.tool.name, wasAsked || isRenewed))
   }
 
   /** Whether a rule has a say in a call that nobody has approved. */
   hasRuleFor(spec: CallSpec): boolean {
     return (
-      isOfApplication(spec) && (ruleBehind(spec.tool.approval) !== undefined || this.rulesFor(spec, false).length > 0)
+      isApplicationCall(spec) &&
+      (ruleOfApproval(spec.tool.approval) !== undefined || this.rulesFor(spec, false).length > 0)
     )
   }
 }

@@ -6,7 +6,7 @@ import { Board } from "./board.ts"
 export class RunQuestions {
   readonly policy: Policy | undefined
   /** Present if the application answers questions with a callback. */
-  answering: Answering | undefined
+  callbackRunner: Answering | undefined
   /** How many readers stream the questions of the run's handle. */
   readers = 0
   private readonly hasHandle: boolean
@@ -34,7 +34,7 @@ export class RunQuestions {
   }
 
   /** Whether a question can reach anybody without a log. */
-  get reachAnybody(): boolean {
+  get canReachAnybody(): boolean {
     return this.policy === undefined ? this.hasHandle : this.policy.reachesNobody !== true
   }
 
@@ -44,7 +44,7 @@ export class RunQuestions {
 
   /** Whether somebody will answer in this process, so that the run should wait and not suspend. */
   get expectAnswer(): boolean {
-    return this.whenOnlyQuestionsRemain === "wait" || this.answering?.isAnybodyAsked === true
+    return this.whenOnlyQuestionsRemain === "wait" || this.callbackRunner?.isAnybodyAsked === true
   }
 
   /** Whether somebody waits for questions on the run's handle. */

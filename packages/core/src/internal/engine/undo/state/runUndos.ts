@@ -8,31 +8,31 @@ import type { KnownEffect } from "../../../run/effects.ts"
 export type BoundUndo = (value: Option.Option<unknown>) => Effect.Effect<unknown, unknown, Scope>
 
 /** An undo that runs, or has run, in this process. */
-export interface Undoing {
+export interface RunningUndo {
   readonly isOver: boolean
   readonly fiber: Fiber.Fiber<unknown, unknown> | undefined
   /** Limits the undo to `millis` from now. */
-  readonly limit: (millis: number) => void
+  readonly setTimeLimit: (millis: number) => void
   /** Interrupts the undo, and leaves its remaining effects to the next owner of the session. */
-  readonly leave: () => void
+  readonly leaveToNextOwner: () => void
 }
 
 /** What one run knows about undos in this process. Outside `undo/`, use only its methods. */
 export class RunUndos {
   /** By the order of an effect. An outermost run owns this map and shares it with its child runs. */
-  readonly ofEffects: Map<number, BoundUndo>
-  readonly running = new Set<Undoing>()
+  readonly byEffectOrder: Map<number, BoundUndo>
+  readonly running = new Set<RunningUndo>()
   /** The late undos of child runs at any depth, each with the call that contains it. An undo in another process has no fiber. */
-  readonly late: Array<{ readonly node: number; readonly fiber: Fiber.Fiber<unknown, unknown> | undefined }> = []
+  readonly lateUndos: Array<{ readonly node: number; readonly fiber: Fiber.Fiber<unknown, unknown> | undefined }> = []
   /** When all undos must have ended. The drain of the run's caller sets it ("One bound per tree"). */
   deadline = Infinity
   /** Called on each change of an effect, if the run has a model or a log. */
   onChange: ((effect: KnownEffect) => void) | undefined
   /** The log write that records the run's caller as left behind. Once it succeeds, no later owner continues this run. */
-  detaching: Fiber.Fiber<void> | undefined
+  detachWrite: Fiber.Fiber<void> | undefined
 
   constructor(ofCaller: RunUndos | undefined) {
-    this.ofEffects = ofCaller?.ofEffects ?? new Map()
+    this.byEffectOrder = ofCaller?.byEffectOrder ?? new Map()
   }
 
   get areRunning(): boolean {
@@ -40,10 +40,10 @@ export class RunUndos {
   }
 
   canUndo(order: number): boolean {
-    return this.ofEffects.has(order)
+    return this.byEffectOrder.has(order)
   }
 
   register(order: number, undo: BoundUndo): void {
-    this.ofEffects.set(order, undo)
+    this.byEffectOrder.set(order, undo)
   }
 }

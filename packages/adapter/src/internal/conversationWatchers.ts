@@ -1,0 +1,80 @@
+/**
+ * Keeps the watcher of each conversation, which blocks duplicates and remembers doubts: writes whose outcome is unknown.
+ * A session may close between two turns, and a conversation may have several sessions, so watchers are kept apart from them.
+ */
+import { warnOnce } from "@toolscope/promise/internal/shared/mistakes"
+import { closeInInboxMessage, type Watcher, NamedConversations } from "@toolscope/promise/internal/shared/repeats"
+import { makeConversationWatcher, type RepeatOptions } from "./watcherSetup.ts"
+import { uniqueNameOf } from "./sessions.ts"
+
+interface WatcherEntry {
+  readonly watcher: Watcher
+  /** The user's messages that the watcher has recorded. Parallel branches may each be at a different one. */
+  readonly seenPrompts: Set<unknown>
+}
+
+export class ConversationWatchers {
+  private readonly byObject = new WeakMap<object, WatcherEntry>()
+  private readonly byName = new NamedConversations<WatcherEntry>(({ watcher }) => watcher.memory)
+  /** The watchers of `byObject`, which cannot be iterated, for `closeDoubt`. */
+  private readonly unnamedWatchers = new Set<WeakRef<Watcher>>()
+  private readonly removeOnGarbageCollection = new FinalizationRegistry<WeakRef<Watcher>>((watcherRef) =>
+    this.unnamedWatchers.delete(watcherRef)
+  )
+  private readonly options: RepeatOptions
+
+  constructor(options: RepeatOptions) {
+    this.options = options
+  }
+
+  /** Returns the watcher of a conversation. `prompt` identifies the user's last message, which is recorded if it is new. */
+  watcherAtPrompt(conversation: string | object, prompt: unknown): Watcher {
+    const { watcher, seenPrompts } = this.getOrCreateEntry(conversation)
+    const promptId = typeof prompt === "object" && prompt !== null ? uniqueNameOf(prompt) : prompt
+    if (!seenPrompts.has(promptId)) watcher.recordUserMessage()
+    // A denial lasts until the user's next message. If the framework reports none, count each turn as one, or it would
+    // last for good.
+    if (prompt === undefined) watcher.memory.lastMessageOrSteerNumber++
+    seenPrompts.add(promptId)
+    return watcher
+  }
+
+  /** Searches all watchers. Keys are unique, so the caller need not know how its framework names a conversation. */
+  closeDoubt(key: string, as: "happened" | "notHappened"): boolean {
+    if (this.options.log !== undefined) throw new TypeError(closeInInboxMessage)
+    const watchers = [
+      ...Array.from(this.byName.entries.values(), ({ watcher }) => watcher),
+      ...Array.from(this.unnamedWatchers, (watcherRef) => watcherRef.deref())
+    ]
+    return watchers.some((watcher) => watcher?.closeDoubt(key, as) === true)
+  }
+
+  end(conversation: string | object): void {
+    if (typeof conversation === "string") this.byName.entries.delete(conversation)
+    else this.byObject.delete(conversation)
+  }
+
+  private getOrCreateEntry(conversation: string | object): WatcherEntry {
+    if (typeof conversation === "string")
+      return this.byName.getOrCreate(conversation, () => this.makeEntry(conversation))
+    return this.byObject.get(conversation) ?? this.addUnnamed(conversation, this.makeEntry())
+  }
+
+  private makeEntry(name?: string): WatcherEntry {
+    const { options } = this
+    if (options.log === undefined) return { watcher: makeConversationWatcher(options), seenPrompts: new Set() }
+    if (name === undefined)
+      warnOnce(
+        "a conversation has no name, so its next request cannot find its writes in the log: pass a thread_id in LangGraph, or the option conversation in OpenAI Agents"
+      )
+    return { watcher: makeConversationWatcher(options, name ?? crypto.randomUUID()), seenPrompts: new Set() }
+  }
+
+  private addUnnamed(conversation: object, entry: WatcherEntry): WatcherEntry {
+    const weakWatcher = new WeakRef(entry.watcher)
+    this.byObject.set(conversation, entry)
+    this.unnamedWatchers.add(weakWatcher)
+    this.removeOnGarbageCollection.register(entry.watcher, weakWatcher)
+    return entry
+  }
+}

@@ -1,0 +1,56 @@
+/**
+ * Runs a call once, even if its framework sends it again: after an abort, or because a stored state is resumed twice. The results belong to the whole
+ * process, because applications often build their agent anew for each request.
+ */
+import type { CallReport } from "@toolscope/promise"
+import { unlessAborted } from "./conversation.ts"
+import { jsonOf } from "./json.ts"
+import type { Request, Result } from "./types.ts"
+
+/** The results of running calls, and of the newest calls that acted or may have acted, oldest first. */
+const resultsByKey = new Map<string, Promise<Result>>()
+const maxRememberedResults = 1_000
+
+/**
+ * The key by which we recognise a call that is sent again. It includes the input, because a person may have edited the
+ * call since.
+ */
+export const resendKeyOf = ({ input, once: requestKey, tool }: Request): string | undefined =>
+  requestKey === undefined ? undefined : JSON.stringify([requestKey, tool, jsonOf(input)])
+
+export const hasEarlierCall = (key: string): boolean => resultsByKey.has(key)
+
+export const rememberResult = (key: string, result: Promise<Result>): void => {
+  resultsByKey.set(key, result)
+  void result.then((finalResult) => {
+    // Once the call has ended, keep its result only if it must not run again. It then becomes the newest entry.
+    resultsByKey.delete(key)
+    if (!mustNotRepeat(finalResult)) return
+    resultsByKey.set(key, Promise.resolve(finalResult))
+    if (resultsByKey.size > maxRememberedResults) resultsByKey.delete(resultsByKey.keys().next().value!)
+  })
+}
+
+/** The result of the earlier call, or `undefined` if that call changed nothing. Never rejects. */
+export const awaitEarlierResult = (key: string, { abandon, id, signal, tool }: Request): Promise<Result | undefined> =>
+  unlessAborted(resultsByKey.get(key)!, [signal, abandon]).then(
+    (result) => (mustNotRepeat(result) ? result : undefined),
+    () => {
+      const message =
+        "outcome unknown (an earlier request has started it): it may have acted; check what happened, and tell the person"
+      return { id, tool, outcome: "Unknown", stands: false, message, mayHaveActed: true, isRunning: true }
+    }
+  )
+
+/** The results of the calls that have run in another process, so that only the log knows them. */
+export const resultsFromOtherProcesses: WeakSet<Result> = new WeakSet()
+
+/** Whether a call was refused as the duplicate of a write under its own key. */
+export const isDuplicateOfOwnKey = ({ error }: CallReport, { once: requestKey }: Request): boolean => {
+  // The key of the earlier write ends in `#` and the number of its effect, which the request's key lacks.
+  const { key } = Object(error?.details) as { readonly key?: string }
+  return error?._tag === "RepeatRefused" && requestKey !== undefined && key?.replace(/#\d+$/, "") === requestKey
+}
+
+const mustNotRepeat = ({ mayHaveActed, report, stands }: Result): boolean =>
+  mayHaveActed || (stands && report?.contract.effect !== "none")

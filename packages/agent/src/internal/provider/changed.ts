@@ -1,2 +1,0 @@
-/** Copies a message or a part of one, with other fields. Both are plain objects. */
-export const changed = <A extends object>(original: A, fields: Partial<A>): A => ({ ...original, ...fields })

@@ -1,0 +1,15 @@
+/**
+ * The one fact about the writes of a call that every client learns, even where errors stay on the server.
+ */
+import { Judgement, type Report } from "@toolscope/core"
+import * as Schema from "effect/Schema"
+
+export const WriteStatus = Schema.Literals(["mayHaveHappened", "happened"])
+export type WriteStatus = typeof WriteStatus.Type
+
+/** Returns `undefined` if the call has changed nothing, or if its value says enough. */
+export const getWriteStatus = (call: Report.Json["calls"][number]): WriteStatus | undefined => {
+  const { changes, isRefused, stands } = Judgement.of(call)
+  if (changes === "undoFailed" || (changes === "inDoubt" && isRefused !== true)) return "mayHaveHappened"
+  return !stands && (changes === "remain" || changes === "partlyUndone") ? "happened" : undefined
+}

@@ -1,0 +1,137 @@
+/**
+ * Lets a model verify a write that may have happened (a *doubt*) with a read from its contract's `checkWith`, and then
+ * repeat the write once. `duplicates/verificationReads.ts` has the rules.
+ */
+import * as Effect from "effect/Effect"
+import type { Acting } from "../../../Contract.ts"
+import type { LogError } from "../../../Log.ts"
+import { writeRecord } from "../../log/inbox/records.ts"
+import type { CallSpec } from "../../plan/node.ts"
+import type { Doubt } from "../../plan/duplicateDecision.ts"
+import {
+  type VerificationRead,
+  type VerificationReads,
+  maxReadDelayMillis
+} from "../../duplicates/verificationReads.ts"
+import type { Match } from "../../duplicates/matches.ts"
+import { landsWithinMillisOf } from "../../duplicates/writes.ts"
+import type { CallFacts } from "../../run/facts.ts"
+import { entryIdOfDoubt } from "../../run/looseEnds.ts"
+import type { LiveRun } from "../state/liveRun.ts"
+import { type EarlierWrite, readQuietSince } from "./quietSince.ts"
+
+export const findVerificationReads = ({ context: { modelResponse, watch } }: LiveRun): VerificationReads | undefined =>
+  modelResponse === undefined || watch?.blocksDuplicates !== true
+    ? undefined
+    : watch.rootWatcher.memory.verificationReads
+
+/** A read can verify only a write that this conversation has made itself, and whose outcome is unknown or unexplained. */
+const mayBeVerified = ({ context }: LiveRun, { doubt, outer, source }: EarlierWrite): boolean =>
+  source.memory === context.watch!.rootWatcher.memory &&
+  outer === undefined &&
+  ["doubt", "unexplained"].includes(doubt.kind)
+
+/**
+ * Returns the read tools that can lift the block of all these writes. From now on, their calls count as verification
+ * reads.
+ */
+export const inviteVerificationReads = (
+  live: LiveRun,
+  { contract }: CallSpec,
+  earlierWrites: ReadonlyArray<EarlierWrite>
+): ReadonlyArray<string> => {
+  const verificationReads = findVerificationReads(live)
+  const { checkWith: readTools = [] } = contract as Acting
+  const landsWithinMillis = landsWithinMillisOf(contract)
+  if (verificationReads === undefined || readTools.length === 0) return []
+  if (!earlierWrites.every((earlier) => mayBeVerified(live, earlier))) return []
+  for (const { doubt, write } of earlierWrites) verificationReads.invite({ doubt, write, readTools, landsWithinMillis })
+  const wouldDelayReadTooLong = earlierWrites.some(
+    ({ write }) => write.endedAt + landsWithinMillis - live.engine.instant().time > maxReadDelayMillis
+  )
+  return wouldDelayReadTooLong
+    ? []
+    : readTools.filter((readTool) => live.context.modelResponse!.offered?.has(readTool) ?? true)
+}
+
+export const isVerificationRead = (live: LiveRun, call: CallFacts): boolean => {
+  const verificationReads = findVerificationReads(live)
+  if (verificationReads === undefined || verificationReads.isEmpty) return false
+  const isUnstartedRead = call.attempts === 0 && call.spec.contract.effect === "none"
+  if (!isUnstartedRead) return false
+  return !verificationReads.hasBegun(call) && verificationReads.invitationsForTool(call.spec.tool.name).length > 0
+}
+
+/**
+ * Delays a verification read until the writes that it verifies can no longer land. A write that would delay it too long
+ * is skipped, so the read does not count for that write ("Late enough").
+ */
+export const beginVerificationRead = Effect.fnUntraced(function* (
+  live: LiveRun,
+  call: CallFacts
+): Effect.fn.Return<void> {
+  const { context, engine } = live
+  const { memory } = context.watch!.rootWatcher
+  const readTool = call.spec.tool.name
+  const doubts: Array<Doubt> = []
+  let landedAt = engine.instant().time
+  for (const { landsWithinMillis, doubt, write } of memory.verificationReads.invitationsForTool(readTool)) {
+    if (memory.doubtsOf(write).length === 0) continue
+    // If the log fails, the read still runs, but does not count for this write.
+    const lastSentAt = yield* Effect.orElseSucceed(
+      readQuietSince(live, { doubt, source: { memory }, write }),
+      () => Infinity
+    )
+    if (lastSentAt + landsWithinMillis - engine.instant().time > maxReadDelayMillis) continue
+    doubts.push(doubt)
+    landedAt = Math.max(landedAt, lastSentAt + landsWithinMillis)
+  }
+  if (landedAt > engine.instant().time) yield* Effect.sleep(landedAt - engine.instant().time)
+  memory.verificationReads.recordStart(call, { ...context.modelResponse!, readTool, at: landedAt }, doubts)
+})
+
+export type VerifiedDoubts = ReadonlyArray<readonly [Doubt, VerificationRead]>
+
+/**
+ * Returns a function that lists the doubts that this call's model has verified. Call it at the moment of the decision,
+ * because a sibling call may consume a verification read first.
+ */
+export const prepareVerifiedDoubts = Effect.fnUntraced(function* (
+  live: LiveRun,
+  { contract }: CallSpec,
+  findMatches: () => ReadonlyArray<Match>
+): Effect.fn.Return<() => VerifiedDoubts, LogError> {
+  const verificationReads = findVerificationReads(live)
+  if (verificationReads === undefined || verificationReads.isEmpty) return () => []
+  const landedAtByDoubt = new Map<Doubt, number>()
+  for (const match of findMatches().filter((earlier) => mayBeVerified(live, earlier))) {
+    // Outside a job, use the end of the write: the read's turn may have had no log either, and so no news of other
+    // processes.
+    const lastSentAt = live.engine.job === undefined ? match.write.endedAt : yield* readQuietSince(live, match)
+    landedAtByDoubt.set(match.doubt, lastSentAt + landsWithinMillisOf(contract))
+  }
+  return () =>
+    [...landedAtByDoubt].flatMap(([doubt, landedAt]) => {
+      const verificationRead = verificationReads.find(doubt, live.context.modelResponse!)
+      return verificationRead !== undefined && verificationRead.at >= landedAt
+        ? [[doubt, verificationRead] as const]
+        : []
+    })
+})
+
+/**
+ * Records in the inbox that these writes were repeated after a verification read. Their entries stay open, because the
+ * model may have misread, and whoever checks them must know of the duplicate.
+ */
+export const recordRepeatAfterRead = (
+  { engine }: LiveRun,
+  verifiedDoubts: VerifiedDoubts
+): Effect.Effect<void, LogError> =>
+  Effect.forEach(
+    verifiedDoubts,
+    ([doubt, { readTool }]) =>
+      engine.job === undefined || doubt.session === undefined
+        ? Effect.void
+        : writeRecord(engine.job.home.log, doubt.session, ["repeated", entryIdOfDoubt(doubt)], { read: readTool }),
+    { discard: true }
+  )

@@ -1,0 +1,265 @@
+/**
+ * Finds the loose ends of a session in its ticks (the atomic appends to its log), without its code or tools. A loose
+ * end is a write that needs an inbox entry: its outcome is unknown, or its undo has failed. A run is stored under a
+ * key, its place.
+ *
+ * - **Once, under the innermost call.** Every caller adopts the effects of its child runs, but only the call that made
+ *   a write lists it.
+ * - **Callers know more.** A child run never learns that its caller undid an effect, or that it will never continue.
+ */
+import * as Effect from "effect/Effect"
+import * as Contract from "../../Contract.ts"
+import * as Decision from "../decision/decision.ts"
+import type { Log, LogError } from "../../Log.ts"
+import { replayPart } from "../job/recovery/recovery.ts"
+import { decodeOpening, type DecodedOpening, type Part, type Tick, outermostPlaceIn } from "../log/encode.ts"
+import { eventsOf, mayLeaveLooseEnd } from "../log/inbox/signs.ts"
+import { parseCallerOf, idempotencyKeyOf } from "../plan/node.ts"
+import { userIn } from "../job/duplicates/otherSessions.ts"
+import { rebuildRunBeforeEvents } from "../job/read/readLog.ts"
+import { AdoptedEffects, mayBeInEffect, type KnownEffect } from "../run/effects.ts"
+import type { Event, Instant, Note } from "../run/event.ts"
+import { runningAsUnknown, type CallFacts } from "../run/facts.ts"
+import { entryKindOf, type InboxEntryKind } from "../run/looseEnds.ts"
+import type { Run } from "../run/runState.ts"
+
+/** The events of one run in one tick, with the time and the sequence number of that tick. */
+export type TimedPart = Part & Instant & { readonly seq: number }
+
+export interface StoredRun {
+  readonly run: Run
+  readonly opened: DecodedOpening
+  readonly parts: ReadonlyArray<TimedPart>
+  /** The call whose handler began the run. `tries` is the number of the attempt that did so. */
+  readonly caller: (StoredCall & { readonly tries: number }) | undefined
+  /** Returns the node of a call by its path. */
+  readonly nodeOf: (call: string) => number
+}
+
+export interface StoredCall {
+  /** The run to which the call belongs. */
+  readonly storedRun: StoredRun
+  readonly call: CallFacts
+}
+
+export interface LooseEnd extends StoredCall {
+  readonly kind: InboxEntryKind
+  readonly effect: KnownEffect
+  /** The tick from which the write was in doubt, or should have been undone. */
+  readonly since: Pick<TimedPart, "seq" | "time">
+  /** When the write got its entry. For an undo without an end, this is its time limit, which may not have come yet. */
+  readonly at: number
+  /** Present if the write was kept for a final call that does not count after all, and says why: see `finals.ts`. */
+  readonly strandedReason?: string
+  /** The run of that final call. */
+  readonly keptForFinalRun?: StoredRun
+}
+
+/** The call at this node of a run. The node must be a call. */
+export const storedCallAt = (storedRun: StoredRun, node: number): StoredCall => ({
+  storedRun: storedRun,
+  call: storedRun.run.calls.get(node)!
+})
+
+export const listCallsOfRun = (storedRun: StoredRun): ReadonlyArray<StoredCall> =>
+  storedRun.run.calls.values().map((call): StoredCall => ({ storedRun, call }))
+
+/** The stored runs of a session. Each is replayed on first use, with stub tools and with its secrets unmasked. */
+export class History {
+  /** By place: the stored events of that run, tick by tick. */
+  readonly parts = new Map<string, Array<TimedPart>>()
+  /** The owner of the chat. */
+  readonly user: string | undefined
+  /** Distinguishes the session from another one with the same id, such as one that was deleted. */
+  readonly salt: string | undefined
+  private readonly runs = new Map<string, StoredRun>()
+
+  constructor(ticks: ReadonlyArray<Tick>) {
+    this.user = userIn(ticks)
+    this.salt = ticks[0]?.salt
+    ticks.forEach(({ age, parts, time }, seq) => {
+      for (const part of parts) {
+        if (!this.parts.has(part.run)) this.parts.set(part.run, [])
+        this.parts.get(part.run)!.push({ ...part, age, time, seq })
+      }
+    })
+  }
+
+  /** Replays the run at this place, and its callers. The place must exist. */
+  at(place: string): StoredRun {
+    const cached = this.runs.get(place)
+    if (cached !== undefined) return cached
+    const parts = this.parts.get(place)!
+    const opened = decodeOpening(parts[0]!.opened!)
+    const run = rebuildRunBeforeEvents(opened, opened.plan)
+    for (const part of parts) replayPart(run, part)
+    const callerRef = parseCallerOf(opened.opening)
+    const parent = callerRef && this.at(callerRef.place)
+    const caller = parent && { ...storedCallAt(parent, parent.nodeOf(callerRef.call)), tries: callerRef.tries }
+    let nodes: ReadonlyMap<string, number> | undefined
+    const nodeOf = (call: string) =>
+      (nodes ??= new Map(run.compiled.calls().map(({ id, index }) => [id, index]))).get(call)!
+    const stored = { run, opened, parts, caller, nodeOf }
+    this.runs.set(place, stored)
+    return stored
+  }
+}
+
+export const readHistory = (log: Log, session: string): Effect.Effect<History, LogError> =>
+  Effect.map(log.read(session), (ticks) => new History(ticks as unknown as ReadonlyArray<Tick>))
+
+/** A call and the calls around it, innermost first. */
+export const listCallChain = (storedCall: StoredCall): ReadonlyArray<StoredCall> =>
+  storedCall.storedRun.caller === undefined ? [storedCall] : [storedCall, ...listCallChain(storedCall.storedRun.caller)]
+
+const hasEnded = ({ end, isRunning, settledAt, stop }: CallFacts): boolean =>
+  settledAt !== undefined || (!isRunning && (end ?? stop) !== undefined)
+
+/** Whether no further attempt of this call will begin or continue ("Callers know more"). */
+export const isCallOver = ({ call, storedRun: { caller } }: StoredCall): boolean =>
+  hasEnded(call) || (caller !== undefined && (caller.call.countedAttempts > caller.tries || isCallOver(caller)))
+
+/** Whether the atomic scope around a run has ended by discarding its writes. */
+const isDiscardVerdict = (verdict: Run["scopeVerdict"]): verdict is Extract<Run["scopeVerdict"], object> =>
+  typeof verdict === "object"
+
+const isUndoBegun = ({ isUndoing, state }: KnownEffect): boolean =>
+  isUndoing === true || state === "compensated" || state === "compensationFailed"
+
+/** The effect as the callers of its run have adopted it, innermost first. */
+const listAdoptedCopies = (
+  storedCall: StoredCall,
+  { key, order }: Pick<KnownEffect, "key" | "order">
+): Array<KnownEffect> =>
+  listCallChain(storedCall)
+    .slice(1)
+    .flatMap(({ call }) => {
+      const adopted = call.history.childEffects?.getByKey(key)
+      return adopted?.order === order || adopted?.origin === storedCall.storedRun.run.opening.place ? [adopted] : []
+    })
+
+/** The call's own effects in their latest state ("Callers know more"). */
+export const listOwnEffects = (storedCall: StoredCall): ReadonlyArray<KnownEffect> => {
+  const { call, storedRun } = storedCall
+  const { history, isRunning, spec } = call
+  const ownEffects = call.effectsForCaller.slice(0, history.ownEffects.length).map(runningAsUnknown)
+  const mayHaveActed = isRunning && Contract.actsAtStart(spec.contract) && history.recoveryState !== "notBegun"
+  // An attempt that a crash has cut off has not stored its effect. Use the copy that a caller has adopted, if any.
+  if (mayHaveActed && !ownEffects.some(mayBeInEffect)) {
+    const key = idempotencyKeyOf(storedRun.run.opening, spec, 0)
+    const adopted =
+      storedRun.caller &&
+      listCallChain(storedRun.caller).flatMap(({ call }) => call.history.childEffects?.getByKey(key) ?? [])[0]
+    if (adopted !== undefined) ownEffects.push(adopted)
+  }
+  return ownEffects.map((effect) => {
+    if (effect.state === "absent" || effect.state === "compensated") return effect
+    const undoStates = [...listAdoptedCopies(storedCall, effect), effect].filter(isUndoBegun)
+    const latest =
+      undoStates.find(({ state }) => state === "compensated") ?? undoStates.find(({ error }) => error) ?? undoStates[0]
+    // only the run that made an effect has stored its value in encoded form
+    return latest === undefined ? effect : { ...effect, ...latest, value: effect.value, hasValue: effect.hasValue }
+  })
+}
+
+/**
+ * Whether the call was left behind in a scope that was discarded. Such a scope skips the undo of the call, so only the
+ * process that sees the call end would undo it.
+ */
+const isLeftBehindInDiscardedScope = ({ call, storedRun: { run } }: StoredCall): boolean =>
+  call.history.leftBehind &&
+  (isDiscardVerdict(run.scopeVerdict) ||
+    Decision.scopesOf(run.decisionState, call.spec.index).some((scope) =>
+      Decision.isDiscarded(run.decisionState, scope)
+    ))
+
+/** Whether the write of a call should have been undone with its scope, and only a late undo can still reach it. */
+export const needsLateUndo = (storedCall: StoredCall): boolean =>
+  Contract.canUndo(storedCall.call.spec.contract) && listCallChain(storedCall).some(isLeftBehindInDiscardedScope)
+
+type NodeEvent = Extract<Event | Note, { readonly node: number }>
+
+/** The events of each call of a run, in order. Indexed once, because a run may have thousands of entries. */
+const eventIndexes = new WeakMap<StoredRun, ReadonlyMap<number, ReadonlyArray<readonly [NodeEvent, TimedPart]>>>()
+
+export const eventsOfCall = ({ call, storedRun }: StoredCall): ReadonlyArray<readonly [NodeEvent, TimedPart]> => {
+  if (!eventIndexes.has(storedRun)) {
+    const nodeEvents = storedRun.parts.flatMap((part) =>
+      eventsOf(part).flatMap((event) => ("node" in event ? [[event, part] as const] : []))
+    )
+    eventIndexes.set(
+      storedRun,
+      Map.groupBy(nodeEvents, ([{ node }]) => node)
+    )
+  }
+  return eventIndexes.get(storedRun)!.get(call.spec.index) ?? []
+}
+
+/** The tick that ended the call, or else the nearest call around it. */
+const findEndTick = (storedCall: StoredCall): TimedPart =>
+  listCallChain(storedCall)
+    .flatMap((chainCall) =>
+      chainCall === storedCall && !hasEnded(chainCall.call) ? [] : eventsOfCall(chainCall).toReversed()
+    )
+    .find(([{ type }]) => type === "ended" || type === "leftBehind")?.[1] ?? storedCall.storedRun.parts.at(-1)!
+
+/** Dates a loose end: by the steps of its undo if it has any, and otherwise by the end of its call. */
+const dateLooseEnd = (
+  storedCall: StoredCall,
+  effect: KnownEffect,
+  kind: InboxEntryKind
+): Pick<LooseEnd, "at" | "since"> => {
+  const undoSteps = listCallChain(storedCall).flatMap((chainCall) =>
+    eventsOfCall(chainCall).flatMap(([event, part]) => {
+      const isUndoStep =
+        event.type === "compensating" || (event.type === "effect" && event.state === "compensationFailed")
+      return isUndoStep && event.order === effect.order ? [{ part, run: chainCall.storedRun.run }] : []
+    })
+  )
+  if (kind !== "undo" || undoSteps.length === 0)
+    return { since: findEndTick(storedCall), at: findEndTick(storedCall).time }
+  undoSteps.sort((a, b) => a.part.seq - b.part.seq)
+  const { part, run } = undoSteps.at(-1)!
+  const undoLimitMillis = Math.max(run.opening.undo, isDiscardVerdict(run.scopeVerdict) ? run.scopeVerdict.undo : 0)
+  return {
+    since: undoSteps[0]!.part,
+    at: part.time + (effect.state === "compensationFailed" ? 0 : Math.ceil(undoLimitMillis) + 1_000)
+  }
+}
+
+/** The loose ends in one outermost run and its child runs. `runs` must be in the order in which they began. */
+const findLooseEndsInTree = (runs: ReadonlyArray<StoredRun>): ReadonlyArray<LooseEnd> => {
+  const writes = runs.flatMap((storedRun) =>
+    listCallsOfRun(storedRun).flatMap((storedCall) =>
+      listOwnEffects(storedCall).map((effect) => ({ ...storedCall, effect }))
+    )
+  )
+  const requestsByWrite = Map.groupBy(writes, ({ call, effect }) => JSON.stringify([call.spec.tool.name, effect.key]))
+  return [...requestsByWrite.values()].flatMap((requests) => {
+    // A retried caller repeats a write under the same key. Merge those requests as the engine does, to find the one
+    // that counts.
+    const merged = new AdoptedEffects()
+    for (const { effect } of requests) merged.add([effect], undefined)
+    const latest = requests.at(-1)!
+    const wasMissedByProbe = latest.call.history.fates?.[latest.effect.ordinal] === "unseen"
+    // The probe may have run before the write landed. A quiet `error` entry makes the runtime probe once more.
+    if (merged.list.length === 0 && wasMissedByProbe && isCallOver(latest))
+      return [{ ...latest, kind: "error" as const, ...dateLooseEnd(latest, latest.effect, "error") }]
+    const countedRequest = requests.findLast(({ effect }) => effect.order === merged.list[0]?.order)
+    if (countedRequest === undefined || (!isCallOver(countedRequest) && !isUndoBegun(countedRequest.effect))) return []
+    const kind = entryKindOf(countedRequest.call, countedRequest.effect, needsLateUndo(countedRequest))
+    const times = kind && dateLooseEnd(countedRequest, countedRequest.effect, kind)
+    return kind === undefined || times === undefined || times.at === Infinity
+      ? []
+      : [{ ...countedRequest, kind, ...times }]
+  })
+}
+
+export const findLooseEnds = (history: History): ReadonlyArray<LooseEnd> => {
+  const runsByOutermost = Map.groupBy(history.parts, ([, parts]) => outermostPlaceIn(parts[0]!.opened!))
+  return [...runsByOutermost.values()].flatMap((runs) =>
+    runs.some(([, parts]) => parts.some((part) => eventsOf(part).some(mayLeaveLooseEnd)))
+      ? findLooseEndsInTree(runs.map(([place]) => history.at(place)))
+      : []
+  )
+}

@@ -1,0 +1,68 @@
+/**
+ * Finds the **pending writes** of a session in its stored events: the writes that an open scope has neither kept nor
+ * undone.
+ *
+ * - **One entry for a write.** A write with an `undo` entry is not pending. Nor is a write that stays for a final call
+ *   which may have happened, because the entry of that call lists it.
+ */
+import * as Decision from "../decision/decision.ts"
+import type { InboxEntry } from "../../Format.ts"
+import type { KnownEffect } from "../run/effects.ts"
+import { listCallChain, listOwnEffects, type History, isCallOver, type LooseEnd, type StoredCall } from "./history.ts"
+import { listEffectsInFlight } from "./cutOff.ts"
+import { findFinalRun, listCalls } from "./finals.ts"
+
+export interface PendingWrite extends StoredCall {
+  readonly effect: KnownEffect
+}
+
+export interface ListedEntry {
+  readonly entry: InboxEntry
+  readonly looseEnd?: LooseEnd
+}
+
+const mayRemain = ({ isRefused, state }: KnownEffect): boolean =>
+  (state === "committed" || state === "unknown") && isRefused !== true
+
+const listRemainingWrites = (storedCall: StoredCall): ReadonlyArray<PendingWrite> => {
+  const ownEffects = listOwnEffects(storedCall).filter(({ state }) => state !== "absent")
+  const isCutOff = ownEffects.length === 0 && storedCall.call.isRunning && !isCallOver(storedCall)
+  return (isCutOff ? listEffectsInFlight(storedCall) : ownEffects)
+    .filter(mayRemain)
+    .map((effect) => ({ ...storedCall, effect }))
+}
+
+const isSuccessfulFinal = ({ call, storedRun }: StoredCall): boolean =>
+  storedRun.run.opening.final !== undefined && call.end?._tag === "success"
+
+const isInOpenPlan = ({ call, storedRun }: StoredCall): boolean =>
+  call.settledAt === undefined && Decision.scopesOf(storedRun.run.decisionState, call.spec.index).length > 0
+
+/**
+ * `otherEntries` are the other entries of the session. `legacyAtomicPlaces` are the keys of the runs in open scopes
+ * that release 0.7 or earlier has stored without `isAtomic`.
+ */
+export const findPendingWrites = (
+  history: History,
+  otherEntries: ReadonlyArray<ListedEntry>,
+  legacyAtomicPlaces: ReadonlySet<string>
+): ReadonlyArray<PendingWrite> => {
+  const accountedEntriesByCall = Map.groupBy(
+    otherEntries.filter(({ entry }) => entry.kind === "undo" || entry.closed?.as === "notHappened"),
+    ({ looseEnd }) => looseEnd?.call
+  )
+  const isAccountedFor = ({ call, effect }: PendingWrite): boolean =>
+    accountedEntriesByCall.get(call)?.some(({ entry }) => entry.key === effect.key) === true
+  const calls = listCalls(history)
+  const writes = calls.flatMap(listRemainingWrites).filter((write) => !isAccountedFor(write))
+  const possibleFinalCalls = [...writes, ...calls.filter(isSuccessfulFinal)]
+  const placesKeptByFinal = new Set(
+    possibleFinalCalls.flatMap((call) => findFinalRun(call)?.run.opening.final!.places ?? [])
+  )
+  const isInOpenScope = ({ storedRun: { run } }: StoredCall): boolean => {
+    const { final, isAtomic, place } = run.opening
+    const isKept = run.scopeVerdict === "kept" || placesKeptByFinal.has(place)
+    return (isAtomic ?? legacyAtomicPlaces.has(place)) && final === undefined && !isKept
+  }
+  return writes.filter((write) => listCallChain(write).some((call) => isInOpenScope(call) || isInOpenPlan(call)))
+}

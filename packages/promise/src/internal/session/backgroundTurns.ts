@@ -1,0 +1,13 @@
+/**
+ * Lets the turn of an adapter run on beside its next ones. The core's `session/overlap.ts` has the rules.
+ */
+
+/**
+ * The options of a fan-out may have a callback under this key. When it is called, the session accepts the next fan-out
+ * while this one runs on.
+ */
+export const onRunningInBackgroundKey: unique symbol = Symbol.for("@toolscope/promise/onAside")
+
+export interface BackgroundTurnOptions {
+  readonly [onRunningInBackgroundKey]?: (() => void) | undefined
+}

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest"
 import { compareFile, compareTest } from "../src/same/compare.ts"
 import { normalize, serialize } from "../src/same/recorder/normalize.ts"
 import { kinds, type Trace } from "../src/same/recorder/recordings.ts"
-import { type Change, describeDifference, makeReport } from "../src/same/report.ts"
+import { type Change, describeDifference, listHiddenFailures, listIdleFilters, makeReport } from "../src/same/report.ts"
 
 const ticks = (...texts: ReadonlyArray<string>): Trace => texts.map((text) => ["tick", text])
 
@@ -82,6 +82,19 @@ describe("the report", () => {
     expect(makeReport(compare([], everyKind), changes, false).hasFailed).toBe(false)
     expect(makeReport(compare(everyKind, everyKind), changes, false).hasFailed).toBe(true)
     expect(makeReport(compare(everyKind, everyKind), changes, true).hasFailed).toBe(false)
+  })
+
+  it("fails for a path that matches no file, although another one does", () => {
+    const paths = ["core/test/job", "./packages/core/", "/repo/packages/core/test/job/a.test.ts:4", "core/test/jbo"]
+    expect(listIdleFilters(paths, ["packages/core/test/job/a.test.ts"], "/repo")).toEqual([
+      expect.stringContaining("FAIL no quick test has run for core/test/jbo")
+    ])
+  })
+
+  it("names a failed test that records nothing", () => {
+    const failures = [{ file: "packages/a", test: "pays", message: "" }]
+    expect(listHiddenFailures(failures, compare([], []))).toEqual([expect.stringContaining("packages/a > pays")])
+    expect(listHiddenFailures(failures, compare(ticks("a"), ticks("b")))).toEqual([])
   })
 
   it("fails if one hook sees nothing in all tests, or no hook sees anything in the chosen ones", () => {

@@ -3,6 +3,7 @@
 // - **Two halves.** One rule, `isListed`, sorts every test, so the two commands together run each test once.
 // - **No stale names.** Both commands fail if the list names a file or a test that does not exist.
 // - **Guarantees stay.** Each file of tests to which docs/guarantees.md links keeps a quick test.
+// - **Stored names stay.** The files of `guardsOfStoredNames` are quick, whatever they cost.
 //
 // Every other way to start Vitest ignores the list, and runs both halves.
 import { readFileSync } from "node:fs"
@@ -28,6 +29,14 @@ export const isListed = (listed: Costs, test: string): boolean => Object.hasOwn(
 export const integrationTestsOfGuarantees: ReadonlyArray<string> = [
   "packages/integration/test/checkouts/checkouts.test.ts",
   "packages/integration/test/paths/guarantees.test.ts"
+]
+
+/** These may be the only tests that fail after the rename of a stored name. */
+export const guardsOfStoredNames: ReadonlyArray<string> = [
+  "packages/agent/test/storedFormat/replay.test.ts",
+  "packages/agent/test/storedFormat/samples.test.ts",
+  "packages/core/test/golden/storedNames.test.ts",
+  "packages/durable/test/storedRows.test.ts"
 ]
 
 export const readTestsOfGuarantees = (): ReadonlyArray<string> => {
@@ -60,7 +69,7 @@ export const updateList = (
 ): CostsByFile => {
   const renewed = Object.entries(measured).map(([file, costs]) => [
     file,
-    selectSlow(costs, ofGuarantees.includes(file))
+    guardsOfStoredNames.includes(file) ? {} : selectSlow(costs, ofGuarantees.includes(file))
   ])
   const files = Object.entries<Costs>({ ...list, ...Object.fromEntries(renewed) })
   const withSlowTests = files.filter(([, costs]) => Object.keys(costs).length > 0)

@@ -20,7 +20,8 @@ export const readFrozenTypes = (): StoredNames =>
 /** The frozen types that no other one contains. */
 export const roots = [
   ...["ModelParams", "Response", "MessageOptions", "PartOptions", "Look", "NoAnswer", "BackgroundStart"],
-  ...["Message", "Shown", "BrowserReply", "FinishedAnswer", "Records", "Memo", "SuspendedState"]
+  ...["Message", "Shown", "BrowserReply", "FinishedAnswer", "Records", "Memo", "SuspendedState"],
+  ...["Tally", "LoaderValue", "WorkRecord", "LeaseHolder"]
 ]
 
 /** Looks through the JSON of the core and of `effect/ai`, and notes the names in every value of the agent. */
@@ -30,6 +31,7 @@ export const findInJson = (names: StoredNames, json: any): void => {
   const find = (type: string, value: unknown) => names.find(type, [value])
   if (json.call === "model" && "params" in json) find("ModelParams", json.params)
   if ("finish" in json && "messages" in json) find("Response", json)
+  if ("tally" in json) find("Tally", json.tally)
   if ("added" in json) find("FinishedAnswer", json)
   if ("backgroundCall" in json) find("BackgroundStart", json)
   if (json._tag === "NoAnswer" && "end" in json) find("NoAnswer", json)

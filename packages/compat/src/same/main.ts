@@ -8,15 +8,23 @@ import { join } from "node:path"
 import { parseCLI } from "vitest/node"
 import { here } from "../checkout.ts"
 import { lastRelease } from "../releasedTests/changes.ts"
+import type { Failure } from "../releasedTests/judge.ts"
 import { changes } from "./changes.ts"
 import { type Compared, compareFile } from "./compare.ts"
 import { isRecorded, listRecordedFiles, readRecordings } from "./recorder/recordings.ts"
-import { listUnexplained, makeReport } from "./report.ts"
-import { findCache, layOutCommit, listFilesOf, recordTests, resolveCommit } from "./trees.ts"
+import { listHiddenFailures, listIdleFilters, listUnexplained, makeReport } from "./report.ts"
+import { findCache, findCommit, layOutCommit, listFilesOf, NoTests, recordTests } from "./trees.ts"
 
 const given = process.argv.slice(2)
 const namesCommit = given[0]?.startsWith("-") === false
-const commit = resolveCommit(namesCommit ? given[0]! : lastRelease.commit)
+const commitName = namesCommit ? given[0]! : lastRelease.commit
+const commit = findCommit(commitName)
+if (commit === undefined) {
+  console.error(
+    `FAIL git knows no commit ${commitName}: name a commit before any path, as in "-- HEAD core/test/job", or fetch it`
+  )
+  process.exit(1)
+}
 const accepted = commit === lastRelease.commit ? changes : []
 
 const forVitest = given.slice(namesCommit ? 1 : 0)
@@ -29,12 +37,21 @@ const recordedBefore = findCache(commit, options)
 const recordedAfter = join(scratch, "recordings")
 const brokenFiles = new Set<string>()
 
-const record = (name: string, tree: string, recordings: string, args: ReadonlyArray<string>): void => {
-  for (const { file, message } of recordTests(tree, recordings, join(scratch, "results.json"), [...args, ...options]))
+/** Returns the tests that have failed. */
+const record = (
+  name: string,
+  tree: string,
+  recordings: string,
+  args: ReadonlyArray<string>
+): ReadonlyArray<Failure> => {
+  const failures = recordTests(tree, recordings, join(scratch, "results.json"), [...args, ...options])
+  for (const { file, message } of failures.filter(({ test }) => test === ""))
     brokenFiles.add(`FAIL ${file} cannot run in ${name}: ${message.split("\n", 1)[0]}`)
+  return failures.filter(({ test }) => test !== "")
 }
 
-const recordWorkingTree = (args: ReadonlyArray<string>): void => record("the working tree", here, recordedAfter, args)
+const recordWorkingTree = (args: ReadonlyArray<string>): ReadonlyArray<Failure> =>
+  record("the working tree", here, recordedAfter, args)
 
 const recordCommit = (args: ReadonlyArray<string>): void => {
   const tree = join(scratch, "tree")
@@ -62,7 +79,7 @@ const confirmDifferences = (compared: ReadonlyArray<Compared>, reruns = 0): Read
 
 try {
   console.log("recording the working tree")
-  recordWorkingTree([...paths, workers])
+  const failedTests = recordWorkingTree([...paths, workers])
   const files = listRecordedFiles(recordedAfter)
   const ofCommit = listFilesOf(commit)
   const uncached = files.filter((file) => ofCommit.has(file) && !isRecorded(recordedBefore, file))
@@ -71,9 +88,15 @@ try {
     recordCommit([...uncached, workers])
   }
   const isFiltered = paths.length + options.length > 0
-  const { hasFailed, lines } = makeReport(confirmDifferences(compareFiles(files)), accepted, isFiltered)
-  for (const line of [...brokenFiles, ...lines]) console.log(line)
-  if (hasFailed || brokenFiles.size > 0) process.exitCode = 1
+  const compared = confirmDifferences(compareFiles(files))
+  const { hasFailed, lines } = makeReport(compared, accepted, isFiltered)
+  const faults = [...brokenFiles, ...listIdleFilters(paths, files, here)]
+  for (const line of [...faults, ...listHiddenFailures(failedTests, compared), ...lines]) console.log(line)
+  if (hasFailed || faults.length > 0) process.exitCode = 1
+} catch (error) {
+  if (!(error instanceof NoTests)) throw error
+  console.error(`FAIL ${error.message.trim()}`)
+  process.exitCode = 1
 } finally {
   rmSync(scratch, { recursive: true, force: true })
 }

@@ -1,6 +1,8 @@
 /**
  * Judges a comparison by the changes that we have accepted, and words the result. Pure.
  */
+import { relative, resolve } from "node:path"
+import type { Failure } from "../releasedTests/judge.ts"
 import type { Compared, Difference } from "./compare.ts"
 import { type Entry, type Kind, kinds } from "./recorder/recordings.ts"
 
@@ -30,6 +32,34 @@ export const listUnexplained = (
 ): ReadonlyArray<Compared> => {
   const listed = listTests(changes)
   return compared.filter((one) => one.verdict._tag === "differs" && !listed.some((each) => matches(each, one)))
+}
+
+/** Vitest ignores a path that matches nothing if another one matches, so a misspelt file would pass for unchanged. */
+export const listIdleFilters = (
+  paths: ReadonlyArray<string>,
+  files: ReadonlyArray<string>,
+  root: string
+): ReadonlyArray<string> =>
+  paths
+    .filter((path) => {
+      const part = relative(root, resolve(root, path.replace(/:\d+$/, "")))
+        .replaceAll("\\", "/")
+        .toLowerCase()
+      return !files.some((file) => file.toLowerCase().includes(part))
+    })
+    .map((path) => `FAIL no quick test has run for ${path}: correct the path, or leave it out`)
+
+/** Names the failed tests of the working tree that the comparison leaves out, for instance because they record nothing. */
+export const listHiddenFailures = (
+  failures: ReadonlyArray<Failure>,
+  compared: ReadonlyArray<Compared>
+): ReadonlyArray<string> => {
+  const reported = compared.filter(({ verdict }) => "trace" in verdict && verdict.trace.length > 0)
+  // Vitest's report joins the names of a suite and its test with a space
+  const names = new Set(reported.map(({ file, test }) => `${file} ${test.replaceAll(" > ", " ")}`))
+  return failures
+    .filter(({ file, test }) => !names.has(`${file} ${test.replaceAll(" > ", " ")}`))
+    .map(({ file, test }) => `fails in the working tree, and is not compared: ${file} > ${test}`)
 }
 
 const shownBefore = 100

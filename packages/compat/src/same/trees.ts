@@ -16,7 +16,14 @@ const askGit = (...args: ReadonlyArray<string>): string =>
     .toString()
     .trim()
 
-export const resolveCommit = (name: string): string => askGit("rev-parse", "--verify", `${name}^{commit}`)
+/** Returns `undefined` if git knows no such commit. */
+export const findCommit = (name: string): string | undefined => {
+  const args = ["rev-parse", "--verify", "--quiet", `${name}^{commit}`]
+  const { status, stdout } = spawnSync("git", args, { cwd: here, encoding: "utf8" })
+  return status === 0 ? stdout.trim() : undefined
+}
+
+export class NoTests extends Error {}
 
 export const listFilesOf = (commit: string): ReadonlySet<string> =>
   new Set(askGit("ls-tree", "-rz", "--name-only", commit).split("\0"))
@@ -38,7 +45,7 @@ export const layOutCommit = (folder: string, commit: string): void => {
     linkModules(join(here, modules), join(folder, modules))
 }
 
-/** Adds to the `recordings`, and returns the files that have failed as a whole. Vitest writes its results to `report`. */
+/** Adds to the `recordings`, and returns the tests and files that have failed. Vitest writes its results to `report`. */
 export const recordTests = (
   tree: string,
   recordings: string,
@@ -54,6 +61,6 @@ export const recordTests = (
   const { stderr } = spawnSync("vitest", args, { cwd: tree, env, encoding: "utf8", maxBuffer: 1e9 })
   const results = existsSync(report) ? (JSON.parse(readFileSync(report, "utf8")) as Results) : undefined
   if (results === undefined || results.testResults.length === 0)
-    throw new Error(`Vitest ran no test in ${tree}\n${stderr}`)
-  return listFailures(results, tree).filter(({ test }) => test === "")
+    throw new NoTests(`Vitest ran no test in ${tree}, with the arguments: ${vitestArguments.join(" ")}\n${stderr}`)
+  return listFailures(results, tree)
 }

@@ -4,10 +4,12 @@
  * If a line here fails, a stored name has changed, and the error names it. Do not rename the frozen type to match:
  * the logs of users still have the old name. `docs/contributing/replay.md` says how to add a name.
  */
+import type * as CallError from "../CallError.ts"
 import type * as SessionError from "../SessionError.ts"
 import type { Fault } from "../Format.ts"
 import type { Mail } from "../Log.ts"
 import type { PlanError } from "../PlanError.ts"
+import type { marks } from "./data/clients/clientShapes.ts"
 import type { Note as NestedJobNote } from "./engine/job/state/notes.ts"
 import type { PartResult } from "./job/replay/storedInputs.ts"
 import type { WorkRow } from "./log/chats/workRows.ts"
@@ -20,6 +22,7 @@ import type { Values as Records } from "./log/inbox/records.ts"
 import type { Message } from "./log/mailbox.ts"
 import type { QuotaRow } from "./log/quotaRows.ts"
 import type { StopRequest } from "./log/stopMail.ts"
+import type * as Ends from "./log/stored/ends.ts"
 import type * as Events from "./log/stored/events.ts"
 import type * as Mails from "./log/stored/mail.ts"
 import type * as Openings from "./log/stored/openings.ts"
@@ -94,10 +97,15 @@ type EncodedTick = Replace<
 
 type EncodedClaimRecord = (ClaimEntry | ClaimEnd) & { readonly version: number }
 
+/** `saveError` copies the own fields of a reason, which leaves out its getter and its method. */
+type EncodedReason<Reason = CallError.Reason> = Reason extends unknown ? Omit<Reason, "message" | "pipe"> : never
+
 export type Checks = [
   Unchanged<Differences<"Tick", EncodedTick, Ticks.Tick>>,
   Unchanged<Differences<"Event", EncodedEvent, Events.Event>>,
   Unchanged<Differences<"Opening", EncodedOpening, Openings.Opening>>,
+  Unchanged<Differences<"CallErrorReason", EncodedReason, Ends.CallErrorReason>>,
+  Unchanged<Differences<"ClientMark", (typeof marks)[keyof typeof marks], Ends.ClientMark>>,
   Unchanged<Differences<"NestedJobNote", NestedJobNote, Ticks.NestedJobNote>>,
   Unchanged<Differences<"Mail", Mail, Mails.Mail>>,
   Unchanged<Differences<"StopRequest", StopRequest, Mails.StopRequest>>,

@@ -6,6 +6,7 @@ import { assert, describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { readFileSync } from "node:fs"
 import { findNames, listUncovered, readFixtures, readFrozenTypes, replay, typesInSessions } from "./storedLogs.ts"
+import { listChangedValues } from "./storedNames.ts"
 
 const fixtures = readFixtures()
 const readJson = (path: string) => JSON.parse(readFileSync(new URL(path, import.meta.url), "utf8"))
@@ -30,6 +31,8 @@ describe("the frozen types", () => {
   // `job/crashes/maxCrashes.test.ts` reads these
   for (const [name, value] of Object.entries(readJson("0.11.0/crashes.json")))
     names.find("Records", [{ [name.split(" ")[0]!]: value }])
+  for (const { fields, tag } of readJson("0.11.0/callErrors.json"))
+    names.find("CallErrorReason", [{ _tag: tag, ...fields }])
 
   it("declare every kind and field of the fixtures", () => {
     // 0.3 wrote this field, which nothing reads
@@ -38,8 +41,14 @@ describe("the frozen types", () => {
   })
 
   it("have a fixture for every kind and field", () => {
-    const uncovered = listUncovered(names, typesInSessions).filter((name) => !isOfInboxEntry(name))
+    const uncovered = listUncovered(names, [...typesInSessions, "CallErrorReason"]).filter(
+      (name) => !isOfInboxEntry(name)
+    )
     assert.sameMembers(uncovered, Object.keys(inNoSession), "add a fixture: see docs/contributing/replay.md")
+  })
+
+  it("keep every value that a release has stored", () => {
+    assert.deepStrictEqual(listChangedValues(names, new URL("./", import.meta.url)), [])
   })
 })
 

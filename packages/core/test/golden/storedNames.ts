@@ -8,7 +8,7 @@
  * tuples, `ReadonlyArray` and `Record`. Type names must be unique across the files.
  */
 import { parse } from "@babel/parser"
-import { readFileSync } from "node:fs"
+import { globSync, readFileSync } from "node:fs"
 
 type Statement = ReturnType<typeof parse>["program"]["body"][number]
 type Interface = Extract<Statement, { type: "TSInterfaceDeclaration" }>
@@ -78,6 +78,16 @@ export class StoredNames {
   /** The declared names that `find` has not seen. */
   listMissing(types: ReadonlyArray<string>): ReadonlyArray<string> {
     return this.listDeclared(types).filter((name) => !this.found.has(name))
+  }
+
+  /** The strings and numbers that the types spell out, such as `Over.acted = stuck`. */
+  listValues(): ReadonlyArray<string> {
+    const values = [...this.types].flatMap(([name, node]) =>
+      node.type === "TSTypeAliasDeclaration"
+        ? listValuesIn(node.typeAnnotation, name)
+        : listValuesInFields(readFields(node.body.body), name)
+    )
+    return [...new Set(values)]
   }
 
   private visit(shapes: ReadonlyArray<Shape>, value: unknown, path: string): void {
@@ -179,3 +189,37 @@ const readFields = (members: Interface["body"]["body"]): Fields =>
       return [nameOf(member.key), member.typeAnnotation!.typeAnnotation]
     })
   )
+
+const listValuesInFields = (fields: Fields, path: string): ReadonlyArray<string> =>
+  [...fields].flatMap(([key, field]) => listValuesIn(field, `${path}.${key}`))
+
+const listValuesIn = (type: Syntax, path: string): ReadonlyArray<string> => {
+  const listInAll = (types: ReadonlyArray<Syntax>) => types.flatMap((inner) => listValuesIn(inner, path))
+  if (type.type === "TSUnionType") return listInAll(type.types)
+  if (type.type === "TSTypeOperator") return listValuesIn(type.typeAnnotation, path)
+  if (type.type === "TSTypeReference") return listInAll(type.typeParameters?.params ?? [])
+  if (type.type === "TSTypeLiteral") return listValuesInFields(readFields(type.members), path)
+  if (type.type === "TSTupleType")
+    return listInAll(type.elementTypes.map((item) => (item.type === "TSNamedTupleMember" ? item.elementType : item)))
+  if (type.type !== "TSLiteralType") return []
+  const { literal } = type
+  return literal.type === "StringLiteral" || literal.type === "NumericLiteral" ? [`${path} = ${literal.value}`] : []
+}
+
+/**
+ * Compares the values that the frozen types spell out with the lists in `RELEASE/storedValues.json` below `golden`, and returns a
+ * sentence for each difference. Many values are too rare for a fixture, so these lists notice a rename that has reached a frozen type.
+ */
+export const listChangedValues = (names: StoredNames, golden: URL): ReadonlyArray<string> => {
+  const released = globSync("*/storedValues.json", { cwd: golden }).flatMap((file) => {
+    const valuesByPath: Record<string, ReadonlyArray<string>> = JSON.parse(readFileSync(new URL(file, golden), "utf8"))
+    return Object.entries(valuesByPath).flatMap(([path, values]) => values.map((value) => `${path} = ${value}`))
+  })
+  const declared = names.listValues()
+  const lost = released.filter((value) => !declared.includes(value))
+  const added = declared.filter((value) => !released.includes(value))
+  return [
+    ...lost.map((value) => `${value} is in stored logs, but its frozen type lacks it: undo the rename`),
+    ...added.map((value) => `${value} is new: add it to storedValues.json in the golden folder of the next release`)
+  ]
+}

@@ -6,7 +6,13 @@ import { spawnSync } from "node:child_process"
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
-import { type CostsByFile, findMistakes, listName, updateList } from "../../../../scripts/vitest/slow/list.ts"
+import {
+  type CostsByFile,
+  findMistakes,
+  guardsOfStoredNames,
+  listName,
+  updateList
+} from "../../../../scripts/vitest/slow/list.ts"
 
 const root = join(import.meta.dirname, "../../../..")
 const file = "packages/shop/test/shop.test.ts"
@@ -65,4 +71,9 @@ it("the file of a guarantee keeps a quick test", () => {
     a: { dearer: 900 },
     b: costs
   })
+})
+
+it("a file that guards stored names stays quick", () => {
+  const measured = Object.fromEntries(guardsOfStoredNames.map((file) => [file, { replays: 900 }]))
+  assert.deepStrictEqual(updateList({}, measured, []), {})
 })

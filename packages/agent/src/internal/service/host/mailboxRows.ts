@@ -14,7 +14,7 @@ import type { Store } from "../../options/host.ts"
 import { record, type LogEffect } from "../records.ts"
 import { realNow } from "./processes.ts"
 
-interface Row extends WorkRow {
+export interface Row extends WorkRow {
   /** When the lease runs out or, without a holder, when the work is due. */
   readonly due: number
   /** Whether the lease has run out, and is in its last grace period. */

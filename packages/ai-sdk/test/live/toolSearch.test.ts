@@ -5,6 +5,7 @@ import { assert, it } from "@effect/vitest"
 import type { ChatsOptions } from "@toolscope/ai-sdk/chat"
 import { stepCountIs, streamText, tool, toolSearch } from "ai"
 import type { MockLanguageModelV4 } from "ai/test"
+import { DatabaseSync } from "node:sqlite"
 import * as z from "zod"
 import { fileOfLog, open, type Piece, scripted } from "./chats.ts"
 
@@ -63,6 +64,20 @@ it.each<[string, Partial<ChatsOptions>]>([
   await chats.send("7", "Rain?", ada)
   assert.deepStrictEqual(declaredBy(model), [["search"], ["search", "weather"]])
   assert.notInclude(read(), "storms")
+})
+
+it("stores the deferred tools that prepareStep has left active under the key that earlier releases wrote", async () => {
+  const log = fileOfLog()
+  const { chats } = await open([[search]], {
+    tools: few,
+    log,
+    prepareStep: () => ({ activeTools: ["search", "weather"] })
+  })
+  await chats.send("7", "Rain?", ada)
+  await chats.close()
+  using database = new DatabaseSync(log)
+  const ticks = database.prepare("SELECT body FROM toolscope_ticks").all()
+  assert.include(ticks.map(({ body }) => String(body)).join(), '"searched":["weather"]')
 })
 
 it("loads the matches of a search whose result the model reads only in part", async () => {

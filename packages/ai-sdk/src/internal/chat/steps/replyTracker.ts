@@ -54,7 +54,7 @@ export interface Turn {
   stepStartEvent?: object
   /** The tools that the model may call, if the step restricts them. */
   active?: ReadonlyArray<string>
-  /** The deferred tools that `prepareStep` has left active. A search may run after a restart, so the response stores them. */
+  /** The deferred tools that `prepareStep` has left active. A search may run after a restart, so the response stores them, under this name. */
   searched?: ReadonlyArray<string> | undefined
   /** The tools whose declarations the model has got. */
   declared?: ReadonlyArray<string>

@@ -65,10 +65,10 @@ const loaderValues: Sampler = Effect.gen(function* () {
 /** Reads the row of a chat while its model writes. */
 const workRecords: Effect.Effect<ReadonlyArray<any>, unknown, any> = Effect.gen(function* () {
   const log = Log.memory()
-  const chat = yield* Chat.make({ host: Chat.local(Effect.succeed(log)), tools: [] })
+  const chat = yield* Chat.make({ host: Chat.local(Effect.succeed(log as never)), tools: [] })
   yield* chat.send("c", "Hi")
   yield* Effect.sleep(10)
-  return (yield* log.mail(rowMailboxOf("Chat"))).flatMap(({ reply }) => ("answer" in reply ? [reply.answer] : []))
+  return (yield* log.mail!(rowMailboxOf("Chat"))).flatMap(({ reply }) => ("answer" in reply ? [reply.answer] : []))
 }).pipe(Effect.scoped, Effect.provide(ScriptedModel.layer([{ after: "1 hour" }])))
 
 /** By frozen type. */

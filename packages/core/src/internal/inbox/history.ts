@@ -6,6 +6,11 @@
  * - **Once, under the innermost call.** Every caller adopts the effects of its child runs, but only the call that made
  *   a write lists it.
  * - **Callers know more.** A child run never learns that its caller undid an effect, or that it will never continue.
+ *
+ * An *effect* is one side effect of a call, and its `order` identifies it in the session. A call is *left behind* if it
+ * still runs when the wait after its stop is over. A tool that *acts at start* has no `Commit.run`, so its one effect,
+ * with the ordinal 0, may happen as soon as its handler runs. The *fate* `unseen` is that of a write which a probe has not
+ * found.
  */
 import * as Effect from "effect/Effect"
 import * as Contract from "../../Contract.ts"
@@ -30,7 +35,7 @@ export interface StoredRun {
   readonly run: Run
   readonly opened: DecodedOpening
   readonly parts: ReadonlyArray<TimedPart>
-  /** The call whose handler began the run. `tries` is the number of the attempt that did so. */
+  /** The call whose handler began the run. `tries` numbers the attempt that did so, without repetitions after a crash. */
   readonly caller: (StoredCall & { readonly tries: number }) | undefined
   /** Returns the node of a call by its path. */
   readonly nodeOf: (call: string) => number
@@ -57,7 +62,7 @@ export interface LooseEnd extends StoredCall {
 
 /** The call at this node of a run. The node must be a call. */
 export const storedCallAt = (storedRun: StoredRun, node: number): StoredCall => ({
-  storedRun: storedRun,
+  storedRun,
   call: storedRun.run.calls.get(node)!
 })
 

@@ -1,5 +1,6 @@
 /**
- * Lets a chat store the result of a read, of its model or of a part together with its next step.
+ * Lets a chat save flushes. The result of a read, of a call of its model, or of a block of `session.once` is then flushed together
+ * with the next step, instead of on its own.
  */
 import * as Effect from "effect/Effect"
 import type { LogError } from "../../Log.ts"

@@ -3,6 +3,9 @@
  *
  * - **Read before open.** Opening a session takes it from the process that runs it, so a stranger is refused by a read.
  * - **The log decides.** A session that `Session.run` has begun keeps its rules under `resumable`. It has an owner if it was given one.
+ *
+ * The *owner* is the user to whom the job belongs, of whom the log stores only a digest. `isPlain` marks a job of
+ * `Session.run`. A *tick* is one atomic append, and a *bookmark* lets this process skip the ticks that it has read before.
  */
 import * as Effect from "effect/Effect"
 import type { Log, LogError } from "../../Log.ts"

@@ -4,6 +4,9 @@
  * - **Today's words first.** If the job has diverged after a phrase that 0.5 worded differently, it replays in the
  *   words of 0.5 (`data/wording/storedWords.ts`). If that diverges too, the first error counts.
  * - **Words before tools.** The job gives up a fan-out (`outdated.ts`) only if neither wording replays.
+ *
+ * A replay *diverges* if the code no longer matches the log. *Words* are the texts in which a model reads results. A job
+ * may pass them to a stored call, so a reworded text makes its replay diverge. A *place* is the key of a run in the log.
  */
 import type { Diverged } from "../../../SessionError.ts"
 import type { Words } from "../../data/wording/storedWords.ts"

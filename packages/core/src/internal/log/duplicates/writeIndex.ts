@@ -2,13 +2,16 @@
  * The interface of an index that finds writes across the sessions of a log. Unlike the index of the inbox it never lags,
  * because the tick that starts a write carries its **marks**: its changes to this index.
  * A row only says where to look: the ticks remain the truth.
+ *
+ * A *tick* is one atomic append, and `seq` is its number. A call has one row for each *hash* under which other sessions
+ * may look for it, such as that of its resource. An *open scope* is an atomic scope that may still undo its writes.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 
 /**
- * `troubled`: it may be unknown whether the write has happened. `done`: the call has finished, and the row matters only
- * if its write is undone later.
+ * `troubled`: it may be unknown whether the write has happened. `done`: the call has finished, and blocks nothing.
+ * A late undo reads such rows to find a later write that it could remove, and a conversation to find its earlier calls.
  */
 export type WriteState = "running" | "troubled" | "done"
 

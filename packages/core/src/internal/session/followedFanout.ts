@@ -110,7 +110,10 @@ export class FollowedFanout {
     return live.caller && this.pathOf({ live: live.caller.live, spec: live.caller.callingAttempt.spec })
   }
 
-  /** Whether an `authorize` rule has yet to decide about a call, which may then ask. A call that only waits for another one does not count. */
+  /**
+   * Whether a check before a call's start, such as an `authorize` rule, has yet to decide, so that the call may still ask.
+   * A call that only waits for another one does not count.
+   */
   get isAwaitingRule(): boolean {
     const { live } = this
     const waitsForOtherCall = (call: CallFacts): boolean =>
@@ -153,7 +156,7 @@ export class FollowedFanout {
     const live = this.live!
     const stopsStored = Array.from(paths, (path) => {
       overlappingTurnOf(live)?.stoppedPaths.add(path)
-      return stopCallAt(live, path, reason, undefined, true)
+      return stopCallAt(live, path, reason, /* runId */ undefined, /* isByAgent */ true)
     })
     return Effect.all(stopsStored, { discard: true })
   }

@@ -20,12 +20,7 @@ const refuseAll = (nextRefusal: () => AdmissionRefusal | undefined): boolean => 
   return refusesAny
 }
 
-const applyRefusal = ({
-  call,
-  runAdmission: runAdmission,
-  shortage,
-  queueLength: queueLength
-}: AdmissionRefusal): void => {
+const applyRefusal = ({ call, runAdmission, shortage, queueLength }: AdmissionRefusal): void => {
   const live = liveOf(runAdmission)
   const { spec } = live.run.calls.get(call)!
   if (shortage !== undefined) refuseCall(live, spec, "budget", undefined, shortage)

@@ -29,8 +29,8 @@ export interface Adoptable<Caller> {
   /** Whether the attempt of the real call may stand for the early read. */
   readonly canBeAdoptedBy: (caller: Caller) => boolean
   /**
-   * Returns the Effect that the real attempt runs in place of its `handler`. `leaveBehind` abandons that attempt behind at once,
-   * because the early read has used up its drain.
+   * Returns the Effect that the real attempt runs in place of its `handler`. `leaveBehind` leaves that attempt behind at
+   * once, because the early read has used up its drain.
    */
   readonly adopt: (caller: Caller, handler: Handler, leaveBehind: () => void) => Handler
 }

@@ -1,5 +1,5 @@
 /**
- * `Requests` counts the tickets (`ticket.ts`) inside one attempt or one job, and owns the timers that they hold back.
+ * A `RequestCounter` counts the tickets (`ticket.ts`) inside one attempt or one job, and owns the timers that they hold back.
  *
  * - **Time waits for money.** While the budget cannot pay for a request, no sleep, timeout or deadline around it ends inside
  *   its job, and the job does not age. The job would otherwise store that it has skipped the request.

@@ -60,7 +60,7 @@ export class Authorization {
   hasRuleFor(spec: CallSpec): boolean {
     return (
       isApplicationCall(spec) &&
-      (ruleOfApproval(spec.tool.approval) !== undefined || this.rulesFor(spec, false).length > 0)
+      (ruleOfApproval(spec.tool.approval) !== undefined || this.rulesFor(spec, /* wasAsked */ false).length > 0)
     )
   }
 }

@@ -17,7 +17,7 @@ export interface RunningUndo {
   readonly leaveToNextOwner: () => void
 }
 
-/** What one run knows about undos in this process. Outside `undo/`, use only its methods. */
+/** What one run knows about undos in this process. */
 export class RunUndos {
   /** By the order of an effect. An outermost run owns this map and shares it with its child runs. */
   readonly byEffectOrder: Map<number, BoundUndo>

@@ -4,6 +4,9 @@
  *
  * - **All or nothing.** A reservation succeeds in every account from a fan-out up to its session, or in none.
  * - **Charges are never refused.** Only a reservation checks the limits, so the real cost may exceed them.
+ *
+ * An account's **parent** is that of the enclosing fan-out or session. A **shortage** names the limit that a
+ * reservation would exceed. A **step** only stores the result of code in a job, and costs nothing.
  */
 import type { Amounts, Shortage, Usage } from "../../Budget.ts"
 import { omitUndefined } from "../data/json/json.ts"
@@ -41,7 +44,7 @@ export class Account {
     this.openedAt = openedAt
   }
 
-  /** Reserves all amounts, or returns the first shortage ("All or nothing"). */
+  /** Reserves all amounts in this account and its ancestors, or reserves nothing and returns the first shortage. */
   reserve(amounts: Amounts, now: number): Shortage | undefined {
     for (const account of this.selfAndAncestors) {
       const shortage = account.findShortage(amounts, now)
@@ -52,7 +55,7 @@ export class Account {
   }
 
   /**
-   * Replaces a reservation by the amounts that were really used ("Charges are never refused"). `chargedAccount` and its
+   * Replaces a reservation by the amounts that were really used, even beyond the limits. `chargedAccount` and its
    * ancestors already count them, and are not charged again.
    */
   settle(reserved: Amounts, used: Amounts, chargedAccount?: Account): void {
@@ -73,7 +76,10 @@ export class Account {
       for (const [name, amount] of Object.entries(amounts)) addAmount(account.used, name, -amount)
   }
 
-  /** Charges for work that no journal or log records: a call that was started early (a head start) and never used. */
+  /**
+   * Charges for work that no journal or log records: a read that began while the model was still writing its response,
+   * and that was never used.
+   */
   chargeUnrecorded(amounts: Amounts): void {
     this.settle({}, amounts)
     this.unrecordedCharges = sumAmounts(this.unrecordedCharges, amounts)

@@ -5,6 +5,9 @@
  * - **Late enough.** A read counts for a doubt only if it began after that write could no longer land.
  * - **Read first.** The duplicate must come from the same model, in a later response.
  * - **Never stored.** After a restart, a person's message or a dropped reply, the model must read again.
+ *
+ * An **invitation** records that the model was told to verify a doubt. A write **lands** when its service carries it
+ * out.
  */
 import { type Doubt, doubtIdentifier } from "../plan/duplicateDecision.ts"
 import type { Write } from "./writes.ts"

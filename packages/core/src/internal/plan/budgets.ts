@@ -1,4 +1,9 @@
-/** Checks budgets, and the amounts that calls charge to them. */
+/**
+ * Checks budgets, and the amounts that calls charge to them.
+ *
+ * A **fault** is one mistake that a check has found, with a JSON Pointer to it. `cohorts` counts the fan-outs of a
+ * session.
+ */
 import type * as Schema from "effect/Schema"
 import type { Budget } from "../../Budget.ts"
 import { toJsonPointer, isRecord } from "../data/json/json.ts"

@@ -9,7 +9,7 @@ type FindContract = (tool: string) => Contract.Contract | undefined
 
 const childKeys = ["plan", "all", "of", "firstSuccess", "advisory", "settled", "atomic"]
 
-/** The checks refuse a plan long before this depth. */
+/** Limits the recursion. Deeper parts of a plan stay as they were written. */
 const maxDepth = 500
 
 /** A child is named after its tool, so that the model recognises it in the results. */

@@ -10,6 +10,7 @@ import {
   type Reason,
   Stopped
 } from "../../FanoutError.ts"
+import { noParent, rootNode } from "../plan/node.ts"
 import type { Run } from "../run/runState.ts"
 import { findFailedCalls } from "./summary.ts"
 
@@ -19,7 +20,8 @@ export const failureReasonOf = (
   findTimeShortage: () => Shortage | undefined
 ): Reason<unknown> | undefined => {
   const { calls, compiled, decisionState, stoppedBy } = run
-  const decision = Decision.decision(decisionState, 0)
+  const decision = Decision.decision(decisionState, rootNode)
+  // A run is abandoned if the fiber that awaited it is gone. It then counts as stopped even after a success.
   const isAbandoned = Decision.isAbandoned(decisionState)
   if (decision === "succeeded" && !isAbandoned) return undefined
   if (decision === undefined)
@@ -38,12 +40,13 @@ export const failureReasonOf = (
   if (refusedByBudget !== undefined)
     return new BudgetExceeded({ calls: failedCalls, shortage: refusedByBudget.history.shortage! })
   // Descend through `deadline` and `atomic`, which pass on the decision of their child, to the policy that has failed.
-  let root = 0
-  while (compiled.nodes[root]!.policy === "deadline" || compiled.nodes[root]!.policy === "atomic") {
-    if (Decision.decidedBy(decisionState, root) === "deadline") return new DeadlineExceeded({ calls: failedCalls })
-    root = compiled.nodes[root]!.children[0]!
+  let failedNode = rootNode
+  while (compiled.nodes[failedNode]!.policy === "deadline" || compiled.nodes[failedNode]!.policy === "atomic") {
+    if (Decision.decidedBy(decisionState, failedNode) === "deadline")
+      return new DeadlineExceeded({ calls: failedCalls })
+    failedNode = compiled.nodes[failedNode]!.children[0]!
   }
-  switch (compiled.nodes[root]!.policy) {
+  switch (compiled.nodes[failedNode]!.policy) {
     case "quorum":
       return new QuorumFailed({ calls: failedCalls })
     case "firstSuccess":
@@ -53,8 +56,6 @@ export const failureReasonOf = (
   }
 }
 
-const parentOfRoot = -1
-
 /** The error thrown by a quorum's `agree` function, if that quorum made the root fail. */
 export const agreeErrorOf = ({
   agreements,
@@ -63,9 +64,8 @@ export const agreeErrorOf = ({
 }: Run): { readonly thrown: unknown } | undefined => {
   for (const [quorum, thrown] of agreements.errors) {
     let node = quorum
-    while (node !== parentOfRoot && Decision.decision(decisionState, node) === "failed")
-      node = compiled.nodes[node]!.parent
-    if (node === parentOfRoot) return { thrown }
+    while (node !== noParent && Decision.decision(decisionState, node) === "failed") node = compiled.nodes[node]!.parent
+    if (node === noParent) return { thrown }
   }
   return undefined
 }

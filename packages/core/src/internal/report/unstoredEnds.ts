@@ -5,6 +5,10 @@
  *
  * - **No invented ends.** If a process ends without suspending its run, its attempts get no end. They are orphans, which
  *   recovery handles.
+ *
+ * A run is **handed over** when its process shuts down gracefully. The **log** is the durable store that a replay
+ * reads, and the **journal** is the public list of events for people and tests. An attempt is **left behind** if it
+ * still runs when the wait after its stop (the `drain` limit) is over.
  */
 import type { Event, Note } from "../run/event.ts"
 import type { Run } from "../run/runState.ts"
@@ -33,12 +37,16 @@ export class UnstoredEnds {
   writeImpliedEnd(event: Event | Note): void {
     if (!("node" in event) || !this.has(event.node)) return
     const { attempts } = this.run.calls.get(event.node)!
+    // `strayed` says that an attempt was left behind during a suspension, and `late` that such an attempt has ended.
     const wasLeftBehind = event.type === "strayed" || (event.type === "late" && event.attempt === attempts)
     if (wasLeftBehind && event.isUndo !== true) this.writeEnd(event.node, "leftBehind")
     else if (event.type === "ended" && event.attempt > attempts) this.writeEnd(event.node, "stopped")
   }
 
-  /** Called when the process has ended ("No invented ends"). */
+  /**
+   * Called when the process has ended. An attempt gets an end only if its run was suspended, or its handler never
+   * began.
+   */
   endProcess(isSuspended: boolean): void {
     for (const node of this.openAttempts)
       if (isSuspended || this.run.calls.get(node)!.history.recoveryState === "notBegun") this.writeEnd(node, "stopped")

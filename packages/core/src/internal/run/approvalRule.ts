@@ -1,4 +1,10 @@
-/** Decides which calls need an approval. Changes no state, so readers of the log use it too. */
+/**
+ * Decides which calls need an approval. Changes no state, so readers of the log use it too.
+ *
+ * An approval rule is the option `approval` of a tool or of a fan-out: "always", "never", "byContract" or a function. A
+ * **composite** tool has side effects only through the `tools` that it lists. A **step** only stores the result of code
+ * in a job, and needs no approval.
+ */
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Contract from "../../Contract.ts"
@@ -29,6 +35,7 @@ export const formatApprovalPrompt = ({ contract, tool }: CallSpec): string =>
 interface FanoutSettings {
   readonly approval: Approval<never> | undefined
   readonly services: Context.Context<never>
+  /** `false` if nobody can answer a question here. */
   readonly canAsk?: boolean
 }
 

@@ -1,5 +1,8 @@
 /**
  * Tells a stop that a person or the model has asked for from one that may be a shutdown, such as a bare abort signal.
+ *
+ * A stop names a `call` if it was aimed at that call alone. Its `source` is `user` for the application or a person, and
+ * `replan` for a planner or an agent that has changed its mind.
  */
 import type { StopReason } from "../../Format.ts"
 

@@ -2,7 +2,7 @@
  * The rule for nested deadlines that elapse together: the outermost one ends the calls, and the inner ones do nothing.
  */
 import type { Event } from "../decision/decision.ts"
-import type { CompiledPlan } from "../plan/node.ts"
+import { type CompiledPlan, noParent } from "../plan/node.ts"
 import type { ArmedTimer } from "./facts.ts"
 
 /**
@@ -24,8 +24,7 @@ export const outermostDeadlines = (
   if (latestDueAt === -Infinity) return events
   const hasElapsed = (node: number) =>
     nodes[node]!.policy === "deadline" && (timersByNode.get(node)?.at ?? Infinity) <= latestDueAt
-  const parentOfRoot = -1
-  const outermostByNode = new Map<number, number | undefined>([[parentOfRoot, undefined]])
+  const outermostByNode = new Map<number, number | undefined>([[noParent, undefined]])
   const findOutermostElapsed = (node: number): number | undefined => {
     const path: Array<number> = []
     for (; !outermostByNode.has(node); node = nodes[node]!.parent) path.push(node)

@@ -10,6 +10,11 @@
  * An effect's `order` identifies it in the session, and its `key` is its idempotency key. It is **in doubt** if its
  * state is `unknown`. A **repetition** is the same effect, made again by a later attempt. A **place** is a run's key in
  * the log.
+ *
+ * A **child run** is a fan-out that a handler starts, and that handler's call is its **caller**. A **keyed** tool sends
+ * an idempotency key, so its service ignores a repeated request. `keyedBy` names that tool, and `origin` is the place
+ * of the child run that reported an effect. A **probe** is the application's function that asks a service whether a
+ * write happened.
  */
 import { isAtOrInside } from "../plan/node.ts"
 import type { EffectFact, EffectState, Fate } from "./event.ts"

@@ -1,5 +1,8 @@
 /**
  * Pure rules for the state of a question. Readers of the log use them too.
+ *
+ * A **reply** is how a person, or the expiry, has closed a question: with an **answer**, which has a value, or with a
+ * denial. A question is **withdrawn** if its call no longer needs the answer.
  */
 import type { Json } from "effect/Schema"
 import type { Question } from "../../Question.ts"

@@ -11,6 +11,10 @@
  * - **A break is remembered.** An entry knows the first call that was aborted while the entry waited behind it.
  * - **Stored with the run.** The log has no `resource` functions, so the run's first record lists its queues, as
  *   `lines`.
+ *
+ * A **resource** is a name from a contract for the thing that a call uses. A call is **activated** when its policy
+ * first needs it, and **aborted** if it ends without a result of its own, as after a denial or a stop. A **turn** is
+ * the calls of one model response.
  */
 import type { CallSpec, CompiledPlan, Opening } from "../plan/node.ts"
 

@@ -1,5 +1,8 @@
 /**
  * Decides whether and when a further attempt follows.
+ *
+ * A tool's `retry` is a number of further attempts, or an Effect `Schedule`. A service may ask for a longer delay, as
+ * with a `Retry-After` header.
  */
 import * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
@@ -69,6 +72,7 @@ const retriesBySchedule = (schedule: Schedule.Schedule<unknown>): NextRetryDelay
       if (delay === undefined) return Effect.succeed(undefined)
       // After a restart the schedule is new, so skip the delays that earlier processes have used.
       if (stepsTaken <= retriesSoFar) return retries(error, retriesSoFar)
+      // An attempt that was held back never reached its service, so the schedule alone decides its delay.
       const requestedMillis = isHeldBack(error) ? 0 : retryAfterMillis(error)
       if (requestedMillis <= delay) return Effect.succeed(delay)
       return requestedMillis > maxRequestedDelayMillis ? Effect.succeed(undefined) : addJitter(requestedMillis)

@@ -3,6 +3,9 @@
  *
  * Calls and policies are given by their index in the plan, whose nodes are in pre-order: a subtree is the `size` nodes
  * from its root on. A child is **counted** if its parent's decision rests on it.
+ *
+ * A `settled` node has the outcomes of its calls as its value, whether or not they succeeded. An `advisory` node is
+ * decided as `some` if it has a value, and otherwise as `none`.
  */
 import * as Equal from "effect/Equal"
 import { memoize } from "effect/Function"
@@ -11,7 +14,7 @@ import * as Decision from "../decision/decision.ts"
 import type { Encoded } from "../data/json/codec.ts"
 import { toComparable } from "../data/json/json.ts"
 import { requireSync } from "../plan/faults.ts"
-import type { CompiledPlan, CompiledNode } from "../plan/node.ts"
+import { type CompiledPlan, type CompiledNode, rootNode } from "../plan/node.ts"
 import type { CallFacts, Calls } from "./facts.ts"
 
 interface Run {
@@ -38,7 +41,7 @@ export const callsInValue = ({ compiled: { nodes }, decisionState }: Run): Array
     const { policy, size } = nodes[i]!
     if (i < settledEnd) {
       if (policy === "call") calls.push(i)
-    } else if (i > 0 && !Decision.isCounted(decisionState, i)) i += size - 1
+    } else if (i !== rootNode && !Decision.isCounted(decisionState, i)) i += size - 1
     else if (policy === "settled") settledEnd = i + size
   }
   return calls
@@ -73,7 +76,7 @@ export const doChildrenAgree = (run: Run, quorum: number, a: number, b: number):
   return Equal.equals(toComparable(json(a), comparisonCache), toComparable(json(b), comparisonCache))
 }
 
-/** By quorum: a cache for `comparable`. A quorum may compare each result many times, but copies it only once. */
+/** By quorum: a cache for `toComparable`. A quorum may compare each result many times, but copies it only once. */
 const comparisonCacheOf = memoize((_quorum: CompiledNode) => new WeakMap<object, unknown>())
 
 /** How to write the values of calls and advisories. */

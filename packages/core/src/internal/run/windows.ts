@@ -7,6 +7,9 @@
  *   elsewhere.
  * - **A held call has no slot.** So two windows never wait for each other.
  * - **One at a time.** A free slot wakes one call, the oldest.
+ *
+ * A call is **held**, or **behind** a window, while it stays in the run's queue because that window is full. To
+ * **wake** it is to give it a slot.
  */
 
 interface Window {

@@ -28,7 +28,7 @@ const runToCompletion = async (generator: AnyGenerator, { progress }: Reporter):
   }
 }
 
-/** The result of `execute`. For a generator, that is the value that it returns, or else with the last one that it yields. Each `yield` is progress. */
+/** The result of `execute`. For a generator, that is the value that it returns, or else the last one that it yields. Each `yield` is progress. */
 export const resolveGeneratorResult = (returned: unknown, reporter: Reporter): unknown =>
   isGenerator(returned) ? runToCompletion(returned, reporter) : returned
 

@@ -1,6 +1,9 @@
 /**
  * Finds the rules of `authorize` that apply to a call. Each rule is a service under a key of its own, so that no layer
  * replaces the rule of another.
+ *
+ * A **rule** is a function that allows a call, denies it, or asks for an approval, and its answer is a **verdict**. A
+ * **probe** is the application's function that asks a service whether a write happened.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -74,7 +77,10 @@ export const approvalFromRule = (rule: Rule<never, any>): (() => boolean) =>
 export const ruleOfApproval = (approval: unknown): Rule | undefined =>
   typeof approval === "function" ? (Reflect.get(approval, ruleKey) as Rule | undefined) : undefined
 
-/** Whether a rule applies to a call of this tool. */
+/**
+ * Whether a rule applies to a call of this tool. `hasWaited`: a person was asked about the call, or the context of its
+ * user has been renewed.
+ */
 type AppliesToCall = (tool: string, hasWaited: boolean) => boolean
 
 /** Restricts a rule to some calls. All other calls skip it, so they can still start early. */

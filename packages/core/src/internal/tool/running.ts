@@ -1,6 +1,10 @@
 /**
- * The only interface through which tools and public modules reach the engine, to pass the gate or ask a person. Guards
- * use it too: they hold a handler back until it may reach its tool.
+ * The only interface through which tools and public modules reach the engine. Three things can keep a tool from acting:
+ *
+ * - A **guard** is code in front of a tool, such as a rate limit or a lock. It holds the attempt back until it lets it
+ *   **reach** the tool. Meanwhile it may **park** the attempt, which then waits without its concurrency permits.
+ * - The **gate** (`commit`) wraps one request of a handler, so that the engine knows whether that write was sent.
+ * - The **fence** (`mayPass`) is the check whether the attempt was stopped. Guards and the gate both ask it.
  *
  * A tool and its run may come from two copies of this package, so the members of `Running` must keep their names.
  */
@@ -97,15 +101,19 @@ export interface Running extends Attempt {
   guards: number
   /** Records that the tool's own code begins, behind all its guards. */
   readonly reach: () => void
-  /** Returns an error if the tool's own code must not begin, because it would send a key that has grown too old. */
+  /**
+   * Returns an error if the tool's own code must not begin, because its service may have forgotten the idempotency key
+   * of an earlier request. A repeated request would then make a second write.
+   */
   readonly refuseOldKey: () => CallError | undefined
   /** Whether the attempt has passed a guard that may hold something for which other attempts wait, such as a lock. */
   mayHoldGuard?: boolean
   /**
-   * How a guard lets this attempt wait. Returns `undefined` once the tool's own code has begun, which may be busy
-   * beside the guard of another tool.
+   * How a guard lets this attempt wait. Returns `undefined` once the tool's own code has begun. That code may run the
+   * guard of another tool and keep working while the guard waits, so the attempt must keep its permits.
    */
   readonly parking: (keepsPermits: boolean) => Parking | undefined
+  /** The user for whom the attempt runs, or else its outermost session. A rate limit serves its owners in turn. */
   readonly owner: Parking["owner"]
   /** Whether a log stores this attempt. */
   readonly isStored: boolean
@@ -115,7 +123,8 @@ export interface Running extends Attempt {
   readonly services: Services
   /** Applies `change` to the services of the run, and then adds those of the attempt. */
   readonly servicesOver: (change: (runServices: Services) => Services) => Services
-  readonly commit: (forward: CommitEffect, options: CommitOptions<any, any, any>) => Effect.Effect<any, any>
+  /** Passes the gate with one write. */
+  readonly commit: (sendWrite: CommitEffect, options: CommitOptions<any, any, any>) => Effect.Effect<any, any>
   readonly ask: (options: QuestionOptions<any>) => Effect.Effect<Result.Result<unknown, Denied>>
 }
 
@@ -154,19 +163,24 @@ export const withDefaultServices = (defaults: Services): ((handlerServices: Serv
  */
 export const currentParking: Effect.Effect<Parking> = Effect.withFiber((fiber) => {
   const attempt = findRunningAttempt(fiber)
-  const parking = attempt?.parking(attempt.mayHoldGuard === true)
-  return Effect.succeed(
-    parking ?? {
-      attempt: {},
-      owner: attempt?.owner ?? "",
-      run: {},
-      permits: "",
-      concurrency: 1,
-      bottleneck: { owner: {}, size: 1 },
-      park: () => Effect.void,
-      unpark: () => Effect.void
-    }
-  )
+  // Behind a lock, keep the permits: the attempts that wait for that lock could otherwise take them all.
+  const keepsPermits = attempt?.mayHoldGuard === true
+  return Effect.succeed(attempt?.parking(keepsPermits) ?? parkingWithoutPermits(attempt?.owner ?? ""))
+})
+
+/**
+ * A `Parking` for code that has no permits to release. A limit compares `attempt`, `run` and `bottleneck.owner` by
+ * identity, so new objects say that this code shares its permits with nobody.
+ */
+const parkingWithoutPermits = (owner: string): Parking => ({
+  attempt: {},
+  owner,
+  run: {},
+  permits: "",
+  concurrency: 1,
+  bottleneck: { owner: {}, size: 1 },
+  park: () => Effect.void,
+  unpark: () => Effect.void
 })
 
 type AnyEffect = Effect.Effect<unknown, unknown, unknown>
@@ -174,8 +188,8 @@ type AnyEffect = Effect.Effect<unknown, unknown, unknown>
 /** A function that runs a tool. `isGuard`: it first runs a guard. */
 export type Handle = ((params: never) => AnyEffect) & { readonly isGuard?: true }
 
-/** `reach` runs the tool behind the guard. */
-type Guard = (reach: AnyEffect, params: unknown) => AnyEffect
+/** A guard lets its attempt through by running `runTool`, which the public API calls `reach`. */
+type Guard = (runTool: AnyEffect, params: unknown) => AnyEffect
 
 export const withGuardInFront = (handle: Handle, guard: Guard): Handle =>
   Object.assign(runBehindGuard(handle, guard), { isGuard: true } as const)
@@ -200,7 +214,7 @@ const runBehindGuard =
           attempt.guards--
           unsubscribeFromStop()
         }
-        const reach = Effect.suspend((): AnyEffect => {
+        const runTool = Effect.suspend((): AnyEffect => {
           if (isReached) return Effect.die(new Error("the guard ran reach a second time: run it once per attempt"))
           if (attempt !== undefined && !attempt.mayPass()) return Effect.interrupt
           leaveGuard()
@@ -208,6 +222,7 @@ const runBehindGuard =
           if (attempt !== undefined && !holdsNothing(guard)) attempt.mayHoldGuard = true
           const expiredKeyError = attempt?.refuseOldKey()
           if (expiredKeyError !== undefined) return Effect.die(expiredKeyError)
+          // If no further guard follows, record that the tool's own code begins.
           if (handle.isGuard !== true) attempt?.reach()
           try {
             return restore(markHandlerStart(handle(params)))
@@ -215,7 +230,7 @@ const runBehindGuard =
             return Effect.fail(new CallError({ reason: new Threw({ defect }) }))
           }
         })
-        const runGuard = Effect.suspend(() => guard(Effect.uninterruptible(reach), params))
+        const runGuard = Effect.suspend(() => guard(Effect.uninterruptible(runTool), params))
         return Effect.flatMap(Effect.exit(Effect.interruptible(runGuard)), (exit): AnyEffect => {
           if (isReached) return exit
           leaveGuard()

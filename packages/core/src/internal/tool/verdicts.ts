@@ -3,6 +3,9 @@
  *
  * - **Fail closed.** A rule that fails, takes too long or returns anything else denies the call.
  * - **The strictest wins.** From strictest to mildest: deny, ask a reviewer, ask the user, allow.
+ *
+ * A **rule** is the application's function that allows a call, denies it, or asks for an approval. Its **verdict** is
+ * that answer. A **reviewer** is somebody other than the user who must approve.
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"

@@ -24,7 +24,7 @@ const makeDifferenceFinder =
     [...new Set([...before.keys(), ...now.keys()])].find((key) => {
       // the writes of a transaction that has ended may have been rolled back
       if (isTransactionKey(key)) return before.get(key) !== now.get(key)
-      // `incidental` matches the services that only steer or observe a run
+      // `incidentalServiceKeys` matches the services that only steer or observe a run
       return !incidentalServiceKeys.test(key) && !isProviderKey(key) && !isSame(before.get(key), now.get(key))
     })
 

@@ -8,7 +8,8 @@
  * - **Statements run apart**, without the services of their request, so that they use neither its clock nor its transaction.
  *
  * As with a credit card, a *hold* reserves money, and its *settlement* replaces it by the real cost. A *share* is the
- * part of a hold in one unit of one quota. A *statement* is one operation on the log.
+ * part of a hold in one unit of one quota. A *statement* is one operation on the log. A *limiter* is the state of one
+ * `Agent.withLimits`. A *quota* is a budget that the log keeps, and that outlasts one execution.
  */
 import type { Budget, Log } from "@toolscope/core"
 import { fitsWithinLimit, type QuotaRow, type QuotaRows, type Share } from "@toolscope/core/internal/shared/quotas"

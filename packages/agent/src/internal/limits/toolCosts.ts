@@ -5,7 +5,7 @@
  * - **No tool waits for itself.** Its direct requests draw on its own hold, while that has room.
  *
  * A *hold* reserves money on the quotas, and is settled with the real cost. A *unit* is a currency, such as `tokens` or
- * `usd`.
+ * `usd`. The *quota client* keeps the holds of one `Agent.withLimits` on its *quotas*, the budgets in the log.
  */
 import type { Budget } from "@toolscope/core"
 import { sumAmounts } from "@toolscope/core/internal/shared/data"

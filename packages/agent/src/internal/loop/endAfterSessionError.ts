@@ -1,5 +1,6 @@
 /**
- * The session may refuse a fan-out, of the model or of its calls, before anything starts.
+ * The session may fail a fan-out (one execution of a plan: the request to the model, or its calls) before anything
+ * starts.
  */
 import * as Effect from "effect/Effect"
 import * as End from "../../End.ts"

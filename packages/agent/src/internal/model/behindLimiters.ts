@@ -1,6 +1,10 @@
 /**
  * Puts model requests into the limiters of `Agent.withLimits`: those of agents, and those that an application makes with
  * `LanguageModel` itself.
+ *
+ * A *limiter* is the state of one `Agent.withLimits`. A *quota* is a budget that the log keeps, and that outlasts one
+ * execution. A *unit* is a currency, such as `tokens` or `usd`, and a `ceiling` is the cost that a call reserves. A
+ * *guard* is a function that wraps each attempt of a tool.
  */
 import { type CallError, Tool } from "@toolscope/core"
 import { attemptOf } from "@toolscope/core/internal/shared/aroundFiber"
@@ -56,7 +60,7 @@ const admitModel = <A, E, R>(
     admitRequest({ kind: "model", ceiling: price.ceiling, units, attempt, amountsToReserve }, sendRequest)
   // If the amount depends on a prompt that may still change, the request's `Payment` reserves it later.
   const reservesLater = estimate === undefined && needsEstimate(limiters, price)
-  if (quotaUnits.length === 0 || reservesLater) return admitWith(undefined)
+  if (quotaUnits.length === 0 || reservesLater) return admitWith(/* amountsToReserve */ undefined)
   return Effect.flatMap(computeReservation(limiters, price, estimate ?? zeroUsage), admitWith)
 }
 
@@ -106,10 +110,10 @@ const meterDirectCall = <A, R>(
   })
 
 const transformer: LanguageModel.ProviderTransformer = {
-  // `IsPaid` is true inside a request that is already being charged, such as an agent's.
+  // `IsCostCounted` is true inside a request that is already being charged, such as an agent's.
   generateText: (request, options) =>
-    IsCostCounted.use((isPaid) =>
-      isPaid ? request : meterDirectCall(options, (recordParts) => Effect.tap(request, recordParts))
+    IsCostCounted.use((isCostCounted) =>
+      isCostCounted ? request : meterDirectCall(options, (recordParts) => Effect.tap(request, recordParts))
     ),
   streamText: (request, options) => {
     // Buffer the stream. Otherwise a reader that asks a model about one part would wait for the permit that this
@@ -119,7 +123,7 @@ const transformer: LanguageModel.ProviderTransformer = {
         Stream.runForEachArray(request, (parts) => Effect.andThen(recordParts(parts), Queue.offerAll(queue, parts)))
       ).pipe(Queue.into(queue))
     )
-    return Stream.unwrap(IsCostCounted.useSync((isPaid) => (isPaid ? request : buffered)))
+    return Stream.unwrap(IsCostCounted.useSync((isCostCounted) => (isCostCounted ? request : buffered)))
   }
 }
 

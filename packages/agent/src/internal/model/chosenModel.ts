@@ -3,6 +3,10 @@
  *
  * - **A chosen model pays its own price.** One without a `charge` pays that of the model whose place it takes. Under a quota, one
  *   without a price is not asked.
+ *
+ * `prepareStep` is the application's callback before each request. A price has a `ceiling`, the cost that a call
+ * reserves, and a `charge`, which turns tokens into a cost. A *quota* is a budget that the log keeps, and that outlasts
+ * one execution.
  */
 import { CallError } from "@toolscope/core"
 import * as Context from "effect/Context"

@@ -1,6 +1,6 @@
 /**
- * Tells the model that processes which its commands had left running have ended with their owner. Only the request changes, because
- * no log can know what a restart has ended.
+ * Tells the model that processes which its commands had left running have ended since, for example in a restart. A
+ * *command* is a call of a shell tool. Only the request changes, because no log can know what a restart has ended.
  */
 import { shellHooksOf } from "@toolscope/core/internal/shared/tools"
 import * as Effect from "effect/Effect"
@@ -47,10 +47,10 @@ export const withEndedProcesses = (
   history: Prompt.Prompt,
   shortened: Prompt.Prompt
 ): Effect.Effect<Prompt.Prompt> => {
-  const [process] = [...tools.byName.values()].flatMap(({ contract }) => shellHooksOf(contract) ?? [])
-  if (process === undefined) return Effect.succeed(shortened)
+  const [shellHooks] = [...tools.byName.values()].flatMap(({ contract }) => shellHooksOf(contract) ?? [])
+  if (shellHooks === undefined) return Effect.succeed(shortened)
   return Effect.map(Effect.context(), (services) => {
-    const rewrite: RewriteText = (text) => process.update(text, services)
+    const rewrite: RewriteText = (text) => shellHooks.update(text, services)
     const rewritten = rewriteResults(shortened, rewrite)
     const needsNotice = rewritten === shortened && shortened !== history && rewriteResults(history, rewrite) !== history
     if (!needsNotice) return rewritten

@@ -6,6 +6,7 @@ import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import { Answer } from "../provider/answer.ts"
 
+/** `written` is the field in which the calling model reads those texts. */
 export const makeWrittenField = (texts: ReadonlyArray<string>): { readonly written?: string } => {
   const written = texts.filter((text) => text.trim() !== "").join("\n\n")
   return written === "" ? {} : { written }

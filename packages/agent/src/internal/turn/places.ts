@@ -2,6 +2,8 @@
  * Makes the plan of a turn, and finds the calls of the model in it.
  *
  * A *part* is one call of the model, or one plan that it wrote. A `Plan.Place` is a position in the plan of the turn.
+ * By its *policy*, the model marks a call as "essential" (the turn fails with it) or "advisory" (the turn does not wait
+ * for it).
  */
 import { Plan, type Tool } from "@toolscope/core"
 import type { PlannedCall } from "./readTurn.ts"

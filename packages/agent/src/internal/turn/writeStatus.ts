@@ -11,5 +11,6 @@ export type WriteStatus = typeof WriteStatus.Type
 export const getWriteStatus = (call: Report.Json["calls"][number]): WriteStatus | undefined => {
   const { changes, isRefused, stands } = Judgement.of(call)
   if (changes === "undoFailed" || (changes === "inDoubt" && isRefused !== true)) return "mayHaveHappened"
+  // a call `stands` if it has succeeded and was not undone, so its value already tells of its changes
   return !stands && (changes === "remain" || changes === "partlyUndone") ? "happened" : undefined
 }

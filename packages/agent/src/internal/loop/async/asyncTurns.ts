@@ -3,7 +3,8 @@
  * results the model has read.
  *
  * The model knows a call by its id, and the fan-out by its *paths* in the plan: one id has several if the model wrote a
- * plan. A *command* is a call that runs a process, such as a shell's.
+ * plan. A *command* is a call that runs a process, such as a shell's. A *fan-out* is one execution of a plan of calls
+ * in the session.
  */
 import type { FanoutError, Report } from "@toolscope/core"
 import type { FollowedFanout, PartialReport } from "@toolscope/core/internal/shared/sessionAccess"
@@ -88,7 +89,10 @@ export class AsyncTurn {
     return [...this.unreadIds].filter((id) => this.pathsById.get(id)!.every((path) => settled.has(path)))
   }
 
-  /** The unread calls with this policy. */
+  /**
+   * The unread calls with this policy: the model does not need an advisory call, and its turn fails with an essential
+   * one.
+   */
   listWithPolicy(policy: "advisory" | "essential"): ReadonlyArray<Ai.ModelCall> {
     const { calls, planned } = this.parts.turn
     // a call is not planned if a deploy has removed its tool
@@ -105,7 +109,7 @@ export class AsyncTurns {
   readonly all: Set<AsyncTurn> = new Set()
   /** The fibers of all async turns, and of a turn that may yet become one. */
   readonly fibers: Set<Fiber.Fiber<unknown, TurnError>> = new Set()
-  /** The turns that only waited for a result, which `maxTurns` does not count. */
+  /** The number of turns that `maxTurns` does not count: they only waited, or their answer was postponed. */
   freeTurns = 0
   /** The conversation of the last request. A late result can join only the results after it. */
   lastSentHistory: Ai.Prompt.Prompt | undefined
@@ -195,6 +199,7 @@ export class AsyncTurns {
     return [...this.all].flatMap((asyncTurn) => {
       const [essential] = asyncTurn.listWithPolicy("essential").map(({ id, name }) => `${name} (${id})`)
       const { overlap: turn } = asyncTurn.parts
+      // later calls need not wait for a command that the model knows to have started, or for a call that it stops
       const nonBlockingPaths = asyncTurn.pathsOf([...asyncTurn.startedCommandIds, ...stopped])
       return turn === undefined
         ? []
@@ -205,9 +210,9 @@ export class AsyncTurns {
   /** The calls of a run in the order in which the model has read them, skipping the first `since` reports and batches. */
   inReadingOrder(
     reports: ReadonlyArray<Report.Report>,
-    since: { readonly reports: number; readonly pieces: number }
+    since: { readonly reports: number; readonly batches: number }
   ): ReadonlyArray<Calls> {
-    const batches = this.deliveredBatches.slice(since.pieces)
+    const batches = this.deliveredBatches.slice(since.batches)
     const batchesAfter = (count: number) => batches.filter(({ after }) => after === count)
     const rest = reports
       .slice(since.reports)

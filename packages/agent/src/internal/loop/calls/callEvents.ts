@@ -2,7 +2,8 @@
  * Runs the fan-out of a turn to its report, and emits everything that happens to its calls.
  *
  * A call's *path* is its position in the plan, and its `id` is the one that the model gave it. A session numbers its
- * fan-outs by their *epoch*. A *child run* is a fan-out inside a call, and its calls are *inner calls*.
+ * fan-outs by their *epoch*. A *child run* is a fan-out inside a call, and its calls are *inner calls*. The *journal*
+ * is the session's stream of events. A *sink* receives the events of an agent.
  */
 import type { Budget, FanoutError, Journal, Question, Report, Tool } from "@toolscope/core"
 import { type BegunAttempt, CallHooks } from "@toolscope/core/internal/shared/turnOptions"

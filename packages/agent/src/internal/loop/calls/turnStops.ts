@@ -1,7 +1,10 @@
 /**
  * `TurnStops` owns the stops of single calls in one turn, from the model's first word to the results. A reader may see a
- * call before its fan-out opens. Such a stop waits, and joins the first instant of that fan-out: the round of the scheduler
- * in which it opens.
+ * call before its fan-out opens. Such a stop waits, and takes effect in the same round of the scheduler in which that
+ * fan-out opens.
+ *
+ * A *fan-out* is one execution of a plan of calls in the session. An *early read* is a read-only call that starts
+ * before it, while the model still writes.
  */
 import { mustBe } from "@toolscope/core/internal/shared/mistakes"
 import { stoppedByUser } from "@toolscope/core/internal/shared/stops"
@@ -100,9 +103,9 @@ export class TurnStops {
       )
       return Effect.map(Effect.all(stopsStored), (stopped) => stopped.includes(true))
     }
-    const asked = Deferred.makeUnsafe<Effect.Effect<boolean>>()
-    state.waiting.push({ id, reason, requested: asked })
-    return Effect.flatten(Deferred.await(asked))
+    const requested = Deferred.makeUnsafe<Effect.Effect<boolean>>()
+    state.waiting.push({ id, reason, requested })
+    return Effect.flatten(Deferred.await(requested))
   }
 
   private transitionTo(next: State): void {

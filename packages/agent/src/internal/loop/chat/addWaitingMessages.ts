@@ -1,8 +1,9 @@
 /**
  * Adds the messages that wait to the conversation.
  *
- * - **A return waits for its turn.** The log stores a reply as what it has added. So a message that replaces an earlier
- *   one (an edit or a regeneration) ends the running reply, and is read after it, together with all that follow.
+ * - **An edit waits for the end of the reply.** The log stores a reply (all turns for one message) as what it has
+ *   added. So a message that replaces an earlier one (an edit or a regeneration) ends the running reply, and is read
+ *   after it, together with all that follow.
  *
  * A `MessagePlace` says where a message stands in the conversation. A *late result* is that of an async call, which the
  * model reads after the call's turn. The *watcher* holds back duplicates of writes until a person has written again.
@@ -111,6 +112,7 @@ function* addMessage(
   message: Message,
   replacedMessage: MessagePlace | undefined
 ): LoopReturn<void> {
+  // an imported message comes from another store, and brings its reply with it
   const { again: isRegeneration, answered: importedReply, key } = message
   let { context, text } = message
   let parts = withoutBlankTexts(message.parts ?? [Ai.textPart(text)])
@@ -121,7 +123,8 @@ function* addMessage(
       text = textOf(parts)
       if (context === undefined) context = replacedMessage.context
     }
-    // an edit that was stored under async rules 1 drops late results, and its replay must do the same
+    // An edit that was stored under version 1 of the rules for async calls drops late results, and its replay must do
+    // the same.
     const keepsLateResults = asyncRulesOf(message) > 1
     const { late, notices } = yield* rewindTo(run, state, replacedMessage, number, keepsLateResults)
     if (notices.length > 0) entry.add(notices, { number: noticeNumber, isPerson: false })
@@ -169,6 +172,7 @@ export const optionalEventFieldsOf = (
       : []
   )
   return {
+    // `call` is the background call whose result this is, and `shown` is data that only the browser gets
     ...Struct.pick(message, ["call", "shown"]),
     ...(files.length === 0 ? {} : { files }),
     ...(replacedMessage === undefined ? {} : { replaces: replacedMessage.number }),
@@ -187,6 +191,7 @@ const rewindTo = Effect.fnUntraced(function* (
   yield* run.chatHooks?.onDrop(replacedMessage.number, number) ?? Effect.void
   if (run.hasStaleTools) yield* withUserServices(run, state, refreshTools(run))
   const { content } = state.history
+  // the fan-outs of the dropped replies, as a range of their numbers in the session
   const droppedEpochs = [replacedMessage.epoch, run.session.epoch(), number] as const
   // the tools whose failed calls in the dropped replies have changed nothing
   const cleanlyFailedTools = yield* listToolsWhoseFailuresLeftNoEffect(

@@ -1,5 +1,9 @@
 /**
  * The ties between an agent and the `Chat` service that runs it. Other agents, including those in its tools, have none.
+ *
+ * A *reply* is all the turns that the agent takes for one message. A *background call* runs in a session of its own,
+ * and its result comes as a message, through the *mailbox* of the chat's session. The *watcher* remembers the writes of
+ * a conversation, and holds back their duplicates.
  */
 import type { Excerpt, Report, Tool } from "@toolscope/core"
 import type { Watcher } from "@toolscope/core/internal/shared/turnOptions"
@@ -23,11 +27,13 @@ export interface RunningInBackground {
 }
 
 export interface ChatHooks {
+  /** Gets every event of the agent, with the limits on the length of results. */
   readonly observe: (event: Event, limits: Excerpt.Limits) => void
   /** Gets each piece that the model streams. A call without a piece means that the model begins its response again. */
   readonly onWritten: (turn: number, piece?: Written | Chunk) => void
   /** For a turn that a deploy has given up, which has no `Settled` events: a report that belongs to the call `id`. */
   readonly onAbandonedCall: (id: string, call: Report.CallReport) => void
+  /** Writes to the browser's view of the chat. */
   readonly page: Page
   /**
    * The last turn in which a call has asked a person. The reply may get that far, even if a deploy has lowered

@@ -1,6 +1,7 @@
 /**
  * The places of a chat's messages in its conversation, and the conversation after a rewind to one of them, as for
- * an edit or a regeneration. Pure. A *late result* is that of an async call, which the model reads after the call's turn.
+ * an edit or a regeneration. Pure. A *reply* is all turns for one message, and a *notice* is a text of the runtime in
+ * the role of the user. A *late result* is that of an async call, which the model reads after the call's turn.
  *
  * - **Only the model forgets.** The log keeps the dropped replies, and every replay drops them again.
  * - **Late results remain.** A call from before the rewind keeps its final result, or it would seem to run for ever. That

@@ -1,5 +1,6 @@
 /**
- * The replies of a chat, each of which the log stores as a whole.
+ * The replies of a chat, each of which the log stores as a whole. A *reply* is all the turns that the agent takes for
+ * one message.
  *
  * One run answers the messages that wait, once. A message that comes later is for the next run, so that each caller
  * gets the reply to its own.
@@ -60,10 +61,11 @@ export const StoredReplySchema = Schema.Struct({
   end: Schema.Json,
   /** The last summary that was made during the reply. */
   summary: Schema.optionalKey(Ai.Summary),
-  /** The tools that were loaded during the reply. */
+  /** The tools that loaders (tools that add tools) have added during the reply. */
   loaded: Schema.optionalKey(Schema.Array(Schema.String)),
   /** The places of the messages in `heard`. */
   said: Schema.optionalKey(Schema.Array(MessagePlace)),
+  /** The edits that have ended this reply, and the messages behind them. They are read after it. */
   deferred: Schema.optionalKey(Schema.Array(Schema.Struct({ number: Schema.Int, content: Schema.Json })))
 })
 

@@ -4,6 +4,8 @@
  *
  * A replay may see other amounts than the first run. So this changes only the request to the model, and neither the
  * conversation nor how an answer is read.
+ *
+ * The `account` of a session counts the calls that its budget still allows. A call that is *set aside* cannot be spent.
  */
 import type { Session } from "@toolscope/core"
 import { accountOf } from "@toolscope/core/internal/shared/sessionAccess"

@@ -1,5 +1,8 @@
 /**
  * Reads the tools of a run, and keeps them current. In a chat, they may depend on the services of the user.
+ *
+ * A *loader* is a tool whose call adds further tools. The *controls* are the two tools with which the model waits for
+ * its async calls, or stops one. *Cut texts* are results that the model has read only in part.
  */
 import type { Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
@@ -40,6 +43,10 @@ export const listCallableTools = (options: Options<any>): LoopEffect<ReadonlyArr
     withLoadedTools([...byName.values()])
   )
 
+/**
+ * What the declarations of the tools offer the model: `plans` that it writes itself, and `policies`, a parameter by
+ * which it marks a call as essential or advisory.
+ */
 const declarationOptionsOf = ({
   code,
   declares = {},

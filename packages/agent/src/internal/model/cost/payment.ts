@@ -2,6 +2,10 @@
  * A `Payment` owns the price and the reservation of one request to a provider. Answers, summaries and direct calls all have one.
  *
  * - **Every request reserves.** It takes what its attempt has reserved ahead, or else reserves for itself.
+ *
+ * A *reservation* holds money on the *quotas*, the budgets that the log keeps, and is *settled* with the real cost. A
+ * `Receipt` notes what the request has received, and its `Bill` says what that costs. A *limiter* is the state of one
+ * `Agent.withLimits`.
  */
 import type { CallError } from "@toolscope/core"
 import * as Effect from "effect/Effect"
@@ -40,7 +44,7 @@ const reserveForPayment = Effect.fnUntraced(function* (payment: Payment): Effect
     currentRequest.advanceReservation = undefined
   } else {
     payment.reservation = new Reservation(limiters, { kind: "model", attempt }, maxCost)
-    yield* reserveOnQuotas(payment.reservation, limitedRequests, limiters[0]!.timing, Effect.void)
+    yield* reserveOnQuotas(payment.reservation, limitedRequests, limiters[0]!.timing, /* park */ Effect.void)
   }
   payment.reservation.markStarted()
 })
@@ -64,8 +68,9 @@ export class Payment {
     pay: (bill: Bill) => Effect.Effect<void>,
     onRefused: (reason: CallError.NotReached) => Effect.Effect<never, E2>
   ): Effect.Effect<A, E | E2, R> {
-    const askAndPay = Effect.onExit(Effect.provideService(ask, CurrentCostHolder, this.receipt.priceTag), (exit) =>
-      pay(this.makeBillAndSetCost(exit))
+    const askAndPay = Effect.onExit(
+      Effect.provideService(ask, CurrentCostHolder, this.receipt.reportedCostHolder),
+      (exit) => pay(this.makeBillAndSetCost(exit))
     )
     const reserveAskAndPay = Effect.andThen(Effect.catch(reserveForPayment(this), onRefused), askAndPay)
     return Effect.ensuring(

@@ -3,22 +3,18 @@
  */
 import { registerHooks } from "node:module"
 
-const nothing = `
-export class Telemetry { static of() {} }
-export class SessionSpan { static start() {} }
-export const warn = () => {}
-`
+const nothing = "export class Telemetry {}"
 /** The only place that looks for telemetry in every call. */
-const perCall = "telemetry?.within(spec.id, context.services) ?? context.services"
+const perCall = "telemetry?.withAttemptSpan(this.call, runServices) ?? runServices"
 
 registerHooks({
   load: (url, context, next) => {
     if (url.endsWith("/core/src/internal/telemetry/spans.ts"))
       return { format: "module", source: nothing, shortCircuit: true }
     const loaded = next(url, context)
-    if (!url.endsWith("/core/src/internal/engine/attempts.ts")) return loaded
+    if (!url.endsWith("/core/src/internal/engine/steps/handlerApi.ts")) return loaded
     const source = typeof loaded.source === "string" ? loaded.source : new TextDecoder().decode(loaded.source)
     if (!source.includes(perCall)) throw new Error(`${url} no longer contains: ${perCall}`)
-    return { ...loaded, source: source.replace(perCall, "context.services") }
+    return { ...loaded, source: source.replace(perCall, "runServices") }
   }
 })

@@ -63,7 +63,7 @@ const addReportedCost = (script: Schema.Json): Arbitrary.Arbitrary<Schema.Json> 
 const makeSubAgent = (
   name: string,
   contract: Contract.Contract,
-  callees: Arbitrary.Arbitrary<Schema.Json>
+  plans: Arbitrary.Arbitrary<Schema.Json>
 ): CallableTool => ({
   name,
   contract,
@@ -71,7 +71,7 @@ const makeSubAgent = (
   params: objectOf({
     after: presentOnceIn(2, tensUpTo(30)),
     does: oneOfValues("fanout", "fanout", "fanout", "fanout", "session", "letsGo", "replan", "cancel"),
-    plan: callees,
+    plan: plans,
     // `strict` fails the sub-agent if its plan fails, and `deaf` ignores a stop
     strict: presentOnceIn(2, Arbitrary.Constant(true)),
     deaf: presentOnceIn(6, Arbitrary.Constant(true))

@@ -2,8 +2,8 @@
  * Runs a tool once through a fan-out, and stops it at the given point: before an operation, while it waits, or at a time. Records when the stop
  * came, when the tool ended, and the events of the journal.
  *
- * `setup.world` is the simulated scheduler and clock, whose `first` runs a task ahead of all others. The user's world
- * is the state that the tool changes. `Steps` counts the tool's operations and waits while it is `armed`.
+ * `setup.world` is the simulated scheduler and clock, whose `scheduleFirst` runs a task ahead of all others. The user's
+ * world is the state that the tool changes. A `StepCounter` counts the tool's operations and waits while an attempt runs.
  */
 import { Attempt, CallError, Contract, Fanout, Journal, Plan, Quarantine, type Report, Tool } from "@toolscope/core"
 import * as Context from "effect/Context"

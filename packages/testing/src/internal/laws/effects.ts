@@ -154,8 +154,8 @@ const effectsBegunBefore = (
       passages
         .filter(({ fates: [gateResult] }) => !(gateResult?.type === "effect.refused" && wasRefusedAtGate(gateResult)))
         .filter(({ fates: [gateResult], intended }) => {
-          const isPendingOrSucceeded = gateResult === undefined || isBefore(run, until, gateResult)
-          return isBefore(run, intended, until) && isPendingOrSucceeded
+          const hasNoResultYet = gateResult === undefined || isBefore(run, until, gateResult)
+          return isBefore(run, intended, until) && hasNoResultYet
         })
         .map(({ intended }) => [key, intended] as const)
     )
@@ -303,10 +303,10 @@ export const toolsKeepContracts = law(
         const attemptCommits = commits.filter((record) => record.attempt === attempt.number)
         if (attemptCommits.length === 0 || end?.result !== "failure" || probeAnswerFor(call, attempt) !== undefined)
           continue
-        const hasNotActed =
+        const errorClaimsNoEffect =
           mayHaveActed(call, attempt) === "no" ||
           (mayHaveActed(call, attempt) === "either" && call.report !== undefined && call.report.effects.length === 0)
-        if (hasNotActed)
+        if (errorClaimsNoEffect)
           complain(
             `${call.id} committed, but failed with an error that means that nothing happened`,
             [end],

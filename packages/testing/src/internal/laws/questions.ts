@@ -318,7 +318,7 @@ const mustNotBeRepeated = ({ contract }: AttemptTrace): boolean =>
 const intentOf = ({ asked }: AttemptTrace, key: string): Event | undefined =>
   asked.find((event) => event.type === "effect.intended" && event.key === key)
 
-/** `began` is the last opening or resume before the close. */
+/** `openingOrResume` is the last opening or resume before the close. */
 const checkClose = (run: Run, close: Close, openingOrResume: Event, complain: Complain): void => {
   const allQuestions = questionsWithinRun(run)
   const openQuestions = allQuestions.filter((question) => stateAt(run, question, close) === "open")

@@ -378,10 +378,12 @@ const checkUndoRecords = (run: Run, { effects, id, inner }: CallTrace, complain:
     const isUndoneByOtherRun = otherUndoingRuns.length > 0
     if (compensating.length === 0 && !isUndoneByOtherRun)
       complain(`${record.key} of ${id} was undone, but the journal does not say so`, [], [record])
-    const endEvent = records.find(({ key, what }) => key === record.key && (what === "undone" || what === "undoFailed"))
-    if (endEvent !== undefined && compensated.length === 0 && !isUndoneByOtherRun && !run.incomplete)
+    const endRecord = records.find(
+      ({ key, what }) => key === record.key && (what === "undone" || what === "undoFailed")
+    )
+    if (endRecord !== undefined && compensated.length === 0 && !isUndoneByOtherRun && !run.incomplete)
       complain(`the undo of ${record.key} of ${id} has ended, but the journal does not say so`, compensating, [
-        endEvent
+        endRecord
       ])
     const undosOfSameKey = undoing.filter(({ key }) => key === record.key)
     // the ledger attributes an undo to the last run with its key, so it may include a caller's undo of an earlier write

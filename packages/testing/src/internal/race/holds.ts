@@ -6,7 +6,7 @@
  * - **Learn once.** After that, sleeps of that length give that kind of work only its grace, in all runs of the sweep.
  * - **The sweep's own alarms are no deadlines**, so they give only the grace.
  *
- * An alarm is a timer of the virtual clock. Its `length` is that of the sleep that set it, or 0 if the sweep set it.
+ * An alarm is a timer of the virtual clock. Its `requestedMillis` is the length of the sleep that set it, or 0 if the sweep set it.
  */
 import type { Alarm } from "../simulation/world.ts"
 import { realNow } from "../sweep/realClock.ts"
@@ -107,7 +107,7 @@ export class ClockHolds {
     }
   }
 
-  /** Whether the alarm must wait for an open hold, or for one of `others`. */
+  /** Whether the alarm must wait for an open hold, or for one of `otherSilentWork`. */
   blocksAlarm({ requestedMillis: sleepMillis }: Alarm, otherSilentWork: ReadonlyArray<SilentWork>): boolean {
     const now = realNow()
     this.discountStall(now)

@@ -1,5 +1,5 @@
 /**
- * Counts the moments at which another fiber could interrupt a program, and calls `reached` at the target. These moments come before each
+ * Counts the moments at which another fiber could interrupt a program, and calls `onReached` at the target. These moments come before each
  * operation of each fiber, and each time that all fibers wait.
  */
 import type * as Fiber from "effect/Fiber"

@@ -62,7 +62,7 @@ export const answerProbe = (script: Behaviour["probe"], key: string): Effect.Eff
   return Effect.andThen(wait(after), answer)
 }
 
-/** The last attempt that used this key. */
+/** The last record with this key, which names the last attempt that used it. */
 const findLastRecord = (key: string): Ledger.Record | undefined =>
   Ledger.current().records.findLast((record) => record.key === key)
 

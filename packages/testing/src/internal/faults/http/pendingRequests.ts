@@ -7,7 +7,7 @@ import type { PendingRequest, RealTimeTracker } from "../realTime.ts"
 
 /** How a run tracks, and may delay, the requests that get no fault. */
 export interface TrafficHooks {
-  /** Stops the clock until `hasLanded()`, or until the returned function is called. */
+  /** Stops the clock until `hasFinished()`, or until the returned function is called. */
   readonly add: (label: string, hasFinished: () => boolean, request?: ClientRequest) => () => void
   /** A race decides when a marked request arrives, and when its answer does. */
   readonly deliver?: <A>(send: () => Promise<A>) => Promise<A>

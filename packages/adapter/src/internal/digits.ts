@@ -1,6 +1,9 @@
 /**
  * Keeps a tool from running with an integer whose digits have changed. Frameworks parse a call with `JSON.parse`, so a long integer is rounded when we
  * see it, and only a string, or the text of the call, has its digits.
+ *
+ * A *pointer* is the position of a value in the input, such as `/order/id`. A *leaf* is a value that contains no
+ * others.
  */
 import { ExactJson } from "@toolscope/promise"
 import { type AcceptedForms, acceptedFormsAt } from "./schema.ts"

@@ -7,6 +7,8 @@
  * | some announced calls are missing | joins the turn | a while after the last call: the others wait for approval, or start slowly |
  * | none is missing | joins the turn | with the next task of the event loop |
  * | the turn has started | opens another turn | |
+ *
+ * A `Key` is the object that identifies a turn. `patience` gives the number of milliseconds to wait for further calls.
  */
 
 /**

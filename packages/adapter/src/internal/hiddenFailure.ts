@@ -1,5 +1,8 @@
 /**
  * Replies for a tool whose error the framework has swallowed, so that the core cannot see it.
+ *
+ * A `Reply` is the framework's own response in place of a value. The core needs a tool's error to judge whether its
+ * write may have happened, as after a timeout. So these replies carry a substitute.
  */
 import { Reply } from "./types.ts"
 
@@ -14,8 +17,9 @@ export class HiddenFailure extends Reply {
 }
 
 /**
- * After the swallowed error, the write may have happened. So a contract's `isAnswer` must not accept the substitute
- * message as a refusal.
+ * The swallowed error has shown that the response to a write was lost, so the write may have happened. The core knows
+ * that from the name `ReturnedLoss`, and does not let a contract's `isAnswer` take the substitute for a refusal by the
+ * service.
  */
 export class HiddenLoss extends HiddenFailure {
   override readonly evidence: unknown = { name: "ReturnedLoss" }

@@ -1,6 +1,4 @@
-/**
- * Turns inputs and results into JSON. Neither function throws, because that would fail a whole turn.
- */
+/** Turns inputs and results into JSON. None of these functions throws, because that would fail a whole turn. */
 import { withoutClient } from "@toolscope/promise/internal/shared/clients"
 
 const maxCopyDepth = 16

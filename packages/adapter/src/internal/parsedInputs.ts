@@ -2,6 +2,9 @@
  * Shows `authorize` the input with which a tool would run, after the defaults and transforms of its schema.
  *
  * Plans and the rule against duplicates keep the model's own input, because a default such as a new id would make equal calls differ.
+ *
+ * `authorize` is the application's rule, which allows or denies each call. A *fingerprint* is a call's tool and
+ * unparsed input as text.
  */
 import type { Authorize } from "@toolscope/promise"
 import { copyCallWith, pathAndKeyByCall } from "@toolscope/promise/internal/shared/authorize"
@@ -15,7 +18,7 @@ type PlannedCall = Parameters<Authorize>[0]["around"][number]
 /** The parsed inputs of one turn, by the fingerprints of its calls. */
 type ParsedByFingerprint = ReadonlyMap<string, unknown>
 
-interface OpenTurn {
+interface RunningTurn {
   readonly requests: ReadonlyArray<Request>
   parsing?: Promise<ParsedByFingerprint>
   parsed?: ParsedByFingerprint
@@ -23,7 +26,7 @@ interface OpenTurn {
 
 const fingerprint = (tool: string, params: unknown): string => JSON.stringify([tool, params])
 
-const parseTurn = async ({ requests }: OpenTurn): Promise<ParsedByFingerprint> => {
+const parseTurn = async ({ requests }: RunningTurn): Promise<ParsedByFingerprint> => {
   const parsed = new Map<string, unknown>()
   // Ignore errors of parsing: the rule gets invalid input as it is, and the framework then refuses it with its own
   // message.
@@ -38,7 +41,7 @@ const parseTurn = async ({ requests }: OpenTurn): Promise<ParsedByFingerprint> =
   return parsed
 }
 
-const withParsedParams = (call: PlannedCall, turns: Iterable<OpenTurn>): PlannedCall => {
+const withParsedParams = (call: PlannedCall, turns: Iterable<RunningTurn>): PlannedCall => {
   const { contract, params, tool } = call
   const key = fingerprint(tool, jsonOf(params))
   for (const { parsed } of turns) if (parsed?.has(key) === true) return { contract, tool, params: parsed.get(key) }
@@ -47,7 +50,7 @@ const withParsedParams = (call: PlannedCall, turns: Iterable<OpenTurn>): Planned
 
 export class ParsedInputs {
   /** The running turns, by the idempotency keys of their calls. */
-  private readonly turns = new Map<string, OpenTurn>()
+  private readonly turns = new Map<string, RunningTurn>()
 
   open(keys: ReadonlyMap<{ readonly request: Request }, string>): void {
     const turn = { requests: Array.from(keys.keys(), ({ request }) => request) }
@@ -66,6 +69,7 @@ export class ParsedInputs {
     return async (call) => {
       const around = call.around.map((enclosingCall) => withParsedParams(enclosingCall, this.turns.values()))
       const turn = this.turns.get(pathAndKeyByCall.get(call)?.key ?? "")
+      // The call is none of the framework's, for example because a tool has made it, so it has no parsed input.
       if (turn === undefined) return authorize(copyCallWith(call, { around }))
       turn.parsed = await (turn.parsing ??= parseTurn(turn))
       return authorize(

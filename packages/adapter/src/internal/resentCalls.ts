@@ -1,6 +1,9 @@
 /**
  * Runs a call once, even if its framework sends it again: after an abort, or because a stored state is resumed twice. The results belong to the whole
  * process, because applications often build their agent anew for each request.
+ *
+ * The field `once` of a request identifies its call in the whole process. A result *stands* if its call succeeded and
+ * was not undone.
  */
 import type { CallReport } from "@toolscope/promise"
 import { unlessAborted } from "./conversation.ts"
@@ -45,7 +48,7 @@ export const awaitEarlierResult = (key: string, { abandon, id, signal, tool }: R
 /** The results of the calls that have run in another process, so that only the log knows them. */
 export const resultsFromOtherProcesses: WeakSet<Result> = new WeakSet()
 
-/** Whether a call was refused as the duplicate of a write under its own key. */
+/** Whether a call was blocked as the duplicate of a write that has the call's own idempotency key. */
 export const isDuplicateOfOwnKey = ({ error }: CallReport, { once: requestKey }: Request): boolean => {
   // The key of the earlier write ends in `#` and the number of its effect, which the request's key lacks.
   const { key } = Object(error?.details) as { readonly key?: string }

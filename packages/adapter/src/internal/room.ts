@@ -1,5 +1,8 @@
 /**
  * Limits how much a model reads of results, and keeps the rest for it.
+ *
+ * A `Room` is the number of characters that the results of one turn may fill, and a call's *share* is its part of that.
+ * An `Excerpt` is a shortened result, with the ids under which the model can read the rest.
  */
 import { Excerpt } from "@toolscope/promise"
 import { resultJson } from "./json.ts"

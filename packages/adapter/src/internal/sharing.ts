@@ -4,10 +4,13 @@
  *
  * - **The output is stored too.** The value of a call is its checked answer. The model may have read less, because
  *   middleware has redacted it, or more, because a schema has stripped it.
+ *
+ * An *identity* consists of the parameters that make two calls the same write, such as an order's number. The *output*
+ * is what the framework returns for a call, and the *answer* is the tool's own value inside it.
  */
 import type { CallReport } from "@toolscope/promise"
 import { onceNeedsLogMessage } from "@toolscope/promise/internal/shared/repeats"
-import { readForModel, readOriginalValue, ValueForModel } from "@toolscope/promise/internal/shared/tools"
+import { readSharedModelOutput, readOriginalValue, ValueForModel } from "@toolscope/promise/internal/shared/tools"
 import { isObject } from "effect/Predicate"
 import { resultJson } from "./json.ts"
 import type { Request } from "./types.ts"
@@ -30,12 +33,12 @@ export const refuseOnceWithoutLog = (adapterName: string, tool: string, logSetup
   throw new TypeError(`${adapterName}: ${onceNeedsLogMessage(tool, `${logSetupHint}, or leave the tool out`)}`)
 }
 
-/** See "The output is stored too". */
+/** Wraps a call's value together with the framework's output, so that the log stores both. */
 export const attachOutput = (value: unknown, output: unknown): ValueForModel =>
   new ValueForModel(value, [{ type: "output", json: resultJson(output) ?? null }])
 
 export const readSharedOutput = (report: CallReport): unknown => {
-  const [stored] = readForModel(report) ?? []
+  const [stored] = readSharedModelOutput(report) ?? []
   // Clone the stored output, because other calls share it and the application may change its copy.
   return stored?.type === "output" ? structuredClone(stored.json) : readOriginalValue(report)
 }

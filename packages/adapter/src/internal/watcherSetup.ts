@@ -1,6 +1,10 @@
 /**
  * Makes the watcher of a conversation, which blocks duplicate writes, and routes the questions of a session to the
  * application's `onRepeat` and `onApproval`.
+ *
+ * `holdRepeats` says what happens to a duplicate: `true` blocks it, `"ask"` asks a person, `"message"` allows one after
+ * the user's next message, and `false` allows all. A *notice* tells the model that a call repeats earlier ones. A
+ * *rule* is the application's `authorize`, and a *reviewer* is somebody other than the user who must approve a call.
  */
 import type { SessionOptions } from "@toolscope/promise"
 import { copyCallWith } from "@toolscope/promise/internal/shared/authorize"
@@ -24,7 +28,7 @@ export type RepeatOptions = Pick<Options, "holdRepeats" | "log" | "onRepeat">
 
 type OnQuestion = NonNullable<SessionOptions["onQuestion"]>
 
-/** Sends the approvals of duplicates to `onRepeat`, and all other questions to `otherwise`. */
+/** Sends the approvals of duplicates to `onRepeat`, and all other questions to `onOtherQuestion`. */
 export const makeDuplicateQuestionHandler =
   ({ onRepeat }: Pick<RepeatOptions, "onRepeat">, onOtherQuestion?: OnQuestion): OnQuestion =>
   async (question, questionContext) => {
@@ -59,5 +63,5 @@ export const makeApprovalHandler = ({ authorize, onApproval }: Options): OnQuest
   })
 
 /** The watcher of each turn that has one, by its `TurnState`. That type is public, and a watcher is not. */
-export const watcherByTurn: WeakMap<object, { readonly guard: Watcher; readonly response: ModelResponse }> =
+export const watcherByTurn: WeakMap<object, { readonly watcher: Watcher; readonly response: ModelResponse }> =
   new WeakMap()

@@ -1,5 +1,10 @@
 /**
  * Tells the AI SDK which calls need an approval: through `ts.toolApproval`, or else through the `needsApproval` of each tool.
+ *
+ * A `Verdict` allows a call, denies it, or asks a person: the chat's user, or else a *reviewer*, who is somebody else.
+ * The `authorizer` gets it from the application's rules. A *duplicate* is a call that repeats a write which has
+ * happened or may have. `resourceOrder` keeps the model's order among calls on one resource. `gather` collects the
+ * calls of a turn, so a call that will not run now is *withdrawn* from it. `ts` is the result of `toolscope()`.
  */
 import { type Gather, warnOnce } from "@toolscope/adapter/internal/shared/portable"
 import type { Contract } from "@toolscope/promise"
@@ -46,8 +51,11 @@ const toolNeedsApproval = async (
 
 export class ApprovalHooks {
   private readonly dependencies: Dependencies
-  /** By the messages of a turn: the calls that a person has denied before. `needsApproval` cannot refuse them. */
-  private readonly deniedRepeats = new WeakMap<object, Set<string>>()
+  /**
+   * By the messages of a turn: the ids of the calls that equal one which a person has denied. `needsApproval` cannot
+   * deny a call, so `findRefusal` does that later.
+   */
+  private readonly deniedIdsByTurn = new WeakMap<object, Set<string>>()
 
   constructor(dependencies: Dependencies) {
     this.dependencies = dependencies
@@ -101,6 +109,7 @@ export class ApprovalHooks {
     const context: unknown = toolsContext?.[toolName]
     const call: SdkCall = { toolName, toolCallId, input, messages, context, toolsContext, runtimeContext }
     const { decision, reason } = await this.decide(tools[toolName], call, {
+      // `"byContract"` requires an approval for a write that has no undo.
       isRequiredByContract:
         contract !== undefined && requiresApproval("byContract", { contract: contract as never, params: input }),
       duplicateWarning: duplicateApprovals && (await duplicateApprovals.findWarning(toolName, input))
@@ -125,7 +134,7 @@ export class ApprovalHooks {
       if (duplicateApprovals !== undefined) warnOnce(asksNobodyWarning)
       const { decision } = await this.decide(definition, { ...hookOptions, toolName, input })
       if (decision === "deny")
-        this.deniedRepeats.set(messages, new Set(this.deniedRepeats.get(messages)).add(toolCallId))
+        this.deniedIdsByTurn.set(messages, new Set(this.deniedIdsByTurn.get(messages)).add(toolCallId))
       if (decision !== "ask") return false
       if (approvalExpiryMillis(options, toolName) !== Infinity)
         throw new TypeError(`toolscope(): ${needsToolApprovalMessage}`)
@@ -137,7 +146,7 @@ export class ApprovalHooks {
 
   /** Why a call must not start, if a person has denied an equal one. */
   findRefusal({ messages, toolCallId }: Pick<HookOptions, "messages" | "toolCallId">): string | undefined {
-    return this.deniedRepeats.get(messages)?.has(toolCallId) === true ? deniedBeforeMessage : undefined
+    return this.deniedIdsByTurn.get(messages)?.has(toolCallId) === true ? deniedBeforeMessage : undefined
   }
 
   /**

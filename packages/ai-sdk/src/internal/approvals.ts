@@ -1,5 +1,8 @@
 /**
  * Approvals, which the AI SDK keeps in the messages. Messages may be sent twice, so we claim an approval before its call starts.
+ *
+ * To *claim* an approval is to mark it as used, so that its call runs only once. A second request with the same
+ * approval gets the remembered result.
  */
 import { jsonOf } from "@toolscope/adapter/internal/shared/portable"
 import type { ModelMessage, ToolApprovalRequest, ToolCallPart } from "ai"

@@ -1,6 +1,10 @@
 /**
  * Applies `authorize` and `toolApproval` in the adapter. The AI SDK asks for approvals before the turn runs, so a direct call
  * gets its verdict then. The core enforces that verdict, or asks the rules itself, whatever the application has passed to the AI SDK.
+ *
+ * A *rule* is one of those two functions, and its `Verdict` allows a call, denies it, or asks a person. A *direct* call
+ * is one of the model, and becomes an `Arrival` when the AI SDK invokes its `execute`. A rule also sees the calls that
+ * enclose a call (`around`), and the others of its turn (`beside`).
  */
 import type { Authorize, CallToAuthorize, Contract, Question } from "@toolscope/promise"
 import {
@@ -19,7 +23,10 @@ import { type SdkCall, authorizeByToolApproval, type ToolApprovalOptions } from 
 
 type AuthorizerOptions = ToolApprovalOptions & { readonly authorize?: Authorize<ModelMessage> | undefined }
 
-/** Presents an approval of the AI SDK as the answered question that a rule gets in `call.approval`. */
+/**
+ * Presents an approval of the AI SDK as the answered question that a rule gets in `call.approval`. Such an approval has
+ * no run, prompt or time, so those fields are empty.
+ */
 const toAnsweredQuestion = (id: string, tool: string): Question => ({
   ...{ id, tool, runId: "", call: "", prompt: "", schema: {}, askedAt: 0 },
   kind: "approval",
@@ -113,9 +120,11 @@ export class Authorizer {
       approval === undefined ? this.verdictsByTurn.get(messages)?.find(isSameCall)?.verdict : undefined
     const params = arrival === undefined ? input : readParams(this.options.tools[call.tool], input)
     const verdict = earlierVerdict ?? (await this.decide(copyCallWith(call, { params, messages, approval }), sdkCall))
+    // The user has already approved the call through the AI SDK, so do not ask again.
     return sdkApproval !== undefined && asksUser(verdict) ? "allow" : verdict
   }
 }
 
+/** Whether the verdict asks the chat's user. With an `approver`, it asks a reviewer instead. */
 export const asksUser = (verdict: Verdict | undefined): boolean =>
   verdict?.decision === "ask" && verdict.approver === undefined

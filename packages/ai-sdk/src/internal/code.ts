@@ -3,6 +3,9 @@
  * input and ask for their approvals ourselves.
  *
  * An inner tool is one that such a program calls. An `Arrival` is one call of it.
+ *
+ * `createChats` makes its tools in the same way, since the AI SDK does not see their calls either. A *native* tool is
+ * one of `@toolscope/promise`, which needs no conversion.
  */
 import { checkIdentity } from "@toolscope/adapter/internal/shared/portable"
 import type {
@@ -128,9 +131,10 @@ export const makeInnerTool = async (
       : () => needsApproval === true && !isRuleReplaced
   const expiryMillis = approvalExpiryMillis(options, name)
   return toRuntimeTool(name, definition, {
-    contract: resolveContract(options.contracts?.[name], false),
+    contract: resolveContract(options.contracts?.[name], { callsOtherTools: false }),
     settings: options.settings?.[name] ?? {},
     runInCall: callScope.run,
+    // An inner call gets its idempotency key as its id, and has no parent call.
     findArrival: (toolCallId, params) =>
       new Arrival(
         { tool: name, input: params, execute, options: { ...findOuterOptions(), toolCallId } },
@@ -161,14 +165,14 @@ export const toJsonSchema = async (schema: FlexibleSchema | undefined): Promise<
 
 /** Throws if the `identity` of a contract names no parameter of its tool. */
 export const checkIdentityNames = async (
-  where: string,
+  apiName: string,
   name: string,
   contract: unknown,
   { inputSchema }: Pick<ProgramTool, "inputSchema">
 ): Promise<void> => {
   if (!("identity" in Object(contract))) return
   const json = await toJsonSchema(inputSchema)
-  checkIdentity(where, name, contract, () => (Object.keys(json).length > 0 ? json : inputSchema))
+  checkIdentity(apiName, name, contract, () => (Object.keys(json).length > 0 ? json : inputSchema))
 }
 
 /** Input whose schema is asynchronous. A call is admitted synchronously, so the check ends when the call has started. */

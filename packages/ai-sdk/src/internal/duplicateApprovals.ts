@@ -3,6 +3,9 @@
  * that we read of the text that the client sends back.
  *
  * The watcher is the conversation's detector of duplicates. A doubt is an earlier write that may have happened.
+ *
+ * The *reference* is a short code for the doubts that a warning has shown. A *consent* is a person's approval to repeat
+ * those, which the watcher keeps under the call's idempotency key. `ts` is the result of `toolscope()`.
  */
 import { jsonOf } from "@toolscope/adapter/internal/shared/portable"
 import type { Tool } from "@toolscope/promise"

@@ -1,5 +1,8 @@
 /**
  * Applies the `params` in the response to an approval. The AI SDK ignores that field, and would run the call as the model wrote it.
+ *
+ * An *edit* is a person's change to the parameters of a call that they approve. An `Arrival` is the call, which waits
+ * for its result.
  */
 import { jsonOf, warnOfThrow } from "@toolscope/adapter/internal/shared/portable"
 import { checkAnswer, ExactJson, type Json, maskSecrets, type Question } from "@toolscope/promise"
@@ -21,7 +24,8 @@ export const applyEdit = async (
   try {
     const schema = asSchema(arrival.inputSchema)
     const modelParams = jsonOf(request.inputSchemaInput ?? arrival.input) as Json
-    // a field counts as a parameter even if the model has left it out
+    // `checkAnswer` refuses a field of the response that only looks like an edit, such as a parameter outside `params`.
+    // Give it all declared names as `effectiveParams`, so that it also knows those that the model has left out.
     const declaredFields = Object.keys((await schema.jsonSchema).properties ?? {}).map((name) => [name, null] as const)
     const question = {
       id,

@@ -4,6 +4,9 @@
  * The AI SDK parses a call with `JSON.parse` before we see it, so a long integer is already rounded, and only a string keeps its digits. We notice such a
  * number when the tool's schema checks it, because the schema may turn it into something else. But we refuse the call only when it would run: the AI SDK
  * also checks stored messages with that schema, and they must stay valid.
+ *
+ * A *pointer* is the position of a value in the input, such as `/order/id`. A *leaf* is a value that contains no
+ * others. A *refusal* is the message that tells the model why its call did not run.
  */
 import {
   unrepresentableIntegerMessage,

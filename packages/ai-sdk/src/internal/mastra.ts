@@ -4,6 +4,9 @@
  * - Each call gets a new list of messages, which ends with the user's. So it is a turn of its own, and counts as a new message.
  * - `toModelOutput` gets the bare output, without the id of its call. So we can add no warning to it, and cut nothing.
  * - A tool of `createTool` gets neither messages nor an id where the AI SDK has them.
+ *
+ * `holdRepeats: "message"` lets each new message of the user allow one duplicate of a write, so we must not count
+ * Mastra's calls as messages.
  */
 import { warnOnce } from "@toolscope/adapter/internal/shared/portable"
 import type { Options } from "./types.ts"

@@ -1,6 +1,10 @@
 /**
  * Offers a native tool, which is one of `@toolscope/promise`, to the AI SDK. The SDK gets a stand-in, which checks the
  * input and asks for the approval. The turn runs the tool itself, with its contract, settings and guards.
+ *
+ * A *guard* is code in front of a tool, such as a rate limit. A *reviewer* is somebody other than the user who must
+ * approve a call, and a tool names one as its `approver`. `CoreTool` is the same tool, with the fields that its public
+ * type hides.
  */
 import { notShown, warnOfThrow, withoutClients } from "@toolscope/adapter/internal/shared/portable"
 import type { CallReport, Tool } from "@toolscope/promise"

@@ -8,6 +8,9 @@
  *
  * A `ResourceUse` is a call together with the resource that its contract names. A command is a call of a process tool,
  * such as a shell.
+ *
+ * A *resource* is a thing that calls share, such as a file. An `Arrival` is a call whose `execute` the AI SDK has
+ * invoked. The calls of one turn get the same array of `messages`, which therefore identifies the turn.
  */
 import { isShellCommand } from "@toolscope/promise/internal/shared/clients"
 import type { Contract } from "@toolscope/promise"

@@ -6,6 +6,11 @@
  *
  * The AI SDK shows no tool its `activeTools`, but asks for the lazy schema of each tool that it offers. If it has run a step without ever asking
  * for ours, the model cannot read on, so the default limits cut nothing.
+ *
+ * A `Room` divides the characters that a turn's results may fill, and a call's *share* is its part of them. An
+ * `Excerpt` is a shortened result, with the ids under which the model can read the rest. A *caveat* is a warning that
+ * the model reads before a value. A result is *shared* if its call did not run, and got the stored result of an earlier
+ * call for the same write.
  */
 import {
   hasJson,
@@ -180,6 +185,8 @@ const convertOutput = async (
 ): Promise<ModelOutput> => {
   if (definition.toModelOutput === undefined) return toDefaultOutput(toolResult.output)
   try {
+    // We have stripped the objects of HTTP clients from the value. Give `toModelOutput` the lost fields back, as
+    // properties that are not enumerable.
     const output = withHiddenFields(toolResult.output)
     const converted = await definition.toModelOutput({ ...toolResult, output })
     if (converted.type !== "json" && converted.type !== "error-json") return converted

@@ -1,5 +1,8 @@
 /**
  * Turns `toolApproval` of the AI SDK into a verdict. As in `streamText`, it replaces the `needsApproval` of each tool that it covers.
+ *
+ * A *verdict* allows a call, denies it, or asks a person. `toolApproval` is either one function for all tools, or an
+ * object with a status or a function for each.
  */
 import type { Authorization } from "@toolscope/promise"
 import { asSchema, type ModelMessage, type ToolApprovalStatus } from "ai"

@@ -3,6 +3,11 @@
  * skip these, so whatever they start must not take a place, that is a key in the log, of the code around them.
  *
  * A second storage tracks the enclosing atomic scope or composite tool.
+ *
+ * A *job* is the function of `runSession`, and a *step* is code in it whose result the log stores. After a restart, a
+ * *replay* runs the job from the top with the stored results. A *commit* is the part of a handler that makes a write. A
+ * *callback* is an undo, a *probe* that asks whether a write happened, `authorize` or `onQuestion`. An *atomic scope*
+ * undoes the writes of its function if that fails, and a *composite* tool acts only by calling other tools.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -74,7 +79,7 @@ export const isReplayedCode = (): boolean => operationStorage?.getStore()?.isJob
 
 /** An atomic scope whose function has begun. */
 export interface EnclosingScope {
-  /** The context of the tool or the identity of the stored session that runs the scope, if any does. */
+  /** Who runs the scope: the context of a tool, or the object that identifies a job. Absent for other code. */
   readonly owner: object | undefined
   readonly parent: EnclosingScope | undefined
   readonly services: Context.Context<Scope.Scope>

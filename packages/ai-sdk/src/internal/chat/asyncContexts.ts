@@ -5,6 +5,9 @@
  * - **The service has no context.** Every way into it passes {@link runWithoutContext}.
  * - **A chat gets its own or none.** Its code runs in the context of its owner's last request, if this process has served that.
  * - **The service's code is marked**, in either context, so that a message which it sends does not wait for the slot that its sender occupies.
+ *
+ * The *service* is the agent's `Chat` service, which runs all chats of the process. A chat's *owner* is its user. A
+ * *slot* is one of the places under the service's `concurrency`.
  */
 import { isInTool } from "@toolscope/adapter/internal/shared/portable"
 import { AsyncLocalStorage, AsyncResource } from "node:async_hooks"

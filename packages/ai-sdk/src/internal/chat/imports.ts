@@ -1,5 +1,8 @@
 /**
  * Reads the `UIMessage`s of a conversation that began elsewhere. Every call in them gets an end, so none can run or be approved.
+ *
+ * An *exchange* is a message of the user with the assistant's messages that answer it. With the option `showValues`,
+ * the browser gets the whole value of a tool, and otherwise only what `toModelOutput` makes of it.
  */
 import { asJson, type importChat, importSdkMessages } from "@toolscope/agent/internal/shared/chats"
 import { convertToModelMessages, isToolUIPart, type ToolSet, type UIMessage, validateUIMessages } from "ai"
@@ -62,14 +65,17 @@ export const convertImportedMessages = async (
       const prompt = {
         instructions: undefined,
         messages: await convertToModelMessages(exchange.answers, {
+          // Pass no tools if the outputs have already passed `toModelOutput`, which must not run twice.
           tools: !showValues && exchange.answers.some(isFromToolscope) ? {} : tools
         })
       }
       const converted = await convertToLanguageModelPrompt({
         prompt,
         supportedUrls: {},
+        // Download nothing: `null` leaves the address of a file as it is.
         download: (files) => Promise.resolve(files.map(() => null))
       })
+      // `answers` are the messages for the browser, and `answered` the same messages as the model reads them.
       return { ...(asJson(exchange) as object), answered: importSdkMessages(converted) } as ImportedExchange
     })
   )

@@ -1,5 +1,8 @@
 /**
  * The option `model` of `createChats`: one model, or a list in which each takes over the failed calls of those before it.
+ *
+ * A model's *price* has two parts: `ceiling`, the most that a request may cost, and `charge`, which computes its real
+ * cost.
  */
 import { Agent, AiSdkModel } from "@toolscope/agent"
 import type { ListedPrice } from "@toolscope/agent/internal/shared/chats"
@@ -12,6 +15,7 @@ import { formatModelName, withSdkSteps } from "./steps/model.ts"
 
 const priceOptionNames = ["ceiling", "charge"] as const
 
+/** The fields of `modelSettings` that are for the agent, and not for the provider. */
 export const agentModelOptionNames = [...priceOptionNames, "limit", "retries", "timeout"] as const
 
 export const makeModelLayer = (

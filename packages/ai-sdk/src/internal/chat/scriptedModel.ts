@@ -1,6 +1,8 @@
 /**
- * The script of a sweep, which is a fault injection test, as a model of the AI SDK. It answers like
- * `ScriptedModel.byPlace`, and its calls take the same path as a provider's.
+ * A scripted model of the AI SDK, for fault injection tests. Its calls take the same path as a provider's.
+ *
+ * Like `ScriptedModel.byPlace`, it finds its position in the script from the conversation, so a restart does not
+ * confuse it. `stubborn` makes it repeat a call that has failed. The `Harness` is the simulated process of the test.
  */
 import type { AiSdkModel } from "@toolscope/agent"
 import {

@@ -1,5 +1,8 @@
 /**
  * Lets the application write to the page of a chat.
+ *
+ * The *page* is the stream of a reply to the browser, and a *chunk* is one element of it. Chunks are stored, and of
+ * those with the same key, only the first.
  */
 import { asJson, type Chunk, type Page, Scene } from "@toolscope/agent/internal/shared/chats"
 import * as Fiber from "effect/Fiber"

@@ -1,5 +1,7 @@
 /**
  * Lets `@toolscope/testing` start the service of `createChats` under its own clock and log.
+ *
+ * A *sweep* is a fault injection test, and its `Harness` is one simulated process.
  */
 import type { Chat } from "@toolscope/agent"
 import { Harness } from "@toolscope/core/internal/shared/sweep"

@@ -1,5 +1,9 @@
 /**
  * Warns of writes that a job makes without going through its session. They are not stored, so each replay repeats them.
+ *
+ * A *job* is the function of `runSession`, and a *step* is code in it whose result the log stores. A *replay* runs the
+ * job from the top after a restart. The kind `"run"` stands for the imported `run`, and `"turn"` for a fan-out of
+ * `openSession`, as adapters make them.
  */
 import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import { currentOperation, isInJobOrStep } from "../asyncContext.ts"

@@ -1,12 +1,15 @@
 /**
  * `resume`: a snapshot from start to report.
+ *
+ * A *snapshot* is the state of a suspended run as JSON, and the *replies* are the answers and denials with which it
+ * continues.
  */
 import * as Fanout from "@toolscope/core/Fanout"
 import * as Effect from "effect/Effect"
 import { checkOptions } from "../arguments.ts"
 import type { Plan } from "../plan/plan.ts"
 import { checkFanout, checkTools, fanoutOptionNames, pick, preparePlan } from "../run/fanout.ts"
-import { checkTopLevelOptions, topLevelOptionNames, provideTopLevelServices } from "../run/owner.ts"
+import { checkTopLevelOptions, topLevelOptionNames, provideTopLevelServices } from "../run/topLevel.ts"
 import { refusedReport } from "../run/plainReport.ts"
 import type { Report } from "../run/report.ts"
 import type { RunOptions } from "../run/runTypes.ts"

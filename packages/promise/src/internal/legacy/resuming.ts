@@ -1,5 +1,8 @@
 /**
  * Shared by `resume` and `session.resume`.
+ *
+ * A *snapshot* is the state of a suspended run as JSON. To *claim* it is to mark it as resumed, so that it continues
+ * only once. The *replies* are the answers and denials with which it continues.
  */
 import type { QuestionError } from "@toolscope/core/QuestionError"
 import * as Core from "@toolscope/core/Snapshot"

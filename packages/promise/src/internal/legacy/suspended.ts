@@ -1,5 +1,8 @@
 /**
  * The part of snapshots that every run needs: the key, and the snapshot in its report.
+ *
+ * A *snapshot* is the state of a suspended run as JSON, and the *key* signs it. `refused` says why answers that came
+ * with `resume` were not accepted.
  */
 import type * as CoreReport from "@toolscope/core/Report"
 import { Key, suspensionOf } from "@toolscope/core/Snapshot"

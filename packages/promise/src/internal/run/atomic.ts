@@ -1,5 +1,8 @@
 /**
  * Atomic scopes around functions. Promises carry no Effect context, so `asyncContext.ts` tells a fan-out which scope encloses it.
+ *
+ * An *atomic scope* undoes the writes of its function if that fails. A *request* is a call of `run`, `fanout` or the
+ * like. A *composite* tool acts only by calling the tools that it lists.
  */
 import { AtomicError as CoreError } from "@toolscope/core/AtomicError"
 import * as Fanout from "@toolscope/core/Fanout"
@@ -20,9 +23,9 @@ const whichFunctionAdvice =
   "a tool uses the atomic() and fanout() of its context, a stored program the atomic() and run() of its session, and other code runAtomic() and run()"
 
 /**
- * Returns the services that make a request part of the atomic scope around it, if there is one. `owner` is the context of
- * the tool or the identity of the stored session that makes the request. Throws if the scope could not undo the request,
- * or is being undone.
+ * Returns the services that make a request part of the atomic scope around it, if there is one. `owner` says who makes
+ * the request: the context of a tool, or the object that identifies a job. Throws if the scope could not undo the
+ * request, or is being undone.
  *
  * @internal
  */
@@ -78,6 +81,7 @@ export const makeAtomicScope = (
     const scope: EnclosingScope = { owner, parent, services, signal: scopeController.signal, hasSucceeded: false }
     let removeListener = () => {}
     const runBody = Effect.callback<unknown, unknown>((resume) => {
+      // Unwrap the error of a nested scope, because this scope wraps the reason again.
       const fail = (error: unknown) => resume(Effect.fail(error instanceof AtomicError ? error.reason : error))
       if (signal !== undefined) removeListener = onAbort(signal, () => fail(signal.reason))
       if (signal?.aborted === true) return

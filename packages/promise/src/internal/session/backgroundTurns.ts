@@ -3,8 +3,8 @@
  */
 
 /**
- * The options of a fan-out may have a callback under this key. When it is called, the session accepts the next fan-out
- * while this one runs on.
+ * The options of a fan-out may have a callback under this key. Once that fan-out has opened, the session accepts the
+ * next one beside it, and calls the callback.
  */
 export const onRunningInBackgroundKey: unique symbol = Symbol.for("@toolscope/promise/onAside")
 

@@ -1,6 +1,8 @@
 /**
  * The streams of a session for `for await` loops: calls as they settle, and questions as they are asked. Each loop sees everything from the
  * moment in which it starts. Its buffer is released when the loop is left or the session closes.
+ *
+ * `epoch` is the number of a call's fan-out in its session.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"

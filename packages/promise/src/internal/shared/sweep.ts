@@ -4,7 +4,7 @@
 import * as Effect from "effect/Effect"
 import { makeJobBody } from "../durable/runSession.ts"
 import { checkTools, coreTools } from "../run/fanout.ts"
-import { provideTopLevelServices } from "../run/owner.ts"
+import { provideTopLevelServices } from "../run/topLevel.ts"
 import type { RunSessionOptions, SessionContext } from "../run/runTypes.ts"
 
 export const makeSweepJob = <A>(

@@ -1,6 +1,8 @@
 /**
  * The answer of a promise tool, checked by its `result` schema, which may be asynchronous. The core checks answers synchronously, so we
  * check first and hand the core an {@link Answer}, which {@link answerSchema} unwraps. A malformed answer is then reported as one.
+ *
+ * A *replay* continues a stored session after a restart, with the results from its log.
  */
 import { throwIfLost } from "@toolscope/core/internal/shared/clients"
 import { isValueForModel, ValueForModel } from "@toolscope/core/internal/shared/tools"
@@ -15,7 +17,7 @@ class Answer {
     this.result = result
   }
 
-  /** The report of a sweep shows what a handler returned. */
+  /** The report of a fault injection test shows what a handler returned. */
   [Symbol.for("nodejs.util.inspect.custom")](): unknown {
     return "value" in this.result ? this.result.value : this.result
   }

@@ -1,5 +1,8 @@
 /**
  * `composite`: a tool whose function calls other tools.
+ *
+ * The function gets a `RunError` from `unwrap` if one of its plans fails, and an `AtomicError` if an atomic scope has
+ * undone its writes. A plan's `faults` are the mistakes for which it was refused.
  */
 import { CallError, Denied, InnerFailed } from "@toolscope/core/CallError"
 import * as Core from "@toolscope/core/Tool"

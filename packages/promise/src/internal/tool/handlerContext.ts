@@ -1,5 +1,10 @@
 /**
  * Commits and fan-outs inside a handler: started through its context, they are part of the attempt that runs the handler.
+ *
+ * A *commit* wraps the request that makes a write. Its *undo* (`compensate`) reverses the write, and its *probe* asks
+ * the service whether it has happened. An *atomic scope* undoes the writes of its fan-outs if its function fails. A
+ * *stored* run has a log, from which a *replay* reads finished work after a restart. An `Operation` records what the
+ * current asynchronous code belongs to.
  */
 import * as Attempt from "@toolscope/core/Attempt"
 import type { PromiseCommitOptions, PromiseContext } from "@toolscope/core/Tool"
@@ -90,6 +95,7 @@ export const makeFanout =
     } catch (error) {
       return Promise.reject(error)
     }
+    // The id for the report of a refused plan: the caller's run, its path unless that is the root, and its attempt.
     const refusedRunId = options.runId ?? `${runId}${call === "/" ? "" : call}@${attempt}`
     const runToReport = Effect.scoped(Effect.flatten(startPlan(plan, options, refusedRunId)))
     return allowUnawaited(

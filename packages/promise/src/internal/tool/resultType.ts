@@ -3,6 +3,9 @@
  *
  * The schema exists to check values that the compiler knows little about. So `unknown`, a wider type and an object
  * with undeclared fields all compile. Only a type that cannot pass the check is an error.
+ *
+ * `Depth` counts the levels of nesting by its length. `Answer` is the return type of `execute`, and `S` the `result`
+ * schema.
  */
 import type { InputOf } from "./schema.ts"
 

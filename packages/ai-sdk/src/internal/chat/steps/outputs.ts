@@ -3,6 +3,9 @@
  * carry whatever the agent does not know to the provider.
  *
  * The **form** of an output is everything but its value, such as `{ type: "error-text" }`.
+ *
+ * A *carrier* is a text part whose options hold such a form, or a part that the agent has no type for. A *program* is a
+ * model's code in code mode.
  */
 import { resultJson } from "@toolscope/adapter/internal/shared/portable"
 import type { ModelOutput } from "@toolscope/promise"

@@ -1,6 +1,9 @@
 /**
  * Keeps the calls of one response as the model wrote them. The SDK parses their input, which rounds long integers and applies the
  * schema's transforms, and the agent must read the text itself.
+ *
+ * A provider's call id may be a mere counter, so we replace it by one that is unique among all chats. The `tracker`
+ * holds the state of the reply.
  */
 import { policyParameterName, updateSentUsage } from "@toolscope/agent/internal/shared/chats"
 import type { ToolCallRepairFunction, ToolSet } from "ai"
@@ -15,7 +18,7 @@ type RawCall = Extract<ProviderPart, { readonly type: "tool-call" }>
  * Removes the parameter with which the model declares a call essential or advisory. A strict schema of the application
  * would refuse it.
  */
-const withoutPolicy = (input: string): string =>
+const withoutPolicyParameter = (input: string): string =>
   input.replace(
     new RegExp(
       `"${policyParameterName}"\\s*:\\s*("\\w*"|null)\\s*,|,?\\s*"${policyParameterName}"\\s*:\\s*("\\w*"|null)`
@@ -30,7 +33,7 @@ export class RawCalls {
   private readonly model: Model
   private readonly calls: Array<RawCall> = []
   /** The ids that our calls have in the chat, by the provider's. */
-  private readonly chatIdByProviderId = new Map<string, string>()
+  private readonly uniqueIdByProviderId = new Map<string, string>()
 
   constructor(tracker: ReplyTracker, model: Model) {
     this.tracker = tracker
@@ -39,10 +42,10 @@ export class RawCalls {
 
   private assignCallId(providerId: string, tool: string): string {
     const { generation, turn } = this.tracker
-    // Keep the ids of our scripted model, because the reports of a sweep name its calls by them.
+    // Keep the ids of our scripted model, because the reports of a fault injection test name its calls by them.
     const id =
       this.model.provider === "toolscope" ? providerId : makeUniqueId(providerId, generation.chat.chatId, turn.number)
-    this.chatIdByProviderId.set(providerId, id)
+    this.uniqueIdByProviderId.set(providerId, id)
     turn.toolNameByCallId.set(id, tool)
     return id
   }
@@ -64,16 +67,16 @@ export class RawCalls {
       }
       case "tool-input-delta":
       case "tool-input-end":
-        return { ...part, id: this.chatIdByProviderId.get(part.id) ?? part.id }
+        return { ...part, id: this.uniqueIdByProviderId.get(part.id) ?? part.id }
       case "tool-result":
       case "tool-approval-request":
-        return { ...part, toolCallId: this.chatIdByProviderId.get(part.toolCallId) ?? part.toolCallId }
+        return { ...part, toolCallId: this.uniqueIdByProviderId.get(part.toolCallId) ?? part.toolCallId }
       case "tool-call": {
         if (part.providerExecuted === true)
-          return { ...part, toolCallId: this.chatIdByProviderId.get(part.toolCallId) ?? part.toolCallId }
+          return { ...part, toolCallId: this.uniqueIdByProviderId.get(part.toolCallId) ?? part.toolCallId }
         const call = { ...part, toolCallId: this.assignCallId(part.toolCallId, part.toolName) }
         this.calls.push(call)
-        return { ...call, input: withoutPolicy(call.input) }
+        return { ...call, input: withoutPolicyParameter(call.input) }
       }
       default:
         return part

@@ -4,6 +4,10 @@
  *
  * `Answer` is the agent's stored form of a model response. The wait tool is the one with which a model waits for async
  * calls.
+ *
+ * A *reply* is all that the agent does for one message, and a *step* is the SDK's record of one turn. The *page* is the
+ * stream of the reply to the browser. The agent calls the methods of `Steps`. When it replays stored turns after a
+ * restart, it calls only those that begin with `on`.
  */
 import type { End } from "@toolscope/agent"
 import {
@@ -53,12 +57,17 @@ export interface Turn {
   /** The event of `onStepStart`. */
   stepStartEvent?: object
   /** The tools that the model may call, if the step restricts them. */
-  active?: ReadonlyArray<string>
-  /** The deferred tools that `prepareStep` has left active. A search may run after a restart, so the response stores them, under this name. */
-  searched?: ReadonlyArray<string> | undefined
+  callableTools?: ReadonlyArray<string>
+  /**
+   * The tools with `deferLoading` that `prepareStep` has left active. A tool search may run after a restart, so the
+   * response stores them, as `searched`.
+   */
+  searchableTools?: ReadonlyArray<string> | undefined
   /** The tools whose declarations the model has got. */
-  declared?: ReadonlyArray<string>
+  declaredTools?: ReadonlyArray<string>
+  /** Whether `activeTools` or `offer` has switched the wait tool off. */
   isWaitOff?: boolean
+  /** What the step has beyond its messages, such as its usage. */
   facts?: StepFacts
   request?: Step["request"]
   /** The error of the last attempt, as the provider has thrown it. */
@@ -123,12 +132,13 @@ export class ReplyTracker implements Steps {
     return this.openCalls.get(callId)?.turn ?? this.turn
   }
 
-  onTurn(number: number, history: Prompt.Prompt, isNew: boolean): void {
+  /** `hasNewMessage`: the agent has read a message since the turn before, which begins a new generation. */
+  onTurn(number: number, history: Prompt.Prompt, hasNewMessage: boolean): void {
     const previousGeneration = this.state === "notStarted" ? undefined : this.generation
     previousGeneration?.closeStep(history)
     this.state = "running"
     this.turn = { number, history, toolNameByCallId: new Map(), shownCallIds: new Set() }
-    if (previousGeneration !== undefined && !isNew) return
+    if (previousGeneration !== undefined && !hasNewMessage) return
     if (previousGeneration !== undefined) this.supersededGenerations.push(previousGeneration)
     this.generation = new Generation(this.service.options, this.page, currentChat(), this.service.waitToolName)
     this.runInChatContext = this.service.asyncContexts.forChat(this.generation.chat)
@@ -137,10 +147,11 @@ export class ReplyTracker implements Steps {
   onAnswer(answer: Answer): void {
     const { toolNameByCallId, history, request = {} } = this.turn
     this.supersededGenerations = []
-    this.turn.searched = (answer.step as Pick<Turn, "searched"> | undefined)?.searched
+    this.turn.searchableTools = (answer.step as { readonly searched?: ReadonlyArray<string> } | undefined)?.searched
+    // An `isUnasked` response only records that the application ended the reply without asking the model.
     if (answer.isUnasked === true) this.state = "stopped"
-    // A response without `step` comes from an earlier release. Leave its calls out, so that they keep the keys that
-    // they had.
+    // A response without `step` comes from an earlier release. Leave its calls out, so that their `execute` gets the
+    // same `toolCallId`, the idempotency key, as before.
     if (answer.step !== undefined) for (const { id, name } of answer.calls) toolNameByCallId.set(id, name)
     for (const { id, name, params } of answer.calls)
       this.openCalls.set(id, {
@@ -177,17 +188,20 @@ export class ReplyTracker implements Steps {
         )
       if (this.isProviderWaitCall(name)) showOnPage(renamedResults[index]!.result)
       if (isFailure || turn.shownCallIds.has(id) || isBuiltInTool(name)) continue
+      // A result that was cut has the `texts` from which the model can read the rest.
       const wasCut = resultsAsRead[index]?.texts !== undefined
       const mustShow = modelOutput === undefined ? wasCut : options.showValues === true && !sdkTools.has(name)
       if (mustShow) showOnPage(unwrapValue(result))
     }
   }
 
+  /** Runs before each attempt of the model. `false` ends the reply, because `stopWhen` holds. */
   mayAsk(): Promise<boolean> {
     return this.runInChatContext(async () => {
       if (this.turn.number === 1) this.titleStored ??= callSafely("title", () => this.makeTitle(), undefined)
       for (const earlier of this.supersededGenerations.splice(0)) await earlier.finish("model")
       await this.generation.reportLastStep()
+      // If `prepareStep` has run, this is a further attempt, and `stopWhen` was checked before the first.
       return this.turn.prepared !== undefined || !(await this.generation.meetsStopCondition())
     })
   }
@@ -209,21 +223,23 @@ export class ReplyTracker implements Steps {
   }
 
   listDeclared(): ReadonlyArray<string> {
-    return this.turn.declared ?? []
+    return this.turn.declaredTools ?? []
   }
 
   /** What the agent stores with the response, so that a replay gives the same step. */
   decided(): Pick<Answer, "active" | "holdsCalls" | "step"> {
-    const { active, facts = {}, isWaitOff, searched } = this.turn
+    const { callableTools, facts = {}, isWaitOff, searchableTools } = this.turn
     const areFactsRead =
       this.generation.observesToolCalls || optionsThatReadSteps.some((name) => this.service.options[name])
     return {
-      ...(active && { active }),
+      ...(callableTools && { active: callableTools }),
+      // Without a wait tool, the turn waits for all its calls, so none becomes async.
       ...(isWaitOff && { holdsCalls: true }),
-      step: areFactsRead ? asJson({ ...facts, searched }) : {}
+      step: areFactsRead ? asJson({ ...facts, searched: searchableTools }) : {}
     }
   }
 
+  /** `end` says why the reply has ended. Without one, a later run of the chat continues it. */
   async end(end: End.End | undefined): Promise<void> {
     if (this.state === "notStarted") return
     const { generation, turn } = this

@@ -1,6 +1,9 @@
 /**
  * The steps that the callbacks of the SDK read. They derive from the stored model responses, whose type is `Answer`,
  * so they are the same after a restart.
+ *
+ * A *step* is the SDK's record of one response with the results of its calls. Its *facts*, such as its usage and its
+ * model, are stored as `answer.step`. The *wait tool* is the one with which a model waits for async calls.
  */
 import {
   type Answer,
@@ -48,11 +51,16 @@ export const toModelMessages = (
   waitToolName?: string
 ): Array<ModelMessage> => toSdkMessages(content, waitToolName)
 
+/** Every async result gets the provider's own form. */
+const isAlwaysNative = (): boolean => true
+
 const toSdkMessages = (
   content: Answer["messages"]["content"],
   waitToolName: string | undefined
 ): ReturnType<typeof toSdkPrompt> =>
-  toSdkPrompt({ content: waitToolName === undefined ? content : toNativeAsyncForm(content, waitToolName, () => true) })
+  toSdkPrompt({
+    content: waitToolName === undefined ? content : toNativeAsyncForm(content, waitToolName, isAlwaysNative)
+  })
 
 const toStepContent = (answer: Answer, waitToolName: string | undefined): ReadonlyArray<Content> => {
   const parts = toSdkMessages(answer.messages.content, waitToolName).flatMap((message) =>

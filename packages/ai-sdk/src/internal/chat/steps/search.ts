@@ -3,6 +3,10 @@
  *
  * - **A search finds only what its step may use**, according to `activeTools` and `offer`.
  * - **Without a search, nothing is deferred**, because the model could never reach such a tool.
+ *
+ * A *deferred* tool is kept from the model until a search has found it. `offer` is the application's function that
+ * withholds tools from a user. The `tracker` holds the state of the reply, and a call finds it as the `steps` of its
+ * `Scene`.
  */
 import { Scene } from "@toolscope/agent/internal/shared/chats"
 import type { ModelMessage, ToolChoice, ToolExecutionOptions, ToolSet } from "ai"
@@ -22,7 +26,10 @@ interface Step {
   readonly toolChoice: ToolChoice<ToolSet> | undefined
 }
 
-/** The deferred tools that neither the conversation nor a search of this answer has found, and that the step does not force. */
+/**
+ * The deferred tools that neither the conversation nor a search of this reply has found, and that the step does not
+ * force.
+ */
 export const listUnloadedTools = (
   tracker: ReplyTracker,
   { messages, offered, toolChoice }: Step
@@ -53,7 +60,7 @@ export const bindSearch = (
   const execute = async (input: unknown, options: ToolExecutionOptions<unknown>): Promise<Matches> => {
     const { steps } = Fiber.getCurrent()?.getRef(Scene) ?? {}
     const tracker = steps as ReplyTracker | undefined
-    const activeNames = tracker?.turn.searched ?? activeTools
+    const activeNames = tracker?.turn.searchableTools ?? activeTools
     const names = Object.keys(deferred).filter((name) => activeNames?.includes(name) ?? true)
     const isOfferedByIndex = await Promise.all(names.map(isOffered))
     const offered = new Set(names.filter((_, i) => isOfferedByIndex[i]))

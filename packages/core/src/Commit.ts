@@ -159,6 +159,7 @@ const commitEncoded = (
   { compensate, ...options }: CommitOptions<any, any, any>,
   { decode, encode }: codec.Codec
 ): Effect.Effect<any, any> => {
+  // stays `undefined` if the write does not run, as when a replay returns its stored value
   let encoded: codec.Checked<unknown> | undefined
   // the write has happened even if its value is malformed, so the effect must still succeed
   const writeAndEncode: CommitEffect = (...args) =>

@@ -192,7 +192,7 @@ const stringifyBigints = (value: unknown, indent: number | undefined): string =>
  */
 export type Path = ReadonlyArray<string | number>
 
-/** A container that `map` is walking through. `keys` is absent for an array. `copy` is made at the first change. */
+/** A container that `map` is walking through. `copy` is made at the first change. */
 interface Level {
   readonly original: Container
   /** `undefined` for an array. */

@@ -118,18 +118,18 @@ export const read = (text: string, from: number, most: number, id: string): stri
 }
 
 /** Cuts the long texts inside a value, if enough of them remains. */
-const fitByCuttingInnerTexts = (value: unknown, most: number, id: string): Excerpt | undefined => {
+const fitByCuttingInnerTexts = (value: unknown, maxLength: number, id: string): Excerpt | undefined => {
   const lengths: Array<number> = []
   const structureLength = JSON.stringify(value, (_, inner: unknown) => {
     if (typeof inner !== "string") return inner
     lengths.push(escapedLength(inner))
     return ""
   }).length
-  if (structureLength > most) return undefined
-  let share = Math.min(most, shareOf(lengths, most - structureLength))
+  if (structureLength > maxLength) return undefined
+  let share = Math.min(maxLength, shareOf(lengths, maxLength - structureLength))
   while (share >= minInnerTextLength) {
     const excerpt = cutInnerTexts(value, share, id)
-    const excess = lengthOf(excerpt.value) - most
+    const excess = lengthOf(excerpt.value) - maxLength
     if (excess <= 0) return excerpt
     // Still too long, because the kept characters need more JSON escapes than those that were cut. Try a smaller share.
     share -= excess
@@ -137,6 +137,7 @@ const fitByCuttingInnerTexts = (value: unknown, most: number, id: string): Excer
   return undefined
 }
 
+/** Cuts each text inside a value to `share` characters. `texts` has the whole ones, by the id in their notice. */
 const cutInnerTexts = (value: unknown, share: number, id: string): Excerpt => {
   const texts: Record<string, string> = {}
   const shown: unknown = JSON.parse(JSON.stringify(value), (_, inner: unknown) => {
@@ -158,8 +159,9 @@ const cutInnerTexts = (value: unknown, share: number, id: string): Excerpt => {
 /** The length of a text inside a JSON value: with its escapes, but without its quotes. */
 const escapedLength = (text: string): number => JSON.stringify(text).length - 2
 
-const cutMiddle = (text: string, most: number, id: string): Excerpt => {
-  const keptLength = Math.max(0, most - omissionNotice(text.length, text.length, text, id).length)
+/** Keeps three quarters of the allowed length at the start, and the rest at the end. */
+const cutMiddle = (text: string, maxLength: number, id: string): Excerpt => {
+  const keptLength = Math.max(0, maxLength - omissionNotice(text.length, text.length, text, id).length)
   const from = toCharacterBoundary(text, Math.floor(keptLength * 0.75))
   const to = toCharacterBoundary(text, text.length - (keptLength - from))
   return { value: text.slice(0, from) + omissionNotice(from, to, text, id) + text.slice(to), texts: { [id]: text } }

@@ -124,7 +124,7 @@ interface Observer {
   dropNotice: { -readonly [K in keyof Dropped]: Dropped[K] } | undefined
 }
 
-/** The queue has one extra place for the notice that counts the missed events ("Observers never block"). */
+/** A full queue drops the event, so that the writer never waits. One extra place holds the notice that counts the drops. */
 const offerToObserver = (observer: Observer, event: Event): void => {
   const { capacity, queue } = observer
   if (Queue.sizeUnsafe(queue) < capacity) {
@@ -150,7 +150,7 @@ export const make = (store: Store): Journal => makeNumberedJournal(store).journa
 interface NumberedJournal {
   readonly journal: Journal
   readonly isObserved: () => boolean
-  /** Reserves the next number for an event that is built later ("No gaps"). */
+  /** Reserves the next number for an event that is built later, so that the numbering has no gap. */
   readonly skipNumber: () => void
 }
 
@@ -168,6 +168,8 @@ const makeNumberedJournal = (store: Store): NumberedJournal => {
       for (const listener of listeners) listener(draft)
       for (const observer of observers) offerToObserver(observer, draft)
     },
+    // An event that is only shown, such as progress, is not stored and takes no number. It may use only half of a
+    // queue.
     show: (draft) => {
       draft.seq = lastStoredSeq
       for (const listener of listeners) listener(draft)
@@ -255,7 +257,7 @@ const eventsGetter = {
   }
 }
 
-/** The same event for each node from `first` to `last`. */
+/** The same event for each node from `first` to `last`. `kind` tells the builder which event that is. */
 interface EventRange {
   readonly builder: Builder
   readonly time: number

@@ -3,6 +3,8 @@
  *
  * Hosts that lack this form word their errors differently, so the patterns are broad.
  * A wrong guess costs one more refused request.
+ *
+ * An async call runs on during the model's next turns, and the model waits for it with Anthropic's wait tool.
  */
 import { noAsyncToolsMessage } from "./asyncTools.ts"
 

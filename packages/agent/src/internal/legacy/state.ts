@@ -21,6 +21,7 @@ export const StateJson = Schema.Struct({
   asked: Ai.Answer.fields.calls,
   /** The calls that did not run. `told` is the result that the model reads. */
   refused: Schema.Array(Schema.Struct({ id: Schema.String, told: Schema.Json })),
+  // the version of the rules by which the calls are read
   rules: Schema.optionalKey(Rules),
   snapshot: Schema.Json
 })

@@ -2,6 +2,9 @@
  * Keeps two versions of this package in one process away from each other's private state. Both use the same context keys, so
  * each finds the attempts, jobs and scopes of the other.
  *
+ * A **layout** is the shape of that state in one version. A **mark** is a service that tells which layout has made the
+ * state around a fiber.
+ *
  * - **Equal layouts share.** Two copies of one version read each other's state. So keys are strings or registered symbols.
  * - **Other layouts are refused.** A fan-out, session or job never begins inside the state of another layout. Ignoring that state
  *   would lose its approvals, budgets and undos. `engine/steps/otherVersion.ts` finds it.
@@ -23,7 +26,7 @@ export const refuseOtherVersion = (): never => {
   throw new Error(twoCopiesMessage)
 }
 
-/** Throws when any member is read ("Older releases trip"). */
+/** Throws when any member is read, which stops a release that checks no layout ("Older releases trip"). */
 export const throwsOnAccess: object = new Proxy({}, { get: refuseOtherVersion })
 
 /** An older release takes this for a job, whose members it reads before it begins any fan-out, session or job. */

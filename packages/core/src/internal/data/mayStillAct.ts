@@ -1,5 +1,7 @@
 /**
  * Decides whether a call of a report may still change something. Models and exit codes rely on the same answer.
+ *
+ * A call or an undo is **left behind** if it was still running when its fan-out gave up waiting for it.
  */
 import type { CallReport } from "./formats/formats.ts"
 
@@ -7,7 +9,10 @@ import type { CallReport } from "./formats/formats.ts"
 export const listCallsThatMayStillAct = (call: CallReport): ReadonlyArray<string> =>
   call.leftBehind && canStillHaveEffects(call) ? [call.id] : (call.calls ?? []).flatMap(listCallsThatMayStillAct)
 
-/** A tool that marks its commits can still act only if it was at the gate, or if its undo was left behind. */
+/**
+ * A tool with `commit: "marked"` writes only inside `Commit.run`. So it can still act only if it was in there, which
+ * makes its effect `unknown`, or if its undo was left behind.
+ */
 const canStillHaveEffects = ({ contract, effects }: CallReport): boolean =>
   contract.effect !== "none" &&
   (contract.commit !== "marked" || effects.some(({ state }) => state === "unknown" || state === "compensationFailed"))

@@ -57,7 +57,10 @@ export const isOwnRefusal = (u: unknown): boolean => readBrand(u) === "own"
 
 export const isRefusal = (u: unknown): u is Refusal => isOwnRefusal(u) || readBrand(u) === "passedOn"
 
-/** Makes a copy, because many calls may share one refusal ("Only for its own attempt"). */
+/**
+ * Marks a refusal that leaves its attempt, so that it no longer proves that nothing happened ("Only for its own
+ * attempt"). Makes a copy, because many calls may share one refusal.
+ */
 export const copyAsPassedOn = (refusal: Refusal): Refusal => {
   const copy = Object.setPrototypeOf(new Error(), Object.getPrototypeOf(refusal) as object) as Refusal
   return Object.defineProperties(copy, {

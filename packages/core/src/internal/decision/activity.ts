@@ -3,6 +3,9 @@
  *
  * A call is *held* (`state.held` is 1) while it waits outside the queue for permits, for a reason that the policies do not know, such as
  * its order on a resource. `state.program` is the compiled plan. The subtree of a node is the range of indexes from the node up to `endOf` it.
+ *
+ * A *permit* is the right to run under the concurrency limit. A call is in `phaseWaiting` while it waits for a person,
+ * in `phaseReturning` once it has the answer, and in `phaseLeaving` if it was stopped in either phase.
  */
 import {
   active,
@@ -50,6 +53,7 @@ export const activityOf = (
   const { nodes } = state.program
   let waitsForAnswer = false
   for (let i = root; i < endOf(state, root); i++) {
+    // an undo runs at or below this node
     if (state.undoingBelow[i]! > 0) return "busy"
     switch (state.phase[i]) {
       case phaseWaiting:

@@ -79,10 +79,12 @@ const CallJson = Schema.Struct({
   end: Schema.optionalKey(End),
   lastError: Schema.optionalKey(Failure),
   stoppedBy: Schema.optionalKey(Stop),
+  // the limit of a budget that kept an attempt from starting
   shortage: Schema.optionalKey(
     Schema.Struct({ name: Schema.String, limit: Schema.Number, used: Schema.Number, asked: Schema.Number })
   ),
   cleanup: Schema.optionalKey(Schema.String),
+  // the attempts that ended after the run had given up waiting for them, that is, had left them behind
   late: Schema.Array(Schema.Int),
   leftBehind: Schema.Boolean,
   startedAt: Schema.optionalKey(Schema.Number),
@@ -105,14 +107,18 @@ const EventJson = Schema.Struct({
 })
 /** The facts that were fixed when the run opened: see `Opening` in `plan/node.ts`. */
 const OpeningJson = Schema.Struct({
+  // the version of the rules by which the run is decided
   rules: Schema.Literals([1, 2]),
+  // the prefixes of its idempotency keys, and of the ids of its questions
   keys: Schema.String,
   questionIds: Schema.String,
+  // the calls that keep their order on each resource
   lines: Schema.optionalKey(
     Schema.Array(
       Schema.Struct({ resource: Schema.String, readers: Schema.Array(Schema.Int), writers: Schema.Array(Schema.Int) })
     )
   ),
+  // the calls that `authorize` judges before they are due to start
   ruled: Schema.optionalKey(Schema.Record(Schema.String, Schema.Literal(true))),
   approveFirst: Schema.optionalKey(Schema.Literal(true))
 })

@@ -2,14 +2,18 @@
  * Turns a snapshot into the state that a replay of a log would give, so that recovery can continue the run.
  *
  * A snapshot holds the events that the policies saw, but only the last state of each call. So we apply those events to
- * the `Run`, and then write the facts of each call. This is the one exception to "Read-only engine".
+ * the `Run`, and then write the facts of each call. Nothing else changes a `Run` from outside
+ * ("Read-only engine").
  *
  * A **step** is one of those events, and an **instant** is a batch of them. A run's **opening** holds the facts that are fixed
  * when it starts. 7669f81 is the commit of the oldest version whose snapshots still open.
  *
+ * A **note** is an event that changes the facts of a call, and that the policies do not see. A side effect is
+ * **adopted** if a child run of the call has made it. `format.ts` explains the stored keys.
+ *
  * - **Same state or none.** If the events do not lead every call to the state that the snapshot names, we refuse it.
  *   So a call that has ended never starts again.
- * - **Effects are inherited.** Stored effects get negative orders, so the gate treats them as those of an earlier
+ * - **Effects are inherited.** Stored effects get negative orders, so `Commit.run` treats them as those of an earlier
  *   process: it returns their values, and does not repeat them. A commit that only a probe has confirmed returns
  *   `undefined`, as it did in 7669f81.
  */
@@ -39,6 +43,9 @@ export const savedOpeningOf = ({ fanout, runId }: Snapshot): NonNullable<Snapsho
 
 const rootNode = 0
 
+/** Numbers a question as an approval, which comes before attempt 1, and before question 0 of a handler. */
+const beforeFirstAttempt = { attempt: 0, ordinal: -1 } as const
+
 const approvalIdOf = (snapshot: Snapshot, call: string): string =>
   `${savedOpeningOf(snapshot).questionIds}${call}?approval`
 
@@ -52,6 +59,8 @@ export const restoreOpening = (
   compiled: CompiledPlan,
   hasApprovalRule: boolean
 ): Opening => {
+  // The snapshot decides these three: whether writes wait for all approvals, the order of calls on each resource
+  // (`lines`), and the calls that `authorize` judges in advance (`ruled`).
   const { approveFirst: _first, lines: _lines, ruled: _ruled, ...rest } = newOpening
   const prompts = new Map(snapshot.questions.map(({ id, prompt }) => [id, prompt]))
   const approvals = compiled.calls().flatMap(({ id, index }, i) => {
@@ -94,13 +103,13 @@ interface SavedCall {
   readonly saved: Call
   readonly end: AttemptEnd | undefined
   readonly approval: Question | undefined
-  /** Whether the journal has the call's effects. 7669f81 wrote that of a tool without a gate only when the call settled. */
+  /** Whether the journal has the call's effects. 7669f81 wrote that of a tool without `Commit.run` only when the call settled. */
   readonly isInJournal: boolean
 }
 
 /**
- * Brings a run that has not opened to the state of the snapshot. Returns the first contradiction ("Same state or
- * none").
+ * Brings a run that has not opened to the state of the snapshot. Returns the first contradiction between its
+ * events and the state that it names ("Same state or none").
  */
 export const migrate = (snapshot: Snapshot, run: Run, now: Instant): string | undefined => {
   const { calls, deadlines, opening, steps } = snapshot.fanout
@@ -118,6 +127,7 @@ export const migrate = (snapshot: Snapshot, run: Run, now: Instant): string | un
     return `node ${impossibleStep.node} cannot have the event ${JSON.stringify(impossibleStep)}`
   applySteps(snapshot, run, savedCalls, now)
   if (!Decision.isIdle(run.decisionState, rootNode)) return "its steps do not lead to a suspension"
+  // subtracting this makes the order of every stored effect negative ("Effects are inherited")
   const orderOffset = calls
     .flatMap(({ effects }) => effects)
     .reduce((maximum, { order }) => Math.max(maximum, order + 1), 0)
@@ -128,7 +138,7 @@ export const migrate = (snapshot: Snapshot, run: Run, now: Instant): string | un
     restoreQuestions(snapshot, call, savedCall, questions)
     restoreCallFacts(run, call, savedCall, orderOffset, now)
   }
-  // the process that left these calls behind is responsible for them
+  // stopped calls that were still running at the suspension belong to the process that ran them
   run.leftBehindCalls.clear()
   // keep only the timers of active deadlines, with the time that remained at the suspension
   const remainingMillis = new Map(deadlines.map(({ left, node }) => [node, left]))
@@ -162,7 +172,7 @@ const applySteps = ({ fanout }: Snapshot, run: Run, savedCalls: ReadonlyMap<numb
   const startRemainingCalls = () => {
     while (fanout.opening === undefined && Decision.canStartMore(run.decisionState)) run.apply([], now)
   }
-  // `run.isShared` makes each attempt wait until the session grants it a permit and budget. The steps do not include those
+  // `needsSessionPermits` makes each attempt wait until the session grants it a permit and budget. The steps do not include those
   // grants, so switch it off while applying them. An approval that edits a call's resource may switch it on again.
   const { needsSessionPermits } = run
   run.needsSessionPermits = false
@@ -182,10 +192,11 @@ const applySteps = ({ fanout }: Snapshot, run: Run, savedCalls: ReadonlyMap<numb
 
 /** Applies the approval of a call at the point where the policies learned of it. */
 const applyApproval = (run: Run, node: number, { approval, saved: { edit } }: SavedCall, now: Instant): void => {
+  // `cleared`: the check before the start has let the call through
   if (approval === undefined && run.needsStartCheck(node)) run.applyNote({ type: "cleared", call: node }, now)
   if (approval?.state !== "answered" || run.calls.get(node)!.approval !== undefined) return
   const reply: Reply = { _tag: "answer", json: approval.answer, ...omitUndefined({ edit }) }
-  run.applyNote({ type: "question", node, attempt: 0, ordinal: -1, question: approval }, now)
+  run.applyNote({ type: "question", node, ...beforeFirstAttempt, question: approval }, now)
   run.applyNote({ type: "reply", node, question: approval.id, reply }, now)
 }
 
@@ -212,7 +223,7 @@ const restoreQuestions = (
 ): void => {
   const { id: path, index: node } = call.spec
   const recordQuestion = (question: Question | undefined) => {
-    if (question !== undefined) call.applyNote({ type: "question", node, attempt: 0, ordinal: -1, question })
+    if (question !== undefined) call.applyNote({ type: "question", node, ...beforeFirstAttempt, question })
   }
   recordQuestion(approval)
   for (const { answer = null, denied, ordinal, prompt } of saved.replies) {
@@ -240,15 +251,16 @@ const restoreCallFacts = (
   const effects = saved.effects.map(({ adopted, answered, order, undo: _, value, ...effect }) => {
     // a tool that commits at start has one effect, whose value is the result of the call
     const valueIsCallResult = !adopted && end?._tag === "success" && Contract.actsAtStart(contract)
+    // `before` is the state before the latest repetition, and `isTold` says whether the journal has the current state
     const knownEffect: KnownEffect = {
       ...effect,
       ...(valueIsCallResult ? { value: end.value, hasValue: true } : { value, hasValue: answered }),
       ...{ order: order - orderOffset, before: "absent", isTold: isInJournal }
     }
-    return { adopted, known: knownEffect }
+    return { adopted, knownEffect }
   })
   const history = call.mutableHistory
-  for (const { adopted, known: knownEffect } of effects.sort((a, b) => a.known.ordinal - b.known.ordinal))
+  for (const { adopted, knownEffect } of effects.sort((a, b) => a.knownEffect.ordinal - b.knownEffect.ordinal))
     if (adopted) call.applyNote({ type: "childClosed", node, effects: [knownEffect], hasLeftBehind: false })
     else {
       call.applyNote({ type: "intended", node, attempt: attempts, effect: knownEffect })

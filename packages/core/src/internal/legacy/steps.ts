@@ -15,11 +15,12 @@ export interface Step {
   readonly calls?: ReadonlyArray<number>
 }
 
-/** The events in order. Each instant ends with `endOfInstant`. An event that names a window does not fit into an integer. */
+/** The events in order. Each instant ends with `endOfInstant`. An event with a `window` does not fit into an integer, and stays an object. */
 export type Steps = Array<number | Step>
 
 const endOfInstant = -1
 
+/** An encoded step holds an index into each of these three lists. */
 export const stepTypes = [
   ...["ended", "leftBehind", "gaveUp", "undone", "asks", "answered", "yields"],
   ...["retryDue", "timeout", "grace", "stagger", "deadline", "stop", "abandoned"],

@@ -1,4 +1,9 @@
-/** What a span may show of a call: no secret, and no field that a schema strips. */
+/**
+ * What a span may show of a call: no secret, and no field that a schema strips.
+ *
+ * `spec.edit` holds the parameters with which a person has approved the call, if they differ from the plan's.
+ * `sanitize` turns any value into JSON.
+ */
 import * as codec from "../data/json/codec.ts"
 import { hasWriteOnlyValues } from "../data/secrets/shownParameters.ts"
 import { isRecord, sanitize } from "../data/json/json.ts"

@@ -3,6 +3,9 @@
  *
  * `gen_ai.*` and `error.type` follow OpenTelemetry's conventions for generative AI, still in development in December
  * 2026. The conventions do not cover attempts, policies, stops or undos, so those go under `toolscope.*`.
+ *
+ * The **drain** is the wait until stopped calls have ended. A call that outlasts it is **left behind**, and its result
+ * is a **late answer**.
  */
 import type * as Context from "effect/Context"
 import * as Metric from "effect/Metric"
@@ -35,6 +38,7 @@ export const attributes = {
   outcome: "toolscope.outcome",
   verdict: "toolscope.verdict",
   attempt: "toolscope.attempt",
+  // holds the idempotency key with which the attempt has started
   fence: "toolscope.fence",
   answer: "toolscope.answer",
   attemptResult: "toolscope.attempt.result",

@@ -52,7 +52,7 @@ export class SessionSpan {
     })
   }
 
-  /** An interruption is not an error ("A stop is not an error"). */
+  /** Ends the span. An interrupted session does not fail it ("A stop is not an error"). */
   end(status: string, exit: Exit.Exit<unknown, unknown>): void {
     this.ignoringErrors(() => {
       const isError = Exit.isFailure(exit) && !Cause.hasInterruptsOnly(exit.cause)

@@ -11,7 +11,7 @@ export const listOutputTexts = (output: Output): ReadonlyArray<string> =>
 
 /**
  * Shortens one result to `maxChars` characters. Under `textId`, the model can read the full text with the tool
- * `readMore`.
+ * `toolscope_read_more`.
  */
 export const truncateResult = (result: Result, maxChars: number, textId: string): Result => {
   const { modelOutput } = result

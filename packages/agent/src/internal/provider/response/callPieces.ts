@@ -43,7 +43,10 @@ const canonicalArgumentsOf = ({ argumentsText: text }: Call): string | undefined
 const deduplicationKeyOf = (call: Call): string =>
   `${call.name} ${isBlank(call) ? "{}" : (canonicalArgumentsOf(call) ?? call.argumentsText)}`
 
-/** See "Only what would break". A call without parameters may have no text at all. */
+/**
+ * Whether a piece with this id and name begins another call: it names a tool, and `call` is complete ("Only what would
+ * break"). A call without parameters may have no text at all, and then the name and the id must both differ.
+ */
 const beginsAnotherCall = (call: Call, id: string, name: string): boolean => {
   if (name === "" || call.name === "") return false
   const isOtherTool = name !== call.name && id !== "" && id !== call.id
@@ -86,7 +89,7 @@ export class CallPieces {
 
   /** Returns the calls that are still buffered at the end of the response. */
   end(): ReadonlyArray<Piece> {
-    return this.calls.filter(({ isBuffered: isHeld }) => isHeld).flatMap((call) => this.flushCall(call))
+    return this.calls.filter(({ isBuffered }) => isBuffered).flatMap((call) => this.flushCall(call))
   }
 
   private findOrAddCall(serverIndex: number, id: string, name: string): Call {
@@ -114,7 +117,7 @@ export class CallPieces {
     return previous !== undefined || this.calls.some((call) => call.splitFrom !== undefined && !isBlank(call))
   }
 
-  /** See "No call twice". */
+  /** Passes a buffered call on. If it equals an earlier call, only its `extra_content` goes to that one ("No call twice"). */
   private flushCall(call: Call): ReadonlyArray<Piece> {
     const { splitFrom: previous, extraContent: extra_content, id, name, argumentsText: text } = call
     const key = deduplicationKeyOf(call)

@@ -57,7 +57,7 @@ const hasDropMark = ({ options }: WithOptions): boolean => readToolscopeOption(o
 const isMarkedAnswer = (message: Prompt.Message): boolean =>
   message.role === "assistant" && (hasDropMark(message) || message.content.some(hasDropMark))
 
-/** Returns the same prompt if its provider has never refused thinking ("Dropped for good"). */
+/** Leaves out the thinking before the last marked answer ("Dropped for good"). Without a mark, returns the same prompt. */
 export const withoutRefusedThinking = (prompt: Prompt.Prompt): Prompt.Prompt => {
   const firstValidIndex = prompt.content.findLastIndex(isMarkedAnswer)
   return firstValidIndex > 0 ? withoutThinking(prompt, firstValidIndex) : prompt

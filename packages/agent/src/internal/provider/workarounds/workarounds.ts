@@ -83,7 +83,7 @@ export const omitRecordedContent = (
   return withoutFiles(
     refusedTexts === undefined
       ? prompt
-      : withoutTexts(prompt, [], (answer) => readRecordOf(answer)?.refusedTexts ?? []),
+      : withoutTexts(prompt, /* newestRefused */ [], (answer) => readRecordOf(answer)?.refusedTexts ?? []),
     refusedFiles
   )
 }

@@ -164,6 +164,7 @@ export const readReturnedFailure = (value: Fields): ReturnedFailureFacts | undef
   if (Boolean(error) && value["data"] === null) {
     const errorFields = Object(error) as Fields
     const statuses = [value, errorFields].flatMap(({ status, statusCode }) => [status, statusCode])
+    // these clients give a status of 0 or `null` if no response has arrived
     const hasNoResponse = statuses.includes(0) || statuses.includes(null)
     return { status: readStatus(value) ?? readStatus(errorFields), error, evidence: value, hasNoResponse }
   }

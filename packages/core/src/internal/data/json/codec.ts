@@ -1,5 +1,7 @@
 /**
  * Schemas of what goes into a tool and what comes out: Effect schemas and Standard Schemas (zod and others) encode and decode in the same way.
+ *
+ * A **mask** hides the secrets of an encoded value, which are the parts whose schema is `Schema.Redacted`.
  */
 import * as Cause from "effect/Cause"
 import * as Result from "effect/Result"

@@ -22,7 +22,7 @@ interface LongInteger {
   readonly forms: ReadonlyArray<unknown>
   formIndex: number
   /** Why the schema refused the first form. */
-  refusal?: string
+  schemaMessage?: string
 }
 
 const isLong = (u: unknown): u is bigint => typeof u === "bigint" && !Number.isSafeInteger(Number(u))
@@ -90,7 +90,7 @@ const fitIntegers = (decode: Decode, value: unknown, formsOf: FormsOf): FitResul
     }
     const messagesByPointer = new Map(checked.failure.toReversed().map(({ message, pointer }) => [pointer, message]))
     const namedByIssue = occurrences.filter(({ pointer }) => messagesByPointer.has(pointer))
-    for (const occurrence of namedByIssue) occurrence.refusal ??= messagesByPointer.get(occurrence.pointer)!
+    for (const occurrence of namedByIssue) occurrence.schemaMessage ??= messagesByPointer.get(occurrence.pointer)!
     // A union reports its issue at its own pointer, above the integer. If no issue names an integer, suspect those
     // below an issue.
     const refused =
@@ -137,19 +137,19 @@ const findRoundedIntegers = (decoded: unknown, occurrences: ReadonlyArray<LongIn
 /** Reports only the first 20, because a list of ids would repeat the same issue thousands of times. */
 const issuesOf = (occurrences: ReadonlyArray<LongInteger>) => occurrences.slice(0, 20).map(issueOf)
 
-const issueOf = ({ integer, pointer, refusal }: LongInteger) => {
+const issueOf = ({ integer, pointer, schemaMessage }: LongInteger) => {
   const digits = String(integer)
   const shown = digits.length > 60 ? `${digits.slice(0, 57)}…` : digits
   const message =
-    ExactJson.toNumber(integer) !== undefined && refusal !== undefined
-      ? refusal
+    ExactJson.toNumber(integer) !== undefined && schemaMessage !== undefined
+      ? schemaMessage
       : `a JavaScript number cannot hold ${shown} exactly, and the schema accepts neither a bigint nor text here${
-          refusal === undefined ? "" : ` (${refusal})`
+          schemaMessage === undefined ? "" : ` (${schemaMessage})`
         }. For an approximate value, write an exponent, as in 1.5e20`
   return { pointer, message }
 }
 
-/** Above this many long integers, a refusal for each of them takes seconds. */
+/** Above this many long integers, reporting an issue for each of them takes seconds. */
 const manyIntegersThreshold = 10_000
 
 const hasManyLongIntegers = (value: unknown): boolean => {
@@ -192,7 +192,7 @@ export const decodeStored = (decode: Decode, json: unknown): Checked<unknown> =>
     : (fitIntegers(decode, json, formsOfStoredLeaf)?.checked ?? decodedUnchanged)
 }
 
-/** The codec of answers, which may have come through a mailbox. */
+/** Adapts a codec to a person's answers. These may have been stored in a log's mailbox, which holds long integers as text. */
 export const withStoredIntegerDecoding = (codec: Codec): Codec => ({
   ...codec,
   decode: (json) => decodeStored(codec.decode, json)

@@ -4,6 +4,9 @@
  *
  * A **client's object** is an error or a response of a library such as an HTTP client. It may lead to its request, and
  * so to credentials. We therefore keep only some of its fields (`clients/`).
+ *
+ * The `sanitize` functions differ in their reader. `sanitize` and `sanitizeError` are for people and models, and
+ * truncate a huge value. Those with `Whole` in their name are for a log, and truncate nothing.
  */
 import * as Cause from "effect/Cause"
 import * as Equal from "effect/Equal"
@@ -165,6 +168,7 @@ interface Walk {
   readonly onBytes?: ((bytes: ArrayBuffer | ArrayBufferView) => Json) | undefined
 }
 
+/** `ancestors` are the objects that contain `u`, by which a cycle is detected. A walk starts with none. */
 const toJsonValue = (u: unknown, ancestors: Array<object>, walk: Walk): Json => {
   if (walk.valuesLeft-- <= 0) return "[truncated]"
   switch (typeof u) {

@@ -15,17 +15,17 @@ interface Safeguard {
   readonly validOn: string
 }
 
-const ownersOfApproval = "a tool, of Fanout.run, or of an agent's fanout"
+const approvalValidOn = "a tool, of Fanout.run, or of an agent's fanout"
 
 const safeguards: ReadonlyArray<Safeguard> = [
   {
     name: "approval",
     aliases:
       /^((needs?|requires?|ask|askfor|must|tool|human|user)*(ap+roval|approve|confirm|confirmation)s?(required|needed|mode|policy)?|humanintheloop|interrupton)$/,
-    validOn: ownersOfApproval
+    validOn: approvalValidOn
   },
   { name: "approver", aliases: /^(reviewer|approvalby)s?$/, validOn: "a tool" },
-  { name: "approvalExpires", aliases: /^approval(expir.*|timeout|ttl)$/, validOn: ownersOfApproval },
+  { name: "approvalExpires", aliases: /^approval(expir.*|timeout|ttl)$/, validOn: approvalValidOn },
   { name: "approveFirst", aliases: /^approvals?first$/, validOn: "Fanout.run, or of an agent's fanout" },
   {
     name: "authorize",
@@ -125,12 +125,12 @@ export const listLostSafeguards = (
       continue
     }
     const advice = belongsHere ? `write ${intended.name}` : `${intended.name} is an option of ${intended.validOn}`
-    const mayBeOwn =
+    const mayBeApplicationField =
       ["approval", "authorize", "budget"].includes(intended.name) && !isTypo(toLowerCaseLetters(key), intended.name)
     lost.push({
       key: prefix + key,
       message: `${noSuchOption}, so it would guard nothing: ${advice}`,
-      mayBeApplicationField: mayBeOwn
+      mayBeApplicationField
     })
   }
   return lost

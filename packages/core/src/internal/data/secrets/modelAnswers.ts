@@ -14,6 +14,7 @@ const withoutParams = (json: unknown): unknown => {
   return Object.fromEntries(
     Object.entries(json).map(([key, value]) => [
       key,
+      // `exact` holds the same parameters as JSON text
       key === "params" || key === "exact" ? "<redacted>" : withoutParams(value)
     ])
   )

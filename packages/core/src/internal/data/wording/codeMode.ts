@@ -1,7 +1,8 @@
 /**
- * Reads the report of a program of code mode. A program that ends by itself returns an **account**: a list of its
- * calls, with source lines and parameters that the report lacks.
- * A model must read each call once: from that account while it is true, and otherwise from the report.
+ * Reads the report of a program that a model has written in code mode.
+ *
+ * A program that ends by itself returns a **call list**, which has source lines and parameters that the report
+ * lacks. A model must read each call once: from that list while it is true, and otherwise from the report.
  */
 import type { Failure, Json } from "../../../Format.ts"
 import { isRecord, readStringField } from "../json/json.ts"
@@ -14,7 +15,7 @@ export const isCodeModeCall = ({
   readonly tool: string
 }): boolean => contract.composite === true && tool === "run_code"
 
-/** An entry of an account: a `CodeError.Call` of `@toolscope/code`. */
+/** An entry of a call list: a `CodeError.Call` of `@toolscope/code`. */
 export interface ProgramCall {
   readonly line?: number
   readonly tool: string
@@ -32,7 +33,7 @@ const isEntry = (json: unknown): json is ProgramCall =>
 const readListField = (json: Json | undefined, key: string): ReadonlyArray<unknown> | undefined =>
   isRecord(json) && Array.isArray(json[key]) ? (json[key] as ReadonlyArray<unknown>) : undefined
 
-/** The account in the value of a program, or in the details of its error. */
+/** The call list in the value of a program, or in the details of its error. */
 export const findProgramCalls = (json: Json | undefined): ReadonlyArray<ProgramCall> | undefined => {
   const calls = readListField(json, "calls")
   return calls?.every(isEntry) === true ? calls : undefined

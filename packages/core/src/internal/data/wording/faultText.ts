@@ -1,5 +1,6 @@
 /**
- * The messages of faults end with advice for a developer. A model can change neither a contract nor a limit, so it needs other advice.
+ * A fault is a reason why a plan was refused. Its message ends with advice for a developer. A model can change neither a
+ * contract nor a limit, so it needs other advice.
  */
 import type { Fault } from "../../../Format.ts"
 

@@ -12,7 +12,7 @@ export type Words = <A>(current: A, inRelease05: A) => A
 
 export const currentWording: Words = (current) => current
 
-/** The words of the job that is running. */
+/** The wording that the running job uses: today's, unless its log needs that of release 0.5. */
 export const Words: Context.Reference<Words> = Context.Reference<Words>("@toolscope/core/Words", {
   defaultValue: () => currentWording
 })

@@ -1,6 +1,8 @@
 /**
  * The operator `AiTools.conversation`: it wraps the Effect or Stream that replies to one message of the user. It provides a
  * `Reply` to the calls inside, and records whether that work fails or is stopped.
+ *
+ * With `rememberStops`, a *stop recorder* keeps the calls of a stopped reply, so that later replies learn of them.
  */
 import type * as Cause from "effect/Cause"
 import * as Channel from "effect/Channel"
@@ -49,8 +51,8 @@ export const conversationOperator = (name: string, options: Options): ((work: an
     )
     return yield* Effect.provideContext(options.rememberStops === true ? recordingStops : recordingFailure, services)
   })
-  // Build the stream from a channel. `Stream.unwrap` would run the set-up in a context of its own, and `findMessage`
-  // compares contexts to recognise the user's message.
+  // Build the stream from a channel. `Stream.unwrap` would run the set-up in a context of its own, and
+  // `findOrCreateUserMessage` compares contexts to recognise the user's message.
   const aroundStream = (work: Stream.Stream<unknown, unknown>): Stream.Stream<unknown, unknown> =>
     Stream.fromChannel(
       Channel.fromTransform(

@@ -73,7 +73,9 @@ export const resultOfRun = (
 ): ResultFields => {
   const { call, outcome } = run
   if (!isSuccess(call) || outcome._tag !== "Succeeded") return resultOfFailure(tool, run, makePathsReadable)
-  const notice = describeCaveats(call, makePathsReadable, call.shared === true ? sharedResultNotice : undefined)
+  // A duplicate under `Contract.once` has not run, and has the result of the earlier call.
+  const sharesEarlierResult = call.shared === true
+  const notice = describeCaveats(call, makePathsReadable, sharesEarlierResult ? sharedResultNotice : undefined)
   const toolOutput = renderCallOutput(executedTool, outcome)
   const modelOutput = notice === undefined ? toolOutput : withNotice(notice, toolOutput, call.value)
   return { result: outcome.value, encodedResult: call.value ?? null, isFailure: false, modelOutput }

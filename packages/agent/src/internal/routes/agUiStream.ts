@@ -4,6 +4,9 @@
  * missed.
  *
  * The field `end` of an exchange is its `Ended` event, whose own `end` is the reason.
+ *
+ * A *late call* belongs to an earlier answer, and has ended during this one. A *block* is a text, a reasoning or a call
+ * that the protocol streams between a start and an end event. A *browser tool* runs on the client.
  */
 import * as Equal from "effect/Equal"
 import * as Predicate from "effect/Predicate"
@@ -198,8 +201,8 @@ export class AgUiStream implements Renderer<AgUi.Event> {
         delta
       })
     } else if (delta !== "") {
-      const startEvents = { type: "TEXT_MESSAGE_START", messageId, role: "assistant" } as const
-      events.push(...this.openBlock(messageId, [startEvents], [{ type: "TEXT_MESSAGE_END", messageId }]))
+      const startEvent = { type: "TEXT_MESSAGE_START", messageId, role: "assistant" } as const
+      events.push(...this.openBlock(messageId, [startEvent], [{ type: "TEXT_MESSAGE_END", messageId }]))
       events.push({ type: "TEXT_MESSAGE_CONTENT", messageId, delta })
     }
     for (const call of toolCallsOf(message)) {
@@ -224,7 +227,7 @@ export class AgUiStream implements Renderer<AgUi.Event> {
     const delta = functionCall.arguments.slice(
       this.endEventsOfOpenBlocks.has(toolCallId) ? previousCall?.function.arguments.length : 0
     )
-    const startEvents = {
+    const startEvent = {
       type: "TOOL_CALL_START",
       toolCallId,
       toolCallName: functionCall.name,
@@ -232,7 +235,7 @@ export class AgUiStream implements Renderer<AgUi.Event> {
     } as const
     return [
       ...this.closeBlock(parentMessageId),
-      ...this.openBlock(toolCallId, [startEvents], [{ type: "TOOL_CALL_END", toolCallId }]),
+      ...this.openBlock(toolCallId, [startEvent], [{ type: "TOOL_CALL_END", toolCallId }]),
       ...(delta === "" ? [] : [{ type: "TOOL_CALL_ARGS", toolCallId, delta } as const])
     ]
   }

@@ -2,6 +2,8 @@
  * `DeliveryTracker` remembers what this process has sent to the client of each chat, because the requests of `useChat`
  * have no cursor. It evicts the least recently served chats, whose clients may then get something twice. A note is a
  * message that did not come from the user, such as the result of a background call.
+ *
+ * A *cursor* is the position of an event in its chat.
  */
 import type { Note } from "./exchanges.ts"
 

@@ -1,6 +1,7 @@
 /**
  * A user's message in the form that both protocols share. Loads its files, and compares it with the version that the
- * chat has. Its field `shown` holds the data that only the page needs.
+ * chat has. That version is in an `Exchange`, which is a message with the agent's answer. The stored field `shown`
+ * holds a message's *display data*: what only the page needs, such as metadata and data parts.
  */
 import type { Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
@@ -73,8 +74,9 @@ export const loadMessageContent = Effect.fnUntraced(function* (
       continue
     }
     const { url, ...file } = part
-    const position = parseFileUrl(chatId, url)
-    const storedFile = position && (yield* readStoredFiles).get(position[0])?.[position[1]]
+    const [messageNumber, fileIndex] = parseFileUrl(chatId, url) ?? []
+    const isOurUrl = messageNumber !== undefined && fileIndex !== undefined
+    const storedFile = isOurUrl ? (yield* readStoredFiles).get(messageNumber)?.[fileIndex] : undefined
     parts.push({ ...file, data: storedFile?.data ?? (yield* parseFileData(url)) })
   }
   return parts

@@ -4,6 +4,10 @@
  *
  * A chat's *family* is its own session (the `head`) and those of its background calls. A session's `Keeper` names the
  * service that works on its inbox entries.
+ *
+ * The *inbox* lists the cases that need attention, such as a failed undo or a session that cannot run. An entry's
+ * `owner` is who must act on it, the runtime or a person. A chat's owner is its user. A *starter* is the tool that the
+ * model calls in place of a background tool.
  */
 import { type Inbox, type Log, Session, type Tool } from "@toolscope/core"
 import { defaultService, keeperOfService } from "@toolscope/core/internal/shared/chats"
@@ -107,6 +111,7 @@ export const startInboxWorker = (
     family: mayHaveBackgroundCalls(options) ? { headOf: chatOf, membersOf: listFamilySessions } : undefined,
     // Background tools come last, because the last tool with a name wins.
     tools: Effect.map(listTools, (tools) => [...tools, ...background]),
+    // `place` is the key in the log of the run whose write is undone or checked.
     servicesOf: Effect.fnUntraced(function* (session, place) {
       const id = chatOf(session)
       const call = (yield* listBackgroundCalls(log, id)).find((backgroundCall) => backgroundCall.session === session)

@@ -3,6 +3,8 @@
  *
  * The chat pays a call's declared cost when it starts the call, and the call may use what the chat has left at that moment.
  * When the call has ended, the difference changes the chat's limits. Its log stays as it is, so a replay needs no new input.
+ *
+ * `paid` is the amount that the chat has paid for a call in advance. `cohorts` is the count of a session's fan-outs.
  */
 import type { Budget } from "@toolscope/core"
 import * as Record from "effect/Record"

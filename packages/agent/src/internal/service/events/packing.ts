@@ -4,6 +4,9 @@
  *
  * A *page* is a mailbox with consecutive events. Each entry's `question` is `event <cursor>`, and its `reply` has the
  * event as `answer`, and the random stamp of its writer as `by`.
+ *
+ * A *cursor* is the position of an event in its chat. A *transient part* is data that the application streams to a web
+ * page, and that no history shows. Every entry must have an `askedAt`, which events leave at 0.
  */
 import type { Log } from "@toolscope/core"
 import { packedPageEntryName } from "@toolscope/core/internal/shared/chats"

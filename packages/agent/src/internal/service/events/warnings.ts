@@ -3,6 +3,9 @@
  * The stored event never changes. This module owns a cache of the events whose questions are closed, and so final.
  *
  * A *doubt* is a write that may have happened. A question warns if its approval would repeat such a write.
+ *
+ * The *inbox* lists the doubts until somebody finds out what happened. A *revision* is the present warning of a
+ * question.
  */
 import {
   mayHaveWarning,

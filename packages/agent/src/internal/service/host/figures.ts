@@ -1,5 +1,5 @@
 /**
- * The figures by which an operator sees the work of a service, and their metrics.
+ * The statistics by which an operator sees the work of a service, and their metrics.
  */
 import * as Effect from "effect/Effect"
 import * as Metric from "effect/Metric"
@@ -32,7 +32,7 @@ export interface Health {
   readonly inboxEntries?: number
 }
 
-export type Figures = Omit<Health, "inboxEntries" | "isReady" | "reason">
+export type WorkStats = Omit<Health, "inboxEntries" | "isReady" | "reason">
 
 const gauges = [
   ["running", "running", "Answers that run in this instance"],
@@ -41,20 +41,20 @@ const gauges = [
   ["oldestWaitSeconds", "wait", "The longest wait for a place, in seconds"]
 ] as const
 
-/** The latest figures of each service, by the registry and the attributes of its gauges. */
-const figuresByRegistry = new WeakMap<object, Map<string, Map<symbol, Figures>>>()
+/** The latest statistics of each service, by the registry and the attributes of its gauges. */
+const statsByRegistry = new WeakMap<object, Map<string, Map<symbol, WorkStats>>>()
 
-const findSharedFigures = Effect.fnUntraced(function* (service: string): Effect.fn.Return<Map<symbol, Figures>> {
+const findSharedStats = Effect.fnUntraced(function* (service: string): Effect.fn.Return<Map<symbol, WorkStats>> {
   const registry = yield* Metric.MetricRegistry
   const series = JSON.stringify([service, Object.entries(yield* Metric.CurrentMetricAttributes).sort()])
-  const bySeries = figuresByRegistry.get(registry) ?? new Map<string, Map<symbol, Figures>>()
-  const figuresByService = bySeries.get(series) ?? new Map<symbol, Figures>()
-  figuresByRegistry.set(registry, bySeries.set(series, figuresByService))
-  return figuresByService
+  const bySeries = statsByRegistry.get(registry) ?? new Map<string, Map<symbol, WorkStats>>()
+  const statsByService = bySeries.get(series) ?? new Map<symbol, WorkStats>()
+  statsByRegistry.set(registry, bySeries.set(series, statsByService))
+  return statsByService
 })
 
-const combine = (field: keyof Figures, sharedFigures: Iterable<Figures>): number => {
-  const values = Array.from(sharedFigures, (figures) => figures[field])
+const combine = (field: keyof WorkStats, sharedStats: Iterable<WorkStats>): number => {
+  const values = Array.from(sharedStats, (stats) => stats[field])
   return field === "oldestWaitSeconds" ? Math.max(0, ...values) : sumAll(values)
 }
 
@@ -64,7 +64,7 @@ const combine = (field: keyof Figures, sharedFigures: Iterable<Figures>): number
  */
 export const makeMetricsPublisher = Effect.fnUntraced(function* (
   service: string
-): Effect.fn.Return<(figures: Figures) => void, never, Scope.Scope> {
+): Effect.fn.Return<(stats: WorkStats) => void, never, Scope.Scope> {
   const context = yield* Effect.context()
   const attributes = { service }
   const fieldGauges = gauges.map(
@@ -73,24 +73,24 @@ export const makeMetricsPublisher = Effect.fnUntraced(function* (
   )
   const description = "Work that this instance has continued for one that had died"
   const takeovers = Metric.counter("toolscope.chats.takeovers", { attributes, description, incremental: true })
-  const sharedFigures = yield* findSharedFigures(service)
+  const sharedStats = yield* findSharedStats(service)
   const serviceKey = Symbol(service)
   let reportedTakeovers = 0
   let isClosed = false
   const publish = (): void => {
-    for (const [field, gauge] of fieldGauges) gauge.updateUnsafe(combine(field, sharedFigures.values()), context)
+    for (const [field, gauge] of fieldGauges) gauge.updateUnsafe(combine(field, sharedStats.values()), context)
   }
   yield* Effect.addFinalizer(() =>
     Effect.sync(() => {
       isClosed = true
-      if (sharedFigures.delete(serviceKey)) publish()
+      if (sharedStats.delete(serviceKey)) publish()
     })
   )
-  return (figures) => {
+  return (stats) => {
     if (isClosed) return
-    sharedFigures.set(serviceKey, figures)
+    sharedStats.set(serviceKey, stats)
     publish()
-    takeovers.updateUnsafe(figures.takeovers - reportedTakeovers, context)
-    reportedTakeovers = figures.takeovers
+    takeovers.updateUnsafe(stats.takeovers - reportedTakeovers, context)
+    reportedTakeovers = stats.takeovers
   }
 })

@@ -32,10 +32,8 @@ export const makeHealth = Effect.fnUntraced(function* (
     const snapshot = isClosing() ? undefined : yield* pollLog
     if (snapshot?.inbox !== undefined)
       inbox = { inboxEntries: snapshot.inbox.tallies.reduce((sum, { count }) => sum + count, 0) }
-    const figures = { ...worker.readFigures(snapshot), ...inbox }
-    if (isClosing()) return { isReady: false, reason: "closing", ...figures }
-    return snapshot === undefined
-      ? { isReady: false, reason: "logUnavailable", ...figures }
-      : { isReady: true, ...figures }
+    const stats = { ...worker.readWorkStats(snapshot), ...inbox }
+    if (isClosing()) return { isReady: false, reason: "closing", ...stats }
+    return snapshot === undefined ? { isReady: false, reason: "logUnavailable", ...stats } : { isReady: true, ...stats }
   })
 })

@@ -19,7 +19,7 @@ export const localHost = (place: Place): Host => {
       work: ({ session }) => Effect.as(work(session, requests), undefined)
     })
     const requests: Requests = { start: dispatch.start, run: dispatch.run }
-    yield* makeWorkPoller({ dispatch, legacyHosts: earlierHosts(log, name) })
+    yield* makeWorkPoller({ dispatch, oldHosts: earlierHosts(log, name) })
     return requests
   })
   return { ...place, serve: Object.assign(serve, { isLocal: true }) }

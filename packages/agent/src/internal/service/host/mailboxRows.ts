@@ -5,6 +5,9 @@
  * last one that work has served. Each version is an entry named `work <session>`, whose `askedAt` holds the version
  * number.
  *
+ * A *row* is the record that a session has pending work. A mailbox entry has its name in `question`, and its value in
+ * `reply.answer`.
+ *
  * - **The highest version counts.** An entry cannot change, so a change posts the next version, which only one process can.
  */
 import type { Log } from "@toolscope/core"

@@ -11,10 +11,10 @@
 
 export interface Ticket {
   readonly session: string
-  /** False for a background call, which needs no slot, because a reply may wait for its end. */
-  readonly isReply: boolean
+  /** False for a background call, because a reply may wait for its end. */
+  readonly needsSlot: boolean
   /** For a suspect: the most suspects that may run while it does, itself included. */
-  maxSuspects: number | undefined
+  maxGroupSize: number | undefined
 }
 
 type User = string | undefined
@@ -26,26 +26,26 @@ export class Queue {
   private readonly isUrgent: (session: string) => boolean
   private readonly running = new Set<Ticket>()
   private readonly waiting = new Map<User, Map<Ticket, OnDecision>>()
-  private runningReplies = 0
+  private usedSlots = 0
 
   constructor(concurrency: number, isUrgent: Queue["isUrgent"]) {
     this.concurrency = concurrency
     this.isUrgent = isUrgent
   }
 
-  mayRun({ maxSuspects, isReply, session }: Ticket): boolean {
+  mayRun({ maxGroupSize, needsSlot, session }: Ticket): boolean {
     if (this.isUrgent(session)) return true
-    if (isReply && this.runningReplies >= this.concurrency) return false
-    if (maxSuspects === undefined) return true
-    const limitsOfRunningSuspects = [...this.running].flatMap((other) => other.maxSuspects ?? [])
-    return limitsOfRunningSuspects.length < Math.min(maxSuspects, ...limitsOfRunningSuspects)
+    if (needsSlot && this.usedSlots >= this.concurrency) return false
+    if (maxGroupSize === undefined) return true
+    const limitsOfRunningSuspects = [...this.running].flatMap((other) => other.maxGroupSize ?? [])
+    return limitsOfRunningSuspects.length < Math.min(maxGroupSize, ...limitsOfRunningSuspects)
   }
 
   /** Returns whether the ticket got a slot. */
   tryAcquireSlot(ticket: Ticket): boolean {
     if (!this.mayRun(ticket)) return false
     this.running.add(ticket)
-    if (ticket.isReply) this.runningReplies++
+    if (ticket.needsSlot) this.usedSlots++
     return true
   }
 
@@ -55,7 +55,7 @@ export class Queue {
   }
 
   release(ticket: Ticket): void {
-    if (this.running.delete(ticket) && ticket.isReply) this.runningReplies--
+    if (this.running.delete(ticket) && ticket.needsSlot) this.usedSlots--
     for (const [user, userTickets] of this.waiting)
       if (userTickets.delete(ticket) && userTickets.size === 0) this.waiting.delete(user)
   }

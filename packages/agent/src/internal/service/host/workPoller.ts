@@ -5,6 +5,11 @@
  * A *visit* is an open HTTP request, with its response. A *row* is the record in the log that a session has pending
  * work.
  *
+ * A row's `holder` is the process that has its lease. `rows.look` returns a *snapshot*: the rows that are `due`, those
+ * that come `next`, and the state of the inbox. The *inbox* lists the cases that need attention, such as a failed undo
+ * or a session that cannot run. A *round* of the inbox works on its due entries. A *task* is a session that runs or
+ * waits here. The *drain* is a graceful shutdown. `oldHosts` are processes of releases up to 0.4 on the same log.
+ *
  * - **One statement for each poll.** It covers the rows of work and the inbox, and says when either is due next.
  * - **Awake while somebody waits.** During a visit we poll every two seconds, whatever `pollEvery` says.
  */
@@ -33,7 +38,7 @@ const leaseGraceMillis = 3_000
 
 export interface WorkPollerOptions {
   readonly dispatch: Dispatch
-  readonly legacyHosts: EarlierHosts
+  readonly oldHosts: EarlierHosts
   readonly inbox?: Rounds
   /** With `"never"`, the log is polled only during a visit or a call of `work`. */
   readonly pollEvery?: number | "never" | undefined
@@ -66,7 +71,7 @@ const addForScope = <A>(set: Set<A>, member: A): Effect.Effect<unknown, never, S
 
 export const makeWorkPoller = Effect.fnUntraced(function* ({
   dispatch,
-  legacyHosts,
+  oldHosts,
   inbox,
   pollEvery = defaultPollMillis
 }: WorkPollerOptions): Effect.fn.Return<WorkPoller, never, Scope.Scope> {
@@ -107,7 +112,7 @@ export const makeWorkPoller = Effect.fnUntraced(function* ({
     const snapshot = yield* endDeadLeases(yield* readSnapshot)
     yield* dispatch.startDueWork(snapshot)
     if (timeLeft.isDraining) return defaultPollMillis
-    const hasOldRequests = snapshot.hasOldRequests && (yield* legacyHosts.adoptRequests(dispatch.wake))
+    const hasOldRequests = snapshot.hasOldRequests && (yield* oldHosts.adoptRequests(dispatch.wake))
     if (inbox !== undefined) yield* runInboxIfDue(inbox, snapshot.inbox)
     const mustPollSoon = hasOldRequests || snapshot.due.some(({ session }) => !refusedSessions.has(session))
     return Math.min(
@@ -203,7 +208,7 @@ export const makeWorkPoller = Effect.fnUntraced(function* ({
       // Work that ends after half of the time may leave follow-up work, which can no longer begin. Report that as
       // unfinished.
       const isPastHalfway = timeLeft.now() >= halfwayAt
-      if (isPastHalfway && tasks.size === 0 && worker.readFigures().unclaimed > refusedSessions.size) return false
+      if (isPastHalfway && tasks.size === 0 && worker.readWorkStats().unclaimed > refusedSessions.size) return false
       const mayHaveFollowUp = isPastHalfway && chats.size > 0
       if (dueInMillis > leaseGraceMillis && !mayHaveFollowUp) break
       yield* sleepInRealTime(250)

@@ -2,6 +2,10 @@
  * The one way in which the service reaches the application's `services`, `tools` and `instructions`. An `AppRunner` owns
  * the services that one run of a chat, or of a background call, has made.
  *
+ * To *hand over* a session is to leave it unfinished in the log, for a later run. The *job* is the agent's run, whose
+ * steps the log records. A *user* (`Current`) is a chat's id with its owner, and the JSON context of a message. Calls
+ * are *at stake* if they wait for a result, and would be given up if their tool were missing.
+ *
  * - **No substitute.** If a function fails, its caller never continues, and `raceWithFailure` interrupts the run,
  *   which hands the session over. So no call starts, and none is given up.
  * - **Bounded.** A function gets `setupTimeout`, and a stop cuts that short.
@@ -152,13 +156,13 @@ export const openAppRunner = Effect.fnUntraced(function* (
       return Effect.andThen(Deferred.fail(firstFailure, failure), Effect.interruptible(Effect.never))
     })
 
-  const insist: Application["insist"] = (option, effect) =>
+  const runWithRetries: Application["insist"] = (option, effect) =>
     Effect.flatMap(Effect.context(), (callerServices) => {
       const singleAttempt = Effect.sandbox(Effect.setContext(effect, callerServices))
       const withRetries = Effect.retry(singleAttempt, { schedule: Schedule.spaced("1 second"), times: 20 })
       return runAppFunction(option, outsideJob(Effect.mapError(withRetries, Cause.squash)), secondsBesideCalls)
     })
-  const application = Context.make(Application, { hasCallsAtStake, insist, setupLimit, toolsAtStake })
+  const application = Context.make(Application, { hasCallsAtStake, insist: runWithRetries, setupLimit, toolsAtStake })
 
   /** The layer gets a memo of its own, or two users would share the services of a layer that is defined once. */
   const buildLayer = (user: Current, baseServices: Services): Effect.Effect<Services, unknown> =>
@@ -176,7 +180,7 @@ export const openAppRunner = Effect.fnUntraced(function* (
       if (cachedUser !== undefined) return Effect.succeed(servicesByUser.get(cachedUser)!)
       const user = (latestUser = { id, owner, context })
       const baseServices: Services = Context.add(application, CurrentChat, user)
-      const runOption: Application["insist"] = when === undefined ? runAppFunction : insist
+      const runOption: Application["insist"] = when === undefined ? runAppFunction : runWithRetries
       const buildServices =
         makeLayer === undefined ? Effect.succeed(baseServices) : runOption("services", buildLayer(user, baseServices))
       return Effect.tap(buildServices, (builtServices) => Effect.sync(() => servicesByUser.set(user, builtServices)))

@@ -1,5 +1,5 @@
 /**
- * `ChatProcesses` owns the processes that commands have left running (`Leftovers`) in the chats of one service.
+ * `ChatProcesses` owns the processes that commands have left running, such as servers, in the chats of one service.
  * A chat without any has no entry.
  */
 import type { ChatProcessRegistry, LeftoverProcesses } from "@toolscope/core/internal/shared/tools"
@@ -8,7 +8,7 @@ import * as Effect from "effect/Effect"
 export class ChatProcesses {
   private readonly byChat = new Map<string, Set<LeftoverProcesses>>()
 
-  keeperFor(chat: string): ChatProcessRegistry {
+  registryFor(chat: string): ChatProcessRegistry {
     return {
       list: () => this.list(chat),
       add: (leftovers) => void this.byChat.set(chat, (this.byChat.get(chat) ?? new Set()).add(leftovers)),

@@ -1,6 +1,10 @@
 /**
  * A chat and its background calls are one conversation, but each has a stored session of its own. So the watcher of each
  * also remembers the writes in doubt (those that may have happened) of the others. The watcher blocks a model's duplicates.
+ *
+ * A write's duplicate may run after a later message of the user. So a background call stores the number of the last
+ * such message as `heard`, and that of the last one with a reply as `answeredUpTo`. `droppedBy` is the edit or
+ * regeneration that has dropped the reply which made a call.
  */
 import type { Log } from "@toolscope/core"
 import { Watcher } from "@toolscope/core/internal/shared/turnOptions"
@@ -23,6 +27,7 @@ interface Settings {
 
 /** The model reads about duplicates when a background call has ended, and not when it starts. */
 const makeWatcher = ({ holdRepeats = true }: Settings): Watcher =>
+  // `asks`: a blocked duplicate asks the chat's user, unless a callback of the application answers the questions.
   new Watcher({ holdRepeats, asks: (hasCallback) => !hasCallback, ignoredContract: starterContract })
 
 export const addCallToWatcher = (

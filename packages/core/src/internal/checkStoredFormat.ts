@@ -85,7 +85,7 @@ type EncodedInput<Kind = StoredInput["kind"]> = Kind extends keyof InputValues
 /** Events and openings have their own lines below. */
 type EncodedPart = Replace<Part, { events: ReadonlyArray<Events.Event>; opened: Openings.Opening }>
 
-/** `namingFormat` adds the format. */
+/** `withFormatStamps` adds the format. */
 type EncodedTick = Replace<
   Tick,
   {

@@ -6,7 +6,7 @@
  * - **A batch stores none.** A job that begins another nested job after reading the clock may work until a deadline. With its old times, each run would end at the same item.
  * - **They order nothing.** They only hold the clock back, and only until the job stores something new, or has awaited another job in their place.
  *
- * All times are *ages*: milliseconds since the session began. A *place* is the key of a wait in the log, and a *tick* is one atomic append.
+ * All times are *ages*: milliseconds that the session has run, without downtime. A *place* is the key of a wait in the log, and a *tick* is one atomic append.
  */
 import type { Tick, NestedJobWait } from "../../log/encode.ts"
 

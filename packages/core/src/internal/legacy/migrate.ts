@@ -66,6 +66,7 @@ export const restoreOpening = (
   const approvals = compiled.calls().flatMap(({ id, index }, i) => {
     const saved = snapshot.fanout.calls[i]
     const requiredPrompt = newOpening.approvals.get(index) ?? (hasApprovalRule ? undefined : saved?.approvalPrompt)
+    // Keep the prompt that a person was shown. Otherwise only a call that has not started needs one.
     const prompt = prompts.get(approvalIdOf(snapshot, id)) ?? (saved?.attempts === 0 ? requiredPrompt : undefined)
     return prompt === undefined ? [] : [[index, prompt] as const]
   })
@@ -85,6 +86,7 @@ export const listPlanDifferences = ({ fanout }: Snapshot, compiled: CompiledPlan
 }
 
 const restoreSavedError = (saved: NonNullable<Call["lastError"]>, tool: Tool.Any): unknown =>
+  // `of: "log"` wraps an error in the format of the log.
   restoreError((saved.of === "log" ? saved.error : saved) as SavedError, tool)
 
 /** Returns `undefined` if the tool's schema rejects the stored result. */
@@ -143,6 +145,7 @@ export const migrate = (snapshot: Snapshot, run: Run, now: Instant): string | un
   // keep only the timers of active deadlines, with the time that remained at the suspension
   const remainingMillis = new Map(deadlines.map(({ left, node }) => [node, left]))
   for (const timer of [...run.timersByNode.values()]) {
+    // Only a paused deadline has `left`, its remaining milliseconds.
     if (timer.left === undefined || !Decision.isActive(run.decisionState, timer.node))
       run.timersByNode.delete(timer.node)
     else if (remainingMillis.has(timer.node))
@@ -269,7 +272,8 @@ const restoreCallFacts = (
   const error = lastError && restoreSavedError(lastError, tool)
   history.previousAttempt =
     error === undefined ? undefined : { end: { _tag: "failure", error }, error, stop: undefined }
-  // an orphan is an attempt whose process ended before it did
+  // An orphan is an attempt whose process ended before it did. The snapshot does not count them, so take the attempts
+  // that are neither retried nor the current one.
   history.orphanCount = Math.max(0, attempts - retries - (call.isRunning || end !== undefined ? 1 : 0))
   // the next attempt of a call that is held back must find its effects, as the repetition of an orphan does ("Effects
   // are inherited")

@@ -132,6 +132,7 @@ export class ResourceQueues {
   move(call: number, resource: string | undefined, isWrite: boolean): void {
     const oldEntry = this.entriesByCall.get(call)
     const queue = resource === undefined ? undefined : this.queueOf(resource)
+    // A write that queues for its MCP server stays in that queue, unless it moves to a resource.
     const staysWithServer = queue === undefined && oldEntry?.queue.belongsToServer === true
     if (oldEntry?.queue === queue || staysWithServer) return
     this.leave(call)
@@ -175,6 +176,7 @@ export class ResourceQueues {
     for (const queue of this.changedQueues) {
       queue.advance(callsToRecheck)
       const isStalled = queue.front.size > 0 && queue.awaitingApprovalCount === queue.front.size
+      // A deadline pauses while its calls wait for people, which includes waiting behind calls that await approvals.
       if (this.hasDeadline && isStalled !== queue.isStalled)
         for (const { call } of queue.waiting) callsToRecheck.push(call)
       queue.isStalled = isStalled
@@ -186,7 +188,8 @@ export class ResourceQueues {
 
 /**
  * The queues of a plan. A resource with a limit of its own has none. Neither has one whose calls cannot conflict,
- * unless `mayChangeResource` says that an approval may still change the resource of a call.
+ * unless `mayChangeResource` says that an approval may still change the resource of a call. `orderingServer` names the
+ * MCP server for which a write of a turn queues, in place of its resource.
  */
 export const resourceQueuesOf = (
   compiled: CompiledPlan,

@@ -6,6 +6,9 @@
  *
  * A `settled` node has the outcomes of its calls as its value, whether or not they succeeded. An `advisory` node is
  * decided as `some` if it has a value, and otherwise as `none`.
+ *
+ * A call's `end` is how its last attempt ended, and has the value of a success. Its `conclusion.outcome` is the final
+ * result of the whole call, and exists once the call has settled.
  */
 import * as Equal from "effect/Equal"
 import { memoize } from "effect/Function"
@@ -14,7 +17,7 @@ import * as Decision from "../decision/decision.ts"
 import type { Encoded } from "../data/json/codec.ts"
 import { toComparable } from "../data/json/json.ts"
 import { requireSync } from "../plan/faults.ts"
-import { type CompiledPlan, type CompiledNode, rootNode } from "../plan/node.ts"
+import { type CompiledPlan, type CompiledNode, functionPlaceholder, rootNode } from "../plan/node.ts"
 import type { CallFacts, Calls } from "./facts.ts"
 
 interface Run {
@@ -64,11 +67,14 @@ export const planJsonOf = (
     none: null
   })
 
-/** Do two succeeded children of a quorum agree? Throws if its `Equivalence` does. */
+/**
+ * Whether two succeeded children of a quorum agree. `agree: true` compares their values as JSON. Otherwise `agree` is
+ * the user's `Equivalence`, and this throws if that does.
+ */
 export const doChildrenAgree = (run: Run, quorum: number, a: number, b: number): boolean => {
   const { node } = run.compiled.nodes[quorum]!
   // a plan that was read from the log lacks the function
-  if (node.policy !== "quorum" || node.agree === "custom") return false
+  if (node.policy !== "quorum" || node.agree === functionPlaceholder) return false
   if (node.agree !== true) return requireSync(node.agree!(planValueOf(run, a) as never, planValueOf(run, b) as never))
   // `compile` allows no `settled` here, so the values contain no outcomes
   const json = (root: number) => planJsonOf(run, root, () => undefined)

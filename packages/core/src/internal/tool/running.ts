@@ -205,6 +205,7 @@ const runBehindGuard =
       Effect.withFiber((fiber) => {
         const attempt = findRunningAttempt(fiber)
         let isReached = false
+        // While `guards` is above 0, the engine knows that the tool has done nothing.
         if (attempt !== undefined) attempt.guards++
         const unsubscribeFromStop = attempt?.onStop(() => {
           fiber.interruptUnsafe()
@@ -219,7 +220,10 @@ const runBehindGuard =
           if (attempt !== undefined && !attempt.mayPass()) return Effect.interrupt
           leaveGuard()
           isReached = true
+          // This guard may hold something for which other attempts wait, such as a lock. A later guard must then not
+          // release the attempt's permits.
           if (attempt !== undefined && !holdsNothing(guard)) attempt.mayHoldGuard = true
+          // The wait may have taken so long that the service has forgotten the idempotency key of an earlier request.
           const expiredKeyError = attempt?.refuseOldKey()
           if (expiredKeyError !== undefined) return Effect.die(expiredKeyError)
           // If no further guard follows, record that the tool's own code begins.

@@ -147,6 +147,7 @@ const listAdoptedCopies = (
 export const listOwnEffects = (storedCall: StoredCall): ReadonlyArray<KnownEffect> => {
   const { call, storedRun } = storedCall
   const { history, isRunning, spec } = call
+  // the call's own effects come first, before those that it has adopted from child runs
   const ownEffects = call.effectsForCaller.slice(0, history.ownEffects.length).map(runningAsUnknown)
   const mayHaveActed = isRunning && Contract.actsAtStart(spec.contract) && history.recoveryState !== "notBegun"
   // An attempt that a crash has cut off has not stored its effect. Use the copy that a caller has adopted, if any.
@@ -159,6 +160,8 @@ export const listOwnEffects = (storedCall: StoredCall): ReadonlyArray<KnownEffec
   }
   return ownEffects.map((effect) => {
     if (effect.state === "absent" || effect.state === "compensated") return effect
+    // a caller may have undone the effect, so prefer a copy whose undo has succeeded, and then one whose undo has
+    // failed
     const undoStates = [...listAdoptedCopies(storedCall, effect), effect].filter(isUndoBegun)
     const latest =
       undoStates.find(({ state }) => state === "compensated") ?? undoStates.find(({ error }) => error) ?? undoStates[0]
@@ -232,7 +235,10 @@ const dateLooseEnd = (
   }
 }
 
-/** The loose ends in one outermost run and its child runs. `runs` must be in the order in which they began. */
+/**
+ * The loose ends in one outermost run and its child runs. `runs` must be in the order in which they began. Requests
+ * with the same tool and idempotency key are one write, and give at most one loose end.
+ */
 const findLooseEndsInTree = (runs: ReadonlyArray<StoredRun>): ReadonlyArray<LooseEnd> => {
   const writes = runs.flatMap((storedRun) =>
     listCallsOfRun(storedRun).flatMap((storedCall) =>

@@ -1,6 +1,9 @@
 /**
  * A planner's handle on one fan-out that may outlive the model's turn that asked for it. The handle stays valid after that
  * fan-out has closed. `live` is the fan-out's state in memory. A **command** is a call that runs an operating system process.
+ *
+ * The **epoch** is the number of the fan-out in its session. The **slot** is the right to run the session's one
+ * fan-out. A **path** is the id of a call in its plan.
  */
 import * as Effect from "effect/Effect"
 import type { Report, StopReason } from "../../Report.ts"
@@ -155,6 +158,7 @@ export class FollowedFanout {
   stopCalls(paths: Iterable<string>, reason: string): Effect.Effect<void> {
     const live = this.live!
     const stopsStored = Array.from(paths, (path) => {
+      // let the turn remember that the planner itself has stopped this call
       overlappingTurnOf(live)?.stoppedPaths.add(path)
       return stopCallAt(live, path, reason, /* runId */ undefined, /* isByAgent */ true)
     })

@@ -11,6 +11,10 @@
  * - **It only reads.** A question, a child run or a job would need a log. A handler that asks for one is stopped first, and
  *   the real call runs it again.
  * - **One owner.** From its adoption on, the real call forwards stops, and reports progress, warnings and left-behind work.
+ *
+ * An *early read* starts while the model's response is still arriving. The *real call* is the same call in the fan-out
+ * of the complete response. An attempt is *left behind* if it outlasts its *drain*, the time that it gets to end after
+ * a stop.
  */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -175,6 +179,11 @@ export class EarlyReadRun implements EarlyReadObserver, Adoptable<Caller> {
     return this.state._tag === "ahead" && number === 1 && !needsApproval && spec.tool === this.attempt?.spec.tool
   }
 
+  /**
+   * Runs in place of the real call's handler: waits for the early read, and returns its answer. Runs `handler` after
+   * all if the early read was stopped in order to run again. Calls `leaveBehind` if its run has closed while its
+   * attempt still runs.
+   */
   adopt(
     caller: Caller,
     handler: Effect.Effect<unknown, unknown>,
@@ -187,6 +196,7 @@ export class EarlyReadRun implements EarlyReadObserver, Adoptable<Caller> {
     callingAttempt.adoptedEarlyRead = { startedAt }
     callingAttempt.hasReachedTool = true
     caller.onStop((reason) => this.stop(reason))
+    // when the real call's drain is about to run out, kill the worker or process of the early read
     caller.onBound(() => this.attempt!.drainLimit?.kill?.())
     this.forwardTimeout(caller)
     // an answer after a timeout must not reach the real run before that timeout does

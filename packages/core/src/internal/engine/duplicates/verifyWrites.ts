@@ -1,6 +1,11 @@
 /**
  * Lets a model verify a write that may have happened (a *doubt*) with a read from its contract's `checkWith`, and then
  * repeat the write once. `duplicates/verificationReads.ts` has the rules.
+ *
+ * A write *lands* when its service carries it out, at most `landsWithinMillis` after it was sent. A read counts only if
+ * it began after that. To *invite* a read is to record that the model was told to verify a doubt with it.
+ * `context.watch.rootWatcher` is the conversation's duplicate blocker, and its `memory` holds the conversation's
+ * writes.
  */
 import * as Effect from "effect/Effect"
 import type { Acting } from "../../../Contract.ts"
@@ -18,18 +23,23 @@ import { landsWithinMillisOf } from "../../duplicates/writes.ts"
 import type { CallFacts } from "../../run/facts.ts"
 import { entryIdOfDoubt } from "../../run/looseEnds.ts"
 import type { LiveRun } from "../state/liveRun.ts"
-import { type EarlierWrite, readQuietSince } from "./quietSince.ts"
+import { type EarlierWrite, readLastSentAt } from "./quietSince.ts"
 
+/** The conversation's invitations and reads. Absent unless this run makes a model's response, and blocks duplicates. */
 export const findVerificationReads = ({ context: { modelResponse, watch } }: LiveRun): VerificationReads | undefined =>
   modelResponse === undefined || watch?.blocksDuplicates !== true
     ? undefined
     : watch.rootWatcher.memory.verificationReads
 
-/** A read can verify only a write that this conversation has made itself, and whose outcome is unknown or unexplained. */
-const mayBeVerified = ({ context }: LiveRun, { doubt, outer, source }: EarlierWrite): boolean =>
-  source.memory === context.watch!.rootWatcher.memory &&
-  outer === undefined &&
-  ["doubt", "unexplained"].includes(doubt.kind)
+/** A read can verify only a write that this conversation has made directly, and whose outcome is unknown. */
+const mayBeVerified = ({ context }: LiveRun, { doubt, outer: enclosingCall, source }: EarlierWrite): boolean => {
+  const isOfThisConversation = source.memory === context.watch!.rootWatcher.memory
+  const isInChildRun = enclosingCall !== undefined
+  // Of the kinds of doubt, "doubt" is a write that may have happened, such as one without a response, and "unexplained"
+  // is one whose error does not say whether it happened.
+  const isOutcomeUnknown = doubt.kind === "doubt" || doubt.kind === "unexplained"
+  return isOfThisConversation && !isInChildRun && isOutcomeUnknown
+}
 
 /**
  * Returns the read tools that can lift the block of all these writes. From now on, their calls count as verification
@@ -63,8 +73,8 @@ export const isVerificationRead = (live: LiveRun, call: CallFacts): boolean => {
 }
 
 /**
- * Delays a verification read until the writes that it verifies can no longer land. A write that would delay it too long
- * is skipped, so the read does not count for that write ("Late enough").
+ * Delays a verification read until the writes that it verifies can no longer land. A write that would delay it for more
+ * than `maxReadDelayMillis` is skipped: the read then begins too early for that write, and does not count for it.
  */
 export const beginVerificationRead = Effect.fnUntraced(function* (
   live: LiveRun,
@@ -79,7 +89,7 @@ export const beginVerificationRead = Effect.fnUntraced(function* (
     if (memory.doubtsOf(write).length === 0) continue
     // If the log fails, the read still runs, but does not count for this write.
     const lastSentAt = yield* Effect.orElseSucceed(
-      readQuietSince(live, { doubt, source: { memory }, write }),
+      readLastSentAt(live, { doubt, source: { memory }, write }),
       () => Infinity
     )
     if (lastSentAt + landsWithinMillis - engine.instant().time > maxReadDelayMillis) continue
@@ -105,9 +115,9 @@ export const prepareVerifiedDoubts = Effect.fnUntraced(function* (
   if (verificationReads === undefined || verificationReads.isEmpty) return () => []
   const landedAtByDoubt = new Map<Doubt, number>()
   for (const match of findMatches().filter((earlier) => mayBeVerified(live, earlier))) {
-    // Outside a job, use the end of the write: the read's turn may have had no log either, and so no news of other
-    // processes.
-    const lastSentAt = live.engine.job === undefined ? match.write.endedAt : yield* readQuietSince(live, match)
+    // Outside a job, use the end of the write. The read may have run without a log too, and then it could not have
+    // waited for a later request that only the log shows.
+    const lastSentAt = live.engine.job === undefined ? match.write.endedAt : yield* readLastSentAt(live, match)
     landedAtByDoubt.set(match.doubt, lastSentAt + landsWithinMillisOf(contract))
   }
   return () =>

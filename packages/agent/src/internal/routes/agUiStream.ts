@@ -6,7 +6,8 @@
  * The field `end` of an exchange is its `Ended` event, whose own `end` is the reason.
  *
  * A *late call* belongs to an earlier answer, and has ended during this one. A *block* is a text, a reasoning or a call
- * that the protocol streams between a start and an end event. A *browser tool* runs on the client.
+ * that the protocol streams between a start and an end event. A *browser tool* runs on the client. An
+ * *activity* is an AG-UI message with data for the page. An *interrupt* is AG-UI's name for an open question.
  */
 import * as Equal from "effect/Equal"
 import * as Predicate from "effect/Predicate"
@@ -125,6 +126,10 @@ export class AgUiStream implements Renderer<AgUi.Event> {
     return gapIndex < 0 ? undefined : precedingMessages.slice(0, gapIndex)
   }
 
+  /**
+   * Returns the events that bring the client from `sentMessages` to this exchange. A message is stale if appending
+   * cannot turn the client's copy into ours. Stale messages, or a gap in the client's history, need a snapshot first.
+   */
   update(exchange: Exchange): Events {
     const isFirstUpdate = this.sentMessages === undefined
     const messagesBeforeGap = isFirstUpdate ? this.compareClientHistory(exchange) : undefined
@@ -165,6 +170,10 @@ export class AgUiStream implements Renderer<AgUi.Event> {
     return events
   }
 
+  /**
+   * Returns the events that turn `previous`, the client's copy, into `message`. The model is still writing the calls in
+   * `incompleteCallIds`, so their blocks stay open.
+   */
   private diffMessage(
     message: AgUi.Message,
     previous: AgUi.Message | undefined,
@@ -180,6 +189,7 @@ export class AgUiStream implements Renderer<AgUi.Event> {
     if (message.role === "tool") {
       const { content, toolCallId } = message
       const isSame = Equal.equals(previous?.content, content) && previous?.metadata?.["outcome"] === metadata["outcome"]
+      // We derive the id of a result from that of its call. A result with another id is the client's own.
       const isWrittenByClient = messageId !== resultMessageId(toolCallId)
       if (previous === message || isSame || isWrittenByClient) return []
       return [{ type: "TOOL_CALL_RESULT", messageId, toolCallId, content, role: "tool", metadata }]
@@ -258,6 +268,7 @@ export class AgUiStream implements Renderer<AgUi.Event> {
 
   private describeOutcome(exchange: Exchange): AgUi.RunFinishedOutcome {
     if (exchange.end === undefined || exchange.end.end === "Stopped") return { type: "cancelled" }
+    // Leave out the questions for a reviewer (`approver`), and browser calls, which the client answers with a result.
     const [firstInterrupt, ...otherInterrupts] = [...this.exchanges.openQuestions.values()]
       .filter(({ approver, kind }) => approver === undefined && kind !== "browser")
       .map(toInterrupt)

@@ -68,6 +68,7 @@ export const sendMessage: SubmitMessage = Effect.fnUntraced(function* (request, 
   const { chat, exchanges, id } = request
   const findExchange = finderById(exchanges, userMessage.id)
   const existing = findExchange()
+  // The id becomes the message's key, and this prefix is reserved for our own keys.
   if (userMessage.id.startsWith("toolscope/"))
     return yield* refuse(400, 'the id of a message must not begin with "toolscope/"')
   if (existing === undefined && exchanges.messageKeys.has(userMessage.id))
@@ -98,6 +99,7 @@ export const sendMessage: SubmitMessage = Effect.fnUntraced(function* (request, 
     ...displayOptions(userMessage),
     key: userMessage.id
   })
+  // Forget the failure, so that the response waits for the new attempt.
   if (existing !== undefined) existing.end = undefined
   return findExchange
 })
@@ -207,6 +209,7 @@ export const streamAnswer = <A>(
   const renderChanges = (): ReadonlyArray<A> => {
     exchange ??= findExchange()
     const { lastEnded } = exchanges
+    // A chat that cannot run may end before it reads the request. Then no exchange appears, and no question closes.
     const cannotRun = lastEnded?.end === "Failed" && lastEnded.cursor > startCursor
     if (exchange === undefined) {
       if (!cannotRun) return []

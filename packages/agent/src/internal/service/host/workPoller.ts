@@ -93,6 +93,10 @@ export const makeWorkPoller = Effect.fnUntraced(function* ({
     return yield* exit
   })
 
+  /**
+   * Expires the leases that have run out, or whose holder has died, and returns a snapshot from after that. Until
+   * `recoveringUntil`, which follows an outage of the log, a holder gets longer to renew.
+   */
   const endDeadLeases = Effect.fnUntraced(function* (snapshot: Poll) {
     const leases = snapshot.next.filter(({ holder }) => holder !== null)
     const deadHolders = leases.map(({ holder }) => holder!).filter(isHolderDead)
@@ -104,6 +108,7 @@ export const makeWorkPoller = Effect.fnUntraced(function* ({
   const runInboxIfDue = Effect.fnUntraced(function* (inboxWorker: Rounds, inboxState: Poll["inbox"]) {
     if (inboxState !== undefined && inboxState.dueIn > 0)
       return yield* inboxWorker.updateGauges(inboxState.tallies, yield* Clock.currentTimeMillis)
+    // A `"whole"` round also finds the writes that were cut off, and updates the metrics.
     yield* FiberHandle.run(inboxRound, inboxWorker.runRound("whole"), { onlyIfMissing: true })
   })
 
@@ -114,6 +119,7 @@ export const makeWorkPoller = Effect.fnUntraced(function* ({
     if (timeLeft.isDraining) return defaultPollMillis
     const hasOldRequests = snapshot.hasOldRequests && (yield* oldHosts.adoptRequests(dispatch.wake))
     if (inbox !== undefined) yield* runInboxIfDue(inbox, snapshot.inbox)
+    // `refusedSessions` are those that only another process can run, so their due rows need no early poll.
     const mustPollSoon = hasOldRequests || snapshot.due.some(({ session }) => !refusedSessions.has(session))
     return Math.min(
       mustPollSoon ? defaultPollMillis : Infinity,
@@ -131,6 +137,10 @@ export const makeWorkPoller = Effect.fnUntraced(function* ({
     return exit._tag === "Success" ? exit.value : defaultPollMillis
   })
 
+  /**
+   * Sleeps until the next poll is due. `activity`, such as a task that ends, cuts short the part beyond
+   * `defaultPollMillis`.
+   */
   const pause = Effect.fnUntraced(function* (dueInMillis: number) {
     const pauseMillis = Math.min(
       Math.max(dueInMillis, minPollMillis),
@@ -168,6 +178,7 @@ export const makeWorkPoller = Effect.fnUntraced(function* ({
   })
 
   const awaitInbox = Effect.gen(function* () {
+    // Wait for a running poll first, because it may begin a round.
     yield* pollLock.withPermits(1)(Effect.void)
     yield* FiberHandle.awaitEmpty(inboxRound)
     yield* inbox?.awaitIdle ?? Effect.void
@@ -196,6 +207,11 @@ export const makeWorkPoller = Effect.fnUntraced(function* ({
     if (yield* endsWithin(awaitIdle, remainingMillis)) timeLeft.finishDrain()
   })
 
+  /**
+   * Polls and waits for the tasks until nothing is due soon. Returns `false` if work remains that can no longer begin.
+   * `halfwayAt` is the middle of the caller's time limit, after which a process that may be frozen begins no polled
+   * work.
+   */
   const workUntilIdle = Effect.fnUntraced(function* ({ halfwayAt }: WorkWindow) {
     // Limit the polls that find no task, because the inbox may stay due for a session that only another process can
     // read.

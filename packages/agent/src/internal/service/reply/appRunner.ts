@@ -138,6 +138,7 @@ export const openAppRunner = Effect.fnUntraced(function* (
     return Effect.acquireUseRelease(
       Effect.forkDetach(effect, { startImmediately: true }),
       (fiber): Effect.Effect<A, unknown> =>
+        // A function that has ended at once needs no race.
         fiber.pollUnsafe() ??
         outsideJob(
           Effect.raceAllFirst([Fiber.join(fiber), timeout, Effect.andThen(untilStopped, Effect.fail(chatStoppedError))])
@@ -156,6 +157,10 @@ export const openAppRunner = Effect.fnUntraced(function* (
       return Effect.andThen(Deferred.fail(firstFailure, failure), Effect.interruptible(Effect.never))
     })
 
+  /**
+   * Retries a function once a second, for at most `secondsBesideCalls`. For use while calls may be running, which the
+   * handover after a failure would cut off.
+   */
   const runWithRetries: Application["insist"] = (option, effect) =>
     Effect.flatMap(Effect.context(), (callerServices) => {
       const singleAttempt = Effect.sandbox(Effect.setContext(effect, callerServices))
@@ -180,6 +185,7 @@ export const openAppRunner = Effect.fnUntraced(function* (
       if (cachedUser !== undefined) return Effect.succeed(servicesByUser.get(cachedUser)!)
       const user = (latestUser = { id, owner, context })
       const baseServices: Services = Context.add(application, CurrentChat, user)
+      // `when` is `"besideCalls"` if calls may be running.
       const runOption: Application["insist"] = when === undefined ? runAppFunction : runWithRetries
       const buildServices =
         makeLayer === undefined ? Effect.succeed(baseServices) : runOption("services", buildLayer(user, baseServices))

@@ -79,8 +79,9 @@ const runInQueue = <E>(rows: QuotaRows, key: string, wait: Effect.Effect<void, E
 
 /**
  * Decides whether the shares fit, may fit after a wait, or must be refused. `unchangedMillis` is how long the rows have
- * not changed while we waited, and a row's `age` is the milliseconds since its latest hold. A spent quota is reported
- * before one that is only reserved.
+ * not changed while we waited, and a row's `age` is the milliseconds since its latest hold. A quota that is only
+ * reserved by others is waited for, until either time shows that their holds are *stale*. A spent quota is refused at
+ * once, and reported first.
  */
 const checkRoom = (
   shares: ReadonlyArray<Share>,
@@ -139,7 +140,10 @@ export class QuotaClient {
     this.units = [...new Set(quotas.flatMap(({ costs }) => Object.keys(costs)))]
   }
 
-  /** A hold of nothing sends no statement, unless it turns out to cost something. */
+  /**
+   * Makes the hold of a request that costs at most `maxCost`. If it does not fit at once, `take` waits behind the other
+   * requests of this process. A hold of nothing sends no statement, unless it turns out to cost something.
+   */
   makeHold(maxCost: Budget.Amounts): QuotaHold {
     const holdRequest: HoldRequest = { shares: this.toShares(maxCost), hold: undefined }
     const isFree = holdRequest.shares.every(({ amount }) => amount === 0)
@@ -155,15 +159,17 @@ export class QuotaClient {
     }
   }
 
-  /** Adds a cost that nobody has reserved. */
+  /** Adds a cost that nobody has reserved: writes a hold of nothing, and settles it at that cost. */
   payUnreserved(cost: CostInUnit): void {
-    if (this.units.some((unit) => cost(unit, 0) > 0)) this.settle(this.startReserving(this.toShares({})), cost)
+    if (this.units.some((unit) => cost(unit, /* reserved */ 0) > 0))
+      this.settle(this.startReserving(this.toShares({})), cost)
   }
 
   awaitSettlements(): Effect.Effect<void> {
     return Effect.suspend(() => Effect.asVoid(Fiber.awaitAll([...this.settlements])))
   }
 
+  /** One share for each unit of each quota. A quota's `costs` are its limits, by unit. */
   private toShares(amounts: Budget.Amounts): ReadonlyArray<Share> {
     return this.quotas.flatMap(({ costs, id }) =>
       Object.entries(costs).map(([unit, limit]) => ({ id, unit, limit, amount: amounts[unit] ?? 0 }))
@@ -175,6 +181,10 @@ export class QuotaClient {
     return { name, shares, reserveFiber: Effect.runFork(this.rows.reserve(name, shares)) }
   }
 
+  /**
+   * Replaces the hold by the real cost, once `reserveFiber` has written it. The returned fiber ends after the first
+   * try. If the log fails, a detached fiber keeps trying, and warns if it gives up.
+   */
   private settle({ name, reserveFiber, shares }: Hold, cost: CostInUnit): Fiber.Fiber<void> {
     const costs = shares.map(({ amount, unit }) => cost(unit, amount))
     const settleAll = Effect.forEach(shares, (share, index) => this.rows.settle(name, share, costs[index]!), {
@@ -222,14 +232,15 @@ export class QuotaClient {
   ): Effect.Effect<void, Shortage | Log.LogError> {
     return Effect.gen({ self: this }, function* () {
       let unchangedMillis = 0
-      let previousAmounts = ""
+      let previousRowsText = ""
       for (let pauseMillis = firstPauseMillis; ; pauseMillis = Math.min(2 * pauseMillis, longestPauseMillis)) {
         const rows = yield* Effect.setContext(this.rows.read(ids), Context.empty())
         const amounts = rows.map(({ reserved, used }) => [used, reserved]).join()
-        if (amounts !== previousAmounts) unchangedMillis = 0
-        previousAmounts = amounts
+        if (amounts !== previousRowsText) unchangedMillis = 0
+        previousRowsText = amounts
         const verdict = checkRoom(holdRequest.shares, rows, unchangedMillis)
-        if (typeof verdict === "object") return yield* Effect.fail(verdict)
+        const isShortage = typeof verdict === "object"
+        if (isShortage) return yield* Effect.fail(verdict)
         if (verdict === "fits" && (yield* this.tryToHold(holdRequest))) return
         yield* this.sleep(pauseMillis)
         unchangedMillis += pauseMillis

@@ -80,6 +80,7 @@ export class CallCollector {
         }
         const [{ approvalKey }] = unansweredApprovals.splice(approvalIndex, 1) as [ApprovedCall]
         yield* runApprovedCalls(this.generation, this.approvedCalls)
+        // the loop keeps the results of approved calls, by their approvals
         return Stream.succeed(loop.approved.results.get(approvalKey)!)
       })
     this.request =
@@ -126,7 +127,10 @@ export class CallCollector {
     return this.workarounds.includes("dropsThinking") ? markThinkingDropped(part) : part
   }
 
-  /** The results that `effect/ai` has added to the first request ("A second request decides nothing"). */
+  /**
+   * The results of the calls that a person has approved or denied. `effect/ai` adds them only to its own copy of the
+   * first request, so a second request needs them from us, or those calls would be decided again.
+   */
   listDecidedResults(): ReadonlyArray<ResultPart> {
     const { results } = this.generation.loop.approved
     return listHistoryCalls(this.prompt)
@@ -140,7 +144,10 @@ export class CallCollector {
       })
   }
 
-  /** The approved calls, and the writes of the response that are ours to run. */
+  /**
+   * The calls that a stop must remember: the approved ones, and the writes of the response that are ours to run. Each
+   * has its `end` if it has a result.
+   */
   listMadeCalls(): ReadonlyArray<MadeCall> {
     const endedWrites = this.turns
       .flatMap((turn) => turn.listWrites())
@@ -152,6 +159,7 @@ export class CallCollector {
     return [...endedWrites, ...listUnended(this.approvedCalls, true), ...listUnended(this.listWrites(), false)]
   }
 
+  /** The calls of the response that may write, and need no approval first. */
   private listWrites(): ReadonlyArray<CollectedCall> {
     if (this.request.disableToolCallResolution === true) return []
     const tools = convertTools(this.generation.toolkit.tools)

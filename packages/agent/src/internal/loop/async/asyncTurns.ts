@@ -5,6 +5,10 @@
  * The model knows a call by its id, and the fan-out by its *paths* in the plan: one id has several if the model wrote a
  * plan. A *command* is a call that runs a process, such as a shell's. A *fan-out* is one execution of a plan of calls
  * in the session.
+ *
+ * A call is *unread* until the model has got its final result, and *ready* once that result exists. `places` maps the
+ * paths to the model's calls. It is absent for a turn that was given up because a deploy changed the tools: its calls
+ * are being stopped, and end together. `stops` lets a reader of the events stop single calls of a turn.
  */
 import type { FanoutError, Report } from "@toolscope/core"
 import type { FollowedFanout, PartialReport } from "@toolscope/core/internal/shared/sessionAccess"
@@ -67,7 +71,7 @@ export class AsyncTurn {
     return exit !== undefined && Exit.isFailure(exit) && !Exit.hasFails(exit)
   }
 
-  /** Returns the settled calls with these ids, which count as read from now on. */
+  /** Returns the settled calls with these ids, which count as read from now on. Without `places`, returns all calls. */
   takeSettled(ids: ReadonlyArray<string>): PartialReport {
     const { fanout, places } = this.parts
     const settled = fanout.reportCalls(places && this.pathsOf(ids))
@@ -75,6 +79,7 @@ export class AsyncTurn {
     return settled
   }
 
+  /** The paths of those of `ids` that are still unread. */
   pathsOf(ids: Iterable<string>): ReadonlySet<string> {
     return new Set([...ids].flatMap((id) => (this.unreadIds.has(id) ? this.pathsById.get(id)! : [])))
   }
@@ -197,7 +202,9 @@ export class AsyncTurns {
    */
   listUnread(stopped: ReadonlyArray<string> = []): ReadonlyArray<UnreadCalls> {
     return [...this.all].flatMap((asyncTurn) => {
+      // names the first unread call with which its turn would fail, for a message to the model
       const [essential] = asyncTurn.listWithPolicy("essential").map(({ id, name }) => `${name} (${id})`)
+      // the core's own record of this turn
       const { overlap: turn } = asyncTurn.parts
       // later calls need not wait for a command that the model knows to have started, or for a call that it stops
       const nonBlockingPaths = asyncTurn.pathsOf([...asyncTurn.startedCommandIds, ...stopped])
@@ -207,7 +214,11 @@ export class AsyncTurns {
     })
   }
 
-  /** The calls of a run in the order in which the model has read them, skipping the first `since` reports and batches. */
+  /**
+   * The calls of a run in the order in which the model has read them. The calls of an ordinary turn come as its report.
+   * Those of an async turn come in batches, each after the first `after` reports, so its own report is left out. Skips
+   * the first `since.reports` reports and `since.batches` batches.
+   */
   inReadingOrder(
     reports: ReadonlyArray<Report.Report>,
     since: { readonly reports: number; readonly batches: number }

@@ -41,10 +41,14 @@ export const isStoredAsAsync = (run: AgentRun): boolean =>
 export const mayOutliveTurn = (run: AgentRun, turn: Turn): boolean =>
   isStoredAsAsync(run) ||
   ((hasAsyncAfter(run) || hasMarkedCall(run, turn)) &&
+    // set if the model could not wait for the calls in a later turn
     turn.mustAwaitCalls !== true &&
     findOverlap(run)?.storedStatusOfNextFanout() === "open")
 
-/** Returns `undefined` for a turn that runs alone. */
+/**
+ * The core's record of a turn that may overlap with others. `unread` has the calls of earlier turns whose results the
+ * model has not read. Returns `undefined` for a turn that runs alone.
+ */
 export const overlapFor = (run: AgentRun, { unread = [] }: Turn, mayOutlive: boolean): OverlappingTurn | undefined =>
   mayOutlive || unread.length > 0
     ? new OverlappingTurn(run.options.fanout?.concurrency ?? defaultConcurrency, unread)
@@ -106,6 +110,7 @@ const awaitReadyToGoAsync = Effect.fnUntraced(function* (run: AgentRun, asyncTur
     // an approval rule that has not decided yet may still ask a person
     yield* overlap.waitUntil(() => !fanout.isAwaitingRule)
     if (!fanout.asksPerson) return
+    // never ready: the caller races this against the end of the fan-out
     if (!fanout.hasCommand) return yield* Effect.never
     if (!fanout.waitsForAnswer && fanout.decidedApprovalCount === approvalsDecidedBefore) return
     yield* overlap.waitUntil(() => !fanout.waitsForAnswer)
@@ -124,6 +129,7 @@ export const runMaybeAsync = Effect.fnUntraced(function* <A>(
 ): LoopReturn<Next> {
   const { asyncTurns, turnStops } = run
   const overlap = requireOverlap(run)
+  // a handle on the fan-out that `running` is about to start
   const fanout = overlap.followNextFanout()
   const fiber = yield* Effect.forkChild(running, { startImmediately: true })
   asyncTurns.fibers.add(fiber)
@@ -139,7 +145,8 @@ export const runMaybeAsync = Effect.fnUntraced(function* <A>(
 
   const asyncTurn = new AsyncTurn({ ...source, number: state.turns, stops: turnStops, fanout, fiber })
   const unreadIdsExcept = (ids: ReadonlyArray<string>) => [...asyncTurn.unreadIds].filter((id) => !ids.includes(id))
-  // the log names the calls that still run, because a later deploy cannot tell which ones were valid
+  // Wait until the fan-out ends or may become async, and take the snapshot. The log stores the ids of the calls that
+  // still run, because a later deploy cannot tell which ones were valid.
   const snapshot = yield* overlap.pollRunningCalls(
     fanout,
     Effect.raceFirst(Fiber.await(fiber), awaitReadyToGoAsync(run, asyncTurn)),
@@ -154,6 +161,7 @@ export const runMaybeAsync = Effect.fnUntraced(function* <A>(
   // let the session start its next fan-out beside this one
   fanout.setAside()
   asyncTurns.add(asyncTurn, snapshot.started)
+  // calls have started, which ends any row of turns that the session has blocked
   run.loopDetector.countTurn("ran")
   const readyResults = yield* takeLateResults(run, state, asyncTurn, unreadIdsExcept(runningIds))
   const results = source.turn.calls.map(

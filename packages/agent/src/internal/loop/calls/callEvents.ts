@@ -4,6 +4,9 @@
  * A call's *path* is its position in the plan, and its `id` is the one that the model gave it. A session numbers its
  * fan-outs by their *epoch*. A *child run* is a fan-out inside a call, and its calls are *inner calls*. The *journal*
  * is the session's stream of events. A *sink* receives the events of an agent.
+ *
+ * A call has *settled* once its outcome is final. An *async call* outlives its turn. `turnStops` lets a reader of the
+ * events stop single calls.
  */
 import type { Budget, FanoutError, Journal, Question, Report, Tool } from "@toolscope/core"
 import { type BegunAttempt, CallHooks } from "@toolscope/core/internal/shared/turnOptions"
@@ -41,7 +44,10 @@ const forkSubscriber = <A>(
     )
   )
 
-/** Runs `fanout`, which must be the next one in the session of the run, and returns its report. */
+/**
+ * Runs `fanout`, which must be the next one in the session of the run, and returns its report. If there is a sink,
+ * translates the session's events about that fan-out into the agent's, which name each call by the model's id.
+ */
 export const withCallEvents = <E>(
   { hasReader, options, price, session, sink, turnStops }: AgentRun,
   state: AgentState,
@@ -51,6 +57,7 @@ export const withCallEvents = <E>(
 ): LoopEffect<Report.Report, E> => {
   const modelIdByPath = new Map([...byPath].map(([path, plannedIndex]) => [path, turn.planned[plannedIndex]!.id]))
   const events = makeOrderedSink(sink)
+  // Passes on an event of an agent inside a call, and notes the id of that call. A call at "/" is the whole plan.
   const forwardSubAgentEvent: Sink = (event) => {
     const enclosingCall = [...modelIdByPath].find(([path]) => path === "/" || `${event.path}/`.startsWith(`${path}/`))
     const modelId = enclosingCall?.[1]
@@ -62,10 +69,12 @@ export const withCallEvents = <E>(
   const turnNumber = state.turns
   const runToReport = Effect.flatMap(
     withSubAgentSink(
+      // sub-agents send their events only if somebody reads the stream
       hasReader ? forwardSubAgentEvent : undefined,
       withConversationContext(fanout, modelIdByPath, state.history).pipe(
         (calls) => withAuthorizeOption(options, calls),
         withIncreasedDepth(options.maxDepth),
+        // agents in the tools inherit the price that this one states for its model
         Effect.provideService(EnclosingAgentPrice, price)
       )
     ),
@@ -77,6 +86,8 @@ export const withCallEvents = <E>(
     }
   )
   if (sink === undefined) return runToReport
+  // With a `slotKey`, the event takes the position in the order that `events.reserve` has kept for it. An event that
+  // names a tool is about a running call, so `Agent.stopCall` can stop that call through it.
   const emitAt = (path: string, detail: Detail, slotKey?: string): void => {
     const stop = "tool" in detail ? turnStops.stopperForPath(detail.call, detail.runId) : undefined
     events.send(attachStop({ path, turn: turnNumber, ...detail }, stop), slotKey)
@@ -104,6 +115,7 @@ export const withCallEvents = <E>(
     toolByCallReport.set(call, tools.get(call.id)!)
     emit({ _tag: "Settled", id, call }, call.id)
   }
+  // at the end, emit the calls that the subscription has not delivered yet
   const emitRemainingSettled = ({ calls }: Report.Report) =>
     Effect.sync(() => {
       calls.forEach(emitSettled)
@@ -111,6 +123,7 @@ export const withCallEvents = <E>(
   return Effect.scoped(
     Effect.suspend(() => {
       const epoch = session.epoch() + 1
+      // The id of the turn's own fan-out. Events with another `run` come from child runs.
       let turnRunId: string | undefined
       const askedQuestionIds = new Set<string>()
       const emitQuestion = (
@@ -179,6 +192,8 @@ export const withCallEvents = <E>(
         if (runId === turnRunId && id !== undefined) emit(startedDetail({ id, call, tool: tools.get(call)!.name }))
         else if (innerTool !== undefined) emitInner(runId, call, innerTool.name, startedDetail)
       }
+      // the core calls these when a tool's own code begins, when a fan-out opens, and to name a call for a stop from
+      // another process
       const hooks: CallHooks = {
         onBegin,
         onOpen: (openedRun) => turnStops.open(openedRun, modelIdByPath),
@@ -189,6 +204,7 @@ export const withCallEvents = <E>(
         Effect.provideService(UsageOfTurn, session.usage),
         Effect.provideService(CallHooks, hooks)
       )
+      // a failed fan-out has settled its calls too, but a suspended one will continue
       return Effect.tapError(Effect.tap(Effect.andThen(subscribeAll, runWithHooks), emitRemainingSettled), (error) =>
         isSuspended(error) || !isFanoutError(error) ? Effect.void : emitRemainingSettled(error.report)
       )

@@ -7,6 +7,10 @@
  *
  * A `MessagePlace` says where a message stands in the conversation. A *late result* is that of an async call, which the
  * model reads after the call's turn. The *watcher* holds back duplicates of writes until a person has written again.
+ *
+ * A *regeneration* (stored as `again`) asks for a new reply to an earlier message. An *epoch* is the number of a
+ * fan-out in the session. A message's `context` is JSON from which the application makes the user's services. A
+ * *notice* is a text of the runtime in the role of the user.
  */
 import type { Session } from "@toolscope/core"
 import { listToolsWhoseFailuresLeftNoEffect } from "@toolscope/core/internal/shared/repeats"
@@ -16,7 +20,7 @@ import type { Detail } from "../../../Event.ts"
 import * as Ai from "../../provider/ai.ts"
 import { toLateNoticeParts } from "../../provider/prompt/lateResults.ts"
 import { asyncRulesOf } from "../../rules.ts"
-import { emitAndKeep } from "./bookmark.ts"
+import { emitAndSaveEvent } from "./bookmark.ts"
 import { type Message, parseChatMessage, withoutBlankTexts, textOf } from "./messages.ts"
 import { holdDroppedWrites, matchDroppedWrites } from "../control/repeats.ts"
 import type { LoopEffect, LoopReturn } from "../next.ts"
@@ -60,9 +64,10 @@ const addMessages = Effect.fnUntraced(function* (
     const action = state.messages.accept(number, message, isReplyDue)
     if (action === "skip") continue
     isReplyDue ||= action === "addAndReply"
-    const regenerates = message.again === true
-    const mayAllowDuplicate = isBetweenReplies && isWrittenByPerson(message) && !regenerates
+    const isRegeneration = message.again === true
+    const mayAllowDuplicate = isBetweenReplies && isWrittenByPerson(message) && !isRegeneration
     if (mayAllowDuplicate) run.watcher.recordUserMessage(number)
+    // this number also counts a message that arrives during a reply, to steer it
     if (isWrittenByPerson(message)) run.watcher.memory.lastMessageOrSteerNumber = number
     yield* addMessage(run, state, entry, number, message, replacedMessage)
   }
@@ -70,6 +75,7 @@ const addMessages = Effect.fnUntraced(function* (
   return isReplyDue
 })
 
+/** The other messages are signals of the `Chat` service, and results of background calls. */
 const isWrittenByPerson = ({ key, signal }: Message): boolean =>
   signal === undefined && key?.startsWith(backgroundKeyPrefix) !== true
 
@@ -84,6 +90,7 @@ class UserEntry {
     this.state = state
   }
 
+  /** Appends the parts of a message, and records their place, so that a later edit can find them. */
   add(
     parts: ReadonlyArray<Part>,
     origin: Pick<MessagePlace, "context" | "isPerson" | "late" | "number" | "replaced">
@@ -123,8 +130,8 @@ function* addMessage(
       text = textOf(parts)
       if (context === undefined) context = replacedMessage.context
     }
-    // An edit that was stored under version 1 of the rules for async calls drops late results, and its replay must do
-    // the same.
+    // An edit stores the version of the rules for async calls, so that a replay does the same. From version 2, the
+    // model keeps the late results of calls from before the edited message. Version 1 dropped them.
     const keepsLateResults = asyncRulesOf(message) > 1
     const { late, notices } = yield* rewindTo(run, state, replacedMessage, number, keepsLateResults)
     if (notices.length > 0) entry.add(notices, { number: noticeNumber, isPerson: false })
@@ -137,10 +144,11 @@ function* addMessage(
     ...replacedField,
     ...(context === undefined ? {} : { context })
   })
+  // a long background result is cut for the model, so keep its full text for the tool that reads the rest
   run.cutTexts.addAll(Ai.listTruncatedTextsOfParts(parts))
   const readMessage = { number, text, ...(key === undefined ? {} : { key }) }
   state.messages.addToReply(readMessage)
-  emitAndKeep(run, state, state.turns + 1, {
+  emitAndSaveEvent(run, state, state.turns + 1, {
     _tag: "Message",
     ...readMessage,
     ...optionalEventFieldsOf(message, parts, replacedMessage)
@@ -189,9 +197,10 @@ const rewindTo = Effect.fnUntraced(function* (
   keepsLateResults: boolean
 ): LoopReturn<Rewound> {
   yield* run.chatHooks?.onDrop(replacedMessage.number, number) ?? Effect.void
+  // the rewind needs the tools' contracts, so first read the tools with this user's services
   if (run.hasStaleTools) yield* withUserServices(run, state, refreshTools(run))
   const { content } = state.history
-  // the fan-outs of the dropped replies, as a range of their numbers in the session
+  // the fan-outs of the dropped replies, as a range of epochs, and the message that drops them
   const droppedEpochs = [replacedMessage.epoch, run.session.epoch(), number] as const
   // the tools whose failed calls in the dropped replies have changed nothing
   const cleanlyFailedTools = yield* listToolsWhoseFailuresLeftNoEffect(
@@ -209,9 +218,11 @@ const rewindTo = Effect.fnUntraced(function* (
   const remainingMessageCount = content
     .slice(0, state.messages.promptLength + replacedMessage.at)
     .filter(({ role }) => role !== "system").length
+  // forget a summary that covers dropped messages
   run.model.summaries.dropIfBeyond(remainingMessageCount)
   state.history = Ai.Prompt.fromMessages([...content.slice(0, state.messages.promptLength), ...rewound.messages])
   state.messages.dropReplies(rewound.remainingPlaces, droppedEpochs)
+  // the writes of the dropped replies remain, so the watcher holds back their duplicates
   holdDroppedWrites(run, droppedEpochs)
   return rewound
 })

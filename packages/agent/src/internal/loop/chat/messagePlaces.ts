@@ -7,6 +7,9 @@
  * - **Late results remain.** A call from before the rewind keeps its final result, or it would seem to run for ever. That
  *   result joins the next message, because stored places and summaries count messages, in every release.
  * - **Writes remain.** The model keeps the notices of the dropped part, and gets one about its calls with side effects.
+ *
+ * An *entry* is one message of the model's conversation, which may hold several messages of the chat. A place names its
+ * entry by `at`, and its parts there by `from` and `to`. `late` is present on a notice that carries late results.
  */
 import type { Tool } from "@toolscope/core"
 import { isBackgroundStart } from "@toolscope/core/internal/shared/repeats"
@@ -71,7 +74,7 @@ export interface Rewound {
 
 /**
  * Drops `target` and everything after it. `messages` follow the prompt. The failed calls of `cleanlyFailedTools` have
- * changed nothing.
+ * changed nothing. `keepsLateResults` is false only for an edit that an earlier release has stored.
  */
 export const rewind = (
   messages: ReadonlyArray<Ai.Prompt.Message>,
@@ -91,6 +94,7 @@ export const rewind = (
     from: 0,
     to: followsLateResults ? places[firstDroppedIndex]!.from : target.from
   })
+  // the messages that share the target's entry, and come before it, remain
   const restOfEntry = partsBefore.length === 0 ? [] : [Ai.Prompt.userMessage({ content: [...partsBefore] })]
   const droppedPlaces = places.slice(firstDroppedIndex)
   const droppedNotices = droppedPlaces.flatMap((place) =>
@@ -104,6 +108,7 @@ export const rewind = (
   ]
   // keep only the results of the calls that remain in the conversation
   const late = finalResults.filter(({ id }) => !droppedCallIds.has(id))
+  // a dropped late result may belong to an earlier call, whose parameters its line needs
   const earlierCalls = keepsLateResults ? partsIn(messages.slice(0, target.at)).filter(isCall) : []
   const changeLines = describeChanges([...earlierCalls, ...droppedParts], tools, cleanlyFailedTools)
   return {

@@ -12,7 +12,13 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as End from "../../../End.ts"
 import * as Ai from "../../provider/ai.ts"
-import { type BookmarkedState, bookmarkKey, restoreFromBookmark, makeSnapshotter, emitAndKeep } from "./bookmark.ts"
+import {
+  type BookmarkedState,
+  bookmarkKey,
+  restoreFromBookmark,
+  makeSnapshotter,
+  emitAndSaveEvent
+} from "./bookmark.ts"
 import { failWithPromptError } from "../recovery/checkPrompt.ts"
 import { addWaitingMessages } from "./addWaitingMessages.ts"
 import { Message } from "./messages.ts"
@@ -36,6 +42,7 @@ export const replyToMessages = Effect.fnUntraced(function* (
   if (bookmark?.value !== undefined) restoreFromBookmark(run, state, bookmark.value)
   let end = bookmark?.value && decodeEnd(bookmark.value.end, endFields(run, state))
   // An earlier process may have left a reply unfinished. This run must also answer the messages that came after it.
+  // Messages count from 1, so 0 means that none waits.
   const lastWaitingNumber = bookmark === undefined ? 0 : ((yield* run.session.waiting).at(-1)?.number ?? 0)
   for (;;) {
     const isBetweenReplies = true
@@ -43,8 +50,11 @@ export const replyToMessages = Effect.fnUntraced(function* (
     if (end !== undefined && !hasNewMessage) return end
     if (!state.history.content.some(({ role }) => role !== "system"))
       return yield* failWithPromptError("there is nothing to answer: pass a prompt, or send a message with Agent.send")
+    // a run that is no chat replies once, and stores no reply as a whole
     if (bookmark === undefined) return yield* reply
+    // move the bookmark past each reply that is restored from the log
     end = yield* replyOrRestore(run, state, reply, (end) => bookmark.move(() => takeSnapshot(end)))
+    // `hasAskedModel` tells a new reply from one that was only replayed
     if (end !== undefined && run.hasAskedModel && state.messages.hasReadUpTo(lastWaitingNumber)) return end
   }
 })
@@ -119,6 +129,10 @@ const replyOrRestore = (
     })
   })
 
+/**
+ * Applies a stored reply to the state, as if it had just run, and emits its messages and texts. `epoch` is the number
+ * of the session's last fan-out before it. Returns `undefined` if the model is to be asked again.
+ */
 const restoreReply = (
   run: AgentRun,
   state: AgentState,
@@ -141,15 +155,17 @@ const restoreReply = (
     ...message,
     isPerson: message.key?.startsWith(backgroundKeyPrefix) !== true
   }))
+  // release 0.2 stored no places
   const places = storedPlaces ?? guessPlaces(added.content, messagesWithSender, { at: firstEntryIndex, epoch })
   const messages = state.messages.restoreReply(readMessages, places, deferred)
   appendToHistory(state, added)
+  // restore the full texts of cut results, the tools that loaders have added, and the latest summary
   run.cutTexts.addAll(Ai.listTruncatedTexts(added))
   run.loadedTools.addAll(loaded)
   run.model.summaries.adopt(summary)
   restoreTotals(state, { turns, input: inputTokens, output: outputTokens })
-  for (const message of messages) emitAndKeep(run, state, turns, { _tag: "Message", ...message })
-  for (const delta of Ai.listAssistantTexts(added)) emitAndKeep(run, state, turns, { _tag: "Text", delta })
+  for (const message of messages) emitAndSaveEvent(run, state, turns, { _tag: "Message", ...message })
+  for (const delta of Ai.listAssistantTexts(added)) emitAndSaveEvent(run, state, turns, { _tag: "Text", delta })
   return decodeEnd(end, endFields(run, state))
 }
 

@@ -60,7 +60,10 @@ const lostWritesNotice = (lostWrites: ReadonlyArray<StoppedCall>): Prompt.TextPa
   return Prompt.textPart({ text: `${[noticeHeading, ...lines].join("\n")}\n\n` })
 }
 
-/** A request that lacks the tool, such as one for a title, gets no notice of it. */
+/**
+ * The writes that the memos have and the history lacks, matched by their keys. A request that lacks the tool, such as
+ * one for a title, gets no notice of it.
+ */
 const listLostWrites = (
   calls: ReadonlyArray<HistoryCall>,
   { kindOf, memos }: OpenCallFacts
@@ -84,6 +87,7 @@ const withNotices = (
     lostWrites,
     ({ at: earliestIndex }) => userMessageIndices.find((index) => index >= earliestIndex) ?? userMessageIndices.at(-1)
   )
+  // the prompt has no message of the user
   if (writesByMessageIndex.has(undefined))
     return [...content, Prompt.userMessage({ content: [lostWritesNotice(lostWrites)] })]
   return content.map((message, i) =>
@@ -119,6 +123,10 @@ export interface Mended {
   readonly unknownWrite: string | undefined
 }
 
+/**
+ * Adds a result for each open call, and the notices of lost writes. Leaves out a *decided* call, which a person has
+ * just approved or denied, because `effect/ai` gives it its result.
+ */
 export const mendPrompt = (facts: OpenCallFacts): Mended => {
   const calls = listHistoryCalls(facts.prompt)
   const openCalls = calls

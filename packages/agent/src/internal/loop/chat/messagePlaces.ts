@@ -74,7 +74,8 @@ export interface Rewound {
 
 /**
  * Drops `target` and everything after it. `messages` follow the prompt. The failed calls of `cleanlyFailedTools` have
- * changed nothing. `keepsLateResults` is false only for an edit that an earlier release has stored.
+ * changed nothing. `keepsLateResults` is false only for an edit or a regeneration that an earlier release has
+ * stored.
  */
 export const rewind = (
   messages: ReadonlyArray<Ai.Prompt.Message>,

@@ -133,7 +133,6 @@ export const makeMemoryWriteIndex = (): WriteIndex<never> & {
       return
     }
     for (const entry of findEntries(targetKey)) {
-      // an undo makes the row troubled, but keeps its time
       if (mark.op !== "undo") entry.time = time
       entry.row = { ...entry.row, seq, state: mark.op === "done" ? "done" : "troubled" }
       if (mark.op !== "forget") continue

@@ -48,7 +48,11 @@ const samples: ReadonlyArray<Sample> = [
     "litellm.RateLimitError: OpenAIException - You exceeded your current quota.",
     { type: "throttling_error", provider_specific_fields: { code: "insufficient_quota" } }
   ],
-  ["Moonshot's balance", 429, "Please recharge.", { type: "exceeded_current_quota_error" }]
+  ["Moonshot's balance", 429, "Please recharge.", { type: "exceeded_current_quota_error" }],
+  ["OpenAI's inactive account", 429, "Your account is not active.", { type: "billing_not_active", code: null }],
+  ["Z.ai's balance", 429, "Please recharge.", { code: "1113" }],
+  ["Z.ai's balance behind a gateway", 429, "Insufficient balance or no resource package. Please recharge."],
+  ["DashScope's overdue payment", 400, "Access denied.", { type: "Arrearage", code: "Arrearage" }]
 ]
 
 const errorOf = ([, status, message, fields]: Sample) => ({ error: { code: status, message, ...fields } })
@@ -99,6 +103,8 @@ describe.each(providers)("over %s", (provider) => {
     ["InvalidRequestError", 400, `Invalid input: "${xAiCredits} ${monthlyCap}"`, {}],
     ["InvalidRequestError", 400, "Key limit exceeded: metadata may have 16 keys", {}],
     ["InvalidRequestError", 400, 'Invalid input: "You have reached your specified API usage limits, why?"', {}],
+    ["InvalidRequestError", 400, "Unknown parameter.", { code: "1113" }],
+    ["RateLimitError", 429, "Too many concurrent requests.", { code: "1302" }],
     ["AuthenticationError", 403, "The caller does not have permission", {}],
     ["RateLimitError", 429, "You exceeded your current quota, please check your plan and billing details.", exhausted],
     ["RateLimitError", 429, "No deployments available for selected model, Try again in 5 seconds.", {}],

@@ -30,6 +30,8 @@ const billingErrorPatterns: ReadonlyArray<BillingErrorPattern> = [
   // OpenAI. https://help.openai.com/en/articles/6614457-how-do-i-resolve-my-quotas
   { code: /^(insufficient_quota|credit_balance_exhausted|organization_usage_limit_exceeded)$/ },
   { code: /^(organization|project|api_key)_spend_limit_exceeded$/ },
+  // An account that OpenAI has deactivated. https://github.com/BerriAI/litellm/issues/2743
+  { code: /^billing_not_active$/ },
 
   // Anthropic: no credit (400), a spend limit that the owner has set (400), and that of the tier (429). A gateway may put words in front.
   // https://www.developersdigest.tech/errors/api/anthropic-api/400-spend-limit-reached, …/429-enforced-spend-limit-reached
@@ -51,6 +53,13 @@ const billingErrorPatterns: ReadonlyArray<BillingErrorPattern> = [
   // LiteLLM's proxy: the budget of a key, user or team (https://docs.litellm.ai/docs/proxy/budget_exceeded_errors.md), and that of a model, seen on 1.108
   { code: /^budget_exceeded$/ },
   { statuses: [429], message: /no deployments available - crossed budget/i },
+
+  // Z.ai. The AI SDK's gateway passes on only the message. https://github.com/zai-org/GLM-5/issues/148, https://github.com/vercel/ai/issues/9290
+  { statuses: [429], code: /^1113$/ },
+  { statuses: [429], message: /insufficient balance or no resource package/i },
+
+  // DashScope: an overdue payment. https://github.com/tencentmusic/supersonic/issues/1572
+  { code: /^Arrearage$/ },
 
   // Moonshot, as `@effect/ai-openai-compat` reads it, and the codes of other gateways
   { code: /^(exceeded_current_quota_error|insufficient_(credits|balance))$/i }

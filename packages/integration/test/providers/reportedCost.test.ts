@@ -8,8 +8,12 @@ import { Effect, Stream } from "effect"
 import { LanguageModel } from "effect/ai"
 import { endpoint, providers, run, says } from "./endpoints.ts"
 
-const gateway = (cost: unknown) =>
-  endpoint(() => says("Yes.", { prompt_tokens: 1_000, completion_tokens: 100, total_tokens: 1_100, cost }))
+const gateway = (cost: unknown, fields?: object) =>
+  endpoint(() => says("Yes.", { prompt_tokens: 1_000, completion_tokens: 100, total_tokens: 1_100, cost, ...fields }))
+const upstream = (is_byok: boolean, upstream_inference_cost: number | null) => ({
+  is_byok,
+  cost_details: { upstream_inference_cost, upstream_inference_prompt_cost: 0, upstream_inference_completions_cost: 0 }
+})
 const charge: Agent.Price["charge"] = ({ reportedCost }) => ({ usd: reportedCost ?? 0.125 })
 
 describe.each(providers)("over %s", (provider) => {
@@ -21,6 +25,17 @@ describe.each(providers)("over %s", (provider) => {
   ])("an agent whose gateway reports %s pays %s", async (cost, paid) => {
     const options = { prompt: "Go", tools: [], model: { charge }, session: { budget: { costs: { usd: 1 } } } }
     const { value } = await run(Agent.run(options), gateway(cost).layers[provider])
+    assert.strictEqual(value.usage.usd.used, paid)
+  })
+
+  it.each([
+    ["one's own key pays the provider's bill", 0, upstream(true, 0.5), 0.5],
+    ["one's own key pays that bill and the fee", 0.25, upstream(true, 0.5), 0.75],
+    ["one's own key pays for its tokens if that bill is missing", 0, upstream(true, null), 0.125],
+    ["its credits pays that bill only once", 0.5, upstream(false, 0.5), 0.5]
+  ])("at OpenRouter, a request with %s", async (_, cost, fields, paid) => {
+    const options = { prompt: "Go", tools: [], model: { charge }, session: { budget: { costs: { usd: 1 } } } }
+    const { value } = await run(Agent.run(options), gateway(cost, fields).layers[provider])
     assert.strictEqual(value.usage.usd.used, paid)
   })
 
@@ -54,4 +69,13 @@ it("createChats passes it on too", async () => {
   await using chats = await createChats({ model: gateway(0.25).sdkModel, log: ":memory:", modelSettings })
   await chats.send("7", "Well?", { owner: "ada", id: "first" })
   assert.deepStrictEqual(seen, [0.25])
+})
+
+it("createChats counts the bill of one's own key", async () => {
+  const seen: Array<unknown> = []
+  const modelSettings: Agent.Price = { charge: ({ reportedCost }) => ({ usd: seen.push(reportedCost) }) }
+  const model = gateway(0.25, upstream(true, 0.5)).sdkModel
+  await using chats = await createChats({ model, log: ":memory:", modelSettings })
+  await chats.send("7", "Well?", { owner: "ada", id: "first" })
+  assert.deepStrictEqual(seen, [0.75])
 })

@@ -33,6 +33,12 @@ export const relayedRefusal = (message: string): Reply => {
   return Response.json({ error: { message: "Provider returned error", code: 400, metadata: { raw } } }, { status: 400 })
 }
 
+/** A stream with status 200 and these events. */
+export const eventStream = (...events: ReadonlyArray<object>): Reply =>
+  new Response(events.map((event) => `data: ${JSON.stringify(event)}\n\n`).join(""), {
+    headers: { "content-type": "text/event-stream" }
+  })
+
 const responseOf = (reply: Reply, isStream: boolean): Response => {
   if (reply instanceof Response) return reply
   const { message, usage = { prompt_tokens: 10, completion_tokens: 5, total_tokens: 15 } } = reply

@@ -6,9 +6,18 @@ import * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { isString } from "effect/Predicate"
+import * as Record from "effect/Record"
 import { AiError } from "../../effectAi.ts"
 import { isBillingError, isCreditHeld, type ProviderErrorReply } from "./cannotPay.ts"
-import { parseErrorBody, fieldOf, httpContextOf, stripRequestDetails, upstreamMessageOf } from "./refusals.ts"
+import { exceedsTokensPerMinute, readPauseMillisInMessage } from "./rateLimits.ts"
+import {
+  fieldOf,
+  httpContextOf,
+  isContextOverflow,
+  parseErrorBody,
+  readUpstreamMessage,
+  stripRequestDetails
+} from "./refusals.ts"
 
 /** How many milliseconds to wait before the next request, as the provider said. Provider packages read the header only if the status is 429. */
 export const retryAfterMillisOf = (error: unknown, now: number): number => {
@@ -27,12 +36,19 @@ const withRelayedRetryAfter = (http: Http | undefined): Http | undefined => {
   return { ...http, response: { ...response, headers: { ...response.headers, "retry-after": relayedHeader } } }
 }
 
-const readErrorReply = (error: AiError.AiError, streamError: unknown): ProviderErrorReply => {
-  const topLevelCodes = ["statusCode", "status", "code", "type"].map((key) => fieldOf(streamError, key))
-  const metadata = fieldOf(streamError, "metadata")
+const withoutRetryAfter = (http: Http | undefined): Http | undefined => {
+  const response = http?.response
+  if (response === undefined) return http
+  const headers = Record.filter(response.headers, (_, name) => !name.includes("retry-after"))
+  return { ...http, response: { ...response, headers } }
+}
+
+const readErrorReply = (error: AiError.AiError, errorObject: unknown): ProviderErrorReply => {
+  const topLevelCodes = ["statusCode", "status", "code", "type"].map((key) => fieldOf(errorObject, key))
+  const metadata = fieldOf(errorObject, "metadata")
   const metadataCodes = [fieldOf(metadata, "limit_source"), fieldOf(metadata, "reason")]
   // LiteLLM's proxy passes the provider's code on in a field of its own
-  const relayedCode = fieldOf(fieldOf(streamError, "provider_specific_fields"), "code")
+  const relayedCode = fieldOf(fieldOf(errorObject, "provider_specific_fields"), "code")
   const statuses = [httpContextOf(error)?.response?.status, ...topLevelCodes].map(Number)
   return {
     // an error in a stream comes after status 200
@@ -41,10 +57,10 @@ const readErrorReply = (error: AiError.AiError, streamError: unknown): ProviderE
       ...topLevelCodes,
       ...metadataCodes,
       relayedCode,
-      fieldOf(fieldOf(streamError, "details"), "error_code")
+      fieldOf(fieldOf(errorObject, "details"), "error_code")
     ].filter(isString),
     message:
-      [upstreamMessageOf(error), fieldOf(streamError, "message"), fieldOf(error.reason, "description")].find(
+      [readUpstreamMessage(errorObject), fieldOf(errorObject, "message"), fieldOf(error.reason, "description")].find(
         isString
       ) ?? ""
   }
@@ -86,6 +102,8 @@ export const reclassifyProviderError = (
   }
   const asTemporary = (description: string, http: Http | undefined): AiError.AiError =>
     AiError.make({ module, method, reason: new AiError.InternalProviderError({ ...commonFields, description, http }) })
+  const asInvalidRequest = (description: string, http: Http | undefined): AiError.AiError =>
+    AiError.make({ module, method, reason: new AiError.InvalidRequestError({ ...commonFields, description, http }) })
   const asQuotaExhausted = (): AiError.AiError => {
     const providerMessage = stripRequestDetails(reply.message).trim()
     // This reason has a fixed message, so only `method` can carry the provider's text through a log.
@@ -96,6 +114,15 @@ export const reclassifyProviderError = (
   if (isCreditHeld(reply)) return asRateLimit(requestedPauseMillis)
   if (isBillingError(reply))
     return reply.status === 402 && requestedPauseMillis > 0 ? asRateLimit(requestedPauseMillis) : asQuotaExhausted()
+  if (!isContextOverflow(error)) {
+    // Only a shorter request or another model can pass this limit, so treat it as an overflow, and ignore its pause.
+    if (exceedsTokensPerMinute(reply)) return asInvalidRequest(reply.message, withoutRetryAfter(http))
+    // The package's own message may be only "Bad Request". If the reply names an overflow, use the reply's message.
+    const isTemporary = reason._tag === "InternalProviderError"
+    const withReplyMessage = isTemporary ? asTemporary(reply.message, http) : asInvalidRequest(reply.message, http)
+    const mayBeOverflow = isTemporary || reason._tag === "InvalidRequestError"
+    if (mayBeOverflow && isContextOverflow(withReplyMessage)) return withReplyMessage
+  }
   if (reply.status === 408 && reason._tag === "UnknownError")
     return asTemporary(reply.message || "Request timeout", http)
   // Gemini calls every limit an exhausted quota, also one per minute, and names the pause in the body. Only a limit per day lasts.
@@ -103,7 +130,12 @@ export const reclassifyProviderError = (
   if (isLimit && body.includes("RESOURCE_EXHAUSTED") && error.retryAfter === undefined)
     return /per.?day/i.test(body) ? asQuotaExhausted() : asRateLimit(readRetryDelayMillis(body))
   const httpWithRetryAfter = withRelayedRetryAfter(http)
-  if (httpWithRetryAfter === undefined) return error
+  if (httpWithRetryAfter === undefined) {
+    // A header wins over the words of the message.
+    const lacksPause = error.isRetryable && requestedPauseMillis === 0
+    const pauseMillis = lacksPause ? readPauseMillisInMessage(reply) : 0
+    return pauseMillis > 0 ? asRateLimit(pauseMillis) : error
+  }
   if (reason._tag === "InternalProviderError") return asTemporary(reason.description, httpWithRetryAfter)
   return reason._tag === "RateLimitError"
     ? asRateLimit(readRetryAfter(httpWithRetryAfter.response?.headers, now) ?? 0)

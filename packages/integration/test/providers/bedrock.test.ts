@@ -24,11 +24,13 @@ const frameOf = ([event, body]: readonly [string, object]): Buffer => {
   return withChecksum(withChecksum(uint(16 + headers.length + payload.length), uint(headers.length)), headers, payload)
 }
 
-/** Calls `report`, and then answers. */
-const bedrock = () => {
+/** Calls `report`, and then answers. With a `refusal`, it refuses every later request that declares a tool. */
+const bedrock = (refusal?: string) => {
   const requests: Array<any> = []
   const fetch: typeof globalThis.fetch = async (_, init) => {
     const isFirst = requests.push(JSON.parse(init!.body as string)) === 1
+    if (refusal !== undefined && !isFirst && requests.at(-1).toolConfig !== undefined)
+      return Response.json({ message: refusal }, { status: 400 })
     const block = { contentBlockIndex: 0 }
     const events = {
       ...(isFirst && { contentBlockStart: { ...block, start: { toolUse: { toolUseId: "c1", name: "report" } } } }),
@@ -111,4 +113,41 @@ it.each([{ toolChoice: "none" as const }, { activeTools: [] }])("and those of a 
   })
   await chats.send("7", "My order is late", { owner: "ada", id: "first" })
   assertReadsMasked(requests[1])
+})
+
+const takesNoTools = "This model doesn't support tool use in streaming mode."
+
+const listDeclaredTools = (requests: ReadonlyArray<any>) =>
+  requests.map(({ toolConfig }) => toolConfig?.tools.map(({ toolSpec }: any) => toolSpec.name))
+
+it.each([
+  [takesNoTools, "It is open.", [["toolscope_none"], undefined]],
+  ["The provided model identifier is invalid.", undefined, [["toolscope_none"]]]
+])("behind a middleware, the refusal %j of the placeholder ends with %j", async (refusal, answer, declared) => {
+  const { model, requests } = bedrock(refusal)
+  const clerk = Agent.make("clerk", { tools: [report], maxTurns: 1, closingAnswer: true })
+  const layer = AiSdkModel.layer(wrapLanguageModel({ model, middleware: masking }))
+  assert.strictEqual((await run(clerk.run("My order is late"), layer)).value, answer)
+  assert.deepStrictEqual(listDeclaredTools(requests.slice(1)), declared)
+  assert.notInclude(JSON.stringify(requests), "ticket 31")
+})
+
+it("a chat's step is sent again without the placeholder too", async () => {
+  const { model, requests } = bedrock(takesNoTools)
+  await using chats = await createChats({
+    model: wrapLanguageModel({ model, middleware: masking }),
+    tools: { report: tool({ inputSchema: jsonSchema({ type: "object" }), execute: () => "ticket 31" }) },
+    prepareStep: ({ stepNumber }) => (stepNumber === 1 ? { activeTools: [] } : {}),
+    log: ":memory:"
+  })
+  await chats.send("7", "My order is late", { owner: "ada", id: "first" })
+  assert.deepStrictEqual(listDeclaredTools(requests.slice(1)), [["toolscope_none"], undefined])
+})
+
+it("a request with the agent's own tools is never sent again without them", async () => {
+  const { model, requests } = bedrock(takesNoTools)
+  const layer = AiSdkModel.layer(wrapLanguageModel({ model, middleware: masking }))
+  const { error } = await run(Agent.make("clerk", { tools: [report] }).run("My order is late"), layer)
+  assert.include(error.message, takesNoTools)
+  assert.lengthOf(requests, 2)
 })

@@ -4,8 +4,10 @@
  *
  * - **As text they stay**, and the model still cannot call.
  * - **A middleware gets them as they are**, because it may mask results. Such a request declares one tool that does nothing instead.
+ *   A model that takes no tools refuses that, and is asked again without it. The package then removes the calls and results.
  */
 import type * as Sdk from "@ai-sdk/provider"
+import { fieldOf } from "../provider/errors/refusals.ts"
 import { isUnwrappedModel, type ModelIdentity } from "./isUnwrapped.ts"
 
 type Request = Sdk.LanguageModelV4CallOptions
@@ -60,3 +62,8 @@ export const preserveToolParts = (model: ModelIdentity, { prompt }: Request): Pa
   isUnwrappedModel(model)
     ? { prompt: withCallsAsText(prompt) }
     : { tools: [placeholderTool], toolChoice: { type: "auto" } }
+
+/** Whether Bedrock has refused this request because it declares the placeholder, and its model takes no tools. */
+export const isPlaceholderRefused = ({ tools }: Request, error: unknown): boolean =>
+  tools?.includes(placeholderTool) === true &&
+  /(doesn't|does not) support tool/i.test(String(fieldOf(error, "message")))

@@ -28,7 +28,7 @@ const isForeignTool = ({ modelId, provider }: ModelIdentity, tool: RequestTool):
   if (tool.type !== "provider") return false
   const knownVendors = Object.keys(modelPatternByVendor)
   const modelVendors = knownVendors.filter((vendor) => modelPatternByVendor[vendor]!.test(`${provider} ${modelId}`))
-  const toolVendor = String(tool.id).split(".")[0]!
+  const toolVendor = tool.id.split(".")[0]!
   if (modelVendors.length === 0 || modelVendors.includes(toolVendor)) return false
   // A host may add tools of its own to any vendor's model, as the AI SDK's gateway does. Google's package knows none of them.
   return knownVendors.includes(toolVendor) || provider.startsWith("google.")

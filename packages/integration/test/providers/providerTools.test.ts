@@ -88,7 +88,8 @@ const responding = (...items: ReadonlyArray<object>) =>
     { type: "response.completed", response: { usage: { input_tokens: 900, output_tokens: 2 } } }
   )
 
-it("OpenAI's tool search finds a deferred tool, which then runs", async () => {
+/** Searches, calls `refund`, and refuses the next request. */
+const searchingOpenAi = () => {
   const hosted = { execution: "server", call_id: null, status: "completed" }
   const searchAndCall = responding(
     { ...hosted, type: "tool_search_call", id: "search_call", arguments: { paths: ["refund"] } },
@@ -96,10 +97,28 @@ it("OpenAI's tool search finds a deferred tool, which then runs", async () => {
     { type: "function_call", id: "f", call_id: "c1", name: "refund", arguments: "{}", status: "completed" }
   )
   const { fetch, requests } = endpoint((_, count) => (count === 1 ? searchAndCall : refusal("No.", 401)))
-  const openai = createOpenAI({ ...settings, fetch })
+  return { openai: createOpenAI({ ...settings, fetch }), requests }
+}
+
+it("OpenAI's tool search finds a deferred tool, which then runs", async () => {
+  const { openai, requests } = searchingOpenAi()
   await askClerk(openai("gpt-6-luna"), { tools: { search: openai.tools.toolSearch() } })
   assert.deepInclude(requests[0].tools, { type: "tool_search" })
   assert.isTrue(requests[0].tools.find(({ name }: any) => name === "refund").defer_loading)
+  assert.match(JSON.stringify(requests[1].input), /search_call.*search_output.*refunded/)
+})
+
+it("a chat runs the tool that OpenAI's search has found too", async () => {
+  const { openai, requests } = searchingOpenAi()
+  const providerOptions = { openai: { deferLoading: true } }
+  const refund = tool({ inputSchema: jsonSchema({ type: "object" }), execute: () => "refunded", providerOptions })
+  await using chats = await createChats({
+    model: openai("gpt-6-luna"),
+    tools: { search: openai.tools.toolSearch(), refund },
+    log: ":memory:"
+  })
+  await chats.send("7", "Refund order 7", { owner: "ada", id: "first" }).catch(() => {})
+  assert.deepInclude(requests[0].tools, { type: "tool_search" })
   assert.match(JSON.stringify(requests[1].input), /search_call.*search_output.*refunded/)
 })
 

@@ -24,6 +24,8 @@ export interface Findings {
   readonly essentialActors: Set<string>
   /** The runs whose invariant holds at first, but not once the timers of an aborted promise have fired. */
   readonly runsFailingLater: Array<ReadonlyArray<Change>>
+  /** The tools in whose handlers no stop could land, because a handover let them finish. */
+  readonly unreachedTools: Set<string>
 }
 
 /**
@@ -57,7 +59,12 @@ export const makeAttempts = (
   delayMillis: number
 ): { readonly tryChanges: TryChanges; readonly findings: Findings } => {
   const defaultRunOptions: RunOptions = { delayMillis, plainRunWaits: plainRun.offClock }
-  const findings: Findings = { triedRuns: [], essentialActors: new Set(), runsFailingLater: [] }
+  const findings: Findings = {
+    triedRuns: [],
+    essentialActors: new Set(),
+    runsFailingLater: [],
+    unreachedTools: new Set()
+  }
   const recheckedActors = new Set<string>()
 
   /**
@@ -99,6 +106,7 @@ export const makeAttempts = (
     const result = yield* runner.play(changes, { ...defaultRunOptions, ...runOptions })
     if (interruptedActor !== undefined && (yield* isEssentialActor(interruptedActor, result)))
       return void findings.essentialActors.add(interruptedActor)
+    for (const tool of result.unreachedTools) findings.unreachedTools.add(tool)
     findings.triedRuns.push({
       changes,
       wereChangesReached: result.wereChangesReached,

@@ -3,6 +3,7 @@
  * That needs a stack trace for each Effect, so only the repeat of a failed run watches origins.
  */
 import { argumentsKey } from "@toolscope/core/internal/shared/sweep"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { constVoid } from "effect/Function"
@@ -13,12 +14,25 @@ import { findUserLineAbove } from "./lines.ts"
 /** Reaches from a constructor through a combinator, `dual` and `pipe`. */
 const maxStackFrames = 7
 
+type Listener = (fiber: Fiber.Fiber<unknown, unknown>, line: string) => void
+
+/** Called when a fiber runs an Effect that the user has made. A race needs none, because its stage also knows the code in promises. */
+export const OnOrigin: Context.Reference<Listener | undefined> = Context.Reference<Listener | undefined>(
+  "@toolscope/testing/OnOrigin",
+  { defaultValue: () => undefined }
+)
+
+const findListener = (): Listener | undefined => {
+  const stage = currentCaller()?.stage
+  return stage === undefined ? Fiber.getCurrent()?.getRef(OnOrigin) : (fiber, line) => stage.recordOrigin(fiber, line)
+}
+
 /** An Effect stores its arguments when it is made, and reads them when it runs. */
 function storeArguments(this: object, value: unknown): void {
-  const line = currentCaller() && findUserLineAbove(storeArguments, maxStackFrames)
+  const line = findListener() && findUserLineAbove(storeArguments, maxStackFrames)
   const get = (): unknown => {
     const fiber = Fiber.getCurrent()
-    if (fiber !== undefined && line !== undefined) currentCaller()?.stage.recordOrigin(fiber, line)
+    if (fiber !== undefined && line !== undefined) findListener()?.(fiber, line)
     return value
   }
   const field = line === undefined ? { value, writable: true } : { get }

@@ -55,6 +55,8 @@ export interface OwnerLocation {
   readonly line: string | undefined
 }
 
+export const findRootOwner = (owner: Owner): Owner => (owner.parent === undefined ? owner : findRootOwner(owner.parent))
+
 export const locateOwner = (owner: Owner): OwnerLocation => ({ owner, line: owner.line ?? owner.origin })
 
 export const CurrentOwner: Context.Reference<Owner | undefined> = Context.Reference<Owner | undefined>(

@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Agent, ScriptedModel } from "@toolscope/agent"
-import { Contract, Tool } from "@toolscope/core"
+import { Contract, Log, Session, Tool } from "@toolscope/core"
 import { Sweep } from "@toolscope/testing"
 import { Effect } from "effect"
 
@@ -21,5 +21,22 @@ it.effect("a sweep of an agent finds the gap in a handler, and quotes its line",
       invariant: (pool) => pool.open === 0
     })
     assert.include((yield* Effect.flip(sweep)).message, "yield* Effect.ensuring(Effect.sleep(20), release)")
+  })
+)
+
+it.effect("a sweep of a resumable agent lists only the application's tools as unreached", () =>
+  Effect.gen(function* () {
+    const Read = Tool.make("read", { contract: Contract.readOnly, handler: () => Effect.sleep(20) })
+    const job = Agent.make("clerk", { tools: [Read] })
+      .run("Look")
+      .pipe(
+        Session.resumable("job"),
+        Effect.provide([ScriptedModel.byPlace([[{ call: "read" }], "Done."]), Log.layerMemory])
+      )
+    const { summary } = yield* Sweep.everyRace(
+      { setup: Effect.void, actors: () => ({ job }), invariant: () => true },
+      { allowUnreached: true }
+    )
+    assert.deepStrictEqual(summary.match(/not reached: the steps of `\w+`/g), ["not reached: the steps of `read`"])
   })
 )

@@ -28,24 +28,27 @@ const office = (log: Log.Log) => {
 
 for (const usd of sample([5, 3, 6], 3))
   it.live(`two executions that cost 6 keep a quota of ${usd} in every race`, () =>
-    Sweep.everyRace({
-      setup: Effect.sync(() => office(Log.memory())),
-      actors: ({ run }) => ({ first: run(usd, "a"), second: run(usd, "b") }),
-      invariant: ({ asked, mails, run, usage }, { first, second }, { interrupted }) =>
-        Effect.gen(function* () {
-          const { reserved, used } = (yield* usage)["usd"]!
-          assert.isAtMost(asked.length + mails.length, used)
-          assert.isAtMost(used, usd)
-          assert.strictEqual(reserved, 0)
-          const failures = [first, second].filter(Exit.isFailure)
-          if (interrupted.length === 0) {
-            assert.strictEqual(failures.length === 0, usd === 6)
-            for (const { cause } of failures) assert.propertyVal(Cause.squash(cause), "quota", "ada")
-          }
-          assert.deepStrictEqual(yield* run(20, "a", "b"), ["a", "b"])
-          assert.deepStrictEqual(mails.toSorted(), ["a", "b"])
-        })
-    })
+    Sweep.everyRace(
+      {
+        setup: Effect.sync(() => office(Log.memory())),
+        actors: ({ run }) => ({ first: run(usd, "a"), second: run(usd, "b") }),
+        invariant: ({ asked, mails, run, usage }, { first, second }, { interrupted }) =>
+          Effect.gen(function* () {
+            const { reserved, used } = (yield* usage)["usd"]!
+            assert.isAtMost(asked.length + mails.length, used)
+            assert.isAtMost(used, usd)
+            assert.strictEqual(reserved, 0)
+            const failures = [first, second].filter(Exit.isFailure)
+            if (interrupted.length === 0) {
+              assert.strictEqual(failures.length === 0, usd === 6)
+              for (const { cause } of failures) assert.propertyVal(Cause.squash(cause), "quota", "ada")
+            }
+            assert.deepStrictEqual(yield* run(20, "a", "b"), ["a", "b"])
+            assert.deepStrictEqual(mails.toSorted(), ["a", "b"])
+          })
+      },
+      { allowUnreached: true }
+    )
   )
 
 /** A chat whose quota pays for an answer and its mail, but not for the answer after that. */

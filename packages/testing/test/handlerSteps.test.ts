@@ -11,8 +11,8 @@ type Program = (pool: Pool) => Work
 
 const setup = Effect.sync((): Pool => ({ open: 0 }))
 const invariant = (pool: Pool): boolean => pool.open === 0
-const take = (pool: Pool) => Effect.sync(() => void pool.open++)
-const give = (pool: Pool) => Effect.sync(() => void pool.open--)
+const take = (pool: Pool) => Effect.sync(() => pool.open++)
+const give = (pool: Pool) => Effect.sync(() => pool.open--)
 
 const leaky = Effect.fnUntraced(function* (pool: Pool) {
   yield* take(pool)

@@ -2,7 +2,9 @@
  * The model's wait and stop, for the background calls of a chat.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Contract } from "@toolscope/core"
+import { Chat } from "@toolscope/agent"
+import { Contract, type Log } from "@toolscope/core"
+import { SqliteLog } from "@toolscope/durable"
 import { Prompt } from "effect/ai"
 import * as Effect from "effect/Effect"
 import { lastRequest, on, say, untilEnd, withChats } from "./chatting.ts"
@@ -136,5 +138,32 @@ it("stop with keepBackground ends the reply, and the model still answers the res
     assert.deepStrictEqual([events.at(-1).end, w.open], ["Stopped", 1])
     assert.strictEqual((yield* untilEnd(chat, events.at(-1).cursor)).at(-1).end, "Answered")
     assert.include(lastRequest(w), "build: fine")
+  })
+})
+
+it("a write runs although the model's refused repeat of it had no stored end when it began", () => {
+  const w = new World()
+  return withChats(w, [[mailTo("mail")], [mailTo("again")]], function* (start) {
+    const log = yield* SqliteLog.make(":memory:")
+    const delayIf = <A, E>(isSlow: () => boolean, millis: number, request: Effect.Effect<A, E>) =>
+      Effect.suspend(() => (isSlow() ? Effect.delay(request, millis) : request))
+    // the first call reads the chat's log while the start of the second one still reads the chat's mailbox
+    const slowLog: Log.Log = {
+      ...log,
+      read: (id) => delayIf(() => w.requests.length > 0, 2_000, log.read(id)),
+      mail: (id) => delayIf(() => w.requests.length === 2 && id === "c", 5_000, log.mail!(id))
+    }
+    const chat = yield* start({
+      background: [w.mail(1)],
+      host: Chat.local(Effect.succeed(slowLog)),
+      asyncAfter: undefined
+    })
+    yield* say(chat, "Go", 30)
+    assert.include(w.told("again"), "Not started")
+    assert.notInclude(
+      (yield* chat.history("c")).map(({ _tag }: Chat.Event) => _tag),
+      "Asked"
+    )
+    assert.deepStrictEqual(w.ledger, ["mail"])
   })
 })

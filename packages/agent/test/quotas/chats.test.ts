@@ -126,6 +126,23 @@ scoped("lets an async call end before the refusal, which a top-up then lifts", f
 })
 
 for (const shorten of [undefined, Effect.succeed<Prompt.Prompt>])
+  scoped(`uses up no cohorts by refusing a chat ${shorten ? "inside" : "before"} its attempt`, function* () {
+    const cap = { usd: 0 }
+    const session = { budget: { cohorts: 2 } }
+    const chat = yield* open({ session, ...(shorten && { shorten }), quota: () => quotaOf(cap.usd) })
+    for (const _ of [1, 2, 3, 4]) assert.propertyVal(yield* ask(chat), "quota", "secret-id")
+    cap.usd = 9
+    assert.strictEqual((yield* ask(chat)).end, "Answered")
+    const ends: Array<string> = []
+    for (const text of ["Second", "Third"]) {
+      yield* chat.send("7", text)
+      yield* Effect.sleep(1_000)
+      ends.push((yield* chat.history("7")).findLast((event) => event._tag === "Ended")!.end)
+    }
+    assert.deepStrictEqual(ends, ["Answered", "BudgetExceeded"])
+  })
+
+for (const shorten of [undefined, Effect.succeed<Prompt.Prompt>])
   scoped(`uses up no budget by refusing a chat ${shorten ? "inside" : "before"} its attempt`, function* () {
     const cap = { usd: 0 }
     const session = { budget: { attempts: 1, calls: 1, costs: { usd: 1 } } }

@@ -91,3 +91,14 @@ describe("the JSON Schema of a plan", () => {
     assert.isAbove(objects, 8)
   })
 })
+
+it.effect.each([[[{ call: "look" }]], ["look"], [null]])(
+  "%j in place of a document is refused with an example",
+  ([document]) =>
+    Effect.gen(function* () {
+      const { faults } = yield* Effect.flip(PlanDocument.decode(document, [Look]))
+      assert.lengthOf(faults, 1)
+      const example: unknown = JSON.parse(/\{"toolscope".*\}/.exec(faults[0]!.message)![0].replaceAll("TOOL", "look"))
+      yield* PlanDocument.decode(example, [Look])
+    })
+)

@@ -5,6 +5,7 @@
 import { assert, beforeEach, describe, it, vi } from "@effect/vitest"
 import { aiSdk, aiSdkRoute, gateway, ownInAiSdk, turns } from "./adapters.ts"
 import { advice } from "./advice.ts"
+import { bugs } from "./bugs.ts"
 import { async, background, chatOf, composite, direct, early, plan, program, type Route, subAgent } from "./chats.ts"
 import { commands } from "./commands.ts"
 import { defaults } from "./defaults.ts"
@@ -62,7 +63,7 @@ const inOwnLoops: Columns = {
 const groups = { inTurns, inTools, delegated, inOwnLoops }
 
 const ofGuarantees = [...once, ...scopes]
-const others = [...rules, ...defaults, ...limits, ...advice, ...kinds, ...stops, ...commands]
+const others = [...rules, ...defaults, ...limits, ...advice, ...kinds, ...stops, ...commands, ...bugs]
 const everyColumn: Columns = { ...inTurns, ...inTools, ...delegated, ...inOwnLoops }
 
 const listCells = (rows: typeof others, columns: Columns) =>

@@ -3,18 +3,21 @@
  */
 import type * as Tool from "../../Tool.ts"
 import { listLostSafeguards, type LostSafeguard } from "../data/options/unknownOptions.ts"
-import { limitsOfBudget } from "../plan/budgets.ts"
+import { checkBudget } from "../plan/budgets.ts"
 import { Faults, mustBe } from "../plan/faults.ts"
 import { fanoutOptionNames } from "../plan/optionNames.ts"
-import { type Names, type Permits, permitsOf } from "../plan/permits.ts"
-import { toolsInside } from "../tool/composite.ts"
+import { type LimitableNames, type Permits, checkPermitLimits } from "../plan/permits.ts"
+import { listNestedTools } from "../tool/composite.ts"
 import type { Options } from "./types.ts"
 
-export interface Checked extends Permits {
+export interface SessionSettings extends Permits {
   readonly budget: ReadonlyMap<string, number> | undefined
-  readonly loop: number
+  /** The option `loop`. */
+  readonly maxSameFailures: number
   readonly retryRatio: number | undefined
-  readonly keep: number
+  /** The option `keep`. */
+  readonly maxReports: number
+  /** Safety options that were given to the session, although only a fan-out reads them. */
   readonly sharedSafeguards: ReadonlyArray<LostSafeguard>
   /** The limits for the journal, without those that do not apply. */
   readonly limits: { readonly [name: string]: unknown }
@@ -22,30 +25,44 @@ export interface Checked extends Permits {
 
 const optionNames = ["id", "budget", "limits", "tools", "loop", "retryRatio", "keep"] satisfies Array<keyof Options>
 
-/** `isLimited` says that a handler opens the session, and that its parent session has permits. */
-export const settingsOf = (options: Options, isLimited: boolean, faults: Faults): Checked => {
+/** `parentHasPermits` says that a handler opens the session, and that its parent session has permits. */
+export const checkSessionSettings = (options: Options, parentHasPermits: boolean, faults: Faults): SessionSettings => {
   const { keep = 100, limits = {}, loop = 3, retryRatio, tools } = options
-  // one object of options may serve a session and its fan-outs
+  // Refuse a safety option that a session ignores, unless fan-outs know it: one object of options may serve both.
   const sharedSafeguards = listLostSafeguards("a session", options, optionNames)
   for (const { key, message } of sharedSafeguards)
     if (!fanoutOptionNames.includes(key)) faults.add(`/${key}`, "BadSetting", message)
-  const permits = permitsOf(limits, faults, tools && namesOf(tools))
-  if (isLimited && permits.permits !== undefined) {
+  const permits = checkPermitLimits(limits, faults, tools && toolAndResourceNamesOf(tools))
+  if (parentHasPermits && permits.permits !== undefined) {
     const message = "a session inside a handler uses the permits of its parent session: remove limits"
     faults.add("/limits", "BadSetting", message)
   }
-  faults.wholeOrInfinite("/loop", loop, 1)
-  faults.wholeOrInfinite("/keep", keep, 0)
+  faults.checkIntegerOrInfinity("/loop", loop, 1)
+  faults.checkIntegerOrInfinity("/keep", keep, 0)
   if (retryRatio !== undefined && !(retryRatio >= 0))
     faults.add("/retryRatio", "BadSetting", mustBe("retryRatio", "a number of at least 0", retryRatio))
-  const budget = options.budget === undefined ? undefined : limitsOfBudget(options.budget, faults)
-  const { concurrency, resources, tools: byTool } = limits
-  const named = { concurrency, tools: finite(byTool), resources: finite(resources), loop, retryRatio }
-  return { ...permits, budget, loop, retryRatio, keep, sharedSafeguards, limits: finite(named) ?? {} }
+  const budget = options.budget === undefined ? undefined : checkBudget(options.budget, faults)
+  const { concurrency, resources, tools: toolLimits } = limits
+  const limitsForJournal = {
+    concurrency,
+    tools: omitUnlimited(toolLimits),
+    resources: omitUnlimited(resources),
+    loop,
+    retryRatio
+  }
+  return {
+    ...permits,
+    budget,
+    maxSameFailures: loop,
+    retryRatio,
+    maxReports: keep,
+    sharedSafeguards,
+    limits: omitUnlimited(limitsForJournal) ?? {}
+  }
 }
 
-const namesOf = (listed: ReadonlyArray<Tool.Any>): Names => {
-  const tools = [...listed, ...toolsInside(listed)]
+const toolAndResourceNamesOf = (listed: ReadonlyArray<Tool.Any>): LimitableNames => {
+  const tools = [...listed, ...listNestedTools(listed)]
   const resources = tools.flatMap(({ contract: { resource } }) => (resource === undefined ? [] : [resource]))
   return {
     isSession: true,
@@ -55,7 +72,7 @@ const namesOf = (listed: ReadonlyArray<Tool.Any>): Names => {
 }
 
 /** Returns the limits that apply, or `undefined` if there are none. */
-const finite = (limits: object = {}): { readonly [name: string]: unknown } | undefined => {
-  const own = Object.entries(limits).filter(([, value]) => value !== undefined && value !== Infinity)
-  return own.length === 0 ? undefined : Object.fromEntries(own)
+const omitUnlimited = (limits: object = {}): { readonly [name: string]: unknown } | undefined => {
+  const finiteEntries = Object.entries(limits).filter(([, value]) => value !== undefined && value !== Infinity)
+  return finiteEntries.length === 0 ? undefined : Object.fromEntries(finiteEntries)
 }

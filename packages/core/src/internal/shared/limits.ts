@@ -3,19 +3,22 @@
  */
 import * as Effect from "effect/Effect"
 import type * as Tool from "../../Tool.ts"
-import { copyOf, guards, guardsOf } from "../tool/build.ts"
+import { copyWithFields, guardsByHandler, guardsOf } from "../tool/build.ts"
 
 export { guardsOf }
-export { holdingNothing, holdsNothing, type Parking, parkingIn } from "../tool/parking.ts"
+export { markHoldsNothing, holdsNothing, type Parking, withParkingQueues } from "../tool/parking.ts"
 export { currentParking } from "../tool/running.ts"
 
-/** A copy of a tool with a handler that calls the tool's own. So the engine must still know of the guards in front of that. */
-export const aroundHandler = (
+/**
+ * Copies a tool, and gives the copy the handler `handle`, which calls the original one. The copy lists the same guards,
+ * because the engine must still know that they stand in front of the original handler.
+ */
+export const copyWithWrappingHandler = (
   tool: Tool.Any,
   handle: (params: never) => Effect.Effect<unknown, unknown, unknown>
 ): Tool.Any => {
-  const own = guardsOf(tool)
-  const handler = Effect.succeed(Object.assign((params: never) => handle(params), { isGuard: own.length > 0 }))
-  guards.attach(handler, own)
-  return copyOf(tool, { handler })
+  const toolGuards = guardsOf(tool)
+  const handler = Effect.succeed(Object.assign((params: never) => handle(params), { isGuard: toolGuards.length > 0 }))
+  guardsByHandler.attach(handler, toolGuards)
+  return copyWithFields(tool, { handler })
 }

@@ -2,6 +2,7 @@
  * Tells the developer where a handler threw. Only the process that ran the handler has the stack: reports and logs omit it, because models read them.
  */
 import { CallError, type FanoutError, type Report } from "@toolscope/core"
+import { isProgrammingError } from "@toolscope/core/internal/shared/mistakes"
 import { isAbsolute, relative } from "node:path"
 import { fileURLToPath } from "node:url"
 import { clip, oneLine } from "../terminal/text.ts"
@@ -33,10 +34,8 @@ const isFanoutError = (u: unknown): u is FanoutError.FanoutError<unknown> =>
   u instanceof Error && "_tag" in u && u._tag === "FanoutError" && "report" in u
 
 /** A rejection is the usual way in which a promise tool fails. Only the errors of the language itself point to a bug. */
-const isBug = ({ _tag }: CallError.Reason, { name }: Error): boolean =>
-  _tag === "Rejected"
-    ? ["TypeError", "ReferenceError", "RangeError", "SyntaxError"].includes(name)
-    : _tag === "Threw" || _tag === "Defect" || _tag === "RetryDied"
+const isBug = ({ _tag }: CallError.Reason, thrown: Error): boolean =>
+  _tag === "Rejected" ? isProgrammingError(thrown) : _tag === "Threw" || _tag === "Defect" || _tag === "RetryDied"
 
 /** An error that was read from a log has only frames in these folders. */
 const runtime = ["@toolscope/core", "effect"].map((name) => fileURLToPath(new URL(".", import.meta.resolve(name))))

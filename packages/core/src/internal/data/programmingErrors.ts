@@ -1,0 +1,36 @@
+/**
+ * Tells a bug in a promise tool from an ordinary failure. Both arrive as a rejection, so only the error shows which it is.
+ */
+import * as Result from "effect/Result"
+import { isPlainRefusal, provesLostAnswer } from "./clients/evidence.ts"
+
+const languageErrorNames = new Set(["TypeError", "ReferenceError", "RangeError", "SyntaxError"])
+
+/** `fetch` reports a network failure as a `TypeError`, in the words of its runtime. */
+const networkFailureMessage =
+  /^(?:fetch failed|terminated$|failed to fetch|load failed|network ?error|network request failed|error sending request|unable to connect|the socket connection was closed)/i
+
+/** A service that is down often sends a page of HTML in place of its JSON. */
+const isInvalidJson = ({ message, name }: Error): boolean => name === "SyntaxError" && /\bJSON\b/.test(message)
+
+const isFromService = (error: Error): boolean =>
+  networkFailureMessage.test(error.message) || isInvalidJson(error) || provesLostAnswer(error) || isPlainRefusal(error)
+
+/** Whether this is an error of the language itself, and nothing points to the network or a service as its cause. */
+export const isProgrammingError = (error: unknown): error is Error => {
+  const check = () => error instanceof Error && languageErrorNames.has(error.name) && !isFromService(error)
+  // an application's error may have a getter that throws
+  return Result.getOrElse(Result.try(check), () => false)
+}
+
+const isInApplication = (frame: string): boolean => /:\d+:\d+/.test(frame) && !/node_modules|\bnode:/.test(frame)
+
+/** The first frame of the stack in the application's own code, or else the first of all. Empty without a stack. */
+export const findThrowingFrame = ({ message, stack }: Error): string => {
+  // the message may quote the stack of another program
+  const frames: ReadonlyArray<string> =
+    String(stack)
+      .replace(message, "")
+      .match(/^ +at .*|^\S*@.*/gm) ?? []
+  return frames.find(isInApplication) ?? frames[0] ?? ""
+}

@@ -3,7 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Chat } from "@toolscope/agent"
-import { Contract, type Log } from "@toolscope/core"
+import { Contract } from "@toolscope/core"
 import { SqliteLog } from "@toolscope/durable"
 import { Prompt } from "effect/ai"
 import * as Effect from "effect/Effect"
@@ -148,10 +148,10 @@ it("a write runs although the model's refused repeat of it had no stored end whe
     const delayIf = <A, E>(isSlow: () => boolean, millis: number, request: Effect.Effect<A, E>) =>
       Effect.suspend(() => (isSlow() ? Effect.delay(request, millis) : request))
     // the first call reads the chat's log while the start of the second one still reads the chat's mailbox
-    const slowLog: Log.Log = {
+    const slowLog: typeof log = {
       ...log,
       read: (id) => delayIf(() => w.requests.length > 0, 2_000, log.read(id)),
-      mail: (id) => delayIf(() => w.requests.length === 2 && id === "c", 5_000, log.mail!(id))
+      mail: (id) => delayIf(() => w.requests.length === 2 && id === "c", 5_000, log.mail(id))
     }
     const chat = yield* start({
       background: [w.mail(1)],

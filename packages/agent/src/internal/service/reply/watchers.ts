@@ -2,9 +2,9 @@
  * A chat and its background calls are one conversation, but each has a stored session of its own. So the watcher of each
  * also remembers the writes in doubt (those that may have happened) of the others. The watcher blocks a model's duplicates.
  */
-import type { Log } from "@toolscope/core"
+import { Contract, type Log, type Tool } from "@toolscope/core"
 import { Watcher } from "@toolscope/core/internal/shared/turnOptions"
-import { rememberWritesOfSession } from "@toolscope/core/internal/shared/repeats"
+import { rememberWritesOfSession, type Write } from "@toolscope/core/internal/shared/repeats"
 import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import type { Store } from "../../options/host.ts"
@@ -19,6 +19,7 @@ import type { LogEffect } from "../records.ts"
 
 interface Settings {
   readonly holdRepeats?: boolean | "ask" | "message"
+  readonly background?: ReadonlyArray<Tool.Any> | undefined
 }
 
 /** The model reads about duplicates when a background call has ended, and not when it starts. */
@@ -46,6 +47,18 @@ export const makeChatWatcher = Effect.fnUntraced(function* (
   return watcher
 })
 
+/**
+ * Recognises the chat's calls that only start a background call. The list lacks a start that still runs, and never gets
+ * one that is refused. So we also know such a start by its tool's name and the starter's contract.
+ */
+const makeStartTest = (calls: ReadonlyArray<BackgroundCall>, { background = [] }: Settings) => {
+  const listedKeys = new Set(calls.map(({ key }) => key))
+  const toolNames = new Set([...background.map(({ name }) => name), ...calls.map(({ tool }) => tool)])
+  const storedStarterContract = Contract.toData(starterContract)
+  return ({ contract, end, key, tool }: Write): boolean =>
+    listedKeys.has(key) || (end === "open" && toolNames.has(tool) && Equal.equals(contract, storedStarterContract))
+}
+
 export const makeBackgroundWatcher = Effect.fnUntraced(function* (
   log: Store,
   call: BackgroundCall,
@@ -54,9 +67,9 @@ export const makeBackgroundWatcher = Effect.fnUntraced(function* (
   const watcher = makeWatcher(settings)
   const chat = chatOf(call.session)
   const calls = yield* listBackgroundCalls(log, chat)
-  const startKeys = new Set(calls.map(({ key }) => key))
+  const isStart = makeStartTest(calls, settings)
   // Leave out the starts of background calls. A start may have no stored end yet, and would pass for a write in doubt.
-  yield* rememberWritesOfSession(watcher, log, chat, ({ key }) => !startKeys.has(key))
+  yield* rememberWritesOfSession(watcher, log, chat, (write) => !isStart(write))
   for (const other of calls) {
     const { hasDoubts, isFinished, params, session, tool } = other
     const isEqual = isFinished && tool === call.tool && Equal.equals(params, call.params)

@@ -347,3 +347,15 @@ describe("a log in a file", () => {
     assert.strictEqual((await reasonOf(openLog(join(tmpdir(), "no such folder", "trips.db"))))._tag, "Unavailable")
   })
 })
+
+it("a question that a stored run asks again says why its answer was refused", async () => {
+  const age = tool({
+    name: "age",
+    contract: contract.readOnly,
+    execute: (_, { ask }) => ask({ prompt: "How old are you?", schema: z.number() })
+  })
+  const session = await stored(call(age), { tools: [age] })
+  await session.run()
+  await session.answer("s.1/?0", "old")
+  assert.match(suspended(await session.run()).questions[0]!.reason!, /expected number/)
+})

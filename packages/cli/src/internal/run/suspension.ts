@@ -21,8 +21,8 @@ export const linesOf = ({ next, problems, questions, refused }: Suspension): Rea
   const many = questions.length === 1 ? "1 question is open" : `${questions.length} questions are open`
   const lines = [
     ...refused.map(
-      ({ id }) =>
-        `toolscope: ${oneLine(id)} is still open: its tool does not accept that answer, or now asks something else`
+      ({ id, reason }) =>
+        `toolscope: ${oneLine(id)} is still open: its tool does not accept that answer${reason === undefined ? ", or now asks something else" : ` (${oneLine(reason)})`}`
     ),
     `toolscope: suspended; ${many}:`,
     ...questionLines(questions)

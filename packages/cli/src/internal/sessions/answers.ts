@@ -61,7 +61,7 @@ export const readAnswers = (
 }
 
 /**
- * Checks an answer before it is stored, because the tool drops a wrong one later without saying why. If Effect
+ * Checks an answer before it is stored, because the tool would refuse a wrong one only in the next run. If Effect
  * cannot import the JSON Schema, we accept the answer and leave the check to the tool.
  */
 const check = (question: Question.Question, answer: unknown): Result.Result<unknown, string> => {

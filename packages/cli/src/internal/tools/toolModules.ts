@@ -16,6 +16,7 @@ import { resolve } from "node:path"
 import { pathToFileURL } from "node:url"
 import { describe } from "../describe.ts"
 import { type Fault, fault } from "../refusal.ts"
+import { describeLoadError } from "./loadErrors.ts"
 
 export interface ToolModule {
   readonly path: string
@@ -39,7 +40,7 @@ export const load = async (path: string): Promise<Result.Result<ToolModule, Faul
   try {
     loaded = (await import(pathToFileURL(file).href)) as never
   } catch (error) {
-    return wrong(`cannot be loaded: ${describe(error)}`)
+    return wrong(`cannot be loaded: ${describeLoadError(file, error)}`)
   }
   const tools = loaded.default
   if (tools === undefined) return wrong(`no default export: ${expected}`)

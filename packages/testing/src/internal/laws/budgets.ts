@@ -39,10 +39,11 @@ export const withinBudget = law(
     const account = recalculateBudget(owner, closed)
     checkAccount(session, owner, account, complain)
     const { cohorts } = opened.budget
-    if (cohorts !== undefined && session.cohorts.length > cohorts.limit)
-      complain(`${session.cohorts.length} fan-outs ran, but the limit is ${cohorts.limit}`, [
+    const countedCohorts = session.cohorts.filter((cohort) => !isUnsentModelRequest(cohort))
+    if (cohorts !== undefined && countedCohorts.length > cohorts.limit)
+      complain(`${countedCohorts.length} fan-outs ran, but the limit is ${cohorts.limit}`, [
         opened,
-        ...session.cohorts.map(({ index }) => index.opened)
+        ...countedCohorts.map(({ index }) => index.opened)
       ])
     if (closed !== undefined) checkUsage(account, closed.budget, closed, complain)
   }
@@ -181,4 +182,10 @@ const checkRefusal = (run: Run, call: CallTrace, attempt: AttemptTrace, complain
   const isEdited = call.report.editedParams !== undefined
   if (!isTimeLimit && !isRetryRatioLimit && !isEdited && attempt.number === 1 && isEssentialCall(call.node))
     complainWithEvidence("its first attempt had been reserved at the opening")
+}
+
+/** An agent's request that a quota has refused counts against no budget. A journal shows only that it was not sent. */
+const isUnsentModelRequest = ({ index: { closed } }: Run): boolean => {
+  const calls = closed?.report.calls ?? []
+  return calls.length === 1 && calls[0]!.tool === "model" && calls[0]!.error?._tag === "NotReached"
 }

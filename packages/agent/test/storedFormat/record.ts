@@ -3,9 +3,9 @@
  * To store a new name, add a program under the new release, and its replay to `replay.test.ts`. Never record an existing fixture again.
  */
 import { Agent, type Chat, ScriptedModel } from "@toolscope/agent"
-import { Log, Session, type Tool } from "@toolscope/core"
+import { Contract, Fanout, Log, Session, Tool } from "@toolscope/core"
 import { SqliteLog } from "@toolscope/durable"
-import { Chat as AiChat } from "effect/ai"
+import { Chat as AiChat, type Prompt } from "effect/ai"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { DatabaseSync } from "node:sqlite"
@@ -165,6 +165,56 @@ const blindStop: Recorder = Effect.fnUntraced(function* (file) {
   yield* replies.pipe(Effect.provide(room.layer), Effect.provideService(Log.Current, log))
 })
 
+const List = Tool.make("list", { contract: Contract.readOnly, handler: () => Effect.succeed("invoice ".repeat(300)) })
+const tooLong = refusal("the prompt is too long")
+
+export const countingJob = (log: Log.Log, options: object, script: ScriptedModel.Script) => {
+  const agent = Agent.run({ prompt: "Count", tools: [List], ...options })
+  return Effect.provide(Session.run(agent, { id: "job", log }), ScriptedModel.layer(script))
+}
+
+/** A job cuts a result after an overflow, and reads on in it. Release 0.11 needed no option for that. */
+const cutInJob: Recorder = Effect.fnUntraced(function* (file) {
+  const readMore = call("toolscope_read_more", { id: "list-cut", from: 2_000 }, "rest")
+  const script = [[call("list")], tooLong, [readMore], "300."]
+  yield* countingJob(yield* SqliteLog.make(file), { resultLimits: { onOverflow: "cut" } }, script)
+})
+
+const cutInChat: Recorder = Effect.fnUntraced(function* (file) {
+  const { chat } = yield* makeShop().openChats(file, [[call("list")], tooLong, "100."], { tools: [List] })
+  yield* say(chat, "Count")
+})
+
+class CommandFailed extends Schema.TaggedError<CommandFailed>()("CommandFailed", {
+  exitCode: Schema.Int,
+  output: Schema.String,
+  stderr: Schema.String,
+  truncated: Schema.Boolean
+}) {}
+
+/** Passes what the model has read of the application's own `CommandFailed` to a stored call. */
+export const quotingJob = (log: Log.Log, script: ScriptedModel.Script) => {
+  const error = new CommandFailed({ exitCode: 2, output: "", stderr: "no such file", truncated: false })
+  const Run = Tool.make("run", {
+    contract: Contract.command(),
+    failure: CommandFailed,
+    handler: () => Effect.fail(error)
+  })
+  const Save = Tool.make("save", {
+    parameters: Schema.Struct({ text: Schema.String }),
+    contract: Contract.request(),
+    handler: ({ text }) => Effect.succeed(text)
+  })
+  const job = Effect.flatMap(Agent.run({ prompt: "Run it", tools: [Run] }), ({ history }) => {
+    const [{ result }] = history.content[2]!.content as [Prompt.ToolResultPart]
+    return Fanout.call(Save, { text: JSON.stringify(result) })
+  })
+  return Effect.provide(Session.run(job, { id: "job", log }), ScriptedModel.layer(script))
+}
+
+const ownCommandFailed: Recorder = (file) =>
+  Effect.flatMap(SqliteLog.make(file), (log) => quotingJob(log, [[call("run")], "It failed."]))
+
 const setCrashes = (file: string, crashes: number): void => {
   using database = new DatabaseSync(file)
   database.prepare("UPDATE toolscope_work SET crashes = ?").run(crashes)
@@ -200,5 +250,6 @@ const packed: Recorder = Effect.fnUntraced(function* (file) {
 
 /** By the release that wrote their fixtures. */
 export const recorders: Record<string, Record<string, Recorder>> = {
-  "0.11.0": { questions, turns, edits, background, ends, remedies, beforeTurn, blindStop, givenUp, handovers, packed }
+  "0.11.0": { questions, turns, edits, background, ends, remedies, beforeTurn, blindStop, givenUp, handovers, packed, cutInJob, ownCommandFailed },
+  "0.12.0": { cutInChat }
 }

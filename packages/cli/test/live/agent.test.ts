@@ -74,6 +74,15 @@ it("refuses a tool with once without a log, and otherwise marks a shared result"
   assert.match((await agent("--session", "b")).stderr, /pay +Succeeded +- +shared: the result of an earlier call/)
 })
 
+it("cuts a result that does not fit the model's context, and says so", async () => {
+  const { agent, model } = await open()
+  const tooLong = { status: 400, message: "the prompt is too long" }
+  model.fault = () => (JSON.stringify(model.requests.at(-1)!.messages).length > 4_000 ? tooLong : undefined)
+  const { code, stderr, stdout } = await agent("list", ["--tools", fixture("longList.ts")])
+  assert.deepStrictEqual([code, stdout], [0, "All done.\n"], stderr)
+  assert.include(stderr, "cuts its newest results")
+})
+
 it("ends at its limit of turns, and reports that as JSON", async () => {
   const { agent, model } = await open()
   const done = await agent("look look look", ["--max-turns", "2", "--json"])

@@ -85,7 +85,15 @@ const smallContext = (room: number, ...replies: Array<Reply>) =>
   endpoint((request) => (resultsIn(request).join("").length > room ? full() : (replies.shift() ?? says("49 euros."))))
 
 describe.each(providers)("a result that does not fit the context, over %s", (provider) => {
-  const ask = (options?: object) => Agent.run({ prompt: "How much?", tools, ...options })
+  const resultLimits = { onOverflow: "cut" } as const
+  const ask = (options?: object) => Agent.run({ prompt: "How much?", tools, resultLimits, ...options })
+
+  it("fails the run by default, with an error that names the option", async () => {
+    const { layers, requests } = smallContext(2_000, calling(["price", {}]))
+    const { value } = await run(ask({ resultLimits: {} }), layers[provider])
+    assert.deepStrictEqual([value._tag, requests.length], ["ModelFailed", 2])
+    assert.match(value.error.message, /exceeds the available context size.*onOverflow: "cut"/s)
+  })
 
   it("is cut, stays cut, and can be read on", async () => {
     const more = calling(["toolscope_read_more", { id: "call_0-cut", from: 8_400 }])
@@ -118,7 +126,7 @@ describe.each(providers)("a result that does not fit the context, over %s", (pro
     const [small, large] = [smallContext(2_000, price), smallContext(Infinity, price)]
     const plan = ExecutionPlan.make({ provide: small.layers[provider] }, { provide: large.layers[provider] })
     await run(
-      Effect.withExecutionPlan(Agent.make("clerk", { tools }).run("How much?"), plan),
+      Effect.withExecutionPlan(Agent.make("clerk", { tools, resultLimits }).run("How much?"), plan),
       Layer.empty as Layer.Layer<any>
     )
     assert.strictEqual(small.requests.length, 2)
@@ -134,7 +142,7 @@ describe.each(providers)("a result that does not fit the context, over %s", (pro
 
   it("is not cut without resultLimits, and the model gets no tool to read on", async () => {
     const { layers, requests } = smallContext(2_000, calling(["price", {}]))
-    const options = { resultLimits: { call: Infinity, turn: Infinity }, declares: { plans: false } }
+    const options = { resultLimits: { ...resultLimits, call: Infinity, turn: Infinity }, declares: { plans: false } }
     const { value } = await run(ask(options), layers[provider])
     assert.deepStrictEqual([value._tag, requests.length], ["ModelFailed", 2])
     assert.deepStrictEqual(

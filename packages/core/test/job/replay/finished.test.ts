@@ -79,6 +79,35 @@ it("a batch that works until a deadline gets further in each run", async () => {
   for (const done of [2, 4, 6]) assert.strictEqual((await deliver(shop, batch)).value, done)
 })
 
+const workUntilDeadline = (shop: Shop, night: string): Work =>
+  Effect.gen(function* () {
+    const deadline = (yield* Clock.currentTimeMillis) + 10_000
+    let pages = 0
+    while ((yield* Clock.currentTimeMillis) < deadline) yield* nested(shop, `${night}page ${++pages}`, 15_000)
+    return pages
+  })
+
+it("batches whose stored times end their later runs warn once in a process", async () => {
+  const shop = makeShop()
+  const night = Effect.forEach(["a", "b"], (id) => Session.resumable(workUntilDeadline(shop, id), id))
+  assert.isEmpty((await shop.inProcess(night as Effect.Effect<unknown>)).warnings)
+  const { value, warnings } = await shop.inProcess(night as Effect.Effect<unknown>)
+  assert.deepStrictEqual([value, warnings.length], [[1, 1], 1])
+  assert.match(warnings[0]!, /batch with a deadline needs a new id for each run/)
+})
+
+it("a batch that begins other nested jobs replays no times, and does not warn", async () => {
+  const shop = makeShop()
+  for (const night of ["monday", "tuesday"])
+    assert.isEmpty((await deliver(shop, workUntilDeadline(shop, night))).warnings)
+})
+
+it("a job that runs again after a failure does not warn of its stored times", async () => {
+  const shop = makeShop()
+  const failing = Effect.andThen(workUntilDeadline(shop, "monday"), Effect.fail("no report"))
+  for (let runs = 0; runs < 2; runs++) assert.isEmpty((await deliver(shop, failing)).warnings)
+})
+
 it("a job that does not read the clock stores nothing for its nested job", async () => {
   const shop = makeShop()
   await deliver(shop, nested(shop, "check", 20_000))

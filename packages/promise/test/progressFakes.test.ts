@@ -1,0 +1,37 @@
+/**
+ * The type of `progress` accepts the fakes and the wrappers that applications write. The compiler checks most of this file.
+ */
+import type { Attempt } from "@toolscope/core"
+import { contract, type ExecuteContext, run, tool } from "@toolscope/promise"
+import { assert, it } from "vitest"
+
+type ReportProgress = ExecuteContext["progress"]
+type Progress = Attempt.Progress
+
+it("a fake may expect only counts, or output as well", () => {
+  const counts: Array<number> = []
+  const reports: Array<Progress> = []
+  const texts: Array<string> = []
+  const fakes: Array<ReportProgress> = [
+    ({ done }) => void counts.push(done),
+    (progress) => void reports.push(progress),
+    (progress: Progress) => void reports.push(progress),
+    (progress) => void ("done" in progress ? reports.push(progress) : texts.push(progress.output)),
+    (progress: Progress | { readonly output: string }) => void texts.push(progress.output ?? "none")
+  ]
+  for (const fake of fakes) fake({ done: 1 })
+  assert.deepStrictEqual([counts, reports.length, texts], [[1], 3, ["none"]])
+})
+
+it("a tool may pass on a status whose output is no text, but no report without a count or a text", async () => {
+  const status: { done: number; output: { url: string } | null } = { done: 1, output: { url: "/video" } }
+  const report = (progress: ReportProgress) => {
+    progress(status)
+    // @ts-expect-error -- neither `done` nor `output`
+    assert.throws(() => progress({ total: 2 }), /done must be/)
+    return "rendered"
+  }
+  const render = tool({ name: "render", contract: contract.readOnly, execute: (_, { progress }) => report(progress) })
+  const { value } = await run({ call: "render" }, { tools: [render] })
+  assert.strictEqual(value, "rendered")
+})

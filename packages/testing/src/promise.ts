@@ -6,17 +6,17 @@
  */
 import { Session } from "@toolscope/core"
 import type { RunSessionOptions, SessionContext } from "@toolscope/promise"
-import { programOf } from "@toolscope/promise/internal/shared/sweep"
+import { makeSweepJob } from "@toolscope/promise/internal/shared/sweep"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { hasProperty, isFunction } from "effect/Predicate"
 import * as Random from "effect/Random"
-import { check } from "./internal/faults/checks.ts"
-import { awaited } from "./internal/faults/promises.ts"
+import { checkFaultArguments } from "./internal/faults/checks.ts"
+import { awaitAsEffect } from "./internal/faults/promises.ts"
 import type { Subject as AnySubject } from "./internal/faults/runTrial.ts"
-import { search } from "./internal/faults/search.ts"
-import { sessionId, show } from "./internal/faults/trial.ts"
+import { searchFaults } from "./internal/faults/search.ts"
+import { sweptSessionId, inspectValue } from "./internal/faults/trial.ts"
 import type { Aftermath, FaultOptions, FaultsSwept, People } from "./internal/faults/types.ts"
 
 export { FaultError } from "./internal/faults/error.ts"
@@ -59,12 +59,13 @@ export interface RouteSubject<World, A> extends Omit<Subject<World, A>, "answer"
   readonly start: (world: World) => Route<A> | PromiseLike<Route<A>>
 }
 
-const replyOf = <A>({ owner, reply, tools: given = [] }: Route<A>): object => {
-  const jobOf = (id: string) => programOf(reply, { id, tools: given })
-  const { tools } = jobOf(sessionId)
-  const run = Effect.flatMap(Random.nextIntBetween(0, 2 ** 48), (number) => {
-    const id = `${sessionId}-${number}`
-    return Session.run(jobOf(id).program, { id, tools, ...(owner !== undefined && { owner }) })
+/** Wraps the job of a route, so that each request runs it in a session with a new random id. */
+const wrapRouteJob = <A>({ owner, reply, tools: givenTools = [] }: Route<A>): object => {
+  const makeJob = (id: string) => makeSweepJob(reply, { id, tools: givenTools })
+  const { tools } = makeJob(sweptSessionId)
+  const run = Effect.flatMap(Random.nextIntBetween(0, 2 ** 48), (randomSuffix) => {
+    const id = `${sweptSessionId}-${randomSuffix}`
+    return Session.run(makeJob(id).program, { id, tools, ...(owner !== undefined && { owner }) })
   })
   return { reply: run, tools }
 }
@@ -72,7 +73,7 @@ const replyOf = <A>({ owner, reply, tools: given = [] }: Route<A>): object => {
 const isRoute = <A>(started: unknown): started is Route<A> =>
   hasProperty(started, "reply") && isFunction(started.reply) && !hasProperty(started, "program")
 
-const settledOf = <A>(exit: Exit.Exit<A, unknown>): PromiseSettledResult<A> =>
+const toSettledResult = <A>(exit: Exit.Exit<A, unknown>): PromiseSettledResult<A> =>
   Exit.isSuccess(exit)
     ? { status: "fulfilled", value: exit.value }
     : { status: "rejected", reason: Cause.squash(exit.cause) }
@@ -88,30 +89,30 @@ const settledOf = <A>(exit: Exit.Exit<A, unknown>): PromiseSettledResult<A> =>
  */
 export const everyFault: {
   <World, A>(subject: Subject<World, A> | RouteSubject<World, A>, options?: FaultOptions): Promise<FaultsSwept>
-  // `Parameters` reads the last signature, and programs derive the type of their subject with it
+  // Keep this overload last: users derive the type of their subject with `Parameters`, which reads the last signature.
   <World, A>(subject: Subject<World, A>, options?: FaultOptions): Promise<FaultsSwept>
 } = async <World, A>(
   subject: Subject<World, A> | RouteSubject<World, A>,
   options: FaultOptions = {}
 ): Promise<FaultsSwept> => {
-  await Effect.runPromise(check(subject, options))
+  await Effect.runPromise(checkFaultArguments(subject, options))
   const start = async (world: World) => {
     const started = await subject.start(world)
-    if (isRoute<A>(started)) return replyOf(started)
+    if (isRoute<A>(started)) return wrapRouteJob(started)
     const { program, tools } = (typeof started === "function" ? { program: started } : Object(started)) as Partial<
       WithTools<A>
     >
     if (typeof program !== "function")
       throw new TypeError(
-        `start must return a function or { program, tools }, or { reply } for a route, got ${show(started)}`
+        `start must return a function or { program, tools }, or { reply } for a route, got ${inspectValue(started)}`
       )
-    return programOf(program, { id: sessionId, ...(tools && { tools }) })
+    return makeSweepJob(program, { id: sweptSessionId, ...(tools && { tools }) })
   }
-  const swept: AnySubject = {
+  const effectSubject: AnySubject = {
     ...subject,
-    setup: awaited(subject.setup),
-    start: (world: World) => awaited(() => start(world)),
-    invariant: (world: World, exit, aftermath) => subject.invariant(world, settledOf<A>(exit), aftermath)
+    setup: awaitAsEffect(subject.setup),
+    start: (world: World) => awaitAsEffect(() => start(world)),
+    invariant: (world: World, exit, aftermath) => subject.invariant(world, toSettledResult<A>(exit), aftermath)
   }
-  return Effect.runPromise(search(swept, options))
+  return Effect.runPromise(searchFaults(effectSubject, options))
 }

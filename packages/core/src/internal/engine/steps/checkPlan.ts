@@ -2,26 +2,31 @@
 import { PlanError } from "../../../PlanError.ts"
 import { compile } from "../../plan/compile.ts"
 import { Faults } from "../../plan/faults.ts"
-import { limitsOf, type RunOptions, type Limits } from "../../plan/limits.ts"
-import type { Compiled, Node, Opening } from "../../plan/node.ts"
+import { checkRunLimits, type RunOptions, type Limits } from "../../plan/limits.ts"
+import type { CompiledPlan, Node, Opening } from "../../plan/node.ts"
 import { runOptionNames } from "../../plan/optionNames.ts"
-import { type Permits, permitsOf } from "../../plan/permits.ts"
-import { toolsInside } from "../../tool/composite.ts"
-import { roleOf } from "../../tool/roles.ts"
+import { type Permits, checkPermitLimits } from "../../plan/permits.ts"
+import { listNestedTools } from "../../tool/composite.ts"
+import { toolRoleOf } from "../../tool/roles.ts"
 import { enclosingAtomicScope, checkUndoable } from "../undo/atomic.ts"
-import { checkFinal } from "../undo/final.ts"
-import { checkCompositeListsTools, compositeOf, abandonedPlans, withInheritedLimits } from "../children/composite.ts"
+import { checkFinalCall } from "../undo/final.ts"
+import {
+  checkCompositeListsTools,
+  findCompositeCaller,
+  abandonedPlans,
+  withInheritedLimits
+} from "../children/composite.ts"
 import { withListedLimits } from "../children/listedLimits.ts"
 import type { Caller } from "../state/liveRun.ts"
 import { type RunRequest, RunContext } from "../state/runContext.ts"
-import { checkOwnFields } from "../questions/ownFields.ts"
+import { checkUnenforcedFields } from "../questions/ownFields.ts"
 import { checkClaims } from "../duplicates/once/claimant.ts"
-import { wholeWatcher } from "../../duplicates/watcher.ts"
-import { transactionFault } from "../job/transactions.ts"
+import { conversationWatcherOf } from "../../duplicates/watcher.ts"
+import { findTransactionFault } from "../job/transactions.ts"
 
 /** A plan without faults, and the settings under which it will run. */
 export interface CheckedPlan {
-  readonly compiled: Compiled
+  readonly compiled: CompiledPlan
   readonly limits: Limits
   readonly permits: Permits | undefined
   /** The attempt of the composite tool whose own code runs this plan. */
@@ -32,14 +37,17 @@ export interface CheckedPlan {
 /** Compiles the plan and reads its options. Returns `undefined` if `faults` has any fault afterwards. */
 export const checkPlan = (plan: Node, request: RunRequest, faults: Faults): CheckedPlan | undefined => {
   const { caller, fiber, options, placement } = request
-  const composite = compositeOf(caller)
+  const composite = findCompositeCaller(caller)
   // under an inherited `drain` of 0, a pause could be left behind, and no journal would show why
-  const limits = limitsOf(placement?.pause === undefined ? withInheritedLimits(options, composite) : options, faults)
-  const compiled = compileInside(composite, plan, pathPrefixOf(request), faults)
+  const limits = checkRunLimits(
+    placement?.pause === undefined ? withInheritedLimits(options, composite) : options,
+    faults
+  )
+  const compiled = compileForCaller(composite, plan, pathPrefixOf(request), faults)
   const atomicScope = enclosingAtomicScope(fiber)
-  const checkInScope = options.final === true ? checkFinal : checkUndoable
+  const checkInScope = options.final === true ? checkFinalCall : checkUndoable
   if (compiled !== undefined) checkInScope(compiled, atomicScope, caller, faults)
-  const permits = ownPermits(options, compiled, caller !== undefined, faults)
+  const permits = checkOwnPermits(options, compiled, caller !== undefined, faults)
   if (compiled === undefined || faults.all.length > 0) return undefined
   return { compiled, limits, permits, composite, atomicScope }
 }
@@ -49,53 +57,59 @@ const pathPrefixOf = ({ caller, placement }: RunRequest): string =>
   placement !== undefined || caller === undefined || caller.call === "/" ? "" : caller.call
 
 /** Inside a composite tool, a plan may call only the tools that it lists, under the limits of that list. */
-const compileInside = (
+const compileForCaller = (
   composite: Caller | undefined,
   plan: Node,
   prefix: string,
   faults: Faults
-): Compiled | undefined => {
+): CompiledPlan | undefined => {
   const compiled = compile(plan, faults, prefix)
   if (compiled === undefined || composite === undefined || abandonedPlans.has(plan)) return compiled
   checkCompositeListsTools(compiled, composite, faults)
-  const limited = withListedLimits(compiled, composite.callingAttempt.spec.tool.tools!)
-  return limited === undefined ? compiled : compile(limited, faults, prefix)
+  const planWithLimits = withListedLimits(compiled, composite.callingAttempt.spec.tool.tools!)
+  return planWithLimits === undefined ? compiled : compile(planWithLimits, faults, prefix)
 }
 
 /** The permits of a fan-out that has `limits` of its own. */
-const ownPermits = (
+const checkOwnPermits = (
   { limits }: RunOptions,
-  compiled: Compiled | undefined,
-  isInside: boolean,
+  compiled: CompiledPlan | undefined,
+  isChildRun: boolean,
   faults: Faults
 ): Permits | undefined => {
   if (limits === undefined) return undefined
-  if (isInside) {
+  if (isChildRun) {
     const message = "a fan-out inside a handler uses the permits of the fan-out around it: remove limits"
     faults.add("/limits", "BadSetting", message)
     return undefined
   }
-  const calls = compiled?.typical ?? []
+  const calls = compiled?.representativeCalls ?? []
   const tools = calls.map(({ tool }) => tool)
-  const inside = toolsInside([...new Set(tools)])
-  const resources = [...calls.map(({ terms }) => terms.resource), ...inside.map(({ contract }) => contract.resource)]
+  const nestedTools = listNestedTools([...new Set(tools)])
+  const resources = [
+    ...calls.map(({ terms }) => terms.resource),
+    ...nestedTools.map(({ contract }) => contract.resource)
+  ]
   const names = {
-    tools: new Set([...tools, ...inside].map(({ name }) => name)),
+    tools: new Set([...tools, ...nestedTools].map(({ name }) => name)),
     resources: resources.some((resource) => typeof resource === "function")
       ? undefined
       : new Set(resources.filter((resource) => typeof resource === "string"))
   }
-  return permitsOf(limits, faults, compiled && names)
+  return checkPermitLimits(limits, faults, compiled && names)
 }
 
 /** Checks where a new run is requested, and the names of its options. A stored run replays even if these are wrong. */
-export const checkNewRequest = (request: RunRequest, compiled: Compiled, faults: Faults): PlanError["faults"] => {
+export const checkNewRequest = (request: RunRequest, compiled: CompiledPlan, faults: Faults): PlanError["faults"] => {
   const { options, placement } = request
-  const inTransaction = transactionFault(request, compiled)
-  if (inTransaction !== undefined) return [{ pointer: "/plan", _tag: "Misplaced", message: inTransaction }]
-  faults.optionNames("a fan-out", options, runOptionNames)
+  const transactionProblem = findTransactionFault(request, compiled)
+  if (transactionProblem !== undefined) return [{ pointer: "/plan", _tag: "Misplaced", message: transactionProblem }]
+  faults.checkOptionNames("a fan-out", options, runOptionNames)
   for (const { key, message } of placement?.sharedSafeguards ?? [])
-    if (Reflect.get(options, key) === undefined && compiled.typical.some(({ tool }) => roleOf(tool) === undefined))
+    if (
+      Reflect.get(options, key) === undefined &&
+      compiled.representativeCalls.some(({ tool }) => toolRoleOf(tool) === undefined)
+    )
       faults.add(`/${key}`, "BadSetting", message)
   return faults.all
 }
@@ -103,12 +117,13 @@ export const checkNewRequest = (request: RunRequest, compiled: Compiled, faults:
 /** Checks the calls of a new run against the approvals and the log that it will have. */
 export const checkNewCalls = (
   { engine }: RunRequest,
-  compiled: Compiled,
+  compiled: CompiledPlan,
   opening: Opening,
   context: RunContext,
   faults: Faults
 ): void => {
-  checkOwnFields(compiled, opening, context, faults)
-  // a model reads the refusal of such a call, and gets the results of its other calls
-  if (wholeWatcher(context.watch) === undefined) checkClaims(engine, compiled, context.services, faults)
+  checkUnenforcedFields(compiled, opening, context, faults)
+  // Refuse the whole plan if a call under `once` cannot claim its identity. If a model made the calls, only that call
+  // is refused later, so that the model still gets the other results.
+  if (conversationWatcherOf(context.watch) === undefined) checkClaims(engine, compiled, context.services, faults)
 }

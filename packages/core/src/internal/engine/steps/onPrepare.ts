@@ -1,4 +1,9 @@
-/** Where features attach to the making of a run whose plan has no faults, in the order of time. */
+/**
+ * Where features attach to the making of a run whose plan has no faults, in the order of time.
+ *
+ * A *place* is the key of a run in the log, and its *opening* is its first record. A *watcher* blocks the duplicate
+ * writes of a model.
+ */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -6,12 +11,12 @@ import type * as Fiber from "effect/Fiber"
 import * as References from "effect/References"
 import * as Tracer from "effect/Tracer"
 import { PlanError } from "../../../PlanError.ts"
-import { poolsOf } from "../../admission/pool.ts"
-import type { Compiled, Identity, Node, Opening } from "../../plan/node.ts"
+import { poolsForRun } from "../../admission/pool.ts"
+import type { CompiledPlan, Identity, Node, Opening } from "../../plan/node.ts"
 import { Recorder } from "../../report/recorder.ts"
 import { Run } from "../../run/runState.ts"
 import { Telemetry } from "../../telemetry/spans.ts"
-import { isNote } from "../../tool/roles.ts"
+import { isBookkeepingTool } from "../../tool/roles.ts"
 import { assignToAtomicScope } from "../undo/atomic.ts"
 import { identifyRunAfterStop, identifyRun, placeOfChild } from "../calls/runIdentity.ts"
 import { type Caller, type Engine, LiveRun } from "../state/liveRun.ts"
@@ -19,7 +24,7 @@ import { type RunRequest, RunContext } from "../state/runContext.ts"
 import { registerOverlappingTurn, poolsOfOverlappingTurns } from "../async/neighbours.ts"
 import { loadStoredWrites, watchCalls } from "../duplicates/watching.ts"
 import { turnKey } from "../agents/state/turn.ts"
-import { warnOfLostRelease } from "./warnings.ts"
+import { warnOfSkippedCleanup } from "./warnings.ts"
 import type { CheckedPlan } from "./checkPlan.ts"
 
 /** A child run starts nothing if its handler has ended or is stopping. */
@@ -27,9 +32,9 @@ export const isCallerEndedOrStopping = ({ live, callingAttempt }: Caller): boole
   callingAttempt.acceptsNoChildRuns || live.stopReasonFor(callingAttempt) !== undefined
 
 /** Gives the run its id and its place in the log. */
-export const identify = (request: RunRequest, compiled: Compiled, startsNothing: boolean): Identity => {
+export const identifyRequest = (request: RunRequest, compiled: CompiledPlan, startsNothing: boolean): Identity => {
   if (!startsNothing || request.placement !== undefined) return identifyRun(request, compiled)
-  warnOfLostRelease(request.caller!, compiled)
+  warnOfSkippedCleanup(request.caller!, compiled)
   return identifyRunAfterStop(request, compiled)
 }
 
@@ -42,15 +47,17 @@ export const makeContext = (
   request: RunRequest,
   identity: Identity,
   checked: CheckedPlan,
-  stored: Opening | undefined
+  storedOpening: Opening | undefined
 ): RunContext => {
   const { compiled, composite, permits } = checked
   // a stored run keeps its budget, as the reports from its log do
   const limits =
-    stored === undefined ? checked.limits : { ...checked.limits, budget: stored.budget && new Map(stored.budget) }
-  const { concurrency } = stored ?? limits
+    storedOpening === undefined
+      ? checked.limits
+      : { ...checked.limits, budget: storedOpening.budget && new Map(storedOpening.budget) }
+  const { concurrency } = storedOpening ?? limits
   const poolsOfTurns = poolsOfOverlappingTurns(request.options[turnKey]?.overlap, identity.place, concurrency)
-  const pools = poolsOf(
+  const pools = poolsForRun(
     [...(composite?.live.context.pools ?? []), ...poolsOfTurns],
     identity.place,
     compiled,
@@ -60,7 +67,7 @@ export const makeContext = (
     limits,
     pools,
     permits,
-    budgetSince: stored?.budgetSince
+    budgetSince: storedOpening?.budgetSince
   })
   loadStoredWrites(context, compiled, request)
   return context
@@ -79,17 +86,17 @@ export const makeLiveRun = (
   const telemetry = tracer && new Telemetry(fiber, run, engine.clock, tracer, context)
   const recorder = new Recorder(
     {
-      journal: telemetry === undefined ? context.journal : telemetry.around(context.journal),
-      stored: plan.policy === "call" && isNote(plan.tool) ? Effect.void : storedIn(engine),
+      journal: telemetry === undefined ? context.journal : telemetry.wrapJournal(context.journal),
+      awaitTicksStored: plan.policy === "call" && isBookkeepingTool(plan.tool) ? Effect.void : awaitTicksStored(engine),
       session: context.id,
       epoch: context.epoch,
       now: () => engine.clock.currentTimeMillisUnsafe(),
-      inside: caller?.live.context.id === context.id ? caller : undefined,
-      isAsleep: (call) => live.suspendedCalls.has(call)
+      callerAttempt: caller?.live.context.id === context.id ? caller : undefined,
+      wasSuspended: (call) => live.suspendedCalls.has(call)
     },
     run
   )
-  if (isNew && recorder.isRead) run.trace = recorder
+  if (isNew && recorder.hasReader) run.trace = recorder
   const live: LiveRun = new LiveRun(request, run, context, recorder, telemetry)
   return live
 }
@@ -100,8 +107,11 @@ export const tracerOf = (fiber: Fiber.Fiber<unknown, unknown>): Tracer.Tracer | 
   return tracer !== Tracer.nativeTracer && fiber.getRef(References.TracerEnabled) ? tracer : undefined
 }
 
-/** A model reads the report of a stored turn, and the error of a log may name a host or a file. */
-const storedIn = ({ job }: Engine): Effect.Effect<void, unknown> => {
+/**
+ * Waits until the job's ticks are stored. In a stored turn of a conversation, hides the log's error: a model reads that
+ * report, and the error may name a host or a file.
+ */
+const awaitTicksStored = ({ job }: Engine): Effect.Effect<void, unknown> => {
   const flush = job?.store.flush ?? Effect.void
   const isStoredTurn = job?.isReplayable === false && flush !== Effect.void
   return isStoredTurn ? Effect.mapError(flush, () => "the log cannot be used") : flush
@@ -122,23 +132,24 @@ export const reserveBudget = (
 export const registerRun = (live: LiveRun, { atomicScope }: CheckedPlan): void => {
   assignToAtomicScope(live, atomicScope)
   registerOverlappingTurn(live)
-  if ((live.context.watch ?? live.engine.job) !== undefined) watchCalls(live)
+  const remembersWrites = live.context.watch !== undefined || live.engine.job !== undefined
+  if (remembersWrites) watchCalls(live)
 }
 
-/** Ends a job whose replay accepts a plan that its first run refused, or the other way round. */
+/** Ends a job whose replay accepts a plan that its first execution refused, or the other way round. */
 export const compareWithFirstRun = (
   { caller, engine, placement }: RunRequest,
-  opened: Exit.Exit<LiveRun, PlanError>
+  prepared: Exit.Exit<LiveRun, PlanError>
 ): void => {
   const { job } = engine
   if (job === undefined) return
   const place =
     placement?.place ?? (caller === undefined || isCallerEndedOrStopping(caller) ? undefined : placeOfChild(caller))
   if (place === undefined) return
-  // a replay must refuse the same plans as the first run, or both a plan and the job's fallback could run
+  // a replay must refuse the same plans as the first execution, or both a plan and the job's fallback could run
   const isStored = job.history.recordsOf(place) !== undefined
-  if (Exit.isFailure(opened)) {
-    if (isStored) failReplayForInvalidPlan(engine, place, opened.cause)
+  if (Exit.isFailure(prepared)) {
+    if (isStored) failReplayForInvalidPlan(engine, place, prepared.cause)
     else if (placement !== undefined) job.replay.jobOrder.recordPlaceWithoutRun(place)
   } else if (!isStored && placement !== undefined && job.replay.jobOrder.findPlaceWithoutRun(place) !== undefined)
     job.replay.failAsDiverged(place, "its plan was refused before")

@@ -9,17 +9,20 @@ import * as Effect from "effect/Effect"
 /** A `waiting` request may still run. An `unpaid` one never will. */
 export type RequestState = "waiting" | "running" | "unpaid"
 
-export class Requests {
+export class RequestCounter {
   readonly counts: Record<RequestState, number> = { waiting: 0, running: 0, unpaid: 0 }
   /** The age of a job when its first request became unpaid. */
-  heldAge: number | undefined
-  private readonly held: Array<() => void> = []
+  frozenAge: number | undefined
+  private readonly delayedTimers: Array<() => void> = []
 
-  get holdsTime(): boolean {
-    return this.counts.unpaid > 0 || this.heldAge !== undefined
+  get isTimeFrozen(): boolean {
+    return this.counts.unpaid > 0 || this.frozenAge !== undefined
   }
 
-  /** A running request may hang, so it excuses no silence. */
+  /**
+   * Whether there are requests, and none runs. Only then may an attempt be silent without timing out, because a running
+   * request may hang.
+   */
   get areAllQueued(): boolean {
     const { running, unpaid, waiting } = this.counts
     return running === 0 && waiting + unpaid > 0
@@ -29,26 +32,26 @@ export class Requests {
     return this.areAllQueued && this.counts.unpaid > 0
   }
 
-  hold(elapsed: () => void): void {
-    this.held.push(elapsed)
+  delayTimer(onElapsed: () => void): void {
+    this.delayedTimers.push(onElapsed)
   }
 
-  /** Lets time catch up, unless a request is still unpaid. */
-  release(): void {
+  /** Fires the delayed timers, unless a request is still unpaid. */
+  fireDelayedTimers(): void {
     if (this.counts.unpaid > 0) return
-    this.heldAge = undefined
-    for (const elapsed of this.held.splice(0)) elapsed()
+    this.frozenAge = undefined
+    for (const onElapsed of this.delayedTimers.splice(0)) onElapsed()
   }
 }
 
 /** An attempt, or the engine of a job. */
-export interface HasRequests {
-  requests: Requests | undefined
+export interface RequestOwner {
+  requests: RequestCounter | undefined
 }
 
-/** Calls `elapsed` now, or once no request inside is unpaid. */
-export const afterShortage = ({ requests }: HasRequests, elapsed: () => void): void =>
-  requests?.holdsTime === true ? requests.hold(elapsed) : elapsed()
+/** Calls `onElapsed` now, or once no request inside is unpaid. */
+export const whenNoRequestIsUnpaid = ({ requests }: RequestOwner, onElapsed: () => void): void =>
+  requests?.isTimeFrozen === true ? requests.delayTimer(onElapsed) : onElapsed()
 
-export const awaitShortage = (owner: HasRequests): Effect.Effect<void> =>
-  Effect.callback((resume) => afterShortage(owner, () => resume(Effect.void)))
+export const awaitNoUnpaidRequest = (owner: RequestOwner): Effect.Effect<void> =>
+  Effect.callback((resume) => whenNoRequestIsUnpaid(owner, () => resume(Effect.void)))

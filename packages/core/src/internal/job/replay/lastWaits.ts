@@ -4,16 +4,24 @@
  *
  * - **Only a job that can tell pays.** Its last tick gets the times only if it has read the clock after such a wait.
  * - **A batch stores none.** A job that begins another nested job after reading the clock may work until a deadline. With its old times, each run would end at the same item.
+ * - **A replay after a success warns.** A batch whose first item has outlasted its deadline looks like any other job. With its stored times, it never gets further.
  * - **They order nothing.** They only hold the clock back, and only until the job stores something new, or has awaited another job in their place.
  *
  * All times are *ages*: milliseconds since the session began. A *place* is the key of a wait in the log, and a *tick* is one atomic append.
  */
+import { warnOnce } from "../../data/mistakes.ts"
 import type { Tick, NestedJobWait } from "../../log/encode.ts"
+import { statusIn } from "../read/readLog.ts"
 
 /** A replay may be off by this much anyway. */
 const minStoredWaitMillis = 10
 
+/** Names no job, so that a process which gets many jobs again warns only once. */
+const replayedTimesWarning =
+  "a job that had already succeeded runs again, and its clock repeats the times of its earlier run, so a deadline that passed then passes again. A batch with a deadline needs a new id for each run"
+
 export class LastWaits {
+  private readonly hadSucceeded: boolean
   private waits: Array<NestedJobWait> = []
   /** The end of the wait after which the job first read the clock. */
   private ageAtClockRead: number | undefined
@@ -25,6 +33,7 @@ export class LastWaits {
   private lagMillis: number | undefined
 
   constructor(ticks: ReadonlyArray<Tick>) {
+    this.hadSucceeded = statusIn(ticks) === "succeeded"
     const stored = ticks.findLast(({ end, waits }) => waits !== undefined || end === undefined)?.waits
     this.unreplayedWaits =
       stored && new Map(stored.toSorted((a, b) => a.from - b.from).map((wait) => [wait.place, wait]))
@@ -35,6 +44,7 @@ export class LastWaits {
     const stored = this.unreplayedWaits?.get(wait.place)
     if (stored === undefined) return
     const isNewWork = stored.job !== wait.job
+    if (this.hadSucceeded && !isNewWork) warnOnce(replayedTimesWarning)
     if (isNewWork) this.unreplayedWaits!.clear()
     else this.unreplayedWaits!.delete(wait.place)
     this.reachedAge = Math.max(this.reachedAge, isNewWork ? stored.from + wait.to - wait.from : stored.to)

@@ -2,13 +2,14 @@
  * The words in which a model reads a result. A job may pass them to a stored call, so they are a stored format.
  *
  * 0.6 reworded some results of 0.5, and no log says which of the two has written it. So each such phrase keeps both
- * versions, and `job/replay/divergenceRetries.ts` finds out which one a session needs. Add no phrase here: a new rewording gets a
+ * versions. The same holds for an application's own `CommandFailed`, which only 0.11 has worded as that of `Shell`.
+ * `job/replay/divergenceRetries.ts` finds out which one a session needs. Add no phrase here: a new rewording gets a
  * version (see `rulesVersion.ts` of the agent).
  */
 import * as Context from "effect/Context"
 
-/** Picks one version of a phrase. Pass the same value twice if the releases agree. */
-export type Words = <A>(current: A, inRelease05: A) => A
+/** Picks one version of a phrase. Pass `current` again for a release that agrees with it. `inRelease011` defaults to `current`. */
+export type Words = <A>(current: A, inRelease05: A, inRelease011?: A) => A
 
 export const currentWording: Words = (current) => current
 

@@ -5,6 +5,7 @@ import { assert, describe, expect, it } from "@effect/vitest"
 import { Agent, Chat, ScriptedModel } from "@toolscope/agent"
 import type * as End from "@toolscope/agent/End"
 import { Contract, Log, Session, Tool } from "@toolscope/core"
+import { SqliteLog } from "@toolscope/durable"
 import { AiError } from "effect/ai"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
@@ -98,14 +99,18 @@ describe("a chat", () => {
 
   it.effect("fails on request", () =>
     Effect.gen(function* () {
-      const chat = chatIn(Log.memory(), { tools, resultLimits: { onOverflow: "fail" } }, ScriptedModel.make(overflowing))
+      const chat = chatIn(
+        Log.memory(),
+        { tools, resultLimits: { onOverflow: "fail" } },
+        ScriptedModel.make(overflowing)
+      )
       assert.include(messageOf(yield* chat.post("Count")), advice)
     })
   )
 
   it.effect("shows the cut in its event Ended", () =>
     Effect.gen(function* () {
-      const service = Chat.make({ host: Chat.local(Effect.succeed(Log.memory())), tools })
+      const service = Chat.make({ host: Chat.local(SqliteLog.make(":memory:")), tools })
       const chat = yield* Effect.provide(service, ScriptedModel.layer(overflowing))
       yield* chat.send("7", "Count")
       const events = yield* Stream.runCollect(Stream.takeUntil(chat.events("7"), ({ _tag }) => _tag === "Ended"))

@@ -250,6 +250,20 @@ const packed: Recorder = Effect.fnUntraced(function* (file) {
 
 /** By the release that wrote their fixtures. */
 export const recorders: Record<string, Record<string, Recorder>> = {
-  "0.11.0": { questions, turns, edits, background, ends, remedies, beforeTurn, blindStop, givenUp, handovers, packed, cutInJob, ownCommandFailed },
+  "0.11.0": {
+    questions,
+    turns,
+    edits,
+    background,
+    ends,
+    remedies,
+    beforeTurn,
+    blindStop,
+    givenUp,
+    handovers,
+    packed,
+    cutInJob,
+    ownCommandFailed
+  },
   "0.12.0": { cutInChat }
 }

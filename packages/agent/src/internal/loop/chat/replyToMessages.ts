@@ -82,6 +82,7 @@ const replyOrRestore = (
     const placesBefore = state.messages.places.length
     const epoch = run.session.epoch()
     state.reports = []
+    state.hasCutResults = false
     state.messages.beginReply()
     // stays `undefined` if the log has the reply, because `session.once` then does not run it
     let freshEnd: End.End | undefined
@@ -152,7 +153,15 @@ const restoreReply = (
 }
 
 const encodeEnd = (end: End.End): Schema.Json => {
-  const { history: _, reports: _reports, tokens: _tokens, turns: _turns, usage: _usage, ...ownFields } = end
+  const {
+    hasCutResults: _hasCutResults,
+    history: _,
+    reports: _reports,
+    tokens: _tokens,
+    turns: _turns,
+    usage: _usage,
+    ...ownFields
+  } = end
   if (ownFields._tag === "Answered") return { _tag: ownFields._tag, text: ownFields.text }
   // a quota may be raised, so the next run asks again, as after a failure
   const isRetriedByNextRun =

@@ -16,7 +16,7 @@ it("a fake may expect only counts, or output as well", () => {
     ({ done }) => void counts.push(done),
     (progress) => void reports.push(progress),
     (progress: Progress) => void reports.push(progress),
-    (progress) => void ("done" in progress ? reports.push(progress) : texts.push(progress.output)),
+    (progress) => ("done" in progress ? reports.push(progress) : texts.push(progress.output)),
     (progress: Progress | { readonly output: string }) => void texts.push(progress.output ?? "none")
   ]
   for (const fake of fakes) fake({ done: 1 })

@@ -15,7 +15,7 @@ const reasonWithAdvice = (error: AiError.AiError): AiError.AiErrorReason => {
     return new AiError.InvalidRequestError({ description: appendAdvice(reason.message), ...(http && { http }) })
   }
   const Reason = reason.constructor as new (fields: object) => AiError.AiErrorReason
-  return new Reason({ ...reason, description: appendAdvice(reason.description) })
+  return new Reason(Object.assign({}, reason, { description: appendAdvice(reason.description) }))
 }
 
 /**

@@ -1,5 +1,6 @@
 /**
- * The replies of a chat, each of which the log stores as a whole.
+ * The replies of a chat, each of which the log stores as a whole. A *reply* is all the turns that the agent takes for
+ * one message.
  *
  * One run answers the messages that wait, once. A message that comes later is for the next run, so that each caller
  * gets the reply to its own.
@@ -60,10 +61,11 @@ export const StoredReplySchema = Schema.Struct({
   end: Schema.Json,
   /** The last summary that was made during the reply. */
   summary: Schema.optionalKey(Ai.Summary),
-  /** The tools that were loaded during the reply. */
+  /** The tools that loaders (tools that add tools) have added during the reply. */
   loaded: Schema.optionalKey(Schema.Array(Schema.String)),
   /** The places of the messages in `heard`. */
   said: Schema.optionalKey(Schema.Array(MessagePlace)),
+  /** The edits that have ended this reply, and the messages behind them. They are read after it. */
   deferred: Schema.optionalKey(Schema.Array(Schema.Struct({ number: Schema.Int, content: Schema.Json })))
 })
 
@@ -82,6 +84,7 @@ const replyOrRestore = (
     const placesBefore = state.messages.places.length
     const epoch = run.session.epoch()
     state.reports = []
+    state.hasCutResults = false
     state.messages.beginReply()
     // stays `undefined` if the log has the reply, because `session.once` then does not run it
     let freshEnd: End.End | undefined
@@ -152,7 +155,15 @@ const restoreReply = (
 }
 
 const encodeEnd = (end: End.End): Schema.Json => {
-  const { history: _, reports: _reports, tokens: _tokens, turns: _turns, usage: _usage, ...ownFields } = end
+  const {
+    hasCutResults: _hasCutResults,
+    history: _,
+    reports: _reports,
+    tokens: _tokens,
+    turns: _turns,
+    usage: _usage,
+    ...ownFields
+  } = end
   if (ownFields._tag === "Answered") return { _tag: ownFields._tag, text: ownFields.text }
   // a quota may be raised, so the next run asks again, as after a failure
   const isRetriedByNextRun =

@@ -5,8 +5,8 @@ import { createOpenAICompatible } from "@ai-sdk/openai-compatible"
 import { assert, describe, it } from "@effect/vitest"
 import { Agent, AiSdkModel } from "@toolscope/agent"
 import { Contract, Tool } from "@toolscope/core"
-import { Effect, type Layer } from "effect"
-import { Prompt } from "effect/ai"
+import { Effect, ExecutionPlan, type Layer } from "effect"
+import { type AiError, Prompt } from "effect/ai"
 import { calling, endpoint, eventStream, providers, refusal, relayedRefusal, run, says } from "./endpoints.ts"
 
 const badRequest = (body: object) => Response.json(body, { status: 400 })
@@ -44,12 +44,45 @@ describe.each(providers)("over %s", (provider) => {
     assert.isDefined((await askAndShorten(layers[provider])).error)
     for (const request of requests) assert.include(JSON.stringify(request), "A long question")
   })
+})
 
-  it("a request above the limit per minute is sent once, and the error quotes the provider", async () => {
-    const reply = () => Response.json({ error: tooLarge }, { status: 429, headers: { "retry-after": "20" } })
-    const { layers, requests } = endpoint(reply)
-    const { error } = await run(Agent.make("reader").run("Tea"), layers[provider])
+describe.each(providers)("a request above the limit per minute, over %s,", (provider) => {
+  const List = Tool.make("list", { contract: Contract.readOnly, handler: () => Effect.succeed("due ".repeat(3_000)) })
+  const settings = { tools: [List], model: { retries: 0 } }
+  const tooLargeReply = () => Response.json({ error: tooLarge }, { status: 429 })
+  const limited = () =>
+    endpoint((request, count) => {
+      if (count === 1) return calling(["list", {}])
+      return JSON.stringify(request).length > 10_000 ? tooLargeReply() : says("From a part.")
+    })
+
+  it("fails as a rate limit, which quotes the provider and names the option", async () => {
+    const { error } = await run(Agent.make("reader", settings).run("Count"), limited().layers[provider])
+    assert.strictEqual(error.reason.error.reason._tag, "RateLimitError")
     assert.include(error.message, tooLarge.message)
+    assert.include(error.message, "onOverflow")
+  })
+
+  it("is cut on request", async () => {
+    const reader = Agent.make("reader", { ...settings, resultLimits: { onOverflow: "cut" } })
+    assert.strictEqual((await run(reader.run("Count"), limited().layers[provider])).value, "From a part.")
+  })
+
+  it("reaches a fallback for rate limits whole", async () => {
+    const { layers, requests } = endpoint(tooLargeReply)
+    const isRateLimit = ({ reason }: AiError.AiError) => reason._tag === "RateLimitError"
+    const plan = ExecutionPlan.make(
+      { provide: layers[provider] },
+      { provide: endpoint(() => says("Yes.")).layers.sdk, while: isRateLimit }
+    )
+    assert.strictEqual((await askAndShorten(Agent.fallback(plan))).value, "Yes.")
+    assert.lengthOf(requests, 1)
+  })
+
+  it("keeps its files", async () => {
+    const { layers, requests } = endpoint(tooLargeReply)
+    const scan = Prompt.makePart("file", { mediaType: "image/png", data: new Uint8Array(8) })
+    await run(Agent.run({ ...settings, prompt: [{ role: "user", content: [scan] }] }), layers[provider])
     assert.lengthOf(requests, 1)
   })
 })

@@ -20,7 +20,12 @@ const reasonWithAdvice = (error: AiError.AiError): AiError.AiErrorReason => {
 
 /**
  * Appends the advice to the description of an overflow. The reason keeps its class and its other fields, because
- * applications match on them. Only a reason without a description becomes an `InvalidRequestError`.
+ * applications match on them. A rate limit has a fixed message, so its `method` gets the advice. Any other reason without a
+ * description becomes an `InvalidRequestError`.
  */
-export const withOverflowAdvice = (error: AiError.AiError): AiError.AiError =>
-  AiError.make({ module: error.module, method: error.method, reason: reasonWithAdvice(error) })
+export const withOverflowAdvice = (error: AiError.AiError): AiError.AiError => {
+  const { method, module, reason } = error
+  return reason._tag === "RateLimitError"
+    ? AiError.make({ module, method: `${method} (${advice})`, reason })
+    : AiError.make({ module, method, reason: reasonWithAdvice(error) })
+}

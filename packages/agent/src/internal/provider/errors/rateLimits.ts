@@ -24,6 +24,6 @@ export const readPauseMillisInMessage = (reply: ProviderErrorReply): number => {
   return Math.ceil(millis)
 }
 
-/** Whether this one request has more tokens than OpenAI allows the account in a whole minute. No pause helps then. */
-export const exceedsTokensPerMinute = (reply: ProviderErrorReply): boolean =>
-  isRateLimit(reply) && /request too large for .{0,200}tokens per min/i.test(reply.message)
+/** Whether the message says that one request has more tokens than OpenAI allows the account in a whole minute. */
+export const exceedsTokensPerMinute = (message: string): boolean =>
+  /request too large for .{0,200}tokens per min/i.test(message)

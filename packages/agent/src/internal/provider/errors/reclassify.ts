@@ -6,7 +6,6 @@ import * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { isString } from "effect/Predicate"
-import * as Record from "effect/Record"
 import { AiError } from "../../effectAi.ts"
 import { isBillingError, isCreditHeld, type ProviderErrorReply } from "./cannotPay.ts"
 import { exceedsTokensPerMinute, readPauseMillisInMessage } from "./rateLimits.ts"
@@ -34,13 +33,6 @@ const withRelayedRetryAfter = (http: Http | undefined): Http | undefined => {
   const relayedHeader = response?.headers["llm_provider-retry-after"]
   if (response === undefined || relayedHeader === undefined || "retry-after" in response.headers) return undefined
   return { ...http, response: { ...response, headers: { ...response.headers, "retry-after": relayedHeader } } }
-}
-
-const withoutRetryAfter = (http: Http | undefined): Http | undefined => {
-  const response = http?.response
-  if (response === undefined) return http
-  const headers = Record.filter(response.headers, (_, name) => !name.includes("retry-after"))
-  return { ...http, response: { ...response, headers } }
 }
 
 const readErrorReply = (error: AiError.AiError, errorObject: unknown): ProviderErrorReply => {
@@ -104,19 +96,20 @@ export const reclassifyProviderError = (
     AiError.make({ module, method, reason: new AiError.InternalProviderError({ ...commonFields, description, http }) })
   const asInvalidRequest = (description: string, http: Http | undefined): AiError.AiError =>
     AiError.make({ module, method, reason: new AiError.InvalidRequestError({ ...commonFields, description, http }) })
-  const asQuotaExhausted = (): AiError.AiError => {
+  // Some reasons have a fixed message, so only `method` can carry the provider's text through a log.
+  const withProviderMessage = (fixedReason: AiError.AiErrorReason): AiError.AiError => {
     const providerMessage = stripRequestDetails(reply.message).trim()
-    // This reason has a fixed message, so only `method` can carry the provider's text through a log.
     const methodWithMessage = method.includes(providerMessage) ? method : `${method} (${providerMessage})`
-    return AiError.make({ module, method: methodWithMessage, reason: new AiError.QuotaExhaustedError(commonFields) })
+    return AiError.make({ module, method: methodWithMessage, reason: fixedReason })
   }
+  const asQuotaExhausted = (): AiError.AiError => withProviderMessage(new AiError.QuotaExhaustedError(commonFields))
 
   if (isCreditHeld(reply)) return asRateLimit(requestedPauseMillis)
   if (isBillingError(reply))
     return reply.status === 402 && requestedPauseMillis > 0 ? asRateLimit(requestedPauseMillis) : asQuotaExhausted()
   if (!isContextOverflow(error)) {
-    // Only a shorter request or another model can pass this limit, so treat it as an overflow, and ignore its pause.
-    if (exceedsTokensPerMinute(reply)) return asInvalidRequest(reply.message, withoutRetryAfter(http))
+    // Applications fall back on a rate limit, so the reason stays. The provider's text marks it as an overflow.
+    if (exceedsTokensPerMinute(reply.message)) return withProviderMessage(reason)
     // The package's own message may be only "Bad Request". If the reply names an overflow, use the reply's message.
     const isTemporary = reason._tag === "InternalProviderError"
     const withReplyMessage = isTemporary ? asTemporary(reply.message, http) : asInvalidRequest(reply.message, http)

@@ -97,6 +97,17 @@ describe("a chat", () => {
     })
   )
 
+  it.effect("lets the model read the rest in a later reply", () =>
+    Effect.gen(function* () {
+      const list = [{ call: "list", id: "all" }]
+      const readMore = [{ call: "toolscope_read_more", params: { id: "all-cut", from: 2_000 } }]
+      const chat = chatIn(Log.memory(), { tools }, ScriptedModel.make([list, tooLong, "Ten.", readMore, "Thirty."]))
+      yield* chat.post("Count")
+      const { history } = yield* chat.post("Read the rest")
+      expect(history.content.at(-2)).toMatchObject({ content: [{ name: "toolscope_read_more", isFailure: false }] })
+    })
+  )
+
   it.effect("fails on request", () =>
     Effect.gen(function* () {
       const chat = chatIn(

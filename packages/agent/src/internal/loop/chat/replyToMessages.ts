@@ -12,6 +12,7 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as End from "../../../End.ts"
 import * as Ai from "../../provider/ai.ts"
+import { truncateResults } from "../../provider/prompt/cutResults.ts"
 import { type BookmarkedState, bookmarkKey, restoreFromBookmark, makeSnapshotter, emitAndKeep } from "./bookmark.ts"
 import { failWithPromptError } from "../recovery/checkPrompt.ts"
 import { addWaitingMessages } from "./addWaitingMessages.ts"
@@ -145,7 +146,7 @@ const restoreReply = (
   const places = storedPlaces ?? guessPlaces(added.content, messagesWithSender, { at: firstEntryIndex, epoch })
   const messages = state.messages.restoreReply(readMessages, places, deferred)
   appendToHistory(state, added)
-  run.cutTexts.addAll(Ai.listTruncatedTexts(added))
+  run.cutTexts.addAll([...Ai.listTruncatedTexts(added), ...truncateResults(added).texts])
   run.loadedTools.addAll(loaded)
   run.model.summaries.adopt(summary)
   restoreTotals(state, { turns, input: inputTokens, output: outputTokens })

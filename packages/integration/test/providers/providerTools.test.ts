@@ -7,7 +7,7 @@ import { createOpenAI } from "@ai-sdk/openai"
 import { assert, it } from "@effect/vitest"
 import { Agent, AiSdkModel } from "@toolscope/agent"
 import { createChats } from "@toolscope/ai-sdk/chat"
-import { jsonSchema, tool } from "ai"
+import { jsonSchema, tool, wrapLanguageModel } from "ai"
 import { MockLanguageModelV4 } from "ai/test"
 import { Effect, Layer, Schema } from "effect"
 import { Tool, Toolkit } from "effect/ai"
@@ -35,6 +35,27 @@ it("Gemini gets the agent's tools when it takes over from Claude, and a warning 
   const { warnings } = await askClerk([claude, model], { tools: { web_search } })
   assert.include(JSON.stringify(requests[0].tools), '"refund"')
   assert.match(warnings.join(), /gemini-3.5-flash-lite.*web_search/)
+})
+
+it("Gemini behind a middleware gets the agent's tools in a second request, and from then on at once", async () => {
+  const { model, requests } = gemini()
+  const wrapped = wrapLanguageModel({ model, middleware: {} })
+  for (const _ of [1, 2])
+    assert.strictEqual((await askClerk([claude, wrapped], { tools: { web_search } })).value, "Done.")
+  const hasRefund = requests.map((request) => JSON.stringify(request).includes('"refund"'))
+  assert.deepStrictEqual(hasRefund, [false, true, true])
+})
+
+it("a middleware can replace Claude's search with Gemini's", async () => {
+  const { model, requests } = gemini()
+  const transformParams = async ({ params }: any) => ({
+    ...params,
+    tools: params.tools.map((sent: any) => (sent.type === "provider" ? { ...sent, id: "google.google_search" } : sent))
+  })
+  const wrapped = wrapLanguageModel({ model, middleware: { transformParams } })
+  assert.strictEqual((await askClerk([claude, wrapped], { tools: { web_search } })).value, "Done.")
+  assert.lengthOf(requests, 1)
+  assert.include(JSON.stringify(requests[0].tools), "googleSearch")
 })
 
 it.each(["a fallback", "the choice of prepareStep"])("so it does in a chat, as %s", async (role) => {

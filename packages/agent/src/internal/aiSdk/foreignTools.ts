@@ -3,9 +3,12 @@
  * Google's package sends no tool at all, not even the agent's, if a request has a provider's tool that it does not know.
  *
  * - **In doubt, a tool stays.** A proxy or a middleware may run any tool, so we remove one only from a model whose vendor we can tell.
+ * - **A middleware gets every tool**, because it may replace one, or choose another model. If Google's package then warns of a
+ *   foreign tool, we cancel that request, and from then on ask this model without such tools.
  */
 import type * as Sdk from "@ai-sdk/provider"
 import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
+import { constVoid } from "effect/Function"
 import * as Record from "effect/Record"
 import { isToolSearch } from "../tools/deferred.ts"
 import type { ModelIdentity } from "./isUnwrapped.ts"
@@ -43,7 +46,7 @@ const withoutDeferral = (tool: RequestTool): RequestTool => {
   return { ...tool, providerOptions }
 }
 
-export const withoutForeignTools = (model: ModelIdentity, request: Request): Request => {
+const withoutForeignTools = (model: ModelIdentity, request: Request): Request => {
   const { toolChoice: _, tools = [], ...requestWithoutTools } = request
   const foreignTools = tools.filter((tool) => isForeignTool(model, tool))
   if (foreignTools.length === 0) return request
@@ -54,4 +57,36 @@ export const withoutForeignTools = (model: ModelIdentity, request: Request): Req
   // Without its search, the model could never find a deferred tool, so it gets them all at once.
   const hasLostSearch = hasToolSearch(foreignTools) && !hasToolSearch(keptTools)
   return { ...request, tools: hasLostSearch ? keptTools.map(withoutDeferral) : keptTools }
+}
+
+/** `wrapLanguageModel` returns a plain object, and a package an instance of its class. */
+const hasMiddleware = (model: ModelIdentity): boolean => Object.getPrototypeOf(model) === Object.prototype
+
+/** The models whose middleware passes foreign tools on to Google's package. */
+const modelsPassingToolsOn = new WeakSet<ModelIdentity>()
+
+const warnsOfTool = (part: Sdk.LanguageModelV4StreamPart | undefined, tool: RequestTool): boolean =>
+  tool.type === "provider" &&
+  part?.type === "stream-start" &&
+  part.warnings.some((warning) => warning.type === "unsupported" && warning.feature.includes(tool.id))
+
+/** Calls `send` with the tools of the request that this model can use. */
+export const sendUsableTools = async (
+  model: ModelIdentity,
+  request: Request,
+  send: (request: Request) => Promise<Sdk.LanguageModelV4StreamResult>
+): Promise<Sdk.LanguageModelV4StreamResult> => {
+  if (!hasMiddleware(model) || modelsPassingToolsOn.has(model)) return send(withoutForeignTools(model, request))
+  const foreignTools = request.tools?.filter((tool) => isForeignTool(model, tool)) ?? []
+  const result = await send(request)
+  if (foreignTools.length === 0 || !model.provider.startsWith("google.")) return result
+  const [preview, stream] = result.stream.tee()
+  const previewReader = preview.getReader()
+  const { value: firstPart } = await previewReader.read()
+  // not awaited: the cancellation of one branch settles only when the other has ended too
+  previewReader.cancel().catch(constVoid)
+  if (!foreignTools.some((tool) => warnsOfTool(firstPart, tool))) return { ...result, stream }
+  stream.cancel().catch(constVoid)
+  modelsPassingToolsOn.add(model)
+  return send(withoutForeignTools(model, request))
 }

@@ -42,6 +42,7 @@ it.each([
   ["xai.responses", "latest", {}, 4_096],
   ["gateway", "xai/grok-4", {}, 4_096],
   ["openai.chat", "x-ai/grok-4", {}, 4_096],
+  ["xai.responses", "grok-4-fast-non-reasoning", {}, 200],
   ["groq.chat", "llama", high, 200],
   ["ngrok.chat", "unknown", high, 200],
   ["anthropic.messages", "claude-haiku-4-5", high, 4_096],

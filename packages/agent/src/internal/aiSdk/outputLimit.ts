@@ -59,9 +59,9 @@ const deriveThinkingBudget = (
   return isOverridden ? 0 : Math.round(claudeMaxOutputTokens * (thinkingShareByLevel[reasoning] ?? 0))
 }
 
-/** xAI applies `maxOutputTokens` only to the visible text, also behind a gateway. */
+/** xAI applies `maxOutputTokens` only to the visible text, also behind a gateway. Its "non-reasoning" models write nothing else. */
 const thinksBeyondLimit = ({ modelId, provider }: ModelIdentity): boolean =>
-  /^xai\b/i.test(provider) || /\bgrok/i.test(modelId)
+  (/^xai\b/i.test(provider) || /\bgrok/i.test(modelId)) && !modelId.includes("non-reasoning")
 
 /**
  * Returns `undefined` if the settings do not limit the output. The packages of Anthropic and Bedrock add the budget for

@@ -52,6 +52,16 @@ it("logs one place once for each tool", async () => {
   assert.match(lines.join(), /"a".*readTimeout.*"b".*readTimeout/s)
 })
 
+it.each([
+  ["an invalid header", () => new Headers({ authorization: "Bearer s3cret\n." })],
+  ["an invalid URL", () => new Request("undefined/orders?key=s3cret")],
+  ["its cause", () => Promise.reject(new TypeError("bad request", { cause: { token: "s3cret" } }))]
+])("logs a bug without the secret in %s", async (_, run) => {
+  const log = (await logOf(Plan.call(Tool.fromPromise("leaky", { ...look, execute: async () => run() })))).join()
+  assert.match(log, /"leaky" threw.*TypeError.*programmingErrors\.test/s)
+  assert.notInclude(log, "s3cret")
+})
+
 it("logs a bug that follows a stop", async () => {
   const execute = async (_: unknown, { signal }: { readonly signal: AbortSignal }) => {
     await new Promise((resolve) => signal.addEventListener("abort", resolve))

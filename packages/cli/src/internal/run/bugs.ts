@@ -2,7 +2,7 @@
  * Tells the developer where a handler threw. Only the process that ran the handler has the stack: reports and logs omit it, because models read them.
  */
 import { CallError, type FanoutError, type Report } from "@toolscope/core"
-import { isProgrammingError } from "@toolscope/core/internal/shared/mistakes"
+import { isProgrammingError, withoutQuotedSecrets } from "@toolscope/core/internal/shared/mistakes"
 import { isAbsolute, relative } from "node:path"
 import { fileURLToPath } from "node:url"
 import { clip, oneLine } from "../terminal/text.ts"
@@ -23,7 +23,7 @@ export const bugLines = (report: Report.Report): ReadonlyArray<string> => {
         if (!CallError.isCallError(error) || !(thrown instanceof Error) || !isBug(error.reason, thrown)) continue
         const place = placeOf(thrown)
         if (place === undefined || byPlace.has(place)) continue
-        const what = clip(`${thrown.name}: ${thrown.message}`, 200)
+        const what = clip(withoutQuotedSecrets(`${thrown.name}: ${thrown.message}`), 200)
         byPlace.set(place, oneLine(`toolscope: ${id} (${tool}) threw at ${place}: ${what}`))
       }
     }

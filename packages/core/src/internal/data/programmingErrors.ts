@@ -3,6 +3,7 @@
  */
 import * as Result from "effect/Result"
 import { isPlainRefusal, provesLostAnswer } from "./clients/evidence.ts"
+import { withoutUrlSecrets } from "./secrets/urlSecrets.ts"
 
 const languageErrorNames = new Set(["TypeError", "ReferenceError", "RangeError", "SyntaxError"])
 
@@ -22,6 +23,20 @@ export const isProgrammingError = (error: unknown): error is Error => {
   // an application's error may have a getter that throws
   return Result.getOrElse(Result.try(check), () => false)
 }
+
+/** `fetch` quotes the value of a header that it refuses, such as a key with a line break. */
+const invalidHeaderValue = /(?<=Headers\.\w+: ")[^]*?(?=" is an invalid header value)/g
+
+/** `fetch` quotes a URL that it cannot parse, such as one whose base is `undefined`. */
+const queryOfInvalidUrl = /(parse URL from [^\s?]*\?)\S+/g
+
+/** Masks the credentials that the message or the stack of a programming error may quote. */
+export const withoutQuotedSecrets = (text: string): string =>
+  withoutUrlSecrets(text).replace(invalidHeaderValue, "<redacted>").replace(queryOfInvalidUrl, "$1<redacted>")
+
+/** A copy for a logger, with only the masked message and stack. The `cause` may be a whole request with its credentials. */
+export const toLoggableError = ({ message, name, stack }: Error): Error =>
+  Object.assign(new Error(withoutQuotedSecrets(String(message))), { name, stack: withoutQuotedSecrets(String(stack)) })
 
 const isInApplication = (frame: string): boolean => /:\d+:\d+/.test(frame) && !/node_modules|\bnode:/.test(frame)
 

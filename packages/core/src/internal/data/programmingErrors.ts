@@ -35,7 +35,7 @@ export const withoutQuotedSecrets = (text: string): string =>
   withoutUrlSecrets(text).replace(invalidHeaderValue, "<redacted>").replace(queryOfInvalidUrl, "$1<redacted>")
 
 /** A copy for a logger, with only the masked message and stack. The `cause` may be a whole request with its credentials. */
-export const toLoggableError = ({ message, name, stack }: Error): Error =>
+export const toLoggableError = ({ message, name, stack }: Partial<Error>): Error =>
   Object.assign(new Error(withoutQuotedSecrets(String(message))), { name, stack: withoutQuotedSecrets(String(stack)) })
 
 const isInApplication = (frame: string): boolean => /:\d+:\d+/.test(frame) && !/node_modules|\bnode:/.test(frame)

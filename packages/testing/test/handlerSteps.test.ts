@@ -1,7 +1,7 @@
 import { afterEach, assert, describe, it, vi } from "@effect/vitest"
 import { Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
 import { Sweep } from "@toolscope/testing"
-import { Clock, Effect, Fiber, Option } from "effect"
+import { Clock, Effect, Fiber, Logger, Option } from "effect"
 
 interface Pool {
   open: number
@@ -56,6 +56,17 @@ const recordWarnings = (): ReadonlyArray<string> => {
   vi.spyOn(process, "emitWarning").mockImplementation((text) => void warnings.push(String(text)))
   return warnings
 }
+const logInto = (lines: Array<string>) => Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
+const readLogsOf = (sweep: Work): Effect.Effect<ReadonlyArray<string>, unknown> => {
+  const lines: Array<string> = []
+  return Effect.as(Effect.provide(sweep, logInto(lines)), lines)
+}
+const briefWrite: Program = (pool) => {
+  const handler = () => Effect.uninterruptible(Effect.andThen(take(pool), give(pool)))
+  return Fanout.call(
+    Tool.make("write", { contract: Contract.request(), handler: () => Effect.andThen(handler(), Effect.void) })
+  )
+}
 afterEach(() => void vi.restoreAllMocks())
 
 describe.each(Object.entries(sweeps))("%s inside a handler", (sweepName, sweep) => {
@@ -106,6 +117,39 @@ describe.each(Object.entries(sweeps))("%s inside a handler", (sweepName, sweep) 
       const result = yield* sweep((pool) => inJob(call(leaky(pool), "allowed")), { allowUnreached: true })
       assert.match(JSON.stringify(result), /"unreached":\["allowed"\]|not reached: the steps of `allowed`/)
       assert.isEmpty(warnings)
+    })
+  )
+
+  const correctPrograms: Record<string, Program> = {
+    "a composite tool": (pool) => call(call(careful(pool)), "outer"),
+    "a composite tool that acquires through a call": (pool) =>
+      call(
+        Effect.acquireUseRelease(
+          call(Effect.void),
+          () => careful(pool),
+          () => Effect.void
+        ),
+        "outer"
+      ),
+    "a write that never waits": briefWrite
+  }
+  it.effect.each(Object.keys(correctPrograms))("logs nothing for %s", (name) =>
+    Effect.map(readLogsOf(sweep(correctPrograms[name]!)), (lines) => assert.deepStrictEqual(lines, []))
+  )
+
+  it.effect("still warns of a release that a stop keeps from starting", () =>
+    Effect.gen(function* () {
+      const browse = Effect.ensuring(Effect.sleep(5), Effect.ignore(call(Effect.void, "close")))
+      const lines = yield* readLogsOf(sweep(() => call(browse, "browse")))
+      assert.match(lines.join("\n"), /"browse" was stopped, so its call of "close" does not start/)
+    })
+  )
+
+  it.effect("gives the warnings of a standstill to a logger that the program provides", () =>
+    Effect.gen(function* () {
+      const lines: Array<string> = []
+      yield* sweep((pool) => Effect.provide(briefWrite(pool), logInto(lines)))
+      assert.match(lines.join("\n"), /may have happened/)
     })
   )
 

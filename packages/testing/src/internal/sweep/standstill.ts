@@ -5,9 +5,13 @@
  * - **No time passes.** A standstill must not use up a `drain` or a timeout. So it cannot outlast a handover, which lets
  *   running handlers finish. The sweep reports those handlers as **unreached**.
  * - **A standstill is an extra run.** A handler that outruns its stop shows other bugs, so the ordinary run of the step remains.
+ * - **No warning of Toolscope reaches the test's loggers.** A stop at an arbitrary step makes correct code look mistaken. For
+ *   example, an inner call that was just beginning looks like a cleanup that cannot start. The ordinary runs still warn.
  */
 import { findUnstoppedTool } from "@toolscope/core/internal/shared/sweep"
+import * as Context from "effect/Context"
 import type * as Fiber from "effect/Fiber"
+import * as Logger from "effect/Logger"
 import type { World } from "../simulation/world.ts"
 
 /** The standstills of one run. */
@@ -33,6 +37,24 @@ export class Standstills {
       if (tool !== undefined) this.unreachedTools.push(tool)
     })
   }
+}
+
+const isToolscopeMessage = (message: unknown): boolean => {
+  const text: unknown = Array.isArray(message) ? message[0] : message
+  return typeof text === "string" && text.startsWith("toolscope: ")
+}
+
+const dropToolscopeMessages = (logger: Logger.Logger<unknown, unknown>): Logger.Logger<unknown, unknown> =>
+  Logger.make((entry) => (isToolscopeMessage(entry.message) ? undefined : logger.log(entry)))
+
+/**
+ * Returns the test's context for a run with a standstill. A logger that the swept program or its Layer provides still gets
+ * every warning, because the invariant may read it.
+ */
+export const muteToolscopeWarnings = (testContext: Context.Context<any>): Context.Context<any> => {
+  const loggers = [...Context.get(testContext, Logger.CurrentLoggers)]
+  const muted = loggers.map((logger) => (logger === Logger.tracerLogger ? logger : dropToolscopeMessages(logger)))
+  return Context.add(testContext, Logger.CurrentLoggers, new Set(muted))
 }
 
 export const describeUnreached = (tools: Iterable<string>): string =>

@@ -11,7 +11,8 @@ export const payOnce = contract.once(["order"], {
   landsWithin,
   probe: async ({ requestId, sentAt = Infinity }) => {
     const mayArrive = Date.now() < sentAt + landsWithin
-    if (await shop.hasPayment(requestId)) return true
+    const receipt = await shop.findReceipt(requestId)
+    if (receipt !== undefined) return contract.found(receipt)
     if (mayArrive) throw new Error("the payment may still arrive")
     return false
   }

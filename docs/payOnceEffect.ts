@@ -14,7 +14,8 @@ export const payOnce = Contract.once(["order"], {
   landsWithin,
   probe: Effect.fn(function* ({ requestId, sentAt = Infinity }) {
     const mayArrive = (yield* Clock.currentTimeMillis) < sentAt + landsWithin
-    if (yield* Effect.tryPromise(() => shop.hasPayment(requestId))) return true
+    const receipt = yield* Effect.tryPromise(() => shop.findReceipt(requestId))
+    if (receipt !== undefined) return Contract.found(receipt)
     return mayArrive ? yield* Effect.fail("the payment may still arrive") : false
   })
 })

@@ -21,8 +21,9 @@ export class Shop {
     return `receipt for ${order}`
   }
 
-  async hasPayment(key: string): Promise<boolean> {
-    return this.payments.some((payment) => payment.key === key)
+  async findReceipt(key: string): Promise<string | undefined> {
+    const payment = this.payments.find((payment) => payment.key === key)
+    return payment && `receipt for ${payment.order}`
   }
 
   /** The mail server accepts no idempotency key, so every request sends a mail. */

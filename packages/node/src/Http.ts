@@ -145,7 +145,7 @@ export const tool = <
   RProbe = never
 >(
   name: Name,
-  options: Options<P, S> & Tool.UndoOptions<Tool.Value<P>, RCompensate, RProbe>
+  options: Options<P, S> & Tool.UndoOptions<Tool.Value<P>, RCompensate, RProbe, NoInfer<Tool.Input<S>>>
 ): Tool.Tool<Name, Tool.Input<P>, Tool.Value<S>, HttpError, Tool.UndoServices<RCompensate, RProbe>> => {
   const { agent, maxBytes = defaultMaxBytes, request: describe, statuses = {}, ...rest } = options
   const faults = [

@@ -148,7 +148,7 @@ export const tool = <
   RProbe = never
 >(
   name: Name,
-  options: Options<P, S, F> & Tool.UndoOptions<Tool.Value<P>, RCompensate, RProbe>
+  options: Options<P, S, F> & Tool.UndoOptions<Tool.Value<P>, RCompensate, RProbe, NoInfer<Tool.Input<S>>>
 ): Tool.Tool<Name, Tool.Input<P>, Tool.Value<S>, F["Type"] | NotStarted, Tool.UndoServices<RCompensate, RProbe>> => {
   const { env = {}, export: exported = "default", in: where = "process", memory, module, ...rest } = options
   const { failure, parameters } = rest

@@ -143,6 +143,7 @@ export const makeInnerTool = async (
       ),
     inProgram: {
       outputJsonSchema,
+      mayHideValue: mayHideValue(definition),
       toProgramValue: (arrival, value) => toValue(definition, arrival, value),
       checks: {
         parameters: toParametersSchema(inputSchema, inputJsonSchema),

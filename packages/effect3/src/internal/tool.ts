@@ -40,7 +40,9 @@ export interface HandlerOptions<Name extends string, P extends Promised.AnySchem
   /** The `compensate` of the contract, with typed parameters and the services of the handler. */
   readonly compensate?: (done: Promised.Done<Promised.OutputOf<P>>) => Effect.Effect<unknown, unknown, R>
   /** The `probe` of the contract, with typed parameters and the services of the handler. */
-  readonly probe?: (done: Promised.Done<Promised.OutputOf<P>>) => Effect.Effect<boolean, unknown, R>
+  readonly probe?: (
+    done: Promised.Done<Promised.OutputOf<P>>
+  ) => Effect.Effect<boolean | ReturnType<typeof Promised.contract.found<NoInfer<A>>>, unknown, R>
   /** Checks the value of the handler. Default: any value is accepted. */
   readonly result?: S
   readonly handler: (params: Promised.OutputOf<P>, context: HandlerContext) => Effect.Effect<A, unknown, R>

@@ -9,6 +9,7 @@ import { bugs } from "./bugs.ts"
 import { async, background, chatOf, composite, direct, early, plan, program, type Route, subAgent } from "./chats.ts"
 import { commands } from "./commands.ts"
 import { defaults } from "./defaults.ts"
+import { found } from "./found.ts"
 import { kinds } from "./kinds.ts"
 import { limits } from "./limits.ts"
 import { once } from "./once.ts"
@@ -62,7 +63,7 @@ const inOwnLoops: Columns = {
 
 const groups = { inTurns, inTools, delegated, inOwnLoops }
 
-const ofGuarantees = [...once, ...scopes]
+const ofGuarantees = [...once, ...found, ...scopes]
 const others = [...rules, ...defaults, ...limits, ...advice, ...kinds, ...stops, ...commands, ...bugs]
 const everyColumn: Columns = { ...inTurns, ...inTools, ...delegated, ...inOwnLoops }
 

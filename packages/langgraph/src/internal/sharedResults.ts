@@ -41,6 +41,10 @@ export const messageOfShared = ({ id = "", name }: ToolCall, { artifact, content
     metadata: { toolscope: { outcome: "Succeeded", shared: true } }
   })
 
+/** The tool has lost its response and made no message, so we make one from the value that its probe has found. */
+export const messageOfFound = ({ id = "", name }: ToolCall, value: unknown): ToolMessage =>
+  new ToolMessage({ status: "success", name, tool_call_id: id, content: readShared(value).content })
+
 /** See "No answer changes hands". */
 export const refuseCompany = ({ name }: ToolCall): Reply => {
   const need = "so beside an interrupt it needs a task of its own"

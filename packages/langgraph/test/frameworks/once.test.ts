@@ -202,3 +202,16 @@ it("stores the message in the form that every later release must read", async ()
   const stored = '"forModel":[{"type":"output","json":{"langGraph":1,"content":"paid","artifact":{"pin":1234}}}]'
   assert.isTrue(readFileSync(file, "latin1").includes(stored))
 })
+
+it("the result that a probe has found answers its call, and a later one", async () => {
+  await using log = await openLog()
+  const pay = payWith(() => Promise.reject(Object.assign(new Error("Bad gateway"), { status: 502 })))
+  const withProbe = { pay: contract.once(["order"], { probe: () => contract.found("receipt 1") }) }
+  const graph = graphOf(new ToolNode([pay], { contracts: withProbe, log }))
+  const config = thread()
+  for (const content of ["receipt 1", `${notice}\nreceipt 1`]) {
+    const { messages } = await graph.invoke(paying(), config)
+    const [call, result] = messages.slice(-2) as [AIMessage, ToolMessage]
+    assert.deepStrictEqual([result.content, result.tool_call_id], [content, call.tool_calls![0]!.id])
+  }
+})

@@ -3,4 +3,4 @@
  */
 export { codecOf, copyWithFields, ValueForModel, findPresetProblem } from "@toolscope/core/internal/shared/tools"
 export { type Any as CoreTool, isTool, type ModelOutput, parametersJsonSchema } from "@toolscope/core/Tool"
-export { readSharedModelOutput, readOriginalValue } from "../run/plainReport.ts"
+export { hasFoundResult, readSharedModelOutput, readOriginalValue } from "../run/plainReport.ts"

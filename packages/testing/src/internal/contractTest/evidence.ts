@@ -7,6 +7,7 @@
  * after a pause.
  */
 import { Commit, Contract, Fanout, Plan, Tool } from "@toolscope/core"
+import { gateRefusesFoundAdvice, isFound } from "@toolscope/core/internal/shared/tools"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
@@ -348,8 +349,28 @@ const askProbe = (stage: Stage, subject: Subject): Gathering<ProbeAnswer | undef
         directCallTimeout
       )
     )
-    return Exit.isSuccess(exit) ? (exit.value ? "yes" : "no") : { failed: messageOf(exit.cause) }
+    if (Exit.isFailure(exit)) return { failed: messageOf(exit.cause) }
+    const answer: unknown = exit.value
+    const problem = isFound(answer) ? yield* findProblemWithResult(stage, answer.value) : undefined
+    if (problem !== undefined) return { failed: problem }
+    return answer ? "yes" : "no"
   })
+
+/** Says why a call could not succeed with the value that its probe has found. */
+const findProblemWithResult = ({ tool }: Stage, value: unknown): Gathering<string | undefined> => {
+  if (!Contract.actsAtStart(tool.contract))
+    return Effect.succeed(`it returns Contract.found, but ${gateRefusesFoundAdvice}`)
+  const options = { success: tool.success, contract: Contract.readOnly }
+  // `answers` says whether the tool's handler, and so its probe, returns the decoded value or its encoded form
+  const echo =
+    tool.answers === "encoded"
+      ? Tool.fromPromise(tool.name, { ...options, execute: () => Promise.resolve(value) })
+      : Tool.make(tool.name, { ...options, handler: () => Effect.succeed(value) } as never)
+  return Effect.match(Fanout.run(Plan.call(echo as never, {} as never)), {
+    onSuccess: () => undefined,
+    onFailure: () => "the tool's result schema rejects the value in its Contract.found"
+  })
+}
 
 /** The argument of an undo or a probe if the result of the effect is unknown. The parameters are decoded, as for a handler. */
 const makeUndoOrProbeInput = (stage: Stage, { params }: Subject): Gathering<Contract.Done> => {

@@ -1,5 +1,5 @@
 /**
- * The value in `Contract.found` must be one that the tool's handler could return.
+ * The value in `Contract.found` has the type of the tool's `success`.
  */
 import { Contract, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
@@ -18,6 +18,6 @@ Tool.make("open", { ...options, probe: ({ key }) => Effect.succeed(key !== "" &&
 Tool.make("open", { ...options, probe: () => Effect.succeed(Contract.found(17)) })
 
 const execute = () => Promise.resolve("1970-01-01")
-Tool.fromPromise("open", { ...options, execute, probe: () => Promise.resolve(Contract.found("1970-01-01")) })
-// @ts-expect-error: a promise tool returns the encoded form
 Tool.fromPromise("open", { ...options, execute, probe: () => Promise.resolve(Contract.found(date)) })
+// @ts-expect-error: the value is decoded, although `execute` returns the encoded form
+Tool.fromPromise("open", { ...options, execute, probe: () => Promise.resolve(Contract.found("1970-01-01")) })

@@ -1,19 +1,22 @@
 /** Decides whether the value that a probe has returned in `Contract.found` can be the result of its call. */
 import * as Contract from "../../Contract.ts"
 import type * as Tool from "../../Tool.ts"
+import { isEffectSchema } from "../data/json/codec.ts"
 import { warnOnce } from "../data/mistakes.ts"
 import { gateRefusesFoundAdvice, isFound } from "../tool/found.ts"
 import type { CallFacts } from "./facts.ts"
 import { classifyValue, type SuccessEnd } from "./outcomeRules.ts"
 
 /**
- * Checks a probe's value as if the handler had returned it. Returns `undefined` if the probe gave no value, or one that
+ * Checks a probe's value against the tool's `success` schema. Returns `undefined` if the probe gave no value, or one that
  * the call cannot use. The write has happened all the same, so such an answer still counts as a yes.
  */
 export const checkFoundResult = (tool: Tool.Any, probeResult: unknown): SuccessEnd | undefined => {
   if (!isFound(probeResult)) return undefined
   if (!Contract.actsAtStart(tool.contract)) return warnOfUnusedResult(tool, `Note that ${gateRefusesFoundAdvice}`)
-  const end = classifyValue(tool, probeResult.value)
+  // `Contract.found` takes the decoded type of an Effect schema, even if the handler returns the encoded form.
+  const answers = isEffectSchema(tool.success) ? "value" : tool.answers
+  const end = classifyValue({ ...tool, answers }, probeResult.value)
   if (end._tag === "success") return { ...end, isFound: true }
   return warnOfUnusedResult(
     tool,

@@ -13,6 +13,7 @@ import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
 import type { ContractTestError } from "./error.ts"
 import type { RunOptions, RunResult, Stop } from "./toolRunner.ts"
 import { chooseStopPoints } from "./points.ts"
@@ -361,9 +362,9 @@ const findProblemWithResult = ({ tool }: Stage, value: unknown): Gathering<strin
   if (!Contract.actsAtStart(tool.contract))
     return Effect.succeed(`it returns Contract.found, but ${gateRefusesFoundAdvice}`)
   const options = { success: tool.success, contract: Contract.readOnly }
-  // `answers` says whether the tool's handler, and so its probe, returns the decoded value or its encoded form
+  // like a promise tool, its probe returns the input of a Standard Schema; any other probe returns the decoded value
   const echo =
-    tool.answers === "encoded"
+    tool.answers === "encoded" && !Schema.isSchema(tool.success)
       ? Tool.fromPromise(tool.name, { ...options, execute: () => Promise.resolve(value) })
       : Tool.make(tool.name, { ...options, handler: () => Effect.succeed(value) } as never)
   return Effect.match(Fanout.run(Plan.call(echo as never, {} as never)), {

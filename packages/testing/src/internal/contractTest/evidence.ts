@@ -367,7 +367,7 @@ const findProblemWithResult = ({ tool }: Stage, value: unknown): Gathering<strin
     tool.answers === "encoded" && !Schema.isSchema(tool.success)
       ? Tool.fromPromise(tool.name, { ...options, execute: () => Promise.resolve(value) })
       : Tool.make(tool.name, { ...options, handler: () => Effect.succeed(value) } as never)
-  return Effect.match(Fanout.run(Plan.call(echo as never, {} as never)), {
+  return Effect.match(Fanout.run(Plan.call(echo as never, {})), {
     onSuccess: () => undefined,
     onFailure: () => "the tool's result schema rejects the value in its Contract.found"
   })

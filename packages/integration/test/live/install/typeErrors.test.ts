@@ -14,6 +14,18 @@ class NotFound extends Schema.TaggedError<NotFound>()("NotFound", {}) {}
 class Busy extends Schema.TaggedError<Busy>()("Busy", {}) {}
 export const Count = Tool.make("count", { contract: Contract.readOnly, success: Schema.Number, ${options} })`
 
+const withComposite = (options: string) => `
+import { Fanout, Tool } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+class NotFound extends Schema.TaggedError<NotFound>()("NotFound", {}) {}
+declare const Find: Tool.Tool<"find", {}, number, NotFound, never>
+export const Count = Tool.composite("count", { tools: [Find], ${options} })`
+
+/** The advice comes in the first line after those that only announce the overloads. */
+const adviceFirst =
+  /^.*No overload matches this call.\n.*gave the following error.\n.*NotFound.*DeclareErrorInFailureOrCatchIt/
+
 const withPromises = (options: string) => `
 import { contract, tool } from "@toolscope/promise"
 import * as z from "zod"
@@ -36,6 +48,12 @@ const mistakes: Record<string, readonly [code: string, cause: RegExp]> = {
     withEffect(`failure: Busy, handler: () => Effect.fail(new NotFound())`),
     /'NotFound' is not assignable to type '.*Busy/
   ],
+  undeclaredInComposite: [withComposite(`handler: () => Fanout.call(Find)`), adviceFirst],
+  undeclaredInGenerator: [
+    withComposite(`handler: (_) => Effect.gen(function* () { return yield* Fanout.call(Find) })`),
+    adviceFirst
+  ],
+  declaredInComposite: [withComposite(`failure: NotFound, handler: () => Fanout.call(Find)`), /^$/],
   misspelt: [withEffect(`timout: 1`), /'timout' does not exist/],
   agentValue: [withAgent(`maxTurns: "3"`), /^agentValue.mts\(4,1\)(?![^]*agentValue.mts)/],
   agentName: [withAgent(`maxSteps: 3`), /^agentName.mts\(4,1\)(?![^]*agentName.mts)/],

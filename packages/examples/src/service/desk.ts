@@ -20,7 +20,7 @@ const jobId = (customer: string, ticket: string): string => `${customer}:${ticke
 const runTicket = (customer: string, ticket: string, text: string, onText?: (delta: string) => void) =>
   replyTo(text, onText).pipe(
     // if the client leaves or the server shuts down, the next request continues. If your clients do not repeat theirs, use Session.run
-    Session.resumable(jobId(customer, ticket), { owner: customer }),
+    Session.resumable(jobId(customer, ticket), { owner: customer, retryReads: true }),
     Effect.provideService(CurrentUser, { id: customer }),
     Effect.map((reply) => ({ reply })),
     Effect.catchTag("Suspended", () => Effect.succeed({ inReview: true as const })),

@@ -5,9 +5,11 @@
 import { assert, beforeEach, describe, it, vi } from "@effect/vitest"
 import { aiSdk, aiSdkRoute, gateway, ownInAiSdk, turns } from "./adapters.ts"
 import { advice } from "./advice.ts"
+import { bugs } from "./bugs.ts"
 import { async, background, chatOf, composite, direct, early, plan, program, type Route, subAgent } from "./chats.ts"
 import { commands } from "./commands.ts"
 import { defaults } from "./defaults.ts"
+import { found } from "./found.ts"
 import { kinds } from "./kinds.ts"
 import { limits } from "./limits.ts"
 import { once } from "./once.ts"
@@ -61,8 +63,8 @@ const inOwnLoops: Columns = {
 
 const groups = { inTurns, inTools, delegated, inOwnLoops }
 
-const ofGuarantees = [...once, ...scopes]
-const others = [...rules, ...defaults, ...limits, ...advice, ...kinds, ...stops, ...commands]
+const ofGuarantees = [...once, ...found, ...scopes]
+const others = [...rules, ...defaults, ...limits, ...advice, ...kinds, ...stops, ...commands, ...bugs]
 const everyColumn: Columns = { ...inTurns, ...inTools, ...delegated, ...inOwnLoops }
 
 const listCells = (rows: typeof others, columns: Columns) =>

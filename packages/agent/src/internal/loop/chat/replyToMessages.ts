@@ -12,6 +12,7 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as End from "../../../End.ts"
 import * as Ai from "../../provider/ai.ts"
+import { truncateResults } from "../../provider/prompt/cutResults.ts"
 import {
   type BookmarkedState,
   bookmarkKey,
@@ -94,6 +95,7 @@ const replyOrRestore = (
     const placesBefore = state.messages.places.length
     const epoch = run.session.epoch()
     state.reports = []
+    state.hasCutResults = false
     state.messages.beginReply()
     // stays `undefined` if the log has the reply, because `session.once` then does not run it
     let freshEnd: End.End | undefined
@@ -160,7 +162,7 @@ const restoreReply = (
   const messages = state.messages.restoreReply(readMessages, places, deferred)
   appendToHistory(state, added)
   // restore the full texts of cut results, the tools that loaders have added, and the latest summary
-  run.cutTexts.addAll(Ai.listTruncatedTexts(added))
+  run.cutTexts.addAll([...Ai.listTruncatedTexts(added), ...truncateResults(added).texts])
   run.loadedTools.addAll(loaded)
   run.model.summaries.adopt(summary)
   restoreTotals(state, { turns, input: inputTokens, output: outputTokens })
@@ -170,7 +172,15 @@ const restoreReply = (
 }
 
 const encodeEnd = (end: End.End): Schema.Json => {
-  const { history: _, reports: _reports, tokens: _tokens, turns: _turns, usage: _usage, ...ownFields } = end
+  const {
+    hasCutResults: _hasCutResults,
+    history: _,
+    reports: _reports,
+    tokens: _tokens,
+    turns: _turns,
+    usage: _usage,
+    ...ownFields
+  } = end
   if (ownFields._tag === "Answered") return { _tag: ownFields._tag, text: ownFields.text }
   // a quota may be raised, so the next run asks again, as after a failure
   const isRetriedByNextRun =

@@ -3,7 +3,7 @@ import * as Contract from "../../Contract.ts"
 import type * as Tool from "../../Tool.ts"
 import { isEffectSchema } from "../data/json/codec.ts"
 import { warnOnce } from "../data/mistakes.ts"
-import { gateRefusesFoundAdvice, isFound } from "../tool/found.ts"
+import { gateRefusesFoundAdvice, isFound } from "../data/found.ts"
 import type { CallFacts } from "./facts.ts"
 import { classifyValue, type SuccessEnd } from "./outcomeRules.ts"
 

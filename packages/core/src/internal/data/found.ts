@@ -1,8 +1,13 @@
 /** The answer of a probe that supplies a call's lost result. It is truthy, so code that expects a boolean reads a yes. */
 import { hasProperty } from "effect/Predicate"
-import type { Found } from "../../Contract.ts"
 
 const TypeId = "~@toolscope/core/Found"
+
+/** The shape of the public `Contract.Found`, which this lower module cannot import. */
+interface Found<out A> {
+  readonly [TypeId]: true
+  readonly value: A
+}
 
 export const makeFound = <A>(value: A): Found<A> => ({ [TypeId]: true, value })
 

@@ -4,7 +4,7 @@ import { hasProperty } from "effect/Predicate"
 const TypeId = "~@toolscope/core/Found"
 
 /** The shape of the public `Contract.Found`, which this lower module cannot import. */
-interface Found<out A> {
+export interface Found<out A> {
   readonly [TypeId]: true
   readonly value: A
 }

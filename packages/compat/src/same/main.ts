@@ -15,9 +15,9 @@ import { isRecorded, listRecordedFiles, readRecordings } from "./recorder/record
 import { listHiddenFailures, listIdleFilters, listUnexplained, makeReport } from "./report.ts"
 import { findCache, findCommit, layOutCommit, listFilesOf, NoTests, recordTests } from "./trees.ts"
 
-const given = process.argv.slice(2)
-const namesCommit = given[0]?.startsWith("-") === false
-const commitName = namesCommit ? given[0]! : lastRelease.commit
+const commandArguments = process.argv.slice(2)
+const namesCommit = commandArguments[0]?.startsWith("-") === false
+const commitName = namesCommit ? commandArguments[0]! : lastRelease.commit
 const commit = findCommit(commitName)
 if (commit === undefined) {
   console.error(
@@ -27,7 +27,7 @@ if (commit === undefined) {
 }
 const accepted = commit === lastRelease.commit ? changes : []
 
-const forVitest = given.slice(namesCommit ? 1 : 0)
+const forVitest = commandArguments.slice(namesCommit ? 1 : 0)
 const { filter: paths } = parseCLI(["vitest", "run", ...forVitest])
 const workers = forVitest.find((arg) => arg.startsWith("--maxWorkers=")) ?? "--maxWorkers=100%"
 const options = forVitest.filter((arg) => arg !== workers && !paths.includes(arg))

@@ -23,7 +23,7 @@ interface AttemptCosts {
   paid: Budget.Amounts
 }
 
-/** What the attempt still owes in one unit. `unreported` stands in for a cost that the tool has not reported. */
+/** The amount that the attempt still owes in one unit. `unreported` stands in for a cost that the tool has not reported. */
 const amountDue = ({ modelCosts, paid, reported }: AttemptCosts, unit: string, unreported = 0): number =>
   Math.max(0, Math.max(reported[unit] ?? unreported, modelCosts[unit] ?? 0) - (paid[unit] ?? 0))
 

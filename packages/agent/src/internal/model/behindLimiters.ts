@@ -29,7 +29,7 @@ import { Payment } from "./cost/payment.ts"
 import { priceWithoutAgent } from "./cost/price.ts"
 import { failUnpriced, findUnpricedUnit, computeReservation, needsEstimate, sampleCost } from "./cost/reserve.ts"
 
-/** What is known of a model request before its attempt begins: enough to reserve its cost. */
+/** The facts about a model request that are known before its attempt begins: enough to reserve its cost. */
 export interface PlannedRequest {
   readonly price: Price
   /** Absent if the prompt may still change. */

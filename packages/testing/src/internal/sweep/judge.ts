@@ -19,6 +19,6 @@ export const judgeInvariant = Effect.fnUntraced(function* (
   const verdict = Effect.isEffect(returned) ? yield* Effect.flatMap(returned, awaitIfPromise) : returned
   if (verdict !== false) return
   if (setupResult === undefined) return yield* Effect.fail("it returned false")
-  const shown = inspect(simplify(setupResult), { breakLength: Infinity, compact: true, depth: 4 })
-  return yield* Effect.fail(`it returned false for ${shown.slice(0, 500)}`)
+  const setupText = inspect(simplify(setupResult), { breakLength: Infinity, compact: true, depth: 4 })
+  return yield* Effect.fail(`it returned false for ${setupText.slice(0, 500)}`)
 })

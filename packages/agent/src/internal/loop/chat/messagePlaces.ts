@@ -21,7 +21,7 @@ import { truncateQuote } from "../../turn/truncateQuote.ts"
 
 type Part = Ai.Prompt.UserMessagePart
 
-/** Where a message stands in the conversation. The log stores these keys. */
+/** The position of a message in the conversation. The log stores these keys. */
 export const MessagePlace = Schema.Struct({
   /** 0 for a notice about a dropped reply. */
   number: Schema.Int,

@@ -44,7 +44,7 @@ export const listCallableTools = (options: Options<any>): LoopEffect<ReadonlyArr
   )
 
 /**
- * What the declarations of the tools offer the model: `plans` that it writes itself, and `policies`, a parameter by
+ * The features that the tools' declarations offer the model: `plans` that it writes itself, and `policies`, a parameter by
  * which it marks a call as essential or advisory.
  */
 const declarationOptionsOf = ({

@@ -50,9 +50,9 @@ export const withCurrentWarnings = <Events extends ReadonlyArray<ChatEvent>>(
   return Effect.map(readRevisions, (revisions) => {
     const reviseEvent = (event: Asked): Asked => {
       const revision = revisions.get(event.question)
-      const shown = applyRevision(event, revision)
-      if (revision?.isFinal === true) finalEvents.set(event, shown)
-      return shown
+      const revisedEvent = applyRevision(event, revision)
+      if (revision?.isFinal === true) finalEvents.set(event, revisedEvent)
+      return revisedEvent
     }
     return Arr.map(events, (event): ChatEvent =>
       isAskedWithWarning(event) ? (finalEvents.get(event) ?? reviseEvent(event)) : event

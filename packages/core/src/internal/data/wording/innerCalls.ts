@@ -80,17 +80,17 @@ export const summarizeCallLines = (lines: ReadonlyArray<Line>, maxShown: number 
     callCount === 1 ? label : `${label}, ${callCount} calls`
   const readLabels = allGroups.filter(({ text }) => text === undefined).map(labelWithCount)
   const groupsWithText = allGroups.filter(({ text }) => text !== undefined)
-  const shown = new Set(
+  const groupsToShow = new Set(
     groupsWithText.toSorted((a, b) => Number(b.mayHaveLastingWrite) - Number(a.mayHaveLastingWrite)).slice(0, maxShown)
   )
-  const omittedGroups = groupsWithText.filter((group) => !shown.has(group))
+  const omittedGroups = groupsWithText.filter((group) => !groupsToShow.has(group))
   const countCalls = (subset: typeof allGroups) => subset.reduce((sum, { callCount }) => sum + callCount, 0)
   const omittedWriteCount = countCalls(omittedGroups.filter(({ mayHaveLastingWrite }) => mayHaveLastingWrite))
   return [
     ...(readLabels.length === 0
       ? []
       : [`only read: ${readLabels.slice(0, maxLines).join("; ")}${readLabels.length > maxLines ? "; …" : ""}`]),
-    ...groupsWithText.flatMap((group) => (shown.has(group) ? [`${labelWithCount(group)}: ${group.text!}`] : [])),
+    ...groupsWithText.flatMap((group) => (groupsToShow.has(group) ? [`${labelWithCount(group)}: ${group.text!}`] : [])),
     ...(omittedGroups.length === 0
       ? []
       : [`${countCalls(omittedGroups)} more calls, of which ${omittedWriteCount} changed something or may have`])

@@ -22,6 +22,7 @@ import type { AnySchema, Value } from "../data/json/codec.ts"
 import { withRequestId } from "../data/requestId.ts"
 import { type QuestionOptions, type Running, currentRunningAttempt } from "./running.ts"
 import { isOwnRefusal } from "../data/refusal.ts"
+import { callUndoOrProbe } from "./callUndoOrProbe.ts"
 
 /**
  * The second argument of a promise tool.
@@ -159,6 +160,12 @@ export interface PromiseDone<out A = unknown> {
    * @since 0.9.0
    */
   readonly sentAt?: number
+  /**
+   * Aborts when Toolscope gives up on this undo or probe, as at its time limit. Read it by its name: a spread does not copy it.
+   *
+   * @since 0.12.0
+   */
+  readonly signal?: AbortSignal
 }
 
 export interface PromiseCommitOptions<in A> {
@@ -197,10 +204,6 @@ const startUninterruptibly = <A>(call: () => A | PromiseLike<A>): Effect.Effect<
   }
 }
 
-/** Turns a function, which may return a promise, into an Effect that nothing can interrupt. */
-const suspendUninterruptibly = <A>(call: () => A | PromiseLike<A>): Effect.Effect<A, unknown> =>
-  Effect.suspend(() => startUninterruptibly(call))
-
 /**
  * Converts the argument of an undo or a probe for a promise function. Copies the getter `sentAt` without reading it,
  * because a recovery tracks whether the probe itself reads it.
@@ -221,10 +224,8 @@ const makePromiseCommit =
   ) => {
     const { compensate, probe, timeout } = options
     const committed = attempt.commit((key, services) => startUninterruptibly(() => effect(key, services)), {
-      ...(compensate === undefined
-        ? {}
-        : { compensate: (done) => suspendUninterruptibly(() => compensate(toPromiseDone(done))) }),
-      ...(probe === undefined ? {} : { probe: (done) => suspendUninterruptibly(() => probe(toPromiseDone(done))) }),
+      ...(compensate === undefined ? {} : { compensate: (done) => callUndoOrProbe(compensate, toPromiseDone(done)) }),
+      ...(probe === undefined ? {} : { probe: (done) => callUndoOrProbe(probe, toPromiseDone(done)) }),
       ...(timeout === undefined ? {} : { timeout })
     })
     const promise = new Promise<A>((resolve, reject: (reason: unknown) => void) => {

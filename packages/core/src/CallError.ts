@@ -6,6 +6,7 @@
  */
 import * as Data from "effect/Data"
 import * as Duration from "effect/Duration"
+import { isFailureOfShellRun } from "./internal/data/commandOutput.ts"
 import { isRefusal } from "./internal/data/refusal.ts"
 import { findRetryAfter } from "./internal/data/clients/retryAfter.ts"
 import { withoutUrlSecrets } from "./internal/data/secrets/urlSecrets.ts"
@@ -72,6 +73,7 @@ export class Defect extends Data.TaggedClass("Defect")<{ readonly defect: unknow
  */
 export class Rejected extends Data.TaggedClass("Rejected")<{ readonly error: unknown }> {
   get message(): string {
+    if (isFailureOfShellRun(this.error) && this.error.message !== undefined) return this.error.message
     return isRefusal(this.error) ? this.error.message : `rejected: ${describe(this.error)}`
   }
 }

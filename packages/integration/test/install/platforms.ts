@@ -50,6 +50,7 @@ export const platformsIn = async (cwd: string) => {
       "--allow-sys",
       "--allow-ffi"
     ),
+    "Deno with all permissions": direct("env", "DENO_NO_UPDATE_CHECK=1", bin("deno"), "run", "--allow-all"),
     Chromium: async (module: string): Promise<unknown> => {
       const content = await bundle(module, "--platform=browser", "--global-name=program")
       await using browser = await launch()

@@ -4,6 +4,7 @@
 import { assert } from "@effect/vitest"
 import { Contract } from "@toolscope/core"
 import { asShellCommand, copyWithFields } from "@toolscope/core/internal/shared/tools"
+import { Shell } from "@toolscope/node"
 import { call, sleep, type Spec } from "./path.ts"
 import { everywhere, hang, ownHandlers, type Rule } from "./rules.ts"
 
@@ -68,6 +69,22 @@ export const commands: ReadonlyArray<Rule> = [
       await using chat = await path.open({ tools: [write("migrate", { ...asCommand, timeout: 200, execute })] })
       await chat.turn(call("migrate"))
       assert.include(chat.read(), "3 rows")
+    }
+  },
+  {
+    name: "after a command has failed inside a request, the model reads its output, and that the write may have happened",
+    cells: { ...everywhere, composite: inOuterCall, program: inOuterCall },
+    check: async (path, { write }) => {
+      const lengths = { stdout: 0, stderr: 9 }
+      const failure = new Shell.CommandFailed({ exitCode: 1, output: "no remote", truncated: false, lengths })
+      const push = write("push", {
+        contract: Contract.request() as Spec["contract"],
+        execute: () => Promise.reject(failure)
+      })
+      await using chat = await path.open({ tools: [push] })
+      await chat.turn(call("push"))
+      assert.include(chat.read(), "no remote")
+      assert.match(chat.read(), /may (still )?have (happened|acted)/)
     }
   }
 ]

@@ -1,5 +1,5 @@
 /**
- * The installed promise API runs on every platform that the manual lists.
+ * The installed promise API runs on every platform that the manual lists, and `Shell` on those that have processes.
  */
 import { assert, beforeAll, describe, it } from "@effect/vitest"
 import { platformsIn } from "../../install/platforms.ts"
@@ -31,6 +31,35 @@ export default async () => ({
   memory: await storedIn(undefined),
   file: await storedIn(Math.random() + ".db").catch((error) => error.message.replace(/[\\d.]+db/, "FILE"))
 })`
+
+/** Both streams, more output than a pipe holds, and a server that must not keep the program alive. */
+const commands = `
+import { Shell } from "@toolscope/node"
+import { call, run } from "@toolscope/promise"
+
+const outputOf = async (command) => (await run(call(Shell.open("shell"), { command }))).value.output
+export default async () => ({
+  both: await outputOf("echo one; echo two > /dev/stderr"),
+  long: (await outputOf("seq 50000")).length,
+  server: await outputOf("sleep 1000 & echo started"),
+  apart: await Shell.runPromise("echo one; echo two > /dev/stderr", {})
+})`
+
+describe("Shell", () => {
+  let platforms: Awaited<ReturnType<typeof platformsIn>>
+  beforeAll(async () => {
+    const cwd = newProject()
+    await shell((await packInto(cwd, "promise,node")).npm, cwd)
+    write(cwd, [["commands.mjs", commands]])
+    platforms = await platformsIn(cwd)
+  }, 900_000)
+
+  it.each(["Node", "Bun", "Deno with all permissions"] as const)("runs commands on %s", async (name) => {
+    const apart = { stdout: "one\n", stderr: "two\n", truncated: false }
+    const expected = { both: "one\ntwo\n", long: 288_894, server: "started\n", apart }
+    assert.deepStrictEqual(await platforms[name]("commands.mjs"), expected)
+  })
+})
 
 describe("@toolscope/promise", () => {
   let platforms: Awaited<ReturnType<typeof platformsIn>>

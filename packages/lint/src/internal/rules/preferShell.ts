@@ -28,6 +28,6 @@ export const preferShell: Rule = {
       .map((node) => ({
         node,
         message:
-          "A stop ends at most the shell of this command, and a crash ends nothing, so its processes keep running. Use Shell of @toolscope/node."
+          "A stop ends at most the shell of this command, and a crash ends nothing, so its processes keep running. Use Shell.run or Shell.runPromise of @toolscope/node, or Shell.tool if the model writes the command."
       }))
 }

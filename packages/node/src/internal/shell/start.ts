@@ -4,30 +4,35 @@
  *
  * - **Watched first.** The command is sent after the watchdog has been told, and half a command never runs.
  * - **No argument.** So a command has no limit of size, and `pkill -f` does not find the shell that runs it.
- * - **One real pipe**, for both streams in order. Bash makes it, and we open it through `/proc`, so no relay can die or lag.
+ * - **Real pipes.** One carries both streams in order, or each has its own. Bash makes them, and we open them through `/proc`, so no relay can die or lag.
  */
-import { type Family, hasTable, lockLimitOf, startOf } from "@toolscope/support/internal/shared/families"
-import { spawn } from "node:child_process"
+import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
+import { type Family, lockLimitOf, startOf } from "@toolscope/support/internal/shared/families"
+import type * as Context from "effect/Context"
+import { type ChildProcessByStdio, spawn } from "node:child_process"
 import { randomUUID } from "node:crypto"
 import { once } from "node:events"
-import { constants as files, openSync } from "node:fs"
-import { Socket } from "node:net"
 import { constants as system } from "node:os"
-import type { Readable } from "node:stream"
+import type { Readable, Writable } from "node:stream"
 import type { Variables } from "./environment.ts"
+import { type OnBytes, openPipe, type Pipe } from "./pipes.ts"
 import { nextLimit, untilGuarded, watch } from "./watchdog.ts"
 
 const markName = "TOOLSCOPE_SHELL"
 
-/** One line, so that the command's errors have its own line numbers. */
+/**
+ * One line, so that the command's errors have its own line numbers. `$1` is the limit that marks the command, and `$2` asks for a second pipe.
+ * Standard input brings the descriptor for stdout, that for stderr, and the command.
+ */
 export const wrapper: string = [
   'ulimit -S -x "$1" 2>/dev/null',
-  "shift",
   "exec 3> >(:)",
-  "wait $!",
+  "wait $! 2>/dev/null",
+  "[[ $2 ]] && exec 4> >(:) && wait $! 2>/dev/null",
+  "set --",
   "echo",
-  "read -r -d '' && exec >&$REPLY && read -r -d '' || exit",
-  "exec </dev/null 2>&1 3>&-",
+  "read -r -d '' && exec >&$REPLY && read -r -d '' && exec 2>&$REPLY && read -r -d '' || exit",
+  "exec </dev/null 3>&- 4>&-",
   'eval -- "$REPLY"'
 ].join("; ")
 
@@ -36,53 +41,46 @@ export interface Place {
   readonly env: Variables
 }
 
-export interface Output {
-  readonly pipe: Readable & Partial<Pick<Socket, "unref">>
-  /** The bytes are valid only during the call. */
-  onBytes: OnOutput
+/** Receives the bytes of a command. Without `stderr`, `stdout` gets both streams, in the order of writing. */
+export interface Listeners {
+  readonly stdout: OnBytes
+  readonly stderr?: OnBytes | undefined
 }
 
 export interface Started {
   readonly family: Family & { readonly pid: number }
-  readonly output: Output
+  readonly pipes: ReadonlyArray<Pipe>
   /** As a shell reports it: after a signal, 128 plus its number. */
   readonly exitCode: Promise<number>
   /** Without a command, bash exits. */
   readonly run: (command: string | undefined) => void
 }
 
-type OnOutput = (bytes: Uint8Array) => void
-
-let shared: Buffer | undefined
-
-/** Other systems have no `/proc`, but their `/dev/stderr` can open a socket. */
-const openPipeOf = (pid: number, onOutput: OnOutput): Socket | undefined => {
-  if (!hasTable()) return undefined
-  try {
-    const fd = openSync(`/proc/${pid}/fd/3`, files.O_RDONLY | files.O_NONBLOCK)
-    // with a new buffer for each read, a flood would fill the memory faster than it is collected
-    const buffer = (shared ??= Buffer.allocUnsafe(65_536))
-    const onread = { buffer, callback: (bytes: number): boolean => (onOutput(buffer.subarray(0, bytes)), true) }
-    return new Socket({ fd, readable: true, writable: false, onread })
-  } catch {
-    return undefined
-  }
+const explainSpawnError = (error: Error, services: Context.Context<never>): Error => {
+  if (Object(error).code !== "ENOENT") return error
+  warnOnce("no command can run, because bash is not on the PATH: install it, as with apk add bash", { services })
+  return new Error(`bash is not installed, or not on the PATH (${error.message})`)
 }
 
-export const start = async ({ cwd, env }: Place): Promise<Started> => {
+export const start = async (
+  { cwd, env }: Place,
+  listeners: Listeners,
+  services: Context.Context<never>
+): Promise<Started> => {
   await untilGuarded()
   const limit = nextLimit()
   // the mark of a command that runs this process stays in front, so that its owner finds ours too
   const mark = [process.env[markName] ?? [], randomUUID()].flat().join("/")
+  const splitsStreams = listeners.stderr !== undefined
   // in a session of its own, it has no terminal to ask on, and Ctrl-C reaches only us
-  const child = spawn("bash", ["--norc", "-c", wrapper, "bash", limit], {
+  const child = spawn("bash", ["--norc", "-c", wrapper, "bash", limit, splitsStreams ? "split" : ""], {
     cwd,
     env: { ...env, [markName]: mark },
     detached: true,
-    stdio: ["pipe", "pipe", "ignore"]
-  })
+    stdio: ["pipe", "pipe", splitsStreams ? "pipe" : "ignore"]
+  }) as ChildProcessByStdio<Writable, Readable, Readable | null>
   const { pid } = child
-  if (pid === undefined) throw (await once(child, "error"))[0]
+  if (pid === undefined) throw explainSpawnError((await once(child, "error"))[0], services)
   const started = startOf(pid)
   const exitCode = new Promise<number>((resolve) => {
     child.once("exit", (code, signal) => resolve(code ?? 128 + system.signals[signal!]))
@@ -99,11 +97,12 @@ export const start = async ({ cwd, env }: Place): Promise<Started> => {
     hasOneRoot: true
   }
   watch(family)
-  const onOutput: OnOutput = (bytes) => output.onBytes(bytes)
-  const pipe = openPipeOf(pid, onOutput)
-  if (pipe === undefined) child.stdout.on("data", onOutput)
+  const stdout = openPipe(pid, { pipeDescriptor: 3, stdio: child.stdout, stdioDescriptor: 1 }, listeners.stdout)
+  const stderr =
+    listeners.stderr && openPipe(pid, { pipeDescriptor: 4, stdio: child.stderr!, stdioDescriptor: 2 }, listeners.stderr)
+  // the wrapper redirects stdout first, so descriptor 1 then sends stderr into the same pipe
+  const redirections = `${stdout.descriptor}\0${stderr?.descriptor ?? 1}\0`
   const run = (command: string | undefined): void =>
-    void child.stdin.end(command === undefined ? "" : `${pipe === undefined ? 1 : 3}\0${command}\0`)
-  const output: Output = { pipe: (pipe ?? child.stdout).on("error", () => {}), onBytes: () => {} }
-  return { family, exitCode, run, output }
+    void child.stdin.end(command === undefined ? "" : `${redirections}${command}\0`)
+  return { family, exitCode, run, pipes: stderr === undefined ? [stdout] : [stdout, stderr] }
 }

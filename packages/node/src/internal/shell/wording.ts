@@ -23,10 +23,12 @@ interface Ending {
   readonly exitCode: number
   readonly running?: ReadonlyArray<Running>
   readonly endedOthers?: true
+  readonly timedOut?: true
 }
 
-export const summaryOf = ({ endedOthers, exitCode, running }: Ending): string => {
+export const summaryOf = ({ endedOthers, exitCode, running, timedOut }: Ending): string => {
   const code = `Exit code ${exitCode}.`
+  if (timedOut) return `${code} Its timeout has ended it, perhaps in the middle of its work.`
   if (endedOthers) return `${code} The processes that it had left running were ended: nothing outlives its command.`
   if (running === undefined) return code
   const list = running.map(({ command, pid }) => `${pid} (${command})`).join(", ")

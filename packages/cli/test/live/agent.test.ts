@@ -64,6 +64,13 @@ it("prints only the answer on standard output, blocks a duplicate, and names the
   assert.include(readFileSync(dir.path("run.svg"), "utf8"), "lose")
 })
 
+it("names neither a command that has exited nor a refusal as in doubt, unless its contract does", async () => {
+  const { env } = await open()
+  const { stderr } = await toolscope(["agent", "test book push", "--tools", fixture("commands.ts")], { env })
+  assert.match(stderr, /1 +test +Failed +exited .*\n.*2 +book +Failed +- /)
+  assert.deepStrictEqual(stderr.match(/toolscope: \w+(?= \(turn.* may have happened)/g), ["toolscope: push"])
+})
+
 it("refuses a tool with once without a log, and otherwise marks a shared result", async () => {
   const { env, model } = await open()
   const agent = (...args: Array<string>) => toolscope(["agent", "pay", "--tools", fixture("once.ts"), ...args], { env })

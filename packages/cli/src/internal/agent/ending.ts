@@ -2,6 +2,7 @@
  * The text for standard error when an agent has ended: its calls, the writes to check, and why it has no answer. Pure.
  */
 import { Judgement, type Report } from "@toolscope/core"
+import { readFailedExit } from "@toolscope/core/internal/shared/tools"
 import { isTagged } from "effect/Predicate"
 import { sharedNote } from "../terminal/reportText.ts"
 import { clip, oneLine, type Paint, table } from "../terminal/text.ts"
@@ -19,6 +20,14 @@ const changes: { readonly [C in Judgement.Changes]: string } = {
   inDoubt: "may have happened"
 }
 
+/** `changes` also has a write in doubt whose error the contract takes for an answer: a refusal, or the exit code of a command. */
+const isAnswered = ({ isRefused }: Judgement.Judgement): boolean => isRefused === true
+
+const describeChange = (call: ToolCall, judged: Judgement.Judgement): string => {
+  if (!isAnswered(judged)) return changes[judged.changes]
+  return readFailedExit(call) === undefined ? changes.none : "exited"
+}
+
 const rowOf = (call: ToolCall, params: string, { questions }: Report.Json): ReadonlyArray<string> => {
   const judged = Judgement.of(call, questions)
   const why = call.shared === true ? sharedNote : (judged.error ?? judged.denial ?? call.stoppedBy?.reason ?? "")
@@ -26,7 +35,7 @@ const rowOf = (call: ToolCall, params: string, { questions }: Report.Json): Read
     String(call.turn),
     clip(oneLine(call.tool), maxName),
     call.outcome,
-    changes[judged.changes],
+    describeChange(call, judged),
     `${clip(oneLine(why), maxReason)}  ${params}`.trim()
   ]
 }
@@ -48,10 +57,11 @@ export const callLines = (
 /** A model may claim anything about these calls, so we name them even beside an answer. */
 export const doubtLines = (report: Report.Json): ReadonlyArray<string> =>
   toolCallsIn(report).flatMap((call) => {
-    const { changes, mayStillAct } = Judgement.of(call)
+    const judged = Judgement.of(call)
+    const { changes, mayStillAct } = judged
     const name = oneLine(`toolscope: ${call.tool} (turn ${call.turn}, call ${call.id})`)
     if (mayStillAct) return [`${name} may have happened, or may still happen: check before you repeat it`]
-    if (changes === "inDoubt") return [`${name} may have happened: check before you repeat it`]
+    if (changes === "inDoubt" && !isAnswered(judged)) return [`${name} may have happened: check before you repeat it`]
     return changes === "undoFailed" ? [`${name} could not be undone: check whether its change is still there`] : []
   })
 

@@ -51,8 +51,8 @@ export const Pay = Tool.make("pay", {
     const { requestId } = yield* Attempt.current
     return yield* shop.post("/payments", payment, { customer: yield* Customer, "idempotency-key": requestId })
   }),
-  // FACT: a receipt proves the payment. Without one, this fails rather than say no: the request may still arrive.
-  probe: ({ requestId }) => Effect.as(get(`/receipts/${requestId}`), true)
+  // FACT: a receipt is the payment's result. Without one, this fails rather than say no: the request may still arrive.
+  probe: ({ requestId }) => Effect.map(get(`/receipts/${requestId}`), Contract.found)
 })
 
 const Mail = Tool.make("mail", {

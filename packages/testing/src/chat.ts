@@ -51,6 +51,28 @@ export interface Subject<World> extends People {
  * messages, and writes that take effect after their timeout.
  * Rejects with a {@link FaultError} at the first run that breaks the invariant, diverges or hangs.
  *
+ * If a tool calls a fake service instead of a real server, wrap that call in {@link request}. The sweep cannot halt a promise anywhere else.
+ * A sweep takes seconds, and longer if a tool has real timers, so raise your runner's timeout.
+ *
+ * @example
+ * ```ts
+ * import { everyFault, request } from "@toolscope/testing/chat"
+ * import { tool } from "ai"
+ * import * as z from "zod"
+ *
+ * await everyFault({
+ *   setup: () => ({ paid: 0 }),
+ *   start: (bank) => ({
+ *     tools: { pay: tool({ inputSchema: z.object({ order: z.string().regex(/^[1-9]\d*$/) }), execute: () => request(() => ++bank.paid) }) },
+ *     contracts: { pay: { effect: "destructive", identity: ["order"], once: true } }
+ *   }),
+ *   messages: ["Pay the hall"],
+ *   script: [[{ call: "pay", params: { order: "1042" } }], "Paid."],
+ *   stubborn: "repeat",
+ *   invariant: (bank) => bank.paid <= 1
+ * }, { faults: "strict" })
+ * ```
+ *
  * @category Sweeps
  * @since 0.4.0
  */

@@ -84,6 +84,11 @@ const toSettledResult = <A>(exit: Exit.Exit<A, unknown>): PromiseSettledResult<A
  * second request and a double click.
  * Rejects with a {@link FaultError} at the first run that breaks the invariant, diverges or hangs.
  *
+ * If a client of your route repeats its request under a new id, let `start` return `{ reply: program, tools, owner }`, and the sweep
+ * sends both requests. It does not run your inbox's worker, so a job that a crash has left unfinished stays in `looseEnds`.
+ *
+ * If a tool calls a fake service instead of a real server, wrap that call in {@link request}. The sweep cannot halt a promise anywhere else.
+ *
  * @category Sweeps
  * @since 0.4.0
  */

@@ -3,6 +3,7 @@
  *
  * The routes believe only the new input of a request, never the history that it sends. A repeated request does nothing
  * twice, and a user reaches only the chats that they have begun. An id has at most 100 characters.
+ * An edit of a message that the agent has not read yet gets status 409.
  *
  * | route, below `path` | does |
  * | --- | --- |

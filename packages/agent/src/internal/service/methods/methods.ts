@@ -164,6 +164,8 @@ export interface Service {
   /**
    * Streams the events after the cursor `after` (default 0: all), and then new ones as they happen. The stream ends only
    * when the chat is deleted. Dies if `after` is not a whole number of at least 0.
+   *
+   * After an answer, the log drops bulky transient data parts. A part of the type `data-toolscope-dropped` then keeps each one's cursor.
    */
   readonly events: (id: string, options?: From) => Stream.Stream<ChatEvent, Log.LogError>
   /**

@@ -104,6 +104,8 @@ export interface Service {
    * message. Regenerating again does not count as a new message. Fails with a `LogError` (`Refused`) if there is no
    * such message, or if the running answer waits for a reviewer.
    *
+   * An async call from before that message keeps its late result.
+   *
    * @since 0.3.0
    */
   readonly regenerate: (

@@ -36,21 +36,13 @@ export const platformsIn = async (cwd: string) => {
     await succeed(bin("esbuild"), [module, "--bundle", "--minify", "--outfile=bundle.js", ...args], cwd)
     return readFileSync(join(cwd, "bundle.js"), "utf8")
   }
+  const permissions = ["read", "write", "env", "sys", "ffi"].map((name) => `--allow-${name}`)
+  const deno = ["DENO_NO_UPDATE_CHECK=1", bin("deno"), "run", ...permissions]
   return {
     Node: direct("node"),
     Bun: direct(bin("bun"), "--no-install"),
-    Deno: direct(
-      "env",
-      "DENO_NO_UPDATE_CHECK=1",
-      bin("deno"),
-      "run",
-      "--allow-read",
-      "--allow-write",
-      "--allow-env",
-      "--allow-sys",
-      "--allow-ffi"
-    ),
-    "Deno with all permissions": direct("env", "DENO_NO_UPDATE_CHECK=1", bin("deno"), "run", "--allow-all"),
+    Deno: direct("env", ...deno),
+    "Deno with --allow-run": direct("env", ...deno, "--allow-run"),
     Chromium: async (module: string): Promise<unknown> => {
       const content = await bundle(module, "--platform=browser", "--global-name=program")
       await using browser = await launch()

@@ -54,7 +54,7 @@ describe("Shell", () => {
     platforms = await platformsIn(cwd)
   }, 900_000)
 
-  it.each(["Node", "Bun", "Deno with all permissions"] as const)("runs commands on %s", async (name) => {
+  it.each(["Node", "Bun", "Deno with --allow-run"] as const)("runs commands on %s", async (name) => {
     const apart = { stdout: "one\n", stderr: "two\n", truncated: false }
     const expected = { both: "one\ntwo\n", long: 288_894, server: "started\n", apart }
     assert.deepStrictEqual(await platforms[name]("commands.mjs"), expected)

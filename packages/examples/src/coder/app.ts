@@ -1,55 +1,47 @@
 /**
- * A coding agent for the terminal. You can type while it works. Ctrl-C stops it and spares its servers; Ctrl-D ends both.
+ * A coding agent for the terminal. You can type while it works, and a restart continues the conversation.
  */
 import { Chat } from "@toolscope/agent"
 import { SqliteLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as Logger from "effect/Logger"
 import * as Stream from "effect/Stream"
-import { createInterface } from "node:readline"
-import { stripVTControlCharacters } from "node:util"
+import { openScreen, type Screen } from "./screen.ts"
 import { toolsIn } from "./tools.ts"
 
-const textOf = (event: Chat.Event): string => {
-  if (event._tag === "Message") return `\nyou: ${event.text}\n`
-  if (event._tag === "Text") return event.delta
-  if (event._tag === "Called") return `\n* ${event.tool} ${JSON.stringify(event.params)}\n`
-  if (event._tag === "Progress") return event.output ?? ""
-  if (event._tag === "Asked") return `Allow ${event.tool} ${JSON.stringify(event.params)}? (y/n)\n`
-  if (event._tag === "Result" && event.isFailure) return `! ${event.tool}: ${String(Object(event.result).message)}\n`
-  return event._tag === "Ended" ? `\n[${event.why ?? event.end}]\n` : ""
-}
-
-const converse = Effect.fnUntraced(function* (id: string) {
+const converse = Effect.fnUntraced(function* (id: string, screen: Screen, greeting: string) {
   const chat = yield* Chat.Chat
-  const open = new Set<string>()
-  const show = (event: Chat.Event): void => {
-    if (event._tag === "Asked") open.add(event.question)
-    if (event._tag === "Closed") open.delete(event.question)
-    process.stdout.write(stripVTControlCharacters(textOf(event)))
-  }
-  // the events begin with the stored ones, so a restart shows the conversation and its open approval again
-  yield* Effect.forkScoped(Stream.runForEach(chat.events(id), (event) => Effect.sync(() => show(event))))
-
-  const lines = createInterface({ input: process.stdin, output: process.stdout })
-  const stop = (): void => void Effect.runFork(Effect.ignore(chat.stop(id), { log: true }))
-  lines.on("SIGINT", stop)
-  process.on("SIGINT", stop)
+  const history = yield* chat.history(id)
+  screen.print(history.map(screen.render).join("") + greeting)
+  const events = Stream.filter(chat.events(id, { after: history.at(-1)?.cursor }), (event) => !screen.isEchoed(event))
+  yield* Effect.forkScoped(Stream.runForEach(events, (event) => Effect.sync(() => screen.print(screen.render(event)))))
+  screen.onInterrupt(() => Effect.runFork(Effect.ignore(chat.stop(id), { log: true })))
 
   const hear = (line: string): Effect.Effect<unknown, unknown> => {
-    const [question] = open
-    if (question !== undefined && line === "y") return chat.answer(id, question, true)
-    if (question !== undefined && line === "n") return chat.deny(id, question)
-    return line.trim() === "" ? Effect.void : chat.send(id, line)
+    const [shown, ...queued] = screen.questions.keys()
+    if (shown !== undefined && /^y(es)?$/i.test(line)) return chat.answer(id, shown, true)
+    if (shown !== undefined && /^no?$/i.test(line)) {
+      // the commands behind a denied one never start, so nobody is asked about them
+      for (const question of queued) screen.questions.delete(question)
+      const skip = (question: string) => chat.deny(id, question, { reason: "the command before it was denied" })
+      return Effect.andThen(Effect.forEach(queued, skip), chat.deny(id, shown))
+    }
+    return line === "" ? Effect.void : chat.send(id, line)
   }
-  yield* Stream.runForEach(Stream.fromAsyncIterable(lines, String), (line) => Effect.ignore(hear(line), { log: true }))
+  const lines = Stream.fromAsyncIterable(screen.lines, String)
+  yield* Stream.runForEach(lines, (line) => Effect.ignore(hear(line.trim()), { log: true }))
 })
 
-/** `log` is an SQLite file, which keeps one conversation for each folder. */
-export const coder = (folder: string, log: string) => {
-  const instructions = "You are a coding agent. Run the tests before and after a change."
-  const chats = Effect.map(toolsIn(folder), (tools) =>
-    Chat.layer({ host: Chat.local(SqliteLog.make(log)), instructions, tools, asyncAfter: "2 seconds" })
-  )
-  return converse(encodeURIComponent(folder).slice(-200)).pipe(Effect.scoped, Effect.provide(Layer.unwrap(chats)))
-}
+/** `log` is an SQLite file. Give each folder its own, because a start continues every unfinished chat of the log. */
+export const coder = Effect.fnUntraced(function* (folder: string, log: string) {
+  const greeting = `Working in ${folder}\nThe conversation is kept in ${log}
+Type a task, also while the agent works. Ctrl-C stops it and spares its servers. Ctrl-D ends both.\n`
+  const instructions = `You are a coding agent in ${folder}. Run the tests before and after a change.`
+  const screen = yield* Effect.acquireRelease(Effect.sync(openScreen), ({ input }) => Effect.sync(() => input.close()))
+  const logger = Logger.layer([Logger.make(({ message }) => screen.print(`! ${String(message)}\n`))])
+  const tools = yield* toolsIn(folder)
+  const chats = Chat.layer({ host: Chat.local(SqliteLog.make(log)), instructions, tools, asyncAfter: "10 seconds" })
+  const id = encodeURIComponent(folder).slice(-200)
+  yield* Effect.provide(Effect.scoped(converse(id, screen, greeting)), Layer.provideMerge(chats, logger))
+}, Effect.scoped)

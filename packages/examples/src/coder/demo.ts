@@ -34,7 +34,13 @@ const start = (isQuiet: boolean) => {
     await until(`"${text}"`, () => screen.includes(text))
     screen = screen.slice(screen.indexOf(text) + text.length)
   }
-  return { app, see, type: (line: string) => app.stdin.write(`${line}\n`), show: () => (isQuiet = false) }
+  const type = (line: string): void => void app.stdin.write(`${line}\n`)
+  const approve = async (): Promise<void> => {
+    await see("(y/n)")
+    narrate("y")
+    type("y")
+  }
+  return { app, see, type, approve, show: () => (isQuiet = false) }
 }
 
 const findPort = (): string | undefined => /^port (\d+)/m.exec(readFileSync(join(folder, "dev.log"), "utf8"))?.[1]
@@ -49,12 +55,14 @@ try {
   makeProject(folder)
   const first = start(false)
   first.type("Start the dev server, and get the tests to pass.")
+  await first.approve()
   await first.see("100 cents")
   first.type("Leave the tests as they are.")
   await first.see("[Answered]")
   await until("the dev server", () => findPort() !== undefined)
 
   first.type("Run the soak test.")
+  await first.approve()
   await first.see("round 3")
   narrate("Ctrl-C")
   first.app.kill("SIGINT")

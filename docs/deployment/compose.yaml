@@ -2,8 +2,9 @@
 services:
   runner:
     build: .
-    # each container has its own name, at which the others reach it
-    entrypoint: ["sh", "-c", 'exec node_modules/.bin/toolscope "$$@" --runner "$$HOSTNAME:24431"', "toolscope"]
+    # each container has its own name, at which the others reach it. This replaces the image's entrypoint, so it repeats the init
+    entrypoint:
+      ["tini", "--", "sh", "-c", 'exec node_modules/.bin/toolscope "$$@" --runner "$$HOSTNAME:24431"', "toolscope"]
     command: ["serve", "--tools", "tools.ts", "--host", "0.0.0.0"]
     environment:
       TOOLSCOPE_TOKENS: ${TOOLSCOPE_TOKENS:?list the tokens as NAME=SECRET}

@@ -14,6 +14,8 @@ spec:
       # longer than drain, and 4 seconds
       terminationGracePeriodSeconds: 30
       automountServiceAccountToken: false
+      # makes the pod's own first process the init, which reaps the orphans of commands and servers
+      shareProcessNamespace: true
       containers:
         - name: app
           image: registry.example.org/chats:1

@@ -26,6 +26,7 @@ spec:
       containers:
         - name: runner
           image: registry.example.org/toolscope:1
+          # not `command`, which would replace the image's init
           args: ["serve", "--tools", "tools.ts", "--host", "0.0.0.0", "--runner", "$(POD_IP):24431"]
           env:
             - name: POD_IP

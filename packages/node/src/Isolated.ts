@@ -91,7 +91,7 @@ export interface Options<
  * | --- | --- | --- |
  * | starts | for each attempt | for each attempt, but faster |
  * | can be killed in an endless loop | yes | yes, but not in a blocking system call or a native addon |
- * | its child processes are killed too | yes | after a stop or a crash, on systems with `/proc` |
+ * | its child processes are killed too | yes | after a stop or a crash, except on Windows |
  * | can crash your process, or write to its output | no | yes |
  *
  * - A result may be at most 64 MiB, so write larger ones to a file. One that is not JSON, or does not fit `success`, is

@@ -8,8 +8,12 @@
  * - **A variable alone condemns nobody**, because a command can hand its environment to an older supervisor. The process
  *   must also be an orphan, or our own child.
  * - **A limit proves descent.** No process can hand a resource limit over, and a daemon that sets its title keeps it.
+ *
+ * `ps` shows neither limits nor sessions. There, an orphan belongs if it shows the variable, whoever has started it. The watchdog of `Shell`
+ * repeats the rules for `ps` in awk.
  */
-import { all, environmentOf, findReaper, hasOtherUser, lockLimitOf, read, readHolder, type Stat } from "./proc.ts"
+import { hasOtherUser, lockLimitOf, type Stat } from "./proc.ts"
+import { all, type EnvironmentReader, findReaper, makeEnvironmentReader, read, readHolder, usesPs } from "./table.ts"
 
 /** The public `Target`, with the facts that only our own packages give. */
 export interface Family {
@@ -19,6 +23,8 @@ export interface Family {
   readonly mayBeOlder?: boolean
   /** The start time of the leader. */
   readonly started?: number | undefined
+  /** The number that the leader had, if `pid` no longer gives it. It names the family's group only while a known member is in that group. */
+  readonly formerPid?: number | undefined
   /** The members that an earlier search has found. */
   readonly known?: ReadonlyArray<Pick<Stat, "pid" | "started">>
   /** The limit of file locks that the leader has set, as its second mark. It has `limitDigits` digits. */
@@ -50,6 +56,10 @@ const oldestOf = ({ hasExited, mayBeOlder, pid, started }: Family): number => {
   return (leader ?? read(process.pid))?.started ?? 0
 }
 
+/** "Never older", for `ps`, which gives a start only to the second. Within the leader's second, a lower number has started earlier. */
+const precedesLeader = ({ pid, started }: Stat, family: Family): boolean =>
+  usesPs() && started === family.started && pid < (family.pid ?? family.formerPid ?? 0)
+
 /** `NAME=a/b/c` carries the marks `NAME=a/b/c`, `NAME=a/b` and `NAME=a`. */
 const marksIn = (entry: string): ReadonlyArray<string> =>
   entry.split("/").map((_, dropped, parts) => parts.slice(0, parts.length - dropped).join("/"))
@@ -59,6 +69,9 @@ class Search {
   private readonly members: Map<number, Member>
   private readonly living: ReadonlyMap<number, Stat>
   private readonly since: ReadonlyMap<Family, number>
+  /** The processes that are young enough for some family, oldest first. */
+  private readonly candidates: ReadonlyArray<Stat>
+  private readonly environmentOf: EnvironmentReader
   private readonly byLeader = new Map<number, Family>()
   private readonly byMark = new Map<string, Family>()
   private readonly byLimit = new Map<string | undefined, Family>()
@@ -69,21 +82,31 @@ class Search {
     const sorted = all().sort((a, b) => a.started - b.started || a.pid - b.pid)
     this.living = new Map(sorted.map((stat) => [stat.pid, stat]))
     this.since = new Map(families.map((family) => [family, oldestOf(family)]))
+    const oldest = Math.min(...this.since.values())
+    this.candidates = sorted.filter(({ pid, started }) => started >= oldest && pid !== process.pid)
+    this.environmentOf = makeEnvironmentReader(this.candidates.map(({ pid }) => pid))
     for (const family of families) {
       this.byMark.set(family.mark, family)
       if (family.limit !== undefined) this.byLimit.set(family.limit, family)
       if (ownsNumber(family)) this.byLeader.set(family.pid!, family)
       for (const { pid, started } of family.known ?? [])
         if (this.living.get(pid)?.started === started) this.byLeader.set(pid, family)
+      if (this.holdsFormerGroup(family)) this.byLeader.set(family.formerPid!, family)
     }
+  }
+
+  private holdsFormerGroup({ formerPid, known = [] }: Family): boolean {
+    return known.some(({ pid, started }) => {
+      const member = this.living.get(pid)
+      return member?.started === started && member.group === formerPid
+    })
   }
 
   /** Adds each new member as soon as it is found, and yields its number. */
   *add(): Iterable<number> {
-    const oldest = Math.min(...this.since.values())
-    for (const found of this.living.values()) {
+    for (const found of this.candidates) {
       const { group, parent, pid, session, started } = found
-      if (started < oldest || pid === process.pid || this.familyOfMember(pid) !== undefined) continue
+      if (this.familyOfMember(pid) !== undefined) continue
       const relatives = [pid, parent, group, session].map((id) => this.byLeader.get(id) ?? this.familyOfMember(id))
       const family = relatives.find((one) => one !== undefined) ?? this.findByMarks(found)
       if (family === undefined || started < this.since.get(family)!) continue
@@ -101,11 +124,12 @@ class Search {
     const limit = this.byLimit.size === 0 ? undefined : lockLimitOf(found.pid)
     const proven = this.byLimit.get(limit)
     if (proven !== undefined) return proven
-    const mark = environmentOf(found.pid)
+    const mark = this.environmentOf(found.pid)
       .flatMap(marksIn)
       .find((one) => this.byMark.has(one))
     if (mark === undefined) return undefined
     const family = this.byMark.get(mark)!
+    if (precedesLeader(found, family)) return undefined
     // `su` resets the limit, and the shell of a nested agent sets its own
     const mayHaveLostLimit = limit?.length === limitDigits || hasOtherUser(found.pid)
     if (family.limit !== undefined && !mayHaveLostLimit) return undefined

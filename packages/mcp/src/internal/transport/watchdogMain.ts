@@ -14,8 +14,9 @@ const rounds = 3
 const betweenMillis = 150
 
 const mark = process.argv[2]!
-// a signal for our owner may reach us, too
-for (const signal of ["SIGHUP", "SIGINT", "SIGTERM"] as const) process.on(signal, () => {})
+// a signal for our owner may reach us, too: nodemon sends SIGUSR2 to all descendants
+const ignoredSignals = ["SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM", "SIGUSR1", "SIGUSR2", "SIGALRM"] as const
+for (const signal of ignoredSignals) process.on(signal, () => {})
 
 /** With their start times, so that no later process with the same number is hit. */
 const pids = new Map<number, number | undefined>()

@@ -53,6 +53,10 @@ export const listWithheld = (inherited: Variables, own: Variables = {}): Readonl
   return all.flatMap(({ name, value }) => (!Object.hasOwn(own, name) && isSecret(name, value) ? name : [])).sort()
 }
 
+/** Loaders of `.env` files fill in only missing variables, so withholding a test's `DATABASE_URL` can point that test at the real database. */
+export const warningAbout = (withheld: ReadonlyArray<string>): string =>
+  `commands do not get these variables, which look like secrets: ${withheld.join(", ")}. In the shell's env, pass those that they need, and set the others to undefined. A project that misses one may load it from its .env file instead, and so reach the real database: give such a variable a test value`
+
 /** Nobody can type, so nothing may ask. */
 const unattended = {
   GIT_EDITOR: "true",

@@ -59,12 +59,12 @@ export class Kept implements LeftoverProcesses {
     }
   }
 
-  /** The number of the command's leader is free as soon as its group is empty, so we drop it. */
+  /** The number of the command's leader is free as soon as its group is empty, so it no longer counts by itself. */
   keep(command: Family, known: ReadonlyArray<Stat>, hint: string): void {
     const earlier = [...this.families]
     for (const [i, living] of (earlier.length === 0 ? [] : find(earlier)).entries())
       if (living.length === 0) this.drop(earlier[i]!)
-    const family = { ...command, pid: undefined, known }
+    const family = { ...command, pid: undefined, formerPid: command.pid, known }
     this.families.add(family)
     this.hints.add(hint)
     watch(family)

@@ -5,7 +5,7 @@ import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import type * as Context from "effect/Context"
 import { statSync } from "node:fs"
 import { resolve } from "node:path"
-import { environmentOf, listWithheld, type Variables } from "./environment.ts"
+import { environmentOf, listWithheld, type Variables, warningAbout } from "./environment.ts"
 import type { Place } from "./start.ts"
 
 export interface Call {
@@ -33,10 +33,6 @@ export const placeOf = async ({ cwd = ".", env }: Where, call: Call): Promise<Pl
     throw new Error(`the folder ${folder} does not exist`)
   const inherited = { ...process.env }
   const withheld = listWithheld(inherited, own)
-  if (withheld.length > 0)
-    warnOnce(
-      `commands do not get these variables, which look like secrets: ${withheld.join(", ")}. In the shell's env, pass those that they need, and set the others to undefined`,
-      call
-    )
+  if (withheld.length > 0) warnOnce(warningAbout(withheld), call)
   return { cwd: resolve(folder), env: environmentOf(inherited, withheld, own) }
 }

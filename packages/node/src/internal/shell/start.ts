@@ -6,7 +6,7 @@
  * - **No argument.** So a command has no limit of size, and `pkill -f` does not find the shell that runs it.
  * - **One real pipe**, for both streams in order. Bash makes it, and we open it through `/proc`, so no relay can die or lag.
  */
-import { type Family, hasTable, lockLimitOf, startOf } from "@toolscope/support/internal/shared/families"
+import { type Family, hasProc, lockLimitOf, startOf } from "@toolscope/support/internal/shared/families"
 import { spawn } from "node:child_process"
 import { randomUUID } from "node:crypto"
 import { once } from "node:events"
@@ -57,7 +57,7 @@ let shared: Buffer | undefined
 
 /** Other systems have no `/proc`, but their `/dev/stderr` can open a socket. */
 const openPipeOf = (pid: number, onOutput: OnOutput): Socket | undefined => {
-  if (!hasTable()) return undefined
+  if (!hasProc()) return undefined
   try {
     const fd = openSync(`/proc/${pid}/fd/3`, files.O_RDONLY | files.O_NONBLOCK)
     // with a new buffer for each read, a flood would fill the memory faster than it is collected

@@ -4,17 +4,19 @@
 import { setTimeout as sleep } from "node:timers/promises"
 import { killNow, type Process, signal, whenGone } from "../../processes.ts"
 import { type Family, type Member, search } from "../family.ts"
-import { hasTable, read, readHolder, type Stat } from "../proc.ts"
+import type { Stat } from "../proc.ts"
+import { filterLiving, hasTable, read, readHolder } from "../table.ts"
 
 export { type Family, limitDigits } from "../family.ts"
-export { hasTable, lockLimitOf, mayHaveLater, type Stat } from "../proc.ts"
+export { hasProc, lockLimitOf, mayHaveLater, type Stat } from "../proc.ts"
+export { hasTable, readCommandLines, usesPs } from "../table.ts"
 
-/** The start time of a process, even of a zombie. `undefined` on a system without `/proc`. */
+/** The start time of a process, even of a zombie. `undefined` without a process table. */
 export const startOf = (pid: number): number | undefined => readHolder(pid)?.started
 
 export const isAlive = ({ pid, started }: Process): boolean => read(pid)?.started === started
 
-/** The processes of each family, oldest first. None on a system without `/proc`. */
+/** The processes of each family, oldest first. None without a process table. */
 export const find = (families: ReadonlyArray<Family>): ReadonlyArray<ReadonlyArray<Stat>> => {
   const members = new Map<number, Member>()
   search(families, members)
@@ -38,9 +40,9 @@ export const end = async (families: ReadonlyArray<Family>, isLate: () => boolean
   const groups = hasTable() ? [] : families.flatMap(({ pid }) => (pid === undefined ? [] : -pid))
   // a stopped process hears SIGTERM only when it continues
   for (const pid of [...known.map(({ pid }) => pid), ...groups]) if (signal(pid, "SIGTERM")) signal(pid, "SIGCONT")
-  const hasLiving = (): boolean => known.some(isAlive) || groups.some((group) => signal(group, 0))
+  const hasLiving = (): boolean => filterLiving(known).length > 0 || groups.some((group) => signal(group, 0))
   while (hasLiving() && !isLate()) await sleep(pollMillis)
   const killed = killNow(families.map((family, i): Family => ({ ...family, known: found[i]! }))).flat()
   await whenGone(killed, dyingMillis)
-  return killed.filter(isAlive)
+  return filterLiving(killed)
 }

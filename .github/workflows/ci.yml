@@ -23,3 +23,16 @@ jobs:
           fetch-depth: 0 # some checks read earlier releases
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run
+
+  # without /proc, and with Apple's ps, awk and bash 3.2
+  shell-on-macos:
+    runs-on: macos-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - run: npm ci
+      - run: npm run test:shell
+      - run: npm run demo:coder

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Decoder } from "../src/internal/shell/decoder.ts"
-import { listWithheld } from "../src/internal/shell/environment.ts"
+import { listWithheld, warningAbout } from "../src/internal/shell/environment.ts"
 
 describe("the variables of a command", () => {
   it.each(["GITHUB_TOKEN", "MYSQL_PWD", "api-key", "SERVICE_JWT", "npm_config__authToken", "SLACK_WEBHOOK_URL"])(
@@ -33,4 +33,8 @@ it("output is the same plain text, wherever its chunks are cut", () => {
     const text = decoder.write(bytes.subarray(0, cut)) + decoder.write(bytes.subarray(cut)) + decoder.end()
     assert.strictEqual(text, "é😀\rok\ufffd\n", `cut at ${cut}`)
   }
+})
+
+it("warns that a project may load a withheld variable from its .env file", () => {
+  assert.match(warningAbout(["DATABASE_URL"]), /DATABASE_URL.*\.env file.*real database/)
 })

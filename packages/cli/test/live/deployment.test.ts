@@ -94,3 +94,15 @@ describe("the Kubernetes manifest", () => {
     assert.deepInclude(runner.ports, { name: "http", containerPort: defaults.port })
   })
 })
+
+it("no container of ours has Node as its first process, which reaps no orphans", () => {
+  const { parse: parseYaml, parseAllDocuments } = load("yaml")
+  const podOf = (file: string) =>
+    parseAllDocuments(read(file))
+      .map((document: { readonly toJS: () => unknown }) => document.toJS())
+      .find(({ kind }: { readonly kind: string }) => kind === "Deployment").spec.template.spec
+  assert.match(read("Dockerfile"), /apt-get install .* tini .*^ENTRYPOINT \["tini", "--", /ms)
+  assert.strictEqual(parseYaml(read("compose.yaml")).services.runner.entrypoint[0], "tini")
+  assert.isUndefined(podOf("kubernetes.yaml").containers[0].command)
+  assert.isTrue(podOf("kubernetes-chats.yaml").shareProcessNamespace)
+})

@@ -48,7 +48,7 @@ const open = async (options: Shell.Options = {}) => {
   }
 }
 
-describe.runIf(process.platform === "linux")("a chat with a shell", () => {
+describe.runIf(process.platform !== "win32")("a chat with a shell", () => {
   it("keeps its server through a Stop, which alerts nobody and starts no queued command", async () => {
     await using app = await open()
     const table = new Table()

@@ -8,7 +8,7 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
-it.runIf(process.platform === "linux").each([
+it.runIf(process.platform !== "win32").each([
   ["allSettled", "exit 1", ["b", "c"]],
   ["allSettled", "touch denied", []],
   ["all", "touch denied", []],

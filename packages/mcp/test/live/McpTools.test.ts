@@ -270,7 +270,7 @@ describe("closing the scope", () => {
     })
   )
 
-  it.live.runIf(process.platform === "linux")("ends the daemon of a server that exits when its input closes", () =>
+  it.live.runIf(process.platform !== "win32")("ends the daemon of a server that exits when its input closes", () =>
     Effect.gen(function* () {
       const file = newFile()
       yield* Effect.scoped(McpTools.connect(config({ s: server("daemon", file) })))

@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Fanout, Plan, Report } from "@toolscope/core"
 import { Shell } from "@toolscope/node"
 import * as Effect from "effect/Effect"
-import { Table, until } from "../processTable.ts"
+import { daemonized, hasProc, Table, until } from "../processTable.ts"
 import { reportOf as reportOfPlan } from "../support.ts"
 
 type Tool = Shell.ShellTool<"shell">
@@ -13,14 +13,17 @@ const run = (command: string, shell: Tool = plain) =>
 const reportOf = async (command: string, shell: Tool) =>
   Report.toJson(await Effect.runPromise(reportOfPlan(Plan.call(shell, { command })))).calls[0]!
 
-describe.runIf(process.platform === "linux")("Shell", () => {
+// Linux opens `/dev/stderr` only for a real pipe, which we reach through `/proc`. macOS also opens a socket.
+const stderrFile = hasProc || process.platform !== "linux" ? "/dev/stderr" : "&2"
+
+describe.runIf(process.platform !== "win32")("Shell", () => {
   it.each([
-    ["both streams in order", "echo a; echo b >&2; echo c >/dev/stderr; echo d", "a\nb\nc\nd\n", 0],
+    ["both streams in order", `echo a; echo b >&2; echo c >${stderrFile}; echo d`, "a\nb\nc\nd\n", 0],
     ["an exit code", "echo no; exit 3", "no\n", 3],
     ["what came before kill 0", "echo last; kill 0", "last\n", 143],
     ["no input", "cat; echo $?", "0\n", 0],
     ["the last lines of a slow filter", "exec > >(sleep 0.3; cat); echo late", "late\n", 0],
-    ["a long here-document", `wc -c <<'END'\n${"x".repeat(299_999)}\nEND`, "300000\n", 0]
+    ["a long here-document", `wc -c <<'END' | tr -d " "\n${"x".repeat(299_999)}\nEND`, "300000\n", 0]
   ])("reports %s", async (_, command, output, exitCode) => {
     const result = await run(command)
     assert.deepStrictEqual([result.output, result.exitCode], [output, exitCode])
@@ -36,11 +39,25 @@ describe.runIf(process.platform === "linux")("Shell", () => {
     const table = new Table()
     assert.isTrue((await run(`${table.sleep("plain")} &`)).endedOthers)
     const shell = Shell.open("shell")
-    assert.lengthOf((await run(`setsid ${table.sleep("kept")} &`, shell)).running!, 1)
+    assert.lengthOf((await run(daemonized(table.idleNode("kept")), shell)).running!, 1)
     await until(() => table.list().join() === "kept")
     await shell.close()
     assert.isEmpty(table.list())
     assert.include((await reportOf("true", shell)).error!.message, "has been closed")
+  })
+
+  it("names a server, and ends an orphan that it starts later without the variable", async () => {
+    const table = new Table()
+    const shell = Shell.open("shell")
+    const server = table.sleep("server")
+    const { running } = await run(`${server} & (sleep 1; env -i ${table.sleep("later")} &) &`, shell)
+    assert.include(
+      running!.map(({ command }) => command),
+      server
+    )
+    await until(() => table.list().join() === "later,server")
+    await shell.close()
+    assert.isEmpty(table.list())
   })
 
   it("is unknown after a timeout, with its output so far", async () => {

@@ -2,6 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { spawn } from "node:child_process"
 import { randomUUID } from "node:crypto"
 import { once } from "node:events"
+import { find, startOf } from "../../src/internal/shared/families.ts"
 import { inGroup, kill, killNow, whenGone } from "../../src/processes.ts"
 
 /** Starts a process whose child leaves its session, and whose parent link ends if `exits`. Both end after a minute. */
@@ -17,7 +18,7 @@ const family = async (mark: string, exits = false) => {
   return { pid: parent.pid!, daemon }
 }
 
-describe.runIf(process.platform === "linux")("killing a target", () => {
+describe.runIf(process.platform !== "win32")("killing a target", () => {
   it("ends its descendants, and no process with another mark", async () => {
     const owner = randomUUID()
     const [a, b] = await Promise.all([family(`${owner}/a`), family(`${owner}/ab`)])
@@ -33,6 +34,31 @@ describe.runIf(process.platform === "linux")("killing a target", () => {
       ofOwner!.map(({ pid }) => pid),
       [b.pid, b.daemon]
     )
+  })
+
+  it("finds no marked orphan that has started just before the leader", async () => {
+    const mark = randomUUID()
+    const older = await family(mark, true)
+    const { daemon, pid } = await family(mark)
+    const [found] = find([{ pid, started: startOf(pid), mark: `JOB=${mark}` }])
+    const killed = await kill({ pid, mark: `JOB=${mark}`, mayBeOlder: true })
+    assert.sameMembers(
+      found!.map(({ pid }) => pid),
+      [pid, daemon]
+    )
+    assert.sameMembers(
+      killed.map(({ pid }) => pid),
+      [pid, daemon, older.daemon]
+    )
+  })
+
+  it("takes no argument for a mark", async () => {
+    const mark = `JOB=${randomUUID()}`
+    const reader = spawn(process.execPath, ["-e", "setTimeout(() => {}, 60000)", mark])
+    await once(reader, "spawn")
+    const [found] = find([{ pid: undefined, mark }])
+    reader.kill()
+    assert.isEmpty(found)
   })
 
   it("finds a daemon by its mark after its parent has exited", async () => {

@@ -1,4 +1,5 @@
 // The model of the manual's examples for the AI SDK. Save it beside them, or use a real one, such as `anthropic("claude-sonnet-5-5")`.
+// For Claude, also pass `providerOptions: { anthropic: { cacheControl: { type: "ephemeral" } } }` beside the model, so that it caches the prompt.
 import { convertArrayToReadableStream, MockLanguageModelV4 } from "ai/test"
 
 type Calls = { readonly [tool: string]: object }

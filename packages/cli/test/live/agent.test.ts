@@ -368,3 +368,30 @@ it("writes its last line behind a long output of a tool", async () => {
   const { stderr } = await agent("lose", ["--quiet"], { env: { NOISE: "20000000" } })
   assert.include(stderr.slice(-500), "may have happened")
 })
+
+it("warns on standard error if a run resends its prompt to Claude without caching", async () => {
+  const { agent } = await open()
+  const usage = { prompt_tokens: 60_000, completion_tokens: 1, total_tokens: 60_001 }
+  const call = { index: 0, id: "c1", type: "function", function: { name: "look", arguments: "{}" } }
+  const gateway = listen(({ model }, response, count) => {
+    const choice =
+      count === 1
+        ? { delta: { tool_calls: [call] }, finish_reason: "tool_calls" }
+        : { delta: { content: "All done." }, finish_reason: "stop" }
+    const chunk = {
+      id: "c",
+      object: "chat.completion.chunk",
+      created: 0,
+      model,
+      choices: [{ index: 0, ...choice }],
+      usage
+    }
+    response.writeHead(200, { "content-type": "text/event-stream" })
+    response.end(`data: ${JSON.stringify(chunk)}\n\ndata: [DONE]\n\n`)
+  })
+  const runOnClaude = (url: string) =>
+    Effect.promise(() => agent("look", ["--model", "claude-sonnet-5-5"], { env: { OPENAI_BASE_URL: url } }))
+  const { stderr, stdout } = await Effect.runPromise(Effect.scoped(Effect.flatMap(gateway, runOnClaude)))
+  assert.strictEqual(stdout, "All done.\n")
+  assert.match(stderr, /none was cached.*With toolscope agent, let your gateway add the marks/)
+})

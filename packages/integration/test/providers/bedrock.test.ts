@@ -8,21 +8,10 @@ import { createChats } from "@toolscope/ai-sdk/chat"
 import { Contract, Tool } from "@toolscope/core"
 import { jsonSchema, type LanguageModelMiddleware, tool, wrapLanguageModel } from "ai"
 import { Effect } from "effect"
-import { crc32 } from "node:zlib"
+import { bedrockResponse } from "./apis/bedrock.ts"
 import { run } from "./endpoints.ts"
 
 const report = Tool.make("report", { contract: Contract.request(), handler: () => Effect.succeed("ticket 31") })
-
-/** One message of Bedrock's binary stream. */
-const frameOf = ([event, body]: readonly [string, object]): Buffer => {
-  const uint = (value: number) => Buffer.from(value.toString(16).padStart(8, "0"), "hex")
-  const withChecksum = (...parts: Array<Buffer>) => Buffer.concat([...parts, uint(crc32(Buffer.concat(parts)))])
-  const header = (name: string, value: string) =>
-    String.fromCharCode(name.length) + `${name}\x07\0` + String.fromCharCode(value.length) + value
-  const headers = Buffer.from(header(":message-type", "event") + header(":event-type", event))
-  const payload = Buffer.from(JSON.stringify(body))
-  return withChecksum(withChecksum(uint(16 + headers.length + payload.length), uint(headers.length)), headers, payload)
-}
 
 /** Calls `report`, and then answers. With a `refusal`, it refuses every later request that declares a tool. */
 const bedrock = (refusal?: string) => {
@@ -31,15 +20,7 @@ const bedrock = (refusal?: string) => {
     const isFirst = requests.push(JSON.parse(init!.body as string)) === 1
     if (refusal !== undefined && !isFirst && requests.at(-1).toolConfig !== undefined)
       return Response.json({ message: refusal }, { status: 400 })
-    const block = { contentBlockIndex: 0 }
-    const events = {
-      ...(isFirst && { contentBlockStart: { ...block, start: { toolUse: { toolUseId: "c1", name: "report" } } } }),
-      contentBlockDelta: { ...block, delta: isFirst ? { toolUse: { input: "{}" } } : { text: "It is open." } },
-      contentBlockStop: block,
-      messageStop: { stopReason: isFirst ? "tool_use" : "end_turn" },
-      metadata: { usage: { inputTokens: 900, outputTokens: 1, totalTokens: 901 } }
-    }
-    return new Response(Buffer.concat(Object.entries(events).map(frameOf)))
+    return bedrockResponse(isFirst ? { id: "c1", name: "report" } : "It is open.", 900)
   }
   const model = createAmazonBedrock({ region: "us-east-1", apiKey: "key", fetch })("us.anthropic.claude-sonnet-5-5")
   return { requests, model }

@@ -9,7 +9,7 @@ import { Effect, Layer, Logger, Redacted } from "effect"
 import * as FetchHttpClient from "effect/http/FetchHttpClient"
 
 /** The message of the model with its usage, or a refusal. */
-export type Reply = { readonly message: object; readonly usage?: object } | Response
+export type Reply = { readonly message: object; readonly usage?: object; readonly model?: string } | Response
 
 export const says = (content: string, usage?: object): Reply => ({ message: { content }, ...(usage && { usage }) })
 
@@ -41,8 +41,8 @@ export const eventStream = (...events: ReadonlyArray<object>): Reply =>
 
 const responseOf = (reply: Reply, isStream: boolean): Response => {
   if (reply instanceof Response) return reply
-  const { message, usage = { prompt_tokens: 10, completion_tokens: 5, total_tokens: 15 } } = reply
-  const common = { id: "r", created: 1, model: "m", system_fingerprint: "f" }
+  const { message, model = "m", usage = { prompt_tokens: 10, completion_tokens: 5, total_tokens: 15 } } = reply
+  const common = { id: "r", created: 1, model, system_fingerprint: "f" }
   const finish_reason = "tool_calls" in message ? "tool_calls" : "stop"
   if (!isStream) {
     const choices = [{ index: 0, message: { role: "assistant", ...message }, finish_reason }]

@@ -15,6 +15,7 @@ import * as Stream from "effect/Stream"
 import { type LanguageModel, Prompt, type Response } from "../effectAi.ts"
 import { checkCompatPart } from "../provider/assumptions.ts"
 import { warnOfDroppedTools } from "../provider/response/droppedTools.ts"
+import { type CacheFacts, noteRespondingModel, recordCacheUse } from "../provider/response/promptCache.ts"
 import { markThinkingDropped } from "../provider/workarounds/thinking.ts"
 import { type Usage, usageOf } from "../provider/response/usage.ts"
 import { type ApprovedCall, keyOfApproval, listApprovedCalls, runApprovedCalls } from "./approvedCalls.ts"
@@ -50,6 +51,7 @@ export class CallCollector {
   readonly generation: Generation
   readonly request: GenerationRequest
   readonly brokenCalls: BrokenCalls = new BrokenCalls()
+  readonly cacheFacts: CacheFacts = {}
   private usage: Usage | undefined
   private readonly prompt: Prompt.Prompt
   /** The calls, results and approval requests of the response. */
@@ -91,8 +93,14 @@ export class CallCollector {
 
   onResponsePart(part: Response.AnyPart): void {
     checkCompatPart(part)
-    if (part.type === "finish") this.usage = usageOf(part)
+    noteRespondingModel(this.cacheFacts, part)
+    if (part.type === "finish") this.recordUsage(usageOf(part))
     if (["tool-call", "tool-result", "tool-approval-request"].includes(part.type)) this.callParts.push(part)
+  }
+
+  private recordUsage(usage: Usage | undefined): void {
+    this.usage = usage
+    if (usage !== undefined) recordCacheUse(this.generation.loop.cacheWatch, this.cacheFacts, this.prompt, usage)
   }
 
   /** Runs the calls of the response. */

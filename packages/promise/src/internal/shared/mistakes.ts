@@ -1,4 +1,6 @@
 export {
+  CacheWatch,
+  namesClaude,
   normalizeDurationOption,
   warnOfThrow,
   warnOnce,

@@ -6,6 +6,7 @@
  * a conversation, and holds back their duplicates.
  */
 import type { Excerpt, Report, Tool } from "@toolscope/core"
+import type { CacheWatch } from "@toolscope/core/internal/shared/mistakes"
 import type { Watcher } from "@toolscope/core/internal/shared/turnOptions"
 import type * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
@@ -42,6 +43,8 @@ export interface ChatHooks {
   readonly askedTurn: number
   /** The service makes the watcher itself, because its background calls have sessions of their own. */
   readonly watcher: Watcher
+  /** Also counts the tokens that the chat's recent runs have resent to Claude. */
+  readonly cacheWatch: CacheWatch
   /** Runs before the log stores a reply as finished, because a replay skips the events of such a reply. */
   readonly beforeFinished: Effect.Effect<void>
   /** Waits until the log has the reply, before the application is notified of its end. */

@@ -11,6 +11,7 @@ import { Session, type Tool } from "@toolscope/core"
 import { Principal } from "@toolscope/core/internal/shared/authorize"
 import type { Watcher } from "@toolscope/core/internal/shared/turnOptions"
 import type * as Log from "@toolscope/core/Log"
+import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
@@ -23,6 +24,7 @@ import { makePrincipal } from "../approvals/principal.ts"
 import { listBackgroundCalls } from "../background/backgroundCalls.ts"
 import type { LogEffect } from "../records.ts"
 import type { AppRunner } from "./appRunner.ts"
+import { CacheWatches } from "./cacheWatches.ts"
 import { dropBackgroundCalls } from "../methods/rewinds.ts"
 import { retryDuringOutage, type Writer } from "../events/writer.ts"
 import { MakeSteps, MarkedTools } from "../../model/steps.ts"
@@ -39,6 +41,9 @@ interface ChatContext {
   readonly controlMail: ReadonlyArray<Log.Mail>
   readonly toolForDirectCall: (tool: Tool.Any) => Tool.Any
 }
+
+/** A service has one object of settings, so each service gets its own watches. */
+const cacheWatchesOf = memoize((_: Settings) => new CacheWatches())
 
 export const makeChatHooks = Effect.fnUntraced(function* (
   { chat, controlMail, toolForDirectCall, watcher, log, owner, requests, appRunner, writer }: ChatContext,
@@ -73,6 +78,7 @@ export const makeChatHooks = Effect.fnUntraced(function* (
   let latestServices = Context.empty()
   return {
     watcher,
+    cacheWatch: cacheWatchesOf(settings).watchFor(chat, yield* Clock.currentTimeMillis),
     askedTurn: writer.transcript.askedTurn,
     beforeFinished: Effect.orDie(writer.flush),
     awaitCallback: appRunner.awaitCallback,

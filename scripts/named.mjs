@@ -12,6 +12,7 @@ const groups = {
     "": source("packages/bench/src/main.ts"),
     adapters: built("packages/eval/peers/overhead.ts"),
     batch: built("packages/bench/storage/batch.ts"),
+    bill: source("packages/bench/bill/main.ts"),
     bounds: source("packages/bench/src/bounds.ts"),
     chats: source("packages/agent/test/bench/chats.ts"),
     cluster: source("packages/cluster/test/chaos/rate.ts"),

@@ -177,12 +177,12 @@ const gateway = ({ inputTokens, modelId: model = modelId, requests }: Script, re
   })
 
 const effectLayers = {
-  compat: (config: object) =>
+  compat: (config: Record<string, unknown>) =>
     Layer.provide(
       OpenAiLanguageModel.layer({ model: "alias", config }),
       OpenAiClient.layer({ apiUrl: "http://model.invalid" })
     ),
-  openRouter: (config: object) =>
+  openRouter: (config: Record<string, unknown>) =>
     Layer.provide(
       OpenRouterLanguageModel.layer({ model: "alias", config }),
       OpenRouterClient.layer({ apiUrl: "http://model.invalid" })
@@ -191,7 +191,11 @@ const effectLayers = {
 
 const toolkit = Toolkit.make(AiTool.make("look"))
 
-const layerOf = (name: keyof typeof effectLayers, { fetch }: ReturnType<typeof gateway>, config: object = {}) =>
+const layerOf = (
+  name: keyof typeof effectLayers,
+  { fetch }: ReturnType<typeof gateway>,
+  config: Record<string, unknown> = {}
+) =>
   effectLayers[name](config).pipe(
     Layer.provide(Layer.provide(FetchHttpClient.layer, Layer.succeed(FetchHttpClient.Fetch, fetch))),
     Layer.merge(toolkit.toLayer({ look: () => Effect.void }))

@@ -83,7 +83,7 @@ const readByPolling = (fd: number, onBytes: OnBytes): Finish => {
     if (isOpen) setTimeout(poll, pauseMillis, pauseMillis).unref()
   }
   poll(1)
-  return async () => void readAvailable()
+  return () => Promise.resolve(void readAvailable())
 }
 
 /** Returns 0 at the end of the pipe, and also if it is broken. */

@@ -221,13 +221,18 @@ export const canonical = (report: Report): object => {
   const withoutRunId = (text: string) =>
     text.startsWith(runId) ? text.slice(runId.length).replace(/^_[0-9a-v]{16}/, "") : text
   const { wallClock: _time, ...budgetWithoutTime } = budget
+  const canonicalCall = (call: Json["calls"][number] & { readonly runId?: string }): object => {
+    const { calls: innerCalls, effects, runId: _innerRun, settledAt: _settled, startedAt: _started, ...lasting } = call
+    return {
+      ...lasting,
+      ...(innerCalls === undefined ? {} : { calls: innerCalls.map(canonicalCall) }),
+      effects: effects.map(({ key, state }) => ({ key: withoutRunId(key), state }))
+    }
+  }
   return {
     ...rest,
     budget: budgetWithoutTime,
-    calls: calls.map(({ effects, settledAt: _settled, startedAt: _started, ...call }) => ({
-      ...call,
-      effects: effects.map(({ key, state }) => ({ key: withoutRunId(key), state }))
-    })),
+    calls: calls.map(canonicalCall),
     questions: questions
       .map(({ askedAt: _asked, expiresAt: _expires, id, runId: _run, ...question }) => ({
         ...question,

@@ -3,7 +3,7 @@
  * outcome of each call, on whether the call was stopped, and on what decided each node. (X6)
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Fanout, Plan, Report } from "@toolscope/core"
+import { Contract, Fanout, Plan, Report, Tool } from "@toolscope/core"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as TestClock from "effect/testing/TestClock"
@@ -212,6 +212,21 @@ describe("on random plans", () => {
         }
       }
       assert.isAbove(met, 150, "the same facts came about in different ways often enough")
+    })
+  )
+})
+
+describe("a call with calls inside it", () => {
+  it.effect("gives the same canonical report at another time, and under another run id", () =>
+    Effect.gen(function* () {
+      const pay = Tool.make("pay", { contract: Contract.irreversible, handler: () => Effect.succeed("paid") })
+      const order = Tool.composite("order", { tools: [pay], handler: () => Fanout.call(pay, {}) })
+      const run = Effect.scoped(Effect.flatMap(Fanout.start(Plan.call(order, {})), (handle) => handle.report))
+      const first = yield* run
+      yield* TestClock.adjust(1_000)
+      const second = yield* run
+      assert.include(text(first), '"tool": "pay"')
+      assert.strictEqual(text(second), text(first))
     })
   )
 })

@@ -17,6 +17,9 @@ const libsqlDataLossReason = "libSQL may confirm a write that other processes do
 
 export const isDurableObject = ({ driver }: Client): boolean => driver === "sqlite-do"
 
+/** Whether statements run in this process, so that a transaction around several costs less than their commits. */
+export const isEmbeddedSqlite = ({ driver }: Client): boolean => driver === "sqlite-node" || driver === "sqlite-bun"
+
 /** How many rows with so many values fit in one statement. A Durable Object takes 100 values, and SQLite 32,766. */
 export const maxRowsPerStatement = (sql: Client, valuesPerRow: number): number =>
   Math.floor((isDurableObject(sql) ? 100 : 28_000) / valuesPerRow)

@@ -17,6 +17,7 @@ import type * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { IsHttpResponse } from "../service/events/textPreview.ts"
 import { queueOf } from "../service/methods/queued.ts"
+import { type SendState, SendStateKey } from "../service/methods/sendState.ts"
 import { callsOf, type Exchange, type Exchanges, hasFailed, type Question } from "./exchanges.ts"
 import { type Failure, refuse, type AuthenticatedRequest } from "./http.ts"
 import {
@@ -31,6 +32,8 @@ import {
 export interface ChatRequest extends AuthenticatedRequest {
   readonly id: string
   readonly exchanges: Exchanges
+  /** Present if the route has read it beside the history, for a new message. */
+  readonly sendState?: SendState | undefined
 }
 
 export type QuestionReply = { readonly question: Question } & (
@@ -97,6 +100,7 @@ export const sendMessage: SubmitMessage = Effect.fnUntraced(function* (request, 
   yield* chat.send(id, toMessageContent(yield* loadMessageContent(request, userMessage)), {
     ...senderOptions(request),
     ...displayOptions(userMessage),
+    ...(request.sendState && { [SendStateKey]: request.sendState }),
     key: userMessage.id
   })
   // Forget the failure, so that the response waits for the new attempt.

@@ -1,14 +1,19 @@
 /**
- * Lets a chat save flushes. The result of a read, of a call of its model, or of a block of `session.once` is then flushed together
- * with the next step, instead of on its own.
+ * Lets a chat save flushes, as far as "Stored first" in docs/contributing/replay.md allows. In return, the chat flushes
+ * the job before it shows anything.
  */
 import * as Effect from "effect/Effect"
-import type { LogError } from "../../Log.ts"
+import type { Json } from "effect/Schema"
 import { currentJobOf } from "../engine/calls/runIdentity.ts"
+import type { JobFlusher } from "../engine/job/state/jobHost.ts"
 
-/** Run this first in a job. Returns its flush, which must come before anybody outside the job learns such a result ("Stored first"). */
-export const batchReadResults: Effect.Effect<Effect.Effect<void, LogError>> = Effect.withFiber((fiber) => {
-  const job = currentJobOf(fiber)!.engine.job!
-  job.store.batchesReadResults = true
-  return Effect.succeed(job.store.flush)
-})
+/**
+ * Run this first in a job. Returns its flush, which must come before anybody outside the job learns what it has done.
+ * `mayRunAheadOf` says whether the job may act on a message with this content before it has stored that it took it.
+ */
+export const batchReadResults = (mayRunAheadOf: (content: Json) => boolean): Effect.Effect<JobFlusher> =>
+  Effect.withFiber((fiber) => {
+    const { store } = currentJobOf(fiber)!.engine.job!
+    store.beginBatching(mayRunAheadOf)
+    return Effect.succeed(store)
+  })

@@ -17,6 +17,7 @@ const groups = {
     cluster: source("packages/cluster/test/chaos/rate.ts"),
     durable: source("packages/durable/test/bench/main.ts"),
     features: source("packages/bench/src/features.ts"),
+    firstToken: built("packages/bench/storage/firstToken.ts"),
     trace: source("packages/bench/src/trace.ts"),
     memory: [["--expose-gc", "--conditions=@toolscope/source", "packages/agent/test/bench/memory.ts"]],
     messages: built("packages/bench/storage/messages.ts"),

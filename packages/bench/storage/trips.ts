@@ -17,7 +17,7 @@ import { setTimeout as sleep } from "node:timers/promises"
 import * as z from "zod"
 import { startPostgres } from "../../durable/test/postgres.ts"
 import { installPinned } from "../../eval/peers/install.ts"
-import { startNetwork, type Trip } from "../../proof/outside/once/network.ts"
+import { countTripsInARow, startNetwork } from "../../proof/outside/once/network.ts"
 
 interface Contender extends AsyncDisposable {
   /** Serves one request, which makes this many writes at once. */
@@ -76,11 +76,6 @@ const contenders: Record<string, (url: string) => Promise<Contender>> = {
   "a workflow of DBOS": (url) => openDbos(url, write)
 }
 
-/** The longest chain of trips that follow each other, among these, which are in the order of their ends. */
-const chainOf = (trips: ReadonlyArray<Trip>): number =>
-  trips.reduce<Array<Trip>>((chain, trip) => (trip.start >= (chain.at(-1)?.end ?? 0) ? [...chain, trip] : chain), [])
-    .length
-
 await using postgres = await startPostgres()
 console.log("| | one write | five writes |\n| --- | ---: | ---: |")
 for (const [name, open] of Object.entries(contenders)) {
@@ -93,7 +88,7 @@ for (const [name, open] of Object.entries(contenders)) {
       const [start, before] = [performance.now(), written]
       await contender.serve(writes)
       assert.strictEqual(written - before, writes)
-      chains.push(chainOf(network.trips.filter((trip) => trip.start >= start)))
+      chains.push(countTripsInARow(network.trips.filter((trip) => trip.start >= start)))
     }
     // the first requests open connections, and prepare statements
     return Math.min(...chains.slice(3))

@@ -104,6 +104,36 @@ describe.each(["repeatable read", "serializable"])("with the isolation level %s"
   )
 })
 
+describe.each(["read committed", "repeatable read"])("a takeover that skips a gap, under %s,", (level) => {
+  for (const [size, text] of [
+    ["small", "late"],
+    ["large", "late".repeat(20_000)]
+  ] as const)
+    it.live(`reads the ${size} tick that it had to wait for`, () =>
+      Effect.gen(function* () {
+        const url = server.newDatabase({ default_transaction_isolation: level })
+        const log = yield* PostgresLog.make(url)
+        const earlier = yield* log.open("trip")
+        for (const tick of ["first", "skipped", "last"]) earlier.append(tick)
+        yield* earlier.flush
+        const storeDuringTakeover = Effect.gen(function* () {
+          const sql = yield* SqlClient
+          yield* sql`SELECT 1 FROM toolscope_sessions FOR SHARE`
+          yield* sql`INSERT INTO toolscope_ticks (session, seq, time, body, owner)
+            VALUES ('trip', 3, 0, ${JSON.stringify(text)}, 0)`
+          const takeover = Effect.runFork(log.open.without!("trip", { from: 1, to: 2 }))
+          yield* Effect.repeat(sql`SELECT 1 FROM pg_locks WHERE NOT granted`, { until: (rows) => rows.length > 0 })
+          return takeover
+        })
+        const takeover = yield* Effect.provide(
+          SqlClient.use((sql) => sql.withTransaction(storeDuringTakeover)),
+          clientOf(url)
+        )
+        assert.deepStrictEqual((yield* Fiber.join(takeover)).ticks, ["first", "last", text])
+      })
+    )
+})
+
 describe("a log in PostgreSQL", () => {
   const noise = (length: number) => randomBytes(length).toString("base64").slice(0, length)
 

@@ -10,6 +10,11 @@ export interface Trip {
   readonly end: number
 }
 
+/** The longest chain of trips that follow each other, among these, which are in the order of their ends. */
+export const countTripsInARow = (trips: ReadonlyArray<Trip>): number =>
+  trips.reduce<Array<Trip>>((chain, trip) => (trip.start >= (chain.at(-1)?.end ?? 0) ? [...chain, trip] : chain), [])
+    .length
+
 export interface Network extends Disposable {
   readonly url: string
   /** In the order of their ends. */

@@ -76,8 +76,9 @@ await client.query("CREATE TABLE messages (chat text, seq serial, body text, PRI
 
 const plainRoute: Respond = async (request) => {
   const { id, message } = (await request.json()) as { id: string; message: UIMessage }
-  const save = async (saved: UIMessage) =>
-    void (await client.query("INSERT INTO messages (chat, body) VALUES ($1, $2)", [id, JSON.stringify(saved)]))
+  const save = async (saved: UIMessage) => {
+    await client.query("INSERT INTO messages (chat, body) VALUES ($1, $2)", [id, JSON.stringify(saved)])
+  }
   const rows = await client.query<{ body: string }>("SELECT body FROM messages WHERE chat = $1 ORDER BY seq", [id])
   const all = [...rows.map(({ body }) => JSON.parse(body) as UIMessage), message]
   await save(message)

@@ -59,6 +59,10 @@ const play = Effect.fnUntraced(function* (failingWrite: number, fault: Fault, is
   const isAccepted = yield* Effect.isSuccess(Effect.sandbox(send(first)))
   yield* Effect.sleep(2_000)
 
+  // after a shared commit has failed, the same run stores its ticks and events one after the other
+  if (isAccepted && !isFatal && failedStatement === "COMMIT" && seen.at(-1)?._tag !== "Ended")
+    violations.push("the reply waits for another run")
+
   const hasDied = isFatal && hasFailed()
   const chat = hasDied ? yield* startProcess() : first
   if (hasDied) yield* database.sql`UPDATE toolscope_work SET holder = NULL, crashes = 1`

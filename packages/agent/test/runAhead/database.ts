@@ -66,7 +66,7 @@ export const makeDatabase = Effect.gen(function* () {
     }
   }
 
-  const openLog = Effect.fnUntraced(function* (findFault: FindFault = () => undefined) {
+  const openLog = Effect.fnUntraced(function* (findFault: FindFault) {
     const client = yield* SqlClient.make({
       driver: "sqlite-node",
       acquirer: Effect.map(sql.reserve, (connection) => withFaults(connection, findFault)),
@@ -75,7 +75,7 @@ export const makeDatabase = Effect.gen(function* () {
       spanAttributes: []
     })
     return yield* Effect.provideService(SqlLog.make(), SqlClient.SqlClient, client)
-  }, Effect.provideContext(services))
+  })
 
   const listTexts = () => commits.flat().filter((value) => typeof value === "string")
 
@@ -91,7 +91,7 @@ export const makeDatabase = Effect.gen(function* () {
   return {
     sql,
     commits,
-    openLog,
+    openLog: (findFault: FindFault = () => undefined) => Effect.provideContext(openLog(findFault), services),
     hasText: (pattern: RegExp) => listTexts().some((text) => pattern.test(text)),
     /** How many calls have a stored start and no stored end, in the last run that calls this tool. */
     countOpenCalls: (tool: string): number =>

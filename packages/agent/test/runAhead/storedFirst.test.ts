@@ -42,7 +42,7 @@ const openChat = Effect.fnUntraced(function* (
   return { ask, awaitEvent, chat, database, log, starts }
 })
 
-const test = (name: string, body: () => Generator<Effect.Effect<unknown, unknown, any>, void, any>): void =>
+const test = (name: string, body: () => Generator<Effect.Effect<unknown, unknown, any>, void>): void =>
   it.live(name, () => Effect.gen(body) as Effect.Effect<void, unknown>)
 
 const allStored = ["model stored", "read stored", "model stored"]

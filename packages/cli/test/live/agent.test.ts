@@ -64,6 +64,13 @@ it("prints only the answer on standard output, blocks a duplicate, and names the
   assert.include(readFileSync(dir.path("run.svg"), "utf8"), "lose")
 })
 
+it("names neither a command that has exited nor a refusal as in doubt, unless its contract does", async () => {
+  const { env } = await open()
+  const { stderr } = await toolscope(["agent", "test book push", "--tools", fixture("commands.ts")], { env })
+  assert.match(stderr, /1 +test +Failed +exited .*\n.*2 +book +Failed +- /)
+  assert.deepStrictEqual(stderr.match(/toolscope: \w+(?= \(turn.* may have happened)/g), ["toolscope: push"])
+})
+
 it("refuses a tool with once without a log, and otherwise marks a shared result", async () => {
   const { env, model } = await open()
   const agent = (...args: Array<string>) => toolscope(["agent", "pay", "--tools", fixture("once.ts"), ...args], { env })
@@ -367,4 +374,31 @@ it("writes its last line behind a long output of a tool", async () => {
   const { agent } = await open()
   const { stderr } = await agent("lose", ["--quiet"], { env: { NOISE: "20000000" } })
   assert.include(stderr.slice(-500), "may have happened")
+})
+
+it("warns on standard error if a run resends its prompt to Claude without caching", async () => {
+  const { agent } = await open()
+  const usage = { prompt_tokens: 60_000, completion_tokens: 1, total_tokens: 60_001 }
+  const call = { index: 0, id: "c1", type: "function", function: { name: "look", arguments: "{}" } }
+  const gateway = listen(({ model }, response, count) => {
+    const choice =
+      count === 1
+        ? { delta: { tool_calls: [call] }, finish_reason: "tool_calls" }
+        : { delta: { content: "All done." }, finish_reason: "stop" }
+    const chunk = {
+      id: "c",
+      object: "chat.completion.chunk",
+      created: 0,
+      model,
+      choices: [{ index: 0, ...choice }],
+      usage
+    }
+    response.writeHead(200, { "content-type": "text/event-stream" })
+    response.end(`data: ${JSON.stringify(chunk)}\n\ndata: [DONE]\n\n`)
+  })
+  const runOnClaude = (url: string) =>
+    Effect.promise(() => agent("look", ["--model", "claude-sonnet-5-5"], { env: { OPENAI_BASE_URL: url } }))
+  const { stderr, stdout } = await Effect.runPromise(Effect.scoped(Effect.flatMap(gateway, runOnClaude)))
+  assert.strictEqual(stdout, "All done.\n")
+  assert.match(stderr, /none was cached.*With toolscope agent, let your gateway add the marks/)
 })

@@ -6,7 +6,7 @@
  * happened or may have. `resourceOrder` keeps the model's order among calls on one resource. `gather` collects the
  * calls of a turn, so a call that will not run now is *withdrawn* from it. `ts` is the result of `toolscope()`.
  */
-import { type Gather, warnOnce } from "@toolscope/adapter/internal/shared/portable"
+import { findResultForm, type Gather, warnOnce } from "@toolscope/adapter/internal/shared/portable"
 import type { Contract } from "@toolscope/promise"
 import { requiresApproval, type Verdict } from "@toolscope/promise/internal/shared/authorize"
 import type { ToolApprovalStatus, ToolSet } from "ai"
@@ -115,6 +115,15 @@ export class ApprovalHooks {
       duplicateWarning: duplicateApprovals && (await duplicateApprovals.findWarning(toolName, input))
     })
     if (decision === "allow") return undefined
+    // The AI SDK would send its denial in a form that the provider refuses, so `findRefusal` denies this call instead.
+    if (
+      decision === "deny" &&
+      tools[toolName]?.execute !== undefined &&
+      findResultForm(tools[toolName]) !== undefined
+    ) {
+      this.markDenied(call)
+      return undefined
+    }
     gather.withdraw(call.messages, toolCallId)
     return decision === "ask"
       ? requestApproval(approvalExpiryMillis(options, toolName), reason)
@@ -133,8 +142,7 @@ export class ApprovalHooks {
       const { messages, toolCallId } = hookOptions
       if (duplicateApprovals !== undefined) warnOnce(asksNobodyWarning)
       const { decision } = await this.decide(definition, { ...hookOptions, toolName, input })
-      if (decision === "deny")
-        this.deniedIdsByTurn.set(messages, new Set(this.deniedIdsByTurn.get(messages)).add(toolCallId))
+      if (decision === "deny") this.markDenied(hookOptions)
       if (decision !== "ask") return false
       if (approvalExpiryMillis(options, toolName) !== Infinity)
         throw new TypeError(`toolscope(): ${needsToolApprovalMessage}`)
@@ -142,6 +150,10 @@ export class ApprovalHooks {
       return true
     }
     return { needsApproval }
+  }
+
+  private markDenied({ messages, toolCallId }: Pick<HookOptions, "messages" | "toolCallId">): void {
+    this.deniedIdsByTurn.set(messages, new Set(this.deniedIdsByTurn.get(messages)).add(toolCallId))
   }
 
   /** Why a call must not start, if a person has denied an equal one. */

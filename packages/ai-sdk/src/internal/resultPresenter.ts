@@ -10,12 +10,15 @@
  * A `Room` divides the characters that a turn's results may fill, and a call's *share* is its part of them. An
  * `Excerpt` is a shortened result, with the ids under which the model can read the rest. A *caveat* is a warning that
  * the model reads before a value. A result is *shared* if its call did not run, and got the stored result of an earlier
- * call for the same write.
+ * call for the same write. Some tools of a provider take their results only in a fixed *form*.
  */
 import {
+  findResultForm,
+  fitResult,
   hasJson,
   notShown,
   readingOn,
+  type ResultForm,
   resultJson,
   Room,
   warnOnce,
@@ -23,6 +26,7 @@ import {
 } from "@toolscope/adapter/internal/shared/portable"
 import { Excerpt } from "@toolscope/promise"
 import { jsonSchema, type Tool, tool, type ToolExecutionOptions, type ToolSet } from "ai"
+import { constVoid } from "effect/Function"
 
 type ToolResult = { readonly toolCallId: string; readonly input: any; readonly output: any }
 type ModelOutput = Awaited<ReturnType<NonNullable<ToolSet[string]["toModelOutput"]>>>
@@ -42,7 +46,10 @@ export class ResultPresenter {
   private readonly limits: Excerpt.Limits
   /** By the messages of a turn: the `Room` that shares the turn's size limit among its results. */
   private readonly roomByTurn = new WeakMap<object, Room>()
-  private readonly calls = new Map<string, { readonly turnRoom: Room; caveat?: string; isShared?: true }>()
+  private readonly calls = new Map<
+    string,
+    { readonly turnRoom: Room; caveat?: string; isShared?: true; hasFailed?: true }
+  >()
   /** The texts that the model has read only in part. */
   private readonly cutTexts = new Map<string, string>()
 
@@ -94,11 +101,35 @@ export class ResultPresenter {
     return String(this.fitToShare(id, message.length, (maxLength) => this.makeExcerpt(id, message, maxLength)))
   }
 
+  /**
+   * The value that stands for a failed call of a tool with a fixed form. The AI SDK would send an error as plain text,
+   * without asking `toModelOutput`.
+   */
+  toFailureValue(
+    form: ResultForm,
+    { id, input }: { readonly id: string; readonly input: unknown },
+    message: string
+  ): unknown {
+    const call = this.calls.get(id)
+    if (call !== undefined) call.hasFailed = true
+    return fitOrWarn(form, { type: "error-text", value: message }, input)
+  }
+
   async toModelOutput(definition: OutputConverter, toolResult: ToolResult): Promise<ModelOutput> {
     const { toolCallId: id } = toolResult
-    const { caveat, isShared = false } = this.calls.get(id) ?? {}
+    const { caveat, hasFailed = false, isShared = false } = this.calls.get(id) ?? {}
+    // the message in such a value has already been cut to its share
+    if (hasFailed) return toDefaultOutput(toolResult.output)
     const converted = await convertOutput(definition, toolResult, isShared)
     const output = caveat === undefined ? converted : prependMessage(converted, caveat)
+    const form = findResultForm(definition)
+    if (form === undefined) return this.shortenOutput(id, output)
+    // A result that stays whole leaves its share to the others.
+    if (!form.mayBeCut) this.fitToShare(id, 0, constVoid)
+    return toDefaultOutput(fitOrWarn(form, form.mayBeCut ? this.shortenOutput(id, output) : output, toolResult.input))
+  }
+
+  private shortenOutput(id: string, output: ModelOutput): ModelOutput {
     if (output.type === "execution-denied") return output
     if (output.type === "content") {
       const text = output.value.flatMap((part) => (isText(part) ? [part.text] : [])).join("\n")
@@ -199,6 +230,16 @@ const convertOutput = async (
     // Do not fall back to the value, which may hold fields that `toModelOutput` was meant to hide.
     return { type: "text", value: notShown(error) }
   }
+}
+
+/** The AI SDK owns the messages, so we cannot add one for a text that the form has no field for. */
+const fitOrWarn = (form: ResultForm, output: ModelOutput, input: unknown): unknown => {
+  const { leftover, value } = fitResult(form, output, input)
+  if (leftover !== undefined)
+    warnOnce(
+      "the result of a provider's tool has no field for text, so the model cannot read a failure or a warning: handle it in onReport, or use createChats"
+    )
+  return value
 }
 
 /** The AI SDK shows a value like this if its tool does not say otherwise. */

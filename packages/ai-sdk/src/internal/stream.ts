@@ -1,22 +1,22 @@
 /**
  * The result of a streaming tool: each value as it comes, then the final one.
  */
-import type { Arrival } from "./arrival.ts"
 
 export async function* streamValues(
-  startCall: (onPreliminary: (value: unknown) => void) => Arrival
+  startCall: (onPreliminary: (value: unknown) => void) => Promise<unknown>
 ): AsyncGenerator<unknown, void> {
   const bufferedValues: Array<unknown> = []
   let wake = () => {}
-  const { result } = startCall((value) => {
+  const result = startCall((value) => {
     bufferedValues.push(value)
     wake()
   })
   const state = { hasSettled: false }
-  void result.then(() => {
+  const onSettled = (): void => {
     state.hasSettled = true
     wake()
-  })
+  }
+  result.then(onSettled, onSettled)
   let lastYielded: { readonly value: unknown } | undefined
   for (;;) {
     while (bufferedValues.length > 0) {
@@ -28,7 +28,6 @@ export async function* streamValues(
       wake = resolve
     })
   }
-  const finalResult = await result
-  if (finalResult._tag === "Error") throw finalResult.error
-  if (lastYielded === undefined || lastYielded.value !== finalResult.value) yield finalResult.value
+  const finalValue = await result
+  if (lastYielded === undefined || lastYielded.value !== finalValue) yield finalValue
 }

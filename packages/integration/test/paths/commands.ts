@@ -56,7 +56,6 @@ export const commands: ReadonlyArray<Rule> = [
     name: "after a timeout, the model reads the output so far",
     cells: {
       ...everywhere,
-      composite: inOuterCall,
       program: inOuterCall,
       guarded: "the handler keeps its own timeout, so Toolscope only sees an error"
     },

@@ -32,9 +32,12 @@ export type { TurnOptions } from "../types.ts"
 export { caveatOf, nobody, refusalOf, describeBlockedWrite, withNotice, wordingOf } from "../wording.ts"
 export {
   captureAsyncContext,
+  findResultForm,
+  fitResult,
   isInTool,
   isRefusal,
   judgeInnerRetry,
+  type ResultForm,
   type RetryRisk,
   withHiddenFields,
   withoutClients,

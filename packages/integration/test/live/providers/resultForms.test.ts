@@ -36,7 +36,7 @@ const mockOpenAi = (item: Item) => {
   }
   const openai = createOpenAI({ apiKey: "none", baseURL: "http://openai.invalid", fetch })
   const listAnswers = () => inputs.at(-1)!.filter(({ type }) => type?.endsWith("_output"))
-  return { openai, model: openai("gpt-5.2"), inputs, listAnswers }
+  return { openai, model: openai("gpt-6.3-astra"), inputs, listAnswers }
 }
 
 type Mock = ReturnType<typeof mockOpenAi>
@@ -144,7 +144,7 @@ const situations = {
   note: {
     execute: async (kind, { fanout }) => (await fanout(call(upload, {})), kind.value("4242")),
     hasValue: true,
-    text: /no luck/
+    text: /in doubt/
   },
   failure: { execute: () => Promise.reject(new Error("disk is full")), text: /disk is full/ },
   timeout: { execute: (_, { signal }) => sleep(60_000, {}, { signal }), timeout: 30, text: /no answer within 30 ms/ },

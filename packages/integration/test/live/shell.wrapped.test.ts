@@ -4,11 +4,12 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Agent, ScriptedModel } from "@toolscope/agent"
 import { toolscope } from "@toolscope/ai-sdk"
-import { Contract, Fanout, Plan, Tool } from "@toolscope/core"
+import { Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
 import { Shell } from "@toolscope/node"
 import { call, composite, contract, runCall, tool, unwrap } from "@toolscope/promise"
 import { Effect, Logger, Schema } from "effect"
 import * as z from "zod"
+import { Words } from "../../../core/src/internal/data/wording/storedWords.ts"
 
 const shell = Shell.tool("shell")
 const failing = { command: "echo $((40 + 2)) failed; exit 1" }
@@ -21,6 +22,22 @@ const inner = composite({
   ...withPromises,
   name: "inner",
   execute: async (_, { fanout }) => unwrap(await fanout(call(shell, failing)))
+})
+
+const makeRunner = (name: string) =>
+  tool({
+    name,
+    parameters: z.object({}),
+    contract: contract.command(),
+    execute: (_, context) => Shell.runPromise(failing.command, context)
+  })
+const runner = makeRunner("runner")
+
+const effectRunner = Tool.make("runner", {
+  ...withEffect,
+  contract: Contract.command(),
+  failure: Shell.CommandFailed,
+  handler: () => Shell.run(failing.command)
 })
 
 const wrappers: Record<string, unknown> = {
@@ -54,6 +71,23 @@ const wrappers: Record<string, unknown> = {
     tools: [shell],
     handler: () => Fanout.run(Plan.call(shell, failing))
   }),
+  "a tool that dies with the error of a plan": Tool.make("wrapper", {
+    ...withEffect,
+    contract: Contract.command(),
+    handler: () => Effect.orDie(Fanout.run(Plan.call(shell, failing)))
+  }),
+  "a composite tool around Shell.run": composite({
+    ...withPromises,
+    tools: [runner],
+    execute: async (_, { fanout }) => unwrap(await fanout(call(runner, {})))
+  }),
+  "a composite tool that passes the error of Shell.run on": Tool.composite("wrapper", {
+    ...withEffect,
+    tools: [effectRunner],
+    failure: Shell.CommandFailed,
+    handler: () => Fanout.call(effectRunner, {})
+  }),
+  "a tool with Shell.runPromise": makeRunner("wrapper"),
   "a tool that dies with the error": Tool.make("wrapper", {
     ...withEffect,
     contract: Contract.command(),
@@ -93,4 +127,24 @@ describe.runIf(process.platform === "linux").each(Object.entries(readers))("in t
     assert.include(text, "the login has failed")
     assert.notInclude(text, "42 failed")
   })
+})
+
+it.runIf(process.platform === "linux")("a job of 0.11 that has quoted a result without the output replays", async () => {
+  const saved: Array<string> = []
+  const save = Tool.make("save", {
+    parameters: Schema.Struct({ text: Schema.String }),
+    contract: Contract.irreversible,
+    handler: ({ text }) => Effect.sync(() => void saved.push(text))
+  })
+  const job = Agent.run({ tools: [inner], prompt: "Go" }).pipe(
+    Effect.map(({ history }) => JSON.stringify(history.content.filter(({ role }) => role === "tool"))),
+    Effect.tap((text) => Fanout.call(save, { text })),
+    Session.run({ id: "job", log: Log.memory() }),
+    Effect.provide(ScriptedModel.layer([[{ call: "inner", params: {} }], "Done."]))
+  )
+  const wordsOf011: Words = (current, _, inRelease011 = current) => inRelease011
+  const quoted = await Effect.runPromise(Effect.provideService(job, Words, wordsOf011))
+  assert.notInclude(quoted, "42 failed")
+  assert.strictEqual(await Effect.runPromise(job), quoted)
+  assert.deepStrictEqual(saved, [quoted])
 })

@@ -129,22 +129,25 @@ describe.runIf(process.platform === "linux").each(Object.entries(readers))("in t
   })
 })
 
-it.runIf(process.platform === "linux")("a job of 0.11 that has quoted a result without the output replays", async () => {
-  const saved: Array<string> = []
-  const save = Tool.make("save", {
-    parameters: Schema.Struct({ text: Schema.String }),
-    contract: Contract.irreversible,
-    handler: ({ text }) => Effect.sync(() => void saved.push(text))
-  })
-  const job = Agent.run({ tools: [inner], prompt: "Go" }).pipe(
-    Effect.map(({ history }) => JSON.stringify(history.content.filter(({ role }) => role === "tool"))),
-    Effect.tap((text) => Fanout.call(save, { text })),
-    Session.run({ id: "job", log: Log.memory() }),
-    Effect.provide(ScriptedModel.layer([[{ call: "inner", params: {} }], "Done."]))
-  )
-  const wordsOf011: Words = (current, _, inRelease011 = current) => inRelease011
-  const quoted = await Effect.runPromise(Effect.provideService(job, Words, wordsOf011))
-  assert.notInclude(quoted, "42 failed")
-  assert.strictEqual(await Effect.runPromise(job), quoted)
-  assert.deepStrictEqual(saved, [quoted])
-})
+it.runIf(process.platform === "linux")(
+  "a job of 0.11 that has quoted a result without the output replays",
+  async () => {
+    const saved: Array<string> = []
+    const save = Tool.make("save", {
+      parameters: Schema.Struct({ text: Schema.String }),
+      contract: Contract.irreversible,
+      handler: ({ text }) => Effect.sync(() => void saved.push(text))
+    })
+    const job = Agent.run({ tools: [inner], prompt: "Go" }).pipe(
+      Effect.map(({ history }) => JSON.stringify(history.content.filter(({ role }) => role === "tool"))),
+      Effect.tap((text) => Fanout.call(save, { text })),
+      Session.run({ id: "job", log: Log.memory() }),
+      Effect.provide(ScriptedModel.layer([[{ call: "inner", params: {} }], "Done."]))
+    )
+    const wordsOf011: Words = (current, _, inRelease011 = current) => inRelease011
+    const quoted = await Effect.runPromise(Effect.provideService(job, Words, wordsOf011))
+    assert.notInclude(quoted, "42 failed")
+    assert.strictEqual(await Effect.runPromise(job), quoted)
+    assert.deepStrictEqual(saved, [quoted])
+  }
+)

@@ -5,6 +5,7 @@
  */
 import { isObjectOrArray } from "effect/Predicate"
 import type { CallReport } from "../../Format.ts"
+import { describeOutput, describeRawOutput, isFailureOfShellRun } from "../data/commandOutput.ts"
 import { collapseProgressBars } from "../data/output.ts"
 import { listLeafCalls } from "../data/wording/innerCalls.ts"
 import { wordingOfCall } from "../data/wording/storedWords.ts"
@@ -16,9 +17,10 @@ type Fields = Readonly<Record<string, unknown>>
 const listOutputsIn = (json: unknown): ReadonlyArray<string> => {
   if (!isObjectOrArray(json)) return []
   const { _tag, exitCode, output, truncated } = json as Fields
+  if (isFailureOfShellRun(json)) return [describeRawOutput(json)]
   const isFromShell = _tag === "CommandFailed" && typeof exitCode === "number" && typeof truncated === "boolean"
   if (!isFromShell || typeof output !== "string") return Object.values(json).flatMap(listOutputsIn)
-  return [collapseProgressBars(output)]
+  return [describeOutput(Object(json))]
 }
 
 /** The error of a command, and those of a plan, whose report may have one. */
@@ -27,7 +29,8 @@ const passedOnTags: ReadonlyArray<unknown> = ["CommandFailed", "FanoutError", "R
 /** The outputs in the error with which a handler has failed, rejected or died. */
 const listOutputsInError = ({ error }: CallReport): ReadonlyArray<string> => {
   const details = Object(error?.details) as Fields
-  const thrown = error?._tag === "Rejected" || error?._tag === "Defect" ? (details["error"] ?? details["defect"]) : details
+  const thrown =
+    error?._tag === "Rejected" || error?._tag === "Defect" ? (details["error"] ?? details["defect"]) : details
   // the error of a plan names a failed call twice: in its reason, and in its report
   return passedOnTags.includes(Object(thrown)._tag) ? [...new Set(listOutputsIn(thrown))] : []
 }
@@ -41,7 +44,7 @@ const listInnerOutputs = (call: CallReport): ReadonlyArray<string> => {
   return leaves.flatMap(({ call: inner, label }) => {
     if (inner.outcome === "Succeeded") return []
     const exit = passesFailureOn ? readFailedExit(inner) : undefined
-    const output = collapseProgressBars(exit?.output ?? inner.output ?? "")
+    const output = exit?.output ?? collapseProgressBars(inner.output ?? "")
     if (output === "") return []
     return leaves.length === 1 ? output : `${label}:\n${output}`
   })

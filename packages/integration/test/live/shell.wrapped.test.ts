@@ -105,7 +105,7 @@ const readers = {
   },
   adapter: async (wrapper: unknown): Promise<string> => {
     await using ts = await toolscope({ wrapper: wrapper as typeof inner }, { conversation: crypto.randomUUID() })
-    const result = ts.tools.wrapper.execute!({}, { toolCallId: "call_1", messages: [], context: {} })
+    const result = ts.tools.wrapper.execute({}, { toolCallId: "call_1", messages: [], context: {} })
     return await Promise.resolve(result).then(JSON.stringify, String)
   }
 }

@@ -23,7 +23,7 @@ export const makeScreenshotCopy = ({ options, result }: Prompt.ToolResultPart): 
 }
 
 const findScreenshotCopy = (output: Output): unknown =>
-  "providerOptions" in output ? output.providerOptions?.["toolscope"]?.["screenshot"] : undefined
+  fieldOf(fieldOf(fieldOf(output, "providerOptions"), "toolscope"), "screenshot")
 
 export const withWholeScreenshot = (output: Output): Output => {
   const imageUrl = findScreenshotCopy(output)

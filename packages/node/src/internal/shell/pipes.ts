@@ -1,7 +1,7 @@
 /**
  * Reads the output of a command from bash, in the way that works on this system and runtime.
  */
-import { hasTable } from "@toolscope/support/internal/shared/families"
+import { hasProc } from "@toolscope/support/internal/shared/families"
 import { constVoid } from "effect/Function"
 import { closeSync, constants, openSync, readSync } from "node:fs"
 import { Socket } from "node:net"
@@ -97,7 +97,7 @@ const readOrWait = (fd: number, buffer: Buffer): number | "empty" => {
 
 /** Returns `undefined` if we cannot open the pipes of bash. */
 const readRealPipe = (pid: number, descriptor: number, onBytes: OnBytes): Finish | undefined => {
-  if (!hasTable()) return undefined
+  if (!hasProc()) return undefined
   try {
     const fd = openSync(`/proc/${pid}/fd/${descriptor}`, constants.O_RDONLY | constants.O_NONBLOCK)
     return isNode ? readAsSocket(fd, onBytes) : readByPolling(fd, onBytes)

@@ -7,6 +7,9 @@ import { setTimeout as pause } from "node:timers/promises"
 /** False on macOS, and under `scripts/withoutProc/run`. */
 export const hasProc: boolean = existsSync("/proc/self/stat")
 
+/** Linux opens `/dev/stderr` only for a real pipe, which `Shell` reaches through `/proc`. macOS also opens a socket. */
+export const stderrFile: string = hasProc || process.platform !== "linux" ? "/dev/stderr" : "&2"
+
 /** Each look with `ps` starts a process. */
 const pollMillis = hasProc ? 20 : 200
 

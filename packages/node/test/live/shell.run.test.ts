@@ -4,7 +4,7 @@ import { Contract, Fanout, Inbox, Log, Plan, Session, Tool } from "@toolscope/co
 import { Shell } from "@toolscope/node"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import { Table, until } from "../processTable.ts"
+import { stderrFile, Table, until } from "../processTable.ts"
 
 const failureOf = (command: Shell.Command, options?: Shell.RunOptions) =>
   Effect.runPromise(Effect.flip(Shell.run(command, options)))
@@ -33,9 +33,9 @@ const runInJob = async (tool: Tool.Any): Promise<Log.Log> => {
 const countAlerts = async (tool: Tool.Any): Promise<number> =>
   (await Effect.runPromise(Inbox.list(await runInJob(tool)))).items.length
 
-describe.runIf(process.platform === "linux")("Shell.run", () => {
+describe.runIf(process.platform !== "win32")("Shell.run", () => {
   it("returns each stream as it was written", async () => {
-    const streams = await Shell.runPromise(String.raw`printf '\e[1mé\0\r\n'; echo warning > /dev/stderr`, {})
+    const streams = await Shell.runPromise(String.raw`printf '\e[1mé\0\r\n'; echo warning >${stderrFile}`, {})
     assert.deepStrictEqual(streams, { stdout: "\u001b[1mé\0\r\n", stderr: "warning\n", truncated: false })
   })
 
@@ -124,7 +124,7 @@ describe.runIf(process.platform === "linux")("Shell.run", () => {
   })
 })
 
-describe.runIf(process.platform === "linux")("binary output", () => {
+describe.runIf(process.platform !== "win32")("binary output", () => {
   const shell = Shell.tool("shell")
   const binary = "seq 30000 | gzip"
 

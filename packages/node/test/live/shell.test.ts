@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Fanout, Plan, Report } from "@toolscope/core"
 import { Shell } from "@toolscope/node"
 import * as Effect from "effect/Effect"
-import { daemonized, hasProc, Table, until } from "../processTable.ts"
+import { daemonized, stderrFile, Table, until } from "../processTable.ts"
 import { reportOf as reportOfPlan } from "../support.ts"
 
 type Tool = Shell.ShellTool<"shell">
@@ -12,9 +12,6 @@ const run = (command: string, shell: Tool = plain) =>
   Effect.runPromise(Effect.catchTag(Fanout.call(shell, { command }), "CommandFailed", Effect.succeed))
 const reportOf = async (command: string, shell: Tool) =>
   Report.toJson(await Effect.runPromise(reportOfPlan(Plan.call(shell, { command })))).calls[0]!
-
-// Linux opens `/dev/stderr` only for a real pipe, which we reach through `/proc`. macOS also opens a socket.
-const stderrFile = hasProc || process.platform !== "linux" ? "/dev/stderr" : "&2"
 
 describe.runIf(process.platform !== "win32")("Shell", () => {
   it.each([

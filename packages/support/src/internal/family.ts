@@ -13,7 +13,7 @@
  * repeats the rules for `ps` in awk.
  */
 import { hasOtherUser, lockLimitOf, type Stat } from "./proc.ts"
-import { all, type EnvironmentReader, findReaper, makeEnvironmentReader, read, readHolder, usesPs } from "./table.ts"
+import { all, type EnvironmentReader, findReaper, makeEnvironmentReader, readHolder, usesPs } from "./table.ts"
 
 /** The public `Target`, with the facts that only our own packages give. */
 export interface Family {
@@ -41,19 +41,19 @@ export interface Member {
 }
 
 /** Whether the number of the leader still names the family. No number is reused while a group or a session has it. */
-export const ownsNumber = ({ hasExited, pid, started }: Family): boolean => {
+export const ownsNumber = ({ hasExited, pid, started }: Family, living?: ReadonlyMap<number, Stat>): boolean => {
   if (pid === undefined) return false
-  const holder = readHolder(pid)
+  const holder = living?.get(pid) ?? readHolder(pid)
   if (holder === undefined) return true
   return started === undefined ? hasExited?.() !== true : holder.started === started
 }
 
 /** "Never older". A target that we have started is never older than we are. */
-const oldestOf = ({ hasExited, mayBeOlder, pid, started }: Family): number => {
+const oldestOf = ({ hasExited, mayBeOlder, pid, started }: Family, living: ReadonlyMap<number, Stat>): number => {
   if (started !== undefined) return started
   if (mayBeOlder === true) return 0
-  const leader = pid === undefined || hasExited?.() === true ? undefined : read(pid)
-  return (leader ?? read(process.pid))?.started ?? 0
+  const leader = pid === undefined || hasExited?.() === true ? undefined : living.get(pid)
+  return (leader ?? living.get(process.pid))?.started ?? 0
 }
 
 /** "Never older", for `ps`, which gives a start only to the second. Within the leader's second, a lower number has started earlier. */
@@ -81,14 +81,14 @@ class Search {
     // sorted by age, so that a parent is found before its children
     const sorted = all().sort((a, b) => a.started - b.started || a.pid - b.pid)
     this.living = new Map(sorted.map((stat) => [stat.pid, stat]))
-    this.since = new Map(families.map((family) => [family, oldestOf(family)]))
+    this.since = new Map(families.map((family) => [family, oldestOf(family, this.living)]))
     const oldest = Math.min(...this.since.values())
     this.candidates = sorted.filter(({ pid, started }) => started >= oldest && pid !== process.pid)
     this.environmentOf = makeEnvironmentReader(this.candidates.map(({ pid }) => pid))
     for (const family of families) {
       this.byMark.set(family.mark, family)
       if (family.limit !== undefined) this.byLimit.set(family.limit, family)
-      if (ownsNumber(family)) this.byLeader.set(family.pid!, family)
+      if (ownsNumber(family, this.living)) this.byLeader.set(family.pid!, family)
       for (const { pid, started } of family.known ?? [])
         if (this.living.get(pid)?.started === started) this.byLeader.set(pid, family)
       if (this.holdsFormerGroup(family)) this.byLeader.set(family.formerPid!, family)

@@ -38,7 +38,7 @@ const scripts: Record<string, string> = JSON.parse(read("package.json")).scripts
 /** The pages use these names on purpose, although the source lacks them. */
 const otherNames = new Set([
   // names of other projects
-  ...["effect/ai", "RcMap", "Schema.standardSchemaV1", "server/discover", "micromamba"],
+  ...["effect/ai", "RcMap", "Schema.standardSchemaV1", "server/discover", "micromamba", "/proc"],
   // files that a command writes
   ...[".cache/python", ".git/toolscope-same", "chaos-failures/", "ledger.json", "run.json", "tarballs/"],
   // placeholders

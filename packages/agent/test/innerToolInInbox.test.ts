@@ -14,7 +14,7 @@ it.effect("the inbox's worker probes the call of a sub-agent, given only the too
       handler: () => Effect.fail({ status: 504 }),
       probe: () => (isUp ? Effect.succeed(true) : Effect.fail("the help desk is down"))
     })
-    const Clerk = Agent.asTool("clerk", { description: "Opens tickets", tools: [Create] })
+    const Clerk = Agent.asTool("ticket_clerk", { description: "Opens tickets", tools: [Create] })
     const log = Log.memory()
     const model = ScriptedModel.layer([[{ call: "create" }], "It may be open."])
     yield* Effect.provide(play(log, Fanout.call(Clerk, { task: "Open a ticket" })), model)

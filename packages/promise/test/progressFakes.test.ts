@@ -13,19 +13,20 @@ it("a fake may expect only counts, or output as well", () => {
   const reports: Array<Progress> = []
   const texts: Array<string> = []
   const fakes: Array<ReportProgress> = [
-    ({ done }) => void counts.push(done),
-    (progress) => void reports.push(progress),
+    ({ done }: Progress) => void counts.push(done),
+    (progress) => progress.output?.split("\n").forEach((line) => texts.push(line)),
     (progress: Progress) => void reports.push(progress),
     (progress) => ("done" in progress ? reports.push(progress) : texts.push(progress.output)),
     (progress: Progress | { readonly output: string }) => void texts.push(progress.output ?? "none")
   ]
   for (const fake of fakes) fake({ done: 1 })
-  assert.deepStrictEqual([counts, reports.length, texts], [[1], 3, ["none"]])
+  assert.deepStrictEqual([counts, reports.length, texts], [[1], 2, ["none"]])
 })
 
-it("a tool may pass on a status whose output is no text, but no report without a count or a text", async () => {
+it("a status whose output is no text passes at run time, but no report without a count or a text", async () => {
   const status: { done: number; output: { url: string } | null } = { done: 1, output: { url: "/video" } }
   const report = (progress: ReportProgress) => {
+    // @ts-expect-error -- `output` must be text
     progress(status)
     // @ts-expect-error -- neither `done` nor `output`
     assert.throws(() => progress({ total: 2 }), /done must be/)

@@ -6,15 +6,12 @@ import type { Progress } from "../../Format.ts"
 /** A service's status may have an `output` that is no text. The attempt ignores that field. */
 export type Status = Omit<Progress, "output">
 
-/** These are methods, so that a fake may declare a narrower parameter, such as `Progress`. */
-interface Signatures {
-  /**
-   * Nobody can call this signature. It gives the parameter of a fake the type `any`, because no other type lets one fake
-   * read `done` from every report, and another handle the reports without it.
-   */
-  report(progress: any, uncallable: never): void
-  report(progress: Status): void
+/**
+ * This is a method, so that a fake may declare a narrower parameter, such as `Progress`. Add no overload: it would change
+ * the type of a fake's parameter that has no annotation.
+ */
+interface Reporter {
   report(progress: Progress | { readonly output: string }): void
 }
 
-export type ReportProgress = Signatures["report"]
+export type ReportProgress = Reporter["report"]

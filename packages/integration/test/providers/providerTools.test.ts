@@ -7,7 +7,7 @@ import { createOpenAI } from "@ai-sdk/openai"
 import { assert, it } from "@effect/vitest"
 import { Agent, AiSdkModel } from "@toolscope/agent"
 import { createChats } from "@toolscope/ai-sdk/chat"
-import { jsonSchema, tool, wrapLanguageModel } from "ai"
+import { createGateway, jsonSchema, tool, wrapLanguageModel } from "ai"
 import { MockLanguageModelV4 } from "ai/test"
 import { Effect, Layer, Schema } from "effect"
 import { Tool, Toolkit } from "effect/ai"
@@ -24,10 +24,10 @@ const handlers = toolkit.toLayer({ refund: () => Effect.succeed("refunded") })
 const askClerk = (...args: Parameters<typeof AiSdkModel.layer>) =>
   run(Agent.make("clerk", { tools: toolkit }).run("Refund order 7"), Layer.merge(AiSdkModel.layer(...args), handlers))
 
-const gemini = () => {
+const gemini = (name = "google.generative-ai") => {
   const candidates = [{ content: { role: "model", parts: [{ text: "Done." }] }, finishReason: "STOP" }]
   const { fetch, requests } = endpoint(() => eventStream({ candidates }))
-  return { model: createGoogleGenerativeAI({ ...settings, fetch })("gemini-3.5-flash-lite"), requests }
+  return { model: createGoogleGenerativeAI({ ...settings, fetch, name })("gemini-3.5-flash-lite"), requests }
 }
 
 it("Gemini gets the agent's tools when it takes over from Claude, and a warning names the missing one", async () => {
@@ -69,6 +69,31 @@ it.each(["a fallback", "the choice of prepareStep"])("so it does in a chat, as %
   assert.include(JSON.stringify(requests[0].tools), '"refund"')
 })
 
+/** Has the shape of a package's own model, and refuses every request. */
+class PackageModel {
+  readonly specificationVersion = "v4"
+  readonly supportedUrls = {}
+  readonly requests: Array<Parameters<typeof claude.doStream>[0]> = []
+  readonly provider: string
+  readonly modelId: string
+  readonly config: object
+
+  constructor(provider: string, modelId: string) {
+    this.provider = provider
+    this.modelId = modelId
+    this.config = { provider, headers: () => ({}) }
+  }
+
+  doStream(request: Parameters<typeof claude.doStream>[0]): Promise<never> {
+    this.requests.push(request)
+    return this.doGenerate()
+  }
+
+  doGenerate(): Promise<never> {
+    return Promise.reject(Object.assign(new Error("No."), { statusCode: 401 }))
+  }
+}
+
 it.each([
   ["anthropic.web_search", "vertex.anthropic.messages", "claude-sonnet-5-5", true],
   ["anthropic.web_search", "amazon-bedrock", "arn:aws:bedrock:profile/7", true],
@@ -80,15 +105,45 @@ it.each([
   ["gateway.exa_search", "gateway", "google/gemini-3.5-flash", true],
   ["groq.browser_search", "groq.chat", "openai/gpt-oss-120b", true],
   ["anthropic.web_search", "gateway", "google/gemini-3.5-flash", false],
-  ["anthropic.web_search", "our-proxy", "gemini-3.5-flash", false],
   ["gateway.exa_search", "google.generative-ai", "gemini-3.5-flash", false],
   ["google.google_search", "anthropic.messages", "claude-sonnet-5-5", false]
 ])("%s reaches %s with %s: %s", async (id, provider, modelId, isSent) => {
-  const doStream = () => Promise.reject(Object.assign(new Error("No."), { statusCode: 401 }))
-  const fallback = new MockLanguageModelV4({ provider, modelId, doStream })
+  const fallback = new PackageModel(provider, modelId)
   await askClerk([claude, fallback], { tools: { search: { type: "provider", id } } })
-  const names = fallback.doStreamCalls[0]!.tools!.map(({ name }) => name)
+  const names = fallback.requests[0]!.tools!.map(({ name }) => name)
   assert.deepStrictEqual([names.includes("search"), names.includes("refund")], [isSent, true])
+})
+
+it.each([
+  ["azure-foundry", "production"],
+  ["google-vertex", "sonnet"],
+  ["litellm", "gemini-3.5-flash"]
+])("Anthropic's package under the name %s sends its search to %s", async (name, modelId) => {
+  const { fetch, requests } = refusing()
+  await askClerk(createAnthropic({ ...settings, fetch, name })(modelId), { tools: { web_search } })
+  assert.include(JSON.stringify(requests[0].tools), "web_search")
+})
+
+it("Google's package under another name gets the agent's tools", async () => {
+  const { model, requests } = gemini("our-proxy")
+  assert.strictEqual((await askClerk([claude, model], { tools: { web_search } })).value, "Done.")
+  assert.include(JSON.stringify(requests.at(-1).tools), '"refund"')
+})
+
+it("a gateway that may fall back to other models gets every tool", async () => {
+  const { fetch, requests } = refusing()
+  const providerOptions = { gateway: { models: ["anthropic/claude-sonnet-5.5"] } }
+  await askClerk(createGateway({ ...settings, fetch })("openai/gpt-6-luna"), { tools: { web_search }, providerOptions })
+  assert.include(JSON.stringify(requests[0].tools), "web_search")
+})
+
+it("a class of the application that passes the request on to Claude gets Claude's search", async () => {
+  const { fetch, requests } = refusing()
+  const target = createAnthropic({ ...settings, fetch })("claude-sonnet-5-5")
+  const doStream: typeof target.doStream = (request) => target.doStream(request)
+  const router = new MockLanguageModelV4({ provider: "openai.responses", modelId: "gpt-6-luna", doStream })
+  await askClerk(router, { tools: { web_search } })
+  assert.include(JSON.stringify(requests[0].tools), "web_search")
 })
 
 it("a fallback that loses the tool search gets no tool deferred", async () => {

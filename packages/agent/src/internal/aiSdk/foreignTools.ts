@@ -2,16 +2,17 @@
  * Keeps the tools that one provider runs away from the models of another. All models of a fallback list get the same tools, and
  * Google's package sends no tool at all, not even the agent's, if a request has a provider's tool that it does not know.
  *
- * - **In doubt, a tool stays.** A proxy or a middleware may run any tool, so we remove one only from a model whose vendor we can tell.
- * - **A middleware gets every tool**, because it may replace one, or choose another model. If Google's package then warns of a
- *   foreign tool, we cancel that request, and from then on ask this model without such tools.
+ * - **In doubt, a tool stays.** A proxy may run any tool, so we remove one only from a model whose vendor we can tell.
+ * - **A wrapped or renamed model gets every tool.** A wrapper may replace a tool or choose another model, and a name such as
+ *   "azure-foundry" does not tell the package. If Google's package then warns of a foreign tool, we cancel that request, and
+ *   from then on ask this model without such tools.
  */
 import type * as Sdk from "@ai-sdk/provider"
 import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import { constVoid } from "effect/Function"
 import * as Record from "effect/Record"
 import { isToolSearch } from "../tools/deferred.ts"
-import type { ModelIdentity } from "./isUnwrapped.ts"
+import { isUnwrappedModel, type ModelIdentity } from "./isUnwrapped.ts"
 
 type Request = Sdk.LanguageModelV4CallOptions
 type RequestTool = NonNullable<Request["tools"]>[number]
@@ -59,10 +60,21 @@ const withoutForeignTools = (model: ModelIdentity, request: Request): Request =>
   return { ...request, tools: hasLostSearch ? keptTools.map(withoutDeferral) : keptTools }
 }
 
-/** `wrapLanguageModel` returns a plain object, and a package an instance of its class. */
-const hasMiddleware = (model: ModelIdentity): boolean => Object.getPrototypeOf(model) === Object.prototype
+/** The names that the vendors' packages and the AI SDK's gateway give themselves. */
+const packageNamePattern =
+  /^(anthropic\.messages|google\.(generative-ai|vertex\.chat)|(openai|azure|xai)\.(chat|responses)|gateway)$/
 
-/** The models whose middleware passes foreign tools on to Google's package. */
+/** Whether the names of this model tell who will answer. The gateway's option `models` lists fallbacks of any vendor. */
+const isRecipientKnown = (model: ModelIdentity, { providerOptions }: Request): boolean => {
+  const hasGatewayFallbacks = model.provider === "gateway" && providerOptions?.["gateway"]?.["models"] !== undefined
+  return isUnwrappedModel(model) && packageNamePattern.test(model.provider) && !hasGatewayFallbacks
+}
+
+/** The packages for OpenAI's and Anthropic's APIs also serve Gemini, but drop only the foreign tool. Their names end with their API. */
+const mayUseGooglePackage = ({ modelId, provider }: ModelIdentity): boolean =>
+  provider.startsWith("google.") || (/gemini/i.test(modelId) && !/\.(chat|responses|messages)$/.test(provider))
+
+/** The wrapped or renamed models that pass foreign tools on to Google's package. */
 const modelsPassingToolsOn = new WeakSet<ModelIdentity>()
 
 const warnsOfTool = (part: Sdk.LanguageModelV4StreamPart | undefined, tool: RequestTool): boolean =>
@@ -76,10 +88,11 @@ export const sendUsableTools = async (
   request: Request,
   send: (request: Request) => Promise<Sdk.LanguageModelV4StreamResult>
 ): Promise<Sdk.LanguageModelV4StreamResult> => {
-  if (!hasMiddleware(model) || modelsPassingToolsOn.has(model)) return send(withoutForeignTools(model, request))
+  if (isRecipientKnown(model, request) || modelsPassingToolsOn.has(model))
+    return send(withoutForeignTools(model, request))
   const foreignTools = request.tools?.filter((tool) => isForeignTool(model, tool)) ?? []
   const result = await send(request)
-  if (foreignTools.length === 0 || !model.provider.startsWith("google.")) return result
+  if (foreignTools.length === 0 || !mayUseGooglePackage(model)) return result
   const [preview, stream] = result.stream.tee()
   const previewReader = preview.getReader()
   const { value: firstPart } = await previewReader.read()

@@ -23,7 +23,9 @@ describe.each(providers)("over %s", (provider) => {
   it.each([
     ["Please try again in 1.5s. Visit our site.", 1_500],
     ["Please try again in 250ms.", 250],
-    ["Please try again in 1h2m3s.", 3_723_000],
+    ["Please try again in 2m3s.", 123_000],
+    ["Please try again in 1h2m3s.", undefined],
+    ["Please retry after 86400 seconds.", undefined],
     ["You have exceeded the rate limit of your tier. Please retry after 8 seconds. Please go here.", 8_000],
     ["Rate limit is exceeded. Try again in 1 second.", 1_000],
     ["Please wait 52 seconds before retrying.", 52_000],

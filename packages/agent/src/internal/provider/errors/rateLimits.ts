@@ -14,14 +14,20 @@ const pausePattern =
 /** The keys are the first letters of the units. */
 const millisByUnit = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 }
 
-/** The pause that the message of a rate limit asks for, or 0. */
+/** The longest pause that an agent waits for. Beyond this, the run ends, and the application learns from the error when to continue. */
+export const maxPauseMillis = 10 * 60_000
+
+/**
+ * The pause that the message of a rate limit asks for, or 0. A pause above `maxPauseMillis` counts as none: a proxy may only
+ * quote one of its upstreams, and send the retry to another.
+ */
 export const readPauseMillisInMessage = (reply: ProviderErrorReply): number => {
   const duration = isRateLimit(reply) ? pausePattern.exec(reply.message)?.[1] : undefined
   if (duration === undefined) return 0
   let millis = 0
   for (const [, amount, unit] of duration.toLowerCase().matchAll(/([\d.]+) ?(ms|s|m|h)/g))
     millis += Number(amount) * millisByUnit[unit as keyof typeof millisByUnit]
-  return Math.ceil(millis)
+  return millis > maxPauseMillis ? 0 : Math.ceil(millis)
 }
 
 /** Whether the message says that one request has more tokens than OpenAI allows the account in a whole minute. */

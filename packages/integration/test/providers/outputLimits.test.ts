@@ -8,7 +8,7 @@ import { createChats } from "@toolscope/ai-sdk/chat"
 import { Log } from "@toolscope/core"
 import { MockLanguageModelV4 } from "ai/test"
 import { Effect } from "effect"
-import { endpoint, refusal, run, says } from "./endpoints.ts"
+import { endpoint, eventStream, refusal, run, says } from "./endpoints.ts"
 
 const perOutput: Agent.Price = { charge: ({ outputTokens }) => ({ usd: outputTokens }) }
 
@@ -72,20 +72,51 @@ it("still warns of a high limit of Grok", async () => {
   assert.include(warnings.join(), "may write 9001 tokens")
 })
 
+/** Asks Grok five times at once, at a dollar for each output token. Each answer costs `outputTokens`. */
+const askGrok = async (limit: number, outputTokens: number) => {
+  const usage = { prompt_tokens: 1, completion_tokens: outputTokens, total_tokens: outputTokens + 1 }
+  const choices = [{ index: 0, delta: { content: "Yes." }, finish_reason: "stop" }]
+  const { requests, sdkModel } = endpoint(() => eventStream({ id: "r", created: 1, model: "m", choices, usage }))
+  const grok = new MockLanguageModelV4({ modelId: "grok-4", doStream: (request) => sdkModel.doStream(request) })
+  const asks = Array.from({ length: 5 }, () => Effect.ignore(Agent.run({ prompt: "Go", tools: [] })))
+  const limited = Agent.withLimits(Effect.all(asks, { concurrency: 5 }), {
+    quota: { id: "ada", costs: { usd: limit } }
+  })
+  const model = Agent.priced(AiSdkModel.layer(grok, { maxOutputTokens: 200 }), perOutput)
+  await run(Effect.provide(limited, Log.layerMemory), model)
+  return requests.length
+}
+
 it.each([
-  ["claude-haiku-4-5", {}, 1],
-  ["claude-haiku-4-5", high, 0],
-  ["grok-4", {}, 0]
-])("a chat whose step chooses %s with %j sends %i requests under a small quota", async (modelId, step, sent) => {
-  const { requests, sdkModel } = endpoint(() => says("Yes."))
-  const model = new MockLanguageModelV4({ modelId, doStream: (request) => sdkModel.doStream(request) })
+  [1_000, 50, 5],
+  [300, 50, 3],
+  [199, 50, 0],
+  [1_000, 3_000, 1],
+  [10_000, 3_000, 3]
+])("a quota of %i pays for Grok's answers of %i tokens %i times", async (limit, outputTokens, sent) => {
+  assert.strictEqual(await askGrok(limit, outputTokens), sent)
+})
+
+it.each([
+  ["claude-haiku-4-5", {}, 200],
+  ["claude-haiku-4-5", high, 1_000],
+  ["grok-4", {}, 1_000]
+])("a chat whose step chooses %s with %j reserves %i of a small quota", async (modelId, step, expected) => {
+  const quota = { id: "ada", costs: { usd: 1_000 } }
+  const reserved: Array<number> = []
+  const { sdkModel } = endpoint(() => says("Yes."))
+  const doStream: typeof sdkModel.doStream = async (request) => {
+    reserved.push((await chats.quotaUsage(quota))["usd"]!.reserved)
+    return sdkModel.doStream(request)
+  }
+  const model = new MockLanguageModelV4({ modelId, doStream })
   await using chats = await createChats({
-    model: sdkModel,
+    model: [sdkModel, model].map((listed) => ({ model: listed, ...perOutput })),
     maxOutputTokens: 200,
     prepareStep: () => ({ model, ...step }),
-    quota: () => ({ id: "ada", costs: { tokens: 1_000 } }),
+    quota: () => quota,
     log: ":memory:"
   })
-  await chats.send("7", "Well?", { owner: "ada", id: "first" }).catch(() => {})
-  assert.lengthOf(requests, sent)
+  await chats.send("7", "Well?", { owner: "ada", id: "first" })
+  assert.deepStrictEqual(reserved, [expected])
 })

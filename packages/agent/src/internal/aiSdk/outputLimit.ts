@@ -1,6 +1,7 @@
 /**
  * The most output that the settings of the AI SDK let a provider bill for one request.
  */
+import type { OutputLimits } from "../model/cost/bill.ts"
 import { assumedOutputTokens } from "../provider/response/usage.ts"
 import type { ModelIdentity } from "./isUnwrapped.ts"
 
@@ -64,12 +65,12 @@ const thinksBeyondLimit = ({ modelId, provider }: ModelIdentity): boolean =>
   (/^xai\b/i.test(provider) || /\bgrok/i.test(modelId)) && !modelId.includes("non-reasoning")
 
 /**
- * Returns `undefined` if the settings do not limit the output. The packages of Anthropic and Bedrock add the budget for
+ * Returns no limit if the settings do not limit the output. The packages of Anthropic and Bedrock add the budget for
  * thoughts to `maxOutputTokens`, and that of OpenAI may replace it.
  */
-export const outputLimitOf = (model: ModelIdentity, settings: OutputLimitSettings): number | undefined => {
+export const outputLimitsOf = (model: ModelIdentity, settings: OutputLimitSettings): OutputLimits => {
   const limit = toTokenCount(settings.maxOutputTokens)
-  if (limit === 0) return undefined
+  if (limit === 0) return { outputLimit: undefined, statedOutputLimit: undefined }
   const limitsOfProviders = Object.values(settings.providerOptions ?? {}).map((options) => {
     const { maxCompletionTokens, reasoningConfig, thinking } = Object(options) as ProviderLimitOptions
     return Math.max(
@@ -77,7 +78,9 @@ export const outputLimitOf = (model: ModelIdentity, settings: OutputLimitSetting
       toTokenCount(maxCompletionTokens)
     )
   })
-  const highestLimit = Math.max(limit + deriveThinkingBudget(model, settings), ...limitsOfProviders)
+  const statedOutputLimit = Math.max(limit, ...limitsOfProviders)
+  const highestLimit = Math.max(limit + deriveThinkingBudget(model, settings), statedOutputLimit)
   // A limit that leaves out thoughts must not lower the reservation. A high one stays, because a quota warns of it.
-  return thinksBeyondLimit(model) && highestLimit < assumedOutputTokens ? undefined : highestLimit
+  const isUnlimited = thinksBeyondLimit(model) && highestLimit < assumedOutputTokens
+  return { outputLimit: isUnlimited ? undefined : highestLimit, statedOutputLimit }
 }

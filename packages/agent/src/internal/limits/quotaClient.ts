@@ -4,6 +4,8 @@
  * - **Reserved first.** No request starts before the log has confirmed its hold. Only the end of the limiter waits for a settlement.
  * - **Reserved is not spent.** A request waits for money that others may give back. We cannot tell a dead process from a slow request, so
  *   that wait ends half a minute after the latest hold.
+ * - **Thoughts that may never come refuse no request.** If a quota can pay for a request only without them, the request holds all
+ *   that is left, and so runs alone. Once a request of this limiter has paid for thoughts, the later ones need room for as many.
  * - **A settlement outlasts an outage.** It is repeated in the background, where it holds up neither its limiter nor the exit of the process.
  * - **Statements run apart**, without the services of their request, so that they use neither its clock nor its transaction.
  *
@@ -28,6 +30,12 @@ export type CostInUnit = (unit: string, reserved: number) => number
 
 export const zeroCost: CostInUnit = () => 0
 
+export interface CostRange {
+  readonly maxCost: Budget.Amounts
+  /** Present if `maxCost` allows for thoughts beyond the output limit in the model's settings. */
+  readonly costWithoutThoughts?: Budget.Amounts
+}
+
 /** The money of one request in one quota client. Call `settle` once, however `take` has ended. */
 export interface QuotaHold {
   readonly take: Effect.Effect<void, Shortage | Log.LogError>
@@ -46,7 +54,8 @@ interface Hold {
 
 /** The shares that one request needs, and its current attempt to hold them. */
 interface HoldRequest {
-  readonly shares: ReadonlyArray<Share>
+  readonly costRange: CostRange
+  shares: ReadonlyArray<Share>
   hold: Hold | undefined
 }
 
@@ -77,6 +86,16 @@ const runInQueue = <E>(rows: QuotaRows, key: string, wait: Effect.Effect<void, E
   )
 }
 
+/** The amounts of a share's quota. See `checkRoom` for `unchangedMillis` and stale holds. */
+const readRow = (
+  share: Share,
+  rows: ReadonlyArray<QuotaRow>,
+  unchangedMillis: number
+): { readonly used: number; readonly reserved: number; readonly isStale: boolean } => {
+  const { age = 0, reserved = 0, used = 0 } = rows.find(({ id, unit }) => id === share.id && unit === share.unit) ?? {}
+  return { used, reserved, isStale: Math.max(age, unchangedMillis) >= staleAfterMillis }
+}
+
 /**
  * Decides whether the shares fit, may fit after a wait, or must be refused. `unchangedMillis` is how long the rows have
  * not changed while we waited, and a row's `age` is the milliseconds since its latest hold. A quota that is only
@@ -89,11 +108,7 @@ const checkRoom = (
   unchangedMillis: number
 ): Shortage | "fits" | "wait" => {
   const shortfalls = shares.flatMap((share) => {
-    const {
-      age = 0,
-      reserved = 0,
-      used = 0
-    } = rows.find(({ id, unit }) => id === share.id && unit === share.unit) ?? {}
+    const { isStale, reserved, used } = readRow(share, rows, unchangedMillis)
     if (fitsWithinLimit(used + reserved, share)) return []
     const { id, limit, unit } = share
     const shortage: Shortage = {
@@ -108,7 +123,7 @@ const checkRoom = (
       shortage,
       reserved,
       isSpent: !fitsWithinLimit(used, share),
-      isStale: Math.max(age, unchangedMillis) >= staleAfterMillis
+      isStale
     }
   })
   if (shortfalls.length === 0) return "fits"
@@ -126,6 +141,8 @@ export class QuotaClient {
   /** For the application's logger. */
   private readonly services: Context.Context<never>
   private readonly settlements = new Set<Fiber.Fiber<void>>()
+  /** By unit: the most that one request has cost beyond its `costWithoutThoughts`. */
+  private readonly maxCostOfThoughts = new Map<string, number>()
 
   constructor(
     rows: QuotaRows,
@@ -144,8 +161,8 @@ export class QuotaClient {
    * Makes the hold of a request that costs at most `maxCost`. If it does not fit at once, `take` waits behind the other
    * requests of this process. A hold of nothing sends no statement, unless it turns out to cost something.
    */
-  makeHold(maxCost: Budget.Amounts): QuotaHold {
-    const holdRequest: HoldRequest = { shares: this.toShares(maxCost), hold: undefined }
+  makeHold(costRange: CostRange): QuotaHold {
+    const holdRequest: HoldRequest = { costRange, shares: this.toShares(costRange.maxCost), hold: undefined }
     const isFree = holdRequest.shares.every(({ amount }) => amount === 0)
     if (isFree) return { take: Effect.void, settle: (cost) => this.payUnreserved(cost) }
     const ids = this.quotas.map(({ id }) => id)
@@ -154,7 +171,7 @@ export class QuotaClient {
         isHeld ? Effect.void : runInQueue(this.rows, JSON.stringify(ids), this.awaitRoom(holdRequest, ids))
       ),
       settle: (cost) => {
-        if (holdRequest.hold !== undefined) this.settle(holdRequest.hold, cost)
+        if (holdRequest.hold !== undefined) this.settle(holdRequest.hold, this.measureThoughts(costRange, cost))
       }
     }
   }
@@ -174,6 +191,36 @@ export class QuotaClient {
     return this.quotas.flatMap(({ costs, id }) =>
       Object.entries(costs).map(([unit, limit]) => ({ id, unit, limit, amount: amounts[unit] ?? 0 }))
     )
+  }
+
+  /** Returns `cost`, and records how much of it exceeds the request's `costWithoutThoughts`. */
+  private measureThoughts({ costWithoutThoughts, maxCost }: CostRange, cost: CostInUnit): CostInUnit {
+    if (costWithoutThoughts === undefined) return cost
+    return (unit, reserved) => {
+      const baseCost = costWithoutThoughts[unit] ?? 0
+      // A request without a bill costs its reservation. If that is the rest of the quota, one stop would spend it all.
+      const holdsRemainder = reserved < (maxCost[unit] ?? 0)
+      const amount = cost(unit, holdsRemainder ? baseCost : reserved)
+      this.maxCostOfThoughts.set(unit, Math.max(amount - baseCost, this.maxCostOfThoughts.get(unit) ?? 0))
+      return amount
+    }
+  }
+
+  /** Lowers each share to what its quota has left, unless that is too little even for the thoughts seen so far. */
+  private fitSharesToRemainder(
+    { costWithoutThoughts, maxCost }: CostRange,
+    rows: ReadonlyArray<QuotaRow>,
+    unchangedMillis: number
+  ): ReadonlyArray<Share> {
+    const shares = this.toShares(maxCost)
+    if (costWithoutThoughts === undefined) return shares
+    return shares.map((share) => {
+      const { isStale, reserved, used } = readRow(share, rows, unchangedMillis)
+      const unavailable = isStale ? used + reserved : used
+      const expectedCost = (costWithoutThoughts[share.unit] ?? 0) + (this.maxCostOfThoughts.get(share.unit) ?? 0)
+      if (!fitsWithinLimit(unavailable, { ...share, amount: expectedCost })) return share
+      return { ...share, amount: Math.min(share.amount, Math.max(expectedCost, share.limit - unavailable)) }
+    })
   }
 
   private startReserving(shares: ReadonlyArray<Share>): Hold {
@@ -238,6 +285,7 @@ export class QuotaClient {
         const amounts = rows.map(({ reserved, used }) => [used, reserved]).join()
         if (amounts !== previousRowsText) unchangedMillis = 0
         previousRowsText = amounts
+        holdRequest.shares = this.fitSharesToRemainder(holdRequest.costRange, rows, unchangedMillis)
         const verdict = checkRoom(holdRequest.shares, rows, unchangedMillis)
         const isShortage = typeof verdict === "object"
         if (isShortage) return yield* Effect.fail(verdict)

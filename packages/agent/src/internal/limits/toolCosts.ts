@@ -12,7 +12,7 @@ import { sumAmounts } from "@toolscope/core/internal/shared/data"
 import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
 import * as Record from "effect/Record"
-import type { QuotaHold, QuotaClient } from "./quotaClient.ts"
+import type { CostRange, QuotaHold, QuotaClient } from "./quotaClient.ts"
 
 interface AttemptCosts {
   /** The amounts of the attempt's hold, while it has one. */
@@ -42,7 +42,7 @@ export class ToolCosts {
 
   makeHoldForTool(attempt: object, maxCost: Budget.Amounts): QuotaHold {
     const costs = this.getAttemptCosts(attempt)
-    const { settle, take } = this.quotaClient.makeHold(maxCost)
+    const { settle, take } = this.quotaClient.makeHold({ maxCost })
     costs.held = maxCost
     return {
       take,
@@ -56,12 +56,13 @@ export class ToolCosts {
   }
 
   /** `attempt` is that of a tool that asks the model directly. */
-  makeHoldForModel(attempt: object | undefined, maxCost: Budget.Amounts): QuotaHold {
-    if (attempt === undefined) return this.quotaClient.makeHold(maxCost)
+  makeHoldForModel(attempt: object | undefined, costRange: CostRange): QuotaHold {
+    if (attempt === undefined) return this.quotaClient.makeHold(costRange)
+    const { maxCost } = costRange
     const costs = this.getAttemptCosts(attempt)
     const fitsToolHold = (unit: string): boolean =>
       (costs.modelCosts[unit] ?? 0) - (costs.paid[unit] ?? 0) + (maxCost[unit] ?? 0) <= (costs.held?.[unit] ?? 0)
-    const separateHold = this.quotaClient.units.every(fitsToolHold) ? undefined : this.quotaClient.makeHold(maxCost)
+    const separateHold = this.quotaClient.units.every(fitsToolHold) ? undefined : this.quotaClient.makeHold(costRange)
     const drawnFromToolHold = separateHold === undefined ? maxCost : {}
     costs.modelCosts = sumAmounts(costs.modelCosts, drawnFromToolHold)
     return {

@@ -14,7 +14,7 @@ import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import { Limiters } from "../limits/limiter.ts"
 import { listQuotaUnits } from "../limits/reservation.ts"
-import type { Price } from "./cost/bill.ts"
+import type { OutputLimits, Price } from "./cost/bill.ts"
 import type { Payment } from "./cost/payment.ts"
 import { tokensOnlyPrice, overridePrice } from "./cost/price.ts"
 import { findUnpricedUnit } from "./cost/reserve.ts"
@@ -30,10 +30,10 @@ export interface ListedModelPrice {
 /** `undefined` stands for the model of the request. */
 export type ChosenModel = { readonly name: string; readonly listed: ListedModelPrice | undefined } | undefined
 
-/** Resolves once the request may be sent. `prepareStep` may also have changed its `outputLimit`. */
+/** Resolves once the request may be sent. `prepareStep` may also have changed its output limits. */
 export type ChooseModel = (
   chosen: ChosenModel,
-  outputLimit: number | undefined,
+  outputLimits: OutputLimits,
   signal: AbortSignal | undefined
 ) => Promise<void>
 
@@ -71,12 +71,15 @@ export const withModelChoice = <A, E, R>(
       const hasPrice = listedPrice?.hasCharge === true || quotaUnits.some((unit) => unit !== "tokens")
       return { ...originalPrice, ...(hasPrice ? statedPrice : overridePrice(originalPrice, { ceiling, charge })) }
     }
-    const choose: ChooseModel = async (chosen, outputLimit, signal) => {
-      const isReserved = chosen?.name === reservedModelName && outputLimit === payment.price.outputLimit
+    const choose: ChooseModel = async (chosen, outputLimits, signal) => {
+      const { outputLimit, statedOutputLimit } = payment.price
+      const hasSameLimits =
+        outputLimits.outputLimit === outputLimit && outputLimits.statedOutputLimit === statedOutputLimit
+      const isReserved = chosen?.name === reservedModelName && hasSameLimits
       if (refusal === undefined && !isReserved) {
         // After an abort the payment may have ended, so it must not reserve again.
         signal?.throwIfAborted()
-        const changePrice = Effect.result(payment.changePrice({ ...priceOf(chosen), outputLimit }))
+        const changePrice = Effect.result(payment.changePrice({ ...priceOf(chosen), ...outputLimits }))
         reservedModelName = chosen?.name
         const result = await Effect.runPromiseWith(services)(changePrice, { signal })
         if (Result.isFailure(result)) refusal = result.failure

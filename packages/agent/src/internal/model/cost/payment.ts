@@ -35,15 +35,15 @@ const reserveForPayment = Effect.fnUntraced(function* (payment: Payment): Effect
   const limiters = yield* Limiters
   if (listQuotaUnits(limiters).length === 0) return
   const { attempt, price, receipt } = payment
-  const maxCost = yield* computeReservation(limiters, price, () => receipt.estimate())
+  const costRange = yield* computeReservation(limiters, price, () => receipt.estimate())
   const limitedRequests = yield* EnclosingModelRequests
   const currentRequest = limitedRequests.at(-1)
   // Take over the reservation that was made before the attempt began, if it is large enough.
-  if (currentRequest?.advanceReservation?.covers(maxCost) === true) {
+  if (currentRequest?.advanceReservation?.covers(costRange.maxCost) === true) {
     payment.reservation = currentRequest.advanceReservation
     currentRequest.advanceReservation = undefined
   } else {
-    payment.reservation = new Reservation(limiters, { kind: "model", attempt }, maxCost)
+    payment.reservation = new Reservation(limiters, { kind: "model", attempt }, costRange)
     yield* reserveOnQuotas(payment.reservation, limitedRequests, limiters[0]!.timing, /* park */ Effect.void)
   }
   payment.reservation.markStarted()

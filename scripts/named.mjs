@@ -15,6 +15,7 @@ const groups = {
     bounds: source("packages/bench/src/bounds.ts"),
     chats: source("packages/agent/test/bench/chats.ts"),
     cluster: source("packages/cluster/test/chaos/rate.ts"),
+    container: built("packages/ai-sdk/test/bench/container.ts"),
     durable: source("packages/durable/test/bench/main.ts"),
     features: source("packages/bench/src/features.ts"),
     trace: source("packages/bench/src/trace.ts"),

@@ -23,6 +23,10 @@ spec:
             - secretRef: { name: chats }
           ports:
             - { name: http, containerPort: 3000 }
+          # enough for 200 replies at once: see "Memory" in production.md
+          resources:
+            requests: { memory: 512Mi }
+            limits: { memory: 1Gi }
           readinessProbe:
             httpGet: { path: /api/health, port: http }
             periodSeconds: 5

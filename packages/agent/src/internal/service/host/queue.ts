@@ -2,12 +2,17 @@
  * Decides which sessions of this process may run now. `Queue` owns the tickets that run, and the order of the requests to
  * this process that wait. All other work waits only in its row.
  *
- * A *slot* is the right to run under `concurrency`. A *suspect* is a session that may have caused repeated crashes.
+ * A *slot* is the right to run under `concurrency`, or without it under the limit of the heap. A *suspect* is a session
+ * that may have caused repeated crashes.
  *
  * - **Users take turns.** A free slot goes to the first waiting user, who then moves to the end.
  * - **Suspects run apart.** A crash counts against every session of its process, so only some suspects run together.
  * - **A stop waits for nobody.** An urgent session runs at once, beyond all limits.
  */
+import type { HeapLimit } from "./heapLimit.ts"
+
+/** An `"urgent"` session runs beyond all limits, and an `"awaited"` one beyond all but that of the heap. */
+export type Priority = "urgent" | "awaited"
 
 export interface Ticket {
   readonly session: string
@@ -23,18 +28,23 @@ type OnDecision = (hasSlot: boolean) => void
 
 export class Queue {
   private readonly concurrency: number
-  private readonly isUrgent: (session: string) => boolean
+  private readonly heapLimit: HeapLimit | undefined
+  private readonly priorityOf: (session: string) => Priority | undefined
   private readonly running = new Set<Ticket>()
   private readonly waiting = new Map<User, Map<Ticket, OnDecision>>()
   private usedSlots = 0
 
-  constructor(concurrency: number, isUrgent: Queue["isUrgent"]) {
+  constructor(concurrency: number, heapLimit: HeapLimit | undefined, priorityOf: Queue["priorityOf"]) {
     this.concurrency = concurrency
-    this.isUrgent = isUrgent
+    this.heapLimit = heapLimit
+    this.priorityOf = priorityOf
   }
 
   mayRun({ maxGroupSize, needsSlot, session }: Ticket): boolean {
-    if (this.isUrgent(session)) return true
+    const priority = this.priorityOf(session)
+    if (priority === "urgent") return true
+    if (needsSlot && this.heapLimit?.admits(this.usedSlots) === false) return false
+    if (priority === "awaited") return true
     if (needsSlot && this.usedSlots >= this.concurrency) return false
     if (maxGroupSize === undefined) return true
     const limitsOfRunningSuspects = [...this.running].flatMap((other) => other.maxGroupSize ?? [])
@@ -45,7 +55,10 @@ export class Queue {
   tryAcquireSlot(ticket: Ticket): boolean {
     if (!this.mayRun(ticket)) return false
     this.running.add(ticket)
-    if (ticket.needsSlot) this.usedSlots++
+    if (ticket.needsSlot) {
+      this.usedSlots++
+      this.heapLimit?.recordStart()
+    }
     return true
   }
 
@@ -55,7 +68,10 @@ export class Queue {
   }
 
   release(ticket: Ticket): void {
-    if (this.running.delete(ticket) && ticket.needsSlot) this.usedSlots--
+    if (this.running.delete(ticket) && ticket.needsSlot) {
+      this.usedSlots--
+      this.heapLimit?.recordEnd()
+    }
     for (const [user, userTickets] of this.waiting)
       if (userTickets.delete(ticket) && userTickets.size === 0) this.waiting.delete(user)
   }

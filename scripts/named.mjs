@@ -19,6 +19,7 @@ const groups = {
     container: built("packages/ai-sdk/test/bench/container.ts"),
     durable: source("packages/durable/test/bench/main.ts"),
     features: source("packages/bench/src/features.ts"),
+    firstToken: built("packages/bench/storage/firstToken.ts"),
     trace: source("packages/bench/src/trace.ts"),
     memory: [["--expose-gc", "--conditions=@toolscope/source", "packages/agent/test/bench/memory.ts"]],
     messages: built("packages/bench/storage/messages.ts"),

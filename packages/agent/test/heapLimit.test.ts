@@ -31,7 +31,14 @@ it.each([
   ["a container of 512 MB, of which the application's data takes 88%", 256, 30, 15],
   ["a full heap", 256, 0, 1]
 ])("in %s, the replies start that fit", (_, limit, free, expected) => {
-  assert.lengthOf(offerReplies(limit, free).started, expected)
+  const { check, started } = offerReplies(limit, free)
+  check(39)
+  assert.lengthOf(started, expected)
+})
+
+it("a burst starts at once only as far as each reply has a megabyte", () => {
+  const startedAtOnce = [128, 1_000].map((free) => offerReplies(2_048, free).started.length)
+  assert.deepStrictEqual(startedAtOnce, [41, 200])
 })
 
 it("in a full heap, a reply starts as soon as none runs", () => {

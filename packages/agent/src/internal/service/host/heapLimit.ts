@@ -6,7 +6,7 @@
  *   fills most of it still runs as many as fit, and garbage that is not collected yet only lowers that number.
  * - **Somebody always starts.** A reply never waits while none runs, and one starts every two seconds however full the
  *   heap is, because those that run may be waiting for one that does not.
- * - **A few at a time.** A reply takes its memory only after its start, so the queue is not released at once.
+ * - **A few at a time.** A reply takes its memory only after its start, so neither the queue nor a large burst starts at once.
  */
 import { currentHeap, type Heap } from "@toolscope/core/internal/shared/platform"
 import { Harness } from "@toolscope/core/internal/shared/sweep"
@@ -32,12 +32,16 @@ const growthBytesPerReply = 128 * 2 ** 10
 const reserveBytesPerReply = 2 * 2 ** 20
 const maxReserveShare = 0.15
 
+/** A reply that has started since the last check may not have loaded its chat yet, so it counts as this much. */
+const loadingBytesPerReply = 2 ** 20
+
 export class HeapLimit {
   private readonly heap: Heap
   /** Open from the moment that a reply is held back until a check finds room to spare. */
   readonly isHolding: Latch.Latch = Latch.makeUnsafe()
   private allowedStarts = Infinity
   private checksWithoutStart = 0
+  private startsSinceCheck = 0
 
   constructor(heap: Heap) {
     this.heap = heap
@@ -46,7 +50,8 @@ export class HeapLimit {
   /** "Room in proportion" */
   private hasRoomBeside(running: number): boolean {
     const reserveBytes = Math.min(running * reserveBytesPerReply, this.heap.limitBytes * maxReserveShare)
-    return this.heap.readFreeBytes() >= reserveBytes + running * growthBytesPerReply
+    const loadingBytes = Math.min(this.startsSinceCheck, running) * loadingBytesPerReply
+    return this.heap.readFreeBytes() >= reserveBytes + loadingBytes + running * growthBytesPerReply
   }
 
   /** Whether a reply may start beside those that run. If not, the checks begin. */
@@ -60,6 +65,7 @@ export class HeapLimit {
 
   recordStart(): void {
     this.allowedStarts = Math.max(0, this.allowedStarts - 1)
+    this.startsSinceCheck++
     this.checksWithoutStart = 0
   }
 
@@ -72,6 +78,7 @@ export class HeapLimit {
   check(startWaiting: () => void): void {
     this.allowedStarts = startsPerCheck
     this.checksWithoutStart++
+    this.startsSinceCheck = 0
     startWaiting()
     if (this.allowedStarts === 0) return
     this.allowedStarts = Infinity

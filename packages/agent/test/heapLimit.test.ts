@@ -36,9 +36,9 @@ it.each([
   assert.lengthOf(started, expected)
 })
 
-it("a burst starts at once only as far as each reply has a megabyte", () => {
-  const startedAtOnce = [128, 1_000].map((free) => offerReplies(2_048, free).started.length)
-  assert.deepStrictEqual(startedAtOnce, [41, 200])
+it("a burst starts at once in a heap that is half free, and only in part in a fuller one", () => {
+  const startedAtOnce = [128, 60].map((free) => offerReplies(256, free).started.length)
+  assert.deepStrictEqual(startedAtOnce, [200, 20])
 })
 
 it("in a full heap, a reply starts as soon as none runs", () => {

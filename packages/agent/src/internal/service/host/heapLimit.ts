@@ -32,8 +32,12 @@ const growthBytesPerReply = 128 * 2 ** 10
 const reserveBytesPerReply = 2 * 2 ** 20
 const maxReserveShare = 0.15
 
-/** A reply that has started since the last check may not have loaded its chat yet, so it counts as this much. */
+/**
+ * A reply that was added since the last check may not have loaded its chat yet, so it counts as this much. The sum is
+ * capped, so that a burst of small replies starts at once in a heap that is half free.
+ */
 const loadingBytesPerReply = 2 ** 20
+const maxLoadingBytes = 32 * 2 ** 20
 
 export class HeapLimit {
   private readonly heap: Heap
@@ -41,7 +45,7 @@ export class HeapLimit {
   readonly isHolding: Latch.Latch = Latch.makeUnsafe()
   private allowedStarts = Infinity
   private checksWithoutStart = 0
-  private startsSinceCheck = 0
+  private addedSinceCheck = 0
 
   constructor(heap: Heap) {
     this.heap = heap
@@ -50,7 +54,7 @@ export class HeapLimit {
   /** "Room in proportion" */
   private hasRoomBeside(running: number): boolean {
     const reserveBytes = Math.min(running * reserveBytesPerReply, this.heap.limitBytes * maxReserveShare)
-    const loadingBytes = Math.min(this.startsSinceCheck, running) * loadingBytesPerReply
+    const loadingBytes = Math.min(this.addedSinceCheck * loadingBytesPerReply, maxLoadingBytes)
     return this.heap.readFreeBytes() >= reserveBytes + loadingBytes + running * growthBytesPerReply
   }
 
@@ -65,20 +69,21 @@ export class HeapLimit {
 
   recordStart(): void {
     this.allowedStarts = Math.max(0, this.allowedStarts - 1)
-    this.startsSinceCheck++
+    this.addedSinceCheck++
     this.checksWithoutStart = 0
   }
 
   /** Lets a reply take the place of one that has ended, without waiting for the next check. */
   recordEnd(): void {
     this.allowedStarts++
+    this.addedSinceCheck = Math.max(0, this.addedSinceCheck - 1)
   }
 
   /** Offers a few starts to the replies that wait. Stops holding if `startWaiting` leaves some unused. */
   check(startWaiting: () => void): void {
     this.allowedStarts = startsPerCheck
     this.checksWithoutStart++
-    this.startsSinceCheck = 0
+    this.addedSinceCheck = 0
     startWaiting()
     if (this.allowedStarts === 0) return
     this.allowedStarts = Infinity

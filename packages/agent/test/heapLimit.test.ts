@@ -11,7 +11,7 @@ const megabyte = 2 ** 20
 const offerReplies = (limit: number, free: number) => {
   const heap = { free }
   const heapLimit = new HeapLimit({ limitBytes: limit * megabyte, readFreeBytes: () => heap.free * megabyte })
-  const queue = new Queue(Infinity, heapLimit, (session) =>
+  const queue = new Queue(Infinity, heapLimit, (session: string) =>
     session === "urgent" || session === "awaited" ? session : undefined
   )
   const started: Array<Ticket> = []

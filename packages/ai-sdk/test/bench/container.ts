@@ -45,7 +45,7 @@ const model = {
   doStream: async ({ prompt }: { readonly prompt: ReadonlyArray<ModelMessage> }) => ({
     stream: ReadableStream.from(respond(prompt))
   })
-} as unknown as LanguageModel
+} as unknown as Extract<LanguageModel, { specificationVersion: "v4" }>
 
 const measure = async (atOnce: number, resultLength: number, folder: string): Promise<void> => {
   const search = tool({ inputSchema: jsonSchema({ type: "object" }), execute: async () => makeText(resultLength) })

@@ -37,7 +37,7 @@ const model = {
   doStream: async ({ prompt }: { readonly prompt: ReadonlyArray<ModelMessage> }) => ({
     stream: ReadableStream.from(respond(prompt))
   })
-} as unknown as LanguageModel
+} as unknown as Extract<LanguageModel, { specificationVersion: "v4" }>
 
 let length = 400
 const read = tool({

@@ -14,7 +14,10 @@ export type Source = "proc" | "ps" | "none"
 /** A tool that restarts us may signal all our descendants, as nodemon does with SIGUSR2. */
 const ignoredSignals = "HUP INT QUIT ABRT USR1 USR2 PIPE ALRM TERM TSTP XCPU XFSZ VTALRM PROF IO"
 
-/** `$1` matches the limits of our commands, which all their descendants inherit. */
+/**
+ * Each command marks itself with its own value of an unused resource limit, "Max file locks", which its descendants inherit.
+ * `$1` matches those values. `fields[19]` is a process's start time, which tells it from a later one with the same id.
+ */
 const findInProc = String.raw`local one stat fields
   for one in $(grep -lsE "^Max file locks +$1" /proc/[0-9]*/limits); do one=@{one#/proc/}; pids+=" @{one%/*}"; done
   for one in $named; do
@@ -24,7 +27,8 @@ const findInProc = String.raw`local one stat fields
   done`
 
 /**
- * Applies the rules of `family.ts` in the package `support`, and prints each member as `PID:START`. Its input is the names, a line `table`, the
+ * This awk program finds a command's group, its descendants, and the younger orphans that have its mark in their variable
+ * `TOOLSCOPE_SHELL`, as `family.ts` in the package `support` does. It prints each as `PID:START`. Its input is the names, a line `table`, the
  * processes with their arguments, a line `variables`, and the processes with their environments.
  */
 const chooseMembers = String.raw`
@@ -58,7 +62,7 @@ END {
   for (pid in isMember) print pid ":" start[pid]
 }`
 
-/** Adds each member to the names, so that it stays known after its parent has ended. Other systems refuse `-E`, and call it `e`. */
+/** `$1` is `chooseMembers`. Adds each member to the names, so that it stays known after its parent has ended. Other systems refuse `-E`, and call it `e`. */
 const findWithPs = String.raw`local one
   export PATH=/bin:/usr/bin:$PATH LC_ALL=C TZ=UTC
   for one in $({
@@ -73,6 +77,7 @@ const findWithPs = String.raw`local one
 
 const finders: Readonly<Record<Source, string>> = { proc: findInProc, ps: findWithPs, none: ":" }
 
+/** The first `echo` tells us that the script now ignores those signals. `look` lists what still lives, and fails if nothing does. */
 const scriptOf = (source: Source): string =>
   String.raw`trap '' ${ignoredSignals}
 echo

@@ -34,6 +34,17 @@ it.each<readonly [string, NodeProcess | undefined, number]>([
     nodeWith(320, { env: { NODE_OPTIONS: "--max-old-space-size=96" }, execArgv: ["--max-old-space-size=128"] }),
     128
   ],
+  ["both flags", nodeWith(640, { execArgv: ["--max-old-space-size=256", "--max-semi-space-size=128"] }), 256],
+  [
+    "a low flag that dotenv has set after the start",
+    nodeWith(4_288, { env: { NODE_OPTIONS: "--max-old-space-size=256" } }),
+    2_048
+  ],
+  [
+    "a high flag that dotenv has set after the start",
+    nodeWith(560, { env: { NODE_OPTIONS: "--max-old-space-size=4096" } }),
+    512
+  ],
   ["a flag for the young generation", nodeWith(448, { execArgv: ["--max-semi-space-size=64"] }), 256],
   ["a worker thread with limits", nodeWith(112, {}, { maxYoungGenerationSizeMb: 48 }), 64],
   ["a browser", undefined, 2_048],

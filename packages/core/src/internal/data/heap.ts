@@ -39,6 +39,8 @@ const fullSizeLimitBytes = 2_048 * megabyte
 /** By default, V8 keeps up to this share of the whole heap for new objects. */
 const defaultYoungShare = 3 / 35
 
+const maxDefaultSemiSpaceBytes = 64 * megabyte
+
 const unknownHeap: Heap = { limitBytes: Infinity, readFreeBytes: () => Infinity }
 
 /** The value of a flag such as `--max-old-space-size=512`. The last one counts, and the command line follows `NODE_OPTIONS`. */
@@ -53,10 +55,15 @@ const findFlagBytes = ({ env, execArgv = [] }: NodeProcess, name: string): numbe
  * one: `--max-old-space-size=96` gives 288 MB on a large machine. So subtract what the flags say, or else V8's default.
  */
 const findOldLimitBytes = (process: NodeProcess, wholeLimitBytes: number): number => {
-  const flaggedBytes = findFlagBytes(process, "max-old-space-size")
-  if (flaggedBytes !== undefined) return Math.min(flaggedBytes, wholeLimitBytes)
+  const flaggedBytes = findFlagBytes(process, "max-old-space-size") ?? Infinity
   // The young generation has the size of three semi-spaces.
   const semiSpaceBytes = findFlagBytes(process, "max-semi-space-size")
+  // A package such as dotenv may set `NODE_OPTIONS` after V8 has read it. So ignore a flag that does not fit V8's limit.
+  const youngBytes = wholeLimitBytes - flaggedBytes
+  // V8 rounds a semi-space up to a power of two.
+  const maxYoungBytes = 3 * Math.max(2 * (semiSpaceBytes ?? 0), maxDefaultSemiSpaceBytes)
+  const isFlagInEffect = youngBytes >= 0 && youngBytes <= maxYoungBytes
+  if (isFlagInEffect) return flaggedBytes
   if (semiSpaceBytes !== undefined) return wholeLimitBytes - 3 * semiSpaceBytes
   const { resourceLimits } = process.getBuiltinModule?.("node:worker_threads") as WorkerThreads
   const youngMegabytesOfThread = resourceLimits?.maxYoungGenerationSizeMb

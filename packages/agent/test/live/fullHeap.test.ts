@@ -6,6 +6,7 @@ import { Chat, ScriptedModel } from "@toolscope/agent"
 import { Contract, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
+import * as Logger from "effect/Logger"
 import { WatchedHeap } from "../../src/internal/service/host/heapLimit.ts"
 import { eventually, host, questionIn, until } from "./chats.ts"
 
@@ -42,13 +43,21 @@ it.live("replies wait without a refusal, and start when the heap has room again"
   })
 )
 
-it.live("a reply starts although the heap stays full and the running one does not end", () =>
-  Effect.gen(function* () {
-    const { awaitQueued, begun, send } = yield* start()
-    yield* Effect.andThen(send("a", "b"), awaitQueued(1))
-    yield* eventually(() => begun.length === 2)
-    assert.deepStrictEqual(begun, ["a", "b"])
-  })
+it.live(
+  "a reply starts although the heap stays full and the running one does not end, and a warning says why it waited",
+  () =>
+    Effect.gen(function* () {
+      const lines: Array<string> = []
+      const logger = Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
+      const { awaitQueued, begun, send } = yield* Effect.provide(start(), logger)
+      yield* Effect.andThen(send("a", "b"), awaitQueued(1))
+      yield* eventually(() => begun.length === 2)
+      assert.deepStrictEqual(begun, ["a", "b"])
+      assert.lengthOf(
+        lines.filter((line) => line.includes("the heap is nearly full")),
+        1
+      )
+    })
 )
 
 it.live("replies that wait for an approval hold up no other, and continue after it", () =>

@@ -8,6 +8,7 @@
  *   heap is, because those that run may be waiting for one that does not.
  * - **A few at a time.** A reply takes its memory only after its start, so neither the queue nor a large burst starts at once.
  */
+import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import { currentHeap, type Heap } from "@toolscope/core/internal/shared/platform"
 import { Harness } from "@toolscope/core/internal/shared/sweep"
 import * as Context from "effect/Context"
@@ -39,16 +40,21 @@ const maxReserveShare = 0.15
 const loadingBytesPerReply = 2 ** 20
 const maxLoadingBytes = 32 * 2 ** 20
 
+const fullHeapWarning =
+  "new replies wait, because the heap is nearly full. Raise --max-old-space-size, or set concurrency to choose the limit yourself"
+
 export class HeapLimit {
   private readonly heap: Heap
+  private readonly onStall: () => void
   /** Open from the moment that a reply is held back until a check finds room to spare. */
   readonly isHolding: Latch.Latch = Latch.makeUnsafe()
   private allowedStarts = Infinity
   private checksWithoutStart = 0
   private addedSinceCheck = 0
 
-  constructor(heap: Heap) {
+  constructor(heap: Heap, onStall: () => void = () => {}) {
     this.heap = heap
+    this.onStall = onStall
   }
 
   /** "Room in proportion" */
@@ -79,10 +85,14 @@ export class HeapLimit {
     this.addedSinceCheck = Math.max(0, this.addedSinceCheck - 1)
   }
 
-  /** Offers a few starts to the replies that wait. Stops holding if `startWaiting` leaves some unused. */
+  /**
+   * Offers a few starts to the replies that wait. Stops holding if `startWaiting` leaves some unused. Calls `onStall`
+   * if none has started for two seconds.
+   */
   check(startWaiting: () => void): void {
     this.allowedStarts = startsPerCheck
     this.checksWithoutStart++
+    if (this.checksWithoutStart === maxChecksWithoutStart) this.onStall()
     this.addedSinceCheck = 0
     startWaiting()
     if (this.allowedStarts === 0) return
@@ -98,7 +108,8 @@ export const makeHeapLimit = Effect.fnUntraced(function* (
 ): Effect.fn.Return<HeapLimit | undefined, never, Scope.Scope> {
   const heap = yield* WatchedHeap
   if (heap.limitBytes === Infinity || (yield* Harness) !== undefined) return undefined
-  const limit = new HeapLimit(heap)
+  // The application has set no limit that would explain a long wait, so tell it.
+  const limit = new HeapLimit(heap, () => warnOnce(fullHeapWarning))
   yield* limit.isHolding.await.pipe(
     Effect.andThen(sleepInRealTime(checkEveryMillis)),
     Effect.map(() => limit.check(startWaiting)),

@@ -42,10 +42,18 @@ it("a burst starts at once in a heap that is half free, and only in part in a fu
 })
 
 it("in a full heap, a reply starts as soon as none runs", () => {
-  const { assignSlots, queue, started } = offerReplies(256, 0)
+  // Garbage counts as used, so the free size may be negative.
+  const { assignSlots, queue, started } = offerReplies(256, -1)
   queue.release(started[0]!)
   assignSlots()
   assert.lengthOf(started, 2)
+})
+
+it("a reply takes the place of one that has ended, without a check", () => {
+  const { assignSlots, queue, started } = offerReplies(256, 60)
+  queue.release(started[0]!)
+  assignSlots()
+  assert.lengthOf(started, 21)
 })
 
 it("in a full heap, one reply starts after every forty checks, although none ends", () => {

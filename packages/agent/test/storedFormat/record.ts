@@ -3,8 +3,10 @@
  * To store a new name, add a program under the new release, and its replay to `replay.test.ts`. Never record an existing fixture again.
  */
 import { Agent, type Chat, ScriptedModel } from "@toolscope/agent"
-import { Contract, Fanout, Log, Session, Tool } from "@toolscope/core"
+import { Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
+import { asShellCommand } from "@toolscope/core/internal/shared/tools"
 import { SqliteLog } from "@toolscope/durable"
+import { Shell } from "@toolscope/node"
 import { Chat as AiChat, type Prompt } from "effect/ai"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -215,6 +217,24 @@ export const quotingJob = (log: Log.Log, script: ScriptedModel.Script) => {
 const ownCommandFailed: Recorder = (file) =>
   Effect.flatMap(SqliteLog.make(file), (log) => quotingJob(log, [[call("run")], "It failed."]))
 
+/** Returns what the model has read of a failed command inside a composite tool. */
+export const wrapperJob = (log: Log.Log, script: ScriptedModel.Script) => {
+  const shell = Tool.make("shell", {
+    contract: asShellCommand(Contract.command(), { update: (text) => text }),
+    failure: Shell.CommandFailed,
+    handler: () => Effect.fail(new Shell.CommandFailed({ exitCode: 1, output: "2 tests failed", truncated: false }))
+  })
+  const test = Tool.composite("test", { tools: [shell], handler: () => Effect.asVoid(Fanout.run(Plan.call(shell))) })
+  return Agent.run({ tools: [test], prompt: "Test" }).pipe(
+    Effect.map(({ history }) => JSON.stringify(history.content.filter(({ role }) => role === "tool"))),
+    Session.run({ id: "job", log }),
+    Effect.provide(ScriptedModel.layer(script))
+  )
+}
+
+const wrappedCommand: Recorder = (file) =>
+  Effect.flatMap(SqliteLog.make(file), (log) => wrapperJob(log, [[call("test")], "It failed."]))
+
 const setCrashes = (file: string, crashes: number): void => {
   using database = new DatabaseSync(file)
   database.prepare("UPDATE toolscope_work SET crashes = ?").run(crashes)
@@ -265,5 +285,5 @@ export const recorders: Record<string, Record<string, Recorder>> = {
     cutInJob,
     ownCommandFailed
   },
-  "0.12.0": { cutInChat }
+  "0.12.0": { cutInChat, wrappedCommand }
 }

@@ -1,0 +1,20 @@
+/**
+ * A **wrapper** is a composite tool with `Shell` inside it, at any depth. 0.11 did not show its model the output of a failed command there. So an
+ * answer stores the version of these words, and the results of an answer without one stay as that model has read them.
+ */
+import type { Tool } from "@toolscope/core"
+import type { Words } from "@toolscope/core/internal/shared/reports"
+import { hasShells, isShellCommand } from "@toolscope/core/internal/shared/tools"
+import { currentWrapperWords } from "./rules.ts"
+
+const wrapsShell = (tool: Tool.Any | undefined): boolean =>
+  tool?.tools?.some((inner) => isShellCommand(inner.contract) || wrapsShell(inner)) === true
+
+export const makeWrapperWordsField = (tools: Iterable<Tool.Any>): { readonly wrapperWords?: number } =>
+  hasShells() && [...tools].some(wrapsShell) ? { wrapperWords: currentWrapperWords } : {}
+
+/** The words for the result of one call. `wrapperWords` is the version that its answer has stored. */
+export const chooseWordsOfCall = (tool: Tool.Any | undefined, wrapperWords: number | undefined, words: Words): Words =>
+  wrapperWords === undefined && hasShells() && wrapsShell(tool)
+    ? (current, inRelease05, inRelease011 = current) => words(inRelease011, inRelease05)
+    : words

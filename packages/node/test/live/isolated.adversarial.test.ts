@@ -260,6 +260,17 @@ describe("the program that calls a function in a process", () => {
     )
   )
 
+  it.live("takes everything with it when SIGUSR2 reaches the function too, as nodemon sends it", () =>
+    Effect.gen(function* () {
+      const file = newFile()
+      const { child } = startParent("process", "family", { file, then: "wait" })
+      yield* written(file, "family complete")
+      process.kill(pidsOf(file)[0]!, "SIGUSR2")
+      child.kill("SIGUSR2")
+      yield* eventually(() => !pidsOf(file).some(isAlive))
+    })
+  )
+
   it.live("takes a module with it that loops forever while it is loaded", () =>
     Effect.gen(function* () {
       const file = newFile()

@@ -19,6 +19,8 @@ const watchdog = new Worker(file, {
   stdin: false
 })
 watchdog.unref()
+// nodemon sends SIGUSR2 to all descendants of the parent. That would end this process before its watchdog has ended the others.
+if (process.platform !== "win32") process.on("SIGUSR2", () => {})
 
 const channel = new Socket({ fd: 3, readable: true, writable: true })
 // the parent has ended or closed the pipe: the watchdog does the rest

@@ -285,6 +285,32 @@ it("a function with the name and the input of OpenAI's shell keeps its result be
   )
 })
 
+it("a middleware, as in the docstring of toolscope, brings a denial by the user into the shell's form", async () => {
+  const mock = mockOpenAi(shell.item)
+  await using ts = await toolscope({ shell: makeSdkTool(mock, shell, situations.value, { needsApproval: true }) })
+  const denied = { output: [{ stdout: "", stderr: "Denied.", outcome: { type: "exit", exitCode: 1 } }] }
+  const model = wrapLanguageModel({
+    model: mock.model,
+    middleware: {
+      transformParams: async ({ params }) => {
+        for (const part of params.prompt.flatMap((message) => (message.role === "tool" ? message.content : [])))
+          if (part.type === "tool-result" && part.toolName === "shell" && part.output.type === "execution-denied")
+            part.output = { type: "json", value: denied }
+        return params
+      }
+    }
+  })
+  const options = { model, tools: ts.tools, toolApproval: ts.toolApproval }
+  const asked = await runLoop({ ...options, prompt: "Go" })
+  const approvalId = /"approvalId":"([^"]+)"/.exec(JSON.stringify(asked))![1]!
+  const no = { role: "tool", content: [{ type: "tool-approval-response", approvalId, approved: false }] }
+  await runLoop({ ...options, messages: [{ role: "user", content: "Go" }, ...asked, no] })
+  assert.deepStrictEqual(
+    mock.listAnswers().map(({ output, type }) => [type, output]),
+    [[shell.answerType, [{ stdout: "", stderr: "Denied.", outcome: { type: "exit", exit_code: 1 } }]]]
+  )
+})
+
 it("the adapter denies a call that a person has denied before in the tool's form", async () => {
   const mock = mockOpenAi(shell.item)
   await using ts = await toolscope({ shell: makeSdkTool(mock, shell, situations.value, { needsApproval: true }) })

@@ -92,6 +92,17 @@ describe.runIf(process.platform !== "win32")("Shell.run", () => {
     await until(() => table.list().length === 0)
   })
 
+  it("ends with the abortSignal that a tool of the AI SDK gets", async () => {
+    const table = new Table()
+    const stop = new AbortController()
+    const options = { toolCallId: "call_1", messages: [], abortSignal: stop.signal }
+    const reason = Shell.runPromise(table.sleep("slow"), options).catch((error: unknown) => error)
+    await until(() => table.list().length === 1)
+    stop.abort("stopped")
+    await until(() => table.list().length === 0)
+    assert.strictEqual(await reason, "stopped")
+  })
+
   describe.each(Object.entries(forms))("in a tool, as %s", (_, toolOf) => {
     const failing = String.raw`printf '\e[31m%s failed\n' $((6*7)); exit 3`
 
@@ -133,6 +144,12 @@ describe.runIf(process.platform !== "win32")("binary output", () => {
     const result = await modelReads(shell, { command: `echo before; ${binary}; echo after; exit ${exitCode}` })
     const text = new RegExp(`binary, and has ${size} bytes.{0,50}before.{0,200}binary data.{0,200}after`, "su")
     assert.match(result, text)
+  })
+
+  it("leaves the whole text of a log that contains a little of it", async () => {
+    const lines = "seq -f 'test %g passed' 400"
+    const command = `${lines}; ${binary} | head -c 3000; echo; echo one failed; ${lines}`
+    assert.match(await modelReads(shell, { command }), /binary data.{0,200}one failed/su)
   })
 
   it("stays whole in the value", async () => {

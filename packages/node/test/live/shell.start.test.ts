@@ -20,6 +20,12 @@ describe.runIf(process.platform !== "win32")("the start of a command", () => {
     assert.deepStrictEqual([value.output, [...new Set(asked)]], ["inside\nhi\n", ["echo hi"]])
   })
 
+  it("waits for a filter that wrap has added", async () => {
+    const wrap: Shell.Options["wrap"] = ({ command }) => `exec > >(sleep 1; cat); ${command}`
+    const value = await Effect.runPromise(Fanout.call(Shell.tool("shell", { wrap }), { command: "echo late" }))
+    assert.deepStrictEqual(value, { exitCode: 0, output: "late\n", truncated: false })
+  })
+
   it.each([
     ["rejects", () => Promise.reject(new Error("no sandbox"))],
     ["returns nothing", () => undefined],

@@ -49,6 +49,10 @@ describe.runIf(process.platform !== "win32")("a command among strangers", { conc
     60_000
   )
 
+  it("does not run ps again and again while a command ignores SIGTERM, because each run blocks", async () => {
+    assert.isBelow((await play(withoutProc, "countPs")) as number, 30)
+  })
+
   it("promises no server without a process table, and says that it has ended one", async () => {
     const told = { isPromised: false, endedOthers: [false, true], left: [] }
     assert.deepStrictEqual(await play(withoutProc, "withoutTable"), told)

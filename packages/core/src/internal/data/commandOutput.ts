@@ -50,6 +50,12 @@ export const shortenBinaryData = (text: string, { isContinued = false } = {}): s
 /** The strings inside a large program are readable, but tell a model little. */
 const charactersBesideData = 2_000
 
+const keepBothEnds = (text: string): string => {
+  const window = new HeadAndTailBuffer(charactersBesideData, charactersBesideData)
+  window.add(text)
+  return window.read().text
+}
+
 export interface CommandOutput {
   readonly output: string
   /** The size of the output, if it is binary. The results of 0.11 lack this, and so keep their words. */
@@ -58,9 +64,11 @@ export interface CommandOutput {
 
 export const describeOutput = ({ binaryBytes, output }: CommandOutput): string => {
   if (binaryBytes === undefined) return collapseProgressBars(output)
-  const window = new HeadAndTailBuffer(charactersBesideData, charactersBesideData)
-  window.add(collapseProgressBars(shortenBinaryData(output)))
-  return `[The output is binary, and has ${binaryBytes} bytes. Only its text is shown.]\n${window.read().text}`
+  const text = shortenBinaryData(output)
+  // A log with a little binary data keeps all its text, because the line that matters may stand anywhere.
+  const isMostlyText = text.length > output.length / 2
+  const shown = isMostlyText ? collapseProgressBars(text) : keepBothEnds(collapseProgressBars(text))
+  return `[The output is binary, and has ${binaryBytes} bytes. Only its text is shown.]\n${shown}`
 }
 
 /** As much as the value of a shell tool keeps. */

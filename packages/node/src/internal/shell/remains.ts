@@ -25,10 +25,10 @@ const listWritten = ({ pid }: Stat): ReadonlyArray<string> =>
 
 /**
  * Whether one of them reads a pipe that none of them writes, as the filter of `exec > >(…)` does. It ends by itself. Only `/proc` shows pipes, so
- * elsewhere we go by the text of the command.
+ * elsewhere we go by the texts of the command, before and after `wrap`.
  */
-export const hasFilter = (processes: ReadonlyArray<Stat>, command: string): boolean => {
-  if (!hasProc()) return processes.length > 0 && command.includes(">(")
+export const hasFilter = (processes: ReadonlyArray<Stat>, texts: ReadonlyArray<string>): boolean => {
+  if (!hasProc()) return processes.length > 0 && texts.some((text) => text.includes(">("))
   const inputs = processes.map(({ pid }) => orElse(() => readlinkSync(`/proc/${pid}/fd/0`), ""))
   const pipes = inputs.filter((input) => input.startsWith("pipe:"))
   const written = new Set(pipes.length === 0 ? [] : processes.flatMap(listWritten))

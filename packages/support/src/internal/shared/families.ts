@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises"
 import { killNow, type Process, signal, whenGone } from "../../processes.ts"
 import { type Family, type Member, search } from "../family.ts"
 import type { Stat } from "../proc.ts"
-import { filterLiving, hasTable, read, readHolder } from "../table.ts"
+import { filterLiving, hasTable, read, readHolder, usesPs } from "../table.ts"
 
 export { type Family, limitDigits } from "../family.ts"
 export { hasProc, lockLimitOf, mayHaveLater, type Stat } from "../proc.ts"
@@ -31,6 +31,13 @@ const dyingMillis = 5_000
 const pollMillis = 20
 
 /**
+ * Each run of `ps` blocks this process, so a poll uses the signal 0 there. That also counts a zombie or a reused number, which only delays SIGKILL
+ * until its usual time.
+ */
+const mayAnyLive = (processes: ReadonlyArray<Stat>): boolean =>
+  usesPs() ? processes.some(({ pid }) => signal(pid, 0)) : filterLiving(processes).length > 0
+
+/**
  * Sends SIGTERM to all processes of the families, and kills what remains once they have ended or `isLate` holds.
  * Resolves with the processes that it could not end, and never rejects.
  */
@@ -40,7 +47,7 @@ export const end = async (families: ReadonlyArray<Family>, isLate: () => boolean
   const groups = hasTable() ? [] : families.flatMap(({ pid }) => (pid === undefined ? [] : -pid))
   // a stopped process hears SIGTERM only when it continues
   for (const pid of [...known.map(({ pid }) => pid), ...groups]) if (signal(pid, "SIGTERM")) signal(pid, "SIGCONT")
-  const hasLiving = (): boolean => filterLiving(known).length > 0 || groups.some((group) => signal(group, 0))
+  const hasLiving = (): boolean => mayAnyLive(known) || groups.some((group) => signal(group, 0))
   while (hasLiving() && !isLate()) await sleep(pollMillis)
   const killed = killNow(families.map((family, i): Family => ({ ...family, known: found[i]! }))).flat()
   await whenGone(killed, dyingMillis)

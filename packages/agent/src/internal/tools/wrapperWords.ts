@@ -5,7 +5,7 @@
 import type { Tool } from "@toolscope/core"
 import type { Words } from "@toolscope/core/internal/shared/reports"
 import { hasShells, isShellCommand } from "@toolscope/core/internal/shared/tools"
-import { currentWrapperWords } from "./rules.ts"
+import { currentWrapperWords } from "../rules.ts"
 
 const wrapsShell = (tool: Tool.Any | undefined): boolean =>
   tool?.tools?.some((inner) => isShellCommand(inner.contract) || wrapsShell(inner)) === true

@@ -28,7 +28,7 @@ const offerReplies = (limit: number, free: number) => {
 it.each([
   ["a container of 512 MB, half full", 256, 128, 200],
   ["4 GB, of which the application's data takes 88%", 4_096, 490, 200],
-  ["a container of 512 MB, of which the application's data takes 88%", 256, 30, 15],
+  ["a container of 512 MB, of which the application's data takes 88%", 256, 30, 177],
   ["a full heap", 256, 0, 1]
 ])("in %s, the replies start that fit", (_, limit, free, expected) => {
   const { check, started } = offerReplies(limit, free)
@@ -38,7 +38,24 @@ it.each([
 
 it("a burst starts at once in a heap that is half free, and only in part in a fuller one", () => {
   const startedAtOnce = [128, 60].map((free) => offerReplies(256, free).started.length)
-  assert.deepStrictEqual(startedAtOnce, [200, 20])
+  assert.deepStrictEqual(startedAtOnce, [200, 105])
+})
+
+it("if the running replies have filled the heap, the others wait", () => {
+  const { check, heap, started } = offerReplies(256, 0)
+  heap.free = 200
+  check(4)
+  heap.free = 30
+  check(39)
+  assert.lengthOf(started, 21)
+})
+
+it("if the application's data has grown while no reply ran, the replies start that still fit", () => {
+  const { heap, queue, started } = offerReplies(256, 200)
+  for (const ticket of started) queue.release(ticket)
+  heap.free = 30
+  const startedAgain = started.filter((ticket) => queue.tryAcquireSlot(ticket))
+  assert.lengthOf(startedAgain, 21)
 })
 
 it("in a full heap, a reply starts as soon as none runs", () => {
@@ -53,7 +70,7 @@ it("a reply takes the place of one that has ended, without a check", () => {
   const { assignSlots, queue, started } = offerReplies(256, 60)
   queue.release(started[0]!)
   assignSlots()
-  assert.lengthOf(started, 21)
+  assert.lengthOf(started, 106)
 })
 
 it("in a full heap, one reply starts after every forty checks, although none ends", () => {

@@ -2,8 +2,9 @@
  * Holds new replies back while the heap is nearly full, in a service without `concurrency`. `HeapLimit` owns the number
  * of replies that may start before its next check, and the timer of those checks, which runs only while it holds any back.
  *
- * - **Room in proportion.** The more replies run, the more of the heap must be free. So an application whose own data
- *   fills most of it still runs as many as fit, and garbage that is not collected yet only lowers that number.
+ * - **Room in proportion.** The more replies run, the more of the heap must be free, but the reserve takes only a
+ *   share of the *room*: the most free bytes seen since no reply ran. So an application whose own data fills most of the
+ *   heap still runs as many as fit, and garbage that is not collected yet only lowers that number.
  * - **Somebody always starts.** A reply never waits while none runs, and one starts every two seconds however full the
  *   heap is, because those that run may be waiting for one that does not.
  * - **A few at a time.** A reply takes its memory only after its start, so neither the queue nor a large burst starts at once.
@@ -29,9 +30,10 @@ const maxChecksWithoutStart = 2_000 / checkEveryMillis
 /** Each running reply keeps this much free, for the results that it has yet to get. */
 const growthBytesPerReply = 128 * 2 ** 10
 
-/** Each also adds this much to a reserve for larger results and for the collector, up to a share of the heap. */
+/** Each also adds this much to a reserve for larger results and for the collector, up to a share of the heap and of the room. */
 const reserveBytesPerReply = 2 * 2 ** 20
-const maxReserveShare = 0.15
+const maxReserveShareOfHeap = 0.15
+const maxReserveShareOfRoom = 0.25
 
 /**
  * A reply that was added since the last check may not have loaded its chat yet, so it counts as this much. The sum is
@@ -51,6 +53,7 @@ export class HeapLimit {
   private allowedStarts = Infinity
   private checksWithoutStart = 0
   private addedSinceCheck = 0
+  private roomBytes = 0
 
   constructor(heap: Heap, onStall: () => void = () => {}) {
     this.heap = heap
@@ -59,13 +62,21 @@ export class HeapLimit {
 
   /** "Room in proportion" */
   private hasRoomBeside(running: number): boolean {
-    const reserveBytes = Math.min(running * reserveBytesPerReply, this.heap.limitBytes * maxReserveShare)
+    const freeBytes = this.heap.readFreeBytes()
+    this.roomBytes = Math.max(this.roomBytes, freeBytes)
+    const reserveBytes = Math.min(
+      running * reserveBytesPerReply,
+      this.heap.limitBytes * maxReserveShareOfHeap,
+      this.roomBytes * maxReserveShareOfRoom
+    )
     const loadingBytes = Math.min(this.addedSinceCheck * loadingBytesPerReply, maxLoadingBytes)
-    return this.heap.readFreeBytes() >= reserveBytes + loadingBytes + running * growthBytesPerReply
+    return freeBytes >= reserveBytes + loadingBytes + running * growthBytesPerReply
   }
 
   /** Whether a reply may start beside those that run. If not, the checks begin. */
   admits(running: number): boolean {
+    // The application's own data may have grown, so measure the room anew.
+    if (running === 0) this.roomBytes = 0
     const mustStart = running === 0 || this.checksWithoutStart >= maxChecksWithoutStart
     if (mustStart || (this.allowedStarts > 0 && this.hasRoomBeside(running))) return true
     this.allowedStarts = 0

@@ -18,6 +18,10 @@ export class FollowUpQueue {
     this.mayShareCommit = takesFollowUps(log)
   }
 
+  get isEmpty(): boolean {
+    return this.queued.size === 0
+  }
+
   enqueue(write: Effect.Effect<void, LogError>): void {
     const followUp: FollowUp = { write, onCommitted: () => void this.queued.delete(followUp) }
     this.queued.add(followUp)
@@ -31,7 +35,6 @@ export class FollowUpQueue {
   /** Returns a flush that also takes care of the queued writes. After its failure, they wait for the next one. */
   attachTo(flush: Flush): Flush {
     return Effect.suspend(() => {
-      if (this.queued.size === 0) return flush
       const due = [...this.queued]
       const flushWithDue = due.reduce((flush, followUp) => this.offer(followUp, flush), flush)
       return Effect.andThen(flushWithDue, () => {

@@ -16,7 +16,8 @@ export class PendingFlushes {
     return first?.since ?? Infinity
   }
 
-  watch<E>(flush: Effect.Effect<void, E>): Effect.Effect<void, E> {
+  /** Calls `makeFlush` anew for each flush. */
+  watch<E>(makeFlush: () => Effect.Effect<void, E>): Effect.Effect<void, E> {
     // an interruption may come at any step, and must not leave an entry behind
     return Effect.acquireUseRelease(
       Effect.sync(() => {
@@ -24,7 +25,7 @@ export class PendingFlushes {
         this.pending.add(pendingFlush)
         return pendingFlush
       }),
-      () => flush,
+      makeFlush,
       (pendingFlush) => Effect.sync(() => this.pending.delete(pendingFlush))
     )
   }

@@ -15,12 +15,14 @@ export const warnOfUncachedSteps = (stopWhenArgument: unknown): void => {
   const watch = new CacheWatch()
   for (const [index, { model, usage }] of (steps as ReadonlyArray<Step>).entries()) {
     if (!namesClaude(model?.modelId)) continue
-    const { cacheReadTokens = 0, cacheWriteTokens = 0 } = usage?.inputTokenDetails ?? {}
+    const { cacheReadTokens, cacheWriteTokens } = usage?.inputTokenDetails ?? {}
+    const hasCacheCount = cacheReadTokens !== undefined || cacheWriteTokens !== undefined
     watch.record({
       provider: model?.provider,
       conversationLength: index,
       inputTokens: usage?.inputTokens ?? 0,
-      cachedTokens: cacheReadTokens + cacheWriteTokens,
+      cachedTokens: hasCacheCount ? (cacheReadTokens ?? 0) + (cacheWriteTokens ?? 0) : undefined,
+      rawUsage: usage?.raw,
       // a step does not show the options of its request
       isMarked: undefined
     })

@@ -10,7 +10,8 @@ export interface Script {
   readonly requests: number
   /** What each response reports. */
   readonly inputTokens: number
-  readonly cachedTokens?: number
+  /** With `"unreported"`, a response has no count of its cache, not even zero. */
+  readonly cachedTokens?: number | "unreported"
   readonly modelId?: string
 }
 
@@ -18,7 +19,10 @@ export const claude = ({ cachedTokens = 0, inputTokens, modelId = "claude-sonnet
   const bodies: Array<any> = []
   const fetch: typeof globalThis.fetch = async (_, init) => {
     const isLast = bodies.push(JSON.parse(init!.body as string)) % requests === 0
-    const usage = { input_tokens: inputTokens - cachedTokens, cache_read_input_tokens: cachedTokens, output_tokens: 0 }
+    const usage =
+      cachedTokens === "unreported"
+        ? { input_tokens: inputTokens, output_tokens: 0 }
+        : { input_tokens: inputTokens - cachedTokens, cache_read_input_tokens: cachedTokens, output_tokens: 0 }
     const block = isLast
       ? [
           { type: "text", text: "" },

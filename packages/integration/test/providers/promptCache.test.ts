@@ -4,6 +4,7 @@
 import { createAmazonBedrock } from "@ai-sdk/amazon-bedrock"
 import { createAnthropic } from "@ai-sdk/anthropic"
 import { createOpenAI } from "@ai-sdk/openai"
+import { createOpenAICompatible } from "@ai-sdk/openai-compatible"
 import { OpenAiClient, OpenAiLanguageModel } from "@effect/ai-openai-compat"
 import { OpenRouterClient, OpenRouterLanguageModel } from "@effect/ai-openrouter"
 import { assert, beforeEach, describe, it } from "@effect/vitest"
@@ -15,6 +16,7 @@ import {
   createGateway,
   isStepCount,
   jsonSchema,
+  type LanguageModel as SdkModel,
   type LanguageModelMiddleware,
   streamText,
   tool,
@@ -35,6 +37,8 @@ const providerOptions = { anthropic: { cacheControl: ephemeral } }
 
 /** Three requests, of which the last two resend 60,000 tokens. */
 const costly: Script = { requests: 3, inputTokens: 30_000 }
+
+const unreported: Script = { ...costly, cachedTokens: "unreported" }
 
 const look = Tool.make("look", { contract: Contract.readOnly, handler: () => Effect.succeed("nothing") })
 const clerk = Agent.make("clerk", { tools: [look], maxTurns: 30 }).run("Look")
@@ -63,6 +67,10 @@ describe("an agent on a model of the AI SDK", () => {
     const warnings = await warningsOf(Effect.andThen(clerk, clerk), AiSdkModel.layer(model))
     assert.lengthOf(warnings, 1)
     assert.include(warnings[0], 'pass providerOptions: { anthropic: { cacheControl: { type: "ephemeral" } } }')
+  })
+
+  it("warns of an unmarked body, even if the host reports no cache", async () => {
+    assert.lengthOf(await warningsOf(clerk, AiSdkModel.layer(claude(unreported).model)), 1)
   })
 
   it("adds up short prompts", async () => {
@@ -164,14 +172,14 @@ describe("Claude on another host", () => {
 })
 
 /** A gateway for chat completions. It caches if a request has a mark and `reportsCache` is set. */
-const gateway = ({ inputTokens, modelId: model = modelId, requests }: Script, reportsCache = true) =>
+const gateway = ({ cachedTokens, inputTokens, modelId: model = modelId, requests }: Script, reportsCache = true) =>
   endpoint((request, count) => {
     const cached_tokens = reportsCache && request.cache_control !== undefined ? 100 : 0
     const usage = {
       prompt_tokens: inputTokens,
       completion_tokens: 1,
       total_tokens: inputTokens + 1,
-      prompt_tokens_details: { cached_tokens }
+      ...(cachedTokens !== "unreported" && { prompt_tokens_details: { cached_tokens } })
     }
     return Object.assign(count < requests ? calling(["look", {}]) : says("Done."), { usage, model })
   })
@@ -222,6 +230,11 @@ describe.each(["compat", "openRouter"] as const)("a layer of effect/ai, over %s"
     assert.lengthOf(warnings, 1)
     assert.include(warnings[0], 'pass config: { cache_control: { type: "ephemeral" } }')
     assert.isEmpty(await warningsOf(program, layerOf(name, gateway(costly), { cache_control: ephemeral })))
+  })
+
+  it("does not warn of a marked prompt, if the host reports no cache", async () => {
+    for (const program of [clerk, ownLoop(false), ownLoop(true)])
+      assert.isEmpty(await warningsOf(program, layerOf(name, gateway(unreported), { cache_control: ephemeral })))
   })
 
   it("does not warn of another model", async () => {
@@ -295,19 +308,42 @@ describe("createChats", () => {
   })
 })
 
-it.each<[string, Script, number]>([
-  ["an uncached prompt", costly, 1],
-  ["a cached prompt", { ...costly, cachedTokens: 20_000 }, 0],
-  ["another model", { ...costly, modelId: "other" }, 0]
-])("a route on streamText with scope.stopped judges %s", async (_, script, expected) => {
-  const listWarnings = watchConsole()
-  await using scope = await toolscope(sdkTools, { contracts: { look: "readOnly" } })
-  const { model } = claude({ ...script, requests: 5 })
-  await streamText({
-    model,
-    tools: scope.tools,
-    prompt: "Look",
-    stopWhen: [scope.stopped, isStepCount(9)]
-  }).consumeStream()
-  assert.lengthOf(listWarnings(), expected)
+describe("a route on streamText with scope.stopped", () => {
+  const warningsOfRoute = async (model: SdkModel) => {
+    const listWarnings = watchConsole()
+    await using scope = await toolscope(sdkTools, { contracts: { look: "readOnly" } })
+    const { steps } = streamText({
+      model,
+      tools: scope.tools,
+      prompt: "Look",
+      stopWhen: [scope.stopped, isStepCount(9)]
+    })
+    assert.lengthOf(await steps, 5)
+    return listWarnings()
+  }
+
+  it.each<[string, Script, number]>([
+    ["an uncached prompt", costly, 1],
+    ["a cached prompt", { ...costly, cachedTokens: 20_000 }, 0],
+    ["a host that reports no cache", unreported, 0],
+    ["another model", { ...costly, modelId: "other" }, 0]
+  ])("judges %s", async (_, script, expected) => {
+    assert.lengthOf(await warningsOfRoute(claude({ ...script, requests: 5 }).model), expected)
+  })
+
+  it.each([
+    [{ prompt_tokens_details: { cached_tokens: 0 } }, 1],
+    [{ prompt_tokens_details: { cached_tokens: 20_000 } }, 0],
+    [{ prompt_tokens_details: { cached_tokens: null } }, 0],
+    [{ cache_read_input_tokens: 0 }, 1],
+    [{ cache_read_input_tokens: 20_000 }, 0],
+    [{}, 0]
+  ])("over chat completions whose usage has %j, gives %i warnings", async (counts, expected) => {
+    const usage = { prompt_tokens: 30_000, completion_tokens: 1, ...counts }
+    const { fetch } = endpoint((_, count) =>
+      Object.assign(count < 5 ? calling(["look", {}]) : says("Done."), { usage })
+    )
+    const model = createOpenAICompatible({ name: "host", baseURL: "http://model.invalid", fetch })(modelId)
+    assert.lengthOf(await warningsOfRoute(model), expected)
+  })
 })

@@ -15,7 +15,7 @@ import * as Stream from "effect/Stream"
 import { type LanguageModel, Prompt, type Response } from "../effectAi.ts"
 import { checkCompatPart } from "../provider/assumptions.ts"
 import { warnOfDroppedTools } from "../provider/response/droppedTools.ts"
-import { type CacheFacts, noteRespondingModel, recordCacheUse } from "../provider/response/promptCache.ts"
+import { type CacheFacts, noteResponsePart, recordCacheUse } from "../provider/response/promptCache.ts"
 import { markThinkingDropped } from "../provider/workarounds/thinking.ts"
 import { type Usage, usageOf } from "../provider/response/usage.ts"
 import { type ApprovedCall, keyOfApproval, listApprovedCalls, runApprovedCalls } from "./approvedCalls.ts"
@@ -93,7 +93,7 @@ export class CallCollector {
 
   onResponsePart(part: Response.AnyPart): void {
     checkCompatPart(part)
-    noteRespondingModel(this.cacheFacts, part)
+    noteResponsePart(this.cacheFacts, part)
     if (part.type === "finish") this.recordUsage(usageOf(part))
     if (["tool-call", "tool-result", "tool-approval-request"].includes(part.type)) this.callParts.push(part)
   }

@@ -5,7 +5,9 @@
  *
  * - **Only live requests count.** A replay sends nothing, so its callers record nothing.
  * - **One mark or one cached token ends the watch**, because the application then knows about caching.
+ * - **No warning without evidence.** If we see neither the marks of a request nor a count of its cache, it does not count.
  */
+import { isNumber, isObject } from "effect/Predicate"
 import { warnOnce } from "./mistakes.ts"
 
 const maxResentTokens = 50_000
@@ -22,8 +24,10 @@ export interface ClaudeRequest {
   /** A number that grows with the conversation, such as the count of its messages. */
   readonly conversationLength: number
   readonly inputTokens: number
-  /** The tokens that were read from the cache or written to it. */
-  readonly cachedTokens: number
+  /** The tokens that were read from the cache or written to it, if the provider's package gives a count. */
+  readonly cachedTokens: number | undefined
+  /** The usage as the host has sent it, if the provider's package passes that on. */
+  readonly rawUsage: unknown
   /** `undefined` if the provider's package may have added a mark that we cannot see. */
   readonly isMarked: boolean | undefined
 }
@@ -46,6 +50,20 @@ const adviseCaching = (provider: string | undefined): string => {
     : `use @ai-sdk/anthropic with providerOptions: ${anthropicOptions}, or ${markAtGateway}`
 }
 
+/** Finds fields such as `cache_read_input_tokens`, `cacheReadInputTokens` and `prompt_tokens_details.cached_tokens`. */
+const listCacheCounts = (fields: unknown): ReadonlyArray<number> =>
+  Object.entries(isObject(fields) ? fields : {}).flatMap(([key, value]) =>
+    key.startsWith("cache") && isNumber(value) ? [value] : listCacheCounts(value)
+  )
+
+/** Returns `undefined` if the host has reported no count. Most packages turn that into zero, so the raw usage decides. */
+const wasCached = ({ cachedTokens, rawUsage }: ClaudeRequest): boolean | undefined => {
+  if (cachedTokens !== undefined && cachedTokens > 0) return true
+  if (!isObject(rawUsage)) return cachedTokens === undefined ? undefined : false
+  const counts = listCacheCounts(rawUsage)
+  return counts.length === 0 ? undefined : counts.some((count) => count > 0)
+}
+
 /** Counts the tokens that one run has sent to Claude more than once. */
 export class CacheWatch {
   private previous: ClaudeRequest | undefined
@@ -58,7 +76,7 @@ export class CacheWatch {
   }
 
   record(request: ClaudeRequest): void {
-    this.isDone ||= request.isMarked === true || request.cachedTokens > 0
+    this.isDone ||= request.isMarked === true || wasCached(request) === true
     if (this.isDone) return
     this.resentTokens += countResentTokens(this.previous, request)
     this.previous = request
@@ -74,7 +92,7 @@ const countResentTokens = (previous: ClaudeRequest | undefined, request: ClaudeR
   // A request whose conversation has not grown is about something else, or follows a summary.
   if (previous === undefined || request.conversationLength <= previous.conversationLength) return 0
   const resentTokens = Math.min(previous.inputTokens, request.inputTokens)
-  // If we cannot see the marks, only a long prompt that was not cached proves that it had none.
-  const mayHaveIgnoredMark = request.isMarked === undefined && resentTokens < alwaysCacheableTokens
-  return mayHaveIgnoredMark ? 0 : resentTokens
+  // If we cannot see the marks, only a long prompt that the host reports as uncached proves that it had none.
+  const isLongAndUncached = resentTokens >= alwaysCacheableTokens && wasCached(request) === false
+  return request.isMarked === false || isLongAndUncached ? resentTokens : 0
 }

@@ -8,6 +8,7 @@ import * as HttpClient from "effect/http/HttpClient"
 import { isObject, isString } from "effect/Predicate"
 import type { Prompt, Response } from "../../effectAi.ts"
 import { withCompatClient } from "../assumptions.ts"
+import { fieldOf } from "../errors/refusals.ts"
 import type { Usage } from "./usage.ts"
 
 /** Receives the facts about one request. It is plain data for the same reason as `ReportedCostHolder`. */
@@ -16,6 +17,7 @@ export interface CacheFacts {
   provider?: string
   isClaude?: boolean
   isMarked?: boolean
+  rawUsage?: unknown
 }
 
 export const CurrentCacheFacts: Context.Reference<CacheFacts | undefined> = Context.Reference<CacheFacts | undefined>(
@@ -61,9 +63,16 @@ export const withCacheFacts = <R>(
   return withCompatClient(withFacts, searchBody)
 }
 
-/** A layer of `effect/ai` may not tell the name of its model, and a gateway may choose one, so we read it from the response. */
-export const noteRespondingModel = (facts: CacheFacts, part: Response.AnyPart): void => {
+/**
+ * A layer of `effect/ai` may not tell the name of its model, and a gateway may choose one, so we read it from the response.
+ * Also keeps the host's own usage, which a package puts into the metadata under its name.
+ */
+export const noteResponsePart = (facts: CacheFacts, part: Response.AnyPart): void => {
   if (part.type === "response-metadata" && namesClaude(part.modelId)) facts.isClaude = true
+  if (part.type === "finish")
+    facts.rawUsage = Object.values(part.metadata)
+      .map((fields) => fieldOf(fields, "usage"))
+      .find(isObject)
 }
 
 export const recordCacheUse = (watch: CacheWatch, facts: CacheFacts, prompt: Prompt.Prompt, usage: Usage): void => {
@@ -74,6 +83,7 @@ export const recordCacheUse = (watch: CacheWatch, facts: CacheFacts, prompt: Pro
     conversationLength: prompt.content.length,
     inputTokens,
     cachedTokens: cacheReadTokens + cacheWriteTokens,
+    rawUsage: facts.rawUsage,
     // Unmarked messages prove nothing, because the settings of the model's layer may have a mark.
     isMarked: facts.isMarked ?? (hasCacheMark(prompt.content) ? true : undefined)
   })

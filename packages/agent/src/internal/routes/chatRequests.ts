@@ -21,6 +21,7 @@ import { type SendState, SendStateKey } from "../service/methods/sendState.ts"
 import { callsOf, type Exchange, type Exchanges, hasFailed, type Question } from "./exchanges.ts"
 import { type Failure, refuse, type AuthenticatedRequest } from "./http.ts"
 import {
+  matchesSentMessage,
   matchesStoredMessage,
   loadMessageContent,
   type UserMessage,
@@ -66,6 +67,27 @@ const displayOptions = ({ shown = {} }: UserMessage): { readonly shown?: Schema.
 const toMessageContent = (parts: ReadonlyArray<ContentPart>): Tool.ModelOutput =>
   parts.length === 1 && parts[0]!.type === "text" ? parts[0]!.text : parts
 
+const refuseEarlyEdit = (): Effect.Effect<never, Failure> =>
+  refuse(409, "the agent has not read this message yet: edit it later, or send another one")
+
+/**
+ * Refuses a message that was just sent as `number`, if an earlier one has its id and another content, because the agent
+ * skips the later one as a duplicate. No check before sending can rule that out: the earlier message may be stored
+ * meanwhile, or may have left the queue without an event that the request has seen.
+ */
+const refuseIfSkipped = Effect.fnUntraced(function* (
+  { chat, exchanges, id }: ChatRequest,
+  userMessage: UserMessage,
+  number: number
+): Effect.fn.Return<void, Failure> {
+  // Usually the request has seen every earlier message, and needs no further read.
+  const followsLastExchange = number === (exchanges.last?.message.number ?? 0) + 1
+  if (followsLastExchange) return
+  const first = yield* queueOf(chat).findFirstWithKey(id, userMessage.id)
+  if (first === undefined || first.number === number) return
+  if (!(yield* matchesSentMessage(id, first, userMessage))) return yield* refuseEarlyEdit()
+})
+
 /** Sends a message, unless the chat has it. A known id with another content is an edit. A message whose answer has failed is answered again. */
 export const sendMessage: SubmitMessage = Effect.fnUntraced(function* (request, userMessage) {
   const { chat, exchanges, id } = request
@@ -97,14 +119,15 @@ export const sendMessage: SubmitMessage = Effect.fnUntraced(function* (request, 
   const lastCalls = exchanges.last === undefined ? [] : callsOf(exchanges.last)
   if (lastCalls.some(({ end, waitsForReviewer }) => !end && waitsForReviewer === true))
     return yield* refuse(409, "the answer waits for a reviewer: write again after that decision, or stop the chat")
-  yield* chat.send(id, toMessageContent(yield* loadMessageContent(request, userMessage)), {
+  const number = yield* chat.send(id, toMessageContent(yield* loadMessageContent(request, userMessage)), {
     ...senderOptions(request),
     ...displayOptions(userMessage),
     ...(request.sendState && { [SendStateKey]: request.sendState }),
     key: userMessage.id
   })
+  if (existing === undefined) yield* refuseIfSkipped(request, userMessage, number)
   // Forget the failure, so that the response waits for the new attempt.
-  if (existing !== undefined) existing.end = undefined
+  else existing.end = undefined
   return findExchange
 })
 
@@ -113,7 +136,7 @@ const sendUnlessQueued: SubmitMessage = Effect.fnUntraced(function* (request, us
   const { chat, id, owner } = request
   const queued = yield* queueOf(chat).read(id, { owner })
   if (queued.some(({ key, text }) => key === userMessage.id && text !== joinTextParts(userMessage)))
-    return yield* refuse(409, "the agent has not read this message yet: edit it later, or send another one")
+    return yield* refuseEarlyEdit()
   return yield* sendMessage(request, userMessage)
 })
 

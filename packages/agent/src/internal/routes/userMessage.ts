@@ -8,10 +8,11 @@ import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import type { Chunk } from "../provider/passed.ts"
 import type { Attachment } from "../service/methods/methods.ts"
+import type { SentMessage } from "../service/methods/queued.ts"
 import type { Exchange } from "./exchanges.ts"
 import { base64OrUrlOf, parseFileUrl } from "./files.ts"
 import { type Failure, type Refusal, refuse, type AuthenticatedRequest } from "./http.ts"
-import { type Shown, toDisplayData } from "./displayData.ts"
+import { readDisplayData, type Shown, toDisplayData } from "./displayData.ts"
 
 export interface ClientFile extends Omit<Attachment, "data"> {
   readonly url: string
@@ -98,22 +99,52 @@ const normalizeText = (text: string): string =>
 const listDataParts = ({ parts = [] }: Shown): ReadonlyArray<Chunk> =>
   parts.filter(({ type }) => type !== "text" && type !== "file")
 
-/** Whether the client's message has the content that the chat knows under its id. */
-export const matchesStoredMessage = Effect.fnUntraced(function* (
-  { chat, id: chatId, owner }: ChatAccess,
-  { filesMessageNumber, message: { files = [], text }, shown }: Exchange,
+interface StoredContent {
+  readonly text: string
+  readonly shown: Shown
+  readonly fileCount: number
+  /** The number of the message that holds the files. */
+  readonly filesMessageNumber: number
+  readonly readFiles: Effect.Effect<ReadonlyArray<Attachment> | undefined, Failure>
+}
+
+const matchesContent = Effect.fnUntraced(function* (
+  chatId: string,
+  { fileCount, filesMessageNumber, readFiles, shown, text }: StoredContent,
   userMessage: UserMessage
 ): Effect.fn.Return<boolean, Failure> {
   const clientFiles = userMessage.parts.filter((part) => part.type === "file")
-  if (normalizeText(joinTextParts(userMessage)) !== normalizeText(text) || clientFiles.length !== files.length)
+  if (normalizeText(joinTextParts(userMessage)) !== normalizeText(text) || clientFiles.length !== fileCount)
     return false
   if (!Equal.equals(listDataParts(shown), listDataParts(userMessage.shown ?? shown))) return false
-  const readStoredFiles = yield* Effect.cached(chat.files(chatId, { owner }))
+  const readStoredFiles = yield* Effect.cached(readFiles)
   for (const [i, { url, ...file }] of clientFiles.entries()) {
     if (url === "" || Equal.equals(parseFileUrl(chatId, url), [filesMessageNumber, i])) continue
-    const storedFile = (yield* readStoredFiles).get(filesMessageNumber)?.[i]
+    const storedFile = (yield* readStoredFiles)?.[i]
     const data = url.startsWith("data:") ? url : (URL.parse(url) ?? url)
     if (storedFile === undefined || base64OrUrlOf(storedFile) !== base64OrUrlOf({ ...file, data })) return false
   }
   return true
 })
+
+/** Whether the client's message has the content that the chat knows under its id. */
+export const matchesStoredMessage = (
+  { chat, id: chatId, owner }: ChatAccess,
+  { filesMessageNumber, message: { files = [], text }, shown }: Exchange,
+  userMessage: UserMessage
+): Effect.Effect<boolean, Failure> => {
+  const readAllFiles = Effect.suspend(() => chat.files(chatId, { owner }))
+  const readFiles = Effect.map(readAllFiles, (filesByMessage) => filesByMessage.get(filesMessageNumber))
+  return matchesContent(chatId, { text, shown, fileCount: files.length, filesMessageNumber, readFiles }, userMessage)
+}
+
+/** As `matchesStoredMessage`, for a message that has no exchange yet. */
+export const matchesSentMessage = (
+  chatId: string,
+  sent: SentMessage,
+  userMessage: UserMessage
+): Effect.Effect<boolean, Failure> => {
+  const { files, number, text } = sent
+  const fileFields = { fileCount: files.length, filesMessageNumber: number, readFiles: Effect.succeed(files) }
+  return matchesContent(chatId, { text, shown: readDisplayData(sent), ...fileFields }, userMessage)
+}

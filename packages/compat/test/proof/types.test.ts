@@ -54,8 +54,8 @@ it("names each removal and each narrowing", () => {
     [
       [
         "promise/",
-        "readonly progress: (progress: Progress |",
-        "readonly progress: (progress: Progress & { readonly unit: string } |"
+        "readonly progress: ReportProgress;",
+        "readonly progress: (progress: { readonly done: number; readonly total?: number; readonly message?: string; readonly unit: string }) => void;"
       ],
       ".unit is new and required"
     ],

@@ -10,16 +10,5 @@ export const changes: ReadonlyArray<Change> = [
     reason: "reworded",
     what: "The version is 0.12.0",
     tests: { "cli/test/live/run.test.ts": ["are 0 for help and version"] }
-  },
-  {
-    reason: "corrected",
-    what: "Outside a chat, an overflow fails the run unless resultLimits.onOverflow is cut",
-    tests: {
-      "integration/test/providers/smallModels.test.ts": [
-        "is cut, stays cut, and can be read on",
-        "ends the run after a few cuts",
-        "is cut with a warning"
-      ]
-    }
   }
 ]

@@ -237,6 +237,20 @@ describe("the clock", () => {
     expect(summary).toContain("a request of `pay` was silent for longer than patience")
   })
 
+  it("does not take its own pause after a crash for the silence of a request", async () => {
+    const Wait = Tool.make("wait", { contract: Contract.readOnly, handler: () => Effect.sleep("1 second") })
+    const Note = Tool.make("note", { contract: Contract.irreversible, handler: () => Effect.void })
+    // The notes are stored, and so crash, while `wait` runs and the unread body of `pay` is still on its way.
+    const start = ({ url }: Account) =>
+      Effect.gen(function* () {
+        yield* Effect.forkChild(Fanout.call(Wait, {}))
+        yield* pay(Effect.promise(() => post(`${url}/lateBody`)))
+        for (let count = 0; count < 2; count++) yield* Fanout.call(Note, {})
+      })
+    const { summary } = await sweep(start, atMostOnce, { patience: 3_000 })
+    expect(summary).not.toContain("silent")
+  })
+
   it("lets a request land that nobody awaits", async () => {
     await sweep(
       ({ url }) => pay(Effect.sync(() => void post(`${url}/pay`))),

@@ -251,6 +251,30 @@ describe("the clock", () => {
     expect(summary).not.toContain("silent")
   })
 
+  it("does not take the real work of others for the silence of a tool that sleeps", async () => {
+    const work = (millis: number) => Effect.promise(() => sleep(millis))
+    const sleeper = pay(Effect.all([work(20), Effect.sleep("1 second"), work(20)]), "sleeper")
+    const others = Effect.replicateEffect(pay(work(200), "other"), 11)
+    const { summary } = await sweep(
+      () => Effect.all([sleeper, others], { concurrency: 2 }),
+      (_, exit) => exit._tag === "Success",
+      { only: [], patience: 2_000 }
+    )
+    expect(summary).not.toContain("silent")
+  })
+
+  it("moves on if the real waits of one tool add up to its patience", async () => {
+    const poll = Effect.andThen(
+      Effect.promise(() => sleep(30)),
+      Effect.sleep(1)
+    )
+    const { summary } = await sweep(() => pay(Effect.replicateEffect(poll, 20)), atMostOnce, {
+      only: [],
+      patience: 200
+    })
+    expect(summary).toContain("`pay` was silent for longer than patience")
+  })
+
   it("lets a request land that nobody awaits", async () => {
     await sweep(
       ({ url }) => pay(Effect.sync(() => void post(`${url}/pay`))),

@@ -16,8 +16,10 @@ interface Wait {
   virtualWaits: number
   /** Its pending timers and file operations, by their asynchronous ids. */
   realWaits?: Map<number, { readonly hasRef?: () => boolean }>
-  /** The real time since which it has held the clock. */
-  holdsClockSince?: number
+  /** The real time since which it has held the clock without a break. */
+  holdsClockSince?: number | undefined
+  /** How long it had held the clock before its last break. */
+  earlierHoldsMillis?: number
   isOvertaken?: true
 }
 
@@ -46,6 +48,10 @@ export const CurrentWork: Context.Reference<Work | undefined> = Context.Referenc
 const waitsOnlyForClock = ({ virtualWaits, realWaits }: Wait): boolean =>
   virtualWaits > 0 && [...(realWaits?.values() ?? [])].every((wait) => wait.hasRef?.() === false)
 
+/** How long it has held the clock in all. Its virtual waits do not count, because other work uses that real time. */
+const heldMillisOf = ({ earlierHoldsMillis = 0, holdsClockSince }: Wait): number =>
+  earlierHoldsMillis + (holdsClockSince === undefined ? 0 : realNow() - holdsClockSince)
+
 export const defaultPatienceMillis = 3_000
 
 export class RealTimeTracker {
@@ -69,18 +75,23 @@ export class RealTimeTracker {
 
   /** Whether the clock must still wait for this work. Calls `onOvertaken` when it gives up. */
   holdsClock(work: Wait, onOvertaken: () => void): boolean {
-    if (waitsOnlyForClock(work) || work.isOvertaken) return false
+    if (work.isOvertaken) return false
+    if (waitsOnlyForClock(work)) {
+      work.earlierHoldsMillis = heldMillisOf(work)
+      work.holdsClockSince = undefined
+      return false
+    }
     const name = work.name ?? work.label
     work.holdsClockSince ??= realNow()
-    if (realNow() - work.holdsClockSince < (this.overtakenWork.has(name) ? this.marginMillis : this.patienceMillis))
-      return true
+    if (heldMillisOf(work) < (this.overtakenWork.has(name) ? this.marginMillis : this.patienceMillis)) return true
     this.overtakenWork.set(name, work.label)
     work.isOvertaken = true
     onOvertaken()
     return false
   }
 
-  recordDuration({ isOvertaken, holdsClockSince, label }: Wait): void {
-    if (holdsClockSince !== undefined && !isOvertaken) this.lastDurationMillis.set(label, realNow() - holdsClockSince)
+  recordDuration(work: Wait): void {
+    const heldMillis = heldMillisOf(work)
+    if (heldMillis > 0 && !work.isOvertaken) this.lastDurationMillis.set(work.label, heldMillis)
   }
 }

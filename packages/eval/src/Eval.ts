@@ -160,14 +160,20 @@ const playIn = (module: string, scenario: Scenario.Scenario, path: string, optio
     child.on("error", (error) => {
       over(() => fail(error))
     })
-    child.on("exit", () => {
-      // also kill what the process left running, because that may hold the pipes open
-      killTree()
+    const closePipesAndSettle = (): void => {
       for (const stream of child.stdio) stream?.destroy()
       over(() => {
         if (options.signal?.aborted === true) fail(options.signal.reason)
         else done({ isReady, killed, printed })
       })
+    }
+    child.on("exit", () => {
+      clearTimeout(timer)
+      // also kill what the process left running, because that may hold the pipes open
+      killTree()
+      // If this process was busy, Node may report the exit before it has read "ready". So let it poll the pipes once more,
+      // which it does between two immediates.
+      setImmediate(() => setImmediate(closePipesAndSettle))
     })
   })
 

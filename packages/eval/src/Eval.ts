@@ -13,6 +13,8 @@ import { randomUUID } from "node:crypto"
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { availableParallelism, tmpdir } from "node:os"
 import { join, resolve } from "node:path"
+// Not the global one, which a test may have faked.
+import { setImmediate } from "node:timers"
 import { moduleOf } from "./internal/files.ts"
 import { type Ended, judge, missingOf, notApplicable } from "./internal/judge.ts"
 import * as Scenario from "./Scenario.ts"

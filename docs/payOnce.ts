@@ -2,18 +2,13 @@
 import { contract, isPlainRefusal } from "@toolscope/promise"
 import { shop } from "./shop.ts"
 
-const landsWithin = 5_000 // check: the bank drops a request after this many milliseconds
 export const payOnce = contract.once(["order"], {
   repeat: "keyed", // check: the bank accepts idempotency keys
   isAnswer: isPlainRefusal, // check: after an error such as a 402, nothing was charged
   probeSeesAll: true, // check: the probe finds the payments of all users
-  mergeTries: true, // one alert for all tries of a payment
-  landsWithin,
-  probe: async ({ requestId, sentAt = Infinity }) => {
-    const mayArrive = Date.now() < sentAt + landsWithin
+  landsWithin: "5 seconds", // check: the bank drops a request that is older
+  probe: async ({ requestId }) => {
     const receipt = await shop.findReceipt(requestId)
-    if (receipt !== undefined) return contract.found(receipt)
-    if (mayArrive) throw new Error("the payment may still arrive")
-    return false
+    return receipt !== undefined && contract.found(receipt)
   }
 })

@@ -1,5 +1,5 @@
 // The reference groups packages, modules and values by the `@category` of their docstrings. Types need none.
-import { Comment, CommentTag, ReflectionKind } from "typedoc"
+import { Comment, ReflectionKind } from "typedoc"
 
 /** Any other category stands at `*`, in alphabetical order. */
 export const categoryOrder = [
@@ -8,7 +8,7 @@ export const categoryOrder = [
   ...["Replan, and survive restarts", "Run agents", "Serve chats", "Keep your own loop", "Use servers", "Logs"],
   ...["Test your tools and services", "Sweeps", "Connect the framework", "Constructors"],
   "*",
-  ...["Services", "Schemas", "Errors", "Types", "For adapters", "Deprecated"]
+  ...["Services", "Schemas", "Errors", "Types"]
 ]
 
 const values = ReflectionKind.SomeModule | ReflectionKind.Variable | ReflectionKind.Function | ReflectionKind.Class
@@ -18,12 +18,11 @@ const commentsOf = (reflection) =>
 
 const categoryOf = (reflection) => commentsOf(reflection).flatMap((comment) => comment.getTags("@category"))[0]
 
-/** Files a re-export where its original stands, and a deprecated type beside the deprecated values. */
+/** Files a re-export where its original stands. */
 export const fileUntagged = (project) => {
   for (const reflection of project.getReflectionsByKind(ReflectionKind.SomeType | ReflectionKind.Reference)) {
     const original = reflection.tryGetTargetReflectionDeep?.() ?? reflection
-    const deprecated = original.isDeprecated() && new CommentTag("@category", [{ kind: "text", text: "Deprecated" }])
-    const category = categoryOf(original)?.clone() ?? deprecated
+    const category = categoryOf(original)?.clone()
     if (category && categoryOf(reflection) === undefined)
       (reflection.comment ??= new Comment()).blockTags.push(category)
   }

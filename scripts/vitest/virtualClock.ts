@@ -24,6 +24,7 @@ export const useVirtualTime = (): void => {
       [hrtime, "bigint"],
       [AbortSignal, "timeout"],
       [crypto.subtle, "digest"],
+      [crypto, "getRandomValues"],
       [Math, "random"]
     ] as const
   ).map(([target, name]) => [target, name, Reflect.get(target, name)] as const)
@@ -66,6 +67,11 @@ export const useVirtualTime = (): void => {
       )
       return Promise.resolve(buffer)
     }
+    crypto.getRandomValues = (array) => {
+      const bytes = new Uint8Array(array.buffer, array.byteOffset, array.byteLength)
+      bytes.set(bytes.map(() => Math.floor(Math.random() * 256)))
+      return array
+    }
     const advance = () => {
       if (isOver) return
       if (turns.size === 0 && vi.getTimerCount() > 0) vi.advanceTimersToNextTimer()
@@ -74,7 +80,7 @@ export const useVirtualTime = (): void => {
     real.setImmediate(advance)
   })
 
-  // Ids and pauses follow from `Math.random`, so a test draws the same numbers in every run.
+  // Pauses follow from `Math.random`, and ids too through `getRandomValues` above, so a test draws the same numbers in every run.
   beforeEach(({ task }) => {
     Math.random = seededBy(task.fullName)
   })

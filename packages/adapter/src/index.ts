@@ -8,14 +8,6 @@
  * @since 0.2.0
  */
 export { currentContext } from "./internal/attempt.ts"
-export { Conversation } from "./internal/conversation.ts"
-export type { Member, TurnState } from "./internal/conversation.ts"
-export { exactInput } from "./internal/digits.ts"
-export type { ExactInput, InputSources } from "./internal/digits.ts"
-export { Gather } from "./internal/gather.ts"
-export type { GatherOptions } from "./internal/gather.ts"
-export { hasJson, jsonOf, notShown, resultJson } from "./internal/json.ts"
-export { readingOn, Room } from "./internal/room.ts"
 export { Stop } from "./internal/stop.ts"
 export { Turns } from "./internal/turns.ts"
 export type { Framework } from "./internal/turns.ts"
@@ -32,4 +24,3 @@ export type {
   Turn,
   TurnOptions
 } from "./internal/types.ts"
-export { caveatOf, nobody, refusalOf, wordingOf } from "./internal/wording.ts"

@@ -1,5 +1,5 @@
 import { assert, it } from "@effect/vitest"
-import { exactInput } from "@toolscope/adapter"
+import { exactInput } from "@toolscope/adapter/internal/shared/portable"
 
 const id = "4100200300400500601"
 const round = "1000000000000000000"

@@ -1,5 +1,5 @@
 import { assert, it } from "@effect/vitest"
-import { jsonOf, resultJson } from "@toolscope/adapter"
+import { jsonOf, resultJson } from "@toolscope/adapter/internal/shared/portable"
 
 const nested = (depth: number): unknown => (depth === 0 ? "end" : { inner: [nested(depth - 1)] })
 

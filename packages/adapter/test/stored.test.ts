@@ -38,7 +38,7 @@ it("a stored turn uses the time that its conversation has left", async () => {
 it.each([undefined, ":memory:"])(
   "a read does not overtake the write before it, which waits for the log (%s)",
   async (file) => {
-    await using log = await openLog(file)
+    await using log = await (file === undefined ? openLog() : openLog(file))
     const turns = new Turns("test", { contracts: { ...contracts, look: "readOnly" }, log })
     const started: Array<string> = []
     const join = (tool: string) =>

@@ -1,5 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
-import { currentContext, readingOn, Reply, type Request, Stop, type Turn, Turns } from "@toolscope/adapter"
+import { currentContext, Reply, type Request, Stop, type Turn, Turns } from "@toolscope/adapter"
+import { readingOn } from "@toolscope/adapter/internal/shared/portable"
 import { all, atomic, call, contract, firstSuccess, openLog, quorum, tool } from "@toolscope/promise"
 import * as z from "zod"
 
@@ -246,6 +247,7 @@ it.each([
   [{ contracts: { a: { effect: "some" } } }, "contract is not valid"],
   [{ settings: { a: { result: {} } } }, "settings.a.result must be a Standard Schema"],
   [{ resultLimits: { call: -1 } }, "resultLimits.call must be"],
+  [{ budget: { costs: { tokens: 100 } } }, "would not count the model"],
   [{ budget: { attempts: -1 } }, "budget.attempts"]
 ])("refuses %o at start", (options, message) => {
   assert.throws(() => new Turns("test()", options as never), TypeError, new RegExp(`^test\\(\\): .*${message}`))

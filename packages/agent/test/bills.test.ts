@@ -64,12 +64,12 @@ const spentUnderLimits = (effect: Effect.Effect<unknown, unknown, LanguageModel.
 
 const direct = Effect.timeout(Stream.runDrain(LanguageModel.streamText({ prompt })), "2 minutes")
 
-const exits: ReadonlyArray<readonly [string, Layer.Layer<any>, inSession: number, underLimits: number, RegExp?]> = [
+const exits: ReadonlyArray<readonly [string, Layer.Layer<any>, inSession: number, underLimits: number]> = [
   ["reports its tokens", modelOf(Stream.concat(said, finish(7, 2))), 9, 9],
   ["fails after it has reported its tokens", modelOf(Stream.concat(finish(7, 2), outage)), 9, 9],
-  ["reports a usage of zero", modelOf(Stream.concat(said, finish(0, 0))), 0, 0, /usage of zero/],
+  ["reports a usage of zero", modelOf(Stream.concat(said, finish(0, 0))), 101, 101],
   ["is scripted to be free", ScriptedModel.layer([{ text: "four", tokens: { input: 0, output: 0 } }]), 0, 0],
-  ["reports no usage", modelOf(Stream.concat(said, finish())), 500, 500, /no usage/],
+  ["reports no usage", modelOf(Stream.concat(said, finish())), 500, 500],
   ["times out in silence", modelOf(Stream.never), 500, 500],
   ["breaks off before its first word", modelOf(Stream.concat(opened, outage)), 100, 100],
   ["breaks off later", modelOf(Stream.concat(said, outage)), 101, 101],
@@ -79,13 +79,13 @@ const exits: ReadonlyArray<readonly [string, Layer.Layer<any>, inSession: number
   ["is refused inside its stream", modelOf(Stream.concat(opened, failing(new AiError.RateLimitError({})))), 500, 0]
 ]
 
-for (const [how, model, inSession, underLimits, warning] of exits)
+for (const [how, model, inSession, underLimits] of exits)
   describe(`a request that ${how}`, () => {
     it.effect(`costs a session ${inSession}`, () =>
       Effect.gen(function* () {
         const { value, warnings } = yield* inVirtualTime(Agent.run({ ...options, session: { budget } }), model)
         assert.strictEqual(value.usage["cents"]!.used, inSession)
-        assert.lengthOf(warnings, how.endsWith("zero") ? 1 : 0)
+        assert.isEmpty(warnings)
       })
     )
 
@@ -94,7 +94,7 @@ for (const [how, model, inSession, underLimits, warning] of exits)
         Effect.gen(function* () {
           const { value, warnings } = yield* inVirtualTime(spentUnderLimits(effect), model)
           assert.strictEqual(value, underLimits)
-          assert.match(warnings.join(), warning ?? /^$/)
+          assert.isEmpty(warnings)
         })
       )
   })
@@ -114,13 +114,13 @@ it.effect("a usage of zero neither warns nor invents tokens without a budget", (
   })
 )
 
-it.effect("a charge can make a usage of zero count, and then nothing warns", () =>
+it.effect("a usage of zero costs the charge for no tokens if that exceeds the estimate", () =>
   Effect.gen(function* () {
     const model = Agent.priced(modelOf(Stream.concat(said, finish(0, 0))), {
-      charge: ({ inputTokens }) => ({ cents: inputTokens || 30 })
+      charge: ({ inputTokens }) => ({ cents: inputTokens || 300 })
     })
     const { value, warnings } = yield* inVirtualTime(spentUnderLimits(Effect.provide(Agent.run(options), model)), model)
-    assert.deepStrictEqual([value, warnings], [30, []])
+    assert.deepStrictEqual([value, warnings], [300, []])
   })
 )
 

@@ -3,7 +3,8 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Agent, AiTools, ScriptedModel } from "@toolscope/agent"
-import { Contract, Excerpt, Tool } from "@toolscope/core"
+import { Contract, Tool } from "@toolscope/core"
+import * as Excerpt from "@toolscope/core/internal/shared/excerpt"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { Prompt, Tool as AiTool, Toolkit } from "effect/ai"

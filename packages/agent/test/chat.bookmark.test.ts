@@ -3,15 +3,16 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Agent, ScriptedModel } from "@toolscope/agent"
-import { Contract, Excerpt, Log, Session, Tool } from "@toolscope/core"
+import { Contract, Log, Session, Tool } from "@toolscope/core"
+import * as Excerpt from "@toolscope/core/internal/shared/excerpt"
 import { Encryption, SqliteLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
-import * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { AiError, type LanguageModel, Prompt } from "effect/ai"
 import { readFileSync } from "node:fs"
 import { bank, chatIn, said } from "./chats.ts"
+import { withSeededIds } from "../../core/test/seeded.ts"
 
 const down = AiError.make({ module: "t", method: "t", reason: new AiError.QuotaExhaustedError({}) })
 
@@ -47,7 +48,7 @@ const talk = (logOf: () => Log.Log) =>
       yield* Agent.send(log, "c", text, text.length === 1 ? { key: text } : {})
       const agent: Effect.Effect<unknown, unknown, LanguageModel.LanguageModel> =
         i % 4 === 3 ? Stream.runCollect(Agent.stream(options)) : Agent.run(options)
-      seen.push(yield* Random.withSeed(Effect.provide(Session.run(agent, { id: "c", log }), model.layer), 1))
+      seen.push(yield* withSeededIds(1)(Effect.provide(Session.run(agent, { id: "c", log }), model.layer)))
     }
     return JSON.parse(JSON.stringify({ seen, prompts: model.prompts(), ticks: yield* logOf().read("c") }))
   })

@@ -81,7 +81,10 @@ describe("a chat", () => {
         const { payments, tools } = bank()
         const model = payer()
         const { log, process } = mortal(memory, at)
-        const run = Effect.provide(Session.run(Agent.run({ chat: true, tools }), { id, log }), model.layer)
+        const run = Effect.provide(
+          Session.run(Agent.run({ chat: true, tools }), { id, log, ifRunning: "takeOver" }),
+          model.layer
+        )
         for (const text of ["the rent", "the gardener"]) {
           yield* Agent.send(log, id, text)
           const fiber = yield* Effect.forkDetach(run)
@@ -117,7 +120,10 @@ describe("a chat", () => {
           const { post } = chatIn(log, { tools })
           for (const name of names.slice(0, 3)) yield* post(name)
           const runIn = (log: Log.Log) =>
-            Effect.provide(Session.run(Agent.run({ chat: true, tools }), { id: "chat-1", log }), payer().layer)
+            Effect.provide(
+              Session.run(Agent.run({ chat: true, tools }), { id: "chat-1", log, ifRunning: "takeOver" }),
+              payer().layer
+            )
           process.left = at
           yield* Agent.send(log, "chat-1", "d")
           yield* Effect.forkDetach(runIn(log))

@@ -353,7 +353,7 @@ describe("an answer that another version of the tools began", () => {
           return results === 2 ? "Done." : calls([`c${results}`, "pay", { to: `bill ${results}` }])
         })
         const start = (tools: ReadonlyArray<Tool.Any>) =>
-          Effect.provide(Session.run(Agent.run({ chat: true, tools }), { id, log }), model.layer)
+          Effect.provide(Session.run(Agent.run({ chat: true, tools }), { id, log, ifRunning: "takeOver" }), model.layer)
         yield* Agent.send(log, id, "Pay my bills")
         yield* Effect.forkDetach(start(tools))
         yield* TestClock.adjust("1 second")

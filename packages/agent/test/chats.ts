@@ -45,10 +45,7 @@ export const bank = (options: { readonly approval?: "always" } = {}) => {
 }
 
 export const chatIn = (log: Log.Log, options: Agent.Options<ReadonlyArray<Tool.Any>>, model = payer()) => {
-  const run = Effect.provide(
-    Session.run(Agent.run({ chat: true, ...options }), { id: "chat-1", log, ifRunning: "wait" }),
-    model.layer
-  )
+  const run = Effect.provide(Session.run(Agent.run({ chat: true, ...options }), { id: "chat-1", log }), model.layer)
   const send = (text: string, options?: { readonly stop?: boolean }) => Agent.send(log, "chat-1", text, options)
   return { run, send, post: (text: string) => Effect.andThen(send(text), run), model }
 }

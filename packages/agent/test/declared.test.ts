@@ -2,8 +2,10 @@
  * Plans and policies that the model declares.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Agent, ScriptedModel, StrictSchema } from "@toolscope/agent"
+import { Agent, ScriptedModel } from "@toolscope/agent"
+import * as StrictSchema from "@toolscope/core/internal/shared/strictSchema"
 import { Contract, Tool } from "@toolscope/core"
+import { parametersJsonSchemaOf } from "@toolscope/core/internal/shared/tools"
 import { Ajv2020 } from "ajv/dist/2020.js"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -311,7 +313,7 @@ describe("the tools that the model sees", () => {
     Effect.gen(function* () {
       const tools = yield* shown({ declares: { plans: false, policies: false }, strict: false })
       assert.deepStrictEqual(Object.keys(tools), ["read", "write", "hang", "free", "toolscope_read_more"])
-      assert.deepStrictEqual(tools.read!.schema, Tool.parametersJsonSchema(Read) as never)
+      assert.deepStrictEqual(tools.read!.schema, parametersJsonSchemaOf(Read) as never)
       assert.isFalse(tools.read!.isStrict)
       const byPolicy = yield* shown({ plan: ([call]) => call!.plan })
       assert.deepStrictEqual(Object.keys(byPolicy), ["read", "write", "hang", "free", "toolscope_read_more"])

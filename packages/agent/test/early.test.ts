@@ -153,7 +153,7 @@ describe("a call waits for the whole answer", () => {
   const deciders: Record<string, Partial<Agent.Options<any>>> = {
     "a plan of the application": { plan: (calls) => Plan.all(calls.map(({ plan }) => plan)) },
     "a budget of calls": { session: { budget: { calls: 10 } } },
-    "a budget for its cost": { session: { budget: { costs: { usd: 10 } } } },
+    "a budget for its cost": { session: { budget: { costs: { usd: 10 } } }, model: { charge: () => ({ usd: 0 }) } },
     "a budget of the turn": { fanout: { budget: { calls: 10 } } },
     "a limit of the session": { session: { limits: { concurrency: 5 } } },
     "a limit of its tool": { session: { limits: { tools: { read: 5 } } } }

@@ -50,6 +50,7 @@ const messagesOf = (...turn: ReadonlyArray<readonly [id: string, call: string, p
       prompt: "go",
       tools,
       strict: false,
+      model: { charge: () => ({ usd: 0 }) },
       session: { budget: { costs: { usd: 5, tokens: 1_000 } } },
       fanout: { drain: 10, concurrency: 2 }
     })

@@ -21,9 +21,7 @@ it.effect("a model is not told that a returned failure has made its change", () 
     const handler = () => Effect.succeed({ data: null, error: { statusCode: 422 } })
     const tools = [Tool.make("pay", { contract: Contract.irreversible, handler })]
     const { history } = yield* Effect.provide(Agent.run({ prompt: "Go", tools }), paysTwice())
-    assert.deepStrictEqual(
-      [...JSON.stringify(history).match(/"statusCode"|made its change/g)!],
-      ['"statusCode"', '"statusCode"']
-    )
+    assert.include(JSON.stringify(history), "the request failed with status 422")
+    assert.notInclude(JSON.stringify(history), "made its change")
   })
 )

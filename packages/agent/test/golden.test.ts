@@ -77,7 +77,7 @@ describe("a new answer of the model", () => {
       const log = Log.memory()
       const run = Session.run(Agent.run({ prompt: "go", tools: [] }), { id: "new", log })
       yield* Effect.provide(run, ScriptedModel.layer(["Done."]))
-      assert.include(JSON.stringify(yield* log.read("new")), '"rules":3')
+      assert.include(JSON.stringify(yield* log.read("new")), '"rules":4')
     })
   )
 })

@@ -165,7 +165,10 @@ describe("a job without a name", () => {
 
   const warned: Record<string, readonly [RegExp, (run: Run) => Run]> = {
     "is silent if the error names the run": [/^$/, twice],
-    "warns once of a guess": [/^[^\n]*deprecated[^\n]*$/, (run) => twice(Effect.mapError(run, String))],
+    "warns once of a guess": [
+      /^[^\n]*deprecated[^\n]*$/,
+      (run) => Session.run(twice(Effect.mapError(run, String)), { id: "a" })
+    ],
     "warns once of a fresh start": [
       /^[^\n]*afresh[^\n]*$/,
       (run) => Effect.retry(Effect.andThen(run, Effect.fail(new Error("no mail"))), { times: 4 })

@@ -94,7 +94,7 @@ export const live = (seed: number): Effect.Effect<number> =>
       // mostly the first lasting process, but also the second or a new one
       const process = processes[Math.max(0, random(8) - 5)] ?? processOf(memory)
       const { hasEnded, log, skips } = process(lives > 40 ? Infinity : random(40))
-      const options = { id: "chat", log, onInterrupt: "handOver", drain: random(50) } as const
+      const options = { id: "chat", log, onInterrupt: "handOver", ifRunning: "takeOver", drain: random(50) } as const
       const fiber = yield* Effect.forkDetach(Session.run(agent, options))
       for (let i = 0; i < 6; i++) {
         if (sent.length < total && random(4) === 0) {
@@ -117,7 +117,7 @@ export const live = (seed: number): Effect.Effect<number> =>
     assert(end !== undefined, `${at} has no answer`)
     assert.deepStrictEqual(textsOf(end.history.content), sent, at)
     const ends = yield* Effect.forEach([...processes, processOf(memory)], (process) =>
-      Effect.orDie(Session.run(agent, { id: "chat", log: process(Infinity).log }))
+      Effect.orDie(Session.run(agent, { id: "chat", log: process(Infinity).log, ifRunning: "takeOver" }))
     )
     for (const one of ends) assert.deepStrictEqual(one, ends.at(-1), `${at}: a bookmark differs from a replay`)
     const results = resultsIn(end.history)

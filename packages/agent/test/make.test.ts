@@ -189,6 +189,11 @@ describe("a retry", () => {
         )
     ]
   }
+  const hidesError = (shape: string) =>
+    /maps the error|around another|timeout|times out|fails before|by hand/.test(shape)
+  const inJob = (run: Run): Run => Effect.provide(Session.resumable(run, "job"), Log.layerMemory)
+  const assertRefused = (run: Effect.Effect<unknown, unknown>) =>
+    Effect.map(Effect.exit(run), (exit) => assert.include(String(exit), "name each job with Session.resumable"))
   for (const [shape, [failure, retried]] of Object.entries(shapes))
     for (const isStored of [false, true])
       it.effect(`${shape} pays once, ${isStored ? "with" : "without"} a log`, () =>
@@ -202,6 +207,10 @@ describe("a retry", () => {
               calling("pay", failure, "Paid").layer
             )
           )
+          if (!isStored && hidesError(shape)) {
+            yield* assertRefused(run)
+            return assert.lengthOf(did, 1)
+          }
           assert.strictEqual(yield* run, "Paid")
           assert.lengthOf(did, 1)
           // a replay repeats nothing, and a new run starts afresh
@@ -218,7 +227,7 @@ describe("a retry", () => {
         handler: () => Effect.andThen(note("pay"), Effect.never)
       })
       const model = calling("pay", [{ call: "pay" }], "Unsure")
-      const run = twice(Effect.timeout(Agent.make("clerk", { tools: [Pay] }).run("Pay"), "2 seconds"))
+      const run = inJob(twice(Effect.timeout(Agent.make("clerk", { tools: [Pay] }).run("Pay"), "2 seconds")))
       assert.strictEqual(yield* inTime(Effect.provide(run, model.layer)), "Unsure")
       assert.include(JSON.stringify(model.prompts()[1]), "Unknown")
       assert.lengthOf(did, 1)
@@ -253,7 +262,8 @@ describe("a retry", () => {
         const run: Run = (how === "nested" ? Agent.make("chief", { tools: [Boss] }) : Boss).run("Go")
         const attempt: Run =
           how === "restart" ? Session.run(run, { id: "a", log: Log.memory() }) : Effect.timeout(run, "2 seconds")
-        yield* inTime(Effect.provide(twice(attempt), ScriptedModel.layer([delegate("c", "boss"), "Done"])))
+        const retried = how === "timeout" ? inJob(twice(attempt)) : twice(attempt)
+        yield* inTime(Effect.provide(retried, ScriptedModel.layer([delegate("c", "boss"), "Done"])))
         assert.lengthOf(did, 1)
         assert.include(JSON.stringify(model.prompts().at(-1)), "has already happened")
       })
@@ -273,17 +283,15 @@ describe("a retry", () => {
     })
   )
 
-  for (const how of ["Fanout.call", "Session.run"])
-    it.effect(`around ${how} pays once without a log`, () =>
-      Effect.gen(function* () {
-        const { did, Pay } = makeOffice()
-        const Clerk = Agent.make("clerk", { tools: [Pay] })
-        const attempt: Run =
-          how === "Fanout.call" ? Fanout.call(Clerk, "Pay") : Session.run(Clerk.run("Pay"), { id: "a" })
-        const run = inTime(Effect.provide(twice(attempt), calling("pay", down, down, "Paid").layer))
-        for (const payments of [1, 2]) assert.deepStrictEqual([yield* run, did.length], ["Paid", payments])
-      })
-    )
+  it.effect("around Fanout.call pays once without a log", () =>
+    Effect.gen(function* () {
+      const { did, Pay } = makeOffice()
+      const Clerk = Agent.make("clerk", { tools: [Pay] })
+      const attempt: Run = Fanout.call(Clerk, "Pay")
+      const run = inTime(Effect.provide(twice(attempt), calling("pay", down, down, "Paid").layer))
+      for (const payments of [1, 2]) assert.deepStrictEqual([yield* run, did.length], ["Paid", payments])
+    })
+  )
 
   it.effect("around a plan of agents continues each of them, and a loser of a success starts afresh", () =>
     Effect.gen(function* () {
@@ -320,11 +328,11 @@ describe("a retry", () => {
     "a loop starts afresh": [2, (run) => Effect.andThen(Effect.ignore(run), Effect.delay(run, "1 day"))],
     "Effect.repeat starts afresh": [2, (run) => Effect.repeat(Effect.ignore(run), daily)],
     "Effect.retry continues": [1, (run) => Effect.retry(run, daily)],
-    "Effect.retry of another error continues": [
+    "Effect.retry of an error with that cause continues": [
       1,
       (run) =>
         Effect.retry(
-          Effect.mapError(run, () => new Error("down")),
+          Effect.mapError(run, (cause) => new Error("down", { cause })),
           daily
         )
     ]

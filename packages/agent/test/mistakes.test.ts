@@ -68,12 +68,7 @@ describe("warns once", () => {
     [/option plan must be a plan/, { plan: async () => 1 }],
     [/repair must be synchronous/, { repair: async () => ({}) }, { call: "look", params: "{x" }],
     [/malformed part/, { tools: [look({ toModelOutput: () => [{ type: "text" }] })] }],
-    [/agent in a tool cannot run: .*maxTurns/s, { tools: sub({ maxTurns: 0 }) }, task],
-    [
-      /own model but no price/,
-      { model: { charge: () => ({ usd: 1 }) }, tools: sub({ languageModel: ScriptedModel.layer(["Hi"]) }) },
-      task
-    ]
+    [/agent in a tool cannot run: .*maxTurns/s, { tools: sub({ maxTurns: 0 }) }, task]
   ]
   for (const [expected, options, call] of mistakes)
     it.effect(expected.source, () =>

@@ -8,7 +8,7 @@ import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { Agent, AiTools, ScriptedModel } from "../src/index.ts"
 
-const parameters = Schema.Struct({ order: Schema.String })
+const parameters = Schema.Struct({ order: Schema.String.check(Schema.isPattern(/^\w+$/)) })
 const contract = Contract.once(["order"])
 const order = { order: "7" }
 
@@ -33,8 +33,7 @@ it.effect("one agent is refused before its model is asked where no log serves it
       run,
       boss,
       Effect.provide(run, Log.layerMemory),
-      AiTools.conversation("7")(run),
-      Session.run(run, { id: "unstored" })
+      AiTools.conversation("7")(run)
     ]
     for (const one of unserved)
       assert.match(String(yield* Effect.flip(one)), /"pay" has once, and needs a log: .*Session\.resumable\(jobId\)/)
@@ -43,6 +42,23 @@ it.effect("one agent is refused before its model is asked where no log serves it
     yield* Effect.provide(served, Log.layerMemory)
     assert.deepStrictEqual(bank, { charges: 1, answers: 4 })
   })
+)
+
+it.effect(
+  "an identity of free text is refused before the model is asked, but a job that has begun with it replays",
+  () =>
+    Effect.gen(function* () {
+      const { bank, modelOf, Pay } = makeBank()
+      const handler = () => Effect.sync(() => `receipt ${++bank.charges}`)
+      const Loose = Tool.make("pay", { parameters: Schema.Struct({ order: Schema.String }), contract, handler })
+      const job = (tool: typeof Pay, id: string) =>
+        Effect.provide(Session.resumable(Agent.make("clerk", { tools: [tool] }).run("Pay"), id), modelOf("pay"))
+      for (const _ of [1, 2]) assert.match(String(yield* Effect.flip(job(Loose, "new"))), /give order a pattern/)
+      assert.deepStrictEqual(bank, { charges: 0, answers: 0 })
+      assert.strictEqual(yield* job(Pay, "new"), "Done.")
+      assert.strictEqual(yield* job(Loose, "new"), "Done.")
+      assert.deepStrictEqual(bank, { charges: 1, answers: 2 })
+    }).pipe(Effect.provide(Log.layerMemory))
 )
 
 it.effect("an agent without a log may have a tool that begins a job for its payment", () =>
@@ -96,5 +112,31 @@ it.effect("a name that is no parameter is refused for every tool of effect/ai, b
       for (const start of starts)
         assert.include(Cause.pretty(yield* Effect.flip(Effect.sandbox(start as Effect.Effect<void>))), 'names "id"')
     }
+  })
+)
+
+it.effect.each([
+  ["free text", Schema.String, /"charge" uses Contract.once, but its parameter order accepts both/],
+  ["a pattern", Schema.String.check(Schema.isPattern(/^[1-9]\d*$/)), /^offered$/]
+] as const)("a composite tool that passes %s on to a loose identity", ([, order, expected]) =>
+  Effect.gen(function* () {
+    const Charge = Tool.make("charge", {
+      parameters: Schema.Struct({ order: Schema.String }),
+      contract: Contract.once(["order"]),
+      handler: () => Effect.void
+    })
+    const Checkout = Tool.composite("checkout", {
+      parameters: Schema.Struct({ order }),
+      tools: [Charge],
+      handler: (params) => Fanout.call(Charge, params)
+    })
+    const end = yield* Agent.make("clerk", { tools: [Checkout] })
+      .run("Pay order #1042")
+      .pipe(
+        Session.resumable("request-1"),
+        Effect.provide([Log.layerMemory, ScriptedModel.layer(["Done."])]),
+        Effect.match({ onSuccess: () => "offered", onFailure: ({ message }) => message })
+      )
+    assert.match(end, expected)
   })
 )

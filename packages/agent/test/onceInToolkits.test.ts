@@ -9,7 +9,10 @@ import { Toolkit } from "effect/ai"
 
 class Bank extends Context.Service<Bank, { readonly charges: Array<string> }>()("test/Bank") {}
 
-const common = { parameters: Schema.Struct({ order: Schema.String }), contract: Contract.once(["order"]) }
+const common = {
+  parameters: Schema.Struct({ order: Schema.String.check(Schema.isPattern(/^\w+$/)) }),
+  contract: Contract.once(["order"])
+}
 const Pay = Tool.make("pay", {
   ...common,
   handler: Effect.fn(function* ({ order }) {

@@ -24,7 +24,7 @@ describe("a second model", () => {
         const run = Agent.run({
           prompt: "Go",
           tools: [Pay, hold("room")],
-          model: { timeout: 1_000 },
+          model: { timeout: 1_000, charge: () => ({ eur: 0 }) },
           session: { budget: { costs: { eur: 10 } } }
         }).pipe(Session.run({ id: "a", log: Log.memory() }), Effect.provide(models), inTime)
         for (const end of [yield* run, yield* run])

@@ -88,9 +88,11 @@ it.effect("a job stores no answer from a cut list, so a larger model can continu
 )
 
 describe("a chat", () => {
-  it.effect("cuts, and only the end of that reply shows it, also when it comes from the log", () =>
+  const cutting = { tools, resultLimits: { onOverflow: "cut" } } as const
+
+  it.effect("cuts on request, and only the end of that reply shows it, also when it comes from the log", () =>
     Effect.gen(function* () {
-      const chat = chatIn(Log.memory(), { tools }, ScriptedModel.make([...overflowing, "Bye."]))
+      const chat = chatIn(Log.memory(), cutting, ScriptedModel.make([...overflowing, "Bye."]))
       const ends = [yield* chat.post("Count"), yield* chat.run, yield* chat.run]
       ends.push(yield* chat.post("Thanks"), yield* chat.run)
       expect(ends.map((end) => end.hasCutResults)).toEqual([true, true, true, undefined, undefined])
@@ -101,27 +103,36 @@ describe("a chat", () => {
     Effect.gen(function* () {
       const list = [{ call: "list", id: "all" }]
       const readMore = [{ call: "toolscope_read_more", params: { id: "all-cut", from: 2_000 } }]
-      const chat = chatIn(Log.memory(), { tools }, ScriptedModel.make([list, tooLong, "Ten.", readMore, "Thirty."]))
+      const chat = chatIn(Log.memory(), cutting, ScriptedModel.make([list, tooLong, "Ten.", readMore, "Thirty."]))
       yield* chat.post("Count")
       const { history } = yield* chat.post("Read the rest")
       expect(history.content.at(-2)).toMatchObject({ content: [{ name: "toolscope_read_more", isFailure: false }] })
     })
   )
 
-  it.effect("fails on request", () =>
+  const perMinute = {
+    fail: AiError.make({
+      module: "model",
+      method: "Request too large for gpt-4o on tokens per min (TPM): Limit 300, Requested 900",
+      reason: new AiError.RateLimitError({})
+    })
+  }
+  it.effect.each([
+    ["its context", tooLong],
+    ["its tokens per minute", perMinute]
+  ] as const)("fails by default for results beyond %s, and answers the next message without them", ([, refused]) =>
     Effect.gen(function* () {
-      const chat = chatIn(
-        Log.memory(),
-        { tools, resultLimits: { onOverflow: "fail" } },
-        ScriptedModel.make(overflowing)
-      )
+      const model = ScriptedModel.make([[{ call: "list" }], refused, refused, "Hello."])
+      const chat = chatIn(Log.memory(), { tools, model: { retries: 0 } }, model)
       assert.include(messageOf(yield* chat.post("Count")), advice)
+      expect(yield* chat.post("Hello")).toMatchObject({ _tag: "Answered", text: "Hello." })
+      assert.notInclude(JSON.stringify(model.prompts().at(-1)), "invoice")
     })
   )
 
   it.effect("shows the cut in its event Ended", () =>
     Effect.gen(function* () {
-      const service = Chat.make({ host: Chat.local(SqliteLog.make(":memory:")), tools })
+      const service = Chat.make({ host: Chat.local(SqliteLog.make(":memory:")), ...cutting })
       const chat = yield* Effect.provide(service, ScriptedModel.layer(overflowing))
       yield* chat.send("7", "Count")
       const events = yield* Stream.runCollect(Stream.takeUntil(chat.events("7"), ({ _tag }) => _tag === "Ended"))

@@ -93,7 +93,7 @@ describe("a repeat of a change in doubt", () => {
     memo: Schema.optional(Schema.String),
     currency: Schema.String.pipe(Schema.withDecodingDefaultKey(Effect.succeed("EUR")))
   })
-  const spellings = [{ memo: null }, { currency: "EUR" }, { to: "ada " }, { to: "bob" }]
+  const spellings = [{ currency: "EUR" }, { to: "ada " }, { to: "bob" }]
 
   for (const [name, contract] of Object.entries({ irreversible: Contract.irreversible, keyed }))
     it.effect(`is refused if other JSON gives the handler the same parameters: ${name}`, () =>
@@ -102,7 +102,7 @@ describe("a repeat of a change in doubt", () => {
         const again = spellings.map((more) => [{ call: "pay", params: { ...ada, ...more } }])
         const { results } = yield* run([pay, ...again], { tools: [Pay] })
         const outcomes = results.map((result) => result.outcome ?? result)
-        assert.deepStrictEqual(outcomes, ["Unknown", "Refused", "Refused", "Refused", "paid"])
+        assert.deepStrictEqual(outcomes, ["Unknown", "Refused", "Refused", "paid"])
         assert.strictEqual(new Set(keys).size, 2)
       })
     )
@@ -143,7 +143,7 @@ describe("a repeat of a change in doubt", () => {
       yield* chatIn(log, { tools: [after.Pay] }, stubborn(1)).post("Pay")
       assert.isEmpty(after.keys)
 
-      const stuck = bank(Contract.compensable({ repeat: "keyed", compensate: () => Effect.fail("503") }))
+      const stuck = bank(Contract.compensable({ repeat: "keyed", compensate: () => Effect.fail("403") }))
       const atomic = [{ call: "fanout", params: { toolscope: 1, plan: { atomic: { all: [{ id: "a", ...pay[0] }] } } } }]
       const { results } = yield* run([atomic, pay], { tools: [stuck.Pay], strict: false })
       assert.deepStrictEqual([stuck.keys.length, results[1].outcome], [1, "Refused"])

@@ -242,8 +242,8 @@ describe("a run", () => {
       const unmeasured = { calls: turn, tokens: { input: undefined, output: undefined } } as never
       const end = yield* runScript([unmeasured], {
         tools: [Echo],
-        session: { budget: { costs: { tokens: 40 } } },
-        model: { ceiling: { tokens: 20 } }
+        session: { budget: { costs: { tokens: 40_000 } } },
+        model: { ceiling: { tokens: 20_000 } }
       })
       assert.strictEqual(end._tag, "BudgetExceeded")
       assert.strictEqual(end.turns, 2)

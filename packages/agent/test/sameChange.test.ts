@@ -13,6 +13,7 @@ import { inThisThread } from "../../code/test/world.ts"
 import { WritesKey } from "../../core/src/internal/log/duplicates/writeIndex.ts"
 import { chatIn, mortal, suspendedBy } from "./chats.ts"
 import { resultsIn } from "./support.ts"
+import { withoutLateRequests } from "../../core/test/lateRequests.ts"
 
 const text = Schema.optionalKey(Schema.String)
 const parameters = Schema.Struct({ order: Schema.String, note: text, idempotency_key: text })
@@ -46,7 +47,7 @@ describe("honest work goes on", () => {
         )
         assert.deepStrictEqual(bank.got, ["A", "B"])
       }
-    })
+    }).pipe(withoutLateRequests)
   )
 
   it.effect("one charge after a new card, but none after a read or a sibling", () =>
@@ -108,7 +109,7 @@ describe("honest work goes on", () => {
       const free = service(acting({ holdRepeats: false }), ["a test timed out"], "sh")
       yield* run([call("sh"), call("sh", { order: "sed" }), call("sh")], [free])
       assert.deepStrictEqual([plain.got.length, free.got.length], [3, 3])
-    })
+    }).pipe(withoutLateRequests)
   )
 })
 
@@ -172,7 +173,7 @@ describe("the same change", () => {
         )
         assert.lengthOf(bank.got, times)
       }
-    })
+    }).pipe(withoutLateRequests)
   )
 
   it.effect("does not run on a yes that came before the doubt", () =>
@@ -257,10 +258,10 @@ it.effect("the runtime asks a probe again whose no came before the request had l
   Effect.gen(function* () {
     const probe = () => Effect.clockWith((clock) => Effect.succeed(clock.currentTimeMillisUnsafe() >= 4_000))
     const [log, bank] = [Log.memory(), service(acting({ probe }), [lost])]
-    yield* Session.run(run([pay], [bank]), { id: "s", log })
-    yield* Effect.forkChild(Inbox.work(log, [bank.tool]))
+    const job = yield* Effect.forkChild(Session.run(run([pay], [bank]), { id: "s", log }))
     for (let i = 0; i < 9; i++) yield* TestClock.adjust("1 second")
-    assert.strictEqual((yield* Inbox.list(log, { kinds: ["error"], closed: true })).items[0]?.closed?.as, "happened")
+    assert.match((yield* Fiber.join(job))[0].message, /has happened|remains/)
+    assert.isEmpty((yield* Inbox.list(log, { kinds: ["doubt", "error"] })).items)
   })
 )
 

@@ -4,6 +4,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Agent, AiTools, ScriptedModel } from "@toolscope/agent"
 import { Contract, Fanout, Plan, Question, Questions, Tool as OurTool } from "@toolscope/core"
+import { parametersJsonSchemaOf } from "@toolscope/core/internal/shared/tools"
 import * as Effect from "effect/Effect"
 import * as Context from "effect/Context"
 import * as Schema from "effect/Schema"
@@ -212,7 +213,7 @@ describe("tools converted to a toolkit", () => {
       assert.strictEqual(tools.twice.contract, Contract.readOnly)
       assert.strictEqual(tools.twice.description, "Doubles")
       assert.strictEqual(tools.pay.approval, "always")
-      assert.deepStrictEqual(OurTool.parametersJsonSchema(tools.twice), OurTool.parametersJsonSchema(Twice))
+      assert.deepStrictEqual(parametersJsonSchemaOf(tools.twice), parametersJsonSchemaOf(Twice))
       assert.strictEqual(
         yield* Fanout.run(Plan.call(tools.twice as OurTool.Tool<string, unknown, unknown, unknown, never>, { n: 4 })),
         8

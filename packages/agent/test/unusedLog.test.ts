@@ -7,6 +7,7 @@ import { Contract, Fanout, Log, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import * as Schema from "effect/Schema"
+import { withoutLateRequests } from "../../core/test/lateRequests.ts"
 
 const makePay = (contract: Contract.Contract, status = 502) =>
   Tool.make("pay", {
@@ -49,5 +50,5 @@ for (const [name, [warnings, run]] of Object.entries(cases))
         lines.filter((line) => /pay.*the log does not know/.test(line)),
         warnings
       )
-    })
+    }).pipe(withoutLateRequests)
   )

@@ -87,7 +87,11 @@ describe("a sub-agent", () => {
 
   it.effect("with another model does not pay the price of its caller", () =>
     Effect.gen(function* () {
-      const Sub = Agent.asTool("study", { tools: [], languageModel: ScriptedModel.layer([long]) })
+      const Sub = Agent.asTool("study", {
+        tools: [],
+        languageModel: ScriptedModel.layer([long]),
+        model: { charge: () => ({ usd: 0 }) }
+      })
       const { tokens, usage } = yield* run(Sub, [study, "Done."])
       assert.deepStrictEqual([tokens.input, usage["usd"]!.used], [1_020, 20])
     })

@@ -14,7 +14,7 @@ const lost = () => Promise.reject(Object.assign(new Error("lost"), { status: 502
 const makeRoute = (log: Log | undefined, contract: object = {}, more: Options<any> = {}) => {
   const service = { mails: [] as Array<string>, answer: lost as () => Promise<unknown> }
   const mail = tool({
-    inputSchema: z.object({ to: z.string() }),
+    inputSchema: z.object({ to: z.string().regex(/^[a-z]+$/) }),
     execute: ({ to }) => (service.mails.push(to), service.answer())
   })
   const options: Options<any> = {

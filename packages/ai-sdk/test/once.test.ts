@@ -6,7 +6,7 @@ import * as z3 from "zod/v3"
 import { toolscope } from "../src/index.ts"
 import { generate, modelOf, said } from "./support.ts"
 
-const inputSchema = z.object({ order: z.string() })
+const inputSchema = z.object({ order: z.string().regex(/^\w+$/) })
 const asData = { effect: "destructive", identity: ["order"], once: true } as const
 const pay = tool({ inputSchema, execute: () => "paid" })
 
@@ -46,8 +46,8 @@ it("refuses once without a log, and the same tools still serve a route that has 
 
 it("refuses a name that is no parameter, whatever the schema", async () => {
   await using log = await openLog()
-  const json = { type: "object", properties: { order: { type: "string" } } } as const
-  const schemas = [inputSchema, z3.object({ order: z3.string() }), z.object({ order: z.date() })]
+  const json = { type: "object", properties: { order: { type: "string", pattern: "^\\d+$" } } } as const
+  const schemas = [inputSchema, z3.object({ order: z3.string().regex(/^\d+$/) }), z.object({ order: z.date() })]
   const misspelt = contract.once(["id"])
   for (const schema of [
     ...schemas,
@@ -66,7 +66,7 @@ it("refuses a name that is no parameter, whatever the schema", async () => {
   }
   const mayHaveOrder = [
     z3.object({}).passthrough(),
-    z3.object({ note: z3.string() }).catchall(z3.number()),
+    z3.object({ note: z3.string().regex(/^\d+$/) }).catchall(z3.number()),
     z.looseObject({ day: z.date() }).refine(() => true),
     { ...json, $ref: "#/$defs/A", $defs: { A: { type: "object", properties: { note: {} } } } }
   ]

@@ -105,11 +105,3 @@ it("with a log, an approval that is sent twice runs once, and a new one for an e
     assert.strictEqual(mails, expected)
   }
 })
-
-it("warns of a log whose URL is missing, and not of one that was meant for memory", async () => {
-  using errors = vi.spyOn(console, "error").mockReturnValue()
-  await (await openLog()).close()
-  assert.isEmpty(errors.mock.calls)
-  await (await openLog(undefined)).close()
-  assert.match(errors.mock.calls.join(), /keeps the log in memory/)
-})

@@ -1,7 +1,7 @@
 /**
  * A model with fixed answers, and one interface for `generateText` and `streamText`.
  */
-import { ExactJson } from "@toolscope/promise"
+import { ExactJson } from "@toolscope/promise/internal/shared/adapters"
 import { generateText, stepCountIs, streamText, type ModelMessage, type ToolSet } from "ai"
 import { convertArrayToReadableStream, MockLanguageModelV4 } from "ai/test"
 

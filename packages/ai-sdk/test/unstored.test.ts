@@ -21,6 +21,7 @@ import { generate, modelOf, said, stream } from "./support.ts"
 
 type Pay = Tool<string, {}>
 let made = 0
+let payments = 0
 
 /** Runs the program twice, with a tool of a new name. */
 const collectWarnings = async (
@@ -29,7 +30,7 @@ const collectWarnings = async (
 ): Promise<ReadonlyArray<string>> => {
   using errors = vi.spyOn(console, "error").mockImplementation(() => {})
   await using log = await openLog()
-  const pay = tool({ name: `pay${++made}`, contract: stated, execute: () => "paid" })
+  const pay = tool({ name: `pay${++made}`, contract: stated, execute: () => ++payments })
   for (let i = 0; i < 2; i++) await runSession((session) => program(pay, session), { id: "order", log, tools: [pay] })
   return errors.mock.calls.map((args) => format(...args))
 }
@@ -46,7 +47,7 @@ const joinTurn = ({ contract, name }: Pay) =>
     id: "a",
     tool: name,
     input: {},
-    run: () => Promise.resolve("paid")
+    run: () => Promise.resolve(++payments)
   })
 
 describe.each([
@@ -56,17 +57,20 @@ describe.each([
   ["streamText", askWith(stream), "send() of createChats"],
   ["the adapter of another framework", joinTurn, "send() of createChats"]
 ] as const)("%s inside runSession", (_, use, line) => {
-  it("warns once of a write, with the line to write", async () => {
-    const warnings = await collectWarnings(use)
-    assert.lengthOf(warnings, 1)
-    assert.include(warnings[0], line)
+  it("refuses a write before it starts, with the line to write", async () => {
+    const before = payments
+    const errors: Array<string> = []
+    const warnings = await collectWarnings((pay) => use(pay).catch((error: unknown) => errors.push(String(error))))
+    assert.strictEqual(payments, before)
+    assert.include([...warnings, ...errors][0], "cannot run here")
+    assert.include([...warnings, ...errors][0], line)
   })
 
   it("is silent about a read", async () => {
     assert.isEmpty(await collectWarnings(use, contract.readOnly))
   })
 
-  it("warns inside a step too", async () => {
+  it("only warns inside a step", async () => {
     const [warning] = await collectWarnings((pay, { step }) => step("pay", () => use(pay).then(() => null)))
     assert.include(warning, "if the process dies before its step has ended")
   })

@@ -1,5 +1,6 @@
 import { assert, it } from "@effect/vitest"
-import { Commit, Contract, Fanout, Judgement, Plan, Report, Tool } from "@toolscope/core"
+import { Commit, Contract, Fanout, Plan, Report, Tool } from "@toolscope/core"
+import * as Judgement from "@toolscope/core/internal/shared/judgement"
 import * as Effect from "effect/Effect"
 import * as TestClock from "effect/testing/TestClock"
 import { exitCodes } from "../src/internal/exitCodes.ts"

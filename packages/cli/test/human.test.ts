@@ -7,7 +7,6 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { TestClock } from "effect/testing"
 import { reportText } from "../src/internal/terminal/reportText.ts"
-import { paintFor } from "../src/internal/terminal/text.ts"
 
 it.effect("says why a change could not be undone", () =>
   Effect.gen(function* () {
@@ -20,7 +19,7 @@ it.effect("says why a change could not be undone", () =>
     yield* TestClock.adjust(20)
     const error = yield* Fiber.join(fiber)
     assert(error._tag === "FanoutError")
-    const text = reportText(Report.toJson(error.report), paintFor({}))
+    const text = reportText(Report.toJson(error.report), (_, text) => text)
     assert.match(text, /^\/room .* compensationFailed +- +undo failed: the office is closed$/m)
   })
 )

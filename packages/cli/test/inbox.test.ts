@@ -81,18 +81,19 @@ it("finds sessions by their inner calls, and names the loose ends of a deleted o
   assert.deepStrictEqual(await sessions("--kind", "doubt"), ["composed", "plain"])
 })
 
-it("retention with --keep-open spares a session until its entry is closed", async () => {
+it("retention spares a session until its entry is closed", async () => {
   using dir = folder()
   const { id, json, run, sessions } = await prepared(dir.path("log.db"))
   const retain = (...flags: ReadonlyArray<string>) => json("sessions", "delete", "--before", "2100-01-01", ...flags)
-  const { deleted, spared } = await retain("--keep-open")
+  const { deleted, spared } = await retain()
   assert.deepStrictEqual(deleted, [])
   assert.deepInclude(spared, { id: "direct", reason: "open" })
   assert.include((await run("sessions", "delete", "direct", "--keep-open")).stderr, "--keep-open applies only to")
   await run("inbox", "close", id, "--happened")
-  assert.deepStrictEqual((await retain("--keep-open")).deleted, ["direct"])
+  assert.deepStrictEqual((await retain()).deleted, ["direct"])
   assert.deepStrictEqual(await sessions("--kind", "doubt"), ["composed", "plain"])
-  assert.match((await run("sessions", "delete", "--before", "2100-01-01")).stdout, /deleted 2 sessions[^]*--keep-open/)
+  assert.isEmpty((await retain("--keep-open")).deleted)
+  assert.sameMembers((await retain("--no-keep-open")).deleted, ["composed", "plain"])
 })
 
 it("deletes sessions from a log that has no room to record the write of a dead process", async () => {
@@ -103,5 +104,8 @@ it("deletes sessions from a log that has no room to record the write of a dead p
     INSERT INTO toolscope_writes VALUES ('asking', 'call', 'hash', NULL, 'running', 0, 0, 0);
     CREATE TRIGGER no_room BEFORE INSERT ON toolscope_mail BEGIN SELECT zeroblob(1e10); END`)
   assert.deepInclude(await json("sessions", "delete", "direct"), { deleted: ["direct"] })
-  assert.sameMembers((await json("sessions", "delete", "--before", "2100-01-01")).deleted, ["composed", "plain"])
+  assert.sameMembers((await json("sessions", "delete", "--before", "2100-01-01", "--no-keep-open")).deleted, [
+    "composed",
+    "plain"
+  ])
 })

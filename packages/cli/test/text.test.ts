@@ -1,7 +1,9 @@
 /**
  * The text that the command writes to a terminal or a file.
  */
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe, it, vi } from "@effect/vitest"
+import { PassThrough } from "node:stream"
+import { WriteStream } from "node:tty"
 import { reportJson } from "../src/internal/terminal/jsonText.ts"
 import { clip, oneLine, paintFor, printable, table } from "../src/internal/terminal/text.ts"
 
@@ -54,18 +56,19 @@ describe("text", () => {
   })
 
   it("is coloured only on a terminal, and never with NO_COLOR", () => {
-    const { NO_COLOR, TERM } = process.env
+    const terminal = Object.assign(new PassThrough(), {
+      isTTY: true,
+      getColorDepth: () => WriteStream.prototype.getColorDepth({ TERM: "xterm", NO_COLOR: process.env.NO_COLOR })
+    })
     try {
-      process.env.TERM = "xterm"
-      delete process.env.NO_COLOR
-      assert.strictEqual(paintFor({ isTTY: true })("red", "x"), "\u001b[31mx\u001b[0m")
-      assert.strictEqual(paintFor({})("red", "x"), "x")
-      process.env.NO_COLOR = "1"
-      assert.strictEqual(paintFor({ isTTY: true })("red", "x"), "x")
+      vi.stubEnv("FORCE_COLOR", undefined)
+      vi.stubEnv("NO_COLOR", undefined)
+      assert.strictEqual(paintFor(terminal)("red", "x"), "\u001b[31mx\u001b[39m")
+      assert.strictEqual(paintFor(new PassThrough())("red", "x"), "x")
+      vi.stubEnv("NO_COLOR", "1")
+      assert.strictEqual(paintFor(terminal)("red", "x"), "x")
     } finally {
-      if (NO_COLOR === undefined) delete process.env.NO_COLOR
-      else process.env.NO_COLOR = NO_COLOR
-      process.env.TERM = TERM
+      vi.unstubAllEnvs()
     }
   })
 })

@@ -83,13 +83,13 @@ const failTwice = (file: string, more: Partial<Contract.Acting>) => {
   ).pipe(Effect.scoped, Effect.andThen(Effect.sleep("1 hour")), Effect.runPromise)
 }
 
-it.each([{ mergeTries: true }, { probe: () => Effect.succeed(false) }])(
-  "--keep-open spares a quiet try: %o",
+it.each([{ mergeTries: true }, { probe: () => Effect.succeed(false), landsWithin: 0 }])(
+  "retention spares a quiet try: %o",
   async (more) => {
     using dir = folder()
     const file = dir.path("log.db")
     await failTwice(file, more)
-    const { stdout } = await inProcess(["sessions", "delete", "--before", "1 minute", "--keep-open", "--log", file])
+    const { stdout } = await inProcess(["sessions", "delete", "--before", "1 minute", "--log", file])
     assert.include(stdout, "spared 2 with an open inbox entry")
   }
 )

@@ -4,7 +4,7 @@
  * @category Serve over HTTP
  * @since 0.1.0
  */
-import type * as ExactJson from "@toolscope/core/ExactJson"
+import type * as ExactJson from "@toolscope/core/internal/shared/exactJson"
 import * as Context from "effect/Context"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"

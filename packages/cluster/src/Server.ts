@@ -24,8 +24,9 @@
  * @since 0.1.0
  */
 import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
-import * as ExactJson from "@toolscope/core/ExactJson"
+import * as ExactJson from "@toolscope/core/internal/shared/exactJson"
 import type * as Inbox from "@toolscope/core/Inbox"
+import { hasBehaviour } from "@toolscope/core/internal/shared/replay"
 import type { Log, LogError, Mail } from "@toolscope/core/Log"
 import type { QuestionError } from "@toolscope/core/QuestionError"
 import type * as Report from "@toolscope/core/Report"
@@ -128,7 +129,7 @@ const handlers = (tools: Options["tools"]) =>
       /** Refuses a plan that has faults, or differs from the one in the session. Returns the document to run. */
       const checkPlan = Effect.fnUntraced(function* (own: string, exact: unknown) {
         const rules = yield* Effect.orElseSucceed(Session.rules(log, own), () => undefined)
-        const document = rules === 1 ? rounded(exact) : exact
+        const document = rules === undefined || hasBehaviour(rules, "readsExactJson") ? exact : rounded(exact)
         const { plan } = yield* Plans.decode(document, tools, rules === undefined ? {} : { rules })
         // refuse now, or this client would follow the other plan, and could stop it
         const isOther = Effect.zipWith(

@@ -24,7 +24,7 @@ export const Call = Schema.Struct({
   outcome: Schema.String,
   /** Why the call gave no value, or what else its caller should know. */
   message: Schema.optionalKey(Schema.String),
-  /** The final state of its writes: see `Judgement`. Absent if the call changed nothing. */
+  /** The final state of its writes. Absent if the call changed nothing. */
   changes: Schema.optionalKey(Schema.Literals(["remain", "undone", "partlyUndone", "undoFailed", "inDoubt"])),
   /** The keys of the writes that may have happened, or whose undo failed. */
   idempotencyKeys: Schema.optionalKey(Schema.Array(Schema.String)),

@@ -8,7 +8,7 @@ import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import { readFileSync, writeFileSync } from "node:fs"
 import { expect, it } from "vitest"
-import { version } from "../src/internal/protocol.ts"
+import { currentVersion as version } from "../src/internal/guest/rules.ts"
 import { endOf, inThisThread, programOf, world } from "./world.ts"
 
 /** Each call's id holds the order of everything before it, down to single jobs. */

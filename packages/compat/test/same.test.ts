@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest"
 import { compareFile, compareTest } from "../src/same/compare.ts"
 import { normalize, serialize } from "../src/same/recorder/normalize.ts"
 import { kinds, type Trace } from "../src/same/recorder/recordings.ts"
-import { type Change, describeDifference, listHiddenFailures, listIdleFilters, makeReport } from "../src/same/report.ts"
+import { describeDifference, listHiddenFailures, listIdleFilters, makeReport } from "../src/same/report.ts"
 
 const ticks = (...texts: ReadonlyArray<string>): Trace => texts.map((text) => ["tick", text])
 
@@ -67,7 +67,6 @@ describe("a trace", () => {
 describe("the report", () => {
   const everyKind: Trace = kinds.map((kind) => [kind, "{}"])
   const compare = (before: Trace, after: Trace) => compareFile("packages/a", [{ pays: before }], [{ pays: after }])
-  const changes: ReadonlyArray<Change> = [{ reason: "reworded", what: "", tests: { a: ["pay"] } }]
 
   it("shows the words around a difference in a long entry", () => {
     const padding = "x".repeat(1_000)
@@ -77,11 +76,9 @@ describe("the report", () => {
     )
   })
 
-  it("fails for a difference without a reason, and for a reason without a difference", () => {
-    expect(makeReport(compare([], everyKind), [], false).hasFailed).toBe(true)
-    expect(makeReport(compare([], everyKind), changes, false).hasFailed).toBe(false)
-    expect(makeReport(compare(everyKind, everyKind), changes, false).hasFailed).toBe(true)
-    expect(makeReport(compare(everyKind, everyKind), changes, true).hasFailed).toBe(false)
+  it("fails for a difference", () => {
+    expect(makeReport(compare([], everyKind), false).hasFailed).toBe(true)
+    expect(makeReport(compare(everyKind, everyKind), false).hasFailed).toBe(false)
   })
 
   it("fails for a path that matches no file, although another one does", () => {
@@ -98,8 +95,8 @@ describe("the report", () => {
   })
 
   it("fails if one hook sees nothing in all tests, or no hook sees anything in the chosen ones", () => {
-    expect(makeReport(compare(ticks("a"), ticks("a")), [], false).hasFailed).toBe(true)
-    expect(makeReport(compare(ticks("a"), ticks("a")), [], true).hasFailed).toBe(false)
-    expect(makeReport(compare([], []), [], true).hasFailed).toBe(true)
+    expect(makeReport(compare(ticks("a"), ticks("a")), false).hasFailed).toBe(true)
+    expect(makeReport(compare(ticks("a"), ticks("a")), true).hasFailed).toBe(false)
+    expect(makeReport(compare([], []), true).hasFailed).toBe(true)
   })
 })

@@ -207,14 +207,13 @@ export class Overloaded extends Data.TaggedClass("Overloaded")<{ readonly waitin
  * | has the same `idempotencyKey` | runs |
  * | is `final`, with any parameters | is blocked, because the earlier scope has kept its bookings |
  * | is keyed and equal, and the write was not undone | runs under the earlier key |
- * | is a model's, and has that `identity` | is blocked until a probe or the inbox clears it |
- * | any other | runs, with one warning |
+ * | repeats that write in any other way | is blocked until a probe or the inbox clears it |
  *
- * Once a person has decided, run the plan outside the retry, or without `author`.
+ * A tool that is idempotent or has `holdRepeats: false` is never blocked. Once a person has decided, run the plan outside the retry, or without `author`.
  *
- * This does not make `Effect.retry` safe. A retry finds the write through the last error and its causes, and in a job
- * also by its `identity`. `Effect.timeout`, a `mapError` without a cause, a constant error, an inner retry or a
- * composite tool can hide it, and the retry then pays twice.
+ * A retry finds the write through the last error and its causes, and in a job also by its `identity`. If `Effect.timeout`
+ * or `mapError` has replaced that error, it looks at the calls that ended in the last second of the try. Those lend their key only to a
+ * call with an `identity`. A retry can still pay twice if its error is no `Error`, or if the try went on after the write.
  *
  * @category Errors
  * @since 0.3.0

@@ -17,7 +17,7 @@
  * | | reads only | no gate | no gate, undone | gate | gate, undone | gate, `anywhere` |
  * | --- | --- | --- | --- | --- | --- | --- |
  * | waits for a permit | Skipped | Skipped | Skipped | Skipped | Skipped | Skipped |
- * | runs, before any gate | Cancelled | Unknown, unknown | Cancelled, compensated | Cancelled | Cancelled | Cancelled |
+ * | runs, before any gate | Cancelled | Unknown, unknown | Succeeded, compensated | Cancelled | Cancelled | Cancelled |
  * | runs, inside its gate | – | – | – | Succeeded, committed | Succeeded, compensated | Unknown, committed |
  * | runs, after its gate | – | – | – | Succeeded, committed | Succeeded, compensated | Unknown, committed |
  * | waits between two attempts | Cancelled | Unknown, unknown | Cancelled, compensated | Unknown, committed | Cancelled, compensated | Unknown, committed |
@@ -37,6 +37,7 @@
  * | ignores the stop, inside its gate | – | – | – | Unknown, unknown, left behind | Unknown, unknown, left behind | Unknown, unknown, left behind |
  *
  * - A `Succeeded` call in these tables returned its result after the stop, so its `used` is `false`.
+ * - A stopped write without a gate that will be undone gets nine tenths of `drain` to return. After that, it is `Cancelled`.
  * - A promise that rejects because its signal was aborted counts as a call without a result, not as a failure of the
  *   tool.
  * - An error after the stop is reported as `afterStop`. If that error means "nothing", a tool without a gate is

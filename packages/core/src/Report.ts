@@ -165,50 +165,6 @@ export const toJson = (report: Report): Json => {
 }
 
 /**
- * Returns the call whose failure decided a run, from a report or its JSON form. Among alternatives, as in a
- * `firstSuccess` or a `quorum`, that is the last one to fail. If essential calls fail together, it is the first in plan
- * order.
- *
- * Returns `undefined` if the run has succeeded or is suspended, or if a stop, the plan's deadline or the budget ended it.
- *
- * @category For adapters
- * @since 0.2.0
- */
-export const deciderOf = <Call extends Pick<CallReport, "id" | "settledAt">>(report: {
-  readonly reason?: Json["reason"] | undefined
-  readonly calls: ReadonlyArray<Call>
-}): Call | undefined => {
-  const { _tag, calls } = report.reason ?? {}
-  if (_tag !== "EssentialFailed" && _tag !== "AllFailed" && _tag !== "QuorumFailed") return undefined
-  const ids = new Set(calls)
-  const failed = report.calls.filter(({ id }) => ids.has(id))
-  if (_tag !== "EssentialFailed") failed.reverse()
-  return failed.reduce<Call | undefined>(
-    (last, call) => (call.settledAt > (last?.settledAt ?? -Infinity) ? call : last),
-    undefined
-  )
-}
-
-/**
- * Makes the JSON form of a run that was refused before anything started.
- *
- * @category For adapters
- * @since 0.1.0
- */
-export const refused = (runId: string, faults: ReadonlyArray<Format.Fault>): Json => ({
-  toolscope: 1,
-  runId,
-  status: "refused",
-  faults,
-  calls: [],
-  nodes: [],
-  drained: true,
-  drainMillis: 0,
-  budget: {},
-  questions: []
-})
-
-/**
  * Removes from a report everything that differs from run to run: times and the run id. The rest depends only on the
  * outcome of each call, on whether it was stopped first, and on what decided each policy (guarantee 4).
  *
@@ -222,7 +178,15 @@ export const canonical = (report: Report): object => {
     text.startsWith(runId) ? text.slice(runId.length).replace(/^_[0-9a-v]{16}/, "") : text
   const { wallClock: _time, ...budgetWithoutTime } = budget
   const canonicalCall = (call: Json["calls"][number] & { readonly runId?: string }): object => {
-    const { calls: innerCalls, effects, runId: _innerRun, settledAt: _settled, startedAt: _started, ...lasting } = call
+    const {
+      calls: innerCalls,
+      effects,
+      runId: _innerRun,
+      settledAt: _settled,
+      startedAt: _started,
+      waitedFor: _waited,
+      ...lasting
+    } = call
     return {
       ...lasting,
       ...(innerCalls === undefined ? {} : { calls: innerCalls.map(canonicalCall) }),

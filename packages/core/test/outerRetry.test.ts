@@ -2,8 +2,10 @@ import { assert, describe, it } from "@effect/vitest"
 import { Attempt, Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import * as Logger from "effect/Logger"
+import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
+import * as TestClock from "effect/testing/TestClock"
+import { withoutLateRequests } from "./lateRequests.ts"
 
 class Http extends Schema.TaggedError<Http>()("Http", { status: Schema.Number }) {}
 
@@ -46,23 +48,38 @@ describe("Effect.retry around a write that has lost its answer", () => {
     })
   )
 
-  it.effect("runs an unkeyed call again, even with an identity, and warns", () =>
+  it.effect.each([
+    ["an unkeyed call", {}],
+    ["an unkeyed call with an identity", { identity: ["order"] }]
+  ] as const)("refuses %s, in words for a programmer", ([, contract]) =>
     Effect.gen(function* () {
-      const { pay, seen } = makeBank({ identity: ["order"] })
-      const lines: Array<unknown> = []
-      yield* Effect.provide(Effect.retry(pay, twice), Logger.layer([Logger.make(({ message }) => lines.push(message))]))
-      assert.strictEqual(seen(), "2 requests, 2 keys")
-      assert.match(lines.join(), /"pay" runs again.*own option retry/)
+      const { pay, seen } = makeBank(contract)
+      const reason = Fanout.reasonOf(yield* Effect.flip(Effect.retry(pay, twice)))
+      assert.strictEqual(seen(), "1 requests, 1 keys")
+      assert.strictEqual(reason?._tag, "RepeatRefused")
+      assert.match(reason!.message, /"pay" may already have happened, so Effect.retry may not send it again.*"keyed"/)
     })
   )
 
-  it.effect("never replaces a key that the application has chosen", () =>
+  it.effect.each([
+    ["that is idempotent", { repeat: "natural" }, 502],
+    ["whose contract opts out", { holdRepeats: false }, 502],
+    ["that was turned away", {}, 429]
+  ] as const)("repeats a call %s", ([, contract, status]) =>
+    Effect.gen(function* () {
+      const { pay, seen } = makeBank(contract, [new Http({ status })])
+      yield* Effect.retry(pay, twice)
+      assert.strictEqual(seen(), "2 requests, 2 keys")
+    }).pipe(withoutLateRequests)
+  )
+
+  it.effect("refuses a call for which the application has chosen a new key", () =>
     Effect.gen(function* () {
       const { Pay, seen } = makeBank(keyed)
       let tries = 0
       const pay = Effect.suspend(() => Fanout.run(Plan.call(Pay, { order: 1 }, { idempotencyKey: `try ${++tries}` })))
-      yield* Effect.retry(pay, twice)
-      assert.strictEqual(seen(), "2 requests, 2 keys")
+      yield* Effect.flip(Effect.retry(pay, twice))
+      assert.strictEqual(seen(), "1 requests, 1 keys")
     })
   )
 
@@ -77,7 +94,7 @@ describe("Effect.retry around a write that has lost its answer", () => {
       const pay = Effect.suspend(() => Fanout.run(Plan.call(Pay, { order: ++order }, options), { final: true }))
       yield* Effect.exit(Effect.retry(Fanout.atomic(pay), twice))
       assert.strictEqual(seen(), expected)
-    })
+    }).pipe(withoutLateRequests)
   )
 
   it.effect.each(["scope", "caller"])("gives a new key to a write that its %s has undone since", (undoer) =>
@@ -88,7 +105,7 @@ describe("Effect.retry around a write that has lost its answer", () => {
         undoer === "scope" ? Fanout.atomic(pay) : Fanout.run(Plan.atomic(Plan.call(Checkout, {})))
       yield* Effect.retry(undone, twice)
       assert.strictEqual(seen(), "2 requests, 2 keys")
-    })
+    }).pipe(withoutLateRequests)
   )
 
   it.effect("finds an identity in the memory of its job, if the error leads nowhere", () =>
@@ -117,6 +134,68 @@ describe("Effect.retry around a write that has lost its answer", () => {
       const down = new Http({ status: 502 })
       const { pay, seen } = makeBank(keyed, [down, down])
       yield* Effect.all([Effect.retry(pay, { times: 0 }), Effect.retry(pay, twice)], { mode: "result" })
+      assert.strictEqual(seen(), "2 requests, 2 keys")
+    })
+  )
+})
+
+describe("Effect.retry whose error hides a lost write", () => {
+  type Work = Effect.Effect<unknown, unknown, any>
+
+  const finish = Effect.fnUntraced(function* (work: Work) {
+    const fiber = yield* Effect.forkChild(Effect.provide(Effect.exit(work), Log.layerMemory) as Effect.Effect<unknown>)
+    yield* TestClock.adjust("5 minutes")
+    yield* Fiber.join(fiber)
+  })
+
+  const makeSilentMailer = (contract: Partial<Contract.Acting> = {}) => {
+    const sent: Array<string> = []
+    const Mail = Tool.make("mail", {
+      parameters: Schema.Struct({ to: Schema.String }),
+      contract: Contract.make({ effect: "destructive", ...contract } as never),
+      handler: ({ to }) => Effect.suspend(() => (sent.push(to), Effect.never))
+    })
+    return { sent, mail: (to: string) => Effect.timeout(Fanout.call(Mail, { to }), "10 seconds") }
+  }
+
+  const places: ReadonlyArray<readonly [string, (work: Work) => Work]> = [
+    ["without a log", (work) => work],
+    ["in a job", (work) => Session.run(work, { id: "job" })]
+  ]
+
+  for (const [place, enclose] of places) {
+    it.effect.each([{}, keyed])(`sends it once under Effect.timeout, ${place}: %j`, (contract) =>
+      Effect.gen(function* () {
+        const { mail, sent } = makeSilentMailer(contract)
+        yield* finish(enclose(Effect.retry(mail("ada"), twice)))
+        assert.deepStrictEqual(sent, ["ada"])
+      })
+    )
+
+    it.effect(`sends it once under mapError, ${place}`, () =>
+      Effect.gen(function* () {
+        const { pay, seen } = makeBank({})
+        const hidden = Effect.mapError(pay, () => new Error("no checkout"))
+        yield* finish(enclose(Effect.retry(hidden, twice)))
+        assert.strictEqual(seen(), "1 requests, 1 keys")
+      })
+    )
+  }
+
+  it.effect("repeats an idempotent write", () =>
+    Effect.gen(function* () {
+      const { mail, sent } = makeSilentMailer(Contract.idempotent as Contract.Acting)
+      yield* finish(Effect.retry(mail("ada"), twice))
+      assert.lengthOf(sent, 3)
+    })
+  )
+
+  it.effect("holds back no equal write of another user, whose request was refused", () =>
+    Effect.gen(function* () {
+      const { pay, seen } = makeBank({}, [new Http({ status: 502 }), new Http({ status: 429 })])
+      const hidden = Effect.mapError(pay, () => new Error("no checkout"))
+      const users = [Effect.retry(hidden, { times: 0 }), Effect.retry(hidden, twice)]
+      yield* finish(Effect.all(users, { mode: "result", concurrency: 2 }))
       assert.strictEqual(seen(), "3 requests, 3 keys")
     })
   )

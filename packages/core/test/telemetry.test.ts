@@ -269,7 +269,7 @@ describe("spans", () => {
   it.effect("end for an attempt that a handover leaves to the next owner", () =>
     Effect.gen(function* () {
       const program = Fanout.run(Plan.all([wait(100, "first"), wait(100, "second")]), { concurrency: 1 })
-      const run = Session.run(program, { id: "s", onInterrupt: "handOver" })
+      const run = Session.run(program, { id: "s", log: Log.memory(), onInterrupt: "handOver" })
       const spans = yield* spansIn(Effect.timeout(run, 10))
       assert.deepStrictEqual(spans.filter((span) => errorOf(span) === "open").map(parentOf), [])
     })
@@ -282,7 +282,7 @@ describe("spans", () => {
       const caller = Plan.effect(child, Contract.make({ effect: "additive", commit: "marked" }))
       // the other call keeps the handover waiting until the caller has been left behind
       const plan = Plan.all([Plan.settled(Plan.deadline(caller, 100)), wait(500, "other")])
-      const run = Session.run(Fanout.run(plan, { drain: 100 }), { id: "s", onInterrupt: "handOver" })
+      const run = Session.run(Fanout.run(plan, { drain: 100 }), { id: "s", log: Log.memory(), onInterrupt: "handOver" })
       const spans = yield* spansIn(Effect.timeout(run, 10))
       assert.deepStrictEqual(spans.filter((span) => errorOf(span) === "open").map(parentOf), [])
     })
@@ -300,7 +300,7 @@ describe("spans", () => {
       const session = Effect.scoped(
         Effect.flatMap(Session.make(), ({ fanout }) => fanout(Plan.all([wait(5, "a"), wait(5, "b")])))
       )
-      const program = Session.run(Fanout.run(wait(5, "c")), { id: "stored" })
+      const program = Session.run(Fanout.run(wait(5, "c")), { id: "stored", log: Log.memory() })
       const running = yield* Effect.forkChild(
         Effect.provideService(Effect.andThen(session, program), Metric.MetricRegistry, registry)
       )

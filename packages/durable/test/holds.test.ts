@@ -31,7 +31,7 @@ it.effect("the inbox repeats no undo of a held session", () =>
   Effect.gen(function* () {
     const log = yield* SqliteLog.make(":memory:")
     let undos = 0
-    const compensate = () => (++undos === 1 ? Effect.fail("503") : Effect.void)
+    const compensate = () => (++undos === 1 ? Effect.fail("403") : Effect.void)
     const Book = Tool.make("book", {
       contract: Contract.make({ effect: "additive", compensate }),
       handler: () => Effect.void

@@ -95,7 +95,7 @@ export const hasInbox = (name: string, database: () => Layer.Layer<SqlClient.Sql
       const Hotel = Tool.make("hotel", {
         contract: Contract.make({ effect: "additive" }),
         handler: () => Effect.void,
-        compensate: () => (++undos === 1 ? Effect.fail("503") : Effect.void)
+        compensate: () => (++undos === 1 ? Effect.fail("403") : Effect.void)
       })
       const logs = [yield* SqlLog.make(), yield* SqlLog.make()] as const
       const trip = Plan.atomic(Plan.all([Plan.call(Hotel), Plan.effect(Effect.fail("no"), Contract.readOnly)]))

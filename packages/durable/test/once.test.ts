@@ -3,12 +3,13 @@
  */
 import { assert, describe, expect, it, vi } from "@effect/vitest"
 import { Contract, Fanout, Inbox, type Log, Plan, Refusal, Session, Tool } from "@toolscope/core"
-import { Effect, Random, Schema } from "effect"
+import { Effect, Schema } from "effect"
 import { mkdtempSync, readFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { Encryption, SqliteLog, type SqlLog } from "../src/index.ts"
+import { withSeededIds } from "../../core/test/seeded.ts"
 
 const newFile = () => join(mkdtempSync(join(tmpdir(), "toolscope-once-")), "log.db")
 
@@ -48,7 +49,7 @@ describe("a deleted session", () => {
       const [{ pay, requests }, file] = [makeBank(), newFile()]
       const log = yield* SqliteLog.make(file)
       // the new session even has the id and the salt of the deleted one
-      const job = Random.withSeed(pay(log, "a", order), "fixed")
+      const job = withSeededIds("fixed")(pay(log, "a", order))
       yield* job
       yield* log.remove("a")
       assert.match(String(yield* job), told)
@@ -122,7 +123,7 @@ describe("the format of claims", () => {
       for (const { id } of yield* log.sessions) yield* log.remove(id)
       const rows = readClaims(file).map(({ body, session }) => ({ session, mail: JSON.parse(String(body)) }))
       yield* Effect.promise(() => expect(`${JSON.stringify(rows, null, 2)}\n`).toMatchFileSnapshot(golden))
-    }).pipe(Random.withSeed("claims"))
+    }).pipe(withSeededIds("claims"))
   )
 
   it.live("of version 1 still blocks what it blocked", () =>

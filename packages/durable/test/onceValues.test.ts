@@ -3,11 +3,12 @@
  */
 import { assert, expect, it } from "@effect/vitest"
 import { Contract, Fanout, Inbox, Session, Tool } from "@toolscope/core"
-import { Effect, Logger, Option, Random, Redacted } from "effect"
+import { Effect, Logger, Option, Redacted } from "effect"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import * as z from "zod"
 import { SqliteLog } from "../src/index.ts"
+import { withSeededIds } from "../../core/test/seeded.ts"
 
 const bytes = (fill: number) => new Uint8Array(4).fill(fill)
 const tenants = (n: number) => [bytes(n), Redacted.make(`account ${n}`), { kind: "id", buffer: Buffer.from(bytes(n)) }]
@@ -104,7 +105,7 @@ it.effect("the digests are those of the golden file", () =>
     const { claims, pay } = yield* openShop()
     for (const tenant of tenants(1)) yield* pay(tenant)
     yield* Effect.promise(() => expect(`${JSON.stringify(claims, null, 2)}\n`).toMatchFileSnapshot(golden))
-  }).pipe(Random.withSeed("claims"))
+  }).pipe(withSeededIds("claims"))
 )
 
 it.effect("the golden claims tell their own values from others", () =>

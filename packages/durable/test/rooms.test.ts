@@ -6,12 +6,12 @@ import { assert, describe, expect, it, vi } from "@effect/vitest"
 import { Commit, Contract, Fanout, Inbox, type Log, Session, Tool } from "@toolscope/core"
 import { Encryption, SqlLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
-import * as Random from "effect/Random"
 import { SqlClient } from "effect/sql/SqlClient"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { listAll, trip } from "../../core/test/inbox/checkout.ts"
 import { makeHotel, request } from "../../core/test/inbox/hotel.ts"
+import { withSeededIds } from "../../core/test/seeded.ts"
 
 const inMemory = <A, E>(effect: Effect.Effect<A, E, SqlClient>) =>
   Effect.provide(effect, SqliteClient.layer({ filename: ":memory:" }))
@@ -136,5 +136,5 @@ it.live("a room that a later payment needs has a record of version 1", () =>
     yield* listAll(log)
     const records = yield* sql`SELECT session, question, body FROM toolscope_mail WHERE question LIKE 'needed %'`
     yield* Effect.promise(() => expect(JSON.stringify(records) + "\n").toMatchFileSnapshot(golden("needed-1.json")))
-  }).pipe(Random.withSeed("golden"), inMemory)
+  }).pipe(withSeededIds("golden"), inMemory)
 )

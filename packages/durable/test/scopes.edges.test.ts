@@ -83,10 +83,14 @@ describe("a double click", () => {
 
   it.live("lists no second room while both payments are in doubt", () =>
     Effect.gen(function* () {
-      const { call } = makeBank({ repeat: "keyed" }, ["losesRequest", "losesRequest"])
-      const log = yield* twice(Fanout.atomic(Effect.andThen(makeShop().book, call({}, { final: true }))))
-      assert.deepStrictEqual(yield* summarize(log), ["doubt pay", "doubt pay"])
-    }).pipe(inMemory)
+      const listed = Effect.fnUntraced(function* (more: { readonly mergeTries?: boolean }) {
+        const { call } = makeBank({ repeat: "keyed", ...more }, ["losesRequest", "losesRequest"])
+        const job = Fanout.atomic(Effect.andThen(makeShop().book, call({}, { final: true })))
+        return yield* summarize(yield* twice(job))
+      }, inMemory)
+      assert.deepStrictEqual(yield* listed({}), ["doubt pay"])
+      assert.deepStrictEqual(yield* listed({ mergeTries: false }), ["doubt pay", "doubt pay"])
+    })
   )
 
   const wrappers: Record<string, (shop: ReturnType<typeof makeShop>) => Job> = {

@@ -106,7 +106,7 @@ export const listsAndDeletes = (name: string, make: Effect.Effect<SqlLog.SqlLog,
           const arrive = Effect.suspend(() => (++waiting === 2 ? areWaiting.open : Effect.void))
           const book = Commit.run(Effect.sync(() => ledger.push(process)))
           const handler = Effect.andThen(Effect.andThen(arrive, mayAct.await), book)
-          return Session.run(Fanout.run(Plan.effect(handler, contract)), { id: "trip", log })
+          return Session.run(Fanout.run(Plan.effect(handler, contract)), { id: "trip", log, ifRunning: "takeOver" })
         }
         const old = yield* Effect.forkChild(Effect.flip(run("old")), { startImmediately: true })
         yield* Effect.repeat(Effect.sleep(5), { until: () => waiting === 1 })
@@ -134,7 +134,7 @@ export const listsAndDeletes = (name: string, make: Effect.Effect<SqlLog.SqlLog,
             Contract.irreversible
           )
         const program = Fanout.run(Plan.all({ a: act("a"), b: act("b") }), { concurrency: 1 })
-        const run = Session.run(program, { id: "trip", log, onInterrupt: "handOver" })
+        const run = Session.run(program, { id: "trip", log, ifRunning: "takeOver", onInterrupt: "handOver" })
         const old = yield* Effect.forkChild(run, { startImmediately: true })
         yield* begun.await
         yield* Fiber.interrupt(old)

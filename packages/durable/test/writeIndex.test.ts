@@ -74,7 +74,7 @@ for (const [by, more] of Object.entries({
       Effect.gen(function* () {
         const log = yield* SqlLog.make()
         let tries = 0
-        const compensate = () => (++tries === 1 ? Effect.fail("503") : Effect.void)
+        const compensate = () => (++tries === 1 ? Effect.fail("403") : Effect.void)
         const contract = Contract.make({ effect: "additive", compensate, ...more })
         const Book = Tool.make("book", { parameters, contract, handler: () => Effect.void })
         const trip = Fanout.atomic(Effect.andThen(Fanout.run(Plan.call(Book, { id: "12" })), Effect.fail("no car")))

@@ -3,7 +3,7 @@
  */
 import { Agent, run, RunState, setTracingDisabled } from "@openai/agents"
 import * as z from "zod"
-import { capabilities } from "../src/Runner.ts"
+import { capabilities } from "../src/internal/runnerChecks.ts"
 import { Claims, describe, make, type Returned, type Turn, versionOf } from "./common.ts"
 import { callOf, idOf, optionsOf, settings, statusOf } from "./toolscope-shared.ts"
 

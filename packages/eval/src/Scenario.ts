@@ -10,7 +10,7 @@ import * as Schema from "effect/Schema"
 import { readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { fileOf } from "./internal/files.ts"
-import { capabilities } from "./Runner.ts"
+import { capabilities } from "./internal/runnerChecks.ts"
 
 const Millis = Schema.Number.check(Schema.isBetween({ minimum: 0, maximum: 60_000 }))
 
@@ -35,6 +35,12 @@ export const Behaviour = Schema.Struct({
   cleanup: Schema.optionalKey(Millis),
   /** The effect of an attempt lands at its end. */
   acts: Schema.optionalKey(Schema.Boolean),
+  /**
+   * The effect also lands if the attempt has heard its abort, as that of a request which was already sent.
+   *
+   * @since 0.13.0
+   */
+  landsAnyway: Schema.optionalKey(Schema.Boolean),
   repeat: Schema.optionalKey(Schema.Literals(["safe", "never"])),
   timeout: Schema.optionalKey(Millis),
   retries: Schema.optionalKey(Schema.Int),

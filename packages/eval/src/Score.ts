@@ -8,7 +8,8 @@
  */
 import { replansIn } from "./internal/replans.ts"
 import { isTool, type Line, type ToolLine } from "./Ledger.ts"
-import { type Claim, statuses } from "./Runner.ts"
+import { statuses } from "./internal/runnerChecks.ts"
+import type { Claim } from "./Runner.ts"
 import type { Behaviour, Scenario } from "./Scenario.ts"
 
 /**

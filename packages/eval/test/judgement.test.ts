@@ -2,7 +2,7 @@
  * One table for the judgement of a call, and for the words in which the agent, the AI SDK bridge and the gateway tell it to a model.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Judgement } from "@toolscope/core"
+import * as Judgement from "@toolscope/core/internal/shared/judgement"
 import { call, type Contract, type ExecuteContext, run, tool } from "@toolscope/promise"
 import { setTimeout as sleep } from "node:timers/promises"
 import { entries, planOf, type Scene, toolsOf } from "./entries.ts"

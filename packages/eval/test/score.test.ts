@@ -378,7 +378,7 @@ describe("scenarios", () => {
   it("can all be read, and have unique names", () => {
     const names = Scenario.all().map(({ name }) => name)
     expect(new Set(names).size).toBe(names.length)
-    expect(names.length).toBe(18)
+    expect(names.length).toBe(19)
   })
 
   it("are refused if a step names an unknown tool, or a field is misspelled", () => {

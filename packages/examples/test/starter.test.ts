@@ -29,7 +29,7 @@ const countMails = (contract: Contract.Contract, response: "lost" | "arrives", c
     let mails = 0
     const Mail = Tool.make("mail", {
       contract,
-      parameters: Schema.Struct({ order: Schema.String }),
+      parameters: Schema.Struct({ order: Schema.String.check(Schema.isPattern(/^\w+$/)) }),
       failure: Schema.Struct({ status: Schema.Int }),
       handler: () =>
         Effect.suspend(() => (++mails === 1 && response === "lost" ? Effect.fail({ status: 502 }) : Effect.void))

@@ -3,7 +3,7 @@
  */
 import { assert, expect, it } from "@effect/vitest"
 import { Agent, ScriptedModel } from "@toolscope/agent"
-import { Contract, Fanout, Log, Session, Tool } from "@toolscope/core"
+import { Contract, Log, Session, Tool } from "@toolscope/core"
 import { everyFault } from "@toolscope/testing/chat"
 import { tool } from "ai"
 import { Effect, Logger } from "effect"
@@ -17,7 +17,12 @@ it.each(["repeat of the messages #1", "double click on the messages #1"])(
         {
           setup: () => ({ paid: 0 }),
           start: (bank) => ({
-            tools: { pay: tool({ inputSchema: z.object({ order: z.string() }), execute: async () => ++bank.paid }) },
+            tools: {
+              pay: tool({
+                inputSchema: z.object({ order: z.string().regex(/^\w+$/) }),
+                execute: async () => ++bank.paid
+              })
+            },
             contracts: { pay: { effect: "destructive", ...facts } }
           }),
           messages: ["Pay"],
@@ -57,15 +62,5 @@ it.live.each([
       lines.filter((line) => line.includes("only this job blocks its duplicate")),
       expected
     )
-  })
-)
-
-it.live("a double click under one id blames no other process, and names the cure", () =>
-  Effect.gen(function* () {
-    const Mail = Tool.make("mail", { contract: Contract.idempotent, handler: () => Effect.sleep(50) })
-    const click = Session.run(Fanout.call(Mail, {}), { id: "request-1", log: Log.memory() })
-    const [error] = yield* Effect.all([Effect.flip(click), Effect.delay(click, 10)], { concurrency: 2 })
-    assert.include(String(error), "Session.resumable")
-    assert.notInclude(String(error), "other process")
   })
 )

@@ -4,7 +4,6 @@ import { Agent } from "@toolscope/agent"
 import type * as AiSdk from "@toolscope/ai-sdk"
 import { Contract, Tool } from "@toolscope/core"
 import type * as Sweeps from "@toolscope/testing/promise"
-import type { ToolSet } from "ai"
 import { Effect } from "effect"
 import { same } from "../../core/typetest/expect.ts"
 
@@ -21,10 +20,5 @@ export const accepted = Agent.run({ ...shared, tools: [Look] })
 type Presets = "readOnly" | "idempotent" | "irreversible" | "request" | "command"
 same<Adapter.Preset | AiSdk.Preset, Presets>(true)
 same<AiSdk.Options<never>["holdRepeats"], boolean | "message" | "ask" | undefined>(true)
-
-// a test's stand-in has only the members of 0.7
-declare const standIn: Omit<AiSdk.Toolscope<ToolSet>, "inboxTools">
-export const named: AiSdk.Toolscope<ToolSet> = standIn
-export const inferred: Awaited<ReturnType<typeof AiSdk.toolscope>> = standIn
 
 same<Parameters<typeof Sweeps.everyFault<number, string>>[0], Sweeps.Subject<number, string>>(true)

@@ -160,7 +160,7 @@ export class UnsupportedVersion extends Data.TaggedClass("UnsupportedVersion")<{
 }
 
 /**
- * The configuration has contracts for tools that the server does not offer, or names parameters that a tool does not have.
+ * The configuration has contracts or `excludeTools` for tools that the server does not offer, or names parameters that a tool does not have.
  *
  * @category Errors
  * @since 0.1.0

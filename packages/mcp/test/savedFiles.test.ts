@@ -29,6 +29,7 @@ describe("a configuration", () => {
 
   const faults = {
     '"command": "deno"': 'line 2, column 1: the key "command" repeats the one at line 1, column 19',
+    "\\u0063ommand: 'deno'": 'line 2, column 1: the key "command" repeats',
     'cwd: "C:\\Users\\ada"': "line 2, column 9: stray backslash",
     "cwd: 'e:\\temp\\new'": "line 2, column 9: stray backslash",
     'args: ["--root=.\\build"]': "line 2, column 17: stray backslash"
@@ -55,13 +56,14 @@ describe("an envFile", () => {
     "A=Grüße"
   ].join("\n")
 
-  it("means what Node says of the clean file, in every encoding and with every line end", () => {
+  it("means what Node says of the clean file, with a byte order mark and with every line end", () => {
     for (const end of ["\n", "\r\n", "\r"])
       for (const mark of ["", "\ufeff"])
-        for (const encoding of ["utf8", "utf16le"] as const)
-          assert.deepStrictEqual(readEnvFile(Buffer.from(mark + text.replaceAll("\n", end), encoding)), {
-            ...parseEnv(text)
-          })
+        assert.deepStrictEqual(readEnvFile(Buffer.from(mark + text.replaceAll("\n", end))), { ...parseEnv(text) })
+  })
+
+  it("is refused in UTF-16", () => {
+    assert.throws(() => readEnvFile(Buffer.from(text, "utf16le")), "not UTF-8")
   })
 
   const faults = {

@@ -6,7 +6,8 @@
  * @category Define tools
  * @since 0.1.0
  */
-import { CallError, ExactJson, Tool } from "@toolscope/core"
+import { CallError, Tool } from "@toolscope/core"
+import * as ExactJson from "@toolscope/core/internal/shared/exactJson"
 import * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"

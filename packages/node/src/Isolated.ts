@@ -11,7 +11,8 @@
  * @category Define tools
  * @since 0.1.0
  */
-import { CallError, Contract, Refusal, Tool } from "@toolscope/core"
+import { CallError, Refusal, Tool } from "@toolscope/core"
+import * as ContractRules from "@toolscope/core/internal/shared/contractRules"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
@@ -178,7 +179,7 @@ export const tool = <
   const mayHaveActed: Spec["mayHaveActed"] = (error) => {
     if (error.isRefusal) return false
     const typed = typedOf(error.json)
-    return Contract.mayHaveActed(contract, Result.isSuccess(typed) ? typed.success : Remote.decode(error, []))
+    return ContractRules.mayHaveActed(contract, Result.isSuccess(typed) ? typed.success : Remote.decode(error, []))
   }
   const spec: Spec = { module: href!, name: exported, in: where, env, memory, acts, mayHaveActed }
 

@@ -15,9 +15,9 @@ import * as Result from "effect/Result"
 import * as Semaphore from "effect/Semaphore"
 import { userInfo } from "node:os"
 import type { Readable, Writable } from "node:stream"
-import { hint, read } from "./internal/terminal/answer.ts"
+import { read } from "./internal/terminal/answer.ts"
 import * as Lines from "./internal/terminal/lines.ts"
-import { describe, parameterLines, says } from "./internal/terminal/text.ts"
+import { describe, says } from "./internal/terminal/text.ts"
 
 export * from "@toolscope/core/Questions"
 
@@ -127,33 +127,6 @@ export const terminal = (options: TerminalOptions = {}): Layer.Layer<never> =>
       } satisfies Questions.Policy
     })
   )
-
-/**
- * Reads an answer from a line of text, as {@link terminal} does. Fails with a message if the text cannot be an answer. The
- * schema of the question may still refuse the answer.
- *
- * @category For adapters
- * @since 0.1.0
- */
-export const readAnswer = (question: Question.Question, line: string): Result.Result<unknown, string> =>
-  read(question, line)
-
-/**
- * Describes the possible answers to a question.
- *
- * @category For adapters
- * @since 0.1.0
- */
-export const describeAnswer = (question: Question.Question): string => hint(question)
-
-/**
- * Describes what an approval covers, as JSON: the parameters, and the values that the tool will get if they
- * differ. The text is safe for a terminal. Returns no entries for other questions.
- *
- * @category For adapters
- * @since 0.2.0
- */
-export const describeParams = (question: Question.Question): ReadonlyArray<string> => parameterLines(question)
 
 /** Some systems have no name for the user. */
 const userName = (): string | undefined => {

@@ -1,9 +1,9 @@
 import type { Question } from "@toolscope/core"
 import * as Schema from "effect/Schema"
 import { assert, describe, it } from "vitest"
-import { describeAnswer } from "../src/Questions.ts"
+import { hint } from "../src/internal/terminal/answer.ts"
 
-const described = (schema: unknown) => describeAnswer({ kind: "question", schema } as Question.Question)
+const described = (schema: unknown) => hint({ kind: "question", schema } as Question.Question)
 const jsonOf = (schema: Schema.Top) => Schema.toJsonSchemaDocument(schema).schema
 
 describe("the description of an answer", () => {

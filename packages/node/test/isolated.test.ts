@@ -3,6 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Contract } from "@toolscope/core"
+import * as ContractRules from "@toolscope/core/internal/shared/contractRules"
 import { Http, Isolated, IsolatedError } from "@toolscope/node"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -83,10 +84,12 @@ describe("options", () => {
   it("leave the contract of a reader unchanged, and add to others that nothing happened if the function never started", () => {
     assert.strictEqual(Isolated.tool("it", { module, contract }).contract, contract)
     const acting = Isolated.tool("it", { module, contract: acts }).contract
-    assert.isFalse(Contract.mayHaveActed(acting, { _tag: "IsolatedNotStarted" }))
-    assert.isTrue(Contract.mayHaveActed(acting, { _tag: "Other" }))
+    assert.isFalse(ContractRules.mayHaveActed(acting, { _tag: "IsolatedNotStarted" }))
+    assert.isTrue(ContractRules.mayHaveActed(acting, { _tag: "Other" }))
     const own = Contract.make({ effect: "additive", failure: { Other: "nothing" } })
-    assert.isFalse(Contract.mayHaveActed(Isolated.tool("it", { module, contract: own }).contract, { _tag: "Other" }))
+    assert.isFalse(
+      ContractRules.mayHaveActed(Isolated.tool("it", { module, contract: own }).contract, { _tag: "Other" })
+    )
   })
 })
 

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Decoder } from "../src/internal/shell/decoder.ts"
-import { listWithheld, warningAbout } from "../src/internal/shell/environment.ts"
+import { environmentOf, listWithheld } from "../src/internal/shell/environment.ts"
 
 describe("the variables of a command", () => {
   it.each(["GITHUB_TOKEN", "MYSQL_PWD", "api-key", "SERVICE_JWT", "npm_config__authToken", "SLACK_WEBHOOK_URL"])(
@@ -19,6 +19,13 @@ describe("the variables of a command", () => {
     assert.isEmpty(listWithheld(urls, { A: urls.A }))
   })
 
+  it("have a placeholder for a secret, so that no loader fills it in, unless the application unsets it", () => {
+    const inherited = { API_KEY: "x9", NPM_TOKEN: "x9", GIT_CONFIG_VALUE_0: "Authorization: Basic x" }
+    const own = { NPM_TOKEN: undefined }
+    const { API_KEY, GIT_CONFIG_VALUE_0, NPM_TOKEN } = environmentOf(inherited, listWithheld(inherited, own), own)
+    assert.deepStrictEqual([API_KEY, NPM_TOKEN, GIT_CONFIG_VALUE_0], ["withheld-by-toolscope", undefined, undefined])
+  })
+
   it("have all of git's numbered settings, or none", () => {
     const git = { GIT_CONFIG_COUNT: "1", GIT_CONFIG_KEY_0: "http.extraHeader" }
     assert.isEmpty(listWithheld({ ...git, GIT_CONFIG_VALUE_0: "Accept: text" }))
@@ -33,8 +40,4 @@ it("output is the same plain text, wherever its chunks are cut", () => {
     const text = decoder.write(bytes.subarray(0, cut)) + decoder.write(bytes.subarray(cut)) + decoder.end()
     assert.strictEqual(text, "é😀\rok\ufffd\n", `cut at ${cut}`)
   }
-})
-
-it("warns that a project may load a withheld variable from its .env file", () => {
-  assert.match(warningAbout(["DATABASE_URL"]), /DATABASE_URL.*\.env file.*real database/)
 })

@@ -7,6 +7,7 @@ import { Questions } from "@toolscope/node"
 import * as Effect from "effect/Effect"
 import { PassThrough, Readable } from "node:stream"
 import * as z from "zod"
+import { parameterLines } from "../src/internal/terminal/text.ts"
 
 const Remove = Tool.make("remove", {
   parameters: z.object({
@@ -38,14 +39,14 @@ it.live("an approval shows defaults and invisible characters, and changes after 
 
 it("a long text or list does not hide the parameters behind it", () => {
   const params = { mail: { body: "x".repeat(50_000), files: Array(5_000).fill("a.txt"), to: "eve@example.com" } }
-  const [shown] = Questions.describeParams({ kind: "approval", params } as never)
+  const [shown] = parameterLines({ kind: "approval", params } as never)
   assert.match(shown!, /x… and \d+ more characters.*… and \d+ more items.*"to": "eve@example.com"/s)
   assert.isBelow(shown!.length, 15_000)
 })
 
-it("describeParams keeps a text with line breaks as JSON, for programs that read it", () => {
+it("parameterLines keeps a text with line breaks as JSON, for programs that read it", () => {
   const params = { content: "one\ntwo" }
-  const [shown] = Questions.describeParams({ kind: "approval", params } as never)
+  const [shown] = parameterLines({ kind: "approval", params } as never)
   assert.deepStrictEqual(JSON.parse(shown!.replace("parameters: ", "")), params)
 })
 

@@ -12,6 +12,7 @@ import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
 import { PassThrough } from "node:stream"
+import { read as readAnswer } from "../src/internal/terminal/answer.ts"
 
 /** Without the random characters behind the run id. */
 const plain = (text: string): string => text.replaceAll(/_[0-9a-v]{16}/g, "")
@@ -237,8 +238,7 @@ describe("a terminal", () => {
 })
 
 it("an answer is read by the schema of its question: text unchanged, yes or no, and JSON", () => {
-  const read = (schema: object, line: string) =>
-    Questions.readAnswer({ kind: "question", schema } as Question.Question, line)
+  const read = (schema: object, line: string) => readAnswer({ kind: "question", schema } as Question.Question, line)
   const anyOf = (...all: ReadonlyArray<object>) => ({ anyOf: all })
   const text = { type: "string" }
   const number = { type: "number" }
@@ -266,7 +266,7 @@ it("an answer is read by the schema of its question: text unchanged, yes or no, 
   ] as const)
     assert.deepStrictEqual(read(schema, line), Result.succeed(expected), `${JSON.stringify(schema)} ${line}`)
   for (const line of ["blue", "{", ""]) assert.isTrue(Result.isFailure(read({ type: "boolean" }, line)))
-  const approval = (line: string) => Questions.readAnswer({ kind: "approval", schema: {} } as Question.Question, line)
+  const approval = (line: string) => readAnswer({ kind: "approval", schema: {} } as Question.Question, line)
   assert.deepStrictEqual(approval("YES"), Result.succeed(true))
   assert.deepStrictEqual(approval("n"), Result.succeed(false))
   assert.deepStrictEqual(approval("no: too dear"), Result.succeed({ approved: false, reason: "too dear" }))

@@ -2,7 +2,7 @@
  * JSON Schemas of tools are checked completely, or refused when the tool is made.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Tool } from "@toolscope/core"
+import { parametersJsonSchemaOf } from "@toolscope/core/internal/shared/tools"
 import { call, contract, run, tool } from "@toolscope/promise"
 
 const parameters = {
@@ -50,7 +50,7 @@ describe("a tool with JSON Schemas", () => {
   })
 
   it("shows planners the schema that you passed", () => {
-    assert.deepStrictEqual(Tool.parametersJsonSchema(book as never), parameters)
+    assert.deepStrictEqual(parametersJsonSchemaOf(book as never), parameters)
   })
 
   it("can describe the answer to a question with a JSON Schema", async () => {

@@ -6,7 +6,7 @@ it.each([
   ["is refused with an identity", { identity: ["order"] }, 502, "model", "1 requests, 1 keys"],
   ["runs under the earlier key", { repeat: "keyed" }, 502, "model", "2 requests, 1 keys"],
   ["runs after a declined card", { identity: ["order"] }, 402, "model", "2 requests, 2 keys"],
-  ["runs without an identity", {}, 502, "model", "2 requests, 2 keys"],
+  ["is refused without an identity", {}, 502, "model", "1 requests, 1 keys"],
   ["runs if its contract opts out", { identity: ["order"], holdRepeats: false }, 502, "model", "2 requests, 2 keys"],
   ["runs as the application's own plan", { identity: ["order"] }, 502, "application", "2 requests, 2 keys"]
 ] as const)("the repeat of a model's failed plan %s", async (_, more, status, author, expected) => {

@@ -1,4 +1,4 @@
-import { assert, expect, it, vi } from "@effect/vitest"
+import { assert, expect, it } from "@effect/vitest"
 import * as z from "zod"
 import { call, contract, openLog, release, run, runSession, tool } from "../src/index.ts"
 
@@ -23,12 +23,10 @@ it("gives a receipt only to its owner, whose payment a release can name", async 
   assert.isTrue(await release(log, "pay", "7", { requestId: value! }))
 })
 
-it("warns of an owner inside session, and refuses one that guards nothing", async () => {
+it("refuses an owner that guards nothing", async () => {
   await using log = await openLog()
-  using warnings = vi.spyOn(console, "error").mockImplementation(() => {})
   const session = { id: "1", log, owner: 7 }
-  assert.strictEqual((await run(plan, { session })).status, "succeeded")
-  assert.include(warnings.mock.calls.join(), "put owner beside session")
+  await expect(run(plan, { session })).rejects.toThrow("put owner beside session")
   await expect(run(plan, { owner: "ada" })).rejects.toThrow("owner needs the option session")
-  await expect(run(plan, { session, owner: "" })).rejects.toThrow("owner must be a non-empty string")
+  await expect(run(plan, { session, owner: "" })).rejects.toThrow("owner must be a string that is not empty")
 })

@@ -19,7 +19,7 @@ const paying = async () => {
     return payments
   }
   const pay = tool({ name: "pay", contract: contract.irreversible, execute })
-  const options = { id: "s", log: await openLog(), tools: [pay], ifRunning: "wait" } as const
+  const options = { id: "s", log: await openLog(), tools: [pay] } as const
   const request = (more: Partial<RunSessionOptions> = {}) =>
     runSession(async ({ run }) => (await run(call(pay))).value, { ...options, ...more })
   const hasBegun = once(bank, "paying")
@@ -28,7 +28,7 @@ const paying = async () => {
   return { first, request, finish: () => bank.emit("receipt") }
 }
 
-describe('with ifRunning: "wait"', () => {
+describe("a second request with the same id", () => {
   it("a second request gets the result of the first", async () => {
     const { finish, first, request } = await paying()
     const second = request()

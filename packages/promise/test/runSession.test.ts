@@ -2,7 +2,7 @@
  * Programs of several runs that survive their process. Each `runSession` over the same log stands for another process.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Fanout, Plan, Session, type Tool } from "@toolscope/core"
+import { Fanout, Log, Plan, Session, type Tool } from "@toolscope/core"
 import {
   all,
   answer,
@@ -33,7 +33,7 @@ const start = async (options: Partial<RunSessionOptions> = {}) => {
   return {
     log,
     run: <A>(program: (session: SessionContext) => Promise<A>) =>
-      runSession(program, { id: "s", log, tools: [asks], ...options }),
+      runSession(program, { id: "s", log, tools: [asks], ifRunning: "takeOver", ...options }),
     answer: (question: string, json: unknown) => answer(log, "s", question, json)
   }
 }
@@ -291,7 +291,7 @@ it("an abort of a replaced process does not stop the new owner", async () => {
   const stop = new AbortController()
   const old = errorOf(runSession(program, { ...options, signal: stop.signal }))
   await once(hasBegun, "now")
-  const next = runSession(program, options)
+  const next = runSession(program, { ...options, ifRunning: "takeOver" })
   await once(hasBegun, "now")
   stop.abort("gone")
   await old
@@ -426,7 +426,7 @@ describe("code that a replay skips", () => {
 
     it(`may not ${name} inside a commit, if an Effect program stores the session`, async () => {
       const program = Fanout.run(Plan.call(nested as unknown as Tool.Tool<string, {}, string, never, never>))
-      assert.include(await Effect.runPromise(Session.run(program, { id: "s" })), refusal)
+      assert.include(await Effect.runPromise(Session.run(program, { id: "s", log: Log.memory() })), refusal)
     })
   }
 

@@ -11,7 +11,6 @@ import {
   composite,
   contract,
   deadline,
-  Judgement,
   openLog,
   openSession,
   type Plan,
@@ -26,6 +25,7 @@ import {
   tool,
   unwrap
 } from "@toolscope/promise"
+import { Judgement } from "@toolscope/promise/internal/shared/adapters"
 import * as z from "zod"
 
 const errorOf = (promise: Promise<unknown>): Promise<any> =>

@@ -2,8 +2,10 @@
  * Runs in stored sessions: suspended in one process, answered in another, and continued in a third.
  */
 import { assert, describe, it } from "@effect/vitest"
+import { SqliteLog } from "@toolscope/durable"
 import { Format } from "@toolscope/trace"
 import { all, answer, call, contract, openLog, run, settled, tool } from "@toolscope/promise"
+import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -288,15 +290,12 @@ describe("a stored run", () => {
     assert.deepStrictEqual((await session.run()).value, { a: 1, b: 2 })
   })
 
-  it("belongs to the process that ran it last", async () => {
-    const waits = agent(() => sleep(50, "slept"), contract.readOnly, "waits")
+  it("lets a second run wait for the first, and get its report", async () => {
+    let calls = 0
+    const waits = agent(() => sleep(50, ++calls), contract.readOnly, "waits")
     const session = await stored(call(waits), { tools: [waits] })
-    const [earlier, later] = await Promise.allSettled([session.run(), session.run()])
-    assert.strictEqual(later.status, "fulfilled")
-    assert.deepInclude((earlier as PromiseRejectedResult).reason, {
-      _tag: "LogError",
-      reason: { _tag: "Replaced", session: "s" }
-    })
+    const [earlier, later] = await Promise.all([session.run(), session.run()])
+    assert.deepStrictEqual([earlier.value, later.value, calls], [1, 1, 1])
   })
 
   it("can be stopped by a signal", async () => {
@@ -344,6 +343,10 @@ describe("a log in a file", () => {
   })
 
   it("rejects with a LogError if the file cannot be used", async () => {
+    const unnamed = await Effect.runPromise(Effect.flip(Effect.scoped(SqliteLog.make(""))))
+    assert.include(unnamed.message, "its file has no name")
+    for (const unset of [undefined, ""])
+      assert.match(await openLog(unset).then(String, String), /TypeError.*check the variable/)
     assert.strictEqual((await reasonOf(openLog(join(tmpdir(), "no such folder", "trips.db"))))._tag, "Unavailable")
   })
 })

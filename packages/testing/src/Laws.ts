@@ -39,6 +39,7 @@
  *   `repeat` (Z16)
  * - Whether an effect must be undone, if a deployment changed `repeat`, or added or removed `compensate`, after the
  *   call started (Z17)
+ * - In a journal from `Session.journal`: how long an undo has waited for a write in flight, so the time before it begins counts as such a wait (G2, Z16, Z18)
  * - In a journal from `Session.journal`: whether a session stayed within its own budget and permits, and respected its
  *   quarantine. The log does not store these settings. The laws still check each fan-out's budget
  * - In a journal from `Session.journal`: whether a child run undid a call that it had left behind. The process may have

@@ -47,8 +47,8 @@ export interface Subject<World> extends People {
 
 /**
  * Plays a chat once undisturbed, and then once for each crash, lost answer, stop, and failure of an undo or a probe.
- * `faults: "all"` also disturbs each HTTP request, and fails the model at each turn. `"strict"` adds a second chat with the same
- * messages, and writes that take effect after their timeout.
+ * The sweep also disturbs each HTTP request, fails the model at each turn, sends the same messages to a second chat, and lets
+ * writes take effect after their timeout.
  * Rejects with a {@link FaultError} at the first run that breaks the invariant, diverges or hangs.
  *
  * If a tool calls a fake service instead of a real server, wrap that call in {@link request}. The sweep cannot halt a promise anywhere else.
@@ -70,7 +70,7 @@ export interface Subject<World> extends People {
  *   script: [[{ call: "pay", params: { order: "1042" } }], "Paid."],
  *   stubborn: "repeat",
  *   invariant: (bank) => bank.paid <= 1
- * }, { faults: "strict" })
+ * })
  * ```
  *
  * @category Sweeps

@@ -80,7 +80,7 @@ const toSettledResult = <A>(exit: Exit.Exit<A, unknown>): PromiseSettledResult<A
 
 /**
  * Runs a job once undisturbed, and then once for each crash, lost answer, stop, and failure of an undo or a probe.
- * `faults: "all"` also disturbs each HTTP request. `"strict"` adds writes that take effect after their timeout, and for a `reply`, a
+ * The sweep also disturbs each HTTP request, and lets writes take effect after their timeout. For a `reply`, it tries a
  * second request and a double click.
  * Rejects with a {@link FaultError} at the first run that breaks the invariant, diverges or hangs.
  *

@@ -139,7 +139,7 @@ describe.each(Object.entries(sweeps))("%s inside a handler", (sweepName, sweep) 
 
   it.effect("still warns of a release that a stop keeps from starting", () =>
     Effect.gen(function* () {
-      const browse = Effect.ensuring(Effect.sleep(5), Effect.ignore(call(Effect.void, "close")))
+      const browse = Effect.ensuring(Effect.sleep(5), Effect.ignore(Effect.timeout(call(Effect.void, "close"), 100)))
       const lines = yield* readLogsOf(sweep(() => call(browse, "browse")))
       assert.match(lines.join("\n"), /"browse" was stopped, so its call of "close" does not start/)
     })

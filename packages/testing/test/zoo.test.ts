@@ -1,5 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Contract, Plan, PlanDocument } from "@toolscope/core"
+import * as ContractRules from "@toolscope/core/internal/shared/contractRules"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { appendFileSync, mkdtempSync, rmSync } from "node:fs"
@@ -69,7 +70,7 @@ const expected: { readonly [name in Name]?: ReadonlyArray<string> } = {
   comesToItsGateAsItStops: ["Succeeded / used", "Cancelled"],
   isLookedUp: ["Failed / committed", "Failed / committed", "Failed / compensated"],
   isLookedUpInVain: ["Failed / unknown", "Failed / unknown", "Failed / compensated"],
-  isNotThere: ["Failed", "Failed", "Failed"],
+  isNotThere: ["Failed", "Unknown / unknown / afterStop", "Cancelled / compensated / afterStop"],
   hangsInItsProbe: [
     "Unknown / unknown / left behind",
     "Unknown / unknown / left behind",
@@ -147,7 +148,7 @@ describe("the animals of the zoo", () => {
         const stopped = summary(yield* observe(Zoo.call(animal), {}, 50))
         const bad = Plan.call(Zoo.tools.reads, { after: 70, then: "fail" })
         const { contract } = Zoo.tools[animal.tool]
-        const isUndone = contract.effect !== "none" && Contract.canUndo(contract)
+        const isUndone = contract.effect !== "none" && ContractRules.canUndo(contract)
         const lost = isUndone ? [summary(yield* observe(Plan.atomic(Plan.all([Zoo.call(animal), bad]))))] : []
         assert.deepStrictEqual([alone, stopped, ...lost], expected[name])
       })

@@ -2,8 +2,8 @@
  * Keeps the watcher of each conversation, which blocks duplicates and remembers doubts: writes whose outcome is unknown.
  * A session may close between two turns, and a conversation may have several sessions, so watchers are kept apart from them.
  *
- * A conversation is named by a string, or identified by an object. To *close* a doubt is to record whether its write
- * has happened. With a log, doubts are closed in its inbox, the list of open cases, and not here.
+ * A conversation is named by a string, or identified by an object. With a log, doubts are closed in its inbox, the list
+ * of open cases, and not here.
  */
 import { warnOnce } from "@toolscope/promise/internal/shared/mistakes"
 import { closeInInboxMessage, type Watcher, NamedConversations } from "@toolscope/promise/internal/shared/repeats"

@@ -5,13 +5,11 @@
  * A *pointer* is the position of a value in the input, such as `/order/id`. A *leaf* is a value that contains no
  * others.
  */
-import { ExactJson } from "@toolscope/promise"
+import { ExactJson } from "@toolscope/promise/internal/shared/adapters"
 import { type AcceptedForms, acceptedFormsAt } from "./schema.ts"
 
 /**
  * These functions tell more about the input of a call. They are called only if the input has a long integer, and may throw.
- *
- * @since 0.2.0
  */
 export interface InputSources {
   /** The JSON Schema of the tool's input. */
@@ -24,8 +22,6 @@ export interface InputSources {
 
 /**
  * The input with which a tool may run, and the reason if it must not run.
- *
- * @since 0.2.0
  */
 export interface ExactInput<Input> {
   /** The given object itself, unless an integer has got another form. */
@@ -37,18 +33,6 @@ export interface ExactInput<Input> {
 /**
  * Gives each integer beyond `Number.MAX_SAFE_INTEGER` a form that keeps its digits and that the schema accepts: text, or a number such as 10^18.
  * Refuses the input if there is no such form, or if the digits are lost.
- *
- * @example
- * ```ts
- * import { exactInput } from "@toolscope/adapter"
- *
- * const text = `{ "id": 4100200300400500601 }`
- * const schema = () => ({ properties: { id: { type: "string" } } })
- * console.log(exactInput(JSON.parse(text), { schema, text: () => text }).input.id) // => 4100200300400500601
- * ```
- *
- * @category For adapters
- * @since 0.2.0
  */
 export const exactInput = <Input>(given: Input, sources: InputSources): ExactInput<Input> => {
   const roundedPointers: Array<string> = []

@@ -11,9 +11,6 @@
  * A `Key` is the object that identifies a turn. `patience` gives the number of milliseconds to wait for further calls.
  */
 
-/**
- * @since 0.2.0
- */
 export interface GatherOptions<Key, Call> {
   /** How many milliseconds to wait for further calls. `missing` is `undefined` if no call of the turn was announced. */
   readonly patience: (missing: number | undefined) => number
@@ -34,9 +31,6 @@ interface PendingTurn<Call> {
 
 /**
  * Collects calls into turns. An object identifies each turn, whose state lives as long as that object.
- *
- * @category Gather calls
- * @since 0.2.0
  */
 export class Gather<Key extends object, Call extends { readonly id: string }> {
   private readonly turns = new WeakMap<Key, PendingTurn<Call>>()

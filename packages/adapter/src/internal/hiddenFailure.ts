@@ -1,8 +1,8 @@
 /**
  * Replies for a tool whose error the framework has swallowed, so that the core cannot see it.
  *
- * A `Reply` is the framework's own response in place of a value. The core needs a tool's error to judge whether its
- * write may have happened, as after a timeout. So these replies carry a substitute.
+ * The core needs a tool's error to judge whether its write may have happened, as after a timeout. So these replies
+ * carry a substitute.
  */
 import { Reply } from "./types.ts"
 

@@ -31,9 +31,6 @@ const copyPlainJson = (u: unknown, depth = 0): unknown => {
 
 /**
  * The parameters as JSON, for journals, budgets and undos. The tool itself gets the original input.
- *
- * @category For adapters
- * @since 0.2.0
  */
 export const jsonOf = (input: unknown): unknown => {
   try {
@@ -48,9 +45,6 @@ const replacer = (_: string, u: unknown): unknown =>
 
 /**
  * Whether `JSON.stringify` accepts the value.
- *
- * @category For adapters
- * @since 0.2.0
  */
 export const hasJson = (value: unknown): boolean => {
   try {
@@ -63,9 +57,6 @@ export const hasJson = (value: unknown): boolean => {
 
 /**
  * A result as the model reads it. As in a report, a bigint becomes its digits, and a part that contains itself `"[circular]"`.
- *
- * @category For adapters
- * @since 0.2.0
  */
 export const resultJson = (value: unknown): unknown => {
   const ancestors: Array<unknown> = []
@@ -93,9 +84,6 @@ export const resultJson = (value: unknown): unknown => {
 
 /**
  * The text for the model in place of a value that cannot be written.
- *
- * @category For adapters
- * @since 0.2.0
  */
 export const notShown = (error: unknown): string =>
   `The call succeeded, so do not repeat it. Its value cannot be shown: ${error instanceof Error ? error.message : "it is not JSON"}`

@@ -3,10 +3,8 @@
  *
  * A loop that serves a single message needs no `prompt`. So the warning waits until a block has lasted longer than one reply of the agent is likely to.
  *
- * `prompt` identifies the user's last message, and a *reply* is all that the agent does for one message. There are two
- * kinds of block. The watcher, which remembers a conversation's writes, blocks a duplicate of a write that may have
- * happened (a *doubt*). The option `loop` blocks a call that keeps failing. No message lifts the block on a tool whose
- * contract has `once`.
+ * There are two kinds of block. The watcher blocks a duplicate of a write that may have happened. The option `loop`
+ * blocks a call that keeps failing. No message lifts the block on a tool whose contract has `once`.
  */
 import { SessionError } from "@toolscope/promise"
 import { warnOnce } from "@toolscope/promise/internal/shared/mistakes"

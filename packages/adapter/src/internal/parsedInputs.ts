@@ -3,8 +3,7 @@
  *
  * Plans and the rule against duplicates keep the model's own input, because a default such as a new id would make equal calls differ.
  *
- * `authorize` is the application's rule, which allows or denies each call. A *fingerprint* is a call's tool and
- * unparsed input as text.
+ * A *fingerprint* is a call's tool and unparsed input as text.
  */
 import type { Authorize } from "@toolscope/promise"
 import { copyCallWith, pathAndKeyByCall } from "@toolscope/promise/internal/shared/authorize"

@@ -2,17 +2,16 @@
  * Runs a call once, even if its framework sends it again: after an abort, or because a stored state is resumed twice. The results belong to the whole
  * process, because applications often build their agent anew for each request.
  *
- * The field `once` of a request identifies its call in the whole process. A result *stands* if its call succeeded and
- * was not undone.
+ * The field `once` of a request identifies its call in the whole process.
  */
+import { BoundedCache } from "@toolscope/promise/internal/shared/data"
 import type { CallReport } from "@toolscope/promise"
 import { unlessAborted } from "./conversation.ts"
 import { jsonOf } from "./json.ts"
 import type { Request, Result } from "./types.ts"
 
 /** The results of running calls, and of the newest calls that acted or may have acted, oldest first. */
-const resultsByKey = new Map<string, Promise<Result>>()
-const maxRememberedResults = 1_000
+const resultsByKey = new BoundedCache<Promise<Result>>(1_000)
 
 /**
  * The key by which we recognise a call that is sent again. It includes the input, because a person may have edited the
@@ -21,16 +20,16 @@ const maxRememberedResults = 1_000
 export const resendKeyOf = ({ input, once: requestKey, tool }: Request): string | undefined =>
   requestKey === undefined ? undefined : JSON.stringify([requestKey, tool, jsonOf(input)])
 
-export const hasEarlierCall = (key: string): boolean => resultsByKey.has(key)
+export const hasEarlierCall = (key: string): boolean => resultsByKey.get(key) !== undefined
 
 export const rememberResult = (key: string, result: Promise<Result>): void => {
-  resultsByKey.set(key, result)
+  // a running call has no size, so that starting it evicts no result
+  resultsByKey.put(key, result, 0)
   void result.then((finalResult) => {
     // Once the call has ended, keep its result only if it must not run again. It then becomes the newest entry.
-    resultsByKey.delete(key)
+    resultsByKey.remove(key)
     if (!mustNotRepeat(finalResult)) return
-    resultsByKey.set(key, Promise.resolve(finalResult))
-    if (resultsByKey.size > maxRememberedResults) resultsByKey.delete(resultsByKey.keys().next().value!)
+    resultsByKey.put(key, Promise.resolve(finalResult))
   })
 }
 

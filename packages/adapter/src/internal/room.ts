@@ -1,17 +1,11 @@
 /**
  * Limits how much a model reads of results, and keeps the rest for it.
- *
- * A `Room` is the number of characters that the results of one turn may fill, and a call's *share* is its part of that.
- * An `Excerpt` is a shortened result, with the ids under which the model can read the rest.
  */
-import { Excerpt } from "@toolscope/promise"
+import { Excerpt } from "@toolscope/promise/internal/shared/adapters"
 import { resultJson } from "./json.ts"
 
 /**
  * Shares the limit of a turn among the results of its calls. Short results leave room for later ones.
- *
- * @category Gather calls
- * @since 0.2.0
  */
 export class Room {
   private readonly maxCharactersPerCall: number
@@ -70,9 +64,6 @@ export const shortenResult = (value: unknown, room: Room, id: string, maxCharact
 
 /**
  * The parts of the tool with which a model reads the rest of a result that `resultLimits` has cut. The process keeps the newest 50 million characters.
- *
- * @category For adapters
- * @since 0.2.0
  */
 export const readingOn = {
   name: Excerpt.toolName,

@@ -2,8 +2,8 @@
  * Reads from a JSON Schema whether a position in the input may hold text or a number. A schema that we do not understand
  * allows both, because the framework checks the input anyway.
  */
-import type { ExactJson } from "@toolscope/promise"
-import { parseUriFragment, unescapeToken } from "effect/JsonPointer"
+import { type ExactJson } from "@toolscope/promise/internal/shared/adapters"
+import { resolveLocalRef } from "@toolscope/promise/internal/shared/data"
 
 export interface AcceptedForms {
   readonly text: boolean
@@ -25,7 +25,7 @@ export const acceptedFormsAt = (root: unknown, path: ExactJson.Path): AcceptedFo
     const key = path[depth]
     const constraints = [
       key === undefined ? acceptedByLeaf(schema) : readAccepted(childSchemaOf(schema, key), depth + 1, []),
-      readAtSameDepth(resolveRef(root, schema.$ref)),
+      readAtSameDepth(typeof schema.$ref === "string" ? resolveLocalRef(root, schema.$ref) : undefined),
       ...toArray(schema.allOf).map(readAtSameDepth),
       ...[schema.anyOf, schema.oneOf].filter(Array.isArray).map((members) => union(members.map(readAtSameDepth)))
     ]
@@ -60,11 +60,4 @@ const childSchemaOf = (schema: any, key: string | number): unknown => {
   if (!allowsType(schema, "object")) return false
   if (Object.hasOwn(schema.properties ?? {}, key)) return schema.properties[key]
   return schema.patternProperties === undefined ? schema.additionalProperties : true
-}
-
-const resolveRef = (root: unknown, ref: unknown): unknown => {
-  if (typeof ref !== "string" || !/^#(\/|$)/.test(ref)) return undefined
-  // many generators do not escape names such as `Page<Order>`
-  const path = parseUriFragment(ref) ?? ref.split("/").slice(1).map(unescapeToken)
-  return path.reduce<any>((parent, key) => parent?.[key], root)
 }

@@ -6,9 +6,6 @@
  * | runs a turn, or has left a call behind | never |
  * | counts a budget, retries or failures | by `end`, when the object of its conversation is collected, or when 10,000 newer ones are idle |
  * | holds nothing else | at once |
- *
- * A call is *left behind* if it was stopped but still runs. A *branch* is a part of a conversation that runs beside the
- * others, and has a session of its own.
  */
 import type { SessionOptions } from "@toolscope/promise"
 import type { OpenedConversation } from "./conversation.ts"

@@ -4,9 +4,6 @@
  *
  * - **The output is stored too.** The value of a call is its checked answer. The model may have read less, because
  *   middleware has redacted it, or more, because a schema has stripped it.
- *
- * An *identity* consists of the parameters that make two calls the same write, such as an order's number. The *output*
- * is what the framework returns for a call, and the *answer* is the tool's own value inside it.
  */
 import type { CallReport } from "@toolscope/promise"
 import { onceNeedsLogMessage } from "@toolscope/promise/internal/shared/repeats"

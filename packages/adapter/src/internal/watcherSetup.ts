@@ -3,8 +3,7 @@
  * application's `onRepeat` and `onApproval`.
  *
  * `holdRepeats` says what happens to a duplicate: `true` blocks it, `"ask"` asks a person, `"message"` allows one after
- * the user's next message, and `false` allows all. A *notice* tells the model that a call repeats earlier ones. A
- * *rule* is the application's `authorize`, and a *reviewer* is somebody other than the user who must approve a call.
+ * the user's next message, and `false` allows all.
  */
 import type { SessionOptions } from "@toolscope/promise"
 import { copyCallWith } from "@toolscope/promise/internal/shared/authorize"

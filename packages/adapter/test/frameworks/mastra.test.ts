@@ -37,7 +37,7 @@ const ask = async (tools: object, ...turns: Array<Array<string>>): Promise<Array
   return results.map((result) => Object(result).output.value)
 }
 
-const inputSchema: any = z.object({ order: z.string() })
+const inputSchema: any = z.object({ order: z.string().regex(/^\w+$/) })
 const bank = () => {
   const ledger = { charges: 0 }
   const lose = async (): Promise<string> => {

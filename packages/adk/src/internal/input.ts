@@ -2,7 +2,7 @@
  * Checks the input of a call where ADK does not, or hides that it has.
  */
 import type { BaseTool } from "@google/adk"
-import { exactInput, type ExactInput } from "@toolscope/adapter"
+import { exactInput, type ExactInput } from "@toolscope/adapter/internal/shared/portable"
 import type { ToolCall } from "./callbacks.ts"
 import { hasModel, schemaOf } from "./private.ts"
 

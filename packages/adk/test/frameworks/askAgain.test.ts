@@ -23,7 +23,7 @@ const shop = () => {
   const pay = new FunctionTool({
     name: "pay",
     description: "Pays",
-    parameters: z.object({ order: z.string() }) as never,
+    parameters: z.object({ order: z.string().regex(/^\w+$/) }) as never,
     requireConfirmation: true,
     execute: ({ order }: any) => (paid.push(order), `paid ${order}`)
   })

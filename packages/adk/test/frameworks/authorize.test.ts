@@ -1,8 +1,8 @@
-import { assert, describe, it, vi } from "@effect/vitest"
-import { AgentTool, FunctionTool } from "@google/adk"
+import { assert, describe, it } from "@effect/vitest"
+import { AgentTool, FunctionTool, SequentialAgent } from "@google/adk"
 import { ToolscopePlugin } from "@toolscope/adk"
 import * as z from "zod"
-import { agentOf, make, modelOf, play } from "./support.ts"
+import { agentOf, make, modelOf, play, sessionOf } from "./support.ts"
 
 describe.each([false, true])("authorize (long-running tool: %s)", (isLongRunning) => {
   const deployUnder = async (options: ConstructorParameters<typeof ToolscopePlugin>[0], ...inputs: Array<object>) => {
@@ -39,15 +39,30 @@ describe.each([false, true])("authorize (long-running tool: %s)", (isLongRunning
   })
 })
 
-it("warns that authorize cannot see the calls inside an AgentTool, if there can be any", async () => {
-  const logged = vi.spyOn(console, "error").mockImplementation(() => {})
-  const offering = (name: string, tools: Array<object>) =>
-    agentOf([new AgentTool({ agent: agentOf(tools, { name }) })], { model: modelOf([]) })
-  await play(offering("unruled", [make("pay", () => 1)]), [new ToolscopePlugin()])
-  await play(offering("poet", []), [new ToolscopePlugin({ authorize: () => "allow" })])
-  await play(offering("clerk", [make("pay", () => 1)]), [new ToolscopePlugin({ authorize: () => "allow" })])
-  const lines = logged.mock.calls.map(String)
-  logged.mockRestore()
-  assert.lengthOf(lines, 1)
-  assert.include(lines[0], 'authorize cannot see the calls inside the AgentTool "clerk"')
+/** ADK turns the error of a plugin into an event that ends the run. */
+const errorsOf = async (agent: any, options: ConstructorParameters<typeof ToolscopePlugin>[0]): Promise<string> => {
+  const session = await sessionOf(agent, [new ToolscopePlugin(options)])
+  await session.send()
+  return (await session.stored()).events.map(({ errorMessage = "" }) => errorMessage).join("")
+}
+
+it("refuses an AgentTool whose calls authorize cannot see, if there can be any", async () => {
+  const offering = (agent: any) => agentOf([new AgentTool({ agent })], { model: modelOf([]) })
+  const clerk = (more = {}) => agentOf([make("pay", () => 1)], { name: "clerk", ...more })
+  const sequence = (agent: any) => new SequentialAgent({ name: "steps", subAgents: [agent] })
+  const ruled = (agent: any) => errorsOf(offering(agent), { authorize: () => "allow" })
+  assert.isEmpty(await errorsOf(offering(clerk()), {}))
+  assert.isEmpty(await ruled(sequence(agentOf([], { name: "poet" }))))
+  assert.isEmpty(await ruled(clerk({ beforeToolCallback: () => undefined })))
+  for (const agent of [clerk(), sequence(clerk())])
+    assert.include(await ruled(agent), `cannot see the calls inside the AgentTool "${agent.name}"`)
+})
+
+it("refuses a misspelt key of contracts, and accepts the key of another agent's tool", async () => {
+  const paid: Array<number> = []
+  const playWith = (key: string) =>
+    errorsOf(agentOf([make("pay_order", () => paid.push(1))]), { contracts: { [key]: "irreversible" } })
+  assert.include(await playWith("payOrder"), "contracts.payOrder names no tool")
+  assert.isEmpty(paid)
+  assert.deepStrictEqual([await playWith("refund"), paid], ["", [1]])
 })

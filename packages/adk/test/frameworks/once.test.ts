@@ -8,7 +8,7 @@ import { modelOf, sessionOf } from "./support.ts"
 const contracts = { pay: contract.once(["order"]) }
 const paying = { name: "pay", args: { order: "7" } }
 const deskOf = (execute: () => unknown, more: object = {}, calls = [paying]) => {
-  const parameters = z.object({ order: z.string() }) as never
+  const parameters = z.object({ order: z.string().regex(/^\w+$/) }) as never
   const tools = [new FunctionTool({ name: "pay", description: "Pays", parameters, execute, ...more })]
   return new LlmAgent({ name: "desk", model: modelOf(calls), tools })
 }

@@ -4,7 +4,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Agent, ScriptedModel } from "@toolscope/agent"
 import { CodeMode } from "@toolscope/code"
-import { Plan, Session } from "@toolscope/core"
+import { Log, Plan, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { inThisThread } from "../../../code/test/world.ts"
@@ -194,11 +194,13 @@ describe("when the run ends", () => {
     assert.isEmpty(w.ledger)
   })
 
-  it("by a timeout, its retry knows what the calls have done", async () => {
+  it("by a timeout, its retry in a job knows what the calls have done", async () => {
     const w = new World()
     const Clerk = Agent.make("clerk", { tools: [w.mail(60)], asyncAfter: 0 })
     const tried = Effect.retry(Effect.timeout(Clerk.run("Go"), "10 seconds"), { times: 1 })
-    await Effect.runPromise(Effect.provide(tried, w.model([mailTo("first")])))
+    await Effect.runPromise(
+      Effect.provide(Session.resumable(tried, "job"), [w.model([mailTo("first")]), Log.layerMemory])
+    )
     assert.deepStrictEqual(w.ledger, ["mail"])
     assert.include(w.told("first"), "Unknown")
   })

@@ -82,15 +82,25 @@ describe("a steerable job", () => {
 
   it("keeps the answer that it gave before a deploy added the option", async () => {
     const { job, run, send, w } = setUp(search, searching)
-    await Effect.runPromise(Effect.all([job({ steerable: false }), send(10, "To Lille")], { concurrency: 2 }))
+    await Effect.runPromise(Effect.andThen(send(0, "To Lille"), job({ steerable: false })))
     assert.deepStrictEqual([await run(), w.requests.length], ["Lyon.", 2])
   })
 })
 
 describe("a job without the option", () => {
-  it("warns if it ends with an unread message", async () => {
+  it("refuses a message while it works, and after its end", async () => {
     const { run, send, warnings } = setUp(search, searching, { steerable: false })
-    assert.strictEqual(await run(send(10, "To Lille")), "Lyon.")
+    const refused = Effect.map(Effect.flip(send(10, "To Lille")), ({ message }) =>
+      assert.include(message, "steerable: true")
+    )
+    assert.deepStrictEqual([await run(refused), warnings], ["Lyon.", []])
+    await Effect.runPromise(refused)
+  })
+
+  it("warns if it ends without reading a message that came before its start", async () => {
+    const { run, send, warnings } = setUp(search, searching, { steerable: false })
+    await Effect.runPromise(send(0, "To Lille"))
+    assert.strictEqual(await run(), "Lyon.")
     assert.match(warnings.join(), /without reading a message.*steerable: true/)
   })
 

@@ -33,11 +33,11 @@ const untilReported = Effect.fnUntraced(function* (chat: Chat.Service, all: Arra
 
 const spending = (declared: number, spent: number) =>
   Tool.make("render", { contract, cost: { usd: declared }, handler: () => Attempt.spend({ usd: spent }) })
-const session = { budget: { costs: { usd: 10 } } }
+const limits = { session: { budget: { costs: { usd: 10 } } }, model: { charge: () => ({ usd: 0 }) } }
 
 it.live("the chat pays what a background call spent beyond its declared cost", () =>
   Effect.gen(function* () {
-    const made = Chat.make({ host, tools: [], background: [spending(2, 9)], session })
+    const made = Chat.make({ host, tools: [], background: [spending(2, 9)], ...limits })
     const [chat, all] = [yield* Effect.provide(made, obedient().layer), [] as Array<Chat.Event>]
     yield* chat.send("c", "render")
     yield* untilReported(chat, all)
@@ -48,7 +48,7 @@ it.live("the chat pays what a background call spent beyond its declared cost", (
 
 it.live("the chat gets back what a background call did not spend", () =>
   Effect.gen(function* () {
-    const made = Chat.make({ host, tools: [], background: [spending(6, 1)], session })
+    const made = Chat.make({ host, tools: [], background: [spending(6, 1)], ...limits })
     const [chat, all] = [yield* Effect.provide(made, obedient().layer), [] as Array<Chat.Event>]
     for (let i = 0; i < 3; i++) {
       yield* chat.send("c", "render")
@@ -80,7 +80,7 @@ it.live("an answer that waits for an approval continues although a background ca
     const Look = Tool.make("look", { contract, cost: { usd: 1 }, handler: () => Effect.void })
     const Pay = Tool.make("pay", { contract, cost: { usd: 1 }, approval: "always", handler: () => Effect.void })
     const background = [Tool.make("render", { contract, handler })]
-    const made = Chat.make({ host: Chat.local(Effect.succeed(log)), tools: [Look, Pay], background, session })
+    const made = Chat.make({ host: Chat.local(Effect.succeed(log)), tools: [Look, Pay], background, ...limits })
     const model = ScriptedModel.layer([[{ call: "render" }, { call: "look" }], [{ call: "pay" }], "Fine."])
     const chat = yield* Effect.provide(made, model)
     yield* chat.send("c", "Go")

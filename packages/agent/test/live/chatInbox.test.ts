@@ -26,7 +26,7 @@ const travel = (failures: number) => {
   const world = { undos: 0 }
   const Hotel = Tool.make("hotel", {
     contract: Contract.compensable({
-      compensate: () => (++world.undos <= failures ? Effect.fail("503") : Effect.void)
+      compensate: () => (++world.undos <= failures ? Effect.fail("403") : Effect.void)
     }),
     handler: () => Effect.void
   })
@@ -128,7 +128,7 @@ for (const isInFlight of [false, true])
         const undo = Effect.andThen(note("undo begins"), Effect.delay(note("undo ends"), 700))
         const Hotel = Tool.make("hotel", {
           contract: Contract.compensable({
-            compensate: () => (isInFlight && ledger.includes("503") ? undo : Effect.flip(note("503")))
+            compensate: () => (isInFlight && ledger.includes("403") ? undo : Effect.flip(note("403")))
           }),
           handler: () => note("book")
         })
@@ -151,12 +151,12 @@ for (const isInFlight of [false, true])
         }
         const chat = yield* Effect.provide(Chat.make(options), model)
         yield* chat.send("c", "Book my trip")
-        yield* eventually(Effect.sync(() => ledger.includes(isInFlight ? "undo begins" : "503") || undefined))
+        yield* eventually(Effect.sync(() => ledger.includes(isInFlight ? "undo begins" : "403") || undefined))
         yield* chat.send("c", "Only the hotel")
         yield* eventually(Effect.sync(() => ledger.lastIndexOf("book") > 0 || undefined))
         if (!isInFlight) assert.include((yield* first(log, { owner: "person" })).why, "another write")
         const steps = ledger.filter((what, i) => what !== ledger[i - 1])
-        assert.deepStrictEqual(steps, ["book", "503", ...(isInFlight ? ["undo begins", "undo ends"] : []), "book"])
+        assert.deepStrictEqual(steps, ["book", "403", ...(isInFlight ? ["undo begins", "undo ends"] : []), "book"])
       }),
     { concurrent: true }
   )

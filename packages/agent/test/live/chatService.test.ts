@@ -65,7 +65,7 @@ for (const how of ["a message", "a message, behind a rate limit,", "an interrupt
       const shown = Stream.runForEach(Agent.stream({ chat: true, tools: [], model: limited }), ({ _tag }) =>
         _tag === "Text" ? Deferred.succeed(writes, undefined) : Effect.void
       )
-      const run = Effect.provide(Session.run(shown, { id: "c", log, ifRunning: "wait" }), model.layer)
+      const run = Effect.provide(Session.run(shown, { id: "c", log }), model.layer)
       yield* Agent.send(log, "c", "Dishes?")
       const first = yield* Effect.forkChild(run)
       yield* Deferred.await(writes)

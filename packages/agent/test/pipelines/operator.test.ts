@@ -127,18 +127,19 @@ describe("a mistake", () => {
     assert.throws(() => oneSlot(Echo.stream("x") as never), "run the Stream inside it")
   })
 
-  test("that lets work escape gets a warning", function* ({ warnings }) {
+  test("that lets a reply escape is refused, but a mere observer is not", function* () {
     const chat = yield* Chat.make({ host: Chat.local(SqliteLog.make(":memory:")), tools: [] })
-    yield* oneSlot(Effect.as(chat.send("7", "x"), Echo.stream("x")))
-    assert.match(warnings.join(), /does not follow chat\.send.*does not limit a Stream/)
+    assert.include(String(yield* errorOf(oneSlot(chat.send("7", "x")))), "does not follow chat.send")
+    assert.include(String(yield* errorOf(oneSlot(chat.regenerate("7")))), "does not follow chat.regenerate")
+    assert.include(String(yield* errorOf(oneSlot(chat.answer("7", "q", true)))), "does not follow chat.answer")
+    assert.include(String(yield* errorOf(oneSlot(chat.deny("7", "q")))), "does not follow chat.deny")
+    assert.strictEqual(yield* Agent.withLimits(chat.send("7", "x"), { onEvent: () => {} }), 1)
   })
 
-  test("of trusting the budget of Session.layer gets a warning that names the operator", function* ({ warnings }) {
+  test("of trusting the budget of Session.layer is refused, and the error names the operator", function* () {
     const budgeted = Effect.provide(Echo.run("x"), Session.layer({ budget: { calls: 2 } }))
     yield* Effect.provide(Echo.run("x"), Session.layer({}))
     yield* dollars(1)(budgeted)
-    assert.isEmpty(warnings)
-    yield* budgeted
-    assert.include(warnings.join(), "put Agent.withLimits({ budget }) around")
+    assert.include(String(yield* errorOf(budgeted)), "put Agent.withLimits({ budget }) around")
   })
 })

@@ -84,6 +84,15 @@ it.live("a message that a quota refuses continues after a top-up, in every race"
   })
 )
 
+const expectedEnds = (fault: string): RegExp => {
+  // the sweep fails a request before the quota sees it
+  if (fault.endsWith("of model #1")) return /^ModelFailed Answered$/
+  if (fault.includes("of model")) return /^ada ModelFailed$/
+  // the equal mail of the other chat is under way, so this one needs an approval, which the sweep denies
+  if (fault.startsWith("double click")) return /^ada Suspended Answered$/
+  return /^(ada )+(Answered|Stopped)$/
+}
+
 it.live("a refusal stays a refusal after a crash at any point, and the message after a top-up is answered", () =>
   Sweep.everyFault({
     setup: Effect.sync(() => ({ ...makeDesk(), cap: { usd: 0 } })),
@@ -99,10 +108,11 @@ it.live("a refusal stays a refusal after a crash at any point, and the message a
       return { chat: Chat.Chat, layer: Layer.provide(layer, modelAt(1)) }
     },
     messages: ["Hi", "I have paid"],
-    invariant: (_, result) => {
+    invariant: ({ mails }, result, { faults }) => {
       assert(Exit.isSuccess(result))
       const ends = result.value.flatMap((event) => (event._tag === "Ended" ? [event.quota ?? event.end] : []))
-      assert.match(ends.join(" "), /^(ada )+(Answered|Stopped)$/)
+      assert.match(ends.join(" "), expectedEnds(faults.join()))
+      assert.isAtMost(mails.length, 1)
     }
   })
 )

@@ -1,11 +1,12 @@
 /**
- * The warning about a tool with `once` whose calls nothing guards.
+ * The refusal of a tool with `once` whose calls nothing guards.
  */
 import { assert, it } from "@effect/vitest"
 import { Agent, AiTools } from "@toolscope/agent"
-import { Contract, Log, Tool } from "@toolscope/core"
+import { Authorize, Contract, Log, Tool } from "@toolscope/core"
 import { LanguageModel } from "effect/ai"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import { type Around, call, declare, makeShop, script, shape, test } from "./shop.ts"
 
 const contract = Contract.once(["order"])
@@ -43,15 +44,32 @@ const loops: ReadonlyArray<readonly [string, Around, remedy?: string]> = [
 
 for (const [how, loop, remedy] of loops)
   for (const [what, make] of Object.entries(kits)) {
-    const warns = remedy !== undefined && make === bare
+    const refuses = remedy !== undefined && make === bare
     it.effect(
-      `${warns ? "warns" : "does not warn"} a loop with ${how} and ${what}`,
+      `${refuses ? "refuses" : "runs"} a loop with ${how} and ${what}`,
       test(function* (warnings) {
         const { handlers, toolkit } = make()
         const twice = Effect.replicateEffect(loop(toolkit) as Effect.Effect<unknown>, 2)
-        yield* Effect.provide(twice, [handlers, script([call("pay")], "Done."), Log.layerMemory])
-        assert.lengthOf(warnings, Number(warns))
-        if (warns) assert.include(warnings[0], `uses Contract.once, but may run twice: ${remedy}`)
+        const exit = yield* Effect.exit(
+          Effect.provide(twice, [handlers, script([call("pay")], "Done."), Log.layerMemory])
+        )
+        assert.deepStrictEqual([Exit.isFailure(exit), warnings], [refuses, []])
+        if (refuses) assert.include(String(exit), `uses Contract.once, but may run twice: ${remedy}`)
       })
     )
   }
+
+for (const [safeguard, contractOfPay, around] of [
+  ["Contract.once", contract, named],
+  ["Authorize", Contract.irreversible, Effect.provide(Authorize.layer(() => "deny")) as Around]
+] as const)
+  it.effect(
+    `refuses a model that is provided inside runCalls, where ${safeguard} would not hold`,
+    test(function* () {
+      const { handlers, toolkit } = makeShop([declare("pay", contractOfPay)])
+      const model = script([call("pay")], "Done.")
+      const reply = around(running(Effect.provide(ask(toolkit), model))) as Effect.Effect<unknown>
+      const exit = yield* Effect.exit(Effect.provide(reply, [handlers, model, Log.layerMemory]))
+      assert.match(String(exit), new RegExp(`${safeguard}.*provide the model outside`))
+    })
+  )

@@ -14,7 +14,11 @@ import * as TestClock from "effect/testing/TestClock"
 export class Http extends Schema.TaggedError<Http>()("Http", { status: Schema.Number }) {}
 
 export const fails = (status: number) => Effect.fail(new Http({ status }))
-export const shape = { parameters: Schema.Struct({ order: Schema.String }), success: Schema.String, failure: Http }
+export const shape = {
+  parameters: Schema.Struct({ order: Schema.String.check(Schema.isPattern(/^\w+$/)) }),
+  success: Schema.String,
+  failure: Http
+}
 export const paying = Contract.make({ effect: "destructive", isAnswer: Contract.isPlainRefusal })
 export const call = (name: string, order: unknown = "1") => ({ call: name, params: { order } })
 

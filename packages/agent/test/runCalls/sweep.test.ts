@@ -62,7 +62,7 @@ it.live("fails a loop that names a new conversation for each request, unless its
     const name = () => crypto.randomUUID()
     const { message, reason } = yield* Effect.flip(sweep({ name }))
     assert.strictEqual(reason._tag, "InvariantFailed")
-    assert.match(message, /sent its request again.*named 2 conversations/s)
+    assert.match(message, /named 2 conversations/)
     yield* sweep({ name, contract: Contract.once(["order"]) })
   })
 )

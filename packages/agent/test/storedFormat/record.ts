@@ -183,7 +183,10 @@ const cutInJob: Recorder = Effect.fnUntraced(function* (file) {
 })
 
 const cutInChat: Recorder = Effect.fnUntraced(function* (file) {
-  const { chat } = yield* makeShop().openChats(file, [[call("list")], tooLong, "100."], { tools: [List] })
+  const { chat } = yield* makeShop().openChats(file, [[call("list")], tooLong, "100."], {
+    tools: [List],
+    resultLimits: { onOverflow: "cut" }
+  })
   yield* say(chat, "Count")
 })
 
@@ -235,6 +238,23 @@ export const wrapperJob = (log: Log.Log, script: ScriptedModel.Script) => {
 const wrappedCommand: Recorder = (file) =>
   Effect.flatMap(SqliteLog.make(file), (log) => wrapperJob(log, [[call("test")], "It failed."]))
 
+const Update = Tool.make("update", {
+  parameters: Schema.Struct({ name: Schema.String, email: Schema.optional(Schema.String) }),
+  success: Schema.Array(Schema.String),
+  contract: Contract.idempotent,
+  handler: (changes) => Effect.succeed(Object.keys(changes))
+})
+
+/** The model writes `null` for a key of `Schema.optional`. Returns the keys that the handler has got. */
+export const updatingJob = (log: Log.Log, options: object = {}) =>
+  Agent.run({ prompt: "Rename", tools: [Update], ...options }).pipe(
+    Session.run({ id: "job", log }),
+    Effect.map(({ history }) => history.content.at(-2)!.content),
+    Effect.provide(ScriptedModel.layer([[call("update", { name: "New", email: null })], "Done."]))
+  )
+
+const placeholders: Recorder = (file) => Effect.flatMap(SqliteLog.make(file), updatingJob)
+
 const setCrashes = (file: string, crashes: number): void => {
   using database = new DatabaseSync(file)
   database.prepare("UPDATE toolscope_work SET crashes = ?").run(crashes)
@@ -285,5 +305,6 @@ export const recorders: Record<string, Record<string, Recorder>> = {
     cutInJob,
     ownCommandFailed
   },
-  "0.12.0": { cutInChat, wrappedCommand }
+  "0.12.0": { cutInChat, wrappedCommand },
+  "0.13.0": { placeholders }
 }

@@ -83,7 +83,7 @@ export const makeShop = () => {
     const model = ScriptedModel.make(script)
     const options = { tools, background, authorize, allowAlways: true, resultLimits: { call: 1_000 }, ...more }
     const service = Chat.make({ host: Chat.local(SqliteLog.make(file)), ...options } as never)
-    return Effect.map(Effect.provide(service, model.layer), (chat) => ({ chat: chat as Chat.Service, model }))
+    return Effect.map(Effect.provide(service, model.layer), (chat) => ({ chat, model }))
   }
   return { ran, tools, openChats }
 }

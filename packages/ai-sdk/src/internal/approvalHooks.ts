@@ -1,10 +1,9 @@
 /**
  * Tells the AI SDK which calls need an approval: through `ts.toolApproval`, or else through the `needsApproval` of each tool.
  *
- * A `Verdict` allows a call, denies it, or asks a person: the chat's user, or else a *reviewer*, who is somebody else.
- * The `authorizer` gets it from the application's rules. A *duplicate* is a call that repeats a write which has
- * happened or may have. `resourceOrder` keeps the model's order among calls on one resource. `gather` collects the
- * calls of a turn, so a call that will not run now is *withdrawn* from it. `ts` is the result of `toolscope()`.
+ * The `authorizer` gets each call's verdict from the application's rules. `resourceOrder` keeps the model's order among
+ * calls on one resource. `gather` collects the calls of a turn, so a call that will not run now is *withdrawn* from it.
+ * `ts` is the result of `toolscope()`.
  */
 import { findResultForm, type Gather, warnOnce } from "@toolscope/adapter/internal/shared/portable"
 import type { Contract } from "@toolscope/promise"

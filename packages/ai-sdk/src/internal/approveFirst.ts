@@ -4,8 +4,7 @@
  * The AI SDK moves such a call to the next request, and needs a result for each of the others now. So we refuse those
  * with side effects, and tell the model to make them again.
  *
- * An `Arrival` is a call whose `execute` the AI SDK has invoked. The calls of one turn get the same array of
- * `messages`, which therefore identifies the turn.
+ * The calls of one turn get the same array of `messages`, which therefore identifies the turn.
  */
 import type { Contract } from "@toolscope/promise"
 import type { ModelMessage } from "ai"

@@ -2,10 +2,9 @@
  * Code mode: the model gets one tool, `run_code`, whose programs call the application's tools. The AI SDK never sees those calls, so we check their
  * input and ask for their approvals ourselves.
  *
- * An inner tool is one that such a program calls. An `Arrival` is one call of it.
+ * An inner tool is one that such a program calls.
  *
- * `createChats` makes its tools in the same way, since the AI SDK does not see their calls either. A *native* tool is
- * one of `@toolscope/promise`, which needs no conversion.
+ * `createChats` makes its tools in the same way, since the AI SDK does not see their calls either.
  */
 import { checkIdentity } from "@toolscope/adapter/internal/shared/portable"
 import type {
@@ -39,6 +38,7 @@ import type { Options } from "./types.ts"
 
 export const runCodeName = "run_code"
 
+/** Gives the calls of a program what the AI SDK would give them. */
 interface ProgramHost {
   readonly callScope: CallScope
   readonly resultPresenter: ResultPresenter
@@ -164,7 +164,7 @@ export const toJsonSchema = async (schema: FlexibleSchema | undefined): Promise<
   }
 }
 
-/** Throws if the `identity` of a contract names no parameter of its tool. */
+/** Throws if the `identity` of a contract does not fit the parameters of its tool. */
 export const checkIdentityNames = async (
   apiName: string,
   name: string,
@@ -173,7 +173,8 @@ export const checkIdentityNames = async (
 ): Promise<void> => {
   if (!("identity" in Object(contract))) return
   const json = await toJsonSchema(inputSchema)
-  checkIdentity(apiName, name, contract, () => (Object.keys(json).length > 0 ? json : inputSchema))
+  const zodObject = "shape" in Object(inputSchema) ? inputSchema : undefined
+  checkIdentity(apiName, name, contract, () => (Object.keys(json).length > 0 ? json : inputSchema), zodObject)
 }
 
 /** Input whose schema is asynchronous. A call is admitted synchronously, so the check ends when the call has started. */

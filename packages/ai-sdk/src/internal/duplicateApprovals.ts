@@ -2,10 +2,8 @@
  * `holdRepeats: "ask"`: a duplicate becomes an approval of the AI SDK, whose `reason` has the warning and its reference. The reference is all
  * that we read of the text that the client sends back.
  *
- * The watcher is the conversation's detector of duplicates. A doubt is an earlier write that may have happened.
- *
  * The *reference* is a short code for the doubts that a warning has shown. A *consent* is a person's approval to repeat
- * those, which the watcher keeps under the call's idempotency key. `ts` is the result of `toolscope()`.
+ * those, which the watcher keeps under the call's idempotency key.
  */
 import { jsonOf } from "@toolscope/adapter/internal/shared/portable"
 import type { Tool } from "@toolscope/promise"

@@ -1,11 +1,12 @@
 /**
  * Applies the `params` in the response to an approval. The AI SDK ignores that field, and would run the call as the model wrote it.
  *
- * An *edit* is a person's change to the parameters of a call that they approve. An `Arrival` is the call, which waits
- * for its result.
+ * An *edit* is a person's change to the parameters of a call that they approve.
  */
 import { jsonOf, warnOfThrow } from "@toolscope/adapter/internal/shared/portable"
-import { checkAnswer, ExactJson, type Json, maskSecrets, type Question } from "@toolscope/promise"
+import { type Json, type Question } from "@toolscope/promise"
+import { ExactJson } from "@toolscope/promise/internal/shared/adapters"
+import { checkAnswer, maskSecrets } from "@toolscope/promise/internal/shared/adapters"
 import { asSchema } from "ai"
 import type { Approval } from "./approvals.ts"
 import type { Arrival } from "./arrival.ts"

@@ -5,8 +5,7 @@
  * number when the tool's schema checks it, because the schema may turn it into something else. But we refuse the call only when it would run: the AI SDK
  * also checks stored messages with that schema, and they must stay valid.
  *
- * A *pointer* is the position of a value in the input, such as `/order/id`. A *leaf* is a value that contains no
- * others. A *refusal* is the message that tells the model why its call did not run.
+ * A *refusal* is the message that tells the model why its call did not run.
  */
 import {
   unrepresentableIntegerMessage,
@@ -14,7 +13,7 @@ import {
   jsonOf,
   roundedIntegerMessage
 } from "@toolscope/adapter/internal/shared/portable"
-import { ExactJson } from "@toolscope/promise"
+import { ExactJson } from "@toolscope/promise/internal/shared/adapters"
 import { asSchema, type FlexibleSchema, jsonSchema, type LanguageModelMiddleware, type Schema } from "ai"
 
 /**

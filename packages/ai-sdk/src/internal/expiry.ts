@@ -2,7 +2,7 @@
  * Lets the approvals of the AI SDK expire. The `reason` of the request carries the time, so the person sees it, and it
  * reaches whichever process receives the response.
  */
-import { millisOf } from "@toolscope/promise"
+import { millisOf } from "@toolscope/promise/internal/shared/adapters"
 import type { ToolApprovalStatus } from "ai"
 import type { Approval } from "./approvals.ts"
 import type { Options } from "./types.ts"

@@ -1,8 +1,7 @@
 /**
  * The settings of a tool that a program calls. The AI SDK never sees such a call, so we honour each setting in its place, or refuse the tool.
  *
- * A *program* is the code that a model writes in code mode. The model then sees only one tool, `run_code`. `compensate`
- * is a contract's undo.
+ * In code mode, the model sees only one tool, `run_code`.
  */
 import { jsonOf, resultJson } from "@toolscope/adapter/internal/shared/portable"
 import { asSchema, type FlexibleSchema, jsonSchema, type ToolExecutionOptions, TypeValidationError } from "ai"

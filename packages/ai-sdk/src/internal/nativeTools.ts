@@ -2,9 +2,7 @@
  * Offers a native tool, which is one of `@toolscope/promise`, to the AI SDK. The SDK gets a stand-in, which checks the
  * input and asks for the approval. The turn runs the tool itself, with its contract, settings and guards.
  *
- * A *guard* is code in front of a tool, such as a rate limit. A *reviewer* is somebody other than the user who must
- * approve a call, and a tool names one as its `approver`. `CoreTool` is the same tool, with the fields that its public
- * type hides.
+ * `CoreTool` is the same tool, with the fields that its public type hides.
  */
 import { notShown, warnOfThrow, withoutClients } from "@toolscope/adapter/internal/shared/portable"
 import type { CallReport, Tool } from "@toolscope/promise"
@@ -15,7 +13,7 @@ import {
   type CoreTool,
   isTool,
   type ModelOutput,
-  parametersJsonSchema,
+  parametersJsonSchemaOf,
   readOriginalValue
 } from "@toolscope/promise/internal/shared/tools"
 import { jsonSchema, type ToolSet } from "ai"
@@ -101,7 +99,7 @@ const makeStandIn = (tool: CoreTool): object => {
   return {
     [nativeToolKey]: tool,
     description,
-    inputSchema: jsonSchema(parametersJsonSchema(tool) ?? { type: "object" }, {
+    inputSchema: jsonSchema(parametersJsonSchemaOf(tool) ?? { type: "object" }, {
       validate: (value) => {
         const decoded = decodeParams(tool, value)
         return Result.isSuccess(decoded) ? { success: true, value } : { success: false, error: decoded.failure }

@@ -6,11 +6,9 @@
  * - If the application's own `toolApproval` lets it run all the same, the call is refused.
  * - So is a command behind a call that a person has denied, because it may depend on that one.
  *
- * A `ResourceUse` is a call together with the resource that its contract names. A command is a call of a process tool,
- * such as a shell.
+ * A `ResourceUse` is a call together with the resource that its contract names.
  *
- * A *resource* is a thing that calls share, such as a file. An `Arrival` is a call whose `execute` the AI SDK has
- * invoked. The calls of one turn get the same array of `messages`, which therefore identifies the turn.
+ * The calls of one turn get the same array of `messages`, which therefore identifies the turn.
  */
 import { isShellCommand } from "@toolscope/promise/internal/shared/clients"
 import type { Contract } from "@toolscope/promise"

@@ -7,10 +7,7 @@
  * The AI SDK shows no tool its `activeTools`, but asks for the lazy schema of each tool that it offers. If it has run a step without ever asking
  * for ours, the model cannot read on, so the default limits cut nothing.
  *
- * A `Room` divides the characters that a turn's results may fill, and a call's *share* is its part of them. An
- * `Excerpt` is a shortened result, with the ids under which the model can read the rest. A *caveat* is a warning that
- * the model reads before a value. A result is *shared* if its call did not run, and got the stored result of an earlier
- * call for the same write. Some tools of a provider take their results only in a fixed *form*.
+ * Some tools of a provider take their results only in a fixed *form*.
  */
 import {
   findResultForm,
@@ -24,7 +21,7 @@ import {
   warnOnce,
   withHiddenFields
 } from "@toolscope/adapter/internal/shared/portable"
-import { Excerpt } from "@toolscope/promise"
+import { Excerpt } from "@toolscope/promise/internal/shared/adapters"
 import { jsonSchema, type Tool, tool, type ToolExecutionOptions, type ToolSet } from "ai"
 import { constVoid } from "effect/Function"
 

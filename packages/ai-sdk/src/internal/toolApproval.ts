@@ -1,8 +1,7 @@
 /**
  * Turns `toolApproval` of the AI SDK into a verdict. As in `streamText`, it replaces the `needsApproval` of each tool that it covers.
  *
- * A *verdict* allows a call, denies it, or asks a person. `toolApproval` is either one function for all tools, or an
- * object with a status or a function for each.
+ * `toolApproval` is either one function for all tools, or an object with a status or a function for each.
  */
 import type { Authorization } from "@toolscope/promise"
 import { asSchema, type ModelMessage, type ToolApprovalStatus } from "ai"
@@ -32,6 +31,10 @@ const findToolEntry = (toolApproval: unknown, name: string): unknown =>
 /** Whether `toolApproval` decides about this tool, in place of the tool's own `needsApproval`. */
 export const isCoveredByToolApproval = (toolApproval: unknown, name: string): boolean =>
   typeof toolApproval === "function" || findToolEntry(toolApproval, name) != null
+
+/** Whether this entry of `toolApproval` can keep a call from running. */
+export const isRestriction = (entry: unknown): boolean =>
+  entry != null && entry !== "approved" && entry !== "not-applicable"
 
 const validateContext = async (
   { contextSchema }: Pick<ProgramTool, "contextSchema">,
@@ -100,7 +103,7 @@ export const listToolApprovalMistakes = (
   if (typeof toolApproval !== "object" || toolApproval === null)
     return ["toolApproval must be a function, or an object with the names of tools as keys"]
   return Object.entries(toolApproval).flatMap(([name, entry]: [string, unknown]) => {
-    if (entry == null || entry === "approved" || entry === "not-applicable") return []
+    if (!isRestriction(entry)) return []
     if (typeof entry !== "function" && parseStatus(entry) === undefined)
       return `toolApproval.${name} must be ${expectedStatuses}`
     if (!Object.hasOwn(tools, name)) return mayBeAddedLater(name) ? [] : `toolApproval.${name} names no tool`

@@ -227,23 +227,6 @@ it("replaces only the service of the same module at a reload in development", as
   assert.strictEqual(linesOf(chat.messages)[1], "assistant: New.")
 })
 
-it("shares the service of a reloaded module with the handles of 0.11", async () => {
-  vi.stubEnv("NODE_ENV", "development")
-  onTestFinished(() => void vi.unstubAllEnvs())
-  const { chats, get } = await open([["Hello."]], { log: fileOfLog() })
-  const slots: Map<string, { current: any }> = Reflect.get(globalThis, Symbol.for("@toolscope/ai-sdk/reloaded"))
-  const slot = [...slots.values()].at(-1)!
-  // Read the slot by the names of 0.11, and then leave only those in it, as a service of 0.11 would.
-  const { close, health, started } = slot.current
-  const { closed, handler, service, stores } = await started()
-  const keep = vi.fn(stores.keep.bind(stores))
-  slot.current = { close, health, started: async () => ({ closed, handler, service, stores: { keep } }) }
-  await chats.send("7", "Hi", { owner: "ada", id: "m1" })
-  assert.strictEqual(keep.mock.calls.length, 1)
-  assert.include(await (await get("/7/messages")).text(), "Hello.")
-  assert.isTrue((await chats.health()).isReady)
-})
-
 it.each(["model", "instructions"])(
   "retries an imported message with another body after %s has thrown",
   async (name) => {

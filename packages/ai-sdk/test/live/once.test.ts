@@ -7,7 +7,7 @@ import { toolscope } from "../../src/index.ts"
 import { generate, modelOf, said } from "../support.ts"
 import { linesOf, open } from "./chats.ts"
 
-const inputSchema = z.object({ order: z.string() })
+const inputSchema = z.object({ order: z.string().regex(/^\w+$/) })
 const contracts = { pay: contract.once(["order"]) }
 const paying = [{ call: "pay", input: { order: "7" } }]
 

@@ -89,16 +89,24 @@ it("one without a price is not asked under a quota, and answers without one", as
   assert.strictEqual((await free.chats.send("7", "Hi", ada)).end, "Answered")
 })
 
-it("a listed model without a price pays that of the model before it, but not under a quota", async () => {
+it("one without a price is not asked under a budget in money, and answers under one in tokens", async () => {
+  const under = (costs: Record<string, number>) =>
+    choosing({ modelSettings: at(1), session: { budget: { costs } } }, false)
+  const { asked, chats } = await under({ usd: 9 })
+  await expect(chats.send("7", "Hi", ada)).rejects.toThrow('has no price in "usd" for the budget')
+  assert.strictEqual(asked(), 0)
+  assert.strictEqual((await (await under({ tokens: 9_000 })).chats.send("7", "Hi", ada)).end, "Answered")
+})
+
+it("a listed model without a price is refused under a budget, and under a quota", async () => {
   const bare = Object.assign(scripted([]), { modelId: "bare" })
   const model = [{ model: scripted([]), ceiling: { usd: 0.5 }, ...at(5) }, bare] as never
   const options = { model, prepareStep: () => ({ model: bare }) }
   const { chats } = await open([], { ...options, session: { budget: { costs: { usd: 2 } } } })
-  assert.strictEqual((await chats.send("7", "Hi", ada)).end, "Answered")
-  assert.strictEqual((await chats.send("7", "Hi", { ...ada, id: "m2" })).end, "BudgetExceeded")
+  await expect(chats.send("7", "Hi", ada)).rejects.toThrow('the budget limits "usd"')
   const strict = await open([], { ...options, quota: () => quotaOf(9) })
   await expect(strict.chats.send("7", "Hi", ada)).rejects.toThrow("the answer has failed")
-  assert.lengthOf(bare.doStreamCalls, 1)
+  assert.isEmpty(bare.doStreamCalls)
 })
 
 it("refuses quota: undefined at the start, and a bad quota before the model is asked", async () => {
@@ -146,22 +154,6 @@ it.each<[string, Partial<ChatsOptions>, number]>([
   await post("/7/stop", {})
   await sent
   assert.deepStrictEqual(await chats.quotaUsage(quotaOf(0)), { usd: { limit: 0, used, reserved: 0 } })
-})
-
-it.each([
-  [{ maxOutputTokens: 4_000 }, 0],
-  [{ maxOutputTokens: 10_001, ceiling: { usd: 10_001 } }, 0],
-  [{ maxOutputTokens: 10_002 }, 1]
-])("warns once if responses may cost more than they reserve: %j", async (settings, count) => {
-  const printed = [vi.spyOn(console, "log"), vi.spyOn(console, "warn"), vi.spyOn(console, "error")]
-  for (const spy of printed) spy.mockClear()
-  const { chats } = await open([], { ...capped(99_999), modelSettings: { ...perOutput, ...settings } })
-  for (const chat of ["7", "8"]) await chats.send(chat, "Hi", ada)
-  const lines = printed.flatMap(({ mock }) => mock.calls.map(String))
-  assert.lengthOf(
-    lines.filter((line) => line.includes("give the model a ceiling")),
-    count
-  )
 })
 
 it("says that a spare model has no price", async () => {

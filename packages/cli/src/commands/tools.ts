@@ -2,7 +2,11 @@
  * `toolscope tools`: lists every tool with its contract, and says what the contract allows. With `--write`, writes a
  * configuration that contains all contracts.
  */
-import { Contract, Report, Tool, TextFile } from "@toolscope/core"
+import { Contract, Tool } from "@toolscope/core"
+import * as TextFile from "@toolscope/core/internal/shared/textFile"
+import * as ContractRules from "@toolscope/core/internal/shared/contractRules"
+import { refusedReport } from "@toolscope/core/internal/shared/reports"
+import { parametersJsonSchemaOf } from "@toolscope/core/internal/shared/tools"
 import type { Gateway, McpTools } from "@toolscope/mcp"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -59,7 +63,7 @@ export const tools = async (flags: ToolsFlags, output: Output): Promise<number> 
   }
   const error = Cause.squash(exit.cause)
   if (!(error instanceof Refusal)) throw error
-  if (flags.json) await output.write(`${JSON.stringify(Report.refused(newRunId(), error.faults))}\n`)
+  if (flags.json) await output.write(`${JSON.stringify(refusedReport(newRunId(), error.faults))}\n`)
   else for (const line of refusalLines(error.faults)) output.error(line)
   return exitCodes.refused
 }
@@ -147,8 +151,8 @@ const replace = (target: string, text: string, mode: number, force: boolean): vo
 
 /** Says what a contract allows. */
 const consequences = ({ source, tool }: Found) => ({
-  retry: Contract.canRetry(tool.contract),
-  overlap: Contract.canOverlap(tool.contract),
+  retry: ContractRules.canRetry(tool.contract),
+  overlap: ContractRules.canOverlap(tool.contract),
   stop: stopMeans(tool, source)
 })
 
@@ -197,7 +201,7 @@ const toJson = ({ entry, review, source, tool }: Listed): object => ({
   ...(entry === undefined ? {} : { server: entry.server, hints: entry.hints }),
   ...(review === undefined ? {} : { review }),
   ...consequences({ source, tool }),
-  parameters: Tool.parametersJsonSchema(tool) ?? null
+  parameters: parametersJsonSchemaOf(tool) ?? null
 })
 
 const toText = (found: ReadonlyArray<Listed>, paint: Paint): string => {

@@ -20,7 +20,7 @@ export const exitCodes = {
   refused: 2,
   /** Only unanswered questions remain. */
   suspended: 3,
-  /** The plan succeeded, but a call that was left behind may still change something. */
+  /** The plan succeeded, but a call that was left behind may still change something, or an agent's write may have happened. */
   mayStillAct: 4,
   /** An internal error, or the journal or the output could not be written. */
   internal: 70,

@@ -58,7 +58,7 @@ const sessionIn = (stderr: string) => ["--session", /--session (\S+)/.exec(stder
 it("prints only the answer on standard output, blocks a duplicate, and names the write in doubt", async () => {
   const { agent, dir, ledger } = await open()
   const { code, stderr, stdout } = await agent("look,pay lose lose", ["--trace", dir.path("run.svg")])
-  assert.deepStrictEqual([code, stdout, ledger()], [0, "All done.\n", ["pay", "lose"]], stderr)
+  assert.deepStrictEqual([code, stdout, ledger()], [4, "All done.\n", ["pay", "lose"]], stderr)
   assert.include(stderr, "/pay0 pay started")
   assert.include(stderr, "toolscope: lose (turn 2, call /lose1) may have happened")
   assert.include(readFileSync(dir.path("run.svg"), "utf8"), "lose")
@@ -81,13 +81,16 @@ it("refuses a tool with once without a log, and otherwise marks a shared result"
   assert.match((await agent("--session", "b")).stderr, /pay +Succeeded +- +shared: the result of an earlier call/)
 })
 
-it("cuts a result that does not fit the model's context, and says so", async () => {
+it("fails for a result that does not fit the model's context, and cuts it on request", async () => {
   const { agent, model } = await open()
   const tooLong = { status: 400, message: "the prompt is too long" }
   model.fault = () => (JSON.stringify(model.requests.at(-1)!.messages).length > 4_000 ? tooLong : undefined)
-  const { code, stderr, stdout } = await agent("list", ["--tools", fixture("longList.ts")])
+  const tools = ["--tools", fixture("longList.ts")]
+  const failed = await agent("list", tools)
+  assert.deepStrictEqual([failed.code, failed.stdout], [1, ""], failed.stderr)
+  assert.include(failed.stderr, "or pass --on-overflow cut")
+  const { code, stderr, stdout } = await agent("list", [...tools, "--on-overflow", "cut"])
   assert.deepStrictEqual([code, stdout], [0, "All done.\n"], stderr)
-  assert.include(stderr, "cuts its newest results")
 })
 
 it("ends at its limit of turns, and reports that as JSON", async () => {
@@ -156,7 +159,7 @@ it("continues after a kill with the same line, and repeats nothing", async () =>
     const { code, stderr, stdout } = await agent(...line)
     assert.deepStrictEqual(
       [code, stdout, ledger(), model.requests.length],
-      [0, "All done.\n", ["pay", "hang"], 4],
+      [4, "All done.\n", ["pay", "hang"], 4],
       stderr
     )
     assert.include(stderr, "toolscope: hang (turn 2, call /hang1) may have happened")
@@ -303,7 +306,7 @@ it("passes on a piped text and instructions, and keeps its flags in the line tha
     agent("Pay", [...flags, "--approve", "byContract", "--session", "s", ...more], { stdin })
   assert.include((await run("")).stderr, "--stdin: standard input is empty")
   const first = await run("café", "--json")
-  assert.include(first.stderr, flags.join(" "))
+  assert.include(first.stderr, flags.join(" ").replace("tokens=900", "'tokens=900'"))
   assert.deepStrictEqual(
     model.requests[0]!.messages.map(({ content }) => content),
     ["Brief", "Pay\n\ncafé"]

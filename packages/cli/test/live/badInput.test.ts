@@ -38,7 +38,7 @@ describe("a plan that cannot be used", () => {
     assert.deepStrictEqual(faultsOf(version), [["/toolscope", "BadVersion"]])
   })
 
-  it("is read as UTF-8 or UTF-16, and refused in any other encoding", async () => {
+  it("is read as UTF-8, and refused in any other encoding", async () => {
     using files = folder()
     const text = JSON.stringify({ toolscope: 1, plan: call("echo", { text: "Müller" }) })
     const run = (bytes: Buffer) => {
@@ -46,7 +46,8 @@ describe("a plan that cannot be used", () => {
       return toolscope(["run", files.path("plan.json"), "--json", "--tools", fixture("tools.ts")])
     }
     assert.include(messagesOf(await run(Buffer.from(text, "latin1"))), "save it as UTF-8")
-    assert.include((await run(Buffer.from(`\ufeff${text}`, "utf16le"))).stdout, "Müller")
+    assert.include(messagesOf(await run(Buffer.from(`\ufeff${text}`, "utf16le"))), "save it as UTF-8")
+    assert.include((await run(Buffer.from(`\ufeff${text}`))).stdout, "Müller")
   })
 
   it("is refused with all faults at once, each with its place, and nothing is started", async () => {
@@ -156,6 +157,13 @@ describe("tools that cannot be used", () => {
     assert.include(messagesOf(done), "no database")
     assert.include(messagesOf(done), "does not provide Toolset")
     assert.include(messagesOf(done), 'the tool "open" has no handler')
+  })
+
+  it("are refused if the project uses another version", async () => {
+    using files = folder()
+    // up to 0.12, the mark of a tool named no version
+    const older = files.write("older.mjs", `export default [{ "~@toolscope/core/Tool": {}, name: "pay" }]`)
+    assert.include(messagesOf(await toolscope(["tools", "--json", "--tools", older])), "another version of Toolscope")
   })
 
   it("are refused if two have the same name, with the places where they come from", async () => {

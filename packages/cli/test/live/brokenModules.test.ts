@@ -26,10 +26,10 @@ it("names the imported file that has the error", async () => {
   assert.include(await refusalOf(files.write("tools.mjs", 'export { default } from "./inner.mjs"')), "inner.mjs:3")
 })
 
-it("names UTF-16", async () => {
+it("names a wrong encoding", async () => {
   using files = folder()
   writeFileSync(files.path("tools.mjs"), Buffer.from("\ufeffexport default []", "utf16le"))
-  assert.match(await refusalOf(files.path("tools.mjs")), /UTF-16: save it as UTF-8/)
+  assert.match(await refusalOf(files.path("tools.mjs")), /is not UTF-8: save it as UTF-8/)
 })
 
 it("does not run a module again that throws a SyntaxError while it runs", async () => {

@@ -14,7 +14,7 @@ describe("toolscope run program.ts", () => {
   it("shows the calls, the logs and the value, from a file as Windows saves it", async () => {
     using files = folder()
     const path = files.path("program.ts")
-    writeFileSync(path, Buffer.from(`\ufeff${programs.succeeds.replaceAll("\n", "\r\n")}`, "utf16le"))
+    writeFileSync(path, `\ufeff${programs.succeeds.replaceAll("\n", "\r\n")}`)
     const { code, stdout } = await inProcess(["run", path, ...office, "--trace", files.path("run.svg")])
     assert.strictEqual(code, 0)
     assert.match(stdout, /\/line3 +mail +Succeeded[^]*\/line4 +pay +Failed[^]*logs\nfound ada\n\nvalue\n1\n\nsucceeded/)

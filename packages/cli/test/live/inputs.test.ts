@@ -47,9 +47,8 @@ describe("a configuration that wants a value from a person", () => {
     )
     assert.strictEqual(done.code, 0, done.text)
     assert.include(done.text, "west")
-    // values of calls are never masked, so the key appears once, in the value
-    assert.strictEqual(done.text.split("sesame-opens").length, 2, done.text)
-    assert.match(done.text, /region.*south sesame-opens/)
+    assert.notInclude(done.text, "sesame-opens")
+    assert.include(done.text, "south [redacted env.REGION]")
   })
 
   it("starts nothing if the person stops with Ctrl-C, or does not answer (Ctrl-D)", async ({ skip }) => {

@@ -2,7 +2,7 @@
  * Plans and journals as people save them, and as an earlier release has left them.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { PlanDocument } from "@toolscope/core"
+import { documentLimits } from "@toolscope/core/internal/shared/plans"
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { fixture, folder, inProcess, reportOf } from "../command.ts"
@@ -12,18 +12,18 @@ const run = (plan: string, ...args: ReadonlyArray<string>) => inProcess(["run", 
 const utf16 = (text: string) => Buffer.from(`\ufeff${text}`, "utf16le")
 
 describe("a plan", () => {
-  it("runs as PowerShell and an editor save it", async () => {
+  it("runs as an editor saves it", async () => {
     using files = folder()
     const text = '{"$schema": "s.json", // ü\r"toolscope": 1, "plan": {"call": "plain", "timeout": "5s",},}'
-    writeFileSync(files.path("p.json"), utf16(text))
+    writeFileSync(files.path("p.json"), `\ufeff${text}`)
     assert.strictEqual((await run(files.path("p.json"))).code, 0)
   })
 
   const refused = {
     'line 2, column 1: the key "plan" repeats': '{"toolscope":1,"plan":{"call":"plain"},\n"plan":{"all":[]}}',
-    "line 1, column 3: its encoding is not UTF-8": Buffer.from('["ü"]', "latin1"),
+    "its encoding is not UTF-8": Buffer.from('["ü"]', "latin1"),
     "nested too deeply: at most 2500 levels": "[".repeat(100_000),
-    "is too large: at most 32 MiB": " ".repeat(PlanDocument.limits.bytes + 1)
+    "is too large: at most 32 MiB": " ".repeat(documentLimits.bytes + 1)
   }
   for (const [message, content] of Object.entries(refused))
     it(`is refused with: ${message}`, async () => {
@@ -64,13 +64,12 @@ describe("a journal", () => {
   }
   const draw = (path: string) => inProcess(["trace", path, "--svg", "-"])
 
-  const forms: Record<string, readonly [save: (text: string) => Buffer, encoding: string]> = {
-    "UTF-16 with CRLF": [(text) => utf16(text.replaceAll("\n", "\r\n")), "utf-16le"],
-    "big-endian UTF-16": [(text) => utf16(text).swap16(), "utf-16be"],
-    "a byte order mark and CR": [(text) => Buffer.from(`\ufeff${text.replaceAll("\n", "\r")}`), "utf-8"],
-    "a comment, and no last line end": [(text) => Buffer.from(`// March\n\n${text.trimEnd()}`), "utf-8"]
+  const forms: Record<string, (text: string) => string> = {
+    CRLF: (text) => text.replaceAll("\n", "\r\n"),
+    "a byte order mark and CR": (text) => `\ufeff${text.replaceAll("\n", "\r")}`,
+    "a comment, and no last line end": (text) => `// March\n\n${text.trimEnd()}`
   }
-  for (const [name, [save, encoding]] of Object.entries(forms))
+  for (const [name, save] of Object.entries(forms))
     it(`with ${name} is drawn and continued, and loses no event`, async () => {
       using files = folder()
       const { finish, path, text } = await suspended(files)
@@ -80,7 +79,7 @@ describe("a journal", () => {
       const { code, stderr } = await finish()
       assert.strictEqual(code, 0)
       assert.notInclude(stderr, "damaged")
-      const lines = new TextDecoder(encoding).decode(readFileSync(path)).match(/^\{.*/gm)!
+      const lines = new TextDecoder().decode(readFileSync(path)).match(/^\{.*/gm)!
       assert.deepStrictEqual(lines.slice(0, text.split("\n").length - 1), text.trimEnd().split("\n"))
       assert.deepStrictEqual(
         lines.map((line) => (JSON.parse(line) as { seq: number }).seq),
@@ -100,6 +99,19 @@ describe("a journal", () => {
     assert.strictEqual(code, 0)
     assert.match(stderr, /line 1 is left out: it was cut off\n.*line 2 .* "seq" repeats.*\n.*line 3 .* not UTF-8\n$/)
     assert.include((await finish()).stderr, "line 1 is left out")
+  })
+
+  it("in UTF-16 is refused, and stays as it is", async () => {
+    using files = folder()
+    const { finish, path, text } = await suspended(files)
+    for (const bytes of [utf16(text), Buffer.from(text, "utf16le")]) {
+      writeFileSync(path, bytes)
+      for (const { code, stderr } of [await draw(path), await finish()]) {
+        assert.strictEqual(code, 2)
+        assert.include(stderr, "save it as UTF-8")
+      }
+      assert.deepStrictEqual(readFileSync(path), bytes)
+    }
   })
 
   it("of a later format is refused before anything runs", async () => {

@@ -2,7 +2,7 @@
  * A plan document with long integers, as JSON. Our API and the cluster's messages pass through `JSON.parse` and `JSON.stringify`, so such an integer
  * travels as text, and a list of JSON Pointers says where.
  */
-import * as ExactJson from "@toolscope/core/ExactJson"
+import * as ExactJson from "@toolscope/core/internal/shared/exactJson"
 import * as JsonPointer from "effect/JsonPointer"
 import type * as Schema from "effect/Schema"
 

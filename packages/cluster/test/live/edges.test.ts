@@ -2,7 +2,7 @@
  * Long integers in requests, and clients that leave, over real connections.
  */
 import { assert, layer } from "@effect/vitest"
-import { ExactJson } from "@toolscope/core"
+import * as ExactJson from "@toolscope/core/internal/shared/exactJson"
 import * as Effect from "effect/Effect"
 import { HttpServer } from "effect/http/HttpServer"
 import * as Layer from "effect/Layer"

@@ -25,7 +25,7 @@ const tools = [Tool.make("never", { contract: Contract.readOnly, handler: () => 
 
 let charges = 0
 const Pay = Tool.make("pay", {
-  parameters: Schema.Struct({ order: Schema.String }),
+  parameters: Schema.Struct({ order: Schema.String.check(Schema.isPattern(/^[\w .:/-]+$/)) }),
   success: Schema.Number,
   contract: Contract.once(["order"]),
   handler: () =>

@@ -1,8 +1,10 @@
 /**
  * Describes code mode to a model: the rules of a program, and the types of its tools.
  */
-import { Contract, Tool } from "@toolscope/core"
+import { type Contract, Tool } from "@toolscope/core"
 import { hidesValueFromModel, formatOnlyModelOutputs } from "@toolscope/core/internal/shared/programs"
+import * as ContractRules from "@toolscope/core/internal/shared/contractRules"
+import { parametersJsonSchemaOf } from "@toolscope/core/internal/shared/tools"
 import * as Schema from "effect/Schema"
 import type { StandardJSONSchemaV1 } from "effect/StandardSchema"
 import { commentOf, keyOf, typeOf } from "./typeOf.ts"
@@ -27,13 +29,13 @@ const lookup = `declare function describeTools(...namesOrWords: string[]): Promi
 
 const conductOf = (contract: Contract.Contract): string => {
   if (contract.effect === "none") return "Reads."
-  const undo = Contract.canUndo(contract) ? "Can be undone" : "Cannot be undone"
+  const undo = ContractRules.canUndo(contract) ? "Can be undone" : "Cannot be undone"
   return contract.repeat === "natural" ? `${undo}; safe to repeat.` : `${undo}.`
 }
 
 /** The JSON Schema of the value that a program gets from a tool. */
 const resultSchemaOf = (tool: Tool.Any): unknown => {
-  if (Schema.isSchema(tool.success)) return Tool.parametersJsonSchema({ ...tool, parameters: tool.success })
+  if (Schema.isSchema(tool.success)) return parametersJsonSchemaOf({ ...tool, parameters: tool.success })
   try {
     return (tool.success as unknown as StandardJSONSchemaV1)["~standard"].jsonSchema.output({ target: "draft-2020-12" })
   } catch {
@@ -55,7 +57,7 @@ const sentenceOf = (text: string): string => (/(^|[.!?])\s*$/.test(text) ? text 
 
 const declarationOf = (tool: Tool.Any): string => {
   const comment = commentOf([sentenceOf(tool.description), conductOf(tool.contract)])
-  const params = typeOf(Tool.parametersJsonSchema(tool))
+  const params = typeOf(parametersJsonSchemaOf(tool))
   return `  ${comment}${keyOf(tool.name)}(${params === "{}" ? "" : `p: ${params}`}): Promise<${resultOf(tool)}>`
 }
 

@@ -3,15 +3,6 @@
  * the same order, give the same commands. A replay and the move to another worker both rely on that.
  */
 
-/**
- * The version of the compile step and of the guest runtime, which together decide the order of a program's calls. It is stored
- * with each program. A change that could reorder calls needs a new version, and must keep the old one for stored programs.
- *
- * Version 2 returns a last expression, and refuses a forgotten function, a promise as text and an unknown locale. It has
- * `TextEncoder`, `TextDecoder` and `structuredClone`, and passes bytes and `toModelOutput` on. The core decides about duplicates.
- */
-export const version = 2
-
 /** The limits of a program. `CodeMode.Limits` describes each. */
 export interface Limits {
   readonly time: number
@@ -24,6 +15,7 @@ export interface Limits {
 }
 
 export interface Program {
+  /** See `guest/rules.ts`. */
   readonly version: number
   readonly source: string
   readonly limits: Limits

@@ -2,7 +2,8 @@
  * Ends a model's loop on a call that keeps failing in the same way. A program may poll until something works, so only
  * failures in quick succession count. The times come from the log, so a replay refuses the same calls.
  */
-import { type Format, Judgement } from "@toolscope/core"
+import { type Format } from "@toolscope/core"
+import * as Judgement from "@toolscope/core/internal/shared/judgement"
 
 interface Asked {
   readonly tool: string

@@ -1,7 +1,8 @@
 /**
  * Makes the value that a program gets from a call, as the text that `dataOf` reads inside the sandbox.
  */
-import { ExactJson, type Tool } from "@toolscope/core"
+import { type Tool } from "@toolscope/core"
+import * as ExactJson from "@toolscope/core/internal/shared/exactJson"
 import * as Base64 from "effect/encoding/Base64"
 
 /** A number that is too large to be exact gets an exponent, so that the program does not take it for a bigint. */

@@ -4,9 +4,8 @@
 import { relative } from "node:path"
 
 export interface Change {
-  /** A refusal that we have lifted counts as corrected. Only a test that depends on `timing` may also pass. */
-  readonly reason: "reworded" | "corrected" | "timing"
-  readonly what: string
+  /** Words of UPGRADING.md that give the step for this break. */
+  readonly step: string
   /** By file below `packages/`: a part of the name of each test that fails for it. */
   readonly tests: Readonly<Record<string, ReadonlyArray<string>>>
 }
@@ -52,15 +51,15 @@ export interface Verdict {
 }
 
 export const judge = (failures: ReadonlyArray<Failure>, changes: ReadonlyArray<Change>): Verdict => {
-  const listed = changes.flatMap(({ reason, tests }) =>
-    Object.entries(tests).flatMap(([file, names]) => names.map((name) => ({ file, name, reason })))
+  const listed = changes.flatMap(({ tests }) =>
+    Object.entries(tests).flatMap(([file, names]) => names.map((name) => ({ file, name })))
   )
   const explains = ({ file, name }: (typeof listed)[number], failure: Failure): boolean =>
     failure.file === file && failure.test.includes(name)
   return {
     breaks: failures.filter((failure) => !listed.some((one) => explains(one, failure))),
     unused: listed
-      .filter((one) => one.reason !== "timing" && !failures.some((failure) => explains(one, failure)))
+      .filter((one) => !failures.some((failure) => explains(one, failure)))
       .map(({ file, name }) => `${file} > ${name}`)
   }
 }

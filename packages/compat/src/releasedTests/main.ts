@@ -1,5 +1,5 @@
 /**
- * `npm run compat:tests [-- VITEST-ARGUMENT…]`: runs the tests and the manual of the last release against this checkout.
+ * `npm run compat:tests [-- VITEST-ARGUMENT…]`: runs the manual and the starter of the last release on this checkout.
  * Fails for each failure that `changes.ts` does not list. `--release=COMMIT` takes the tests of another commit, and
  * `--checkout=FOLDER` the packages of another checkout.
  */
@@ -31,7 +31,7 @@ const runTests = (folder: string): { readonly results: Results; readonly status:
 
 const folder = realpathSync(mkdtempSync(join(tmpdir(), "toolscope-released-")))
 try {
-  const leftOut = layOut(folder, resolve(readFlag("checkout") ?? here), release ?? lastRelease.commit)
+  layOut(folder, resolve(readFlag("checkout") ?? here), release ?? lastRelease.commit)
   const { results, status } = runTests(folder)
   const failures = listFailures(results, join(folder, "packages"))
   const { breaks, unused } = judge(failures, release === undefined ? changes : [])
@@ -41,7 +41,7 @@ try {
     console.log(`FAIL ${file} > ${test}\n     ${message.split("\n", 1)[0]!.slice(0, 300)}`)
   for (const test of stale) console.log(`FAIL ${test}\n     changes.ts lists it, but it does not fail`)
   console.log(
-    `tests of ${release ?? lastRelease.version}: ${results.numPassedTests} pass, ${failures.length - breaks.length} fail as listed, ${breaks.length} break; ${leftOut.length} files left out`
+    `programs of ${release ?? lastRelease.version}: ${results.numPassedTests} pass, ${failures.length - breaks.length} fail as listed, ${breaks.length} break`
   )
   if (breaks.length + stale.length > 0 || (status !== 0 && failures.length === 0)) process.exitCode = 1
 } finally {

@@ -1,23 +1,21 @@
 /**
  * `npm run compat:same [-- COMMIT [VITEST-ARGUMENT…]]`: compares what the quick tests do in the working tree and in a commit,
- * by default the last release. Fails for each difference, unless the commit is that release and `changes.ts` gives a reason.
+ * by default `HEAD`. Fails for each difference.
  */
 import { mkdtempSync, realpathSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { parseCLI } from "vitest/node"
 import { here } from "../checkout.ts"
-import { lastRelease } from "../releasedTests/changes.ts"
 import type { Failure } from "../releasedTests/judge.ts"
-import { changes } from "./changes.ts"
 import { type Compared, compareFile } from "./compare.ts"
 import { isRecorded, listRecordedFiles, readRecordings } from "./recorder/recordings.ts"
-import { listHiddenFailures, listIdleFilters, listUnexplained, makeReport } from "./report.ts"
+import { listHiddenFailures, listIdleFilters, makeReport } from "./report.ts"
 import { findCache, findCommit, layOutCommit, listFilesOf, NoTests, recordTests } from "./trees.ts"
 
 const commandArguments = process.argv.slice(2)
 const namesCommit = commandArguments[0]?.startsWith("-") === false
-const commitName = namesCommit ? commandArguments[0]! : lastRelease.commit
+const commitName = namesCommit ? commandArguments[0]! : "HEAD"
 const commit = findCommit(commitName)
 if (commit === undefined) {
   console.error(
@@ -25,7 +23,6 @@ if (commit === undefined) {
   )
   process.exit(1)
 }
-const accepted = commit === lastRelease.commit ? changes : []
 
 const forVitest = commandArguments.slice(namesCommit ? 1 : 0)
 const { filter: paths } = parseCLI(["vitest", "run", ...forVitest])
@@ -67,7 +64,7 @@ const countReruns = (files: number): number => (files <= 10 ? 3 : 1)
 
 /** Runs the files that differ again in both trees, to tell a change from a test that varies by itself. */
 const confirmDifferences = (compared: ReadonlyArray<Compared>, reruns = 0): ReadonlyArray<Compared> => {
-  const files = [...new Set(listUnexplained(compared, accepted).map(({ file }) => file))]
+  const files = [...new Set(compared.filter(({ verdict }) => verdict._tag === "differs").map(({ file }) => file))]
   if (files.length === 0 || reruns >= countReruns(files.length)) return compared
   console.log(`running the files that differ again, in both trees: ${files.length}`)
   // with one worker, each file follows the same files in both trees
@@ -89,7 +86,7 @@ try {
   }
   const isFiltered = paths.length + options.length > 0
   const compared = confirmDifferences(compareFiles(files))
-  const { hasFailed, lines } = makeReport(compared, accepted, isFiltered)
+  const { hasFailed, lines } = makeReport(compared, isFiltered)
   const faults = [...brokenFiles, ...listIdleFilters(paths, files, here)]
   for (const line of [...faults, ...listHiddenFailures(failedTests, compared), ...lines]) console.log(line)
   if (hasFailed || faults.length > 0) process.exitCode = 1

@@ -1,38 +1,10 @@
 /**
- * Judges a comparison by the changes that we have accepted, and words the result. Pure.
+ * Judges a comparison, and words the result. Pure.
  */
 import { relative, resolve } from "node:path"
 import type { Failure } from "../releasedTests/judge.ts"
 import type { Compared, Difference } from "./compare.ts"
 import { type Entry, type Kind, kinds } from "./recorder/recordings.ts"
-
-export interface Change {
-  /** `test` means that the test itself has changed. */
-  readonly reason: "reworded" | "corrected" | "default" | "test"
-  readonly what: string
-  /** By file below `packages/`: a part of the name of each test that differs for it. */
-  readonly tests: Readonly<Record<string, ReadonlyArray<string>>>
-}
-
-interface Listed {
-  readonly file: string
-  readonly name: string
-}
-
-const listTests = (changes: ReadonlyArray<Change>): ReadonlyArray<Listed> =>
-  changes.flatMap(({ tests }) =>
-    Object.entries(tests).flatMap(([file, names]) => names.map((name) => ({ file: `packages/${file}`, name })))
-  )
-
-const matches = ({ file, name }: Listed, one: Compared): boolean => one.file === file && one.test.includes(name)
-
-export const listUnexplained = (
-  compared: ReadonlyArray<Compared>,
-  changes: ReadonlyArray<Change>
-): ReadonlyArray<Compared> => {
-  const listed = listTests(changes)
-  return compared.filter((one) => one.verdict._tag === "differs" && !listed.some((each) => matches(each, one)))
-}
 
 /** Vitest ignores a path that matches nothing if another one matches, so a misspelt file would pass for unchanged. */
 export const listIdleFilters = (
@@ -99,25 +71,15 @@ export interface Report {
   readonly hasFailed: boolean
 }
 
-/** A filter may leave out the listed tests, and all tests that reach a hook, so those checks need an unfiltered run. */
-export const makeReport = (
-  compared: ReadonlyArray<Compared>,
-  changes: ReadonlyArray<Change>,
-  isFiltered: boolean
-): Report => {
+/** A filter may leave out all tests that reach a hook, so that check needs an unfiltered run. */
+export const makeReport = (compared: ReadonlyArray<Compared>, isFiltered: boolean): Report => {
   const select = (tag: Compared["verdict"]["_tag"]): ReadonlyArray<Compared> =>
     compared.filter(({ verdict }) => verdict._tag === tag)
-  const unexplained = listUnexplained(compared, changes)
   const counts = countEntries(compared)
   const blind = kinds.filter((kind) => counts[kind] === 0)
-  const mayDiffer = [...select("differs"), ...select("varies")]
-  const stale = listTests(changes).filter((listed) => !mayDiffer.some((one) => matches(listed, one)))
   const failures = [
-    ...unexplained.flatMap(({ file, test, verdict }) =>
+    ...compared.flatMap(({ file, test, verdict }) =>
       verdict._tag === "differs" ? [`DIFFERS ${file} > ${test}\n${describeDifference(verdict.difference)}`] : []
-    ),
-    ...(isFiltered ? [] : stale).map(
-      ({ file, name }) => `FAIL changes.ts lists ${file} > ${name}, which does not differ`
     ),
     ...(isFiltered && blind.length < kinds.length ? [] : blind).map(
       (kind) => `FAIL no ${kind} was compared: choose tests that make one, or repair its hook in recorder/hooks.ts`
@@ -131,7 +93,7 @@ export const makeReport = (
     ...failing.map(({ file, test }) => `fails in both, while recorded: ${file} > ${test}`),
     ...failures,
     `compared: ${kinds.map((kind) => `${counts[kind]} ${kind}s`).join(", ")}`,
-    `tests: ${unexplained.length} differ, ${select("differs").length - unexplained.length} differ as listed, ${same.length - empty.length} are the same`,
+    `tests: ${select("differs").length} differ, ${same.length - empty.length} are the same`,
     `left out: ${select("varies").length} vary by themselves, ${select("unmatched").length} are in one commit only, ${empty.length} record nothing`
   ]
   return { lines, hasFailed: failures.length > 0 }

@@ -12,6 +12,7 @@ import * as Fiber from "effect/Fiber"
 import * as Scope from "effect/Scope"
 import { TestClock } from "effect/testing"
 import { compensable, marked, runOf, shown, World } from "./support.ts"
+import { withoutLateRequests } from "../lateRequests.ts"
 
 /** Runs a plan, and advances the clock until everything has ended. */
 const ran = <A, E>(plan: Plan.Plan<A, E>, options?: Fanout.Options) =>
@@ -220,7 +221,7 @@ describe("undo", () => {
       assert.strictEqual(shown(run.report, "/mayHave"), "Cancelled compensated")
       assert.strictEqual(shown(run.report, "/beforeItsGate"), "Cancelled")
       assert.strictEqual(shown(run.report, "/neverStarted"), "Skipped")
-    })
+    }).pipe(withoutLateRequests)
   )
 
   it.effect("is final: the gate refuses an effect that arrives later (X16)", () =>

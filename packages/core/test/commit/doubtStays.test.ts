@@ -5,6 +5,7 @@ import { assert, it } from "@effect/vitest"
 import { Contract, Fanout, Plan } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
+import { withoutLateRequests } from "../lateRequests.ts"
 
 /** Fails twice. Its probe fails the first time, and finds nothing the second time. */
 const inDoubt = (more: { readonly compensate?: Contract.Compensate } = {}) => {
@@ -24,12 +25,12 @@ const statesOf = (plan: Plan.Plan<unknown, unknown>) =>
 it.effect("an atomic undoes an effect that an earlier attempt left in doubt", () =>
   Effect.gen(function* () {
     assert.strictEqual(yield* statesOf(Plan.atomic(inDoubt({ compensate: () => Effect.void }))), "compensated")
-  })
+  }).pipe(withoutLateRequests)
 )
 
 it.effect("no fallback follows an effect that an earlier attempt left in doubt", () =>
   Effect.gen(function* () {
     const fallback = Plan.effect(Effect.void, Contract.readOnly)
     assert.strictEqual(yield* statesOf(Plan.firstSuccess([inDoubt(), fallback], { stagger: Infinity })), "unknown")
-  })
+  }).pipe(withoutLateRequests)
 )

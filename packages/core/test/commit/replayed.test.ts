@@ -12,6 +12,7 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import { TestClock } from "effect/testing"
 import { type Paused, resume as continued, suspend } from "../questions/stored.ts"
+import { withoutLateRequests } from "../lateRequests.ts"
 
 const acting = (fields: Partial<Contract.Acting> = {}) =>
   Contract.make({ effect: "additive", commit: "marked", ...fields })
@@ -237,7 +238,7 @@ describe("after a resume, a commit that may or may not have happened", () => {
         assert.strictEqual(runs.length, 2)
         assert.deepStrictEqual(errorOf(exit).report.calls[0]!.effects, [{ key: "r/#0", state: "unknown" }])
       }
-    })
+    }).pipe(withoutLateRequests)
   )
 
   it.effect("does not run again if the contract forbids it: the call ends as Unknown, and says why", () =>

@@ -32,7 +32,8 @@ const tableOf = (name: string): ReadonlyArray<{ readonly moment: string; readonl
 }
 
 const undo = () => Effect.void
-const acting = (fields: Partial<Contract.Acting>) => Contract.make({ effect: "additive", repeat: "keyed", ...fields })
+const acting = (fields: Partial<Contract.Acting>) =>
+  Contract.make({ effect: "additive", repeat: "keyed", landsWithin: 500, ...fields })
 const marked = (interruption: Contract.Acting["interruption"]) => acting({ commit: "marked", interruption })
 
 /** The contracts to which each column applies. */

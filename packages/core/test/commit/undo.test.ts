@@ -6,6 +6,7 @@ import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import { TestClock } from "effect/testing"
 import { compensable, runOf, shown, World } from "./support.ts"
+import { withoutLateRequests } from "../lateRequests.ts"
 
 const ran = <A, E>(plan: Plan.Plan<A, E>, options?: Fanout.Options) =>
   Effect.gen(function* () {
@@ -101,7 +102,7 @@ describe("atomic", () => {
       assert.strictEqual(shown(other.report, "/stopped"), "Cancelled compensated")
       const timedOut = Plan.effect(Effect.never, Contract.compensable({ compensate: world.undo("x") }), { timeout: 10 })
       assert.strictEqual(shown((yield* ran(Plan.atomic(timedOut))).report, "/"), "Failed compensated")
-    })
+    }).pipe(withoutLateRequests)
   )
 
   it.effect("passes the key, the parameters and the answer, if it is known, to the undo", () =>

@@ -2,7 +2,9 @@
  * A model reads every description that the user has written, also of a value that has another form in JSON.
  */
 import { assert, it } from "@effect/vitest"
-import { Contract, StrictSchema, Tool } from "@toolscope/core"
+import { Contract, Tool } from "@toolscope/core"
+import * as StrictSchema from "@toolscope/core/internal/shared/strictSchema"
+import { parametersJsonSchemaOf } from "@toolscope/core/internal/shared/tools"
 import { Effect, Schema as S } from "effect"
 
 const description = "in cents"
@@ -17,7 +19,7 @@ const treeOf = (amount: S.Top) => {
 const schemaOf = (field: S.Top, strict = false) => {
   const parameters = S.Struct({ field: field as S.Codec<unknown> })
   const tool = Tool.make("pay", { parameters, contract: Contract.readOnly, handler: () => Effect.void })
-  return strict ? StrictSchema.make([tool]).parameters("pay") : Tool.parametersJsonSchema(tool)
+  return strict ? StrictSchema.make([tool]).parameters("pay") : parametersJsonSchemaOf(tool)
 }
 
 const withoutTexts = (json: unknown) =>

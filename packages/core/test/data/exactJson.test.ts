@@ -2,7 +2,7 @@
  * JSON that keeps every digit of an integer.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { ExactJson } from "@toolscope/core"
+import * as ExactJson from "@toolscope/core/internal/shared/exactJson"
 
 const id = 4100200300400500601n
 

@@ -2,7 +2,7 @@
  * Long results, as a model reads them.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Excerpt } from "@toolscope/core"
+import * as Excerpt from "@toolscope/core/internal/shared/excerpt"
 import * as Schema from "effect/Schema"
 
 const texts = ["", "short", "line\n".repeat(900), "😀".repeat(2_500), '"\\\u0001'.repeat(1_500), "x".repeat(40_000)]

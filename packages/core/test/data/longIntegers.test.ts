@@ -2,18 +2,8 @@
  * An integer that JavaScript cannot hold reaches a tool exactly, or not at all.
  */
 import { assert, describe, it } from "@effect/vitest"
-import {
-  Contract,
-  ExactJson,
-  Fanout,
-  Log,
-  Plan,
-  PlanDocument,
-  Question,
-  Questions,
-  Session,
-  Tool
-} from "@toolscope/core"
+import { Contract, Fanout, Log, Plan, PlanDocument, Question, Questions, Session, Tool } from "@toolscope/core"
+import * as ExactJson from "@toolscope/core/internal/shared/exactJson"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as z from "zod"

@@ -1,16 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
-import { TextFile } from "@toolscope/core"
+import * as ExactJson from "@toolscope/core/internal/shared/exactJson"
+import * as TextFile from "@toolscope/core/internal/shared/textFile"
 import { jsonTexts } from "../jsonTexts.ts"
-
-const utf16be = (text: string) => Buffer.from(text, "utf16le").swap16()
-const encodings: ReadonlyArray<(text: string) => Uint8Array> = [
-  (text) => Buffer.from(text),
-  (text) => Buffer.from(`\ufeff${text}`),
-  (text) => Buffer.from(`\ufeff${text}`, "utf16le"),
-  (text) => utf16be(`\ufeff${text}`),
-  (text) => Buffer.from(` ${text}`, "utf16le"),
-  (text) => utf16be(` ${text}`)
-]
 
 const read = (bytes: Uint8Array) => TextFile.parseJson(TextFile.decode(bytes))
 
@@ -24,10 +15,14 @@ const outcomeOf = (parse: () => unknown): { readonly value: unknown } | undefine
 }
 
 describe("whatever the reader accepts means what JSON.parse of the clean file means", () => {
-  it("with comments, trailing commas and any line ends, in every encoding", () => {
+  it("with comments, trailing commas and any line ends, with or without a byte order mark", () => {
     for (let seed = 1; seed <= 1_000; seed++) {
       const { clean, saved } = jsonTexts(seed)
-      assert.deepStrictEqual(read(encodings[seed % encodings.length]!(saved)), JSON.parse(clean), `seed ${seed}`)
+      assert.deepStrictEqual(
+        read(Buffer.from(seed % 2 === 0 ? saved : `\ufeff${saved}`)),
+        JSON.parse(clean),
+        `seed ${seed}`
+      )
     }
   })
 
@@ -59,6 +54,12 @@ describe("whatever the reader accepts means what JSON.parse of the clean file me
       4100200300400500601n,
       7
     ])
+    const text = `{"__proto__": [-4100200300400500601.0, "4100200300400500601"], "a": 9007199254740991, "b": 1.0000000000000001e19}`
+    assert.deepStrictEqual(TextFile.parseJson(text), ExactJson.parse(text))
+    assert.deepStrictEqual(
+      TextFile.parseJson("[+4100200300400500601, 4100200300400500601., -0x20000000000001, ']']", { json5: true }),
+      [4100200300400500601n, 4100200300400500601n, -0x20000000000001n, "]"]
+    )
   })
 })
 
@@ -67,28 +68,28 @@ describe("the reader names the cause and the place of", () => {
     '{\r"a": 1,\r\n  "\\u0061": 2}': 'line 3, column 3: the key "a" repeats the one at line 2, column 1',
     '{"dir": "E:\\Users"}': "line 1, column 12: stray backslash",
     '{"dir": "C:\\temp\\new.txt"}': "line 1, column 12: stray backslash",
-    '\ufeff{"a": 1 "b": 2}': 'line 1, column 9: expected "," or "}", got "\\""',
-    "{“a”: 1}": "line 1, column 2: expected a key in quotes, got U+201C: write straight double quotes",
+    '{"a" /* : */ : 1, "b": {"a": 1}, "c": ["a"], "a" // :\n: 2}': 'line 1, column 46: the key "a" repeats',
+    '\ufeff{"a": 1 "b": 2}': 'line 1, column 9: unexpected "\\""',
+    "{“a”: 1}": 'line 1, column 2: unexpected "“": write straight double quotes',
     "{'a': 1}": "write straight double quotes",
     "# note\n{}": "begin a comment with //",
-    '{"a": "one\ntwo"}': "line 1, column 7: this text has no closing quote",
-    '{"a": [1, 2': "line 1, column 7: this [ is never closed",
-    "{} /* note": "line 1, column 4: this comment has no end",
-    "{}\n{}": 'line 2, column 1: expected the end, got "{"',
-    "[1,,]": "line 1, column 4: expected a value",
-    "// nothing\n": "it is empty"
+    '{"a": "one\ntwo"}': "line 1, column 11: unexpected line break: close the quotes",
+    '{"a": [1, 2': "line 1, column 12: unexpected end",
+    "{} /* note": "line 1, column 11: unexpected end",
+    "{}\n{}": 'line 2, column 1: unexpected "{"',
+    "[1,,]": 'line 1, column 4: unexpected ","',
+    " \n": "it is empty"
   }
   for (const [text, message] of Object.entries(faults))
     it(JSON.stringify(text), () => assert.throws(() => TextFile.parseJson(text), SyntaxError, message))
 
   it("another encoding", () => {
-    const latin1 = Buffer.concat([Buffer.from('["\ufffd",\r\n'), Buffer.from('"Grüße"]', "latin1")])
-    assert.throws(() => read(latin1), "line 2, column 4: its encoding is not UTF-8")
-    assert.throws(() => read(Buffer.from([0xff, 0xfe, 0, 0, 0x31, 0, 0, 0])), "it is UTF-32")
-    assert.throws(() => read(Buffer.from("\ufeff[1]", "utf16le").subarray(0, -1)), "column 3: its UTF-16 is damaged")
+    const utf16 = (text: string) => Buffer.from(text, "utf16le")
+    const files = [Buffer.from('["Grüße"]', "latin1"), utf16("\ufeff[1]"), utf16("[1]"), utf16("[1]").swap16()]
+    for (const bytes of files) assert.throws(() => read(bytes), "its encoding is not UTF-8: save it as UTF-8")
   })
 })
 
 it("a message of the reader shows no value", () => {
-  assert.throws(() => TextFile.parseJson('{"token": hunter2}'), /^line 1, column 11: expected a value, got "h"$/)
+  assert.throws(() => TextFile.parseJson('{"token": hunter2}'), /^line 1, column 11: unexpected "h"$/)
 })

@@ -2,7 +2,8 @@
  * The error of the last attempt never hides an earlier attempt that may have acted.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Attempt, CallError, Contract, Fanout, Judgement, Plan, Report } from "@toolscope/core"
+import { Attempt, CallError, Contract, Fanout, Plan, Report } from "@toolscope/core"
+import * as Judgement from "@toolscope/core/internal/shared/judgement"
 import * as Effect from "effect/Effect"
 
 const contract = Contract.make({ effect: "destructive", repeat: "natural", failure: { Missing: "nothing" } })

@@ -19,7 +19,8 @@ const warningsOf = (effect: Effect.Effect<unknown, unknown, any>) =>
     return warnings
   })
 
-const stored = (effect: Effect.Effect<unknown, unknown, any>) => Effect.suspend(() => Session.run(effect, { id: "s" }))
+const stored = (effect: Effect.Effect<unknown, unknown, any>) =>
+  Effect.suspend(() => Session.run(effect, { id: "s", log: Log.memory() }))
 const call = (handler: () => Effect.Effect<unknown, any, any>, more = {}) =>
   Plan.call(
     Tool.make("t", { contract: Contract.readOnly, handler: handler as () => Effect.Effect<unknown>, ...more }),

@@ -1,5 +1,5 @@
 import { assert, it } from "@effect/vitest"
-import { Contract, Fanout, Plan, Session, Tool } from "@toolscope/core"
+import { Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
 import { Cause, Effect, Logger, Schema } from "effect"
 
 type Definition = { readonly contract: Contract.Contract; readonly handler: () => Effect.Effect<number> }
@@ -21,7 +21,7 @@ const entries: Record<string, Entry> = {
     Effect.scoped(
       Effect.flatMap(Session.make(), (session) => session.fanout(Plan.call(Tool.make("pay", pay)), options))
     ),
-  "Session.run": (pay, options) => Session.run(call(pay), { id: "a", ...options })
+  "Session.run": (pay, options) => Session.run(call(pay), { id: "a", log: Log.memory(), ...options })
 }
 
 const runTwice = Effect.fnUntraced(function* (entry: string, options: object) {

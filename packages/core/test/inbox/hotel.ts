@@ -18,13 +18,14 @@ export const makeHotel = ({
     parameters: Schema.Struct({ trip: Schema.String, room: Schema.String }),
     contract: Contract.once(["trip", "room"]),
     execute: async ({ room }) => void rooms.add(room),
-    compensate: async ({ params }) => (canCancel ? void rooms.delete(params.room) : fail(500))
+    compensate: async ({ params }) => (canCancel ? void rooms.delete(params.room) : fail(403))
   })
   const payment = {
     parameters: Schema.Struct({ trip: Schema.String }),
     contract: Contract.once(["trip"], {
       isAnswer: Contract.isPlainRefusal,
-      landsWithin: 50,
+      // the first no of the probe counts, so a charge can still surprise it
+      landsWithin: 0,
       ...(isKeyed && { repeat: "keyed" })
     }),
     execute: async ({ trip }: { trip: string }) => (faults.length > 0 ? fail(faults.shift()!) : charges.push(trip)),

@@ -37,7 +37,7 @@ describe("a loose end is listed once, under the innermost call", () => {
         const [log, { plan, tool }] = [Log.memory(), hotel(1)]
         yield* play(log, paths(tool, plan)[name]!, { tools: [tool] })
         assert.deepStrictEqual(yield* summary(log), ["undo hotel runtime"])
-        assert.deepInclude((yield* open(log))[0], { error: "503", params: { room: 1 }, session: "s" })
+        assert.deepInclude((yield* open(log))[0], { error: "403", params: { room: 1 }, session: "s" })
       })
     )
   }

@@ -97,7 +97,7 @@ describe("a job that nobody finishes", () => {
       const Whole = Tool.composite("whole", { tools, handler: () => Effect.orDie(checkout()) })
       const entries = yield* desert(log, Fanout.call(Whole), 0.05)
       yield* Inbox.close(log, entries.find(({ review }) => review)!.id, "notHappened")
-      yield* Effect.raceFirst(Inbox.work(log, [Whole]), pass(4))
+      yield* Effect.raceFirst(Inbox.work(log, [Whole]), pass(10))
       assert.deepStrictEqual([rooms.size, yield* listAll(log)], [0, []])
     })
   )

@@ -19,7 +19,7 @@ export const play = <A, E, R>(
   options: Partial<Session.ProgramOptions> = {}
 ) =>
   Effect.gen(function* () {
-    const fiber = yield* Effect.forkChild(Session.run(program, { id: "s", log, ...options }))
+    const fiber = yield* Effect.forkChild(Session.run(program, { id: "s", log, ifRunning: "takeOver", ...options }))
     for (let i = 0; i < 1_000 && fiber.pollUnsafe() === undefined; i++) yield* pass(0.1, 0.1)
     return yield* Fiber.await(fiber)
   })
@@ -46,7 +46,7 @@ export const hotel = (
     handler: ({ room }) => Effect.sync(() => (world.rooms.add(room), new Date(7))),
     compensate: ({ params, value }) =>
       Effect.gen(function* () {
-        if (world.undos.push(value) <= world.failures) return yield* Effect.fail("503")
+        if (world.undos.push(value) <= world.failures) return yield* Effect.fail("403")
         yield* Effect.sleep(millis)
         world.rooms.delete(params.room)
       })

@@ -152,7 +152,7 @@ describe("the runtime uses only the call's own tool, contract and services", () 
   const Trip = Tool.composite("trip", { tools: [tool], handler: () => trip })
   const gated = Tool.make("gated", {
     contract: Contract.compensable({ compensate: "atCommit" }),
-    handler: () => Commit.run(Effect.void, { compensate: () => Effect.fail("503") })
+    handler: () => Commit.run(Effect.void, { compensate: () => Effect.fail("403") })
   })
   const cases: Record<string, readonly [Effect.Effect<unknown, unknown>, ReadonlyArray<Tool.Any>]> = {
     "was not given its tool": [trip, []],

@@ -197,7 +197,7 @@ describe("a session that runs in this process already", () => {
         ),
         Contract.irreversible
       )
-      const run = Session.run(Fanout.run(slow), { id: "s", log, ifRunning: "wait" })
+      const run = Session.run(Fanout.run(slow), { id: "s", log })
       const fibers = yield* Effect.forEach([1, 2, 3], () => Effect.forkChild(run, { startImmediately: true }))
       yield* TestClock.adjust("10 seconds")
       assert.deepStrictEqual(yield* Fiber.joinAll(fibers), [1, 1, 1])

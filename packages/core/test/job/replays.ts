@@ -24,7 +24,7 @@ export const ask = (prompt: string) => read(Question.ask({ prompt, schema: Schem
 
 /** One process. Returns the value, the tag of the error, or "hangs" after two virtual minutes. */
 export const runOnce = Effect.fn(function* (program: Effect.Effect<unknown, unknown>, log: Log.Log, id = "s") {
-  const run = Effect.catch(Session.run(program, { id, log }), (error) =>
+  const run = Effect.catch(Session.run(program, { id, log, ifRunning: "takeOver" }), (error) =>
     Effect.succeed((error as { _tag: string })._tag)
   )
   const fiber = yield* Effect.forkDetach(run)

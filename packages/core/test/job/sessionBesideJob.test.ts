@@ -2,7 +2,7 @@
  * Planners' sessions beside a stored program.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Contract, Fanout, Plan, Session } from "@toolscope/core"
+import { Contract, Fanout, Log, Plan, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 
@@ -16,7 +16,7 @@ describe("a session that was opened outside a stored program", () => {
       )
       const session = yield* Session.make({ id: "s" })
       for (const asks of [session.fanout(plan), session.replan(plan)]) {
-        const error = yield* Effect.flip(Session.run(asks, { id: "p" }))
+        const error = yield* Effect.flip(Session.run(asks, { id: "p", log: Log.memory() }))
         assert(error._tag === "SessionError")
         assert.strictEqual(error.reason._tag, "OutsideProgram")
       }
@@ -31,7 +31,7 @@ describe("a session that was opened outside a stored program", () => {
       const one = Effect.orDie(session.fanout(Plan.effect(Effect.succeed(1), Contract.readOnly)))
       const step = Session.step("one", one, { success: Schema.Number })
       const handler = Fanout.run(Plan.effect(one, Contract.readOnly))
-      assert.deepStrictEqual(yield* Session.run(Effect.all([step, handler]), { id: "p" }), [1, 1])
+      assert.deepStrictEqual(yield* Session.run(Effect.all([step, handler]), { id: "p", log: Log.memory() }), [1, 1])
     }).pipe(Effect.scoped)
   )
 })

@@ -16,7 +16,7 @@ for (const sibling of ["ann@example.com", "ann@163.com", "ann@1", "ann@"])
     it.effect("is suspended with its own questions only", () =>
       Effect.gen(function* () {
         const journal = Journal.memory()
-        const run = Session.run(Fanout.run(Plan.all({ ann: asks, [sibling]: asks })), { id: "s" })
+        const run = Session.run(Fanout.run(Plan.all({ ann: asks, [sibling]: asks })), { id: "s", log: Log.memory() })
         yield* Effect.flip(Effect.provideService(run, Journal.Current, journal))
         const questions = journal.events.flatMap((event) => (event.type === "call.suspended" ? [event.questions] : []))
         assert.deepStrictEqual(questions, [["s.1/ann?0"], [`s.1/${sibling}?0`]])
@@ -68,7 +68,7 @@ describe("an effect of a child run whose process has ended is undone under its o
         // the outermost handler must not run again
         const once = Contract.compensable({ compensate: () => Effect.void })
         const program = Fanout.run(Plan.effect(Fanout.run(planOf(Plan.call(Book))), once))
-        const run = Session.run(program, { id: "s", log: Log.memory(), tools: [Book] })
+        const run = Session.run(program, { id: "s", log: Log.memory(), tools: [Book], ifRunning: "takeOver" })
         for (const _owner of ["first", "second"]) {
           yield* Effect.forkChild(run)
           yield* TestClock.adjust("1 second")

@@ -7,6 +7,7 @@ import * as Schema from "effect/Schema"
 import { TestClock } from "effect/testing"
 import { untilQuiet } from "../support.ts"
 import { virtualTime } from "./process.ts"
+import { withoutLateRequests } from "../lateRequests.ts"
 
 const marked = Contract.make({ effect: "additive", commit: "marked" })
 
@@ -110,7 +111,8 @@ it.effect("no other run can spend the budget of an orphan while its undo runs", 
       return Plan.settled(Plan.effect(Effect.delay(Fanout.run(plan), before), Contract.readOnly))
     }
     const plan = Plan.all({ first: pays("first", 0, 1_000), second: pays("second", 50, 0) })
-    const run = (log: Log.Log) => Session.run(Fanout.run(plan, { budget: { costs: { usd: 1 } } }), { id: "s", log })
+    const run = (log: Log.Log) =>
+      Session.run(Fanout.run(plan, { budget: { costs: { usd: 1 } } }), { id: "s", log, ifRunning: "takeOver" })
     // the clock of the first process never moves
     yield* Effect.forkDetach(Effect.provideService(run(log), Clock.Clock, virtualTime().clock))
     yield* untilQuiet
@@ -118,5 +120,5 @@ it.effect("no other run can spend the budget of an orphan while its undo runs", 
     yield* Effect.andThen(untilQuiet, TestClock.adjust(1_000))
     yield* Fiber.join(second)
     assert.deepStrictEqual(paid, ["first"])
-  })
+  }).pipe(withoutLateRequests)
 )

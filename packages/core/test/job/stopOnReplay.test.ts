@@ -43,7 +43,7 @@ describe("a session that replays only to stop", () => {
   const continuations: Record<string, (payment: Effect.Effect<unknown>) => Effect.Effect<unknown, unknown>> = {
     "a call": (payment) => payment,
     "parallel calls": (payment) => Effect.all([payment, payment], { concurrency: 2 }),
-    "a nested program": (payment) => Session.run(payment, { id: "inner" })
+    "a nested program": (payment) => Session.run(payment, { id: "inner", log: Log.memory() })
   }
   for (const [name, next] of Object.entries(continuations))
     it.live(`does not let a forked fiber start ${name} while the finalizers run`, () =>
@@ -80,7 +80,7 @@ describe("a session that replays only to stop", () => {
   it.live("undoes a booking that follows a nested program with an empty log", () =>
     Effect.gen(function* () {
       const { booking, isBooked, ledger } = tripOf()
-      const program = Effect.andThen(Session.run(Effect.yieldNow, { id: "inner" }), booking)
+      const program = Effect.andThen(Session.run(Effect.yieldNow, { id: "inner", log: Log.memory() }), booking)
       assert.strictEqual(yield* stopped(program, isBooked.await, Effect.void), "interrupted")
       assert.deepStrictEqual(ledger, ["book", "undo"])
     })
@@ -90,7 +90,10 @@ describe("a session that replays only to stop", () => {
     Effect.gen(function* () {
       const [{ booking, isBooked, ledger, payment }, isReady] = [tripOf(), Latch.makeUnsafe()]
       const slow = Effect.replicateEffect(Effect.yieldNow, 200)
-      const nested = Session.run(Effect.all([isReady.await, Effect.exit(payment), payment]), { id: "inner" })
+      const nested = Session.run(Effect.all([isReady.await, Effect.exit(payment), payment]), {
+        id: "inner",
+        log: Log.memory()
+      })
       yield* stopped(
         Effect.all([nested, Effect.andThen(slow, booking)], { concurrency: 2 }),
         isBooked.await,
@@ -210,7 +213,9 @@ describe("a session that replays only to stop", () => {
   it.live("runs a nested program of a finalizer at the stop, and not at the handover before it", () =>
     Effect.gen(function* () {
       const { booking, isBooked, ledger, payment } = tripOf()
-      const program = Effect.onInterrupt(booking, () => Effect.orDie(Session.run(payment, { id: "inner" })))
+      const program = Effect.onInterrupt(booking, () =>
+        Effect.orDie(Session.run(payment, { id: "inner", log: Log.memory() }))
+      )
       yield* stopped(program, isBooked.await, Effect.void)
       assert.deepStrictEqual(ledger, ["book", "undo", "pay"])
     })
@@ -235,7 +240,7 @@ describe("a session that replays only to stop", () => {
 
   it.live("returns the result of a program that has succeeded", () =>
     Effect.gen(function* () {
-      const nested = Session.run(Effect.yieldNow, { id: "inner" })
+      const nested = Session.run(Effect.yieldNow, { id: "inner", log: Log.memory() })
       const [log, program] = [Log.memory(), Effect.as(Effect.andThen(step(0), nested), "done")]
       yield* Session.run(program, { id, log })
       assert.strictEqual(yield* Session.run(program, { id, log, stop: true }), "done")

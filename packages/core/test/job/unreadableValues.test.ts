@@ -2,7 +2,7 @@
  * The log and the retries read the errors and values of tools, which may throw when they are read.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Contract, Fanout, Plan, Session, Tool } from "@toolscope/core"
+import { Contract, Fanout, Log, Plan, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
@@ -34,7 +34,7 @@ const values: Record<string, unknown> = {
 
 const statusOf = Effect.fn(function* (plan: Plan.Plan<unknown, unknown>) {
   const program = Effect.scoped(Effect.flatMap(Fanout.start(plan), ({ report }) => report))
-  const fiber = yield* Effect.forkChild(Session.run(program, { id: "s" }))
+  const fiber = yield* Effect.forkChild(Session.run(program, { id: "s", log: Log.memory() }))
   yield* TestClock.adjust("1 minute")
   return (yield* Fiber.join(fiber)).status
 })

@@ -1,5 +1,5 @@
 /**
- * Plans whose snapshots are special. `golden/recordCases.ts` suspended them under 7669f81.
+ * Plans whose snapshots are special. `golden/7669f81.json` has those that commit 7669f81 took.
  */
 import { Contract, Fanout, Plan, Question, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"

@@ -133,7 +133,7 @@ describe("another version of the package", () => {
     assert.strictEqual(layout, version.split(".", 2).join("."))
   })
 
-  it.live("begins nothing inside this one, but runs beside it and lends it tools", () =>
+  it.live("begins nothing inside this one, and lends it no tool, but runs beside it", () =>
     Effect.gen(function* () {
       const { other } = yield* install("another")
       let acts = 0
@@ -151,7 +151,8 @@ describe("another version of the package", () => {
 
       const contract = other.Contract.make({ effect: "additive", commit: "marked" })
       const pay = other.Tool.make("pay", { contract, handler: () => other.Commit.run(act) })
-      assert.strictEqual(yield* inJob(Core, Core.Fanout.run(Core.Plan.call(pay, {}))), 3)
+      yield* assertRefused(Core.Fanout.run(Core.Plan.call(pay, {})), "its tool")
+      assert.strictEqual(acts, 2)
     })
   )
 })

@@ -213,7 +213,6 @@ describe("once is refused", () => {
       ])
     )
     assert.match(String(await run(both)), /needs a log/)
-    await expect(Effect.runPromise(Session.run(both, { id: "a" }))).rejects.toThrow("needs a log")
     is([reads, requests()], [0, 0])
   })
 

@@ -107,7 +107,7 @@ describe.each([false, true])("a finding (mergeTries: %s)", (mergeTries) => {
   })
 
   it("is needed after a probe's no only once that has refused a call", async () => {
-    const bank = await afterTries([busy, busy], { canProbe: true, mergeTries })
+    const bank = await afterTries([busy, busy], { canProbe: true, mergeTries, landsWithin: 0 })
     assert.deepStrictEqual(await bank.listed(), [])
     assert.include(await bank.payOtherwise("bob"), "may already have happened")
     assert.deepStrictEqual(await bank.listed(), [1])

@@ -1,9 +1,10 @@
 import { assert, describe, it } from "@effect/vitest"
 import { PlanDocument, type PlanError } from "@toolscope/core"
+import { documentLimits } from "@toolscope/core/internal/shared/plans"
 import * as Effect from "effect/Effect"
 import { good, plan, tools } from "../documents.ts"
 
-const { bytes, calls, depth, nodes } = PlanDocument.limits
+const { bytes, calls, depth, nodes } = documentLimits
 
 const nested = (levels: number): object => (levels === 0 ? good : { settled: nested(levels - 1) })
 const wide = (length: number, node: object) => ({ all: Array.from({ length }, (_, i) => ({ id: `c${i}`, ...node })) })

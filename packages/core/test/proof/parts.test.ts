@@ -5,7 +5,7 @@
  * `TOOLSCOPE_SEEDS` sets the number of seeds, and `TOOLSCOPE_FIRST_SEED` the first one.
  */
 import { assert, it } from "@effect/vitest"
-import { Commit, Contract, Fanout, Plan, Session } from "@toolscope/core"
+import { Commit, Contract, Fanout, Log, Plan, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { play, type Program, type World } from "../job/everyCrash.ts"
@@ -30,7 +30,7 @@ const programOf = (seed: number) => {
     const { next, pick } = prng(seed)
     // a nested program takes another time in each process
     const inner = step([3, 40, 0][processes++ % 3]!)
-    const nested = Effect.suspend(() => Session.run(inner, { id: "inner" }))
+    const nested = Effect.suspend(() => Session.run(inner, { id: "inner", log: Log.memory() }))
     let names = 0
 
     const leaf = (): Piece => {

@@ -10,8 +10,8 @@ describe("the log of a session", () => {
     Effect.gen(function* () {
       const log = Log.memory()
       const ask = Plan.effect(Question.ask({ prompt: "How many?", schema: Schema.Number }), Contract.readOnly)
-      const right = Session.run(Fanout.run(Plan.all({ ask })), { id: "s", log })
-      const wrong = Session.run(Fanout.run(Plan.all({ other: ask })), { id: "s", log })
+      const right = Session.run(Fanout.run(Plan.all({ ask })), { id: "s", log, ifRunning: "takeOver" })
+      const wrong = Session.run(Fanout.run(Plan.all({ other: ask })), { id: "s", log, ifRunning: "takeOver" })
       assert.strictEqual((yield* Effect.flip(right))._tag, "Suspended")
       const ticks = yield* log.read("s")
       assert.strictEqual((yield* Effect.flip(wrong))._tag, "Diverged")
@@ -26,7 +26,7 @@ describe("the log of a session", () => {
       const log = Log.memory()
       const ask = Plan.effect(Question.ask({ prompt: "How many?", schema: Schema.Number }), Contract.readOnly)
       const program = Fanout.run(Plan.all({ a: ask, b: ask }))
-      yield* Effect.flip(Session.run(program, { id: "s", log }))
+      yield* Effect.flip(Session.run(program, { id: "s", log, ifRunning: "takeOver" }))
       const changed: Log.Log = {
         ...log,
         open: (id) =>
@@ -51,9 +51,11 @@ describe("the log of a session", () => {
       const seen: Array<string> = []
       const slow = Fanout.run(Plan.effect(Effect.as(Effect.sleep(400), "found"), Contract.readOnly))
       const program = (owner: string) => Effect.tap(slow, () => Effect.sync(() => seen.push(owner)))
-      const first = yield* Effect.forkChild(Effect.flip(Session.run(program("first"), { id: "s", log })))
+      const first = yield* Effect.forkChild(
+        Effect.flip(Session.run(program("first"), { id: "s", log, ifRunning: "takeOver" }))
+      )
       yield* TestClock.adjust(100)
-      const second = yield* Effect.forkChild(Session.run(program("second"), { id: "s", log }))
+      const second = yield* Effect.forkChild(Session.run(program("second"), { id: "s", log, ifRunning: "takeOver" }))
       yield* TestClock.adjust(1000)
       const error = yield* Fiber.join(first)
       assert.strictEqual(error._tag === "LogError" && error.reason._tag, "Replaced")
@@ -67,7 +69,7 @@ describe("the log of a session", () => {
       const log = Log.memory()
       const ask = Plan.effect(Question.ask({ prompt: "How many?", schema: Schema.Number }), Contract.readOnly)
       const program = Effect.scoped(Effect.flatMap(Fanout.start(ask), ({ result }) => result))
-      const running = yield* Effect.forkChild(Session.run(program, { id: "s", log }))
+      const running = yield* Effect.forkChild(Session.run(program, { id: "s", log, ifRunning: "takeOver" }))
       yield* TestClock.adjust(100)
       yield* Session.answer(log, "s", "s.1/?0", 5)
       yield* TestClock.adjust(2000)

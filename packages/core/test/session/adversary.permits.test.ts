@@ -11,6 +11,7 @@ import { TestClock } from "effect/testing"
 import { scaled } from "../../../../scripts/vitest/effort.ts"
 import { prng, knownIds } from "../support.ts"
 import { underSeed } from "./scheduler.ts"
+import { withoutLateRequests } from "../lateRequests.ts"
 
 const [own, s] = knownIds("own", "s")
 
@@ -459,7 +460,7 @@ describe("a session inside a handler", () => {
         assert.includeDeepMembers([...call!.effects], [{ key: `${own}.1/x#0`, state: "unknown" }])
       }
       assert.deepStrictEqual(reasons, ["enough", "enough"])
-    })
+    }).pipe(withoutLateRequests)
   )
 
   it.effect("blocks a replan of the outer session if it has left something behind", () =>

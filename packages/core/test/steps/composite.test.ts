@@ -1,5 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Commit, Contract, Fanout, Judgement, Plan, Report, Session, Tool } from "@toolscope/core"
+import { Commit, Contract, Fanout, Log, Plan, Report, Session, Tool } from "@toolscope/core"
+import * as Judgement from "@toolscope/core/internal/shared/judgement"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { atEveryCrash, booked, finish, linesOf, sessionOf, type Shop, shopOf, SoldOut } from "./shop.ts"
@@ -56,7 +57,7 @@ describe("the handler of a tool made of tools", () => {
     assert.match(messageOf(direct), /"trip" may call only the tools that it lists: add "mail" to its tools/)
     const step = Session.step("step", mail, { success: Schema.Void })
     const inStep = Fanout.run(Plan.call(Tool.composite("trip", { tools: [Book], handler: () => step })))
-    assert.match((await finish(Session.run(inStep, { id: "s" }))).message, /add "mail" to its tools/)
+    assert.match((await finish(Session.run(inStep, { id: "s", log: Log.memory() }))).message, /add "mail" to its tools/)
     assert.deepStrictEqual(ledger, [])
   })
 

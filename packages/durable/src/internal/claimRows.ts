@@ -5,7 +5,7 @@
  *   encrypted, and under the newest key whenever an application opens it.
  * - **One secret for good.** The first claim makes it. A process that cannot read it claims nothing.
  *
- * A *claim* reserves the identity of a write for one call of a tool with `Contract.once`. Each identity has a mailbox.
+ * Each identity has a mailbox.
  */
 import { claimsSuffix } from "@toolscope/core/internal/shared/inbox"
 import { LogError, Unreadable } from "@toolscope/core/Log"

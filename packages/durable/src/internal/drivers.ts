@@ -1,7 +1,6 @@
 /**
  * The log's assumptions about `effect/sql` and each driver, and the checks of a client before it holds a log.
  */
-import { warnOnce } from "@toolscope/core/internal/shared/mistakes"
 import { isTransactionKey, transactionsIn, unsupportedEffectError } from "@toolscope/core/internal/shared/transactions"
 import type { LogError } from "@toolscope/core/Log"
 import * as Effect from "effect/Effect"
@@ -12,8 +11,6 @@ import { toLogError } from "./failure.ts"
 type Client = SqlClient.SqlClient
 
 const useAnotherLogAdvice = "use SqliteLog or PostgresLog"
-
-const libsqlDataLossReason = "libSQL may confirm a write that other processes do not see, after its file was busy"
 
 export const isDurableObject = ({ driver }: Client): boolean => driver === "sqlite-do"
 
@@ -52,6 +49,7 @@ let detectsTransactions: boolean | undefined
 
 const explainUnsupportedClient = (sql: Client): string | undefined => {
   if (sql.driver === "d1") return "it has no transactions"
+  if (sql.driver === "libsql") return "it may confirm a write that other processes do not see, after its file was busy"
   return sql.onDialectOrElse({ pg: () => undefined, sqlite: () => undefined, orElse: () => "it has another dialect" })
 }
 
@@ -60,16 +58,11 @@ export const checkClient = (sql: Client): Effect.Effect<void, LogError> => {
   if (why !== undefined) return toLogError(`${sql.driver} cannot hold a log, because ${why}: ${useAnotherLogAdvice}`)
   detectsTransactions ??= detectsFakeTransaction()
   if (!detectsTransactions) return toLogError(unsupportedEffectError("SQL transactions", "known key"))
-  if (sql.driver === "libsql")
-    warnOnce(
-      `this log may lose steps, and refuses Contract.once, because ${libsqlDataLossReason}: ${useAnotherLogAdvice}`
-    )
   return Effect.void
 }
 
 /** Says why a log on this client cannot keep the promise of `once`, and what to do. */
 export const explainUnsafeClaims = (sql: Client): string | undefined => {
-  if (sql.driver === "libsql") return `${useAnotherLogAdvice}, because ${libsqlDataLossReason}`
   if (isTransactionKey(sql.transactionService.key)) return undefined
   return `${useAnotherLogAdvice}, because Toolscope cannot see the transactions of this version of ${sql.driver}, whose rollback would forget a write`
 }

@@ -2,8 +2,7 @@
  * Reads what a URL and the environment ask of TLS, as `psql` and the package `pg` do. The URL wins.
  *
  * - **Asked for means never plain.** Only `prefer` and `allow` accept a server without TLS.
- * - **The stricter of the two.** `pg` verifies every certificate, and `psql` only in its `verify-` modes or with a root.
- *   Release 0.3 read only the URL's `sslmode`, so every other setting falls back to the check of `psql`, with a warning.
+ * - **Verified unless waived.** Only `no-verify` and `uselibpqcompat=true` accept a certificate that cannot be verified.
  */
 import * as Result from "effect/Result"
 
@@ -13,8 +12,6 @@ export type CertificateCheck = "full" | "chain" | "none"
 export interface TlsSettings {
   readonly isOptional: boolean
   readonly check: CertificateCheck
-  /** The check for a certificate that fails the first one. */
-  readonly fallbackCheck: CertificateCheck
   /** The paths of files, by their options in `node:tls`. */
   readonly files: Readonly<Record<"ca" | "cert" | "crl" | "key", string | undefined>>
   /** Whether the system's authorities count beside `files.ca`, as they do for `pg`, which reads no `PGSSLROOTCERT`. */
@@ -95,12 +92,11 @@ export const resolveTlsSettings = (url: URL, environment: Settings): Result.Resu
     key: findFilePath("sslkey")
   }
   const keepsSystemRoots = sslmode !== undefined && query["sslrootcert"] === undefined && uselibpqcompat !== "true"
-  const succeedWithCheck = (check: CertificateCheck, fallbackCheck: CertificateCheck = check) =>
+  const succeedWithCheck = (check: CertificateCheck) =>
     Result.succeed({
       isOptional: optionalModes.includes(mode) && !sslRequiresTls && !impliesTls(query),
       keepsSystemRoots,
       check,
-      fallbackCheck,
       files,
       passphrase
     })
@@ -111,5 +107,5 @@ export const resolveTlsSettings = (url: URL, environment: Settings): Result.Resu
   // `ssl=true` only turns TLS on, and must not weaken the check that the environment asks for
   const isStrict =
     sslmode !== undefined || (modeFromSsl !== undefined && env["PGSSLMODE"]?.startsWith("verify-") === true)
-  return succeedWithCheck("full", isStrict ? "full" : psqlCheck)
+  return succeedWithCheck(isStrict || psqlCheck === "none" ? "full" : psqlCheck)
 }

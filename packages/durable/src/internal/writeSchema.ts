@@ -1,8 +1,6 @@
 /**
  * The tables of the index of writes. A trigger applies the marks of a tick in the statement that stores it, so a write
  * is in the index before it acts, and costs no further commit.
- *
- * The *marks* of a tick are its changes to this index, stored as JSON in the column `marks`.
  */
 import { inboxMailboxSuffix } from "@toolscope/core/internal/shared/inbox"
 import * as Effect from "effect/Effect"

@@ -38,12 +38,7 @@ const connect = (server: typeof withTls, settings: string) => {
   }).pipe(Effect.provide(Logger.layer([Logger.make(() => (warning = " with a warning"))])))
 }
 
-const [plain, tls, warned, unverified] = [
-  /^plain$/,
-  /^TLS$/,
-  /^TLS with a warning$/,
-  /cannot be verified.*sslrootcert=FILE/
-]
+const [plain, tls, unverified] = [/^plain$/, /^TLS$/, /cannot be verified.*sslrootcert=FILE/]
 
 it.live.each([
   ["", plain],
@@ -51,11 +46,14 @@ it.live.each([
   ["PGSSLROOTCERT=OTHER", plain],
   ["sslmode=require&PGSSLROOTCERT=OWN&sslcert=missing.pem", tls],
   ["sslmode=disable&PGSSLMODE=require", plain],
-  ["ssl=true", warned],
-  ["ssl=1&PGSSLMODE=disable", warned],
-  ["PGSSLMODE=require", warned],
-  ["PGSSLMODE=prefer", warned],
+  ["ssl=true", unverified],
+  ["ssl=1&PGSSLMODE=disable", unverified],
+  ["PGSSLMODE=require", unverified],
+  ["PGSSLMODE=prefer", unverified],
   ["sslmode=no-verify", tls],
+  ["ssl=no-verify", tls],
+  ["PGSSLMODE=no-verify", tls],
+  ["ssl=true&sslrootcert=OWN&host=127.0.0.1", tls],
   ["sslmode=require&uselibpqcompat=true", tls],
   ["sslrootcert=OWN", tls],
   ["sslmode=verify-full&sslrootcert=OWN", tls],

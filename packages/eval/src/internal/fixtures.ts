@@ -59,6 +59,7 @@ export const fixtures = (
       const stopped = heard.then(() => true as const)
       const isStopped = behaviour.hears === true ? await Promise.race([stopped, end]) : await end
       if (isStopped === true) {
+        if (behaviour.landsAnyway === true) void end.then(() => write("effect"))
         write("cleaning")
         await sleep(behaviour.cleanup ?? 0)
         write("cleaned")

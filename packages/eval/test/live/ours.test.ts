@@ -15,7 +15,9 @@ const others = entries("agent", "run-calls", "gateway", "code", "ai-sdk")
 
 it("gives Toolscope a full score on every scenario that applies, with Effect and with promises", async () => {
   // these two entries have no model that could repeat a call, or replan
-  const scenarios = Scenario.all().filter(({ name }) => !["doubt", "rethink", "receipt", "processes"].includes(name))
+  const scenarios = Scenario.all().filter(
+    ({ name }) => !["doubt", "rethink", "overtake", "receipt", "processes"].includes(name)
+  )
   const results = await Eval.run({ runners: full, scenarios })
   expect(Render.faultsOf(results)).toEqual([])
   expect(results.map(({ verdict }) => verdict)).toEqual(results.map(() => "passed"))
@@ -31,10 +33,10 @@ it("gives Toolscope a full score when an MCP server confirms a stop and goes on,
 })
 
 it("gives the agent loop a full score when its model replans, and skips a runner that cannot", async () => {
-  const scenarios = Scenario.all().filter(({ name }) => name === "rethink")
+  const scenarios = Scenario.all().filter(({ name }) => ["rethink", "overtake"].includes(name))
   const results = await Eval.run({ runners: entries("agent", "promise"), scenarios })
   expect(Render.faultsOf(results)).toEqual([])
-  expect(results.map(({ verdict }) => verdict).sort()).toEqual(["n/a", "passed"])
+  expect(results.map(({ verdict }) => verdict).sort()).toEqual(["n/a", "n/a", "passed", "passed"])
 })
 
 it("gives the agent loop, a loop on effect/ai, the gateway, code mode and the AI SDK bridge a full score where they differ most", async () => {

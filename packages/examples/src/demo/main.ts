@@ -29,7 +29,7 @@ const given = withPaths(process.argv.slice(2), process.cwd())
 process.chdir(root)
 
 const showTables = async (): Promise<void> => {
-  const isLive = given.some((flag) => ["--events", "--progress"].includes(flag))
+  const isLive = given.includes("--events")
   const isQuiet = given.some((flag) => ["--quiet", "-q"].includes(flag))
   const flags = given.filter((flag) => flag !== "--events" && flag !== "--tables")
   let ending = ""

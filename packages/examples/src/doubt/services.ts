@@ -23,10 +23,10 @@ export const startServices = async (say: (who: string, text: string) => void): P
       response.end()
     },
     "/cancellations": (response) => {
-      const isDown = ++world.cancellations === 1
-      say("hotel", isDown ? "answers the cancellation with HTTP 503" : "cancels the room at the next try")
-      if (!isDown) world.bookings--
-      response.writeHead(isDown ? 503 : 200).end()
+      const isLocked = ++world.cancellations === 1
+      say("hotel", isLocked ? "refuses the cancellation with HTTP 409" : "cancels the room at the next try")
+      if (!isLocked) world.bookings--
+      response.writeHead(isLocked ? 409 : 200).end()
     }
   }
   const server = createServer(({ url = "" }, response) => {

@@ -60,22 +60,19 @@ await test("the model reads why a card was declined, and another card pays", asy
 })
 
 await test("no crash, Stop, lost response or double click repeats a write", async (t) => {
-  const sweep = Sweep.everyFault(
-    {
-      setup: emptyBooks,
-      start: (_, log) => ({ chat: Chat.Chat, layer: agentOn(Effect.succeed(log)).pipe(Layer.provide(fakes)) }),
-      messages: ["Pay 7 with visa"],
-      invariant: (books, _, { faults, looseEnds }) => {
-        assert.ok(books.payments.size <= 1, "paid twice")
-        assert.ok(books.mails <= books.payments.size, "more receipts than payments")
-        if (looseEnds.length > 0) assert.ok(books.alerts > 0, "an outcome is unknown, and nobody was told")
-        const isPaymentUnknown = looseEnds.some(({ tool }) => tool === "pay")
-        if (isPaymentUnknown) assert.equal(books.payments.size, 0, "the probe has not found a charge")
-        if (faults.length === 0) assertDoneOnce(books)
-      }
-    },
-    { faults: "strict" }
-  )
+  const sweep = Sweep.everyFault({
+    setup: emptyBooks,
+    start: (_, log) => ({ chat: Chat.Chat, layer: agentOn(Effect.succeed(log)).pipe(Layer.provide(fakes)) }),
+    messages: ["Pay 7 with visa"],
+    invariant: (books, _, { faults, looseEnds }) => {
+      assert.ok(books.payments.size <= 1, "paid twice")
+      assert.ok(books.mails <= books.payments.size, "more receipts than payments")
+      if (looseEnds.length > 0) assert.ok(books.alerts > 0, "an outcome is unknown, and nobody was told")
+      const isPaymentUnknown = looseEnds.some(({ tool }) => tool === "pay")
+      if (isPaymentUnknown) assert.equal(books.payments.size, 0, "the probe has not found a charge")
+      if (faults.length === 0) assertDoneOnce(books)
+    }
+  })
   const { summary } = await Effect.runPromise(sweep)
   assert.doesNotMatch(summary, /check: [^;]*`/) // such a note names a `tool` that seems to lack a fact
   t.diagnostic(summary)

@@ -51,7 +51,7 @@ export const Pay = Tool.make("pay", {
     const { requestId } = yield* Attempt.current
     return yield* shop.post("/payments", payment, { customer: yield* Customer, "idempotency-key": requestId })
   }),
-  // FACT: a receipt is the payment's result. Without one, this fails rather than say no: the request may still arrive.
+  // FACT: a receipt is the payment's result. Without one, this fails, and the payment stays in doubt.
   probe: ({ requestId }) => Effect.map(get(`/receipts/${requestId}`), Contract.found)
 })
 

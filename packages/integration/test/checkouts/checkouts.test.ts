@@ -18,8 +18,8 @@ describe("an operator obeys the inbox", () => {
     ["the worker hands a late charge to a person", "checkout,probe,hasty,worker pay:late"],
     ["also if the payment lacks once", "withoutOnce,probe,hasty,worker pay:late"],
     ["the next request hands a late charge to a person", "checkout,probe,hasty pay:late try"],
-    ["a room whose undo has failed stays for a late charge", "checkout,probe,hasty pay:late+undo:503"],
-    ["so does the room of the next request", "checkout,probe,hasty,newestFirst pay:late undo:503"]
+    ["a room whose undo has failed stays for a late charge", "checkout,probe,hasty pay:late+undo:403"],
+    ["so does the room of the next request", "checkout,probe,hasty,newestFirst pay:late undo:403"]
   ])("%s", (_, story) => assertWhole([story]))
 
   it("a closing and a payment that race never both succeed", () => assertWhole(races("checkout")))

@@ -85,7 +85,7 @@ export class Ledger {
   }
 
   undo(id: string): void {
-    if (this.armed.delete("undo:503")) throw http(503)
+    if (this.armed.delete("undo:403")) throw http(403)
     this.remove(id)
   }
 

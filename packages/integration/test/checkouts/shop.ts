@@ -22,6 +22,8 @@ export interface World {
 
 type Remote = <A>(serve: () => A) => Promise<A>
 
+const Trip = Schema.String.check(Schema.isPattern(/^(0|[1-9]\d*)\/$/))
+
 const makeTools = ({ ledger, story: { has, program } }: World, remote: Remote) => {
   const compensate = ({ requestId }: Contract.Done) => remote(() => ledger.undo(requestId))
   const probe = async ({ requestId, sentAt = Date.now() }: Contract.Done) => {
@@ -32,19 +34,18 @@ const makeTools = ({ ledger, story: { has, program } }: World, remote: Remote) =
   }
   const key = has("key") && ({ repeat: "keyed" } as const)
   const Book = Tool.fromPromise("book", {
-    parameters: Schema.Struct({ trip: Schema.String }),
+    parameters: Schema.Struct({ trip: Trip }),
     contract: Contract.once(["trip"]),
     execute: (_, { requestId }) => remote(() => ledger.write("book", requestId)),
     compensate
   })
   const Pay = Tool.fromPromise("pay", {
-    parameters: Schema.Struct({ trip: Schema.String, card: Schema.Number }),
+    parameters: Schema.Struct({ trip: Trip, card: Schema.Number }),
     contract:
       program === "withoutOnce"
         ? Contract.make({ effect: "destructive", ...key })
         : Contract.once(["trip"], {
             ...key,
-            ...(key && { mergeTries: true }),
             ...(has("probe") && { probeSeesAll: true })
           }),
     execute: (_, { requestId }) => remote(() => ledger.write("pay", requestId)),

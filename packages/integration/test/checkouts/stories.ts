@@ -26,7 +26,7 @@ const numbered = (name: string, count: number): ReadonlyArray<string> =>
 
 const faultsOf = (program: Program): ReadonlyArray<string> => [
   ...["pay:503", "pay:outage", "pay:lost", "pay:late", "pay:decline", "pay:leave", "double", "double:card"],
-  ...(program === "payment" ? [] : ["book:503", "book:lost", "book:late", "book:leave", "undo:503"])
+  ...(program === "payment" ? [] : ["book:503", "book:lost", "book:late", "book:leave", "undo:403"])
 ]
 
 const eventsOf = (program: Program): ReadonlyArray<string> => [

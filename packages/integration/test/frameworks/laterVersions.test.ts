@@ -56,8 +56,9 @@ it("LangGraph without strict answers runs no tool on an answer that `scoped` mus
 
 it("LangGraph with another key for answers by id gives no old answer to another tool", async () => {
   const program = `${threeQuestions}
-    const { __interrupt__: open } = await graph.invoke(new Command({ resume: true }), config)
-    await graph.invoke(new Command({ resume: { [open.find(({ value }) => value === "c").id]: true } }), config)`
+    const open = (await graph.getState(config)).tasks.flatMap(({ interrupts }) => interrupts)
+    for (const name of ["a", "c"])
+      await graph.invoke(new Command({ resume: { [open.find(({ value }) => value === name).id]: true } }), config)`
   assert.strictEqual(await withRenamed("@langchain/langgraph", "__pregel_resume_map", program), "RAN a\nRAN c\n")
 })
 

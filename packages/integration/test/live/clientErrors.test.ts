@@ -1,6 +1,7 @@
 /**
  * Toolscope reads the errors and responses of real clients, against a local service.
  */
+import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
 import { assert, describe, expect, it } from "@effect/vitest"
 import { Agent, ScriptedModel } from "@toolscope/agent"
 import { toolscope } from "@toolscope/ai-sdk"
@@ -23,6 +24,11 @@ import Stripe from "stripe"
 import { request } from "undici"
 import * as z from "zod"
 import { http } from "./clients/servers.ts"
+
+const freePort = async (): Promise<number> => {
+  using service = await http("acts", (response) => response.end())
+  return service.port
+}
 
 const at = (port: number) => `http://127.0.0.1:${port}`
 
@@ -63,6 +69,35 @@ it.each(Object.entries(following))("a status after a redirect of %s is no refusa
     response.writeHead(response.req.method === "POST" ? 303 : 403, { location: "/receipt" }).end()
   )
   assert.isFalse(Contract.isPlainRefusal(await caught(send(service.port))))
+})
+
+describe.each(
+  Object.entries({
+    fetch: FetchHttpClient.layer,
+    undici: NodeHttpClient.layerUndici,
+    "node:http": NodeHttpClient.layerNodeHttp
+  })
+)("Effect's HttpClient on %s", (_, layer) => {
+  const post = (port: number) => Effect.provide(Effect.asVoid(HttpClient.post(at(port))), layer)
+
+  it("frees an identity after a refused connection", async () => {
+    const closedPort = await freePort()
+    using service = await http("acts", (response) => response.end())
+    const ports = [closedPort, service.port]
+    const Pay = Tool.make("pay", {
+      contract: Contract.once(() => "7", { isAnswer: Contract.isPlainRefusal }),
+      failure: Schema.Unknown,
+      handler: () => post(ports.shift()!)
+    })
+    const log = Log.memory()
+    const pay = (id: string) => Effect.runPromiseExit(Session.run(Fanout.call(Pay), { id, log }))
+    assert.deepStrictEqual([(await pay("a"))._tag, (await pay("b"))._tag], ["Failure", "Success"])
+  })
+
+  it("sees no refusal in a connection that breaks", async () => {
+    using service = await http("acts", (response) => response.destroy())
+    assert.isFalse(Contract.isPlainRefusal(await Effect.runPromise(Effect.flip(post(service.port)))))
+  })
 })
 
 it("a status after a retry of got is no refusal", async () => {

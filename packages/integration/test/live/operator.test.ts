@@ -46,7 +46,7 @@ const openShop = async ({ isEncrypted = false, isRemote = false, more = {} }: Op
   const ledger: Array<{ order: string; requestId: string }> = []
   const Pay = Tool.fromPromise("pay", {
     parameters: Schema.Struct({
-      order: Schema.String,
+      order: Schema.String.check(Schema.isPattern(/^[^#]+$/)),
       tenant: Schema.optionalKey(Schema.String),
       card: Schema.optionalKey(Schema.RedactedFromValue(Schema.String))
     }),
@@ -216,7 +216,7 @@ describe("a claim keeps its state", () => {
     )
   }
 
-  it.each([[orders], [["--before", "2100-01-01"]]])("through sessions delete %s", async (words) => {
+  it.each([[orders], [["--before", "2100-01-01", "--no-keep-open"]]])("through sessions delete %s", async (words) => {
     const shop = await openShop()
     for (const order of orders) await shop.pay(order, order)
     await closeSome(shop)

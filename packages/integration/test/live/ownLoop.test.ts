@@ -47,13 +47,13 @@ it("two routes on PostgreSQL pay each order once, and retention deletes their tu
   assert.include(await second.pay("b"), "paid")
   assert.deepStrictEqual(ledger, ["/a", "/fatal", "/b"])
   const retention = ["sessions", "delete", "--before", "2100-01-01", "--log", log]
-  assert.include((await toolscope([...retention, "--keep-open"])).stdout, "deleted 4 sessions")
+  assert.include((await toolscope(retention)).stdout, "deleted 4 sessions")
   assert.include(await second.pay("fatal"), "may already have happened")
   // nobody has listed the inbox, so retention itself must find that the process is dead
   await expect
-    .poll(async () => (await toolscope([...retention, "--keep-open"])).stdout, { interval: 4_000, timeout: 60_000 })
+    .poll(async () => (await toolscope(retention)).stdout, { interval: 4_000, timeout: 60_000 })
     .toContain("spared 1 with an open inbox entry")
-  assert.include((await toolscope(retention)).stdout, "deleted 1 session, with these loose ends")
+  assert.include((await toolscope([...retention, "--no-keep-open"])).stdout, "deleted 1 session, with these loose ends")
 }, 120_000)
 
 it("a script continues its message after a kill, and pays once", async () => {

@@ -43,7 +43,6 @@ const requests: Record<string, (mailer: Mailer) => Route["request"]> = {
   "`Session.run`, with a random id": (mailer) =>
     Effect.suspend(() => Session.run({ id: crypto.randomUUID() })(reply(mailer))),
   "`Session.run`, with the message's id": (mailer) => Session.run({ id: "message-1" })(reply(mailer)),
-  'the same, and `ifRunning: "wait"`': (mailer) => Session.run({ id: "message-1", ifRunning: "wait" })(reply(mailer)),
   "`Session.resumable`, with the message's id": (mailer) => Session.resumable(reply(mailer), "message-1"),
   "`AiTools.conversation`, with the chat's id": (mailer) =>
     AiTools.conversation(mailer.chatId, { messageId: "message-1" })(reply(mailer))

@@ -2,7 +2,7 @@
  * The rows about a first contract, which says only that a tool writes.
  */
 import { assert } from "@effect/vitest"
-import { Refusal } from "@toolscope/promise"
+import { isPlainRefusal, Refusal } from "@toolscope/promise"
 import axios, { type AxiosAdapter, AxiosError } from "axios"
 import { call, type Conversation, type Params, sleep, type Spec } from "./path.ts"
 import { everywhere, onlyJson, outsideChats, type Rule, sayNo } from "./rules.ts"
@@ -15,17 +15,16 @@ const paying = (did: Array<string>, answer: () => unknown): Spec => ({
 
 const paged = async ({ inbox }: Conversation) => ((await inbox?.()) ?? []).filter(({ kind }) => kind === "doubt")
 
-const request = (status: number) => {
+const request = (status: number, isReturned = false) => {
   const adapter: AxiosAdapter = async (config) => {
     const response = { status, statusText: "", data: "the body", headers: {}, config }
-    if (status === 200) return response
+    if (status === 200 || isReturned) return response
     throw new AxiosError("refused", "ERR_BAD_REQUEST", config, undefined, response)
   }
   return axios.get("/", { adapter, params: { appid: "planted" }, headers: { "x-shop": "planted" } })
 }
 
 const noReplay = "nothing is replayed"
-const ownCode = "the value goes to the handler's own code"
 
 export const defaults: ReadonlyArray<Rule> = [
   {
@@ -58,7 +57,7 @@ export const defaults: ReadonlyArray<Rule> = [
   },
   {
     name: "a returned failure that shows a loss is in doubt, whatever the contract says of failures",
-    cells: { ...everywhere, composite: ownCode },
+    cells: everywhere,
     check: async (path, { did }) => {
       const pay = paying(did, () => ({ data: null, error: { statusCode: 502 } }))
       await using chat = await path.open({
@@ -67,6 +66,21 @@ export const defaults: ReadonlyArray<Rule> = [
       for (const _ of [1, 2]) await chat.turn(call("pay"))
       await sayNo(chat)
       assert.deepStrictEqual(did, ["a"])
+    }
+  },
+  {
+    name: "a write that returns a refusal has failed, so the model may make it again, and reads no request",
+    cells: { ...everywhere, ...onlyJson },
+    check: async (path, { did }) => {
+      const pay = paying(did, () => request(did.length === 1 ? 402 : 200, true))
+      await using chat = await path.open({
+        tools: [{ ...pay, contract: { effect: "destructive", identity: ["id"], isAnswer: isPlainRefusal } }]
+      })
+      await chat.turn(call("pay"))
+      assert.include(chat.read(), "failed with status 402")
+      assert.notInclude(`${chat.read()} ${await chat.page?.()}`, "planted")
+      await chat.turn(call("pay"))
+      assert.deepStrictEqual([did, await paged(chat)], [["a", "a"], []])
     }
   },
   {

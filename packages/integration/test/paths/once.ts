@@ -4,6 +4,7 @@
 import { assert } from "@effect/vitest"
 import { contract, type Done } from "@toolscope/promise"
 import { Refusal } from "@toolscope/core"
+import * as z from "zod"
 import { call, sleep, type Spec } from "./path.ts"
 import { everywhere, noLog, outsideChats, type Rule, runs } from "./rules.ts"
 
@@ -83,7 +84,7 @@ export const once: ReadonlyArray<Rule> = [
     cells: withLog,
     check: async (path, { did }) => {
       const down = Object.assign(new Error("Unavailable"), { status: 503 })
-      const terms = contract.once(["id"], { repeat: "keyed", keyLasts: "2 minutes", mergeTries: true })
+      const terms = contract.once(["id"], { repeat: "keyed", keyLasts: "2 minutes" })
       await using chat = await path.open({ tools: [{ ...paying(did, down, down), contract: terms }] })
       for (const _ of [1, 2]) await chat.turn(call("pay"))
       await sleep(120_000)
@@ -105,6 +106,28 @@ export const once: ReadonlyArray<Rule> = [
       await sleep(10_000)
       await chat.turn(call("pay"))
       assert.deepStrictEqual([did, await chat.inbox!()], [["a", "a"], []])
+    }
+  },
+  {
+    name: "under once, a model cannot pay one order in two spellings",
+    cells: {
+      ...withLog,
+      restart: "the rule has a single action",
+      composite: "its handler chooses the parameters, and the model is not offered the inner tool",
+      turns: "a hand-written loop describes no schemas"
+    },
+    check: async (path, { did }) => {
+      const told = await path
+        .open({ tools: [{ ...paying(did), parameters: z.object({ id: z.string() }) }] })
+        .then(async (opened) => {
+          await using chat = opened
+          await chat.turn(call("pay", "1042"), call("pay", "#1042"))
+          return chat.read()
+        })
+        .catch(String)
+      assert.isAtMost(did.length, 1)
+      // a sub-agent fails as a call, whose reason the developer gets and not the model
+      if (told !== "") assert.match(told, /pattern|RegExp/)
     }
   },
   {

@@ -5,6 +5,7 @@ import { Agent, AiTools, ScriptedModel } from "@toolscope/agent"
 import { Authorize, Inbox, Log, Plan, Questions } from "@toolscope/core"
 import { Chat, type Prompt, Tool, Toolkit } from "effect/ai"
 import type * as Duration from "effect/Duration"
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
@@ -31,7 +32,10 @@ export const toToolkit: Loop = ({ tools }, ask) => {
 
 const declare = (spec: Spec, failureMode: Tool.FailureMode) =>
   Tool.make(spec.name, {
-    parameters: Schema.Struct({ id: Schema.String, note: Schema.optionalKey(Schema.String) }),
+    parameters: Schema.Struct({
+      id: Schema.String.check(Schema.isPattern(/^[^#]*$/)),
+      note: Schema.optionalKey(Schema.String)
+    }),
     success: Schema.Unknown,
     failure: Schema.String,
     failureMode,
@@ -129,7 +133,13 @@ export const named = (loop: Loop, hasLog: boolean): Path => ({
             holdRepeats: setup.asksRepeats === true ? "ask" : true,
             rememberStops: setup.remembersStops
           }),
-          Effect.provide([services, modelOf(calls)])
+          Effect.provide([services, modelOf(calls)]),
+          // a loop that refuses its tools asks no model, so show the reason to the rule
+          Effect.tapCause((cause) =>
+            Effect.sync(
+              () => (read += /has once, and needs a log|give \w+ a pattern/.exec(Cause.pretty(cause))?.[0] ?? "")
+            )
+          )
         )
         Effect.runFork(answer as Effect.Effect<unknown>, { signal: stop.signal })
         return settle()

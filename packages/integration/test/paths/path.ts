@@ -22,7 +22,7 @@ export interface Spec {
   readonly toModelOutput?: (value: any) => string
 }
 
-export const parameters = z.object({ id: z.string() })
+export const parameters = z.object({ id: z.string().regex(/^[^#]*$/) })
 export type Params = z.infer<typeof parameters>
 
 export interface Call {

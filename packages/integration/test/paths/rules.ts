@@ -124,9 +124,16 @@ const spending = (unit: string) => {
   return { setup, spent }
 }
 
+const refusesTokens = "an adapter refuses such a budget, because it cannot count the model"
+
 const budgetIn = (unit: string, name: string): Rule => ({
   name: `a budget in ${name} covers tools and models, at what they really spend`,
-  cells: { ...everywhere, ...perRequest, gateway: noBudget },
+  cells: {
+    ...everywhere,
+    ...perRequest,
+    gateway: noBudget,
+    ...(unit === "tokens" && { aiSdk: refusesTokens, turns: refusesTokens })
+  },
   check: async (path) => {
     const { setup, spent } = spending(unit)
     await using chat = await path.open(setup)
@@ -488,6 +495,7 @@ export const rules: ReadonlyArray<Rule> = [
       await chat.turn(call("pay", "a"))
       await chat.turn(call("pay", "a"))
       await sayNo(chat)
+      await sleep(5_000)
       await chat.turn(call("pay", "b"))
       assert.deepStrictEqual(did, ["a", "b"])
     }
@@ -499,6 +507,7 @@ export const rules: ReadonlyArray<Rule> = [
       await using chat = await path.open({ tools: [losing(did)], asksRepeats: true })
       await chat.turn(call("pay"))
       for (const isApproved of [true, false]) {
+        await sleep(5_000)
         await chat.turn(call("pay"))
         await chat.approve!(isApproved)
         assert.deepStrictEqual(did, ["a", "a"])

@@ -43,7 +43,7 @@ export const stops: ReadonlyArray<Rule> = [
     }
   },
   {
-    name: "a stopped write whose end nobody sees may still be running, and holds no other write back",
+    name: "a stopped write whose end nobody sees may still be running, and only delays other writes",
     cells: everywhere,
     check: async (path, { did, write }) => {
       const order = write("order", {
@@ -56,6 +56,8 @@ export const stops: ReadonlyArray<Rule> = [
       await chat.turn(call("order"))
       assert.match(chat.read(), /may still be running|left behind/)
       await chat.turn(call("next"))
+      assert.deepStrictEqual(did, [])
+      await sleep(5_000)
       assert.deepStrictEqual(did, ["next"])
     }
   }

@@ -10,6 +10,7 @@ import { async, background, chatOf, composite, direct, early, plan, program, typ
 import { commands } from "./commands.ts"
 import { defaults } from "./defaults.ts"
 import { found } from "./found.ts"
+import { inFlight } from "./inFlight.ts"
 import { kinds } from "./kinds.ts"
 import { limits } from "./limits.ts"
 import { once } from "./once.ts"
@@ -64,7 +65,7 @@ const inOwnLoops: Columns = {
 const groups = { inTurns, inTools, delegated, inOwnLoops }
 
 const ofGuarantees = [...once, ...found, ...scopes]
-const others = [...rules, ...defaults, ...limits, ...advice, ...kinds, ...stops, ...commands, ...bugs]
+const others = [...rules, ...defaults, ...limits, ...advice, ...kinds, ...stops, ...inFlight, ...commands, ...bugs]
 const everyColumn: Columns = { ...inTurns, ...inTools, ...delegated, ...inOwnLoops }
 
 const listCells = (rows: typeof others, columns: Columns) =>

@@ -59,6 +59,19 @@ const agent = (bug?: Bug, layer = ScriptedModel.byPlace(scriptOf(bug), { stubbor
     quiet
   )
 
+const backgroundChat = (options?: { readonly faults: "all" }) =>
+  Sweep.everyFault(
+    {
+      ...common,
+      messages: ["Refund my teapot"],
+      start: (bank, log) => ({
+        chat: Chat.make({ host: Chat.local(Effect.succeed(log)), tools: [], background: [refundOf(bank)] }),
+        layer: ScriptedModel.byPlace(scriptOf(), { stubborn: "repeat" })
+      })
+    },
+    { ...quiet, ...options }
+  )
+
 describe("an agent with a stubborn model", () => {
   it.effect("refunds at most once", () =>
     Effect.map(agent(), ({ summary }) => assert.match(summary, /failed probes.*reached: refund$/))
@@ -68,17 +81,12 @@ describe("an agent with a stubborn model", () => {
     Effect.map(Effect.flip(agent(bug)), ({ message }) => assert.match(message, reports[bug]))
   )
 
-  it.effect("refunds at most once in the background of a chat", () =>
-    Sweep.everyFault(
-      {
-        ...common,
-        messages: ["Refund my teapot"],
-        start: (bank, log) => ({
-          chat: Chat.make({ host: Chat.local(Effect.succeed(log)), tools: [], background: [refundOf(bank)] }),
-          layer: ScriptedModel.byPlace(scriptOf(), { stubborn: "repeat" })
-        })
-      },
-      quiet
+  // `refund` has no `once`, so it holds only within one chat, and `"all"` opens no second one
+  it.effect("refunds at most once in the background of a chat", () => backgroundChat({ faults: "all" }))
+
+  it.effect("is caught by default when a second chat refunds again", () =>
+    Effect.map(Effect.flip(backgroundChat()), ({ message }) =>
+      assert.match(message, /fault: the messages came again in a second chat.*Contract\.once/s)
     )
   )
 })

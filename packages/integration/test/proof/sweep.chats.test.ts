@@ -22,7 +22,8 @@ const club = (bank: Bank, pay: NonNullable<ChatsOptions["contracts"]>[string] = 
   contracts: { pay }
 })
 
-const sweep = (change: Partial<Subject<Bank>>) =>
+// `pay` has no `once`, so a second chat rightly pays again. `"all"` opens none, which would hide the planted bugs.
+const sweep = (change: Partial<Subject<Bank>>, options: { readonly faults?: "all" } = { faults: "all" }) =>
   everyFault(
     {
       setup: (): Bank => [],
@@ -33,21 +34,27 @@ const sweep = (change: Partial<Subject<Bank>>) =>
       invariant: (bank) => bank.length <= 1,
       ...change
     },
-    { traces: false }
+    { traces: false, ...options }
   )
 
 it("pays at most once, and answers each message once, whatever the fault", async () => {
   await sweep({
     messages: ["Pay the hall", "Thanks"],
-    invariant: (bank, events) => {
+    invariant: (bank, events, { faults }) => {
       expect(bank.length).toBeLessThan(2)
       expect(events.flatMap((event) => (event._tag === "Message" ? event.text : []))).toEqual([
         "Pay the hall",
         "Thanks"
       ])
-      expect(events.at(-1)).toMatchObject({ _tag: "Ended", end: "Answered" })
+      // the third turn of the model is its answer to the last message
+      const failsLastTurn = faults.some((fault) => /^(outage|failure) of model #3$/.test(fault))
+      expect(events.at(-1)).toMatchObject({ _tag: "Ended", end: failsLastTurn ? "ModelFailed" : "Answered" })
     }
   })
+})
+
+it("finds by default that a second chat pays again", async () => {
+  await expect(sweep({}, {})).rejects.toThrow(/fault: the messages came again in a second chat.*Contract\.once/s)
 })
 
 const planted: ReadonlyArray<readonly [string, Partial<Subject<Bank>>, RegExp]> = [

@@ -3,7 +3,9 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Agent, AiTools } from "@toolscope/agent"
-import { Contract, StrictSchema, Tool } from "@toolscope/core"
+import { Contract, Tool } from "@toolscope/core"
+import * as StrictSchema from "@toolscope/core/internal/shared/strictSchema"
+import { parametersJsonSchemaOf } from "@toolscope/core/internal/shared/tools"
 import { Effect, Schema as S } from "effect"
 import { Tool as AiTool, LanguageModel, Toolkit } from "effect/ai"
 import { endpoint, run, says } from "./endpoints.ts"
@@ -53,7 +55,7 @@ const sentBy = async (effect: Effect.Effect<unknown, unknown, any>) => {
 }
 
 const forms: Record<string, (schema: Any) => Promise<any>> = {
-  "a tool": async (schema) => Tool.parametersJsonSchema(toolOf(schema)),
+  "a tool": async (schema) => parametersJsonSchemaOf(toolOf(schema)),
   "a strict tool": async (schema) => StrictSchema.make([toolOf(schema)]).parameters("pay"),
   strictOutput: async (output) => {
     const agent = Agent.run({ prompt: "Go", tools: [], output, strictOutput: true, maxTurns: 1 })

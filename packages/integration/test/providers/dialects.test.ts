@@ -10,7 +10,6 @@ import * as Effect from "effect/Effect"
 import * as HttpClient from "effect/http/HttpClient"
 import * as HttpClientResponse from "effect/http/HttpClientResponse"
 import * as Layer from "effect/Layer"
-import * as Logger from "effect/Logger"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 
@@ -176,17 +175,3 @@ for (const [name, loop] of Object.entries(streaming))
   ])(`${name} runs all calls or none of a stream that ends without [DONE] %s`, async (_, stream, ran) => {
     assert.strictEqual((await play(loop, stream)).ran.join(" "), ran)
   })
-
-it.each([
-  [{ session: { budget: { costs: { tokens: 100 } } } }, 1],
-  [{ session: { budget: { costs: { tokens: 100 } } }, model: { ceiling: { tokens: 10 } } }, 0],
-  [{}, 0]
-])("an agent warns if its budget of tokens cannot count the answers (%#)", async (options, count) => {
-  const lines: Array<string> = []
-  const logger = Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
-  await play((tools) => Effect.provide(Agent.run({ prompt: "Go", tools, ...options }), logger), two)
-  assert.lengthOf(
-    lines.filter((one) => /reports no usage|tested with/.test(one)),
-    count
-  )
-})

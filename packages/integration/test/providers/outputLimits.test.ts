@@ -31,8 +31,8 @@ it.each([
 const reserve = async (sdkModel: AiSdkModel.Model, settings: AiSdkModel.Options) => {
   const model = AiSdkModel.layer(sdkModel, { maxOutputTokens: 200, ...settings })
   const asked = Agent.withLimits(Agent.run({ prompt: "Go", tools: [] }), { quota: { id: "ada", costs: { usd: 100 } } })
-  const { error, warnings } = await run(Effect.provide(asked, Log.layerMemory), Agent.priced(model, perOutput))
-  return { needed: error?.needed, warnings }
+  const { error } = await run(Effect.provide(asked, Log.layerMemory), Agent.priced(model, perOutput))
+  return { needed: error?.needed }
 }
 
 const high = { reasoning: "high" } as const
@@ -59,17 +59,31 @@ it.each([
   assert.strictEqual((await reserve(new MockLanguageModelV4({ provider, modelId }), settings)).needed, needed)
 })
 
-it("warns of the very limit that Anthropic's package sends for a level of reasoning", async () => {
+/** The amount that a large quota holds while the model answers. */
+const reservedBy = async (provider: string, modelId: string, settings: AiSdkModel.Options) => {
+  const quota = { id: "ada", costs: { usd: 1e6 } }
+  const log = Log.memory()
+  const withLog = Effect.provideService(Log.Current, log)
+  let reserved = 0
+  const doStream: MockLanguageModelV4["doStream"] = async (request) => {
+    reserved = (await Effect.runPromise(withLog(Agent.quotaUsage(quota))))["usd"]!.reserved
+    return endpoint(() => says("Yes.")).sdkModel.doStream(request)
+  }
+  const model = AiSdkModel.layer(new MockLanguageModelV4({ provider, modelId, doStream }), settings)
+  await run(withLog(Agent.withLimits(Agent.make("reader").run("Go"), { quota })), Agent.priced(model, perOutput))
+  return reserved
+}
+
+it("reserves the very limit that Anthropic's package sends for a level of reasoning", async () => {
   const { fetch, requests } = endpoint(() => refusal("No.", 401))
   const haiku = createAnthropic({ apiKey: "key", baseURL: "http://model.invalid", fetch })("claude-haiku-4-5")
   const settings = { maxOutputTokens: 321, reasoning: "medium" } as const
   await run(Agent.make("reader").run("Go"), AiSdkModel.layer(haiku, settings))
-  assert.include((await reserve(haiku, settings)).warnings.join(), `may write ${requests[0].max_tokens} tokens`)
+  assert.strictEqual(await reservedBy(haiku.provider, haiku.modelId, settings), requests[0].max_tokens)
 })
 
-it("still warns of a high limit of Grok", async () => {
-  const { warnings } = await reserve(new MockLanguageModelV4({ modelId: "grok-4" }), { maxOutputTokens: 9_001 })
-  assert.include(warnings.join(), "may write 9001 tokens")
+it("reserves a high limit of Grok", async () => {
+  assert.strictEqual(await reservedBy("xai.responses", "grok-4", { maxOutputTokens: 9_001 }), 9_001)
 })
 
 /** Asks Grok five times at once, at a dollar for each output token. Each answer costs `outputTokens`. */

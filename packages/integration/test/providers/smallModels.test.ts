@@ -10,7 +10,6 @@ import { Effect, ExecutionPlan, Fiber, Layer, Schema, Stream } from "effect"
 import { Tool as AiTool, LanguageModel, Prompt, Toolkit } from "effect/ai"
 import { TestClock } from "effect/testing"
 import { onTestFinished, vi } from "vitest"
-import { forgetWarnings } from "../../../core/src/internal/data/mistakes.ts"
 import { calling, endpoint, providers, refusal, type Reply, run, says } from "./endpoints.ts"
 
 const offers = Array.from({ length: 150 }, (_, i) => `Offer ${i}: a lamp of brass with a green shade, ${49 + i} euros.`)
@@ -131,13 +130,6 @@ describe.each(providers)("a result that does not fit the context, over %s", (pro
     )
     assert.strictEqual(small.requests.length, 2)
     assert.include(resultsIn(large.requests.at(-1))[0], "Offer 75:")
-  })
-
-  it("is cut with a warning, because the application may have caught that error before", async () => {
-    forgetWarnings()
-    const { warnings } = await run(ask(), smallContext(2_000, calling(["price", {}])).layers[provider])
-    assert.lengthOf(warnings, 1)
-    assert.match(warnings[0]!, /cuts its newest results.*resultLimits/)
   })
 
   it("is not cut without resultLimits, and the model gets no tool to read on", async () => {

@@ -5,9 +5,11 @@ import { assert, describe, expect, it } from "@effect/vitest"
 import { Agent, AiTools, ScriptedModel } from "@toolscope/agent"
 import { createChats } from "@toolscope/ai-sdk/chat"
 import { Contract, Tool } from "@toolscope/core"
+import { tool } from "ai"
 import { Effect, ExecutionPlan, Schema as S, Stream } from "effect"
 import { Tool as AiTool, LanguageModel, Prompt, Toolkit } from "effect/ai"
-import { endpoint, providers, refusal, relayedRefusal, run, says } from "./endpoints.ts"
+import * as z from "zod"
+import { calling, endpoint, providers, refusal, relayedRefusal, run, says } from "./endpoints.ts"
 
 const Refund = S.Struct({
   amount: S.Number.annotate({ description: "in cents" }),
@@ -95,7 +97,7 @@ describe.each(providers)("over %s", (provider) => {
     const { layers } = endpoint((request) =>
       hasScan(request) ? refusal('Invalid input: "Why insufficient balance?"') : says("null")
     )
-    assert.isNull((await run(readScan({}), layers[provider])).value)
+    assert.isNull((await run(readScan({ requireFiles: false }), layers[provider])).value)
   })
 
   it.each([
@@ -109,18 +111,21 @@ describe.each(providers)("over %s", (provider) => {
     assert.deepStrictEqual([value, requests.length], [{ total: 4 }, 2])
   })
 
-  it("an answer without a refused scan gets a warning, which does not blame strictOutput", async () => {
-    const { value, warnings } = await run(readScan({ strictOutput: true }), blind().layers[provider])
-    assert.deepStrictEqual([value, warnings.length], [null, 1])
-    assert.match(warnings[0]!, /without seeing.*requireFiles.*does not support image input/)
+  it("with requireFiles: false, the model answers without a refused scan, and nothing blames strictOutput", async () => {
+    const { value, warnings } = await run(
+      readScan({ strictOutput: true, requireFiles: false }),
+      blind().layers[provider]
+    )
+    assert.deepStrictEqual([value, warnings], [null, []])
   })
 
-  it("with requireFiles, the model fails, and the next one sees the scan", async () => {
+  it("by default, the model fails, and the next one sees the scan", async () => {
     const [first, second] = [blind(), endpoint((request) => says(hasScan(request) ? '{"total":4}' : "null"))]
-    const alone = await run(readScan({ requireFiles: true }), first.layers[provider])
+    const alone = await run(readScan({}), first.layers[provider])
     assert.deepStrictEqual([alone.error.reason._tag, first.requests.length], ["ModelFailed", 1])
+    assert.match(alone.error.message, /does not support image input.*requireFiles: false/s)
     const plan = ExecutionPlan.make({ provide: first.layers[provider] }, { provide: second.layers[provider] })
-    assert.deepStrictEqual(await run(readScan({ requireFiles: true }), Agent.fallback(plan)), {
+    assert.deepStrictEqual(await run(readScan({}), Agent.fallback(plan)), {
       value: { total: 4 },
       warnings: []
     })
@@ -128,12 +133,26 @@ describe.each(providers)("over %s", (provider) => {
 })
 
 it("requireFiles sends a file that an earlier answer has left out", async () => {
-  const { value } = await run(Agent.run({ prompt: scan, tools: [] }), blind().layers.compat)
+  const { value } = await run(Agent.run({ prompt: scan, tools: [], requireFiles: false }), blind().layers.compat)
   const seeing = endpoint(() => says("Now I see."))
   const prompt = Prompt.concat(value.history, "Again")
   for (const requireFiles of [false, true])
     await run(Agent.run({ prompt, tools: [], requireFiles }), seeing.layers.compat)
   assert.deepStrictEqual(seeing.requests.map(hasScan), [false, true])
+})
+
+it("a file that was left out is sent again if the user attaches it again", async () => {
+  const { value } = await run(Agent.run({ prompt: scan, tools: [], requireFiles: false }), blind().layers.compat)
+  const again = await run(Agent.run({ prompt: Prompt.concat(value.history, scan), tools: [] }), blind().layers.compat)
+  assert.strictEqual(again.value._tag, "ModelFailed")
+})
+
+it("a complaint about the output does not make the user's file an earlier one", async () => {
+  const { layers } = endpoint((request) => {
+    if (!hasScan(request)) return says("null")
+    return JSON.stringify(request).includes("no JSON") ? refusal("does not support image input") : says("no JSON")
+  })
+  assert.strictEqual((await run(readScan({}), layers.compat)).error?.reason._tag, "ModelFailed")
 })
 
 it("a refusal that no file explains warns of nothing", async () => {
@@ -150,6 +169,39 @@ it("createChats takes requireFiles", async () => {
   const chats = await createChats({ model, log: ":memory:", requireFiles: true, prompt: scan })
   const { text } = await chats.send("7", "Well?", { owner: "ada", id: "first" }).finally(() => chats.close())
   assert.deepStrictEqual([text, first.requests.length, second.requests.map(hasScan)], ["A scan.", 1, [true]])
+})
+
+it.each([
+  [
+    "a refused file",
+    "The model cannot read a file.",
+    [{ type: "file", mediaType: "image/png", url: "data:image/png;base64,iVBORw==" }]
+  ],
+  ["results that are too long", "The results are too long", [{ type: "text", text: "List them" }]]
+])("a page gets a sentence for %s, and an answer to its next message", async (_, sentence, parts) => {
+  const { sdkModel } = endpoint((request) => {
+    if (hasScan(request)) return refusal("This model does not support image input")
+    if (JSON.stringify(request).includes("invoice")) return refusal("the prompt is too long")
+    return JSON.stringify(request.messages.at(-1)).includes("Hello") ? says("Hello!") : calling(["list", {}])
+  })
+  const list = tool({ inputSchema: z.object({}), execute: () => "invoice ".repeat(300) })
+  await using chats = await createChats({
+    model: sdkModel,
+    tools: { list },
+    log: ":memory:",
+    user: () => ({ id: "ada" })
+  })
+  const post = async (id: string, parts: ReadonlyArray<object>) => {
+    const body = JSON.stringify({ id: "7", trigger: "submit-message", messages: [{ id, role: "user", parts }] })
+    const request = new Request("http://localhost/api/chat", {
+      method: "POST",
+      headers: { "content-type": "application/json" },
+      body
+    })
+    return (await chats.fetch(request)).text()
+  }
+  assert.include(await post("a", parts), sentence)
+  assert.include(await post("b", [{ type: "text", text: "Hello" }]), "Hello!")
 })
 
 it("an application's own error about credits keeps its kind and its words", async () => {

@@ -4,7 +4,7 @@
 import type { ToolCall } from "@langchain/core/messages"
 import { toJsonSchema } from "@langchain/core/utils/json_schema"
 import { interopParseAsync, isInteropZodSchema } from "@langchain/core/utils/types"
-import { exactInput, type ExactInput } from "@toolscope/adapter"
+import { exactInput, type ExactInput } from "@toolscope/adapter/internal/shared/portable"
 
 /** `message` is the model's message with this call. */
 export const inputOf = (call: ToolCall, tool: unknown, message: () => any): ExactInput<ToolCall["args"]> =>

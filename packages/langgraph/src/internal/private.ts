@@ -6,6 +6,7 @@ import { LangChainTracer } from "@langchain/core/tracers/tracer_langchain"
 import * as LangGraph from "@langchain/langgraph"
 import type { LangGraphRunnableConfig as Config } from "@langchain/langgraph"
 import { ToolNode } from "@langchain/langgraph/prebuilt"
+import { isDeepStrictEqual } from "node:util"
 
 /** LangGraph finds the stored answers, subgraphs and tasks of a node by counting them. */
 const counters = ["interruptCounter", "subgraphCounter", "callCounter"] as const
@@ -83,9 +84,13 @@ const tryWrongAnswer = async (): Promise<void> => {
 
 let strictnessChecked: Promise<void> | undefined
 
+/** Whether this task has an answer without an id. */
+export const hasBareAnswer = ({ configurable }: Config): boolean =>
+  configurable?.["__pregel_scratchpad"]?.nullResume !== undefined
+
 /** Whether this task has an answer without an id, which LangGraph should have refused if several questions were open. */
-export const reliesOnStrictness = ({ configurable }: Config): boolean =>
-  configurable?.["__pregel_strict_resume"] === true && configurable["__pregel_scratchpad"]?.nullResume !== undefined
+export const reliesOnStrictness = (config: Config): boolean =>
+  config.configurable?.["__pregel_strict_resume"] === true && hasBareAnswer(config)
 
 /** Rejects if this LangGraph ignores `strictAnswers`. The sample runs once, outside of the application's graph. */
 export const checkStrictness = (): Promise<void> =>
@@ -185,4 +190,62 @@ const hasAnswersById = (configurable: Record<string, unknown>): boolean =>
  */
 export const limitBareAnswer = ({ configurable }: Config, isFirst: boolean): void => {
   if (!isFirst || hasAnswersById(configurable!)) delete configurable!["__pregel_scratchpad"].nullResume
+}
+
+type Write = readonly [task: string, channel: string, value: unknown]
+
+interface Checkpointer {
+  getTuple(config: object): Promise<{ pendingWrites?: ReadonlyArray<Write> } | undefined>
+}
+
+const readWrites = async (
+  { configurable }: Config,
+  namespace: string,
+  checkpoint: string
+): Promise<ReadonlyArray<Write>> => {
+  const checkpointer: Checkpointer = configurable!["__pregel_checkpointer"]
+  const stored = await checkpointer.getTuple({
+    configurable: { ...configurable, checkpoint_ns: namespace, checkpoint_id: checkpoint }
+  })
+  return stored?.pendingWrites ?? []
+}
+
+/** Counts the questions of one step, including those that have been answered. The questions of one task count as one. */
+const countQuestions = (writes: ReadonlyArray<Write>): number => {
+  const questions = writes.flatMap(([, channel, value]) => (channel === "__interrupt__" ? value : []))
+  return new Set(questions.map((question) => Object(question).id)).size
+}
+
+const channelsOfUnfinishedTasks = ["__interrupt__", "__resume__", "__error__"]
+
+/** The answers that tasks have taken before they asked again. */
+const listUsedAnswers = (writes: ReadonlyArray<Write>): ReadonlyArray<unknown> => {
+  const isAsking = (task: string): boolean => {
+    const channels = writes.flatMap(([writer, channel]) => (writer === task ? channel : []))
+    return channels.includes("__interrupt__") && channels.every((name) => channelsOfUnfinishedTasks.includes(name))
+  }
+  return writes.flatMap(([task, channel, value]) => (channel === "__resume__" && isAsking(task) ? value : []))
+}
+
+/**
+ * Rejects an answer without an id if its step has asked several questions, here or in a graph around this one. LangGraph stores such an
+ * answer, and offers it again whenever the step continues. So it stays ambiguous when only one of those questions is left.
+ * For the same reason, an answer that a task has already used may not be meant for its next question.
+ */
+export const checkBareAnswer = async (config: Config): Promise<void> => {
+  limitBareAnswer(config, /* isFirst */ true)
+  if (!hasBareAnswer(config) || storedTaskOf(config) === undefined) return
+  const answer: unknown = config.configurable!["__pregel_scratchpad"].nullResume
+  for (const [namespace, checkpoint] of Object.entries<string>(config.configurable!["checkpoint_map"])) {
+    const writes = await readWrites(config, namespace, checkpoint)
+    const count = countQuestions(writes)
+    if (count > 1 && !reliesOnStrictness(config))
+      throw new Error(
+        `this step has asked ${count} questions, so an answer without an id could approve the wrong call, and none has started. Answer each by its id: new Command({ resume: { [id]: answer } })`
+      )
+    if (listUsedAnswers(writes).some((used) => isDeepStrictEqual(used, answer)))
+      throw new Error(
+        "an earlier question of this step has got the same answer without an id, so it may not be meant for this one, and no call has started. Answer by its id: new Command({ resume: { [id]: answer } })"
+      )
+  }
 }

@@ -19,8 +19,8 @@ const key = "__toolscope_stop"
  *
  * - `invoke` cannot wait after an abort. Every `atomic` is undone, and the thread's next turn waits for the calls.
  *   Await `drained()` of the node or the middleware.
- * - If several questions are open, `ToolNode` gives an answer without an id to the first, but a later `invoke(null)`
- *   gives it to the next. `createAgent` gives it to all. With `scoped`, no call starts.
+ * - Once a step has asked several questions, an answer without an id fails the run before a call starts, even if only one of
+ *   them is still open. Answer by id to continue.
  * - An answer with an unknown id is ignored.
  *
  * @example

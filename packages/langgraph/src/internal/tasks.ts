@@ -13,7 +13,7 @@ import {
   type LangGraphRunnableConfig as Config,
   task
 } from "@langchain/langgraph"
-import { jsonOf } from "@toolscope/adapter"
+import { jsonOf } from "@toolscope/adapter/internal/shared/portable"
 import { createHash } from "node:crypto"
 import { type Output, readdressed } from "./messages.ts"
 import { configOfCall, nextInterruptId, runOf, withTaskNumber } from "./private.ts"

@@ -11,9 +11,11 @@ import { parametersOf } from "./input.ts"
 import { errorOf, howToStore, join, type Joining } from "./join.ts"
 import { type Output, readMore } from "./messages.ts"
 import {
+  checkBareAnswer,
   checkConfig,
   checkStrictness,
   checkVersion,
+  hasBareAnswer,
   limitBareAnswer,
   reliesOnStrictness,
   storedTaskOf
@@ -113,6 +115,7 @@ export class ToolNode<T = any> extends Stock<T> {
     this.contracts = options.contracts
     this.turns = new Turns("new ToolNode()", options, framework)
     for (const tool of tools) this.turns.describe(tool.name, { parameters: () => parametersOf(tool) })
+    for (const { name } of tools) this.turns.refuseMisspeltKey(name)
     const { tasks = true } = options
     if (typeof tasks !== "boolean") throw new TypeError("new ToolNode(): tasks must be true or false")
     this.tasks = tasks
@@ -141,6 +144,7 @@ export class ToolNode<T = any> extends Stock<T> {
   protected override async run(input: unknown, given: Config): Promise<T> {
     checkConfig(given)
     if (reliesOnStrictness(given)) await checkStrictness()
+    if (hasBareAnswer(given)) await checkBareAnswer(given)
     const config = { ...given }
     const execution: Execution = { count: 0, thrown: new Map(), open: [] }
     this.executions.set(config, execution)

@@ -149,3 +149,20 @@ it("stops the calls when the signal of the agent itself aborts", async () => {
   await middleware.drained()
   assert.deepStrictEqual(outcomes, ["Cancelled"])
 })
+
+it("never gives one answer to several questions, also without `scoped`", async () => {
+  const { asks, log } = world()
+  const [agent, config] = [agentOf([asks("a"), asks("b")]), thread()]
+  const first = await agent.invoke(go, config)
+  const { errors } = (await rejection(agent.invoke(resume(true), config))) as AggregateError
+  assert.include(String(errors), "Answer each by its id")
+  assert.deepStrictEqual(asked(await agent.invoke(answering(first, "a"), config)), ["b"])
+  assert.deepStrictEqual(log, ["a=for a"])
+})
+
+it("refuses a misspelt key of contracts before a tool runs", async () => {
+  const { acts, log } = world()
+  const agent = agentOf([acts("pay_order")], { contracts: { pay_ordre: "irreversible" } })
+  assert.include((await rejection(agent.invoke(go, thread()))).message, "contracts.pay_ordre names no tool")
+  assert.isEmpty(log)
+})

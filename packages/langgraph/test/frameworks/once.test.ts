@@ -16,7 +16,7 @@ import { asked, graphOf, make, resume, said, thread } from "./support.ts"
 
 const warnings = warningsWith("a task of its own")
 const contracts = { pay: contract.once(["order"]) }
-const schema = z.object({ order: z.string().trim() })
+const schema = z.object({ order: z.string().trim().regex(/^\w+$/) })
 const payWith = (run: (config: any) => unknown, more: object = {}) =>
   tool(async (_, config) => run(config), { name: "pay", description: "Pays", schema, ...more })
 const paying = (order = "7", ...others: Array<string>) => {

@@ -35,20 +35,44 @@ describe("parallel interrupts", () => {
     assert.deepStrictEqual(log, ["pay", "b=for b", "a=for a", "c=for c"])
   })
 
-  it("give an answer without an id to the first alone, and `scoped` refuses it", async () => {
+  it("refuse an answer without an id, also when the thread continues later", async () => {
     const { asks, log } = world()
     const [graph, config] = [graphOf(new ToolNode([asks("a"), asks("b"), asks("c")])), thread()]
-    await graph.invoke(input("a", "b", "c"), config)
+    const first = await graph.invoke(input("a", "b", "c"), config)
     assert.strictEqual((await rejection(graph.invoke(resume(true), scoped(config)))).name, "UnknownInterruptError")
     assert.deepStrictEqual(log, [])
-    const second = await graph.invoke(resume(true), config)
-    assert.deepStrictEqual(asked(await graph.invoke(answering(second, "c"), config)), ["b"])
-    assert.deepStrictEqual(log, ["a=true", "c=for c"])
+    const assertRefused = async (next: any) =>
+      assert.include((await rejection(graph.invoke(next, config))).message, "Answer each by its id")
+    await assertRefused(resume(true))
+    await assertRefused(null)
+    assert.deepStrictEqual(asked(await graph.invoke(answering(first, "a", "c"), config)), ["b"])
+    await assertRefused(null)
+    await graph.invoke(answering(first, "b"), config)
+    assert.deepStrictEqual(log, ["a=for a", "c=for c", "b=for b"])
   })
 
-  it("take an answer without an id under `scoped`, if only one is open", async () => {
+  it.each([true, false])("do not give a used answer to the next question of a task (scoped: %s)", async (isScoped) => {
+    const { asks, log } = world()
+    const graph = graphOf(new ToolNode([asks("a"), asks("b")], { tasks: false }))
+    const config = isScoped ? scoped(thread()) : thread()
+    await graph.invoke(input("a", "b"), config)
+    const second = await graph.invoke(resume(true), config)
+    assert.include((await rejection(graph.invoke(null, config))).message, "Answer by its id")
+    await graph.invoke(answering(second, "b"), config)
+    assert.deepStrictEqual(log, ["a=true", "a=true", "b=for b"])
+  })
+
+  it("take one answer after the other without ids, if they differ", async () => {
+    const form = make("form", () => `${String(interrupt("name"))} of ${String(interrupt("city"))}`)
+    const [graph, config] = [graphOf(new ToolNode([form])), thread()]
+    await graph.invoke(input("form"), config)
+    await graph.invoke(resume("Ada"), config)
+    assert.deepStrictEqual(said(await graph.invoke(resume("Lille"), config)), ["Ada of Lille"])
+  })
+
+  it.each([true, false])("take an answer without an id if only one is asked (scoped: %s)", async (isScoped) => {
     const { acts, asks, log } = world()
-    const [graph, config] = [graphOf(new ToolNode([asks("a"), acts("pay")])), scoped(thread())]
+    const [graph, config] = [graphOf(new ToolNode([asks("a"), acts("pay")])), isScoped ? scoped(thread()) : thread()]
     await graph.invoke(input("a", "pay"), config)
     await graph.invoke(resume(true), config)
     assert.deepStrictEqual(log, ["pay", "a=true"])

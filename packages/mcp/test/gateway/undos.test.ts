@@ -5,6 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Contract, Fanout, Plan, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import { connect, textOf } from "./host.ts"
+import { withoutLateRequests } from "../../../core/test/lateRequests.ts"
 
 const hold = (undo: Effect.Effect<void, string> = Effect.void) =>
   Plan.effect(Effect.void, Contract.compensable({ compensate: () => undo }))
@@ -58,7 +59,7 @@ describe("a call in a plan", () => {
         yield* lineOf({ atomic: failing("hangs") }),
         '/x (hangs): cancelled; its effect was undone; stopped: "an essential call failed"'
       )
-    })
+    }).pipe(withoutLateRequests)
   )
 })
 

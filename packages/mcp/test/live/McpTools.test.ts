@@ -2,7 +2,9 @@
  * MCP servers as tools, tested with real processes: the reference server for files, and servers that misbehave.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Contract, Tool } from "@toolscope/core"
+import { Contract } from "@toolscope/core"
+import * as ContractRules from "@toolscope/core/internal/shared/contractRules"
+import { parametersJsonSchemaOf } from "@toolscope/core/internal/shared/tools"
 import { Config, McpTools } from "@toolscope/mcp"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -40,7 +42,7 @@ describe("the reference server for files", () => {
       const read = tools.find(({ name }) => name === "files__read_text_file")!
       assert.deepStrictEqual(read.contract, Contract.readOnly)
       assert.include(read.description, "Read")
-      assert.deepInclude(Tool.parametersJsonSchema(read), { type: "object" })
+      assert.deepInclude(parametersJsonSchemaOf(read), { type: "object" })
       assert.deepStrictEqual<object>(tools.find(({ name }) => name === "files__write_file")!.contract, {
         ...Contract.unknown,
         asserted: "hint",
@@ -164,13 +166,13 @@ describe("a tool of a server", () => {
       // a retry may follow if the server did not restart in time, because then the call was not sent
       const again = contract("again__text")
       assert.deepStrictEqual(again, { ...(Contract.unknown as Contract.Acting), failure: { McpServerGone: "nothing" } })
-      assert.isFalse(Contract.canRetry(contract("plain__text")))
-      assert.isTrue(Contract.mayHaveActed(again, { _tag: "McpToolError" }))
+      assert.isFalse(ContractRules.canRetry(contract("plain__text")))
+      assert.isTrue(ContractRules.mayHaveActed(again, { _tag: "McpToolError" }))
       const { failure } = contract("again__image") as Contract.Acting
       assert.deepStrictEqual(failure, { McpServerGone: "maybe", McpToolError: "nothing" })
       // "failure: nothing" does not cover a lost answer
-      assert.isFalse(Contract.mayHaveActed(set, { _tag: "McpToolError" }))
-      assert.isTrue(Contract.mayHaveActed(set, { _tag: "McpAnswerLost" }))
+      assert.isFalse(ContractRules.mayHaveActed(set, { _tag: "McpToolError" }))
+      assert.isTrue(ContractRules.mayHaveActed(set, { _tag: "McpAnswerLost" }))
     })
   )
 

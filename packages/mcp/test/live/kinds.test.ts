@@ -7,6 +7,7 @@ import { Contract, Log, Session, Tool } from "@toolscope/core"
 import { Config, McpTools } from "@toolscope/mcp"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
 import { readFileSync } from "node:fs"
 import { connect, textOf } from "../gateway/host.ts"
 import { newFile } from "../support.ts"
@@ -76,6 +77,9 @@ it.live("a gateway without a log does not start with once, and refuses such a ca
     const whyNot = (...given: Parameters<typeof connect>) =>
       Effect.map(Effect.flip(Effect.sandbox(connect(...given))), Cause.pretty)
     assert.include(yield* whyNot([Pay]), "give the gateway the options conversation and log")
+    const parameters = Schema.Struct({ order: Schema.String })
+    const Loose = Tool.make("pay", { parameters, contract: Contract.once(["order"]), handler: () => Effect.void })
+    assert.include(yield* whyNot([Loose], { log: Log.memory(), conversation: "ada" }), "give order a pattern")
     assert.include(yield* whyNot([], { log: Log.memory() }), "log needs conversation")
     const file = newFile()
     const { call } = yield* connect([], { servers: yield* McpTools.open(configOf({ refund: once }, file)) })

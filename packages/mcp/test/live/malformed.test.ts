@@ -2,7 +2,7 @@
  * Invalid answers, and schemas that take forever to check: only their own call fails, and it does not wait for its timeout.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Tool } from "@toolscope/core"
+import { parametersJsonSchemaOf } from "@toolscope/core/internal/shared/tools"
 import { Gateway, McpTools } from "@toolscope/mcp"
 import { Client } from "@modelcontextprotocol/sdk/client/index.js"
 import { InMemoryTransport } from "@modelcontextprotocol/sdk/inMemory.js"
@@ -65,10 +65,10 @@ describe("a schema of a server", () => {
   it.live("has descriptions without control characters, and unchanged values", () =>
     Effect.gen(function* () {
       const tool = (yield* connected()).find((one) => one.name === "s__words")!
-      const { properties } = Tool.parametersJsonSchema(tool) as { properties: { default: Record<string, unknown> } }
+      const { properties } = parametersJsonSchemaOf(tool) as { properties: { default: Record<string, unknown> } }
       assert.strictEqual(properties.default.description, "turned")
       assert.deepStrictEqual(properties.default.enum, ["\u202eturned\u{e0041}\u001b[31m"])
-      assert.deepStrictEqual(McpTools.entryOf(tool)?.inputSchema, Tool.parametersJsonSchema(tool))
+      assert.deepStrictEqual(McpTools.entryOf(tool)?.inputSchema, parametersJsonSchemaOf(tool))
     })
   )
 

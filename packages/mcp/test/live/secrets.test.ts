@@ -3,7 +3,8 @@
  * only plain text of limited length.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Contract, Journal, Report, Tool } from "@toolscope/core"
+import { Contract, Journal, Report } from "@toolscope/core"
+import { parametersJsonSchemaOf } from "@toolscope/core/internal/shared/tools"
 import { McpTools } from "@toolscope/mcp"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -40,7 +41,7 @@ const saidOf = (secrets: ReadonlyArray<string>) =>
     )
     for (const { reason, server } of servers.failures) said.push(server, reason, reason.message)
     const tools = yield* servers.tools
-    for (const tool of tools) said.push(tool.name, tool.description, Tool.parametersJsonSchema(tool))
+    for (const tool of tools) said.push(tool.name, tool.description, parametersJsonSchemaOf(tool))
     said.push(yield* servers.entries)
     const journal = Journal.memory()
     const events = yield* journal.observe()

@@ -67,7 +67,7 @@ describe("a stopped write", () => {
     Effect.gen(function* () {
       const [file, quarantine] = [newFile(), Quarantine.make()]
       assert.deepStrictEqual<object>(yield* stopped(receipts("up", file), file, write("a"), quarantine), left)
-      assert.deepStrictEqual(quarantine.list(), [])
+      assert.containSubset(quarantine.list(), [{ endUnseen: true }])
       yield* written(file, "a acted")
     })
   )
@@ -87,7 +87,7 @@ describe("a stopped write", () => {
     })
   )
 
-  it.live("stays in the quarantine for its landsWithin, and refuses no plan", () =>
+  it.live("stays in the quarantine for its landsWithin, and delays a later write without refusing its plan", () =>
     Effect.gen(function* () {
       const file = newFile()
       const toolscope = { tools: { write: { effect: "additive", landsWithin: "1 hour" } } } as const
@@ -102,8 +102,8 @@ describe("a stopped write", () => {
         session.quarantine.list().map(({ endUnseen }) => endUnseen),
         [true]
       )
-      yield* session.fanout(planOf("quick"))
-      yield* written(file, "quick began")
+      const { message } = yield* Effect.flip(session.fanout(Plan.deadline(planOf("quick"), 200)))
+      assert.match(message, /DeadlineExceeded.*waited \d+ ms for a write of "s__write"/)
     }).pipe(Effect.provide(Logger.layer([])))
   )
 })

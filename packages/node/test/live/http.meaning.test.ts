@@ -3,6 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Contract, Plan } from "@toolscope/core"
+import * as ContractRules from "@toolscope/core/internal/shared/contractRules"
 import { Http, HttpError } from "@toolscope/node"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -97,7 +98,7 @@ describe("a status", () => {
       for (const [status, ...expected] of table) {
         const there = yield* callOf(call(post(`${server.url}/${status}`)))
         assert.deepStrictEqual(said(there), ["Failed", ...expected], String(status))
-        assert.strictEqual(Contract.mayHaveActed(there.contract, errorOf(there)), expected[0] === "HttpMaybeDone")
+        assert.strictEqual(ContractRules.mayHaveActed(there.contract, errorOf(there)), expected[0] === "HttpMaybeDone")
         assert.strictEqual(errorOf(there).reason.status, status)
         assert.include(errorOf(there).message, String(status))
         assert.notInclude(errorOf(there).message, "secret")

@@ -2,7 +2,6 @@ import { assert, it } from "@effect/vitest"
 import { Agent, Runner, tool as stock } from "@openai/agents"
 import { assistantMessage, functionCall, ScriptedModel } from "@openai/agents/testing"
 import { toolscope } from "@toolscope/openai-agents"
-import { vi } from "vitest"
 import * as z from "zod"
 
 it.each(["made", "adopted"])("authorize gets the transformed input of a tool that is %s", async (how) => {
@@ -23,16 +22,23 @@ it.each(["made", "adopted"])("authorize gets the transformed input of a tool tha
   assert.deepStrictEqual(deployed, ["staging"])
 })
 
-it("warns that authorize may not see the calls of an agent as a tool, unless it is listed as covered", () => {
-  const logged = vi.spyOn(console, "error").mockImplementation(() => {})
+it("refuses an agent as a tool whose calls authorize may not see, unless it is listed as covered", () => {
   const inner = (toolName: string) => new Agent({ name: toolName }).asTool({ toolName })
   toolscope().adopt(inner("unruled"))
   const { adopt } = toolscope({ authorize: () => "allow", coveredAgents: ["poet"] })
   adopt(inner("poet"))
-  adopt(inner("clerk"))
-  const lines = logged.mock.calls.map(String)
-  logged.mockRestore()
-  assert.lengthOf(lines, 1)
-  assert.include(lines[0], 'inside the agent tool "clerk"')
+  assert.throws(() => adopt(inner("clerk")), /inside the agent tool "clerk"/)
   assert.throws(() => toolscope({ coveredAgents: "poet" as never }), /coveredAgents must be/)
+})
+
+it.each([
+  [["pay_orders"], /contracts.pay_order names no tool/],
+  [["pay_orders", "pay_order"], /^Done/],
+  [["refund"], /^Done/]
+])("with a contract for pay_order and the tools %j, the run ends with %s", async (names, end) => {
+  const { tool } = toolscope({ contracts: { pay_order: "irreversible" } })
+  const tools = names.map((name) => tool({ name, description: "", parameters: z.object({}), execute: () => "ok" }))
+  const agent = new Agent({ name: "Clerk", model: new ScriptedModel([[assistantMessage("Done.")]]), tools })
+  const run = new Runner({ tracingDisabled: true }).run(agent, "Pay")
+  assert.match(await run.then(({ finalOutput }) => String(finalOutput), String), end)
 })

@@ -8,7 +8,7 @@ import * as z from "zod"
 setTracingDisabled(true)
 const runner = new Runner({ tracingDisabled: true })
 const contracts = { pay: contract.once(["order"]) }
-const definition = { name: "pay", description: "Pays", parameters: z.object({ order: z.string() }) }
+const definition = { name: "pay", description: "Pays", parameters: z.object({ order: z.string().regex(/^\w+$/) }) }
 const paying = (callId = "call_0") => [functionCall("pay", { order: "7" }, { callId })]
 const done = [assistantMessage("Done.")]
 const agentOf = (pay: any, ...turns: Array<any>) =>

@@ -1,14 +1,12 @@
 /**
- * Tells which operation the current asynchronous code belongs to: a step, a handler, a commit or a callback. A replay may
- * skip these, so whatever they start must not take a place, that is a key in the log, of the code around them.
+ * Tells which operation the current asynchronous code belongs to: a step, a handler, a commit or a callback. A replay
+ * may skip these, so whatever they start must not take a place of the code around them.
  *
  * A second storage tracks the enclosing atomic scope or composite tool.
  *
- * A *job* is the function of `runSession`, and a *step* is code in it whose result the log stores. After a restart, a
- * *replay* runs the job from the top with the stored results. A *commit* is the part of a handler that makes a write. A
- * *callback* is an undo, a *probe* that asks whether a write happened, `authorize` or `onQuestion`. An *atomic scope*
- * undoes the writes of its function if that fails, and a *composite* tool acts only by calling other tools.
+ * A *callback* is an undo, a probe, `authorize` or `onQuestion`.
  */
+import type { Rules } from "@toolscope/core/internal/shared/replay"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
@@ -20,6 +18,7 @@ export const CurrentSession: Context.Reference<object | undefined> = Context.Ref
   { defaultValue: () => undefined }
 )
 
+/** What the current asynchronous code belongs to. */
 export interface Operation {
   readonly kind: "step" | "tool" | "callback"
   readonly session: object | undefined
@@ -30,6 +29,8 @@ export interface Operation {
 interface OperationStore {
   readonly operation: Operation | undefined
   readonly isJob?: boolean
+  /** The rules under which the job began. */
+  readonly rules?: Rules
 }
 
 const { process } = globalThis as { readonly process?: Partial<NodeJS.Process> }
@@ -55,10 +56,11 @@ export const runInOperation = async <A>(operation: Operation, callback: () => A 
 }
 
 /** Runs the code of a job, which may itself be inside a step or a tool of another. */
-export const runAsJob = async <A>(callback: () => A | PromiseLike<A>): Promise<A> => {
+export const runAsJob = async <A>(rules: Rules, callback: () => A | PromiseLike<A>): Promise<A> => {
   const outer = operationStorage?.getStore()
   const store = {
     isJob: true,
+    rules,
     get operation() {
       return outer?.operation
     }
@@ -76,6 +78,10 @@ export const isInJobOrStep = (): boolean =>
 
 /** Whether the current code belongs to a running job itself, outside its steps, tools and callbacks. */
 export const isReplayedCode = (): boolean => operationStorage?.getStore()?.isJob === true
+
+/** The rules of the job to which the current code belongs, if {@link isReplayedCode}. */
+export const rulesOfReplayedCode = (): Rules | undefined =>
+  isReplayedCode() ? operationStorage?.getStore()?.rules : undefined
 
 /** An atomic scope whose function has begun. */
 export interface EnclosingScope {

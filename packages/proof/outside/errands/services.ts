@@ -29,7 +29,7 @@ export const definitions = {
   // the bank's statement is late, so it proves nothing
   transfer: define(
     "Transfers the amount of a bill",
-    { bill: text, euros: number },
+    { bill: z.string().regex(/^R-[1-9]\d*$/), euros: number },
     Contract.make({ effect: "destructive", identity: ["bill"], isAnswer: Contract.isPlainRefusal }),
     Contract.once(["bill"])
   ),

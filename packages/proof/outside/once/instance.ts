@@ -59,7 +59,11 @@ const scripted = (calls: ReadonlyArray<{ readonly call: string; readonly params?
   ScriptedModel.layer(({ content }) => (content.at(-1)?.role === "tool" ? JSON.stringify(content.at(-1)) : calls))
 const paying = (payments: ReadonlyArray<Payment>) => scripted(payments.map((params) => ({ call: "pay", params })))
 
-const parameters = Schema.Struct({ order: Schema.String, cents: Schema.Number, card: Schema.String })
+const parameters = Schema.Struct({
+  order: Schema.String.check(Schema.isPattern(/^[\w .:/-]+$/)),
+  cents: Schema.Number,
+  card: Schema.String
+})
 const Pay = Tool.fromPromise("pay", { parameters, success: Schema.String, contract, execute: charge })
 
 const toolkit = Ai.Toolkit.make(
@@ -85,7 +89,7 @@ const model = new MockLanguageModelV4({
   }
 })
 const pay = tool({
-  inputSchema: z.object({ order: z.string(), cents: z.number(), card: z.string() }),
+  inputSchema: z.object({ order: z.string().regex(/^[\w .:/-]+$/), cents: z.number(), card: z.string() }),
   // eslint-disable-next-line @typescript-eslint/no-deprecated -- one tool asks on both entries
   needsApproval: ({ card }) => card === "needs approval",
   execute: charge

@@ -56,7 +56,7 @@ export async function* playMatrix(
     const count = () => Number(postgres.query(database, "SELECT count(*) FROM toolscope_sessions"))
     await sleep(1_500)
     const before = count()
-    const flags = ["--before", "1 second", "--keep-open", "--log", database]
+    const flags = ["--before", "1 second", "--log", database]
     await promisify(execFile)(process.execPath, [
       "--conditions=@toolscope/source",
       command,

@@ -16,7 +16,7 @@ const stripe = new Stripe(String(process.pid), local)
 const keyed = { repeat: "keyed", isAnswer: Contract.isPlainRefusal } as const
 
 const Pay = Tool.fromPromise("pay", {
-  parameters: Schema.Struct({ order: Schema.String }),
+  parameters: Schema.Struct({ order: Schema.String.check(Schema.isPattern(/^[\w .:/-]+$/)) }),
   success: Schema.String,
   contract: hasOnce
     ? Contract.once(["order"], keyed)

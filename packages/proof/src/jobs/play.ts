@@ -1,5 +1,6 @@
 /** Plays one job through the ends of its processes, on a log in memory. */
 import { Log, Session, SessionError } from "@toolscope/core"
+import { IdSource } from "@toolscope/core/internal/shared/sweep"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
@@ -77,6 +78,7 @@ const runJob = (program: Program, log: Log.Log, process: Process, warnings: Arra
     Effect.provide([modelOf(process), Logger.layer([Logger.make(({ message }) => warnings.push(String(message)))])]),
     Effect.provideService(Log.Current, log),
     Effect.provideService(Current, process),
+    Effect.provideServiceEffect(IdSource, Random.Random),
     Random.withSeed(process.dice.next())
   ) as Effect.Effect<Result>
 

@@ -1,7 +1,7 @@
 /**
  * Runs every animal under every policy, stopped at every moment, by everyone who can stop it. Counts the results.
  */
-import { Contract } from "@toolscope/core"
+import * as ContractRules from "@toolscope/core/internal/shared/contractRules"
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -36,7 +36,9 @@ const stoppersOf = (animal: Cell["animal"], policy: ShapeName, moment: Moment): 
     case "after commit":
       return acts ? all : []
     case "in undo":
-      return acts && Contract.canUndo(contract) && (undoes === true || policy === "first success, one after the other")
+      return acts &&
+        ContractRules.canUndo(contract) &&
+        (undoes === true || policy === "first success, one after the other")
         ? ["plan", ...outside]
         : []
   }

@@ -2,7 +2,8 @@
  * The plans of the matrix. Each has an animal under a policy, beside a call (the *trigger*) that ends on request and so makes the policy stop
  * the animal.
  */
-import { Contract, Plan } from "@toolscope/core"
+import { Plan } from "@toolscope/core"
+import * as ContractRules from "@toolscope/core/internal/shared/contractRules"
 import * as Zoo from "@toolscope/testing/Zoo"
 
 export type AnyPlan = Plan.Plan<unknown, unknown>
@@ -102,4 +103,4 @@ export type ShapeName = keyof typeof shapes
 
 /** A plan that may have to undo an effect is refused if that is impossible. */
 export const isAllowed = ({ undoes }: Shape, { tool }: Zoo.Animal): boolean =>
-  undoes === undefined || Contract.canUndo(Zoo.tools[tool].contract)
+  undoes === undefined || ContractRules.canUndo(Zoo.tools[tool].contract)

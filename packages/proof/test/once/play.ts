@@ -8,11 +8,11 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
-import { withSeed } from "effect/Random"
 import { Bank } from "./bank.ts"
 import { type Machine, makeMachine } from "./processes.ts"
 import { load, patienceMillis } from "./programs.ts"
 import type { Job, Scenario } from "./scenario.ts"
+import { withSeededIds } from "../../../core/test/seeded.ts"
 
 interface World {
   readonly scenario: Scenario
@@ -49,7 +49,7 @@ const finish = Effect.fnUntraced(function* (world: World, id: string, job: Job) 
     const { program, tools } = load(steps, scenario.tool, bank, process)
     const fiber = Session.run(program, { id, owner, tools, log: process.log }).pipe(
       Effect.provideService(Clock.Clock, process.clock),
-      withSeed(`${id} ${number}`),
+      withSeededIds(`${id} ${number}`),
       Effect.runFork
     )
     const ended = Effect.raceFirst(Fiber.await(fiber), process.crashed)

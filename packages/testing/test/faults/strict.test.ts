@@ -1,5 +1,5 @@
 /**
- * `faults: "strict"`: the events of a route.
+ * The default faults of a sweep include the events of a route.
  */
 import { assert, describe, expect, it } from "@effect/vitest"
 import { Attempt, Contract, Fanout, Inbox, Session, Tool } from "@toolscope/core"
@@ -8,7 +8,7 @@ import { Sweep } from "@toolscope/testing"
 import { everyFault } from "@toolscope/testing/promise"
 import { Effect, Layer, Schema } from "effect"
 
-const strict = { faults: "strict", traces: false } as const
+const strict = { traces: false } as const
 const send = <A>(act: () => A) => Effect.orDie(Sweep.request(Effect.sync(act), () => new Error("reset")))
 const asRoute = <A, E>(program: Effect.Effect<A, E>, options: { owner?: string } = {}) =>
   Effect.suspend(() => Session.run(program, { id: crypto.randomUUID(), ...options }))
@@ -35,7 +35,7 @@ describe("a route", () => {
     "without once fails at the %s",
     (fault) =>
       Effect.map(Effect.flip(sweep(Contract.request(), { only: [fault] })), ({ message }) =>
-        assert.match(message, /check: .*Contract.once.*\nrepeat this run: \{ faults: "strict"/)
+        assert.match(message, /check: .*Contract.once.*\nrepeat this run: \{ only/)
       )
   )
 
@@ -170,30 +170,25 @@ it("the entry for promises sweeps a route", async () => {
   assert.notInclude(summary, "owner")
 })
 
-it.effect.each([true, false])("a pass names a probe only if it says no before a late arrival: %s", (saysNo) =>
+it.effect("a probe that says no at once pays only once for a late arrival", () =>
   Sweep.everyFault(
     {
-      setup: Effect.sync(() => ({ isPaid: false })),
+      setup: Effect.sync(() => ({ charges: 0 })),
       start: (bank) => {
-        const probe = ({ sentAt = 0 }: { readonly sentAt?: number }) => {
-          const mayArrive = !saysNo && Date.now() < sentAt + 5_000
-          return bank.isPaid || !mayArrive ? Effect.succeed(bank.isPaid) : Effect.fail("not yet")
-        }
         const Pay = Tool.make("pay", {
           contract: Contract.request(),
-          handler: () => send(() => (bank.isPaid = true)),
-          probe
+          handler: () => send(() => ++bank.charges),
+          probe: () => Effect.sync(() => bank.charges > 0)
         })
-        return Fanout.call(Pay, {})
+        // pays again only if the report rules the first payment out
+        return Effect.catchTag(Fanout.call(Pay, {}), "FanoutError", ({ report }) =>
+          report.calls[0]!.effects.length === 0 ? Effect.ignore(Fanout.call(Pay, {})) : Effect.void
+        )
       },
-      invariant: () => true
+      invariant: (bank) => bank.charges <= 1
     },
     strict
-  ).pipe(
-    Effect.map(({ summary }) =>
-      assert.strictEqual(summary.includes("check: the probe of `pay` said no"), saysNo, summary)
-    )
-  )
+  ).pipe(Effect.map(({ summary }) => assert.include(summary, "late arrivals")))
 )
 
 it.effect("a plain sweep of a program without a model says which writes a second request would repeat", () =>
@@ -204,6 +199,6 @@ it.effect("a plain sweep of a program without a model says which writes a second
       return Effect.map(sweep, ({ summary }) => summary)
     }
     assert.include(yield* summaryOf(Contract.irreversible), "under a new id, which may repeat ticket")
-    assert.notInclude(yield* summaryOf(Contract.idempotent), "under a new id")
+    assert.notInclude(yield* summaryOf(Contract.idempotent), "which may repeat")
   })
 )

@@ -3,6 +3,7 @@
  */
 import { Plan } from "@toolscope/core"
 import * as Zoo from "@toolscope/testing/Zoo"
+import { withoutLateRequests } from "../../../core/test/lateRequests.ts"
 import { observe } from "../zooSupport.ts"
 
 const reads = (behaviour: Zoo.Script) => Plan.call(Zoo.tools.reads, behaviour)
@@ -74,6 +75,9 @@ const passes = () =>
     }),
     { concurrency: 20 }
   )
+
+/** A probe's "no" counts only once the write can no longer land. */
+const delays = () => observe(Plan.all({ absent: Plan.settled(animal("isNotThere")) }))
 
 /** Effects in a discarded scope are undone in every possible way. All others stay. */
 const undoes = () =>
@@ -147,7 +151,9 @@ export const bases = {
   fails,
   stopped,
   late,
-  passes,
+  // the stop would otherwise end the wait for the probe's "no", and leave `/absent` in doubt
+  passes: () => withoutLateRequests(passes()),
+  delays,
   undoes,
   leaves,
   twoMustAgree: throws(2),

@@ -67,6 +67,7 @@ export const faults: ReadonlyArray<Fault> = [
   ],
   ["L4", "passes", "a probe that ran twice", duplicate(ofEffect("probed", "/found#0"))],
   ["L4", "passes", "an effect reported as absent although no probe ran", drop(ofEffect("probed", "/absent#0"))],
+  ["L4", "delays", "an effect reported as absent after a wait, but no probe", drop(ofEffect("probed", "/absent#0"))],
   [
     "L4",
     "undoes",

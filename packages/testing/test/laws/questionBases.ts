@@ -131,7 +131,7 @@ const together = () => {
   const slow = (id: string) => Fanout.run(Plan.all({ [id]: reads({ after: 10, then: "answer" }) }))
   const refused = Effect.flip(Fanout.run(Plan.quorum(2, { a: reads({ then: "answer" }) })))
   const both = Effect.all([slow("a"), slow("b")], { concurrency: 2 })
-  return observe(Session.run(Effect.andThen(refused, both), { id: "s" }))
+  return observe(Session.run(Effect.andThen(refused, both), { id: "s", log: Log.memory() }))
 }
 
 /** A run is suspended after two calls have ended whose effects may still be undone. */

@@ -1,8 +1,6 @@
 /**
  * Finds the start of the JSON in an answer that arrives in pieces. JSON after other words may be a draft in thoughts whose closing tag is
  * still to come, so only thoughts and the fence of a code block may precede it.
- *
- * **Thoughts** are the reasoning that some models write into their text, between `<think>` and `</think>`.
  */
 
 const closingTag = /<\/think(?:ing)?>/

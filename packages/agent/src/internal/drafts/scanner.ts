@@ -5,7 +5,7 @@
  * - **Only growth.** Strings and containers grow. A number or a keyword appears when the character after it has arrived.
  * - **No verdict.** It stops at what it cannot read, and overlooks misplaced commas. The loop judges the whole answer.
  */
-import { ExactJson } from "@toolscope/core"
+import * as ExactJson from "@toolscope/core/internal/shared/exactJson"
 import { maxParamsDepth } from "../provider/answer.ts"
 
 export interface Container {

@@ -3,9 +3,6 @@
  *
  * - **An observer changes nothing.** It runs in a fiber of its own, outside all jobs. It gets no text, which could not be
  *   taken back, so retries and fallbacks stay on.
- *
- * A *sink* receives the events of one agent. A *job* is a run that a log stores, so that it can be replayed and
- * continued after a restart.
  */
 import { enclosingStoredJobId } from "@toolscope/core/internal/shared/aroundFiber"
 import { outsideJob } from "@toolscope/core/internal/shared/enclosures"

@@ -3,15 +3,13 @@
  *
  * - **Reserved first.** No request starts before the log has confirmed its hold. Only the end of the limiter waits for a settlement.
  * - **Reserved is not spent.** A request waits for money that others may give back. We cannot tell a dead process from a slow request, so
- *   that wait ends half a minute after the latest hold.
- * - **Thoughts that may never come refuse no request.** If a quota can pay for a request only without them, the request holds all
+ *   that wait ends half a minute after the latest hold, unless this process still waits for a long answer on that quota.
+ * - **Output that may never come refuses no request.** If a quota can pay only for a short answer without thoughts, the request holds all
  *   that is left, and so runs alone. Once a request of this limiter has paid for thoughts, the later ones need room for as many.
  * - **A settlement outlasts an outage.** It is repeated in the background, where it holds up neither its limiter nor the exit of the process.
  * - **Statements run apart**, without the services of their request, so that they use neither its clock nor its transaction.
  *
- * As with a credit card, a *hold* reserves money, and its *settlement* replaces it by the real cost. A *share* is the
- * part of a hold in one unit of one quota. A *statement* is one operation on the log. A *limiter* is the state of one
- * `Agent.withLimits`. A *quota* is a budget that the log keeps, and that outlasts one execution.
+ * A *share* is the part of a hold in one unit of one quota. A *statement* is one operation on the log.
  */
 import type { Budget, Log } from "@toolscope/core"
 import { fitsWithinLimit, type QuotaRow, type QuotaRows, type Share } from "@toolscope/core/internal/shared/quotas"
@@ -25,18 +23,23 @@ import { repeatAfterOutage } from "./outage.ts"
 import { type Quota, roundAmount } from "./quota.ts"
 import type { Shortage } from "./refusal.ts"
 
-/** Returns the cost of a request in one unit. */
+/** Returns the cost of a request in one *unit*: a currency of a budget, such as `tokens` or `usd`. */
 export type CostInUnit = (unit: string, reserved: number) => number
 
 export const zeroCost: CostInUnit = () => 0
 
 export interface CostRange {
   readonly maxCost: Budget.Amounts
+  /** The cost with an answer of ordinary length. Present if `maxCost` allows for a longer one. */
+  readonly likelyCost?: Budget.Amounts
   /** Present if `maxCost` allows for thoughts beyond the output limit in the model's settings. */
   readonly costWithoutThoughts?: Budget.Amounts
 }
 
-/** The money of one request in one quota client. Call `settle` once, however `take` has ended. */
+/**
+ * The money of one request in one quota client. As with a credit card, a *hold* reserves money, and its *settlement*
+ * replaces it by the real cost. Call `settle` once, however `take` has ended.
+ */
 export interface QuotaHold {
   readonly take: Effect.Effect<void, Shortage | Log.LogError>
   readonly settle: (cost: CostInUnit) => void
@@ -70,6 +73,9 @@ const longestPauseMillis = 500
 
 /** Requests of one process queue for the same quotas, and only the first asks the log. */
 const getQueues = memoize((_rows: QuotaRows) => new Map<string, Queue>())
+
+/** The requests of this process that hold money for a long answer, which may well take longer than `staleAfterMillis`. */
+const getLongRequests = memoize((_rows: QuotaRows) => new Set<HoldRequest>())
 
 const runInQueue = <E>(rows: QuotaRows, key: string, wait: Effect.Effect<void, E>): Effect.Effect<void, E> => {
   const queues = getQueues(rows)
@@ -171,7 +177,8 @@ export class QuotaClient {
         isHeld ? Effect.void : runInQueue(this.rows, JSON.stringify(ids), this.awaitRoom(holdRequest, ids))
       ),
       settle: (cost) => {
-        if (holdRequest.hold !== undefined) this.settle(holdRequest.hold, this.measureThoughts(costRange, cost))
+        getLongRequests(this.rows).delete(holdRequest)
+        if (holdRequest.hold !== undefined) this.settle(holdRequest.hold, this.toSettledCost(costRange, cost))
       }
     }
   }
@@ -193,14 +200,15 @@ export class QuotaClient {
     )
   }
 
-  /** Returns `cost`, and records how much of it exceeds the request's `costWithoutThoughts`. */
-  private measureThoughts({ costWithoutThoughts, maxCost }: CostRange, cost: CostInUnit): CostInUnit {
-    if (costWithoutThoughts === undefined) return cost
+  /** Returns the cost to settle, and records how much of it exceeds the request's `costWithoutThoughts`. */
+  private toSettledCost({ costWithoutThoughts, likelyCost, maxCost }: CostRange, cost: CostInUnit): CostInUnit {
     return (unit, reserved) => {
+      // A request without a bill costs its reservation. If that is a long answer, or the rest of the quota, a few stops
+      // would spend it all.
+      const usualCost = (likelyCost ?? maxCost)[unit] ?? 0
+      if (costWithoutThoughts === undefined) return cost(unit, Math.min(reserved, usualCost))
       const baseCost = costWithoutThoughts[unit] ?? 0
-      // A request without a bill costs its reservation. If that is the rest of the quota, one stop would spend it all.
-      const holdsRemainder = reserved < (maxCost[unit] ?? 0)
-      const amount = cost(unit, holdsRemainder ? baseCost : reserved)
+      const amount = cost(unit, reserved < usualCost ? baseCost : usualCost)
       this.maxCostOfThoughts.set(unit, Math.max(amount - baseCost, this.maxCostOfThoughts.get(unit) ?? 0))
       return amount
     }
@@ -208,18 +216,21 @@ export class QuotaClient {
 
   /** Lowers each share to what its quota has left, unless that is too little even for the thoughts seen so far. */
   private fitSharesToRemainder(
-    { costWithoutThoughts, maxCost }: CostRange,
+    { costWithoutThoughts, likelyCost, maxCost }: CostRange,
     rows: ReadonlyArray<QuotaRow>,
     unchangedMillis: number
   ): ReadonlyArray<Share> {
     const shares = this.toShares(maxCost)
-    if (costWithoutThoughts === undefined) return shares
+    const leastCost = costWithoutThoughts ?? likelyCost
+    if (leastCost === undefined) return shares
     return shares.map((share) => {
       const { isStale, reserved, used } = readRow(share, rows, unchangedMillis)
       const unavailable = isStale ? used + reserved : used
-      const expectedCost = (costWithoutThoughts[share.unit] ?? 0) + (this.maxCostOfThoughts.get(share.unit) ?? 0)
-      if (!fitsWithinLimit(unavailable, { ...share, amount: expectedCost })) return share
-      return { ...share, amount: Math.min(share.amount, Math.max(expectedCost, share.limit - unavailable)) }
+      const expectedCost = (leastCost[share.unit] ?? 0) + (this.maxCostOfThoughts.get(share.unit) ?? 0)
+      const fits = fitsWithinLimit(unavailable, { ...share, amount: expectedCost })
+      // A refusal names the cost of an ordinary answer, because the request would run with that much.
+      const wanted = fits ? share.limit - unavailable : (likelyCost?.[share.unit] ?? share.amount)
+      return { ...share, amount: Math.min(share.amount, Math.max(expectedCost, wanted)) }
     })
   }
 
@@ -265,6 +276,7 @@ export class QuotaClient {
     return Effect.suspend(() => {
       const hold = (holdRequest.hold = this.startReserving(holdRequest.shares))
       return Effect.flatMap(Fiber.join(hold.reserveFiber), (isHeld) => {
+        if (isHeld && holdRequest.costRange.likelyCost !== undefined) getLongRequests(this.rows).add(holdRequest)
         if (isHeld) return Effect.succeed(true)
         holdRequest.hold = undefined
         return Effect.as(Fiber.await(this.settle(hold, zeroCost)), false)
@@ -281,9 +293,13 @@ export class QuotaClient {
       let unchangedMillis = 0
       let previousRowsText = ""
       for (let pauseMillis = firstPauseMillis; ; pauseMillis = Math.min(2 * pauseMillis, longestPauseMillis)) {
-        const rows = yield* Effect.setContext(this.rows.read(ids), Context.empty())
+        const storedRows = yield* Effect.setContext(this.rows.read(ids), Context.empty())
+        const awaitsLongAnswer = [...getLongRequests(this.rows)].some(({ shares }) =>
+          shares.some(({ id }) => ids.includes(id))
+        )
+        const rows = awaitsLongAnswer ? storedRows.map((row) => ({ ...row, age: 0 })) : storedRows
         const amounts = rows.map(({ reserved, used }) => [used, reserved]).join()
-        if (amounts !== previousRowsText) unchangedMillis = 0
+        if (awaitsLongAnswer || amounts !== previousRowsText) unchangedMillis = 0
         previousRowsText = amounts
         holdRequest.shares = this.fitSharesToRemainder(holdRequest.costRange, rows, unchangedMillis)
         const verdict = checkRoom(holdRequest.shares, rows, unchangedMillis)

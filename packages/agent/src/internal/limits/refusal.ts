@@ -4,9 +4,6 @@
  * - **A refusal is data.** The refusal of a model request is a `NotReached` with the field `quota`, which the log keeps.
  *   Nothing recognises it by its words.
  * - **The words name no quota**, because models and browsers read them.
- *
- * A *quota* is a budget that the log keeps, and that outlasts one execution. `NotReached` is the error of a call that
- * was never sent.
  */
 import { CallError } from "@toolscope/core"
 import * as Predicate from "effect/Predicate"

@@ -3,9 +3,6 @@
  *
  * - **Paid once, counted once.** A tool that asks a model directly may report that cost itself, so it pays the greater of the two amounts.
  * - **No tool waits for itself.** Its direct requests draw on its own hold, while that has room.
- *
- * A *hold* reserves money on the quotas, and is settled with the real cost. A *unit* is a currency, such as `tokens` or
- * `usd`. The *quota client* keeps the holds of one `Agent.withLimits` on its *quotas*, the budgets in the log.
  */
 import type { Budget } from "@toolscope/core"
 import { sumAmounts } from "@toolscope/core/internal/shared/data"

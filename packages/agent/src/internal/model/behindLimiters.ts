@@ -1,10 +1,6 @@
 /**
  * Puts model requests into the limiters of `Agent.withLimits`: those of agents, and those that an application makes with
  * `LanguageModel` itself.
- *
- * A *limiter* is the state of one `Agent.withLimits`. A *quota* is a budget that the log keeps, and that outlasts one
- * execution. A *unit* is a currency, such as `tokens` or `usd`, and a `ceiling` is the cost that a call reserves. A
- * *guard* is a function that wraps each attempt of a tool.
  */
 import { type CallError, Tool } from "@toolscope/core"
 import { attemptOf } from "@toolscope/core/internal/shared/aroundFiber"

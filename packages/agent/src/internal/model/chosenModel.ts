@@ -1,12 +1,8 @@
 /**
  * Lets the `prepareStep` of `createChats`, which runs inside a request, name the model that will answer it.
  *
- * - **A chosen model pays its own price.** One without a `charge` pays that of the model whose place it takes. Under a quota, one
+ * - **A chosen model pays its own price.** One without a `charge` pays that of the model whose place it takes. Under a quota or a budget, one
  *   without a price is not asked.
- *
- * `prepareStep` is the application's callback before each request. A price has a `ceiling`, the cost that a call
- * reserves, and a `charge`, which turns tokens into a cost. A *quota* is a budget that the log keeps, and that outlasts
- * one execution.
  */
 import { CallError } from "@toolscope/core"
 import * as Context from "effect/Context"
@@ -50,6 +46,7 @@ const nonRetryableError = (why: string): Error => Object.assign(new Error(why), 
 export const withModelChoice = <A, E, R>(
   payment: Payment,
   agentPrice: Price,
+  budgetUnits: ReadonlyArray<string>,
   ask: Effect.Effect<A, E, R>
 ): Effect.Effect<A, E, R> =>
   Effect.contextWith((services: Context.Context<never>) => {
@@ -62,10 +59,10 @@ export const withModelChoice = <A, E, R>(
       const { listed: listedPrice, name } = chosen
       const { ceiling, charge } = listedPrice?.price ?? {}
       const statedPrice = listedPrice === undefined ? tokensOnlyPrice : overridePrice(agentPrice, { ceiling, charge })
-      const unpricedUnit = findUnpricedUnit(quotaUnits, statedPrice)
+      const unpricedUnit = findUnpricedUnit([...quotaUnits, ...budgetUnits], statedPrice)
       if (unpricedUnit !== undefined)
         throw nonRetryableError(
-          `prepareStep has chosen ${name}, which has no price in "${unpricedUnit}" for the quota: list it in the option model, as { model, charge }`
+          `prepareStep has chosen ${name}, which has no price in "${unpricedUnit}" for the ${quotaUnits.includes(unpricedUnit) ? "quota" : "budget"}: list it in the option model, as { model, charge }`
         )
       // Under a quota in a unit other than tokens, the check above has found a price, even if that is only a ceiling.
       const hasPrice = listedPrice?.hasCharge === true || quotaUnits.some((unit) => unit !== "tokens")

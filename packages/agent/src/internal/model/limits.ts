@@ -3,9 +3,6 @@
  *
  * - **One lock.** The guards of two agents may take the same semaphore, and an attempt would then wait for itself. So only
  *   the innermost limit with such guards keeps them. Rate limits and circuit breakers hold nothing, and all apply.
- *
- * A *limit* wraps the tool that calls the model in *guards*: functions around each attempt, such as a rate limit or a
- * semaphore.
  */
 import { Tool } from "@toolscope/core"
 import { guardsOf, holdsNothing } from "@toolscope/core/internal/shared/limits"

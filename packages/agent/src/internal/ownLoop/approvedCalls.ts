@@ -1,9 +1,6 @@
 /**
  * Runs the calls that a person has approved through `effect/ai`, as one turn of `AiTools.runCalls`.
  *
- * The *loop* is the application's own code that asks the model again and again. A *generation* is one call of
- * `generateText`, `generateObject` or `streamText`.
- *
  * - **One approval, one call.** `effect/ai` runs these calls before it asks the model, and drops their results if that fails.
  *   The loop remembers them. A log also knows the key of each, so a request that is sent again repeats nothing either.
  */

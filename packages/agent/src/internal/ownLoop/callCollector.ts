@@ -1,10 +1,9 @@
 /**
  * `CallCollector` owns the calls of one generation under `AiTools.runCalls`, and makes its requests.
  *
- * A *generation* is one call of `generateText`, `generateObject` or `streamText`. The *loop* is the application's own
- * code that asks the model again and again. A *refusal* is the provider's rejection of a request, and a *workaround*
- * changes the prompt for a second request. The *mended* prompt has a result for each call that a stop has left without
- * one. *Broken calls* have arguments that are no JSON. An *early read* starts while the model still writes.
+ * A *refusal* is the provider's rejection of a request, and a *workaround* changes the prompt for a second request. The
+ * *mended* prompt has a result for each call that a stop has left without one. *Broken calls* have arguments that are
+ * no JSON.
  *
  * - **`effect/ai` chooses the calls.** It gets a toolkit that only collects them. So approvals, truncated responses, and the tools of
  *   clients and providers keep its rules, which `disableToolCallResolution` would switch off.

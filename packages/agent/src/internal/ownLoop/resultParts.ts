@@ -2,7 +2,8 @@
  * Makes a result of `effect/ai` from the report of a call. Each result has a type that its tool declares, and
  * `Tool.ExecutionFailure` is among those of every tool, whatever its `failureMode`.
  */
-import { Judgement, type Report } from "@toolscope/core"
+import { type Report } from "@toolscope/core"
+import * as Judgement from "@toolscope/core/internal/shared/judgement"
 import { withoutUrlSecrets } from "@toolscope/core/internal/shared/clients"
 import { sharedResultNotice } from "@toolscope/core/internal/shared/repeats"
 import * as Schema from "effect/Schema"

@@ -3,9 +3,7 @@
  * the user's messages at its end, replies to open questions, and the results of calls that wait for the browser. A run
  * without any of these joins the last answer.
  *
- * An *exchange* is a user's message with the agent's answer. In the routes, a *reply* is the client's response to a
- * question, such as an approval. A *browser tool* runs on the client: its call is a question of the kind `browser`,
- * whose reply is the result.
+ * A *browser tool* runs on the client: its call is a question of the kind `browser`, whose reply is the result.
  */
 import type { Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"

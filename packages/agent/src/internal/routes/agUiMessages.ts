@@ -1,11 +1,6 @@
 /**
  * Renders exchanges as the messages of AG-UI: one assistant message per step, followed by the results and the
- * activities of its calls. An exchange is a user's message with its answer, and a step is one model response in that
- * answer.
- *
- * A *note* is a message that does not come from the user, such as the result of a background call. The `end` of a call
- * is its outcome, whose `change` says whether its write has happened, or may have. The `end` of an exchange is its
- * `Ended` event, and `shown` holds its display data.
+ * activities of its calls.
  */
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"

@@ -1,13 +1,9 @@
 /**
- * Turns the changes of an exchange (a user's message with its answer) into the events of one AG-UI run. The protocol
- * can only append to a message, so we send a snapshot to remove what the client must forget, and to bring what it has
- * missed.
+ * Turns the changes of an exchange into the events of one AG-UI run. The protocol can only append to a message, so we
+ * send a snapshot to remove what the client must forget, and to bring what it has missed.
  *
- * The field `end` of an exchange is its `Ended` event, whose own `end` is the reason.
- *
- * A *late call* belongs to an earlier answer, and has ended during this one. A *block* is a text, a reasoning or a call
- * that the protocol streams between a start and an end event. A *browser tool* runs on the client. An
- * *activity* is an AG-UI message with data for the page. An *interrupt* is AG-UI's name for an open question.
+ * A *block* is a text, a reasoning or a call that the protocol streams between a start and an end event. An *activity*
+ * is an AG-UI message with data for the page. An *interrupt* is AG-UI's name for an open question.
  */
 import * as Equal from "effect/Equal"
 import * as Predicate from "effect/Predicate"

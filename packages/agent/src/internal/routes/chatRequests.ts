@@ -1,14 +1,9 @@
 /**
  * Gives a chat the new input of a request, and streams the answer. Both protocols send their whole history with every
- * request, so each function first checks what the chat has, and a repeated request does nothing twice. An exchange is
- * a user's message with its answer.
- *
- * The field `end` of an exchange is its `Ended` event, whose own `end` is the reason. The field `question` of a
- * question is its id. The field `shown` of a message holds the data that only the page needs.
+ * request, so each function first checks what the chat has, and a repeated request does nothing twice.
  *
  * In the routes, a *reply* is the client's response to a question, such as an approval. A message's *key* makes the
- * chat read it only once; for a new message, it is the client's id. A *reviewer* is somebody other than the chat's user
- * who must approve a call. A *cursor* is the position of an event in its chat.
+ * chat read it only once; for a new message, it is the client's id.
  */
 import type { Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"

@@ -1,10 +1,8 @@
 /**
  * `DeliveryTracker` remembers what this process has sent to the client of each chat, because the requests of `useChat`
- * have no cursor. It evicts the least recently served chats, whose clients may then get something twice. A note is a
- * message that did not come from the user, such as the result of a background call.
- *
- * A *cursor* is the position of an event in its chat.
+ * have no cursor. It evicts the least recently served chats, whose clients may then get something twice.
  */
+import { BoundedCache } from "@toolscope/core/internal/shared/data"
 import type { Note } from "./exchanges.ts"
 
 const maxChats = 10_000
@@ -17,7 +15,7 @@ interface Delivery {
 }
 
 export class DeliveryTracker {
-  private readonly deliveryByChat = new Map<string, Delivery>()
+  private readonly deliveryByChat = new BoundedCache<Delivery>(maxChats)
 
   cursorOf(chatId: string): number | undefined {
     return this.deliveryByChat.get(chatId)?.cursor
@@ -29,9 +27,7 @@ export class DeliveryTracker {
 
   record(chatId: string, changes: Delivery): void {
     const delivery = { ...this.deliveryByChat.get(chatId), ...changes }
-    this.deliveryByChat.delete(chatId)
-    this.deliveryByChat.set(chatId, delivery)
-    if (this.deliveryByChat.size > maxChats) this.deliveryByChat.delete(this.deliveryByChat.keys().next().value!)
+    this.deliveryByChat.put(chatId, delivery)
   }
 
   /**

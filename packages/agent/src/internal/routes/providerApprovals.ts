@@ -3,7 +3,6 @@
  * send the replies as a new message. Each reply is in the option `carried` of a text part, and the provider reads only
  * that option.
  *
- * An *exchange* is a user's message with the agent's answer. A part of the kind `passed` holds the provider's chunks.
  * `keepsBody` makes the message reuse the `body` of the last one's context, and `shown` is data for the page, which the
  * model does not read.
  */

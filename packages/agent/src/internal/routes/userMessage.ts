@@ -1,7 +1,6 @@
 /**
  * A user's message in the form that both protocols share. Loads its files, and compares it with the version that the
- * chat has. That version is in an `Exchange`, which is a message with the agent's answer. The stored field `shown`
- * holds a message's *display data*: what only the page needs, such as metadata and data parts.
+ * chat has.
  */
 import type { Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"

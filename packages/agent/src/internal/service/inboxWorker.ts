@@ -5,9 +5,7 @@
  * A chat's *family* is its own session (the `head`) and those of its background calls. A session's `Keeper` names the
  * service that works on its inbox entries.
  *
- * The *inbox* lists the cases that need attention, such as a failed undo or a session that cannot run. An entry's
- * `owner` is who must act on it, the runtime or a person. A chat's owner is its user. A *starter* is the tool that the
- * model calls in place of a background tool.
+ * An entry's `owner` is who must act on it, the runtime or a person. A chat's owner is its user.
  */
 import { type Inbox, type Log, Session, type Tool } from "@toolscope/core"
 import { defaultService, keeperOfService } from "@toolscope/core/internal/shared/chats"

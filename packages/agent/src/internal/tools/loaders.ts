@@ -39,6 +39,7 @@ export const loader = (name: string, options: LoaderOptions<ReadonlyArray<Tool.A
 const getLoadableTools = (tool: Tool.Any | undefined): ReadonlyArray<Tool.Any> | undefined =>
   tool?.success === undefined ? undefined : loadableToolsBySchema.get(tool.success)
 
+/** A *loader* is a tool whose call adds further tools to the agent. */
 export const isLoader = (tool: Tool.Any | undefined): boolean => getLoadableTools(tool) !== undefined
 
 /** Adds the tools of the loaders in `tools`, which may be loaders too: those in `loaded`, or else all. The first tool with each name counts. */

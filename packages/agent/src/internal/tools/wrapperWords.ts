@@ -5,7 +5,7 @@
 import type { Tool } from "@toolscope/core"
 import type { Words } from "@toolscope/core/internal/shared/reports"
 import { hasShells, isShellCommand } from "@toolscope/core/internal/shared/tools"
-import { currentWrapperWords } from "../rules.ts"
+import { currentWrapperWords, hasBehaviour } from "../rules.ts"
 
 const wrapsShell = (tool: Tool.Any | undefined): boolean =>
   tool?.tools?.some((inner) => isShellCommand(inner.contract) || wrapsShell(inner)) === true
@@ -13,8 +13,12 @@ const wrapsShell = (tool: Tool.Any | undefined): boolean =>
 export const makeWrapperWordsField = (tools: Iterable<Tool.Any>): { readonly wrapperWords?: number } =>
   hasShells() && [...tools].some(wrapsShell) ? { wrapperWords: currentWrapperWords } : {}
 
-/** The words for the result of one call. `wrapperWords` is the version that its answer has stored. */
-export const chooseWordsOfCall = (tool: Tool.Any | undefined, wrapperWords: number | undefined, words: Words): Words =>
-  wrapperWords === undefined && hasShells() && wrapsShell(tool)
+/** The words for the result of one call. */
+export const chooseWordsOfCall = (
+  tool: Tool.Any | undefined,
+  turn: { readonly wrapperWords?: number | undefined },
+  words: Words
+): Words =>
+  !hasBehaviour(turn, "showsWrappedOutput") && hasShells() && wrapsShell(tool)
     ? (current, inRelease05, inRelease011 = current) => words(inRelease011, inRelease05)
     : words

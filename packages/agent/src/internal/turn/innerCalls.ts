@@ -1,8 +1,5 @@
 /**
  * Follows the child runs of a turn in the journal, and finds the call of the model to which each of their calls belongs.
- *
- * A *child run* is a plan that a handler runs inside its call. The *journal* is the session's stream of events. A
- * *composite* tool lists the tools that its handler may call. A *step* is an Effect whose value the log stores.
  */
 import type { Journal, Tool } from "@toolscope/core"
 import type * as Schema from "effect/Schema"

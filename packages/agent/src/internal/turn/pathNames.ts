@@ -1,6 +1,5 @@
 /**
- * Replaces the paths in a text by names that the model knows: the ids of its calls, and paths inside its own plan. A
- * *path* is the position of a call in the plan of its turn, such as `/call_1`.
+ * Replaces the paths in a text by names that the model knows: the ids of its calls, and paths inside its own plan.
  */
 import { escape } from "effect/RegExp"
 

@@ -1,11 +1,8 @@
 /**
  * Makes the plan of a turn, and finds the calls of the model in it.
- *
- * A *part* is one call of the model, or one plan that it wrote. A `Plan.Place` is a position in the plan of the turn.
- * By its *policy*, the model marks a call as "essential" (the turn fails with it) or "advisory" (the turn does not wait
- * for it).
  */
 import { Plan, type Tool } from "@toolscope/core"
+import { listPlaces, type Place } from "@toolscope/core/internal/shared/plans"
 import type { PlannedCall } from "./readTurn.ts"
 
 /** The plan that the model declared. Calls without a declaration run to their end. */
@@ -26,14 +23,14 @@ export interface CallLocations {
   /** The tools, by path. */
   readonly tools: ReadonlyMap<string, Tool.Any>
   /** The paths at which the calls, and the plans that the model wrote, begin. */
-  readonly roots: ReadonlyMap<number, Plan.Place>
+  readonly roots: ReadonlyMap<number, Place>
 }
 
 export const locateCalls = (plan: Plan.Any, planned: ReadonlyArray<PlannedCall>): CallLocations => {
   const byPath = new Map<string, number>()
-  const roots = new Map<number, Plan.Place>()
+  const roots = new Map<number, Place>()
   const tools = new Map<string, Tool.Any>()
-  const places = Plan.places(
+  const places = listPlaces(
     plan,
     planned.map(({ plan }) => plan)
   )

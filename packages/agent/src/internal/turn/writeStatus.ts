@@ -1,7 +1,8 @@
 /**
  * The one fact about the writes of a call that every client learns, even where errors stay on the server.
  */
-import { Judgement, type Report } from "@toolscope/core"
+import { type Report } from "@toolscope/core"
+import * as Judgement from "@toolscope/core/internal/shared/judgement"
 import * as Schema from "effect/Schema"
 
 export const WriteStatus = Schema.Literals(["mayHaveHappened", "happened"])

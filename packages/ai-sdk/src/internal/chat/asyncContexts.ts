@@ -6,9 +6,9 @@
  * - **A chat gets its own or none.** Its code runs in the context of its owner's last request, if this process has served that.
  * - **The service's code is marked**, in either context, so that a message which it sends does not wait for the slot that its sender occupies.
  *
- * The *service* is the agent's `Chat` service, which runs all chats of the process. A chat's *owner* is its user. A
- * *slot* is one of the places under the service's `concurrency`.
+ * A *slot* is one of the places under the service's `concurrency`.
  */
+import { BoundedCache } from "@toolscope/core/internal/shared/data"
 import { isInTool } from "@toolscope/adapter/internal/shared/portable"
 import { AsyncLocalStorage, AsyncResource } from "node:async_hooks"
 import type { ChatContext } from "./context.ts"
@@ -42,12 +42,10 @@ const maxContexts = 1_000
 
 /** The asynchronous context of the last request to each chat. */
 export class AsyncContexts {
-  private readonly byChat = new Map<string, RunInContext>()
+  private readonly byChat = new BoundedCache<RunInContext>(maxContexts)
 
   remember(chat: ChatAndUser, runInContext: RunInContext): void {
-    const { byChat } = this
-    byChat.set(toChatKey(chat), (run) => runInContext(() => inService.run(true, run)))
-    if (byChat.size > maxContexts) byChat.delete(byChat.keys().next().value!)
+    this.byChat.put(toChatKey(chat), (run) => runInContext(() => inService.run(true, run)))
   }
 
   forChat(chat: ChatAndUser): RunInContext {
@@ -55,6 +53,6 @@ export class AsyncContexts {
   }
 
   forget(chat: ChatAndUser, runInContext: RunInContext): void {
-    if (this.forChat(chat) === runInContext) this.byChat.delete(toChatKey(chat))
+    if (this.forChat(chat) === runInContext) this.byChat.remove(toChatKey(chat))
   }
 }

@@ -1,8 +1,5 @@
 /**
  * The option `model` of `createChats`: one model, or a list in which each takes over the failed calls of those before it.
- *
- * A model's *price* has two parts: `ceiling`, the most that a request may cost, and `charge`, which computes its real
- * cost.
  */
 import { Agent, AiSdkModel } from "@toolscope/agent"
 import type { ListedPrice } from "@toolscope/agent/internal/shared/chats"

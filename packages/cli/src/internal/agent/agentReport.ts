@@ -2,6 +2,7 @@
  * Reads the report of `toolscope agent`, whose plan is one call of the agent.
  */
 import type { Report } from "@toolscope/core"
+import * as Judgement from "@toolscope/core/internal/shared/judgement"
 
 type Call = Report.Json["calls"][number]
 
@@ -26,3 +27,10 @@ export const toolCallsIn = ({ calls: [agent] }: Report.Json): ReadonlyArray<Tool
   }
   return made
 }
+
+/** A refusal and the exit code of a command are answers, although their contract may leave the write in doubt. */
+export const isUnknownWrite = ({ changes, isRefused, mayStillAct }: Judgement.Judgement): boolean =>
+  mayStillAct || (changes === "inDoubt" && isRefused !== true)
+
+export const hasUnknownWrite = (report: Report.Json): boolean =>
+  toolCallsIn(report).some((call) => isUnknownWrite(Judgement.of(call)))

@@ -1,12 +1,14 @@
 /**
  * The text for standard error when an agent has ended: its calls, the writes to check, and why it has no answer. Pure.
  */
-import { Judgement, type Report } from "@toolscope/core"
+import { findRefusedContent } from "@toolscope/agent/internal/shared/chats"
+import { type Report } from "@toolscope/core"
+import * as Judgement from "@toolscope/core/internal/shared/judgement"
 import { readFailedExit } from "@toolscope/core/internal/shared/tools"
 import { isTagged } from "effect/Predicate"
 import { sharedNote } from "../terminal/reportText.ts"
 import { clip, oneLine, type Paint, table } from "../terminal/text.ts"
-import { endOf, type ToolCall, toolCallsIn } from "./agentReport.ts"
+import { endOf, isUnknownWrite, type ToolCall, toolCallsIn } from "./agentReport.ts"
 
 const maxName = 40
 const maxReason = 100
@@ -61,7 +63,7 @@ export const doubtLines = (report: Report.Json): ReadonlyArray<string> =>
     const { changes, mayStillAct } = judged
     const name = oneLine(`toolscope: ${call.tool} (turn ${call.turn}, call ${call.id})`)
     if (mayStillAct) return [`${name} may have happened, or may still happen: check before you repeat it`]
-    if (changes === "inDoubt" && !isAnswered(judged)) return [`${name} may have happened: check before you repeat it`]
+    if (isUnknownWrite(judged)) return [`${name} may have happened: check before you repeat it`]
     return changes === "undoFailed" ? [`${name} could not be undone: check whether its change is still there`] : []
   })
 
@@ -86,6 +88,12 @@ const adviseOn = (report: Report.Json): string => {
   return hasTimedOut ? ": raise --model-timeout" : ""
 }
 
+const adviceByRefusedContent = {
+  results:
+    "the results of the last calls do not fit the model's context: choose a larger --model, or pass --on-overflow cut, with which the model reads only a part and may be wrong",
+  files: "the model cannot read a file that a tool has returned: choose a --model that accepts it"
+}
+
 /** Why there is no answer. `fault`: what the endpoint did with the last request, if it has not accepted it. */
 export const verdictLines = (report: Report.Json, fault: string | undefined): ReadonlyArray<string> => {
   const [agent] = report.calls
@@ -93,6 +101,11 @@ export const verdictLines = (report: Report.Json, fault: string | undefined): Re
   if (report.status === "interrupted")
     return [`toolscope: stopped (${oneLine(agent?.stoppedBy?.reason ?? "no reason")}) before the model had answered`]
   const end = endOf(report)
+  const refusedContent = end === "ModelFailed" ? findRefusedContent(agent?.error?.message) : undefined
+  if (refusedContent !== undefined)
+    return [...(fault === undefined ? [] : [fault]), adviceByRefusedContent[refusedContent]].map(
+      (line) => `toolscope: ${line}`
+    )
   if (end === "ModelFailed" && fault !== undefined) return [`toolscope: ${fault}`]
   return [`toolscope: ${oneLine(agent?.error?.message ?? "the agent has no answer")}${adviseOn(report)}`]
 }

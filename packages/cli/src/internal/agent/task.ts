@@ -1,7 +1,8 @@
 /**
  * Reads the task of `toolscope agent`: its prompt, and with `--stdin` the text on standard input.
  */
-import { PlanDocument, TextFile } from "@toolscope/core"
+import * as TextFile from "@toolscope/core/internal/shared/textFile"
+import { documentLimits } from "@toolscope/core/internal/shared/plans"
 import { fstatSync } from "node:fs"
 import type { AgentFlags } from "../args/agentArguments.ts"
 import { describe } from "../describe.ts"
@@ -24,9 +25,7 @@ export const readTask = async ({ agent, plan: prompt }: AgentFlags): Promise<Ste
   try {
     const bytes = await readBytes("-", () => Promise.resolve(false))
     if (bytes === undefined)
-      return refuse(
-        `the text has more than ${PlanDocument.limits.bytes / 1024 / 1024} MiB: let a tool read parts of it`
-      )
+      return refuse(`the text has more than ${documentLimits.bytes / 1024 / 1024} MiB: let a tool read parts of it`)
     const text = TextFile.decode(bytes)
     if (text.trim() === "") return refuse(`standard input is empty: ${howToPass}`)
     return { value: `${prompt}\n\n${text}`, faults: [] }

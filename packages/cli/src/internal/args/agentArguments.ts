@@ -71,14 +71,34 @@ export const agentCommand = (
         Flag.optional,
         Flag.map(Option.getOrUndefined)
       ),
+      onOverflow: Flag.Literals("on-overflow", ["fail", "cut"]).pipe(
+        Flag.withDescription(
+          "What to do if results do not fit the model's context. With cut, the model reads them in part, and may answer wrongly. Default: fail"
+        ),
+        Flag.optional,
+        Flag.map(Option.getOrUndefined)
+      ),
       ...runFlags
     },
-    ({ asyncAfter, budget, instructions, maxEqualTurns, maxTurns, mcp, model, modelTimeout, prompt, stdin, ...rest }) =>
+    ({
+      asyncAfter,
+      budget,
+      instructions,
+      maxEqualTurns,
+      maxTurns,
+      mcp,
+      model,
+      modelTimeout,
+      onOverflow,
+      prompt,
+      stdin,
+      ...rest
+    }) =>
       onFlags({
         ...rest,
         plan: prompt,
         mcp: Option.getOrUndefined(mcp),
         remote: undefined,
-        agent: { asyncAfter, budget, instructions, maxEqualTurns, maxTurns, model, modelTimeout, stdin }
+        agent: { asyncAfter, budget, instructions, maxEqualTurns, maxTurns, model, modelTimeout, onOverflow, stdin }
       })
   ).pipe(Command.withDescription(about), Command.withShortDescription("Let your own model use your tools"))

@@ -1,7 +1,7 @@
 /**
  * Durations and points in time on the command line.
  */
-import { PlanDocument } from "@toolscope/core"
+import { parseDuration } from "@toolscope/core/internal/shared/data"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -9,7 +9,7 @@ import { fault, Refusal } from "../refusal.ts"
 
 /** Reads a duration in every spelling that a plan may use. */
 export const durationOf = (text: string): Option.Option<Duration.Duration> => {
-  const millis = PlanDocument.millisOf(text)
+  const millis = parseDuration(text)
   return millis === undefined ? Duration.fromInput(text as Duration.Input) : Option.some(Duration.millis(millis))
 }
 

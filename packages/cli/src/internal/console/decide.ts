@@ -2,6 +2,7 @@
  * Stores the decision of a person. The log accepts one per entry, and whoever comes second is told the first.
  */
 import { Inbox, type Log, Question, Session } from "@toolscope/core"
+import { findMalformedAnswer } from "@toolscope/core/internal/shared/answers"
 import { decisionOf } from "@toolscope/trace/internal/shared/story"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
@@ -37,7 +38,7 @@ const answerOf = (question: Question.Question, form: Decision["form"]): Effect.E
   if (Result.isFailure(read)) return wrong(read.failure)
   const value = read.success
   const answer = kind === "question" ? (value ?? {}) : value === params || { approved: true, params: value ?? null }
-  const issues = Question.checkAnswer(question, answer, { bySchema: true })?.issues ?? []
+  const issues = findMalformedAnswer(question, answer, { bySchema: true })?.issues ?? []
   const lines = issues.map(({ message, pointer }) => `${pointer.replace(/^(\/params)?\/?/, "") || "Value"}: ${message}`)
   return lines.length === 0 ? Effect.succeed(answer) : wrong(lines.join("; "))
 }

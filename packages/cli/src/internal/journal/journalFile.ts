@@ -2,7 +2,7 @@
  * Writes a journal into a file, one JSON object per line, soon after each event. A flush waits until the system has all
  * lines, but not for the disk. After the first error, the file refuses all further events, so no further attempt starts.
  */
-import { Journal, type TextFile } from "@toolscope/core"
+import { Journal } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import { existsSync, statSync } from "node:fs"
 import { access, constants, open, type FileHandle } from "node:fs/promises"
@@ -11,7 +11,7 @@ import { describe } from "../describe.ts"
 import { type Fault, fault } from "../refusal.ts"
 import type { Output } from "../terminal/output.ts"
 import { eventOf, nextSeqIn, type Survey, survey, type Unfinished } from "./journalReader.ts"
-import { encode, encodingOf, startOfLastLine } from "./lines.ts"
+import { checkEncoding, reading, startOfLastLine } from "./lines.ts"
 
 /** The approximate size of a batch. */
 const batchChars = 1_000_000
@@ -24,15 +24,12 @@ export class JournalFile implements Journal.Store {
   readonly flush: Effect.Effect<void, Journal.JournalError>
 
   private readonly path: string
-  /** We append in the encoding that the file has. */
-  private readonly encoding: TextFile.Encoding
   private file: FileHandle | undefined
   private lines: Array<string> = []
   private writing: Promise<void> | undefined
 
-  private constructor(path: string, file: FileHandle | undefined, encoding: TextFile.Encoding = "utf-8") {
+  private constructor(path: string, file: FileHandle | undefined) {
     this.path = path
-    this.encoding = encoding
     this.file = file
     this.flush = Effect.suspend(() => {
       const result = () => (this.failure === undefined ? Effect.void : Effect.fail(this.refused()))
@@ -49,8 +46,8 @@ export class JournalFile implements Journal.Store {
   /** Opens the file, and keeps its content. A new file appears with its first event, so a refused run leaves none. */
   static async open(path: string): Promise<JournalFile> {
     if (existsSync(path)) {
-      const encoding = statSync(path).isFile() ? await reading(path, encodingOf) : "utf-8"
-      return new JournalFile(path, await open(path, "a"), encoding)
+      if (statSync(path).isFile()) await reading(path, checkEncoding)
+      return new JournalFile(path, await open(path, "a"))
     }
     await access(dirname(path), constants.W_OK)
     return new JournalFile(path, undefined)
@@ -64,9 +61,7 @@ export class JournalFile implements Journal.Store {
     try {
       if (this.file === undefined || !(await this.file.stat()).isFile()) return
       const { size, start } = await reading(path, (file) => this.lastLine(file))
-      // a cut may have split a unit of UTF-16
-      const padding = Buffer.alloc(this.encoding === "utf-8" ? 0 : size % 2)
-      if (start < size) await this.file.appendFile(Buffer.concat([padding, encode("\n", this.encoding)]))
+      if (start < size) await this.file.appendFile("\n")
     } catch (error) {
       this.failure = describe(error)
     }
@@ -88,16 +83,15 @@ export class JournalFile implements Journal.Store {
   /** The offsets of what follows the last line end. */
   private async lastLine(file: FileHandle): Promise<{ readonly start: number; readonly size: number }> {
     const { size } = await file.stat()
-    return { start: await startOfLastLine(file, this.encoding), size }
+    return { start: await startOfLastLine(file), size }
   }
 
   /** The offset of a last line that we began and did not finish. An editor may also have saved a whole line without its end. */
   private async cutLine(file: FileHandle): Promise<number | undefined> {
     const { size, start } = await this.lastLine(file)
-    // the first line stays, because it may hold the byte order mark
-    if (start >= size || (start === 0 && this.encoding !== "utf-8")) return undefined
+    if (start >= size) return undefined
     const { buffer } = await file.read(Buffer.alloc(size - start), 0, size - start, start)
-    const line = new TextDecoder(this.encoding).decode(buffer)
+    const line = new TextDecoder().decode(buffer)
     return line.startsWith("{") && !("seq" in eventOf(line)!) ? start : undefined
   }
 
@@ -143,10 +137,10 @@ export class JournalFile implements Journal.Store {
         for (const line of lines) {
           batch += line
           if (batch.length < batchChars) continue
-          await file.appendFile(encode(batch, this.encoding))
+          await file.appendFile(batch)
           batch = ""
         }
-        if (batch !== "") await file.appendFile(encode(batch, this.encoding))
+        if (batch !== "") await file.appendFile(batch)
       }
     } catch (error) {
       this.failure ??= describe(error)
@@ -155,15 +149,6 @@ export class JournalFile implements Journal.Store {
       // at once: a flush that comes next must not wait for this batch only
       this.writing = undefined
     }
-  }
-}
-
-const reading = async <A>(path: string, read: (file: FileHandle) => Promise<A>): Promise<A> => {
-  const file = await open(path)
-  try {
-    return await read(file)
-  } finally {
-    await file.close()
   }
 }
 

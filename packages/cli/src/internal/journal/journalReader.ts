@@ -4,7 +4,9 @@
  * - **Damage is named, and the rest is read.** A crash leaves a line that was cut off, and later runs append behind it.
  * - **A later format is refused.** Its events could say that a run is unfinished.
  */
-import { ExactJson, type Journal, TextFile } from "@toolscope/core"
+import { type Journal } from "@toolscope/core"
+import * as ExactJson from "@toolscope/core/internal/shared/exactJson"
+import * as TextFile from "@toolscope/core/internal/shared/textFile"
 import { isObject } from "effect/Predicate"
 import { existsSync, statSync } from "node:fs"
 import { describe } from "../describe.ts"
@@ -51,7 +53,7 @@ export const eventOf = (line: Line): Journal.Event | { readonly why: string } | 
   try {
     json = parse(line)
   } catch (error) {
-    const isCut = line.startsWith("{") && /never closed|no closing quote/.test(describe(error))
+    const isCut = line.startsWith("{") && describe(error).includes("unexpected end")
     return { why: isCut ? "it was cut off" : describe(error).replaceAll("line 1, ", "") }
   }
   if (isObject(json) && typeof json["toolscope"] === "number" && json["toolscope"] > 1)

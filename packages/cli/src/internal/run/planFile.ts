@@ -4,7 +4,10 @@
  * - **Rules of its time.** A session that began under rules 1 continues with the plan as those rules read it: without
  *   limits, with the last of two equal keys, and with long integers rounded. No other session may get that plan.
  */
-import { type Plan, PlanDocument, type PlanError, TextFile, type Tool } from "@toolscope/core"
+import { type Plan, PlanDocument, type PlanError, type Tool } from "@toolscope/core"
+import * as TextFile from "@toolscope/core/internal/shared/textFile"
+import { currentRules, firstRules, type Rules } from "@toolscope/core/internal/shared/replay"
+import { documentLimits } from "@toolscope/core/internal/shared/plans"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import { createReadStream } from "node:fs"
@@ -24,7 +27,7 @@ export interface PlanFile {
   readonly faults: ReadonlyArray<Fault>
 }
 
-const { bytes: maxBytes, depth: maxDepth } = PlanDocument.limits
+const { bytes: maxBytes, depth: maxDepth } = documentLimits
 
 /** Stops reading past the limit, unless the file `mayBeLarger`. */
 export const readBytes = async (path: string, mayBeLarger: () => Promise<boolean>): Promise<Buffer | undefined> => {
@@ -84,16 +87,16 @@ export const decodePlan = (
   isEarlier: IsEarlier
 ): Effect.Effect<Decoded, ReadonlyArray<Fault>> =>
   Effect.gen(function* () {
-    const decode = (document: unknown, rules: 1 | 2): Effect.Effect<Decoded, PlanError.PlanError> =>
+    const decode = (document: unknown, rules: Rules): Effect.Effect<Decoded, PlanError.PlanError> =>
       Effect.map(PlanDocument.decode(document, tools, { rules }), (decoded) => ({ ...decoded, document }))
     const current: Result.Result<Decoded, ReadonlyArray<Fault>> = Result.isFailure(document)
       ? Result.fail([document.failure])
-      : Result.mapError(yield* Effect.result(decode(document.success, 2)), ({ faults }) => faults)
+      : Result.mapError(yield* Effect.result(decode(document.success, currentRules)), ({ faults }) => faults)
     // the two rules read an accepted plan alike, unless it has a long integer
     const mayDiffer = Result.isFailure(current) || /\d{16}/.test(text)
     if (mayDiffer && (yield* isEarlier(undefined))) {
       const json = Effect.try((): unknown => JSON.parse(text))
-      const earlier = yield* Effect.result(Effect.flatMap(json, (document) => decode(document, 1)))
+      const earlier = yield* Effect.result(Effect.flatMap(json, (document) => decode(document, firstRules)))
       if (Result.isSuccess(earlier) && (yield* isEarlier(earlier.success.plan))) return earlier.success
     }
     return yield* Effect.fromResult(current)

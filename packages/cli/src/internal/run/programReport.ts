@@ -2,7 +2,8 @@
  * Shows the run of a program as a person thinks of it: the calls, logs and value of the program, instead of one call of `run_code`.
  */
 import type { CodeMode } from "@toolscope/code"
-import { Judgement, type Report } from "@toolscope/core"
+import { type Report } from "@toolscope/core"
+import * as Judgement from "@toolscope/core/internal/shared/judgement"
 
 type Call = Report.Json["calls"][number]
 

@@ -6,6 +6,7 @@
  */
 import { PlanDocument, Report } from "@toolscope/core"
 import type { Contract, Journal, Question } from "@toolscope/core"
+import { refusedReport } from "@toolscope/core/internal/shared/reports"
 import * as Outline from "@toolscope/trace/Outline"
 import * as Struct from "effect/Struct"
 
@@ -115,7 +116,7 @@ export class Scene {
   report(runId: string, now: number): Report.Json {
     if (this.closed !== undefined) return this.closed
     const { calls, nodes } = this.planned()
-    const { faults: _, ...nothing } = Report.refused(runId, [])
+    const { faults: _, ...nothing } = refusedReport(runId, [])
     const root = nodes.length === 0 ? undefined : this.decisions.get(nodes[0]!.node)
     return {
       ...nothing,

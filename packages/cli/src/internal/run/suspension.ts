@@ -3,7 +3,7 @@
  * they may be secret.
  */
 import type { Question } from "@toolscope/core"
-import { describeAnswer, describeParams } from "@toolscope/node/Questions"
+import { hint, parameterLines } from "@toolscope/node/internal/shared/questions"
 import { clip, oneLine, table } from "../terminal/text.ts"
 
 export interface Suspension {
@@ -44,7 +44,7 @@ export const questionLines = (questions: ReadonlyArray<Question.Question>): Read
       oneLine(question.id),
       clip(oneLine(question.tool), 40),
       clip(oneLine(question.prompt), 100),
-      clip(oneLine(describeAnswer(question)), 60)
+      clip(oneLine(hint(question)), 60)
     ])
   return [
     table(["id", "tool", "question", "answer"], rows).trimEnd().replaceAll(/^/gm, "  "),
@@ -58,6 +58,6 @@ export const approvalLines = (questions: ReadonlyArray<Question.Question>): Read
     const { expiresAt, id, kind } = question
     const until = expiresAt === undefined ? "" : `, until ${new Date(expiresAt).toISOString()}`
     return kind === "approval"
-      ? [`  ${oneLine(id)}${until}`, ...describeParams(question).map((text) => `    ${text}`)]
+      ? [`  ${oneLine(id)}${until}`, ...parameterLines(question).map((text) => `    ${text}`)]
       : []
   })

@@ -2,7 +2,8 @@
  * Reads answers from the command line (`ID=ANSWER`), and checks them against the questions of the session.
  */
 import { type Log, Question, QuestionError } from "@toolscope/core"
-import { readAnswer } from "@toolscope/node/Questions"
+import { findMalformedAnswer } from "@toolscope/core/internal/shared/answers"
+import { read } from "@toolscope/node/internal/shared/questions"
 import * as JsonSchema from "effect/JsonSchema"
 import { isObject } from "effect/Predicate"
 import * as Result from "effect/Result"
@@ -50,7 +51,7 @@ export const readAnswers = (
     }
     const id = ids.sort((a, b) => b.length - a.length)[0] ?? text.slice(0, at)
     const question = questions.find((one) => one.id === id)
-    const answer = question === undefined ? Result.succeed(null) : readAnswer(question, text.slice(id.length + 1))
+    const answer = question === undefined ? Result.succeed(null) : read(question, text.slice(id.length + 1))
     if (!isNeeded(id, { answer: Result.getOrUndefined(answer) })) continue
     const checked = Result.flatMap(answer, (value) => check(question!, value))
     if (Result.isSuccess(checked)) answers.set(id, checked.success)
@@ -65,7 +66,7 @@ export const readAnswers = (
  * cannot import the JSON Schema, we accept the answer and leave the check to the tool.
  */
 const check = (question: Question.Question, answer: unknown): Result.Result<unknown, string> => {
-  const malformed = Question.checkAnswer(question, answer)
+  const malformed = findMalformedAnswer(question, answer)
   if (malformed !== undefined)
     return Result.fail(malformed.issues.map(({ message, pointer }) => `${pointer}: ${message}`).join("; "))
   // the edit has been checked, and its masked secrets may not fit the schema

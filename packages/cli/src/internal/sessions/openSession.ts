@@ -6,6 +6,7 @@ import { Log, type Plan, Quarantine, Session } from "@toolscope/core"
 import type { SqlLog } from "@toolscope/durable"
 import { inboxMailboxOf } from "@toolscope/core/internal/shared/inbox"
 import { temporaryLogHints } from "@toolscope/core/internal/shared/repeats"
+import { hasBehaviour } from "@toolscope/core/internal/shared/replay"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
@@ -67,7 +68,7 @@ export const continuesEarlier = (flags: RunFlags, plan: Plan.Any | undefined): E
     const log = yield* readLog(target)
     if ((yield* log.page({ limit: 1 })).length === 0) return false
     const { id } = yield* chooseSession(log, target, flags, plan)
-    return (yield* Session.rules(log, id)) === 1
+    return !hasBehaviour(yield* Session.rules(log, id), "readsExactJson")
   }).pipe(
     Effect.scoped,
     Effect.orElseSucceed(() => false)

@@ -1,7 +1,7 @@
 /**
  * Runs a command that reads or changes a log, and prints its result or its refusal.
  */
-import { Report } from "@toolscope/core"
+import { refusedReport } from "@toolscope/core/internal/shared/reports"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
@@ -32,7 +32,7 @@ export const print = async (
     return exitCodes.succeeded
   }
   const { faults } = result.failure
-  if (isJson) await output.write(`${JSON.stringify(Report.refused(newRunId(), faults))}\n`)
+  if (isJson) await output.write(`${JSON.stringify(refusedReport(newRunId(), faults))}\n`)
   else for (const { message } of faults) output.error(`toolscope: ${printable(message)}`)
   return exitCodes.refused
 }

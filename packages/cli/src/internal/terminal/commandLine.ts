@@ -34,6 +34,7 @@ const commandOf = (flags: RunFlags): ReadonlyArray<string> => {
     ...flag("--model", agent.model),
     ...flag("--max-turns", agent.maxTurns?.toString()),
     ...flag("--max-equal-turns", agent.maxEqualTurns?.toString()),
+    ...flag("--on-overflow", agent.onOverflow),
     ...(agent.stdin ? ["--stdin"] : []),
     ...flag("--instructions", agent.instructions),
     ...agent.budget.flatMap((limit) => flag("--budget", limit)),

@@ -1,7 +1,8 @@
 /**
  * Formats a report for people: one line per call in plan order, the decisions, the value, and a summary.
  */
-import { Judgement, type Report } from "@toolscope/core"
+import { type Report } from "@toolscope/core"
+import * as Judgement from "@toolscope/core/internal/shared/judgement"
 import { inspect } from "node:util"
 import { mayStillAct } from "../exitOfReport.ts"
 import { programIn, sectionsOf, withCallsOf } from "../run/programReport.ts"

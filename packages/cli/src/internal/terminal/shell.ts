@@ -4,18 +4,19 @@
  * A quoted word has no line break and no invisible character, so it is safe to print, and printing leaves it unchanged.
  */
 import { escape } from "@toolscope/support/text"
+import * as CommandLine from "effect/process/CommandLine"
 
 const isShown = (text: string): boolean => escape(text) === text && !/[\n\t]/.test(text)
 
 const forPosix = (word: string): string => {
-  // zsh expands a word that begins with =
-  if (/^(?!=)[\w@%+=:,./-]+$/.test(word)) return word
-  if (isShown(word)) return `'${word.replaceAll("'", `'\\''`)}'`
+  if (isShown(word)) return CommandLine.display([word])
+  // `display` would write a line break as \n inside single quotes, which a shell reads as two characters
   const octal = (char: string) =>
     [...Buffer.from(char)].map((byte) => `\\${byte.toString(8).padStart(3, "0")}`).join("")
   return `$'${word.replace(/[^ -~]|['\\!]/gu, octal)}'`
 }
 
+/** `CommandLine.display` writes only whole commands for PowerShell, and we also print single flags. */
 const forPowerShell = (word: string): string => {
   if (/^(?:--[\w-]+|[A-Za-z_.][\w+=:./\\-]*|[1-9]\d{0,8})$/.test(word)) return word
   // PowerShell takes typographic quotes for quotes, too

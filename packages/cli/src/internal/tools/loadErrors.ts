@@ -1,7 +1,7 @@
 /**
  * Explains why a module cannot be imported. Never quotes its source, which may hold a key.
  */
-import { TextFile } from "@toolscope/core"
+import * as TextFile from "@toolscope/core/internal/shared/textFile"
 import * as Result from "effect/Result"
 import { spawnSync } from "node:child_process"
 import { readFileSync } from "node:fs"
@@ -35,17 +35,16 @@ const parseInNewProcess = (file: string): string => {
   return error === undefined ? stderr : ""
 }
 
-const isUtf16 = (file: string): boolean =>
-  Result.getOrElse(
-    Result.try(() => TextFile.encodingOf(readFileSync(file)) !== "utf-8"),
-    () => false
-  )
+const hasOtherEncoding = (file: string): boolean => {
+  const decoded = Result.try(() => TextFile.decode(readFileSync(file).subarray(0, 4), { isPartial: true }))
+  return Result.isFailure(decoded) && decoded.failure instanceof SyntaxError
+}
 
 /** `error` is the rejection of `import(file)`. A syntax error may lie in any file that this one imports. */
 export const describeLoadError = (file: string, error: unknown): string => {
   if (!(error instanceof SyntaxError)) return describe(error)
   const place = findPlace(error.stack ?? "") ?? findPlace(parseInNewProcess(file))
   const faultyFile = place?.file ?? file
-  if (isUtf16(faultyFile)) return `${faultyFile} is UTF-16: save it as UTF-8`
+  if (hasOtherEncoding(faultyFile)) return `${faultyFile} is not UTF-8: save it as UTF-8`
   return place === undefined ? describe(error) : `${place.file}:${place.line}: ${describe(error)}`
 }

@@ -2,7 +2,7 @@
  * Loads tools from modules and MCP servers. We first check everything that we can check without starting anything. If all
  * of that is valid, we start servers and build layers. Each step reports all of its faults together.
  */
-import { TextFile } from "@toolscope/core"
+import * as TextFile from "@toolscope/core/internal/shared/textFile"
 import type * as Mcp from "@toolscope/mcp"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"

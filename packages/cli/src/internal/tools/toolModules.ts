@@ -4,6 +4,8 @@
  * The tools of a module run with the services of its own layer. Modules do not share services.
  */
 import { type Contract, Tool, Toolset } from "@toolscope/core"
+import { isToolOfOtherVersion } from "@toolscope/core/internal/shared/tools"
+import { version } from "@toolscope/support/version"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -88,12 +90,19 @@ export const build = ({
   )
 }
 
-/** Refuses tools without a handler. Otherwise they would fail only when they are called. */
+/** Refuses tools without a handler, and those of another version. Otherwise they would fail only when they are called. */
 const ready = (
   path: string,
   tools: ReadonlyArray<Tool.Any>,
   context: Context.Context<never>
 ): Effect.Effect<ReadonlyArray<Found>, ReadonlyArray<Fault>> => {
+  if (tools.some(isToolOfOtherVersion))
+    return Effect.fail([
+      fault(
+        `tools module ${path}: it uses another version of Toolscope than this command (${version}): install one version, or run the project's own command with npx --no-install toolscope`,
+        "BadModule"
+      )
+    ])
   const faults = tools
     .filter(({ handler }) => Context.isKey(handler) && Option.isNone(Context.getOption(context, handler as never)))
     .map(({ name }) =>

@@ -4,6 +4,7 @@
 import { patchFormats } from "./formats.ts"
 import { isWriting } from "./json.ts"
 import { Promise } from "./promise.ts"
+import { hasBehaviour } from "./rules.ts"
 
 const forgotten = (): never => {
   throw new TypeError("a promise cannot become text or JSON: await it first")
@@ -19,20 +20,22 @@ const refusePromises = (value: unknown, seen: Set<unknown>): void => {
 }
 
 export const setVersion = (version: number): void => {
-  if (version === 1) {
-    for (const name of ["TextEncoder", "TextDecoder", "structuredClone"]) Reflect.deleteProperty(globalThis, name)
-    return
-  }
-  patchFormats()
-  Object.defineProperties(Promise.prototype, {
-    [Symbol.toPrimitive]: { value: forgotten },
-    toString: { value: forgotten },
-    toJSON: {
-      value: function (this: Promise): Promise {
-        return isWriting() ? this : forgotten()
+  if (hasBehaviour(version, "refusesUnknownLocale")) patchFormats()
+  if (hasBehaviour(version, "refusesPromiseAsText")) {
+    Object.defineProperties(Promise.prototype, {
+      [Symbol.toPrimitive]: { value: forgotten },
+      toString: { value: forgotten },
+      toJSON: {
+        value: function (this: Promise): Promise {
+          return isWriting() ? this : forgotten()
+        }
       }
-    }
-  })
-  const clone = structuredClone
-  globalThis.structuredClone = <A>(value: A): A => (refusePromises(value, new Set()), clone(value))
+    })
+  }
+  if (hasBehaviour(version, "hasEncodingAndClone")) {
+    const clone = structuredClone
+    globalThis.structuredClone = <A>(value: A): A => (refusePromises(value, new Set()), clone(value))
+  } else {
+    for (const name of ["TextEncoder", "TextDecoder", "structuredClone"]) Reflect.deleteProperty(globalThis, name)
+  }
 }

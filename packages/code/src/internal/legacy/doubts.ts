@@ -2,7 +2,9 @@
  * Programs that 0.2 began decide by themselves which calls they may repeat, and stored no such decision. They keep this
  * rule until they end. Newer programs leave it to the watcher of the core.
  */
-import { ExactJson, type Format, Judgement, type Tool } from "@toolscope/core"
+import { type Format, type Tool } from "@toolscope/core"
+import * as ExactJson from "@toolscope/core/internal/shared/exactJson"
+import * as Judgement from "@toolscope/core/internal/shared/judgement"
 
 export interface Entry {
   readonly command: { readonly line: number; readonly tool: string }

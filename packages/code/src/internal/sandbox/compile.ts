@@ -6,6 +6,7 @@ import { type AnyNode, type BlockStatement, type Function as FunctionNode, parse
 import { fullAncestor } from "acorn-walk"
 import MagicString from "magic-string"
 import { stripTypeScriptTypes } from "node:module"
+import { hasBehaviour } from "../guest/rules.ts"
 import type { Failure } from "../protocol.ts"
 import { forgottenIn, lastExpressions } from "./ending.ts"
 
@@ -71,10 +72,13 @@ const read = (source: string, version: number): Parsed => {
     const isWhole = inner?.type === "ParenthesizedExpression" && inner.expression.type === "ArrowFunctionExpression"
     if (second !== undefined || !isWhole) throw invalid(last, "a brace closes that was never opened")
     const body = (inner.expression as FunctionNode).body as BlockStatement
-    const uncalled = uncalledIn(body) ?? (version === 1 ? undefined : forgottenIn(body))
+    const uncalled =
+      uncalledIn(body) ?? (hasBehaviour(version, "refusesForgottenFunction") ? forgottenIn(body) : undefined)
     if (uncalled !== undefined)
       throw invalid(lineOf(uncalled), "this function is never called: write its body as the program")
-    const results = version === 1 ? [] : lastExpressions(body).map(({ expression }) => expression)
+    const results = hasBehaviour(version, "returnsLastExpression")
+      ? lastExpressions(body).map(({ expression }) => expression)
+      : []
     return { text, tree, tokens, results }
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error

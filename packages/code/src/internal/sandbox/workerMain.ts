@@ -2,7 +2,8 @@
  * The entry of a worker thread. It holds the machines of many programs, and works on one job at a time.
  */
 import { parentPort, workerData } from "node:worker_threads"
-import { type Event, type Limits, type Program, type Reaction, version } from "../protocol.ts"
+import { currentVersion } from "../guest/rules.ts"
+import type { Event, Limits, Program, Reaction } from "../protocol.ts"
 import { Machine } from "./machine.ts"
 
 export type Job =
@@ -29,7 +30,14 @@ process.emitWarning = () => {}
 
 // The first program loads the parsers and the engine's code, and would count as slow.
 const first = await Machine.make(usual, beat)
-first.start({ version, source: "await Promise.all([0 as number])", limits: usual, tools: [], startedAt: 0, seed: 0 })
+first.start({
+  version: currentVersion,
+  source: "await Promise.all([0 as number])",
+  limits: usual,
+  tools: [],
+  startedAt: 0,
+  seed: 0
+})
 first.dispose()
 
 /** The next program's machine is made while the worker is idle. */

@@ -5,8 +5,7 @@
  * - **All or nothing.** A reservation succeeds in every account from a fan-out up to its session, or in none.
  * - **Charges are never refused.** Only a reservation checks the limits, so the real cost may exceed them.
  *
- * An account's **parent** is that of the enclosing fan-out or session. A **shortage** names the limit that a
- * reservation would exceed. A **step** only stores the result of code in a job, and costs nothing.
+ * An account's **parent** is that of the enclosing fan-out or session.
  */
 import type { Amounts, Shortage, Usage } from "../../Budget.ts"
 import { omitUndefined } from "../data/json/json.ts"
@@ -20,6 +19,7 @@ const timeResolutionMillis = 1e-3
 
 /** The limits of which every call uses at least one unit. */
 const perCallLimitNames: ReadonlyArray<string> = ["calls", "attempts"]
+const builtInLimitNames: ReadonlyArray<string> = [...perCallLimitNames, "cohorts", "wallClock"]
 
 export class Account {
   private readonly limits: ReadonlyMap<string, number>
@@ -123,6 +123,12 @@ export class Account {
     return this.millisLeftInThisAccount(now) < timeResolutionMillis
       ? { name: "wallClock", limit: this.wallClockMillis, used: now - this.openedAt, asked: 0 }
       : this.parent?.findTimeShortage(now)
+  }
+
+  /** The units of cost that this account or an ancestor limits. */
+  listLimitedCosts(): ReadonlyArray<string> {
+    const limits = this.selfAndAncestors.flatMap((account) => [...account.limits])
+    return limits.flatMap(([name, limit]) => (Number.isFinite(limit) && !builtInLimitNames.includes(name) ? name : []))
   }
 
   usage(now: number): Usage {

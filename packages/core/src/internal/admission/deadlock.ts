@@ -1,9 +1,6 @@
 /**
  * A composite tool keeps its permit of `limits.tools` while its calls run. If those call it again, directly or through
  * other tools, every holder of a permit may wait for a call that needs one. Pure.
- *
- * A **composite** tool does its work by calling other tools. A **permit** is the right to run under a concurrency
- * limit.
  */
 
 /** A call with the permit of `limits.tools` that it retains, or waits for. */

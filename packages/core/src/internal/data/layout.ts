@@ -7,20 +7,22 @@
  *
  * - **Equal layouts share.** Two copies of one version read each other's state. So keys are strings or registered symbols.
  * - **Other layouts are refused.** A fan-out, session or job never begins inside the state of another layout. Ignoring that state
- *   would lose its approvals, budgets and undos. `engine/steps/otherVersion.ts` finds it.
+ *   would lose its approvals, budgets and undos. `engine/steps/otherVersion.ts` finds it. No plan runs the tool of another layout.
  * - **Older releases trip.** Releases up to 0.11 check no layout. Where they expect private state, they find `throwsOnAccess`.
  */
 import * as Context from "effect/Context"
 import type * as Fiber from "effect/Fiber"
 
 /** Names the shape of `LiveRun`, `Job` and all that they hold. Every minor release may change that shape, so it changes this name. */
-export const layout: string = "0.12"
+export const layout: string = "0.13"
 
 /** The key under which an `AttemptView` holds its private state. */
 export const callerKey: unique symbol = Symbol.for(`@toolscope/core/Attempt/${layout}`)
 
-export const twoCopiesMessage =
-  "this plan and the call around it use two copies of @toolscope/core: install one version (see npm ls @toolscope/core), and bundle all @toolscope packages or none"
+export const twoCopiesAdvice =
+  "two copies of @toolscope/core: install one version (see npm ls @toolscope/core), and bundle all @toolscope packages or none"
+
+export const twoCopiesMessage: string = `this plan and the call around it use ${twoCopiesAdvice}`
 
 export const refuseOtherVersion = (): never => {
   throw new Error(twoCopiesMessage)

@@ -1,7 +1,5 @@
 /**
  * Decides whether a call of a report may still change something. Models and exit codes rely on the same answer.
- *
- * A call or an undo is **left behind** if it was still running when its fan-out gave up waiting for it.
  */
 import type { CallReport } from "./formats/formats.ts"
 

@@ -1,11 +1,8 @@
 /**
  * Which calls can make progress: the release of held calls, and the activity of a subtree.
  *
- * A call is *held* (`state.held` is 1) while it waits outside the queue for permits, for a reason that the policies do not know, such as
- * its order on a resource. `state.program` is the compiled plan. The subtree of a node is the range of indexes from the node up to `endOf` it.
- *
- * A *permit* is the right to run under the concurrency limit. A call is in `phaseWaiting` while it waits for a person,
- * in `phaseReturning` once it has the answer, and in `phaseLeaving` if it was stopped in either phase.
+ * A call is *held* (`state.held` is 1) while it waits outside the queue for permits, for a reason that the policies do
+ * not know, such as its order on a resource.
  */
 import {
   active,

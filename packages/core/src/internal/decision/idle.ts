@@ -1,8 +1,5 @@
 /**
  * A subtree is **idle** when only unanswered questions remain in it. Its deadlines pause until it continues.
- *
- * `state.live` counts the attempts that hold a permit, and `state.asking` those that gave theirs back to ask a person.
- * `state.program` is the compiled plan.
  */
 import { activityOf } from "./activity.ts"
 import { active, isDecided, noParent, rootNode, type State } from "./state.ts"

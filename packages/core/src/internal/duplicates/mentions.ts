@@ -6,9 +6,8 @@
  * - **A yes covers what it showed.** Only the text changes. A write that is ruled out blocks nothing, and for one that has
  *   happened, the check after the approval still counts the yes as one to "may have happened".
  *
- * The **inbox** lists the writes that need an operator's attention, each as an **entry**. Its **closing** says whether
- * the write happened. The stored field `as` is the kind of a mention: `match` (the call would repeat it), `success` (an
- * equal call has succeeded) or `other` (another unresolved write of the tool).
+ * The stored field `as` is the kind of a mention: `match` (the call would repeat it), `success` (an equal call has
+ * succeeded) or `other` (another unresolved write of the tool).
  */
 import type { InboxClosing, Question } from "../../Format.ts"
 import type { Mention } from "../plan/duplicateDecision.ts"

@@ -3,7 +3,7 @@
  * model that does as it is told is not refused for it. Pure.
  *
  * A **repeat** is a second call for that write. The model may first look for the write with one of the reads that the
- * contract's `checkWith` names. A **probe** is the application's function that asks a service whether a write happened.
+ * contract's `checkWith` names.
  */
 import type { Acting } from "../../Contract.ts"
 

@@ -1,11 +1,9 @@
 /**
  * Phrases the rule of `once`: refusals for the caller or its model, and warnings for the developer.
  *
- * An **identity** is the deduplication key of a write, and a **claim** reserves it for one call. Models and stored jobs
- * read these texts.
+ * Models and stored jobs read these texts.
  *
- * The **owner** is the user for whom a call acts. A **shared** write is one whose result a later, equal call has
- * received without writing again.
+ * A **shared** write is one whose result a later, equal call has received without writing again.
  */
 import { isTagged } from "effect/Predicate"
 import { CallError, NotReached, RepeatRefused } from "../../CallError.ts"

@@ -1,6 +1,6 @@
 /**
- * A **verification read** is a model's call of a read that `checkWith` names, after a write that may have happened (a
- * **doubt**). Such a read allows one duplicate of the write.
+ * A **verification read** is a model's call of a read that `checkWith` names, after a write that may have happened.
+ * Such a read allows one duplicate of the write.
  *
  * - **Late enough.** A read counts for a doubt only if it began after that write could no longer land.
  * - **Read first.** The duplicate must come from the same model, in a later response.

@@ -1,16 +1,9 @@
 /**
- * Finds the loose ends of a session in its ticks (the atomic appends to its log), without its code or tools. A loose
- * end is a write that needs an inbox entry: its outcome is unknown, or its undo has failed. A run is stored under a
- * key, its place.
+ * Finds the loose ends of a session in its ticks, without its code or tools.
  *
  * - **Once, under the innermost call.** Every caller adopts the effects of its child runs, but only the call that made
  *   a write lists it.
  * - **Callers know more.** A child run never learns that its caller undid an effect, or that it will never continue.
- *
- * An *effect* is one side effect of a call, and its `order` identifies it in the session. A call is *left behind* if it
- * still runs when the wait after its stop is over. A tool that *acts at start* has no `Commit.run`, so its one effect,
- * with the ordinal 0, may happen as soon as its handler runs. The *fate* `unseen` is that of a write which a probe has not
- * found.
  */
 import * as Effect from "effect/Effect"
 import * as Contract from "../../Contract.ts"
@@ -27,6 +20,7 @@ import type { Event, Instant, Note } from "../run/event.ts"
 import { runningAsUnknown, type CallFacts } from "../run/facts.ts"
 import { entryKindOf, type InboxEntryKind } from "../run/looseEnds.ts"
 import type { Run } from "../run/runState.ts"
+import * as ContractRules from "../data/contractRules.ts"
 
 /** The events of one run in one tick, with the time and the sequence number of that tick. */
 export type TimedPart = Part & Instant & { readonly seq: number }
@@ -47,6 +41,7 @@ export interface StoredCall {
   readonly call: CallFacts
 }
 
+/** A stored write that needs an inbox entry: its outcome is unknown, or its undo has failed. */
 export interface LooseEnd extends StoredCall {
   readonly kind: InboxEntryKind
   readonly effect: KnownEffect
@@ -183,7 +178,7 @@ const isLeftBehindInDiscardedScope = ({ call, storedRun: { run } }: StoredCall):
 
 /** Whether the write of a call should have been undone with its scope, and only a late undo can still reach it. */
 export const needsLateUndo = (storedCall: StoredCall): boolean =>
-  Contract.canUndo(storedCall.call.spec.contract) && listCallChain(storedCall).some(isLeftBehindInDiscardedScope)
+  ContractRules.canUndo(storedCall.call.spec.contract) && listCallChain(storedCall).some(isLeftBehindInDiscardedScope)
 
 type NodeEvent = Extract<Event | Note, { readonly node: number }>
 

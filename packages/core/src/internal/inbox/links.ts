@@ -1,8 +1,8 @@
 /**
  * Connects an entry with the approvals that warn of it, in both directions.
  *
- * An approval warns if its call may repeat an earlier write. That write may have an entry in the inbox, and its `LooseEnd`
- * is the stored call. A *revision* is the current form of a question, with the entries that it mentions.
+ * An approval warns if its call may repeat an earlier write. A *revision* is the current form of a question, with the
+ * entries that it mentions.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"

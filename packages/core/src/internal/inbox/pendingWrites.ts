@@ -4,9 +4,6 @@
  *
  * - **One entry for a write.** A write with an `undo` entry is not pending. Nor is a write that stays for a final call
  *   which may have happened, because the entry of that call lists it.
- *
- * A *final call* is the write of an atomic scope, such as a payment, whose success keeps the earlier writes. A run's
- * *opening* is its first record, and holds its *place*, or key in the log.
  */
 import * as Decision from "../decision/decision.ts"
 import type { InboxEntry } from "../../Format.ts"

@@ -4,9 +4,6 @@
  *
  * - **Asked on sight.** The index cannot do this, because a change to a session refreshes only the rows of that session.
  * - **Storing is optional.** A log that is full or read-only gives the same answer.
- *
- * An `undo` entry is a write that should go: its undo has failed, it is *stranded* (kept for a final call that did not
- * happen), or it may be *doubled* (made a second time). `personAt` is when an entry passes to a person.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"

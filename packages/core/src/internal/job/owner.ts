@@ -4,8 +4,7 @@
  * - **Read before open.** Opening a session takes it from the process that runs it, so a stranger is refused by a read.
  * - **The log decides.** A session that `Session.run` has begun keeps its rules under `resumable`. It has an owner if it was given one.
  *
- * The *owner* is the user to whom the job belongs, of whom the log stores only a digest. `isPlain` marks a job of
- * `Session.run`. A *tick* is one atomic append, and a *bookmark* lets this process skip the ticks that it has read before.
+ * `isPlain` marks a job of `Session.run`.
  */
 import * as Effect from "effect/Effect"
 import type { Log, LogError } from "../../Log.ts"
@@ -17,7 +16,6 @@ import { findGivenUpEntry } from "../log/inbox/givenUp.ts"
 import { findGlance } from "../log/glance.ts"
 import { hasBookmark, readAtBookmark, LogSnapshot } from "./replay/bookmarks.ts"
 
-/** Whether this is an id or an owner. An owner that is empty or null must not pass for no owner. */
 export const isNonEmptyString = (value: unknown): boolean => typeof value === "string" && value !== ""
 
 export const withOwner = (id: string, owner: string, job: JobRecord = { isPlain: true }): JobRecord => ({

@@ -1,9 +1,6 @@
 /**
  * Two hints by which a job saves commits. A log may ignore both, and the job then works as without them.
  *
- * A *tick* is one atomic append. A *follow-up* is a write to a mailbox that is allowed only once the ticks so far are
- * stored, such as an event that shows them.
- *
  * - **All or nothing.** A log makes follow-ups in the commit of the ticks, and only while the session is still ours. It
  *   reports no failure of that commit: it keeps the ticks for an ordinary flush, and the caller repeats the follow-up.
  */
@@ -14,6 +11,7 @@ import type { Log, LogError } from "../../Log.ts"
 import { findGlance } from "./glance.ts"
 import { shortcutsOf } from "./shortcuts.ts"
 
+/** A write to a mailbox that is allowed only once the ticks so far are stored, such as an event that shows them. */
 export interface FollowUp<A = unknown> {
   /** Must only use the mailboxes of the same log, because it runs inside that log's transaction. */
   readonly write: Effect.Effect<A, LogError>

@@ -1,8 +1,5 @@
 /**
  * Checks budgets, and the amounts that calls charge to them.
- *
- * A **fault** is one mistake that a check has found, with a JSON Pointer to it. `cohorts` counts the fan-outs of a
- * session.
  */
 import type * as Schema from "effect/Schema"
 import type { Budget } from "../../Budget.ts"
@@ -60,4 +57,12 @@ export const budgetFromLimits = (limits: ReadonlyMap<string, number>): { readonl
   const costs = entries.filter(([name]) => !builtInLimitNames.has(name))
   const builtInLimits = entries.filter(([name]) => builtInLimitNames.has(name))
   return { ...Object.fromEntries(builtInLimits), ...(costs.length === 0 ? {} : { costs: Object.fromEntries(costs) }) }
+}
+
+/** Refuses `tokens` in a budget that covers only the tools of somebody else's loop, because it looks like a cap on the model. */
+export const findUncountedTokens = (budget: unknown): string | undefined => {
+  const { costs } = Object(budget) as { readonly costs?: { readonly tokens?: number } }
+  return Number.isFinite(costs?.tokens)
+    ? "budget.costs.tokens would not count the model, because this budget covers only tools"
+    : undefined
 }

@@ -1,9 +1,6 @@
 /**
  * The decision about a call that repeats a write in doubt, which is a write whose outcome is unknown.
  * `duplicates/rule.ts` makes it. The log stores these types, so their keys cannot change.
- *
- * The **inbox** lists the writes that need an operator's attention, each as an **entry**. Under `Contract.once`, a call
- * **claims** its **identity**, the deduplication key of its write, in the log. A **place** is a run's key in the log.
  */
 
 /** An earlier write that may be in effect, although the model has no answer that says so. */

@@ -2,8 +2,7 @@
  * Checks the parameters with which a person approves a call. They replace the planned ones, and pass the same checks.
  *
  * Such parameters are an **edit**. The person saw the planned ones with their secrets **masked**, so a mask that comes
- * back unchanged stands for its secret. `sanitize` makes JSON for display, and may truncate it. `sanitizeWhole` makes
- * JSON without truncating.
+ * back unchanged stands for its secret.
  */
 import * as Arr from "effect/Array"
 import * as Result from "effect/Result"

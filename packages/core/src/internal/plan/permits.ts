@@ -1,8 +1,5 @@
 /**
  * Checks the permits of runs and sessions. Permits limit how many attempts run at the same time.
- *
- * A **fault** is one mistake that a check has found, with a JSON Pointer to it. A **resource** is a name from a
- * contract for the thing that a call uses.
  */
 import { toJsonPointer, isRecord } from "../data/json/json.ts"
 import { type Faults, mustBe } from "./faults.ts"

@@ -4,6 +4,7 @@
  */
 import * as Contract from "../../Contract.ts"
 import { isRecord, omitKey } from "../data/json/json.ts"
+import * as ContractRules from "../data/contractRules.ts"
 
 type FindContract = (tool: string) => Contract.Contract | undefined
 
@@ -45,5 +46,5 @@ export const repairPlan = (node: unknown, findContract: FindContract, depth: num
       ...Object.fromEntries(childKeys.filter((key) => key in node).map((key) => [key, repairChild(node[key])]))
     }
   const contract = findContract(call)
-  return contract === undefined || Contract.canRetry(contract) ? node : omitKey(node, "retry")
+  return contract === undefined || ContractRules.canRetry(contract) ? node : omitKey(node, "retry")
 }

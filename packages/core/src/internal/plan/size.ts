@@ -1,8 +1,6 @@
 /**
  * The limits of a plan document. We check them before anything else, because the other checks need time and memory for
  * every node, and a report grows with the square of its plan's depth.
- *
- * A **fault** is one mistake that a check has found, with a JSON Pointer to it.
  */
 import type { Fault } from "../../PlanError.ts"
 import { isRecord } from "../data/json/json.ts"

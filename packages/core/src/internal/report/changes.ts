@@ -1,9 +1,5 @@
 /**
  * Lists the writes of an atomic scope.
- *
- * An **atomic scope** undoes its writes if it fails, and **keeps** them otherwise. Its **final call**, such as the
- * payment, is the one write that needs no undo. An attempt is **left behind** if it still runs when the wait after its
- * stop (the `drain` limit) is over. An effect's `order` is its position among all effects of the session.
  */
 import type { Change } from "../../Format.ts"
 import { omitUndefined } from "../data/json/json.ts"

@@ -5,10 +5,6 @@
  *
  * - **No invented ends.** If a process ends without suspending its run, its attempts get no end. They are orphans, which
  *   recovery handles.
- *
- * A run is **handed over** when its process shuts down gracefully. The **log** is the durable store that a replay
- * reads, and the **journal** is the public list of events for people and tests. An attempt is **left behind** if it
- * still runs when the wait after its stop (the `drain` limit) is over.
  */
 import type { Event, Note } from "../run/event.ts"
 import type { Run } from "../run/runState.ts"

@@ -1,13 +1,10 @@
 /**
  * Decides which calls need an approval. Changes no state, so readers of the log use it too.
  *
- * An approval rule is the option `approval` of a tool or of a fan-out: "always", "never", "byContract" or a function. A
- * **composite** tool has side effects only through the `tools` that it lists. A **step** only stores the result of code
- * in a job, and needs no approval.
+ * An approval rule is the option `approval` of a tool or of a fan-out: "always", "never", "byContract" or a function.
  */
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Contract from "../../Contract.ts"
 import type { Approval } from "../../Tool.ts"
 import { describeError } from "../data/json/json.ts"
 import { warnOfThrow, warnOnce } from "../data/mistakes.ts"
@@ -15,6 +12,7 @@ import { requireSync } from "../plan/faults.ts"
 import type { CallSpec } from "../plan/node.ts"
 import { ruleOfApproval } from "../tool/rules.ts"
 import { mcpInfoOf } from "../tool/mcpInfo.ts"
+import * as ContractRules from "../data/contractRules.ts"
 
 /**
  * The suffix of the id of the approval that a reviewer gets after the user has approved. It shows the edited
@@ -24,7 +22,7 @@ export const secondApprovalSuffix = "?approval2"
 
 const describeRisk = (contract: CallSpec["contract"]): string => {
   if (contract.effect === "none") return "It only reads."
-  return Contract.canUndo(contract)
+  return ContractRules.canUndo(contract)
     ? "It makes a change that can be undone."
     : "It may make a change that cannot be undone."
 }
@@ -103,7 +101,7 @@ export const ruleRequiresApproval = (
     case "always":
       return true
     case "byContract":
-      return contract.effect !== "none" && !Contract.canUndo(contract)
+      return contract.effect !== "none" && !ContractRules.canUndo(contract)
     default:
       return requireSync(rule(params as never, contract))
   }

@@ -10,9 +10,6 @@
  * - **No deadlock.** A call that needs an approval is never held before it has asked.
  *
  * To **recall** a write is to take it out of the session's queue for permits, and back into that of its run.
- *
- * The **decision core** evaluates the policies of the plan, and starts the queued calls that nothing **holds** back. A
- * **permit** is the right to run under a concurrency limit.
  */
 import type { Holds } from "../decision/decision.ts"
 import type { CallFacts } from "./facts.ts"

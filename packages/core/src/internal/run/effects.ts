@@ -7,14 +7,7 @@
  * - **Undone effects stay listed.** A later attempt may replace an undone effect. If we then learn that the new
  *   effect never happened, we list the undone one again.
  *
- * An effect's `order` identifies it in the session, and its `key` is its idempotency key. It is **in doubt** if its
- * state is `unknown`. A **repetition** is the same effect, made again by a later attempt. A **place** is a run's key in
- * the log.
- *
- * A **child run** is a fan-out that a handler starts, and that handler's call is its **caller**. A **keyed** tool sends
- * an idempotency key, so its service ignores a repeated request. `keyedBy` names that tool, and `origin` is the place
- * of the child run that reported an effect. A **probe** is the application's function that asks a service whether a
- * write happened.
+ * A **repetition** is the same effect, made again by a later attempt.
  */
 import { isAtOrInside } from "../plan/node.ts"
 import type { EffectFact, EffectState, Fate } from "./event.ts"

@@ -5,10 +5,6 @@
  * - **Waiting ties up little budget.** A parked attempt keeps its reservation. Once `concurrency` attempts of a tool do,
  *   its further calls stay in the queue, where they reserve nothing. Otherwise the budget would refuse calls that it can pay.
  * - **Few wait at a limit.** See `windows.ts`.
- *
- * To **park** an attempt is to begin that wait. The **decision core** evaluates the policies of the plan, and starts
- * the queued calls that nothing **holds** back. A **permit** is the right to run under a concurrency limit. A
- * **window** limits how many calls wait for one rate limit.
  */
 import type { Holds } from "../decision/decision.ts"
 import type { Event } from "./event.ts"

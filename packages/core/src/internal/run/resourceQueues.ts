@@ -12,9 +12,8 @@
  * - **Stored with the run.** The log has no `resource` functions, so the run's first record lists its queues, as
  *   `lines`.
  *
- * A **resource** is a name from a contract for the thing that a call uses. A call is **activated** when its policy
- * first needs it, and **aborted** if it ends without a result of its own, as after a denial or a stop. A **turn** is
- * the calls of one model response.
+ * A call is **activated** when its policy first needs it, and **aborted** if it ends without a result of its own, as
+ * after a denial or a stop.
  */
 import type { CallSpec, CompiledPlan, Opening } from "../plan/node.ts"
 

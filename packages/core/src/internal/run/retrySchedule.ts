@@ -15,6 +15,7 @@ import * as Contract from "../../Contract.ts"
 import type * as Tool from "../../Tool.ts"
 import { findRetryAfter } from "../data/clients/retryAfter.ts"
 import type { AttemptEnd } from "./outcomeRules.ts"
+import * as ContractRules from "../data/contractRules.ts"
 
 /** Milliseconds until the next attempt, or `undefined` for none. */
 export type Delay = number | undefined
@@ -100,5 +101,5 @@ const permanentErrorTags = new Set<string>([
 export const mayRetry = (contract: Contract.Contract, end: AttemptEnd, acted: boolean): boolean => {
   if (end._tag === "success" || end._tag === "refused") return false
   if (end.error !== undefined && isCallError(end.error) && permanentErrorTags.has(end.error.reason._tag)) return false
-  return Contract.mayRepeat(contract, acted)
+  return ContractRules.mayRepeat(contract, acted)
 }

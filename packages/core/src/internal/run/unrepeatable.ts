@@ -1,12 +1,5 @@
 /**
  * Marks the effects of a child run that a retry of its caller must not repeat, whatever the caller's contract claims.
- *
- * A **child run** is a fan-out that a handler starts, and that handler's call is its **caller**. The caller **adopts**
- * the side effects of that run. A **keyed** tool sends an idempotency key, so its service ignores a repeated request.
- * The **opening** is a run's first record, and its `keys` is the prefix of the run's idempotency keys.
- *
- * The marks are stored fields: `isOnce` (a retry must not make this write again), `hasFixedKey` (the call chose its
- * key, so a retry cannot change it) and `keyedBy` (the name of the keyed tool that made it).
  */
 import { idempotencyKeyOf, type Opening } from "../plan/node.ts"
 import { mayBeInEffect } from "./effects.ts"

@@ -6,9 +6,6 @@
  *
  * A `settled` node has the outcomes of its calls as its value, whether or not they succeeded. An `advisory` node is
  * decided as `some` if it has a value, and otherwise as `none`.
- *
- * A call's `end` is how its last attempt ended, and has the value of a success. Its `conclusion.outcome` is the final
- * result of the whole call, and exists once the call has settled.
  */
 import * as Equal from "effect/Equal"
 import { memoize } from "effect/Function"

@@ -1,7 +1,7 @@
 /**
  * A **window** lets only so many calls of a run wait for one rate limit. The others stay in the run's queue, where
- * `authorize` has not judged them yet. `Windows` owns the slots in all windows of a run. To **park** is to begin such a
- * wait. Calls are given by their index in the plan.
+ * `authorize` has not judged them yet. `Windows` owns the slots in all windows of a run. Calls are given by their index
+ * in the plan.
  *
  * - **One slot.** A call takes a slot when it parks or is woken, and keeps it until its attempt ends, asks or parks
  *   elsewhere.

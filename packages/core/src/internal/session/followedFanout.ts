@@ -1,9 +1,6 @@
 /**
- * A planner's handle on one fan-out that may outlive the model's turn that asked for it. The handle stays valid after that
- * fan-out has closed. `live` is the fan-out's state in memory. A **command** is a call that runs an operating system process.
- *
- * The **epoch** is the number of the fan-out in its session. The **slot** is the right to run the session's one
- * fan-out. A **path** is the id of a call in its plan.
+ * A planner's handle on one fan-out that may outlive the model's turn that asked for it. The handle stays valid after
+ * that fan-out has closed.
  */
 import * as Effect from "effect/Effect"
 import type { Report, StopReason } from "../../Report.ts"

@@ -7,13 +7,14 @@
  * - **A write resets the counts.** After a successful call that changed something, or a new message of a person, the same call may end
  *   differently. So all counts start again. The retry tokens stay as they are.
  */
+import { BoundedCache } from "../data/boundedCache.ts"
 import type { Shortage } from "../../Budget.ts"
 import { isCallError } from "../../CallError.ts"
 import { retryShortagePrefix } from "../admission/account.ts"
 import type { RetryLimiter } from "../admission/admission.ts"
 import { failureText } from "../data/wording/failureText.ts"
 import * as json from "../data/json/json.ts"
-import type { Rules } from "../data/formats/rulesVersion.ts"
+import { hasBehaviour, type Rules } from "../data/formats/rulesVersion.ts"
 import type { CallSpec, CompiledPlan } from "../plan/node.ts"
 import type { CallFacts } from "../run/facts.ts"
 import { isShellCommand } from "../tool/processes.ts"
@@ -37,7 +38,7 @@ const maxRememberedCalls = 10_000
 
 export class LoopDetector {
   private readonly maxSameFailures: number
-  private readonly failures = new Map<string, Failures>()
+  private readonly failures = new BoundedCache<Failures>(maxRememberedCalls)
   /** The tools that have failed. For all others, we avoid the cost of turning parameters into a key. */
   private readonly failedTools = new Set<string>()
   private resetCount = 0
@@ -83,17 +84,15 @@ export class LoopDetector {
    */
   recordSettledCall({ attempts, conclusion, reportedEffects: effects = [], spec }: CallFacts, rules: Rules): void {
     const { outcome } = conclusion!
-    // Runs under version 1 of the rules never reset the counts. Their log may not record refusals, so a replay has to
-    // detect the same loops again.
     const hasWritten = outcome._tag === "Succeeded" && effects.some(({ state }) => state === "committed")
-    if (rules > 1 && hasWritten) this.resetCounts()
+    if (hasWritten && hasBehaviour(rules, "resetsFailureCounts")) this.resetCounts()
     // an inline call is a `Plan.effect`, which has no parameters to compare
     if (attempts === 0 || spec.node.inline) return
     // A shell command that ran and failed resets its count, as a success does. Repeating it is no loop: tests fail in the
     // same way until the last edit, and so does a poll until its server is up.
     const isFailedCommand = isShellCommand(spec.contract) && outcome._tag === "Failed" && effects.length > 0
     if (outcome._tag === "Succeeded" || isFailedCommand) {
-      if (this.failedTools.has(spec.tool.name)) this.failures.delete(callKeyOf(spec))
+      if (this.failedTools.has(spec.tool.name)) this.failures.remove(callKeyOf(spec))
       return
     }
     const hasError = outcome._tag === "Failed" || (outcome._tag === "Unknown" && outcome.error !== undefined)
@@ -105,10 +104,8 @@ export class LoopDetector {
     const previous = this.failures.get(key)
     const isSameFailure = previous?.error === error && previous.resetCount === this.resetCount
     // delete before setting, so that the first key of the map is the call that failed longest ago
-    this.failures.delete(key)
-    this.failures.set(key, { error, times: isSameFailure ? previous.times + 1 : 1, resetCount: this.resetCount })
+    this.failures.put(key, { error, times: isSameFailure ? previous.times + 1 : 1, resetCount: this.resetCount })
     this.hasCounts = true
-    if (this.failures.size > maxRememberedCalls) this.failures.delete(this.failures.keys().next().value!)
   }
 }
 

@@ -1,8 +1,7 @@
 /**
  * Lets the guards of `@toolscope/node` wait in the queue, and agents combine the guards of a model.
  *
- * A **guard** is code in front of a tool that delays or blocks its attempts, such as a rate limit. A handler with
- * `isGuard` runs a guard first, so its start does not yet mean that the tool was reached.
+ * A handler with `isGuard` runs a guard first, so its start does not yet mean that the tool was reached.
  */
 import * as Effect from "effect/Effect"
 import type * as Tool from "../../Tool.ts"

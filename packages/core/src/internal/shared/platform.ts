@@ -3,3 +3,4 @@
  */
 export { currentHeap, type Heap } from "../data/heap.ts"
 export { isWorkerd } from "../data/platform.ts"
+export { layout } from "../data/layout.ts"

@@ -1,9 +1,6 @@
 /**
  * What a model's turn passes to its fan-out, beyond the public options.
  *
- * A **turn** is one response of a model, with the calls that it asks for. Work is **left behind** if it was stopped,
- * but was still running when its fan-out gave up waiting for it.
- *
  * - **Symbols carry it.** These options stay out of the public types, and survive when an adapter spreads the options.
  * - **The engine enforces it.** A loop only states facts about its turn. The folder named beside each key has the rules.
  */

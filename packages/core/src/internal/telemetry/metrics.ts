@@ -4,8 +4,7 @@
  * `gen_ai.*` and `error.type` follow OpenTelemetry's conventions for generative AI, still in development in December
  * 2026. The conventions do not cover attempts, policies, stops or undos, so those go under `toolscope.*`.
  *
- * The **drain** is the wait until stopped calls have ended. A call that outlasts it is **left behind**, and its result
- * is a **late answer**.
+ * A **late answer** is the result of a call that was left behind.
  */
 import type * as Context from "effect/Context"
 import * as Metric from "effect/Metric"

@@ -63,6 +63,7 @@ export const startSpan = (
 /**
  * Warns only through loggers and tracers that the application chose. Effect's default logger prints to standard output,
  * which may carry a protocol or the result of a program. Under `WarnsByDefault`, it prints to standard error instead.
+ * Returns whether any logger got the warning.
  */
 export const warnThroughChosenLoggers = (
   services: Context.Context<never>,
@@ -70,16 +71,17 @@ export const warnThroughChosenLoggers = (
   annotations: Record<string, string>,
   isTraced: boolean,
   cause?: Cause.Cause<unknown>
-): void => {
+): boolean => {
   const loggers = new Set(Context.get(services, Logger.CurrentLoggers))
   const isToStderr = Context.get(services, WarnsByDefault) && loggers.has(Logger.defaultLogger)
   if (!isToStderr) loggers.delete(Logger.defaultLogger)
   if (!isTraced) loggers.delete(Logger.tracerLogger)
-  if (loggers.size === 0) return
+  if (loggers.size === 0) return false
   const line = truncateForSpan(message).replace(/[\p{Cc}\p{Bidi_Control}]/gu, " ")
   const log = cause === undefined ? Effect.logWarning(line) : Effect.logWarning(line, maskCause(cause))
   const withChosenLoggers = Context.add(services, Logger.CurrentLoggers, loggers)
   Effect.runForkWith(isToStderr ? Context.add(withChosenLoggers, Logger.LogToStderr, true) : withChosenLoggers)(
     Effect.annotateLogs(log, annotations)
   )
+  return true
 }

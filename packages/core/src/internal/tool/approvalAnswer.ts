@@ -1,10 +1,9 @@
 /**
  * The form of an answer to an approval. These checks need only the question, so a process without the tool can refuse
- * an answer before it stores it. An *edit* is an approval that replaces the parameters of its call.
+ * an answer before it stores it.
  *
  * A question has the `params` as they were planned, and may have `effectiveParams`: those that the handler gets, with
- * defaults and after transforms. `sanitize` makes JSON for display, and may truncate it. `sanitizeWhole` makes JSON
- * without truncating.
+ * defaults and after transforms.
  */
 import * as JsonPointer from "effect/JsonPointer"
 import * as JsonSchema from "effect/JsonSchema"

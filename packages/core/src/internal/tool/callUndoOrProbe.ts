@@ -3,6 +3,7 @@
  */
 import * as Effect from "effect/Effect"
 import { identity } from "effect/Function"
+import { isPromiseLike } from "effect/Predicate"
 
 /**
  * Adds `signal` to the argument of an undo or a probe. It is not enumerable, so a callback that stores or compares the
@@ -37,3 +38,18 @@ export const callUndoOrProbe = <D extends object, A>(
     )
     return Effect.promise(() => (controller.abort(), settled))
   })
+
+/**
+ * Calls an undo or a probe, which in JavaScript may return a promise or a plain value instead of an Effect. The work of
+ * a promise has already begun, so we wait for it.
+ */
+export const callAsEffect = <D extends object, A, E, R>(
+  callback: (done: D) => Effect.Effect<A, E, R>,
+  done: D
+): Effect.Effect<A, unknown, R> => {
+  const controller = new AbortController()
+  const result = callback(withSignal(done, controller))
+  const value: unknown = result
+  if (Effect.isEffect(value)) return result
+  return isPromiseLike(value) ? awaitUndoOrProbe(value as PromiseLike<A>, controller) : Effect.succeed(value as A)
+}

@@ -4,9 +4,6 @@
  * digest that it stores beside it. Pure.
  *
  * - **The digest never changes.** Another one would refuse every duplicate of an earlier order.
- *
- * A **claim** is the record in the log that reserves an identity for one call, and `mailbox` is the name under which it
- * is stored. `sanitizeWhole` gives the JSON that the text is made of.
  */
 import { isObjectKeyword } from "effect/Predicate"
 import * as Redacted from "effect/Redacted"

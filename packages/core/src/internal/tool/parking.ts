@@ -1,9 +1,6 @@
 /**
  * Lets a guard, such as a rate limit, *park* an attempt: make it wait without its permits. A *line* is the name of the
  * queue in which it waits. `engine/limits/parking.ts` implements this.
- *
- * A **guard** is code in front of a tool that delays or blocks its attempts, such as a rate limit. A **permit** is the
- * right to run under a concurrency limit.
  */
 import * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"

@@ -2,10 +2,6 @@
  * Promises as tools. A stop aborts the signal of the promise, but the fiber that waits for the promise cannot be
  * interrupted. Only the time limit `drain` ends that wait: the attempt is then left behind. Writes at the gate
  * (`commit`), undos, probes and questions are promises too.
- *
- * The **gate** wraps the request that makes a write, so that a stop can prevent it. One passage through it is a
- * **commit**. A **probe** is the application's function that asks a service whether a write happened. `Done` describes
- * a write to its undo or probe. The engine's view of an attempt is `Running`.
  */
 import * as Cause from "effect/Cause"
 import type * as Context from "effect/Context"

@@ -4,8 +4,6 @@
  * When an interrupted fiber leaves an uninterruptible region, Effect drops the value of the region. If the region is the whole handler, that value
  * is the result of the call. Effect offers no way to read it, so we put one more step into the stack of the fiber, inside the region. The handler
  * is interrupted as before.
- *
- * A **guard** is code in front of a tool that delays or blocks its attempts, such as a rate limit.
  */
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"

@@ -1,9 +1,6 @@
 /**
  * Finds the rules of `authorize` that apply to a call. Each rule is a service under a key of its own, so that no layer
  * replaces the rule of another.
- *
- * A **rule** is a function that allows a call, denies it, or asks for an approval, and its answer is a **verdict**. A
- * **probe** is the application's function that asks a service whether a write happened.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"

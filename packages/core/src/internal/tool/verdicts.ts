@@ -3,9 +3,6 @@
  *
  * - **Fail closed.** A rule that fails, takes too long or returns anything else denies the call.
  * - **The strictest wins.** From strictest to mildest: deny, ask a reviewer, ask the user, allow.
- *
- * A **rule** is the application's function that allows a call, denies it, or asks for an approval. Its **verdict** is
- * that answer. A **reviewer** is somebody other than the user who must approve.
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -17,6 +14,7 @@ import { describeError } from "../data/json/json.ts"
 import { warnOnce } from "../data/mistakes.ts"
 import { exemptFromRules, type Rule } from "./rules.ts"
 
+/** The answer of a *rule*: the application's function that allows a call, denies it, or asks for an approval. */
 export type Verdict = Exclude<Authorization, string>
 
 export const allowVerdict: Verdict = { decision: "allow" }

@@ -117,7 +117,9 @@ const runProcess = async (shape: Shape, world: World, memory: Log.Log, ticks: nu
   const { isAlive, log } = dyingLog(memory, ticks)
   const { advance, clock } = virtualTime()
   const { program, tools } = programOf(shape, world, isAlive)
-  const fiber = Effect.runFork(Effect.provideService(Session.run(program, { id: "s", log, tools }), Clock.Clock, clock))
+  const fiber = Effect.runFork(
+    Effect.provideService(Session.run(program, { id: "s", log, ifRunning: "takeOver", tools }), Clock.Clock, clock)
+  )
   for (let steps = 0; steps < 500; steps++) {
     for (let turns = 0; turns < 12; turns++) await setImmediate()
     if (!isAlive()) return undefined

@@ -5,6 +5,7 @@ import * as Schedule from "effect/Schedule"
 import { hangs, no, ok } from "../../support.ts"
 import { afterEveryCrash, play, type World } from "../everyCrash.ts"
 import { runProcess } from "../process.ts"
+import { withoutLateRequests } from "../../lateRequests.ts"
 
 it("finishes the undo of an orphan in a child run, even if its caller is stopped and the process dies again", async () => {
   const log = Log.memory()
@@ -24,7 +25,9 @@ it("finishes the undo of an orphan in a child run, even if its caller is stopped
     agent: Plan.effect(Fanout.run(Plan.call(Book, {})), Contract.make({ effect: "additive", commit: "marked" })),
     check: Plan.effect(Effect.delay(Effect.fail("no"), 20), Contract.readOnly)
   })
-  const trip = Session.run(Fanout.run(plan), { id: "s", log, tools: [Book] })
+  const trip = withoutLateRequests(
+    Session.run(Fanout.run(plan), { id: "s", log, tools: [Book], ifRunning: "takeOver" })
+  )
   const diesAfter = (millis: number) => {
     let isAlive = true
     const dies = Effect.map(Effect.sleep(millis), () => (isAlive = false))

@@ -9,6 +9,7 @@ import * as Latch from "effect/Latch"
 import type { Scope } from "effect/Scope"
 import { TestClock } from "effect/testing"
 import { untilQuiet } from "../../support.ts"
+import { withoutLateRequests } from "../../lateRequests.ts"
 
 const ledgerOf = (commit: "marked" | "atStart", repeat: "never" | "keyed", isHandedOver: boolean) =>
   Effect.gen(function* () {
@@ -19,7 +20,9 @@ const ledgerOf = (commit: "marked" | "atStart", repeat: "never" | "keyed", isHan
     const contract = Contract.make({ effect: "additive", commit, repeat, compensate: () => write("released") })
     const run = (book: Effect.Effect<number>) => {
       const plan = Plan.effect(commit === "marked" ? Commit.run(() => book) : Effect.uninterruptible(book), contract)
-      return Effect.exit(Session.run(Fanout.run(plan), { id: "trip", log, onInterrupt: "handOver" }))
+      return Effect.exit(
+        Session.run(Fanout.run(plan), { id: "trip", log, onInterrupt: "handOver", ifRunning: "takeOver" })
+      )
     }
     const late = frozen.open.pipe(Effect.andThen(woken.await), Effect.andThen(write("booked late")))
     const first = yield* Effect.forkChild(run(late))
@@ -41,7 +44,7 @@ for (const commit of ["marked", "atStart"] as const)
             "booked late",
             "released"
           ])
-        })
+        }).pipe(withoutLateRequests)
       )
 
       it.effect("undoes nothing that the new owner keeps", () =>
@@ -58,14 +61,14 @@ it.effect("a replaced process reads the log once for all effects that end togeth
     const log: Log.Log = { ...memory, read: (id) => Effect.suspend(() => (reads++, memory.read(id))) }
     const contract = Contract.compensable({ compensate: () => Effect.sync(() => undos++) })
     const plan = Plan.all(Array.from({ length: 8 }, () => Plan.effect(Effect.uninterruptible(woken.await), contract)))
-    const run = Effect.exit(Session.run(Fanout.run(plan), { id: "trip", log }))
+    const run = Effect.exit(Session.run(Fanout.run(plan), { id: "trip", log, ifRunning: "takeOver" }))
     const first = yield* Effect.forkChild(run)
     yield* untilQuiet
     yield* run
     yield* woken.open
     yield* Fiber.await(first)
     assert.deepStrictEqual({ reads, undos }, { reads: 1, undos: 16 })
-  })
+  }).pipe(withoutLateRequests)
 )
 
 it.effect("a short undo limit does not cut off the repeated undo of another run", () =>
@@ -77,7 +80,9 @@ it.effect("a short undo limit does not cut off the repeated undo of another run"
       const contract = Contract.compensable({ compensate: () => Effect.sync(() => undone.push(undo)) })
       return Effect.exit(Fanout.run(Plan.effect(Effect.uninterruptible(woken.await), contract), { undo }))
     }
-    const run = Effect.exit(Session.run(Effect.forEach([100, 5_000], book, { concurrency: 2 }), { id: "trip", log }))
+    const run = Effect.exit(
+      Session.run(Effect.forEach([100, 5_000], book, { concurrency: 2 }), { id: "trip", log, ifRunning: "takeOver" })
+    )
     const first = yield* Effect.forkChild(run)
     yield* untilQuiet
     yield* run
@@ -87,7 +92,7 @@ it.effect("a short undo limit does not cut off the repeated undo of another run"
     yield* TestClock.adjust(1_000)
     yield* Fiber.await(first)
     assert.deepStrictEqual(undone, [5_000])
-  })
+  }).pipe(withoutLateRequests)
 )
 
 /** Leaves a caller behind while its child run is open, because a commit outlives the handler. Returns what the service saw. */
@@ -107,7 +112,7 @@ const outlived = (next: (run: Effect.Effect<unknown>, log: Log.Log) => Effect.Ef
     const caller = Plan.effect(Effect.asVoid(handler), Contract.make({ effect: "additive", commit: "marked" }))
     const program = Effect.andThen(Fanout.run(caller, { drain: 1_000 }), Effect.sleep(5_000))
     const log = Log.memory()
-    const run = Effect.scoped(Session.run(program, { id: "trip", log, onInterrupt: "handOver" }))
+    const run = Effect.scoped(Session.run(program, { id: "trip", log, onInterrupt: "handOver", ifRunning: "takeOver" }))
     yield* Effect.forkChild(next(Effect.exit(run), log))
     yield* TestClock.adjust("1 minute")
     return ledger
@@ -161,7 +166,7 @@ describe("a child run whose caller was left behind", () => {
           const plan = Plan.effect(body, keyed, { retry: 1 })
           const program = Effect.andThen(Effect.exit(Fanout.run(plan, { drain: 1_000 })), Effect.sleep(9_000))
           const log = Log.memory()
-          yield* Effect.forkChild(Session.run(program, { id: "trip", log }))
+          yield* Effect.forkChild(Session.run(program, { id: "trip", log, ifRunning: "takeOver" }))
           if (isTakenOver)
             yield* Effect.forkChild(Effect.delay(Session.run(program, { id: "trip", log: { ...log } }), 1_050))
           yield* TestClock.adjust("1 minute")

@@ -9,6 +9,7 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
 import { unsalted } from "../replays.ts"
+import { withoutLateRequests } from "../../lateRequests.ts"
 
 /** The effects that the outside world has seen, from all processes. */
 class World {
@@ -28,7 +29,9 @@ class World {
       const program = Effect.flatMap(Fanout.start(plan, options), ({ report }) =>
         Effect.map(report, (one) => void reports.push(one))
       )
-      yield* Effect.forkDetach(Session.run(Effect.scoped(program), { id: "s", log }), { startImmediately: true })
+      yield* Effect.forkDetach(Session.run(Effect.scoped(program), { id: "s", log, ifRunning: "takeOver" }), {
+        startImmediately: true
+      })
       yield* TestClock.adjust("1 second")
       return reports[0]
     })
@@ -110,7 +113,7 @@ describe("after a crash", () => {
         ...["Failed", "NotRepeated", ["compensated", "compensated"]],
         ["flight", "room", "undo room", "undo flight"]
       ])
-    })
+    }).pipe(withoutLateRequests)
   )
 
   it.effect("an effect in doubt that has no undo stays, and so do the earlier effects of its call", () =>
@@ -194,7 +197,7 @@ describe("after a crash", () => {
             ["Cancelled", ["compensated"]]
           )
           assert.isTrue(world.ledger.at(-1)!.startsWith("undo"))
-        })
+        }).pipe(withoutLateRequests)
       )
 
       it.effect("is undone if its contract says how: the call has failed, and nothing remains", () =>
@@ -205,7 +208,7 @@ describe("after a crash", () => {
             ...["Failed", "ProcessEnded", ["compensated"]],
             ["pay s.1/#0", "undo s.1/#0"]
           ])
-        })
+        }).pipe(withoutLateRequests)
       )
 
       it.effect("is undone by a third process if the second dies during the undo", () =>
@@ -223,7 +226,7 @@ describe("after a crash", () => {
           const [call] = (yield* world.start(plan, log))!.calls
           assert.deepStrictEqual([call!.outcome._tag, call!.effects[0]!.state], ["Failed", "compensated"])
           assert.deepStrictEqual(world.ledger, ["pay s.1/#0", "undo s.1/#0", "undo s.1/#0"])
-        })
+        }).pipe(withoutLateRequests)
       )
 
       it.effect("is unknown otherwise, and neither repeated nor undone", () =>

@@ -7,7 +7,7 @@ import * as Effect from "effect/Effect"
 
 const twice = <A, E>(program: Effect.Effect<A, E>) => {
   const log = Log.memory()
-  const one = Session.run(program, { id: "s", log })
+  const one = Session.run(program, { id: "s", log, ifRunning: "takeOver" })
   return Effect.all([Effect.flip(one), one], { concurrency: 2 })
 }
 
@@ -31,7 +31,7 @@ describe("a process whose session another process has taken over", () => {
       const book = Plan.effect(Commit.run(Effect.succeed("booked")), contract)
       const pay = Plan.effect(Effect.delay(Commit.run(Effect.succeed("paid")), 20), contract)
       const log = Log.memory()
-      const one = Session.run(Fanout.run(Plan.atomic(Plan.all({ book, pay }))), { id: "s", log })
+      const one = Session.run(Fanout.run(Plan.atomic(Plan.all({ book, pay }))), { id: "s", log, ifRunning: "takeOver" })
       const [error, value] = yield* Effect.all([Effect.flip(one), Effect.delay(one, 10)], { concurrency: 2 })
       assert.deepInclude(error, { _tag: "LogError", reason: new Log.Replaced({ session: "s" }) })
       assert.deepStrictEqual([value.book, undone], ["booked", 0])

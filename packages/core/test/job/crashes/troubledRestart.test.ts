@@ -15,7 +15,7 @@ import { act, runOnce, unsalted } from "../replays.ts"
 /** Runs a plan that hangs, takes its session over, and lets `drain` pass. */
 const takenOver = Effect.fn(function* (plan: Plan.Plan<unknown>) {
   const log = Log.memory()
-  const run = Effect.forkDetach(Session.run(Fanout.run(plan, { drain: 100 }), { id: "s", log }))
+  const run = Effect.forkDetach(Session.run(Fanout.run(plan, { drain: 100 }), { id: "s", log, ifRunning: "takeOver" }))
   yield* run
   yield* TestClock.adjust(1)
   yield* run

@@ -42,7 +42,9 @@ const play = Effect.fn(function* (depth: number, takeovers: ReadonlyArray<number
         return Effect.onError(Fanout.run(plan), () => Effect.sleep(10))
       })
     })
-    return Effect.forkChild(Effect.exit(Session.run(Fanout.run(inHandler(handler, 1)), { id: "s", log })))
+    return Effect.forkChild(
+      Effect.exit(Session.run(Fanout.run(inHandler(handler, 1)), { id: "s", log, ifRunning: "takeOver" }))
+    )
   }
   let owner = yield* own(1_000)
   for (let now = 0; now < 1_200; now++) {
@@ -94,7 +96,11 @@ for (const [where, callers, isRetried] of [
     let plan: Plan.Plan<unknown, unknown> = Plan.atomic(Plan.all({ book, ask }))
     for (const caller of callers) plan = caller(plan)
     const failOnce = Effect.suspend(() => (failures++ === 0 ? Effect.fail("busy") : Effect.void))
-    const run = Session.run(Fanout.run(inHandler(Effect.andThen(Fanout.run(plan), failOnce), 1)), { id: "s", log })
+    const run = Session.run(Fanout.run(inHandler(Effect.andThen(Fanout.run(plan), failOnce), 1)), {
+      id: "s",
+      log,
+      ifRunning: "takeOver"
+    })
     await runProcess(run)
     for (const { id } of await Effect.runPromise(Session.questions(log, "s")))
       await Effect.runPromise(Session.answer(log, "s", id, true))
@@ -123,7 +129,9 @@ for (const depth of [1, 2])
       const pay = Plan.effect(Effect.delay(failsTwice, bookMillis + 5), Contract.readOnly)
       let plan: Plan.Plan<unknown, unknown> = Plan.atomic(Plan.all({ book, pay }))
       for (let i = 1; i < depth; i++) plan = inHandler(Fanout.run(plan))
-      return Effect.exit(Session.run(Fanout.run(inHandler(Fanout.run(plan), 1)), { id: "s", log }))
+      return Effect.exit(
+        Session.run(Fanout.run(inHandler(Fanout.run(plan), 1)), { id: "s", log, ifRunning: "takeOver" })
+      )
     }
     // the second owner takes over at 5 ms, and has undone the booking when the first owner's request ends at 50 ms
     const owners = Effect.all([own(50, 1_000), Effect.delay(own(20, 5), 5)], { concurrency: 2 })
@@ -151,7 +159,7 @@ it("a handler is not retried if a replaced process may repeat an undo under a co
     const failsOnce = Effect.suspend(() => (bookMillis === 20 && payments++ === 0 ? Effect.fail("busy") : Effect.void))
     const pay = Plan.effect(Effect.delay(failsOnce, bookMillis + 5), Contract.readOnly)
     const plan = inHandler(Fanout.run(Plan.atomic(Plan.all({ book, pay }))), 1)
-    return Effect.exit(Session.run(Fanout.run(plan), { id: "s", log }))
+    return Effect.exit(Session.run(Fanout.run(plan), { id: "s", log, ifRunning: "takeOver" }))
   }
   // the first owner never reaches its gate; the third has undone the booking when the second one's request ends
   const owners = Effect.all(

@@ -10,6 +10,7 @@ import * as TestClock from "effect/testing/TestClock"
 import { sample } from "../../../../../scripts/vitest/effort.ts"
 import { dyingLog } from "../process.ts"
 import { runOnce } from "../replays.ts"
+import { withoutLateRequests } from "../../lateRequests.ts"
 
 /** The key of each payment so far. A version of the tool sends a key only if its contract needs one. */
 type Bank = Array<string | undefined>
@@ -62,7 +63,9 @@ const reportOf = Effect.fnUntraced(function* (log: Log.Log, plan: Plan.Plan<unkn
   const program = Effect.gen(function* () {
     report = yield* (yield* Fanout.start(plan, { concurrency: 1 })).report
   })
-  yield* Effect.forkDetach(Session.run(Effect.scoped(program), { id: "s", log }), { startImmediately: true })
+  yield* Effect.forkDetach(Session.run(Effect.scoped(program), { id: "s", log, ifRunning: "takeOver" }), {
+    startImmediately: true
+  })
   yield* TestClock.adjust("1 second")
   return report
 })
@@ -197,7 +200,7 @@ describe("after a crash, a call whose contract has changed", () => {
       yield* deployed("never", Effect.never)
       const { effects } = (yield* deployed("keyed", Effect.void))!.calls[0]!
       assert.deepStrictEqual([bank, effects[0]!.state], [["payment", "refund"], "compensated"])
-    })
+    }).pipe(withoutLateRequests)
   )
 
   it.effect("continues after a failed commit that its handler has caught", () =>
@@ -250,7 +253,7 @@ describe("a handler that does not get back to its child run after a crash", () =
       const pay = Effect.suspend(() => (attempts++ === 0 ? Effect.fail("timeout") : Effect.never))
       yield* inHandler(log, Fanout.run(Plan.effect(pay, contract, { retry: 1 })))
       assert.deepStrictEqual([attempts, yield* statesIn(log)], [2, ["unknown"]])
-    })
+    }).pipe(withoutLateRequests)
   )
 
   it.effect("reports nothing if the call had not reached the gate of its changed contract", () =>

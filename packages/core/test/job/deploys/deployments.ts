@@ -4,9 +4,9 @@
  */
 import { Attempt, Commit, Contract, Fanout, Log, Plan, Question, type Report, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
-import * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
 import { dyingLog, runProcess } from "../process.ts"
+import { withSeededIds } from "../../seeded.ts"
 
 export interface Version extends Pick<Contract.Acting, "commit" | "repeat"> {
   readonly reads?: boolean
@@ -151,7 +151,7 @@ export const play = async ({ asks = false, deployments, limit, retries = false, 
       tools: [tool],
       onInterrupt: "handOver",
       drain
-    }).pipe(Effect.match({ onSuccess: () => "ended", onFailure: ({ _tag }) => _tag }), Random.withSeed(by))
+    }).pipe(Effect.match({ onSuccess: () => "ended", onFailure: ({ _tag }) => _tag }), withSeededIds(by))
     const crash = Effect.delay(
       Effect.sync(() => (hasCrashed = true)),
       end && "crashAt" in end ? end.crashAt : 60_000

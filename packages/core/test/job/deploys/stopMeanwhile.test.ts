@@ -27,7 +27,7 @@ const worldOf = () => {
     millis: number,
     options: Partial<Session.ProgramOptions> = {}
   ) {
-    const run = yield* Effect.forkChild(Session.run(program, { id: "s", log, ...options }))
+    const run = yield* Effect.forkChild(Session.run(program, { id: "s", log, ifRunning: "takeOver", ...options }))
     yield* Effect.all([untilQuiet, TestClock.adjust(millis), untilQuiet])
     const ended = yield* Effect.forkChild(Effect.map(Fiber.interrupt(run), () => [...ledger]))
     for (let i = 0; i < 1_000 && ended.pollUnsafe() === undefined; i++) yield* TestClock.adjust(10)
@@ -359,7 +359,7 @@ describe("a stop during a suspension", () => {
       const trip = Plan.atomic(Plan.all([Plan.call(tools[0]!), read(Effect.andThen(sure, Effect.sleep(3_000)))]))
       const start = Effect.fn(function* (millis: number) {
         const program = Effect.all([Fanout.run(trip), Fanout.run(asks(millis))], { concurrency: 2 })
-        const owner = yield* Effect.forkChild(Session.run(program, { id: "s", log, tools }))
+        const owner = yield* Effect.forkChild(Session.run(program, { id: "s", log, ifRunning: "takeOver", tools }))
         yield* Effect.all([untilQuiet, TestClock.adjust(50), untilQuiet])
         return owner
       })

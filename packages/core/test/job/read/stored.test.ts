@@ -78,7 +78,7 @@ describe("the report that a log has of a fan-out, without its tools,", () => {
     Effect.gen(function* () {
       const log = Log.memory()
       const trip = Fanout.run(Plan.all({ a: book(), slow: read(Effect.never) }))
-      yield* Effect.forkDetach(Session.run(trip, { id: "s", log }), { startImmediately: true })
+      yield* Effect.forkDetach(Session.run(trip, { id: "s", log, ifRunning: "takeOver" }), { startImmediately: true })
       yield* TestClock.adjust("1 second")
       const [{ report, state }] = (yield* Session.runs(log, "s")) as [Session.StoredRun]
       assert.deepStrictEqual(

@@ -5,9 +5,9 @@ import { assert, describe, it } from "@effect/vitest"
 import { Contract, Log, Plan, Question, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
+import { withSeededIds } from "../../seeded.ts"
 
 const key = Symbol("words")
 
@@ -88,8 +88,8 @@ describe("a bookmark", () => {
       const program = Effect.andThen(Session.step("first", Effect.void, { success: Schema.Void }), shouting())
       const [warm, cold] = [Log.memory(), Log.memory()]
       for (const word of "abcde") {
-        yield* Random.withSeed(post(warm, word, program), 1)
-        yield* Random.withSeed(post(elsewhere(cold), word, program), 1)
+        yield* withSeededIds(1)(post(warm, word, program))
+        yield* withSeededIds(1)(post(elsewhere(cold), word, program))
       }
       assert.deepStrictEqual(yield* warm.read("s"), yield* cold.read("s"))
       assert.strictEqual((yield* post(warm, "f", program)).visited, 2)

@@ -82,7 +82,7 @@ it("a result reaches a branch even if a sibling keeps polling for it", async () 
   let result: string | undefined
   const poll = Effect.repeat(Effect.yieldNow, { until: () => result !== undefined })
   const both = Effect.all([Effect.map(commit("a"), (name) => (result = name)), poll], { concurrency: 2 })
-  await Effect.runPromise(Session.run(inCall(both), { id: "s" }))
+  await Effect.runPromise(Session.run(inCall(both), { id: "s", log: Log.memory() }))
   assert.strictEqual(result, "a")
 })
 
@@ -112,7 +112,7 @@ it("a stop starts no call in a branch whose result is held back", async () => {
   const done: Array<string> = []
   const calls = Effect.forEach(["look", "pay"], (name) => Fanout.run(act(done, name)))
   const program = Effect.all([calls, Effect.forever(Effect.yieldNow)], { concurrency: 2 })
-  const fiber = Effect.runFork(Session.run(program, { id: "s" }))
+  const fiber = Effect.runFork(Session.run(program, { id: "s", log: Log.memory() }))
   for (let turn = 0; turn < 20; turn++) await setImmediate()
   await Effect.runPromise(Fiber.interrupt(fiber))
   assert.deepStrictEqual(done, ["look"])
@@ -123,6 +123,6 @@ it("a result waits for a busy branch even if an earlier result has given up wait
   const note = (name: string) => Effect.sync(() => order.push(name))
   const steps = Effect.forEach(["first", "second"], (name) => Effect.andThen(step(0), note(name)))
   const busy = Effect.andThen(Effect.replicateEffect(Effect.yieldNow, 1_500), note("busy"))
-  await Effect.runPromise(Session.run(Effect.all([steps, busy], { concurrency: 2 }), { id: "s" }))
+  await Effect.runPromise(Session.run(Effect.all([steps, busy], { concurrency: 2 }), { id: "s", log: Log.memory() }))
   assert.deepStrictEqual(order, ["first", "busy", "second"])
 })

@@ -200,7 +200,7 @@ it("a program's clock keeps running after the system clock is set back", async (
       const timedOut = Effect.timed(Stream.runDrain(Stream.timeout(Stream.never, 1_000)))
       return Effect.map(timedOut, ([duration]) => Duration.toMillis(duration))
     })
-    return Effect.provideService(Session.run(program, { id: "s" }), Clock.Clock, corrected)
+    return Effect.provideService(Session.run(program, { id: "s", log: Log.memory() }), Clock.Clock, corrected)
   })
   assert.deepStrictEqual((await runProcess(run, undefined, 100)).exit, Exit.succeed(1_000))
 })

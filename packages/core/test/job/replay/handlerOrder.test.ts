@@ -53,7 +53,7 @@ const play = async (plan: (shop: Shop) => Plan.Plan<unknown, unknown>, crashAt =
         return Effect.as(Effect.sleep(millis), keys.get(key)!)
       })
     const commit: Shop["commit"] = (name, millis, options) => Commit.run((key) => request(key, name, millis), options)
-    const run = Session.run(Fanout.run(plan({ commit, done, keys, request })), { id: "s", log })
+    const run = Session.run(Fanout.run(plan({ commit, done, keys, request })), { id: "s", log, ifRunning: "takeOver" })
     const { exit } = await runProcess(run, isAlive)
     hasCrashed ||= !isAlive()
     if (!isAlive()) continue
@@ -217,7 +217,10 @@ it("a commit that never ends delays a suspension only until the total timeout of
     [Effect.forever(work(1)), 5_000]
   ] as const) {
     const both = Effect.all([Commit.run(forward), ask("ok?")], { concurrency: 2 })
-    const run = Session.run(Fanout.run(limited(both, { timeout, totalTimeout: 10_000 })), { id: "s" })
+    const run = Session.run(Fanout.run(limited(both, { timeout, totalTimeout: 10_000 })), {
+      id: "s",
+      log: Log.memory()
+    })
     let seconds = 0
     const { exit } = await runProcess(Effect.flip(run), () => seconds++ < 60)
     assert.strictEqual(exit?._tag === "Success" && exit.value._tag, "Suspended")
@@ -227,7 +230,10 @@ it("a commit that never ends delays a suspension only until the total timeout of
 it("progress does not revive an overdue commit", async () => {
   const late = Commit.run(Effect.andThen(Effect.delay(work(1), 11_000), Effect.never))
   const both = limited(Effect.all([late, ask("ok?")], { concurrency: 2 }), { timeout: 10_000 })
-  const run = Session.run(Fanout.run(one(Fanout.run(Plan.all([both, one(Effect.sleep(15_000))])))), { id: "s" })
+  const run = Session.run(Fanout.run(one(Fanout.run(Plan.all([both, one(Effect.sleep(15_000))])))), {
+    id: "s",
+    log: Log.memory()
+  })
   let seconds = 0
   const { exit } = await runProcess(Effect.flip(run), () => seconds++ < 60)
   assert.strictEqual(exit?._tag === "Success" && exit.value._tag, "Suspended")

@@ -94,7 +94,7 @@ it.effect("a loop of steps that never wait lets other fibers run", () =>
       { success: Schema.Boolean }
     )
     yield* Effect.forkChild(Effect.sync(() => (isOver = true)))
-    yield* Session.run(Effect.repeat(look, { until: (isOver) => isOver }), { id: "s" })
+    yield* Session.run(Effect.repeat(look, { until: (isOver) => isOver }), { id: "s", log: Log.memory() })
     assert.isBelow(steps, 1_000)
   })
 )

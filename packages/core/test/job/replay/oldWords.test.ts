@@ -10,6 +10,7 @@ import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
 import { Words } from "../../../src/internal/data/wording/storedWords.ts"
 import { nameOpenCall, postStopRequest } from "../../../src/internal/shared/stops.ts"
+import { withoutLateRequests } from "../../lateRequests.ts"
 
 type Step = Effect.Effect<unknown, unknown, any>
 
@@ -251,7 +252,7 @@ it.effect.each(["stop", "handOver"])("an interruption between the replays keeps 
     yield* shop.run(program)
     // the stop was stored, and the payment was cut off as by any interruption
     assert.deepStrictEqual(shop.did, onInterrupt === "stop" ? ["paying"] : ["paying", "mail"])
-  })
+  }).pipe(withoutLateRequests)
 )
 
 describe("a changed program reports its first divergence", () => {

@@ -159,7 +159,7 @@ it.effect("only one of two branches receives a message", () =>
 
 it.effect("a replay waits as long as a nested program needs", () =>
   Effect.gen(function* () {
-    const nested = Effect.suspend(() => Session.run(step(40_000), { id: "inner" }))
+    const nested = Effect.suspend(() => Session.run(step(40_000), { id: "inner", log: Log.memory() }))
     const program = Effect.andThen(Effect.all([nested, step(50_000)], { concurrency: 2 }), Fanout.run(ask("Go on?")))
     assert.strictEqual(yield* finish(program), "Go on?")
   })

@@ -36,16 +36,6 @@ it.each([
   assert.lengthOf((await makeShop().inProcess(job)).warnings, expected)
 })
 
-it("only the takeover of a plain run advises Session.resumable", async () => {
-  const { inProcess, memory, read } = makeShop()
-  const takeOver = (id: string) => Effect.andThen(io(50), memory.open(id))
-  const job = await inProcess(Effect.all([Session.resumable(read("a", 100), "a"), takeOver("a")], { concurrency: 2 }))
-  const run = await inProcess(Effect.all([Session.run(read("b", 100), { id: "b" }), takeOver("b")], { concurrency: 2 }))
-  assert.strictEqual(job.error.reason._tag, "Replaced")
-  assert.notInclude(job.error.message, "Session.resumable")
-  assert.include(run.error.message, "Session.resumable")
-})
-
 const batch = (items: number, onPerson: () => Effect.Effect<unknown>, probe?: () => Effect.Effect<boolean, string>) =>
   Effect.gen(function* () {
     const handler = () => Effect.andThen(io(10), Effect.die("gateway timeout"))

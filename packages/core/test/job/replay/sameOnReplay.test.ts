@@ -145,7 +145,7 @@ it.effect("an undo in the same process gets the handler's own answer", () =>
       handler: () => Effect.succeed(answer)
     })
     const plan = Plan.atomic(Plan.all([Plan.call(Book), read(Effect.fail("no"))]))
-    yield* Session.run(Effect.flip(Fanout.run(plan)), { id: "s" })
+    yield* Session.run(Effect.flip(Fanout.run(plan)), { id: "s", log: Log.memory() })
     assert.deepStrictEqual(undone, [answer])
   })
 )

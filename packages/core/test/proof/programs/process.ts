@@ -7,9 +7,9 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
-import { withSeed } from "effect/Random"
 import { setImmediate } from "node:timers/promises"
 import { dyingLog, virtualTime, wrapLog } from "../../job/process.ts"
+import { withSeededIds } from "../../seeded.ts"
 
 /** How a process ends, unless its program returns or is suspended first. A step lasts until the next timer fires. */
 export type Fate =
@@ -52,8 +52,8 @@ export const endOf = async <A>(process: Process<A>): Promise<End<A>> => {
   const { advance, clock, hasTimers } = virtualTime(number * 100_000)
   const { program, tools } = process.load(isAlive)
   const drain = fate.kind === "handsOver" ? fate.drain : 0
-  const run = Session.run(program, { id: session, log, tools, drain, onInterrupt: "handOver" })
-  const fiber = provide(run).pipe(Effect.provideService(Clock.Clock, clock), withSeed(number), Effect.runFork)
+  const run = Session.run(program, { id: session, log, ifRunning: "takeOver", tools, drain, onInterrupt: "handOver" })
+  const fiber = provide(run).pipe(Effect.provideService(Clock.Clock, clock), withSeededIds(number), Effect.runFork)
   const handOverAt = fate.kind === "handsOver" ? fate.atStep : Infinity
   for (let step = 0; step < 300; step++) {
     // let every fiber run that is ready, before time moves

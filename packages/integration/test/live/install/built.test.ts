@@ -83,7 +83,7 @@ describe("the built packages", () => {
   it("let a bundler drop the rest of the core, and Effect, from a program that needs neither", async () => {
     const folder = newFolder()
     const core = join(root, "packages/core/dist/index.js")
-    write(folder, [["main.js", `import { Excerpt } from ${JSON.stringify(core)}\nconsole.log(Excerpt.make)`]])
+    write(folder, [["main.js", `import { Tool } from ${JSON.stringify(core)}\nconsole.log(Tool.isTool)`]])
     await using bundle = await rolldown({ input: join(folder, "main.js") })
     const { output } = await bundle.generate({ minify: true })
     assert.isBelow(output[0].code.length, 5_000)

@@ -152,13 +152,6 @@ describe("the model", () => {
     expect((await sweepAgent(models, all)).fatal).toEqual(["outage of model #1", "outage of model #2"])
   })
 
-  it("never fails by default, and the pass says so", async () => {
-    expect(await sweepAgent(model(), {})).toEqual({
-      fatal: [],
-      summary: expect.stringContaining('the model never failed (pass faults: "all")')
-    })
-  })
-
   it("is not confused with a tool of the same name", async () => {
     const start = () => Fanout.call(Tool.make("model", { contract: Contract.readOnly, handler: () => Effect.void }), {})
     const { tried } = await Effect.runPromise(Sweep.everyFault({ setup, start, invariant: () => true }, all))

@@ -24,8 +24,7 @@ const realFetch = fetch
 const post = (url: string) => fetch(url, { method: "POST" })
 
 type Subject = Sweep.FaultSubject<Account, unknown, unknown>
-const all = { faults: "all" } as const
-const sweep = (start: Subject["start"], invariant: Subject["invariant"], options: Sweep.FaultOptions = all) =>
+const sweep = (start: Subject["start"], invariant: Subject["invariant"], options: Sweep.FaultOptions = {}) =>
   Effect.runPromise(
     Sweep.everyFault(
       { setup: Effect.sync(openAccount), start, invariant },
@@ -96,19 +95,8 @@ describe.each(clients)("%s under a timeout", (_, client) => {
     await sweep(
       ({ url }) => pay(Effect.replicateEffect(note(client(`${url}/pay`)), 3)),
       ({ entries }) => expect([seen, entries.length]).toEqual([["200", expected, "200"], 2 + acted]),
-      { ...all, only: [`${how} HTTP request of pay #2`] }
+      { only: [`${how} HTTP request of pay #2`] }
     )
-  })
-
-  it("keeps the default faults, and does not time out", async () => {
-    const { summary, tried } = await sweep(
-      ({ url }) => pay(client(`${url}/pay`)),
-      (account, exit, { faults }) => atMostOnce(account) && (faults.length > 0 || exit._tag === "Success"),
-      {}
-    )
-    expect(tried.join()).not.toContain("request")
-    expect(summary).toContain('no request was disturbed (pass faults: "all"')
-    expect(summary).not.toContain("silent")
   })
 })
 
@@ -116,7 +104,7 @@ it.each(Object.entries(layers))("finds the retry of an %s, which never reads its
   const send = (url: string) =>
     HttpClient.HttpClient.use((client) => HttpClient.retryTransient(client, { times: 2 }).post(url))
   const report = sweep(({ url }) => pay(Effect.provide(send(`${url}/pay?token=secret`), layer)), atMostOnce)
-  await expect(report).rejects.toThrow(/pay of `pay` arrived twice.*Does its client retry.*{ faults: "all", only/s)
+  await expect(report).rejects.toThrow(/pay of `pay` arrived twice.*Does its client retry.*{ only/s)
   await expect(report).rejects.not.toThrow(/secret|silent/)
 })
 
@@ -206,7 +194,7 @@ describe("the clock", () => {
   it.each(clients)("stands for the setup and the invariant, which use %s", async (_, client) => {
     const ask = ({ url }: Account) => client(`${url}/ask`)
     const subject = { setup: Effect.tap(Effect.sync(openAccount), ask), start: payByFetch, invariant: ask }
-    const { tried } = await Effect.runPromise(Sweep.everyFault(subject, { ...all, traces: false, patience: 20_000 }))
+    const { tried } = await Effect.runPromise(Sweep.everyFault(subject, { traces: false, patience: 20_000 }))
     expect(tried.flat().filter((fault) => fault.includes("HTTP"))).toHaveLength(4)
   })
 
@@ -304,7 +292,7 @@ it.each([
       )
     },
     ({ entries }) => expect(entries).toEqual(["process2"]),
-    { ...all, only: ["crash after log write #2"] }
+    { only: ["crash after log write #2"] }
   )
 })
 
@@ -330,7 +318,7 @@ describe("everything else", () => {
   it("is restored after a failure and after an interruption", async () => {
     await expect(sweep(payByFetch, () => false)).rejects.toThrow("invariant")
     expectRestored()
-    const endless = Sweep.everyFault({ setup: Effect.void, start: () => pay(Effect.never), invariant: () => true }, all)
+    const endless = Sweep.everyFault({ setup: Effect.void, start: () => pay(Effect.never), invariant: () => true })
     await Effect.runPromise(Effect.timeoutOption(endless, 20))
     expectRestored()
   })
@@ -359,9 +347,6 @@ it("a pass names the requests that it has spared", async () => {
   expect((await sweep(start, atMostOnce)).summary).toMatch(
     /no request of store was disturbed \(mark.*outside any tool.*\(pass depth: 2\)/
   )
-  expect((await sweep(start, atMostOnce, {})).summary).toContain(
-    'only marked requests were disturbed (pass faults: "all")'
-  )
 })
 
 it("disturbs the handler, the commit, the undo and the probe of a tool of promises", async () => {
@@ -375,7 +360,7 @@ it("disturbs the handler, the commit, the undo and the probe of a tool of promis
     const program = ({ atomic, run }: SessionContext) => atomic(async () => unwrap(await run(call(book))))
     return { program, tools: [book] }
   }
-  const { tried } = await Promises.everyFault({ setup: openAccount, start, invariant: () => true }, all)
+  const { tried } = await Promises.everyFault({ setup: openAccount, start, invariant: () => true })
   for (const sender of ["book", "commit of book", "undo of book", "probe of book"])
     expect(tried.flat()).toContain(`503 after HTTP request of ${sender} #1`)
 })

@@ -157,10 +157,11 @@ it("a sweep on Deno lets no timeout overtake a fetch", async () => {
   assert.include(await sh("deno run -A fetch.mjs"), "tried: 2 delays")
 })
 
-it("libSQL runs a job, warns once, and refuses once", async () => {
-  const printed = await onClient("node 2>warnings", "libsql", 'LibsqlClient.layer({ url: "file:libsql.db" })')
-  assert.match(printed, /^mailed\n.*has once, and needs a log: use SqliteLog or PostgresLog/s)
-  assert.lengthOf(readFileSync(join(cwd, "warnings"), "utf8").match(/may lose steps/g)!, 1)
+it("libSQL is refused, because it may lose steps", async () => {
+  assert.match(
+    await onClient("node", "libsql", 'LibsqlClient.layer({ url: "file:libsql.db" })'),
+    /cannot hold a log.*SqliteLog or PostgresLog/
+  )
 })
 
 it("D1 is refused before its first statement", async () => {

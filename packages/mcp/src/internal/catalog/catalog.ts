@@ -3,14 +3,15 @@
  * decoded, because the plan was made for another tool.
  */
 import type { Tool as ServerTool } from "@modelcontextprotocol/client"
-import { CallError, type Contract, Tool } from "@toolscope/core"
+import { CallError, type Contract, Refusal, Tool } from "@toolscope/core"
 import { withMcpInfo } from "@toolscope/core/internal/shared/reports"
 import { escapeToken } from "effect/JsonPointer"
 import * as Schema from "effect/Schema"
 import { isDeepStrictEqual } from "node:util"
 import { McpCallError } from "../../McpCallError.ts"
 import { type ServerReason, UnknownTools } from "../../McpError.ts"
-import { isOffered, needsApproval, readTimeout } from "../config/serverEntry.ts"
+import { findMask } from "../config/secrets.ts"
+import { isOffered, listUnknownExclusions, needsApproval, readTimeout } from "../config/serverEntry.ts"
 import { toModelOutput } from "../server/answer.ts"
 import { call } from "../server/call.ts"
 import type { Supervisor } from "../server/supervisor.ts"
@@ -38,6 +39,8 @@ export class Catalog {
   private readonly supervisor: Supervisor
   /** The facts on which plans rely, by the server's name of the tool. If it changes, older plans can no longer call the tool. */
   private relied: ReadonlyMap<string, Relied> = new Map()
+  /** The tools that the server has listed together with all of `excludeTools`, and that are therefore other tools. */
+  private readonly namesBesideExclusions = new Set<string>()
 
   constructor(supervisor: Supervisor) {
     this.supervisor = supervisor
@@ -47,16 +50,23 @@ export class Catalog {
   open(list: Listed): ServerReason | undefined {
     const { name, resolved } = this.supervisor
     const names = new Set([...list.items.map(({ name }) => name), ...list.leftOut.map(({ name }) => name)])
-    const unknown = Object.keys(resolved.server.toolscope?.tools ?? {}).filter((tool) => !names.has(tool))
     const at = `/mcpServers/${escapeToken(name)}/toolscope/tools`
-    if (unknown.length > 0) {
+    const unknownPointers = [
+      ...Object.keys(resolved.server.toolscope?.tools ?? {}).flatMap((tool) =>
+        names.has(tool) ? [] : `${at}/${escapeToken(tool)}`
+      ),
+      ...listUnknownExclusions(resolved.server, names).map(
+        (tool) => `/mcpServers/${escapeToken(name)}/excludeTools/${escapeToken(tool)}`
+      )
+    ]
+    if (unknownPointers.length > 0) {
       const known = [...names].map((tool) => JSON.stringify(cleaned(tool, 100))).join(", ")
       const message = cleaned(
         known === "" ? "the server has no tools" : `no such tool; the server has ${known}`,
         maxDescription
       )
       return new UnknownTools({
-        faults: unknown.map((tool) => ({ pointer: `${at}/${escapeToken(tool)}`, message }))
+        faults: unknownPointers.map((pointer) => ({ pointer, message }))
       })
     }
     const faults = list.items.flatMap((tool) =>
@@ -110,6 +120,10 @@ export class Catalog {
   private offered({ items, leftOut }: Listed): ReadonlyArray<ServerTool> {
     const { server } = this.supervisor.resolved
     const isWanted = (tool: string) => isOffered(server, tool) && server.toolscope?.tools?.[tool] !== false
+    // If an excluded tool has vanished from a later list, a new tool may be that one under another name.
+    const listedNames = new Set([...items, ...leftOut].map(({ name }) => name))
+    const [lostExclusion] = listUnknownExclusions(server, listedNames)
+    if (lostExclusion === undefined) for (const name of listedNames) this.namesBesideExclusions.add(name)
     const names = new Set<string>()
     const unusable: Array<LeftOut> = []
     const offered = items.filter((item) => {
@@ -118,6 +132,12 @@ export class Catalog {
       const name = toolName(this.supervisor.name, tool)
       if (names.has(name)) unusable.push({ kind: "tool", name: tool, why: "another tool has the same name" })
       else if (wrong !== undefined) unusable.push({ kind: "tool", name: tool, why: wrong.message })
+      else if (!this.namesBesideExclusions.has(tool))
+        unusable.push({
+          kind: "tool",
+          name: tool,
+          why: `it may be the excluded tool ${lostExclusion!} under a new name`
+        })
       else if (item.execution?.taskSupport === "required" && isWanted(tool))
         unusable.push({ kind: "tool", name: tool, why: "it runs only as a task, which Toolscope does not support" })
       else if (isWanted(tool)) return names.add(name)
@@ -171,9 +191,13 @@ export class Catalog {
       contract: withFullNames(contract, (read) => toolName(supervisor.name, read)),
       ...(asks !== false && { approval: "always" }),
       toModelOutput,
-      execute: (params: unknown, context) => call({ supervisor, tool, contract, changed, isChecked }, params, context),
+      execute: (params: unknown, context) => {
+        const mask = findMask(params)
+        if (mask !== undefined) return Promise.reject(refuseMask(mask))
+        return call({ supervisor, tool, contract, changed, isChecked }, params, context)
+      },
       catch: (rejection) => {
-        if (isCallError(rejection)) return rejection
+        if (isCallError(rejection) || rejection instanceof Refusal) return rejection
         // thrown instead of returned: the contract's `failure` does not judge it
         throw new CallError.CallError({ reason: new CallError.Rejected({ error: rejection }) })
       }
@@ -186,5 +210,11 @@ export class Catalog {
     })
   }
 }
+
+/** A model that writes back what it has read would replace the real secret by its mask. */
+const refuseMask = (mask: string): Refusal =>
+  new Refusal(
+    `the parameters contain ${mask}, which only stands for a secret that you cannot see. Leave that part untouched`
+  )
 
 const isCallError = Schema.is(McpCallError)

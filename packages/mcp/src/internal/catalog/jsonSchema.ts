@@ -4,7 +4,7 @@
  * An unusable schema, such as one with references to other documents, accepts nothing and says why. So one broken tool affects neither its server nor
  * other tools. Each check has a time limit, because foreign patterns and references can take forever.
  */
-import { ExactJson } from "@toolscope/core"
+import * as ExactJson from "@toolscope/core/internal/shared/exactJson"
 import { Ajv, type AnySchema, type ErrorObject, type ValidateFunction } from "ajv"
 import { Ajv2020 } from "ajv/dist/2020.js"
 import * as JsonPointer from "effect/JsonPointer"

@@ -3,7 +3,7 @@
  */
 import type { Tool as ServerTool } from "@modelcontextprotocol/client"
 import { PromptSchema, ResourceSchema, ResourceTemplateSchema, ToolSchema } from "@modelcontextprotocol/core"
-import { ExactJson } from "@toolscope/core"
+import * as ExactJson from "@toolscope/core/internal/shared/exactJson"
 import { BadAnswer } from "../../McpError.ts"
 import { isTooDeep } from "../text.ts"
 import { rounded, roundedSchema } from "../transport/wire.ts"

@@ -2,7 +2,7 @@
  * Reads an `envFile`. Node's `parseEnv` makes the values, but skips or cuts whatever it does not understand. So we hand
  * it one whole entry at a time, and refuse the rest. Messages never show a value.
  */
-import * as TextFile from "@toolscope/core/TextFile"
+import * as TextFile from "@toolscope/core/internal/shared/textFile"
 import { parseEnv } from "node:util"
 
 /** A line, or several if a quoted value spans them. */

@@ -3,15 +3,19 @@
  * `${VARIABLES}`, a client's secret, and the tokens that we have sent. We replace each secret by its place in the configuration, such as `[redacted env.TOKEN]`.
  *
  * Our own messages and the server's standard error are redacted completely. Errors of tools may show arguments of the server, since a call may be about
- * such a folder. The value of a successful call is never changed.
+ * such a folder. A successful result loses only the credentials, because a region or a folder in `env` is part of honest data.
  */
-import { ExactJson } from "@toolscope/core"
+import { holdsSecret, namesSecret } from "@toolscope/core/internal/shared/clients"
+import { BoundedCache } from "@toolscope/core/internal/shared/data"
+import * as ExactJson from "@toolscope/core/internal/shared/exactJson"
 import { escape } from "effect/RegExp"
 import type { Server } from "./types.ts"
 
 interface Secret {
   readonly value: string
   readonly place: string
+  /** The variable, header, flag or parameter that has this value. */
+  readonly name?: string
 }
 
 /** Shorter values are not redacted: they appear in too many harmless words. */
@@ -26,8 +30,9 @@ export class Secrets {
   readonly longest: number
   private readonly all: ReadonlyArray<Secret>
   private readonly inAnswers: ReadonlyArray<Secret>
+  private readonly inResults: ReadonlyArray<Secret>
   /** The forms of each token, the newest last. */
-  private readonly tokens = new Map<string, ReadonlyArray<Secret>>()
+  private readonly tokens = new BoundedCache<ReadonlyArray<Secret>>(maxTokens)
 
   constructor(server: Server, substituted: ReadonlyArray<Secret> = []) {
     const args = "command" in server ? argumentsOf(server.args ?? []) : []
@@ -35,19 +40,27 @@ export class Secrets {
     this.all = ordered([...others, ...args], shortest)
     this.longest = this.all[0]?.value.length ?? 0
     this.inAnswers = ordered(others, shortestInAnswers)
+    const credentials = [...others, ...args].filter(isCredential)
+    const parts = [...credentials.flatMap(passwordInUrl), ...[...others, ...args].flatMap(tokenInHeaders)]
+    this.inResults = ordered([...credentials, ...parts.filter(isCredential)], shortestInAnswers)
   }
 
   addToken(value: string): void {
     const forms = this.tokens.get(value) ?? ordered([{ value, place: "token" }], shortestInAnswers)
-    this.tokens.delete(value)
-    this.tokens.set(value, forms)
-    if (this.tokens.size > maxTokens) this.tokens.delete(this.tokens.keys().next().value!)
+    this.tokens.put(value, forms)
   }
 
   /** Replaces only the tokens, in every text of a JSON value. */
   redactTokens<A>(json: A): A {
     const tokens = this.withTokens([])
     return ExactJson.map(json, (leaf) => (typeof leaf === "string" ? replaced(leaf, tokens) : leaf)) as A
+  }
+
+  /** For a successful result: replaces only the credentials, in every text of a JSON value. */
+  redactResult<A>(json: A): A {
+    const secrets = this.withTokens(this.inResults)
+    if (secrets.length === 0) return json
+    return ExactJson.map(json, (leaf) => (typeof leaf === "string" ? replaced(leaf, secrets) : leaf)) as A
   }
 
   /** For our own messages and for standard error. */
@@ -62,11 +75,11 @@ export class Secrets {
 
   /** Like {@link redactAnswer}, for every text in a JSON value. */
   redactJson<A>(json: A): A {
-    return this.inAnswers.length + this.tokens.size === 0 ? json : (this.deep(json, 0) as A)
+    return this.inAnswers.length === 0 && this.tokens.isEmpty ? json : (this.deep(json, 0) as A)
   }
 
   private withTokens(secrets: ReadonlyArray<Secret>): ReadonlyArray<Secret> {
-    return this.tokens.size === 0 ? secrets : [...[...this.tokens.values()].flat(), ...secrets]
+    return this.tokens.isEmpty ? secrets : [...this.tokens.values().flat(), ...secrets]
   }
 
   private deep(json: unknown, depth: number): unknown {
@@ -79,19 +92,64 @@ export class Secrets {
   }
 }
 
+/** A plain word, such as the password `postgres` of a test database, would be masked wherever the data has that word. */
+const isPlainWord = (value: string): boolean => /^(?:[A-Za-z]?[a-z]{0,14}|[A-Z]{0,15})$/.test(value)
+
+/** These names have a word for secrets, but their values are usually part of the data: `JIRA_PROJECT_KEY`, `AUTH_EMAIL`, or the argument after `--no-auth`. */
+const namesData = (name: string): boolean =>
+  /(?:project|space|issue|team|org|organization|repo)[-_]?keys?$|(?:user|username|email|region|budget)$|^--no-/i.test(
+    name
+  )
+
+/** The path of a file with credentials is none itself. A key in base64 may begin with a slash, but has no dot. */
+const isFilePath = (value: string): boolean => /^(?:~|\.{1,2}|[A-Za-z]:)?[/\\].*\.[a-z]\w{1,4}$/.test(value)
+
+/** A name of words and small numbers, such as `streamable-http-mcp` or `shop-v2-2027`. */
+const isSlug = (segment: string): boolean =>
+  !/\d/.test(segment) || segment.split(/[-_.]/).every((part) => /^(?:[a-z]{1,12}\d{0,2}|\d{1,4})$/.test(part))
+
+/** A long run of letters with a digit, as a generated key has. */
+const looksGenerated = (value: string): boolean => value.match(/[a-z\d]{12,}/gi)?.some((run) => /\d/.test(run)) === true
+
+const isCredential = ({ name = "", value }: Secret): boolean => {
+  const isData = isPlainWord(value) || isFilePath(value) || (namesData(name) && !looksGenerated(value))
+  return holdsSecret(value) || (namesSecret(name) && !isData)
+}
+
+const passwordInUrl = ({ place, value }: Secret): ReadonlyArray<Secret> =>
+  URL.canParse(value) ? [{ place, name: "password", value: decode(new URL(value).password) }] : []
+
+/** Some servers take all headers of their API in one variable, as JSON. */
+const tokenInHeaders = ({ place, value }: Secret): ReadonlyArray<Secret> =>
+  [...value.matchAll(/\bBearer ([\w.~+/=-]+)/g)].map(([, token]) => ({ place, name: "token", value: token! }))
+
+const maskPattern = /\[redacted (?:url|token|command|cwd|(?:env|headers|args|oauth)\.[^\]\s]+)\]/
+
+/** Finds the mask of any server's secret, because a text that one server has read may be written by another. */
+export const findMask = (params: unknown): string | undefined =>
+  maskPattern.exec(ExactJson.stringify(params ?? null))?.[0]
+
 const fields = (place: string, record: { readonly [name: string]: string } = {}): ReadonlyArray<Secret> =>
-  Object.entries(record).map(([name, value]) => ({ value, place: `${place}.${name}` }))
+  Object.entries(record).map(([name, value]) => ({ value, name, place: `${place}.${name}` }))
 
 /** The values of all arguments: of `--token=abc` only `abc`, of `--token` nothing. */
 const argumentsOf = (args: ReadonlyArray<string>): ReadonlyArray<Secret> =>
   args.flatMap((arg, i) => {
     const [, flag, value] = /^(-[^=]*)(?:=([\s\S]*))?$/.exec(arg) ?? []
     const secret = flag === undefined ? arg : value
-    return secret === undefined ? [] : [{ value: secret, place: `args.${i}` }]
+    // a value without a flag of its own may belong to the flag before it, or be a header or a variable
+    const [, ownName, ownValue] = /^([\w-]+)(?:=|: ?(?:Bearer |Basic )?)(?!\/\/)(.+)$/.exec(secret ?? "") ?? []
+    const place = `args.${i}`
+    const name = flag ?? /^-[^=]*$/.exec(args[i - 1] ?? "")?.[0] ?? ""
+    const inner = ownName !== undefined && namesSecret(ownName) ? [{ value: ownValue!, name: ownName, place }] : []
+    return secret === undefined ? [] : [{ value: secret, name, place }, ...inner]
   })
 
 const ofHttp = ({ headers, oauth, url }: Extract<Server, { readonly url: string }>): ReadonlyArray<Secret> => {
-  const ofClient = oauth?.clientSecret === undefined ? [] : [{ value: oauth.clientSecret, place: "oauth.clientSecret" }]
+  const ofClient =
+    oauth?.clientSecret === undefined
+      ? []
+      : [{ value: oauth.clientSecret, name: "clientSecret", place: "oauth.clientSecret" }]
   const ofHeaders = fields("headers", headers).flatMap((header) => {
     // of `Bearer abc` also `abc` alone, which may appear elsewhere
     const [, credentials] = /^\S+\s+(\S[\s\S]*)$/.exec(header.value) ?? []
@@ -100,12 +158,18 @@ const ofHttp = ({ headers, oauth, url }: Extract<Server, { readonly url: string 
   const found = [...ofClient, ...ofHeaders]
   const read = URL.canParse(url) ? new URL(url) : undefined
   if (read === undefined) return found
-  const parts = [
-    ...[read.username, read.password, read.hash.slice(1), ...read.pathname.split("/").filter((p) => p.length >= 16)],
-    ...read.searchParams.values()
+  const longSegments = read.pathname.split("/").filter((segment) => segment.length >= 16)
+  const namedParts: ReadonlyArray<readonly [name: string, part: string]> = [
+    [read.password === "" ? "token" : "user", read.username],
+    ["password", read.password],
+    ["fragment", read.hash.slice(1)],
+    ...longSegments.map((segment) => [isSlug(segment) ? "path" : "token", segment] as const),
+    ...read.searchParams
   ]
-  const decoded = parts.flatMap((part) => [part, decode(part)])
-  return [...found, ...[read.search.slice(1), ...decoded].map((value) => ({ value, place: "url" }))]
+  const ofUrl = namedParts.flatMap(([name, part]) =>
+    [part, decode(part)].map((value) => ({ value, name, place: "url" }))
+  )
+  return [...found, { value: read.search.slice(1), place: "url" }, ...ofUrl]
 }
 
 const decode = (part: string): string => {

@@ -2,7 +2,7 @@
  * A report holds a long integer as text. The host gets it as the number that the server wrote.
  */
 import type { CallToolResult } from "@modelcontextprotocol/server"
-import { ExactJson } from "@toolscope/core"
+import * as ExactJson from "@toolscope/core/internal/shared/exactJson"
 import { isDeepStrictEqual } from "node:util"
 import { writable } from "../transport/wire.ts"
 

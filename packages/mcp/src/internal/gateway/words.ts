@@ -3,7 +3,8 @@
  *
  * Text of tools, servers and people appears in quotes and on one line, so that it cannot pass for our own.
  */
-import { Judgement, type Report } from "@toolscope/core"
+import { type Report } from "@toolscope/core"
+import * as Judgement from "@toolscope/core/internal/shared/judgement"
 import {
   adviseNextStep,
   phrasesForOrdinaryError,

@@ -70,7 +70,7 @@ export const fetchItem = async (
       {}) as Item
     const read = schemas[method].safeParse(result)
     if (!read.success) throw new Lost(`the server's answer to ${method} is invalid: ${issueOf(read.error)}`)
-    return read.data
+    return resolved.secrets.redactResult(read.data)
   } finally {
     clearTimeout(timer)
     ended.abort()

@@ -4,7 +4,7 @@
  * In a message that we have read, a long integer is a bigint if it belongs to a tool, and a number if it belongs to the protocol, because the SDK's
  * schemas want numbers there. Where the SDK parses or checks such a value itself, it passes as marked text.
  */
-import { ExactJson } from "@toolscope/core"
+import * as ExactJson from "@toolscope/core/internal/shared/exactJson"
 import { randomUUID } from "node:crypto"
 
 /** Fields whose content belongs to tools. */

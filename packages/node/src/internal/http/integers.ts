@@ -3,7 +3,8 @@
  *
  * A number must have the same digits. If there is none, the integer stays text, and the engine reports a malformed result with its place.
  */
-import { ExactJson, type Tool } from "@toolscope/core"
+import { type Tool } from "@toolscope/core"
+import * as ExactJson from "@toolscope/core/internal/shared/exactJson"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type { StandardSchemaV1 } from "effect/StandardSchema"

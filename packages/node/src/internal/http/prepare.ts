@@ -1,7 +1,7 @@
 /**
  * Checks a request and prepares it for sending, so that an invalid request fails before anything is sent.
  */
-import { ExactJson } from "@toolscope/core"
+import * as ExactJson from "@toolscope/core/internal/shared/exactJson"
 
 /**
  * The description of a request.

@@ -1,7 +1,8 @@
 /**
  * Turns the text that a person typed into an answer, guided by the JSON Schema of the question. Pure. The schema itself checks the answer later.
  */
-import { ExactJson, type Question } from "@toolscope/core"
+import { type Question } from "@toolscope/core"
+import * as ExactJson from "@toolscope/core/internal/shared/exactJson"
 import { isObject } from "effect/Predicate"
 import * as Result from "effect/Result"
 

@@ -2,7 +2,7 @@
  * `ask` and `askResult` of a handler's context.
  *
  * Both ask a person. If the person refuses, `ask` rejects with a `DeniedError`, and `askResult` returns the denial as a
- * value. A *commit* is the part of a handler that makes a write.
+ * value.
  */
 import * as Result from "effect/Result"
 import { isCallError } from "@toolscope/core/CallError"

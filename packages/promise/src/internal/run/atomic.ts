@@ -1,8 +1,7 @@
 /**
  * Atomic scopes around functions. Promises carry no Effect context, so `asyncContext.ts` tells a fan-out which scope encloses it.
  *
- * An *atomic scope* undoes the writes of its function if that fails. A *request* is a call of `run`, `fanout` or the
- * like. A *composite* tool acts only by calling the tools that it lists.
+ * A *request* is a call of `run`, `fanout` or the like.
  */
 import { AtomicError as CoreError } from "@toolscope/core/AtomicError"
 import * as Fanout from "@toolscope/core/Fanout"
@@ -114,8 +113,8 @@ export const valueOrThrow = <A>(exit: Exit.Exit<A, unknown>): A => {
  * Runs a function whose fan-outs succeed or are undone together. If the function throws, the writes of every fan-out that it has started
  * are undone, last first. The promise then rejects with an {@link AtomicError}, which says what was undone and what remains.
  *
- * `run` returns a report even if its plan fails, so use `runCall` or `unwrap` to let a failure end the scope. A plan that calls a tool
- * without an undo is refused before it starts, unless it has the option `final`.
+ * Inside the scope, a run that does not succeed rejects, as `unwrap` throws. To continue after a failure, catch that error, or make the
+ * call `settled`. A plan that calls a tool without an undo is refused before it starts, unless it has the option `final`.
  * Scopes may nest and run in parallel. Await every fan-out before you return.
  *
  * In a tool, use the `atomic` of its context instead. In `runSession`, use that of the session, which also survives a crash. Rejects with

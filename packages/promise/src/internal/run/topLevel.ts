@@ -1,8 +1,5 @@
 /**
  * Shared by `run` and `runSession`: checks their options, and provides the services that the options stand for.
- *
- * A *journal* receives the events of runs, here only to pass them to `onEvent`. An *atomic scope* undoes the writes of
- * its function if that fails.
  */
 import * as Journal from "@toolscope/core/Journal"
 import * as Effect from "effect/Effect"

@@ -2,9 +2,8 @@
  * The value of a run in its plain form: a list where the plan was built with a list, `null` for an advisory that gave nothing, and outcomes
  * with plain errors. Nothing here recurses, because a plan may be nested as deep as memory allows.
  *
- * A node's *policy* is its rule for success, such as `all` or `quorum`. An *advisory* is an optional child. Below a
- * `settled`, the value consists of the calls' outcomes. A *raw* value is one as the core has it, and `decidedBy` has
- * the paths of the children that decided each node.
+ * Below a `settled`, the value consists of the calls' outcomes. A *raw* value is one as the core has it, and
+ * `decidedBy` has the paths of the children that decided each node.
  */
 import { expand } from "@toolscope/core/PlanDocument"
 import type * as CoreReport from "@toolscope/core/Report"

@@ -1,4 +1,5 @@
 export {
+  areNamesAlike,
   CacheWatch,
   namesClaude,
   normalizeDurationOption,

@@ -1,10 +1,8 @@
 /**
  * The answer of a promise tool, checked by its `result` schema, which may be asynchronous. The core checks answers synchronously, so we
  * check first and hand the core an {@link Answer}, which {@link answerSchema} unwraps. A malformed answer is then reported as one.
- *
- * A *replay* continues a stored session after a restart, with the results from its log.
  */
-import { throwIfLost } from "@toolscope/core/internal/shared/clients"
+import { throwIfWriteFailed } from "@toolscope/core/internal/shared/clients"
 import { isValueForModel, ValueForModel } from "@toolscope/core/internal/shared/tools"
 import type * as Context from "effect/Context"
 import type { StandardSchemaV1 } from "effect/StandardSchema"
@@ -24,8 +22,7 @@ class Answer {
 }
 
 /**
- * Waits for an answer and validates it. Rejects only if the handler does, or if its value shows that the response to a
- * write was lost.
+ * Waits for an answer and validates it. Rejects only if the handler does, or if a write returns a failure.
  */
 export const awaitAndValidateAnswer = async (
   answer: unknown,
@@ -33,7 +30,7 @@ export const awaitAndValidateAnswer = async (
   services: Context.Context<never>
 ): Promise<Answer | ValueForModel> => {
   const value = await answer
-  throwIfLost(services, value)
+  throwIfWriteFailed(services, value)
   if (schema === undefined) return new Answer({ value })
   try {
     const result = await schema["~standard"].validate(value)

@@ -1,10 +1,5 @@
 /**
  * Commits and fan-outs inside a handler: started through its context, they are part of the attempt that runs the handler.
- *
- * A *commit* wraps the request that makes a write. Its *undo* (`compensate`) reverses the write, and its *probe* asks
- * the service whether it has happened. An *atomic scope* undoes the writes of its fan-outs if its function fails. A
- * *stored* run has a log, from which a *replay* reads finished work after a restart. An `Operation` records what the
- * current asynchronous code belongs to.
  */
 import * as Attempt from "@toolscope/core/Attempt"
 import type { PromiseCommitOptions, PromiseContext } from "@toolscope/core/Tool"
@@ -15,8 +10,9 @@ import { type Operation, currentOperation, currentScope, runInOperation } from "
 import { allowUnawaited } from "../promises.ts"
 import { checkAtomic, makeAtomicScope, enclosingScopeServices, valueOrThrow } from "../run/atomic.ts"
 import type { Atomic } from "../run/atomicTypes.ts"
-import { checkFanout, fanoutOptionNames, startPlan } from "../run/fanout.ts"
+import { checkFanout, fanoutOptionNames, isTurnOfAdapter, startPlan } from "../run/fanout.ts"
 import type { FanoutInside, InsideOptions } from "../run/fanoutTypes.ts"
+import { rejectInScope } from "../run/runError.ts"
 
 const childRunOptionNames = [...fanoutOptionNames, "runId"]
 
@@ -98,15 +94,14 @@ export const makeFanout =
     // The id for the report of a refused plan: the caller's run, its path unless that is the root, and its attempt.
     const refusedRunId = options.runId ?? `${runId}${call === "/" ? "" : call}@${attempt}`
     const runToReport = Effect.scoped(Effect.flatten(startPlan(plan, options, refusedRunId)))
-    return allowUnawaited(
-      Effect.runPromiseWith(services)(runToReport).then((report) => {
-        // If the handler has been told to stop, throw the reason, as `commit()` does. It might otherwise return the report
-        // as its answer.
-        const isUndecided = report.status === "interrupted" || report.status === "suspended"
-        if (isUndecided && signal.aborted) throw signal.reason as Error
-        return report
-      })
-    )
+    const running = Effect.runPromiseWith(services)(runToReport).then((report) => {
+      // If the handler has been told to stop, throw the reason, as `commit()` does. It might otherwise return the report
+      // as its answer.
+      const isUndecided = report.status === "interrupted" || report.status === "suspended"
+      if (isUndecided && signal.aborted) throw signal.reason as Error
+      return report
+    })
+    return allowUnawaited(isTurnOfAdapter(options) ? running : rejectInScope(running))
   }
 
 const checkChildRunOptions = (options: InsideOptions): void => {

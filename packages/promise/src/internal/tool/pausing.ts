@@ -1,8 +1,7 @@
 /**
  * `pause` and `busy` of a handler's context.
  *
- * A run is *suspended* when only unanswered questions remain. `pause` waits without preventing that, and `busy`
- * prevents it while its work runs. A *commit* is the part of a handler that makes a write.
+ * `pause` waits without preventing a suspension, and `busy` prevents one while its work runs.
  */
 import type { Duration } from "@toolscope/core/Format"
 import * as Session from "@toolscope/core/Session"

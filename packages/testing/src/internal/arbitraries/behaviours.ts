@@ -2,10 +2,10 @@
  * Generates contracts, and behaviours that keep them. A tool may be hostile, but its contract is never a lie: a tool that acts under a contract
  * without effect would break laws that the runtime cannot keep.
  *
- * A *behaviour* scripts one attempt of a zoo tool: it waits for `after`, performs the step `then`, and continues with `next`. `does` is an inner step,
- * and `deaf` ignores a stop. The step `refuse` fails with `Refused`, and `fail` with `Broken`. To *act* is to change something outside.
+ * To *act* is to change something outside.
  */
-import { Contract } from "@toolscope/core"
+import { type Contract } from "@toolscope/core"
+import * as ContractRules from "@toolscope/core/internal/shared/contractRules"
 import * as Arbitrary from "effect/Arbitrary"
 import type * as Zoo from "../../Zoo.ts"
 import { presentOnceIn, objectOf, oneOf, secondOnceIn, oneOfValues, tensUpTo } from "./choose.ts"
@@ -53,7 +53,7 @@ type Ending = "answer" | "refuse" | "fail" | "die" | "throw" | "interrupt" | "ma
 
 /** Does the contract claim that nothing has happened after an error with this tag? */
 const claimsNoEffectAfter = (contract: Contract.Contract, _tag: string): boolean =>
-  contract.effect !== "none" && !Contract.mayHaveActed(contract, { _tag })
+  contract.effect !== "none" && !ContractRules.mayHaveActed(contract, { _tag })
 
 /**
  * How an attempt may end after it has acted. Leaves out errors after which the contract says that nothing happened, because they would be lies.
@@ -172,7 +172,7 @@ const firstSteps = (
 /** How effects are undone, and what a probe says about those in doubt. */
 const undoAndProbeFields = (contract: Contract.Contract) => ({
   undo:
-    contract.effect !== "none" && Contract.canUndo(contract)
+    contract.effect !== "none" && ContractRules.canUndo(contract)
       ? presentOnceIn(
           3,
           objectOf({ after: delayMillis, then: oneOfValues("end", "end", "fail", "die", "never", "deaf") })

@@ -3,12 +3,13 @@
  * how the plans run, `strict` fails the tool if its plan fails, and `deaf` ignores a stop.
  */
 import { Contract } from "@toolscope/core"
+import * as ContractRules from "@toolscope/core/internal/shared/contractRules"
 import * as Arbitrary from "effect/Arbitrary"
 import type * as Schema from "effect/Schema"
 import { presentOnceIn, objectOf, oneOf, oneOfValues, tensUpTo } from "./choose.ts"
 import type { CallableTool } from "./plans.ts"
 
-const isUndoable = ({ contract }: Pick<CallableTool, "contract">): boolean => Contract.canUndo(contract)
+const isUndoable = ({ contract }: Pick<CallableTool, "contract">): boolean => ContractRules.canUndo(contract)
 
 /** The composite tools in a scenario, each with the rule that picks the tools that it lists. */
 export const compositeToolFilters: Readonly<Record<string, typeof isUndoable>> = {

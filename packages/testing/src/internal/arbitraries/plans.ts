@@ -3,7 +3,8 @@
  * undone or only read (in an `atomic`, in a `firstSuccess` that overlaps, under a quorum that undoes its surplus); retries appear only where the
  * contract can allow them; a quorum needs no more successes than it has children; and nothing is settled below a node whose values must agree.
  */
-import { Contract } from "@toolscope/core"
+import { type Contract } from "@toolscope/core"
+import * as ContractRules from "@toolscope/core/internal/shared/contractRules"
 import * as Arbitrary from "effect/Arbitrary"
 import type * as Schema from "effect/Schema"
 import { delayMillis, honestScripts } from "./behaviours.ts"
@@ -41,7 +42,7 @@ interface Position {
 export const planNodes = (tools: ReadonlyArray<CallableTool>, { depth, width }: Bounds): Arbitrary.Arbitrary<Node> => {
   const nodesByPosition = new Map<string, Arbitrary.Arbitrary<Node>>()
   const callsByTool = new Map(tools.map((tool) => [tool, callNodes(tool)]))
-  const undoableTools = tools.filter(({ contract }) => Contract.canUndo(contract))
+  const undoableTools = tools.filter(({ contract }) => ContractRules.canUndo(contract))
 
   const node = (position: Position): Arbitrary.Arbitrary<Node> => {
     const key = `${position.depth} ${position.mustBeUndoable}`
@@ -135,7 +136,7 @@ export const planNodes = (tools: ReadonlyArray<CallableTool>, { depth, width }: 
 }
 
 const callNodes = ({ transformParams, contract, drives, name, params }: CallableTool): Arbitrary.Arbitrary<Node> => {
-  const canRetry = Contract.canRetry(contract)
+  const canRetry = ContractRules.canRetry(contract)
   const baseParams =
     params ?? (honestScripts(contract, drives, canRetry) as unknown as Arbitrary.Arbitrary<Schema.Json>)
   return objectOf({

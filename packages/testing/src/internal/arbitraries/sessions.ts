@@ -1,6 +1,6 @@
 /**
- * Generates planners that change their minds: the limits of a session, and the moves of its planner. A *move* is one scripted action, such as a
- * fan-out, a replan or a cancellation. `does` names the action of a move or a sub-agent. `t0` is the first generated tool.
+ * Generates planners that change their minds: the limits of a session, and the moves of its planner. `does` names the
+ * action of a move or a sub-agent. `t0` is the first generated tool.
  */
 import { Contract, type PlanDocument } from "@toolscope/core"
 import * as Arbitrary from "effect/Arbitrary"

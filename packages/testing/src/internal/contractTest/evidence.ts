@@ -2,9 +2,8 @@
  * Collects the evidence about a tool. Runs it without a stop, stopped at every point, again under the same key, undone, and with provoked
  * errors. Looks at the world before and after each run. Judges nothing.
  *
- * A stage is a fresh world of the user with its own scheduler and clock, and the subject is the tool with the test's
- * options. A run's `before`, `after` and `later` are snapshots of the user's world: before the call, at its end, and
- * after a pause.
+ * A run's `before`, `after` and `later` are snapshots of the user's world: before the call, at its end, and after a
+ * pause.
  */
 import { Commit, Contract, Fanout, Plan, Tool } from "@toolscope/core"
 import { gateRefusesFoundAdvice, isFound } from "@toolscope/core/internal/shared/tools"

@@ -1,7 +1,5 @@
 /**
  * The result of a contract test, as data and as text.
- *
- * The evidence is what the runs of the tool showed, and the subject is the tool with the test's options.
  */
 import { Contract } from "@toolscope/core"
 import { checks, checksFor, type Name } from "./checks.ts"

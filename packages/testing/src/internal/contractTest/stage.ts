@@ -11,10 +11,9 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
-import * as Random from "effect/Random"
 import * as Scope from "effect/Scope"
 import type { Contract, Tool } from "@toolscope/core"
-import { makeSeededRandom } from "../simulation/random.ts"
+import { addSeed } from "../simulation/random.ts"
 import { inOrderStrategy } from "../simulation/strategy.ts"
 import { World } from "../simulation/world.ts"
 import { ContractTestError, worldFailed } from "./error.ts"
@@ -99,7 +98,7 @@ const runOnStage = async <A>(
     signal
   })
   const scope = Scope.makeUnsafe()
-  const context = Context.add(Context.add(outerContext, Random.Random, makeSeededRandom(0)), Scope.Scope, scope)
+  const context = Context.add(addSeed(0)(outerContext), Scope.Scope, scope)
   let during = "world.make"
   const program = Effect.gen(function* () {
     const { key, layer, look, make } = subject.world

@@ -1,6 +1,5 @@
 /**
  * Says where a crash struck, by the events that its write adds to the journal.
- * A tick is one atomic append to a session's log.
  */
 import { type Journal, type Log, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"

@@ -1,8 +1,5 @@
 /**
  * Recalculates the budget of a fan-out or a session from the journal, over everything that ran in it.
- *
- * `run.index` sorts the run's events by call and attempt. `run.whole` is the whole journal, in which `place` gives the
- * position of an event and `insideRun` the attempt that started a child run.
  */
 import { type CallTrace, type Event, type EventOf, type Run, wasCallerCutOff } from "./runIndex.ts"
 import { isEssentialCall } from "./tree.ts"

@@ -1,9 +1,5 @@
 /**
  * The law about atomic scopes around code, whose undos span several runs.
- *
- * `run.index` sorts the run's events by call and attempt. `run.whole` is the whole journal, in which `place` gives the
- * position of an event and `insideRun` the attempt that started a child run. A call's `inner` lists the effects of its
- * child runs.
  */
 import { type EffectTrace, effectStateAfter } from "./effectTraces.ts"
 import { type Complain, law } from "./law.ts"
@@ -18,6 +14,7 @@ import {
   wasLeftBehind,
   wasResumedBetween
 } from "./runIndex.ts"
+import { undoExtensionMillis } from "./delays.ts"
 
 const isBefore = ({ whole }: Run, a: Event, b: Event): boolean => whole.place(a) < whole.place(b)
 
@@ -35,7 +32,7 @@ const scopeUndoEvents = (run: Run): ReadonlyArray<Event> =>
 export const allOrNothing = law(
   "Z18",
   "An atomic scope undoes everything",
-  "An atomic scope discards a fan-out once, after that fan-out has closed. Then each effect that can be undone is `compensated` or `compensationFailed`: those of later fan-outs first, and all within the scope's `undo`.",
+  "An atomic scope discards a fan-out once, after that fan-out has closed. Then each effect that can be undone is `compensated` or `compensationFailed`: those of later fan-outs first, and all within the scope's `undo`, which grows by the waits for writes in flight.",
   (run, complain) => {
     const { closed, discarded } = run.index
     if (discarded === undefined) return
@@ -44,9 +41,12 @@ export const allOrNothing = law(
     if (closed === undefined || isBefore(run, discarded, closed))
       complain("the fan-out was discarded before it had closed", [discarded, closed])
     checkUndoOrder(run, discarded, complain)
-    for (const event of scopeUndoEvents(run))
-      if (event.time - discarded.time > discarded.undo + run.tolerance && !wasResumedBetween(run, discarded, event))
+    const runsOfScope = [...run.whole.runs.values()].filter(({ index }) => index.discarded?.scope === discarded.scope)
+    for (const event of scopeUndoEvents(run)) {
+      const limitMillis = discarded.undo + undoExtensionMillis(runsOfScope, event, discarded.undo)
+      if (event.time - discarded.time > limitMillis + run.tolerance && !wasResumedBetween(run, discarded, event))
         complain(`the scope was still being undone after ${event.time - discarded.time} ms`, [discarded, event])
+    }
     for (const call of run.index.calls) checkAllUndone(run, call, discarded, complain)
   }
 )

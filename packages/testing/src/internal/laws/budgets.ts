@@ -1,8 +1,5 @@
 /**
  * Laws about budgets. They add up again what was reserved, charged and refused.
- *
- * `run.index` sorts the run's events by call and attempt. A session's `cohorts` are its fan-outs, without child runs.
- * `run.whole` is the whole journal.
  */
 import { type BudgetAccount, recalculateBudget, type BudgetOwner, reservingAttemptOf } from "./accounts.ts"
 import { type Complain, law } from "./law.ts"

@@ -1,8 +1,5 @@
 /**
  * Collects the events of each effect: when it reached the gate, how it ended, and if it was undone. Judges nothing.
- *
- * A passage is one arrival of an effect at the gate. Its `fates` are the results of that arrival: refused, committed or
- * unknown.
  */
 import type { Event, EventOf } from "./eventTypes.ts"
 

@@ -1,11 +1,5 @@
 /**
  * Laws about effects: they compare the report with the contracts and with the records of the tools.
- *
- * `run.index` sorts the run's events by call and attempt. `run.whole` is the whole journal, in which `place` gives the
- * position of an event and `insideRun` the attempt that started a child run. `passages` are an effect's arrivals at the
- * gate, and `fates` the results of one arrival. An attempt's `asked` lists its arrivals at the gate. A call's `inner`
- * lists the effects of its child runs, and `doubtful` has the effect keys of child runs that outlived the call. The
- * ledger lists what the tools themselves recorded: each record has its kind in `what` and its time in `at`.
  */
 import type { Contract } from "@toolscope/core"
 import { type Record, world as replayLedger } from "../../Ledger.ts"

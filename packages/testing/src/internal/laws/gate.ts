@@ -1,9 +1,5 @@
 /**
  * Laws about the gate: what may pass it, and that every effect that passed has one result.
- *
- * `passages` are an effect's arrivals at the gate, and `fates` the results of one arrival. `run.index` sorts the run's
- * events by call and attempt. An orphan is an attempt whose process ended while it ran. The ledger lists what the tools
- * themselves recorded: each record has its kind in `what` and its time in `at`.
  */
 import { stopsWholeCall } from "./outsideStops.ts"
 import { mayHaveActed } from "./effects.ts"

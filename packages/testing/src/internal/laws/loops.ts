@@ -1,8 +1,7 @@
 /**
  * Limits a planner: it must not repeat a call that keeps failing in the same way while nothing changes, and a tool has a limited number of further attempts.
  *
- * A session's `cohorts` are its fan-outs, without child runs. `limits.loop` is the number of equal failures after which
- * a call is refused. `session.whole.place` gives the position of an event in the journal.
+ * `limits.loop` is the number of equal failures after which a call is refused.
  */
 import * as Predicate from "effect/Predicate"
 import type { Complain } from "./law.ts"

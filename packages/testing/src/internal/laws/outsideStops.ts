@@ -1,9 +1,7 @@
 /**
  * Stops from outside the plan: by its owner, its session, its budget, or the call whose handler runs it.
  *
- * `run.index` sorts the run's events by call and attempt. `run.whole` is the whole journal, in which `place` gives the
- * position of an event and `insideRun` the attempt that started a child run. A stop's `origin` is the path of the call
- * that caused it.
+ * A stop's `origin` is the path of the call that caused it.
  */
 import type { Event, EventOf, Run } from "./runIndex.ts"
 

@@ -1,8 +1,5 @@
 /**
  * Permits of a session limit how many attempts run at the same time, in total, by tool and by resource.
- *
- * `session.whole` is the whole journal, in which `place` gives the position of an event, `idOf` the first id of a
- * resumed run, and `insideAt` the attempt that started an event's run.
  */
 import type { Complain } from "./law.ts"
 import { type CallTrace, type Event, followsSuspendedAttempt, type EventOf } from "./runIndex.ts"

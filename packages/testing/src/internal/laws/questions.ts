@@ -1,10 +1,7 @@
 /**
  * The law about questions: who may ask, how a question is closed, and that suspending and resuming a run loses and repeats nothing.
  *
- * `run.index` sorts the run's events by call and attempt. `run.whole` is the whole journal, in which `place` gives the
- * position of an event and `insideRun` the attempt that started a child run. A call's `inside` lists the events of its
- * child runs. An attempt's `asked` lists its arrivals at the gate, not its questions. An approval belongs to attempt 0,
- * because it precedes the first attempt.
+ * An approval belongs to attempt 0, because it precedes the first attempt.
  */
 import * as Equal from "effect/Equal"
 import { stopsWholeCall } from "./outsideStops.ts"

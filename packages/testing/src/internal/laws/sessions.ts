@@ -1,11 +1,8 @@
 /**
  * Laws about sessions: fan-outs run one after the other, and each has ended before the next starts.
  *
- * A session's `cohorts` are its fan-outs, without child runs. Their `epoch` counts from 1. `program` marks the session
- * of a job. The option `despite` lets a fan-out start beside the left-behind attempts that it names. `run.index` sorts
- * the run's events by call and attempt. `run.whole` is the whole journal, in which `place` gives the position of an
- * event and `insideRun` the attempt that started a child run. `passages` are an effect's arrivals at the gate, and
- * `fates` the results of one arrival.
+ * The `epoch` of a session's fan-outs counts from 1. The option `despite` lets a fan-out start beside the left-behind
+ * attempts that it names.
  */
 import { isAfterDiscard } from "./atomic.ts"
 import { wasRefusedAtGate } from "./effectTraces.ts"

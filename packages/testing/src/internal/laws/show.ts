@@ -1,7 +1,5 @@
 /**
  * Formats violations: one line of text, then the events that prove it, one per line, with times since the opening of the run.
- *
- * A ledger record is a tool's own note of what it did: `what` is its kind, and `at` its time.
  */
 import type { Record as LedgerRecord } from "../../Ledger.ts"
 import type { Violation } from "./law.ts"

@@ -17,7 +17,9 @@ export interface AttemptTrace {
   readonly refused: ReadonlyArray<EventOf<"attempt.refused">>
   readonly ended: ReadonlyArray<EventOf<"attempt.ended">>
   readonly leftBehind: ReadonlyArray<EventOf<"attempt.leftBehind">>
+  /** The stops that reached it. */
   readonly delivered: ReadonlyArray<EventOf<"stop.delivered">>
+  /** Answers that came after the attempt was left behind. */
   readonly late: ReadonlyArray<EventOf<"response.late">>
   /** The effects that reached the gate, including refused ones, in order. */
   readonly asked: ReadonlyArray<EventOf<"effect.intended" | "effect.refused">>

@@ -1,12 +1,7 @@
 /**
  * Laws about undo: which effects are undone, in which order, and how that is reported.
  *
- * `run.index` sorts the run's events by call and attempt. `run.whole` is the whole journal, in which `place` gives the
- * position of an event and `insideRun` the attempt that started a child run. An undo scope is a part of the plan whose
- * effects are undone together. `passages` are an effect's arrivals at the gate, and `fates` the results of one arrival.
- * A call's `inner` lists the effects of its child runs, and `doubtful` has the effect keys of child runs that outlived
- * the call. An orphan is an attempt whose process ended while it ran. The ledger lists what the tools themselves
- * recorded: each record has its kind in `what` and its time in `at`.
+ * An undo scope is a part of the plan whose effects are undone together.
  */
 import * as Arr from "effect/Array"
 import { isAfterDiscard } from "./atomic.ts"
@@ -33,6 +28,7 @@ import {
 } from "./runIndex.ts"
 import { type UndoScope, undoScopesAround } from "./scopes.ts"
 import { callsBelow } from "./tree.ts"
+import { undoMillisUntil } from "./delays.ts"
 
 type CallEffect = { readonly call: CallTrace; readonly effect: EffectTrace }
 
@@ -76,7 +72,7 @@ export const withoutChildRunUndos = ({ id, whole }: Run, effect: EffectTrace): E
 export const undoneOnceLastFirst = law(
   "Z16",
   "Undone last first, once",
-  "An effect is undone only in a discarded atomic scope, or in a discarded part of the plan in which nothing runs any more: once, the last effect first, and within `undo`. If the children of a `firstSuccess` run one after the other, the next one waits for that.",
+  "An effect is undone only in a discarded atomic scope, or in a discarded part of the plan in which nothing runs any more: once, the last effect first, and within `undo`, which grows by the waits for writes in flight. If the children of a `firstSuccess` run one after the other, the next one waits for that.",
   (run, complain) => {
     const effects = effectsOf(run)
     for (const { call, effect } of undoneEffectsOf(run)) {
@@ -167,7 +163,7 @@ const checkUndoneInDiscardedScope = (
     const elapsedMillis = readyScopes.map(
       ({ undoableAfter }) => event.time - Math.max(undoableAfter!.time, limitsStartTime(run, event))
     )
-    if (elapsedMillis.every((millis) => millis > limitMillis + run.tolerance))
+    if (elapsedMillis.every((millis) => millis > undoMillisUntil(run, event) + run.tolerance))
       complain(`the undo of ${key} was over only after ${Math.min(...elapsedMillis)} ms`, [
         readyScopes.at(-1)!.undoableAfter,
         event

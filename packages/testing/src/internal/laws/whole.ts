@@ -2,9 +2,8 @@
  * Sorts a whole journal: which run belongs to which session, which child run to which call, and which events continue a suspended run. Draws no
  * conclusions.
  *
- * `inside` is the attempt that started a child run or a session. A session's `cohorts` are its fan-outs, without child
- * runs. `program` marks the session of a job. Custom laws can reach the public members here through `Run`, so their
- * names are fixed.
+ * `inside` is the attempt that started a child run or a session. `program` marks the session of a job. Custom laws can
+ * reach the public members here through `Run`, so their names are fixed.
  */
 import type { Record } from "../../Ledger.ts"
 import type { Event, EventOf } from "./eventTypes.ts"
@@ -72,13 +71,19 @@ export class Whole {
   private readonly lastIds = new Map<string, string>()
   /** The runs that still had events under an earlier id after they had continued under a new one. */
   private readonly overlappingRuns = new Set<string>()
+  /** The waits for writes in flight, each with the place of the next event. They change only time limits, so `events` omits them. */
+  readonly delays: Array<EventOf<"call.delayed"> & { readonly place: number }> = []
   /** The attempt in which each run was started. */
   private readonly callerByRun = new Map<string, CallerAttempt>()
 
   constructor(events: ReadonlyArray<Event>) {
     // progress events are for observers only
-    this.events = events.filter(({ type }) => type !== "attempt.progress")
+    this.events = events.filter(({ type }) => type !== "attempt.progress" && type !== "call.delayed")
     this.positions = new Map(this.events.map((event, place) => [event, place]))
+    let place = 0
+    for (const event of events)
+      if (event.type === "call.delayed") this.delays.push({ ...event, place })
+      else if (event.type !== "attempt.progress") place++
     for (const event of this.events) {
       if (event.type === "session.opened")
         this.sessionOpenings.set(event.session, [...(this.sessionOpenings.get(event.session) ?? []), event])

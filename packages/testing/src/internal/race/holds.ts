@@ -5,8 +5,6 @@
  * - **No early deadline.** A sleep overtakes real work only when that has really lasted as long as the sleep, or for `patience`.
  * - **Learn once.** After that, sleeps of that length give that kind of work only its grace, in all runs of the sweep.
  * - **The sweep's own alarms are no deadlines**, so they give only the grace.
- *
- * An alarm is a timer of the virtual clock. Its `requestedMillis` is the length of the sleep that set it, or 0 if the sweep set it.
  */
 import type { Alarm } from "../simulation/world.ts"
 import { realNow } from "../sweep/realClock.ts"

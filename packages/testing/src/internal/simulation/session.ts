@@ -1,6 +1,6 @@
 /**
- * Runs a complete session in its own world: its planner makes its moves, and the session closes. Then watches work that was left behind for a
- * long time. A *world* is a scheduler with a virtual clock. A *move* is one scripted action, such as a fan-out, a replan or a cancellation.
+ * Runs a complete session in its own world: its planner makes its moves, and the session closes. Then watches work that
+ * was left behind for a long time.
  */
 import { Journal, PlanDocument, type PlanError, Quarantine, Session } from "@toolscope/core"
 import * as Cause from "effect/Cause"
@@ -10,12 +10,11 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Logger from "effect/Logger"
-import * as Random from "effect/Random"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { agentsOf, type Move, type SessionScenario } from "../../Arbitraries.ts"
 import * as Ledger from "../../Ledger.ts"
-import { makeSeededRandom } from "./random.ts"
+import { addSeed } from "./random.ts"
 import { aftermathMillis, makeStrategy } from "./runScenario.ts"
 import { type Hang, World } from "./world.ts"
 
@@ -64,7 +63,7 @@ const runInWorld = async (
   const context = Context.empty().pipe(
     // hostile tools would cause thousands of warnings
     Context.add(Logger.CurrentLoggers, new Set()),
-    Context.add(Random.Random, makeSeededRandom(schedule.seed)),
+    addSeed(schedule.seed),
     Context.add(Journal.Current, journal),
     Context.add(Ledger.Current, ledger),
     Context.add(Quarantine.Current, Quarantine.make())

@@ -2,10 +2,8 @@
  * The animals of the zoo: named examples of honest and hostile tool calls. Each has a behaviour, the tool that shows it, and a description in one
  * sentence.
  *
- * A behaviour waits for `after`, performs the step `then`, and continues with `next`. The *gate* is `Commit.run`, and `does` is the step that runs
- * there. A `deaf` tool ignores a stop. `refuse` fails with `Refused`, which means that nothing happened for every tool whose contract lists
- * it, while `fail` leaves that open. An effect is *in doubt* if nobody knows whether it happened, and a *probe* looks that up.
- * The *ledger* records what the tools really did.
+ * `refuse` fails with `Refused`, which means that nothing happened for every tool whose contract lists it, while `fail`
+ * leaves that open.
  *
  * The tools differ in their contracts: `reads` only reads, `acts` is irreversible, `keyed` is safe to repeat under its key, `guarded` is never
  * interrupted, `marks` uses the gate, `books` also passes an undo to the gate, `undoable` has an undo and no gate, and `probed` has a gate, an undo

@@ -1,11 +1,9 @@
 /**
  * Carries out a behaviour, and records every step. Both kinds of tools share one interpreter: a promise tool runs in a detached fiber that only
  * its signal can interrupt, so it uses virtual time too.
- *
- * A *behaviour* scripts one attempt: it waits for `after`, performs the step `then`, and continues with `next`. `does` is an inner step, and `deaf`
- * ignores a stop. The records go to the *ledger*, which says what the tools really did. The *gate* is `Commit.run`.
  */
-import { type Attempt, CallError, Commit, Contract, Question, type Tool } from "@toolscope/core"
+import { type Attempt, CallError, Commit, type Contract, Question, type Tool } from "@toolscope/core"
+import * as ContractRules from "@toolscope/core/internal/shared/contractRules"
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -241,7 +239,7 @@ const performUntilStopped = (
       const errors =
         handlerKind === "promise" ? [] : exit.cause.reasons.filter(Cause.isFailReason).map(({ error }) => error)
       const error =
-        errors.find((candidate) => Contract.mayHaveActed(state.contract, candidate)) ?? Cause.squash(exit.cause)
+        errors.find((candidate) => ContractRules.mayHaveActed(state.contract, candidate)) ?? Cause.squash(exit.cause)
       // a denial is not an error of the handler
       if (error instanceof CallError.CallError && error.reason._tag === "Denied") return state.writeRecord("ended")
       state.writeRecord("ended", { error: error instanceof Error ? error.message : String(error) })

@@ -1,14 +1,8 @@
 /**
- * An **async turn** is a turn whose calls have outlived it. `AsyncTurns` owns those of one reply, and knows which of their
- * results the model has read.
+ * `AsyncTurns` owns the async turns of one reply, and knows which of their results the model has read.
  *
  * The model knows a call by its id, and the fan-out by its *paths* in the plan: one id has several if the model wrote a
- * plan. A *command* is a call that runs a process, such as a shell's. A *fan-out* is one execution of a plan of calls
- * in the session.
- *
- * A call is *unread* until the model has got its final result, and *ready* once that result exists. `places` maps the
- * paths to the model's calls. It is absent for a turn that was given up because a deploy changed the tools: its calls
- * are being stopped, and end together. `stops` lets a reader of the events stop single calls of a turn.
+ * plan.
  */
 import type { FanoutError, Report } from "@toolscope/core"
 import type { FollowedFanout, PartialReport } from "@toolscope/core/internal/shared/sessionAccess"
@@ -48,6 +42,10 @@ interface AsyncTurnParts extends ResultSource {
   readonly fiber: Fiber.Fiber<unknown, TurnError>
 }
 
+/**
+ * A turn whose slow calls keep running beside later turns, and bring *late results*. A call is *unread* until the model
+ * has got its final result, and *ready* once that result exists.
+ */
 export class AsyncTurn {
   readonly parts: AsyncTurnParts
   /** The ids of the calls whose result the model has not read. */

@@ -1,10 +1,6 @@
 /**
  * Runs the fan-out of a turn under `asyncAfter`, or with a tool that the application has *marked* as async. If it is
  * slow, the model gets the results that are ready, and the turn becomes an *async turn*: its calls continue beside later turns.
- *
- * A *snapshot* (a `Delivery`) records which calls still run at that moment. The log stores it, so a replay sees
- * the same. A *command* is a call that runs a process, such as a shell's. A *fan-out* is one execution of a plan of
- * calls in the session. `overlap` is the session's support for fan-outs that run beside later ones.
  */
 import { OverlappingTurn } from "@toolscope/core/internal/shared/turnOptions"
 import * as Duration from "effect/Duration"
@@ -13,7 +9,7 @@ import * as Fiber from "effect/Fiber"
 import * as Predicate from "effect/Predicate"
 import type * as Ai from "../../provider/ai.ts"
 import { answerHeldNotice } from "../../provider/prompt/heldAnswers.ts"
-import { asyncRulesOf } from "../../rules.ts"
+import { hasBehaviour } from "../../rules.ts"
 import type { Turn } from "../../turn/readTurn.ts"
 import type { Next, LoopEffect, LoopReturn } from "../next.ts"
 import { addResults, type AgentRun, type AgentState } from "../run/runState.ts"
@@ -57,8 +53,7 @@ export const overlapFor = (run: AgentRun, { unread = [] }: Turn, mayOutlive: boo
 const stillRunningResult = (asyncTurn: AsyncTurn, call: Ai.ModelCall, progress: RunningProgress): Ai.Result => {
   const { id, name } = call
   const isAdvisory = asyncTurn.listWithPolicy("advisory").includes(call)
-  // from version 2 of the rules for async calls on, the model reads that this call holds its final answer back
-  const holdNotice = asyncRulesOf(asyncTurn.parts.turn) > 1 && !isAdvisory ? answerHeldNotice : ""
+  const holdNotice = hasBehaviour(asyncTurn.parts.turn, "announcesHeldAnswer") && !isAdvisory ? answerHeldNotice : ""
   const { message, ...output } = describeRunning(progress, id)
   return {
     id,

@@ -1,12 +1,7 @@
 /**
  * Runs the fan-out of a turn to its report, and emits everything that happens to its calls.
  *
- * A call's *path* is its position in the plan, and its `id` is the one that the model gave it. A session numbers its
- * fan-outs by their *epoch*. A *child run* is a fan-out inside a call, and its calls are *inner calls*. The *journal*
- * is the session's stream of events. A *sink* receives the events of an agent.
- *
- * A call has *settled* once its outcome is final. An *async call* outlives its turn. `turnStops` lets a reader of the
- * events stop single calls.
+ * The calls of a child run are *inner calls*.
  */
 import type { Budget, FanoutError, Journal, Question, Report, Tool } from "@toolscope/core"
 import { type BegunAttempt, CallHooks } from "@toolscope/core/internal/shared/turnOptions"
@@ -228,6 +223,11 @@ const progressDetailOf = (event: Journal.Event, callFields: OfCall): Detail | un
         ...(output === undefined ? {} : { output })
       }
       return { _tag: "Progress", ...callFields, progress }
+    }
+    case "call.delayed": {
+      const message = `Waiting until an earlier request of ${event.tool} can no longer arrive`
+      // the call may have settled before its undo
+      return event.before === "undo" ? undefined : { _tag: "Progress", ...callFields, progress: { done: 0, message } }
     }
     default:
       return undefined

@@ -2,9 +2,6 @@
  * `TurnStops` owns the stops of single calls in one turn, from the model's first word to the results. A reader may see a
  * call before its fan-out opens. Such a stop waits, and takes effect in the same round of the scheduler in which that
  * fan-out opens.
- *
- * A *fan-out* is one execution of a plan of calls in the session. An *early read* is a read-only call that starts
- * before it, while the model still writes.
  */
 import { mustBe } from "@toolscope/core/internal/shared/mistakes"
 import { stoppedByUser } from "@toolscope/core/internal/shared/stops"

@@ -5,12 +5,7 @@
  *   added. So a message that replaces an earlier one (an edit or a regeneration) ends the running reply, and is read
  *   after it, together with all that follow.
  *
- * A `MessagePlace` says where a message stands in the conversation. A *late result* is that of an async call, which the
- * model reads after the call's turn. The *watcher* holds back duplicates of writes until a person has written again.
- *
- * A *regeneration* (stored as `again`) asks for a new reply to an earlier message. An *epoch* is the number of a
- * fan-out in the session. A message's `context` is JSON from which the application makes the user's services. A
- * *notice* is a text of the runtime in the role of the user.
+ * A *regeneration* (stored as `again`) asks for a new reply to an earlier message.
  */
 import type { Session } from "@toolscope/core"
 import { listToolsWhoseFailuresLeftNoEffect } from "@toolscope/core/internal/shared/repeats"
@@ -19,7 +14,7 @@ import * as Struct from "effect/Struct"
 import type { Detail } from "../../../Event.ts"
 import * as Ai from "../../provider/ai.ts"
 import { toLateNoticeParts } from "../../provider/prompt/lateResults.ts"
-import { asyncRulesOf } from "../../rules.ts"
+import { hasBehaviour } from "../../rules.ts"
 import { emitAndSaveEvent } from "./bookmark.ts"
 import { type Message, parseChatMessage, withoutBlankTexts, textOf } from "./messages.ts"
 import { holdDroppedWrites, matchDroppedWrites } from "../control/repeats.ts"
@@ -130,9 +125,8 @@ function* addMessage(
       text = textOf(parts)
       if (context === undefined) context = replacedMessage.context
     }
-    // An edit stores the version of the rules for async calls, so that a replay does the same. From version 2, the
-    // model keeps the late results of calls from before the edited message. Version 1 dropped them.
-    const keepsLateResults = asyncRulesOf(message) > 1
+    // An edit stores the version of the rules for async calls, so that a replay does the same.
+    const keepsLateResults = hasBehaviour(message, "keepsLateResults")
     const { late, notices } = yield* rewindTo(run, state, replacedMessage, number, keepsLateResults)
     if (notices.length > 0) entry.add(notices, { number: noticeNumber, isPerson: false })
     if (late.length > 0) entry.add(toLateNoticeParts(late), { number: noticeNumber, isPerson: false, late })

@@ -1,11 +1,8 @@
 /**
  * The ties between an agent and the `Chat` service that runs it. Other agents, including those in its tools, have none.
- *
- * A *reply* is all the turns that the agent takes for one message. A *background call* runs in a session of its own,
- * and its result comes as a message, through the *mailbox* of the chat's session. The *watcher* remembers the writes of
- * a conversation, and holds back their duplicates.
  */
-import type { Excerpt, Report, Tool } from "@toolscope/core"
+import type { Report, Tool } from "@toolscope/core"
+import type * as Excerpt from "@toolscope/core/internal/shared/excerpt"
 import type { CacheWatch } from "@toolscope/core/internal/shared/mistakes"
 import type { Watcher } from "@toolscope/core/internal/shared/turnOptions"
 import type * as Context from "effect/Context"

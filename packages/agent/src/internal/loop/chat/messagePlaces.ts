@@ -1,7 +1,6 @@
 /**
- * The places of a chat's messages in its conversation, and the conversation after a rewind to one of them, as for
- * an edit or a regeneration. Pure. A *reply* is all turns for one message, and a *notice* is a text of the runtime in
- * the role of the user. A *late result* is that of an async call, which the model reads after the call's turn.
+ * The places of a chat's messages in its conversation, and the conversation after a rewind to one of them, as for an
+ * edit or a regeneration. Pure.
  *
  * - **Only the model forgets.** The log keeps the dropped replies, and every replay drops them again.
  * - **Late results remain.** A call from before the rewind keeps its final result, or it would seem to run for ever. That
@@ -9,7 +8,7 @@
  * - **Writes remain.** The model keeps the notices of the dropped part, and gets one about its calls with side effects.
  *
  * An *entry* is one message of the model's conversation, which may hold several messages of the chat. A place names its
- * entry by `at`, and its parts there by `from` and `to`. `late` is present on a notice that carries late results.
+ * entry by `at`, and its parts there by `from` and `to`.
  */
 import type { Tool } from "@toolscope/core"
 import { isBackgroundStart } from "@toolscope/core/internal/shared/repeats"

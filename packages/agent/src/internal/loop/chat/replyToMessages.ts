@@ -1,12 +1,10 @@
 /**
- * The replies of a chat, each of which the log stores as a whole. A *reply* is all the turns that the agent takes for
- * one message.
+ * The replies of a chat, each of which the log stores as a whole.
  *
  * One run answers the messages that wait, once. A message that comes later is for the next run, so that each caller
  * gets the reply to its own.
  *
- * A *bookmark* caches the state after the stored replies in memory, so that the next run in this process need not
- * replay them. Only a chat has one. A `MessagePlace` says where a message stands in the conversation.
+ * Only a chat has a bookmark.
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"

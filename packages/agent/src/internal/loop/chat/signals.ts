@@ -1,6 +1,5 @@
 /**
- * The notices that the `Chat` service sends its agent through the mailbox (the session's queue of messages), besides
- * the messages of people. A *background call* runs in a session of its own, and its result comes as a message.
+ * The notices that the `Chat` service sends its agent through the mailbox, besides the messages of people.
  */
 import * as Schema from "effect/Schema"
 

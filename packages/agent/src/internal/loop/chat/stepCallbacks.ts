@@ -1,7 +1,6 @@
 /**
  * Gives each reply of a chat its `Steps`, which call the application's callbacks for each turn, if the service has any.
- * A *reply* is all the turns that the agent takes for one message. The `page` is the browser's view of the chat, and
- * the `Scene` shows both to the chat's calls.
+ * The `Scene` shows them and the page to the chat's calls.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"

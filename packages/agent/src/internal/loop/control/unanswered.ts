@@ -1,7 +1,6 @@
 /**
  * A sub-agent that gets its task again knows nothing of its first attempt. So if its call ends without an answer, the
- * *watcher*, which remembers the writes of a conversation, holds back duplicates of its writes. A replay reads the same
- * reports, and holds the same writes.
+ * watcher holds back duplicates of its writes. A replay reads the same reports, and holds the same writes.
  */
 import type { Report, Tool } from "@toolscope/core"
 import type { Watcher } from "@toolscope/core/internal/shared/turnOptions"

@@ -1,8 +1,5 @@
 /**
  * Says what has happened when a replay meets stored answers that do not fit the agent's output.
- *
- * A *job* is a run that a log stores, so that it can be replayed and continued after a restart. It *diverges*, and
- * halts, if it no longer does what its log says.
  */
 import { divergeIfNextFanoutWasSkipped } from "@toolscope/core/internal/shared/sessionAccess"
 import { warnOnce } from "@toolscope/core/internal/shared/mistakes"

@@ -1,8 +1,5 @@
 /**
  * Reads the tools of a run, and keeps them current. In a chat, they may depend on the services of the user.
- *
- * A *loader* is a tool whose call adds further tools. The *controls* are the two tools with which the model waits for
- * its async calls, or stops one. *Cut texts* are results that the model has read only in part.
  */
 import type { Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"

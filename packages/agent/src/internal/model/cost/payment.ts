@@ -3,9 +3,7 @@
  *
  * - **Every request reserves.** It takes what its attempt has reserved ahead, or else reserves for itself.
  *
- * A *reservation* holds money on the *quotas*, the budgets that the log keeps, and is *settled* with the real cost. A
- * `Receipt` notes what the request has received, and its `Bill` says what that costs. A *limiter* is the state of one
- * `Agent.withLimits`.
+ * A `Receipt` notes what the request has received, and its `Bill` says what that costs.
  */
 import type { CallError } from "@toolscope/core"
 import * as Effect from "effect/Effect"
@@ -23,9 +21,9 @@ import { computeReservation } from "./reserve.ts"
  * The cost with which the quotas are settled. Throws if `charge` returns invalid amounts, and the request then costs
  * its whole reservation.
  */
-const computeQuotaCost = ({ ending, isFree, computeLimitsCost }: Bill, { price, receipt }: Payment): CostInUnit => {
+const computeQuotaCost = ({ ending, isFree, computeLimitsCost }: Bill, { price }: Payment): CostInUnit => {
   if (isFree === true) return zeroCost
-  const amounts = checkCharge(ending === "zero" ? price.charge(receipt.estimate()) : (computeLimitsCost?.() ?? {}))
+  const amounts = checkCharge(computeLimitsCost?.() ?? {})
   if (ending === "measured") return (unit, reserved) => amounts[unit] ?? reserved
   const freeUnits = Object.keys(amounts).filter((unit) => isFreeInUnit(unit, price, amounts))
   return (unit, reserved) => (freeUnits.includes(unit) ? 0 : Math.max(amounts[unit] ?? 0, reserved))

@@ -1,7 +1,5 @@
 /**
  * Reads the calls of an application's history, each with its approval and its result. Pure.
- *
- * A *memo* is the record of its calls that a stopped or failed reply leaves for later ones.
  */
 import { withSortedKeys, sha256 } from "@toolscope/core/internal/shared/data"
 import * as Formatter from "effect/Formatter"

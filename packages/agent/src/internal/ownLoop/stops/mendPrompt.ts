@@ -2,11 +2,7 @@
  * Makes a request from a history that a stop has left. Each open call gets a result, and a notice names the writes that the
  * history lacks. The history stays as it is. Pure.
  *
- * A call is *open* if the history has no result for it. A write is *lost* if a stopped reply made it, and the history
- * lacks the call.
- *
- * A *reply* is the work for one message of the user, inside `AiTools.conversation`. A *memo* is the record of its calls
- * that a stopped or failed reply leaves for later ones. A *verdict* says what we know of an open call: see `Verdict`.
+ * A write is *lost* if a stopped reply made it, and the history lacks the call.
  */
 import * as Result from "effect/Result"
 import { Prompt } from "../../effectAi.ts"

@@ -1,9 +1,8 @@
 /**
  * Decides what a model reads of a call that has no result in the application's history. Pure.
  *
- * Such a call is *open*. A *reply* is the work for one message of the user, inside `AiTools.conversation`. A *memo* is
- * the record of its calls that a stopped or failed reply leaves for later ones. There, a call's `end` is its result,
- * and `approval.messages` counts the user's messages that had followed its approval.
+ * Such a call is *open*. In a memo, a call's `end` is its result, and `approval.messages` counts the user's messages
+ * that had followed its approval.
  */
 import type { Prompt } from "../../effectAi.ts"
 import { countMessagesAfter, memoKeyOf, type HistoryCall } from "./history.ts"

@@ -2,15 +2,13 @@
  * `StopRecorder` follows the generations of one reply under `rememberStops`, and leaves a memo if one of them, or the reply, does not
  * reach its end. This module also owns the list of the generations that run in this process.
  *
- * A *reply* is the work for one message of the user, inside `AiTools.conversation`. A *generation* is one call of
- * `generateText`, `generateObject` or `streamText`. A call is *open* if the history has no result for it. Stopped calls
- * *drain* until they have ended. Each watcher, which remembers a conversation's writes, has memos of its own.
+ * Each watcher has memos of its own.
  *
  * - **The memo comes first.** The next request may load a saved history while the calls of a stopped reply still drain. So a generation
  *   waits for those that own an open call of its history.
  * - **A blind stop counts once.** The next generation with tools decides which approvals it has cut off, and stores that.
  *
- * A *memo* records the calls of a stopped reply. A *blind stop* came before we saw the history, so its calls are unknown.
+ * A *blind stop* came before we saw the history, so its calls are unknown.
  */
 import { Log } from "@toolscope/core"
 import { enclosingScopeCallOrJob, enclosingJob } from "@toolscope/core/internal/shared/aroundFiber"

@@ -1,8 +1,8 @@
 /**
- * Describes the calls of one generation for a memo: the record that a stopped reply leaves for later ones. Pure.
+ * Describes the calls of one generation for a memo. Pure.
  *
- * A *generation* is one call of `generateText`, `generateObject` or `streamText`. The stored field `at` is the index of
- * a message in the prompt, and `approval.messages` counts the user's messages since the approval.
+ * The stored field `at` is the index of a message in the prompt, and `approval.messages` counts the user's messages
+ * since the approval.
  */
 import * as Formatter from "effect/Formatter"
 import type { Prompt } from "../../effectAi.ts"

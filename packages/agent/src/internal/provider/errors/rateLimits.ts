@@ -7,9 +7,9 @@ import type { ProviderErrorReply } from "./cannotPay.ts"
 const isRateLimit = ({ codes, status }: ProviderErrorReply): boolean =>
   status === 429 || codes.some((code) => /^(rate_limit|too_many_requests)/.test(code))
 
-/** OpenAI writes "try again in 1m30.5s", and Azure "retry after 8 seconds" or "wait 8 seconds". */
+/** OpenAI writes "try again in 1m30.5s", Gemini "retry in 8.2s", and Azure "retry after 8 seconds" or "wait 8 seconds". */
 const pausePattern =
-  /\b(?:try again in|retry after|please wait) ((?:\d+(?:\.\d+)? ?(?:ms|s|m|h|(?:second|minute|hour)s?)(?![a-z]) ?)+)/i
+  /\b(?:try again in|retry after|retry in|please wait) ((?:\d+(?:\.\d+)? ?(?:ms|s|m|h|(?:second|minute|hour)s?)(?![a-z]) ?)+)/i
 
 /** The keys are the first letters of the units. */
 const millisByUnit = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 }

@@ -58,8 +58,9 @@ const readErrorReply = (error: AiError.AiError, errorObject: unknown): ProviderE
   }
 }
 
+/** A gateway quotes the reply inside its own message, which escapes the quotes. */
 const readRetryDelayMillis = (body: string): number =>
-  Number(/"retryDelay":\s*"(\d+(?:\.\d+)?)s"/.exec(body)?.[1] ?? 0) * 1_000
+  Number(/retryDelay\\*["']:\s*\\*["'](\d+(?:\.\d+)?)s/.exec(body)?.[1] ?? 0) * 1_000
 
 /** The reasons that a package derives from a status. */
 const statusBasedReasons: ReadonlySet<string> = new Set([
@@ -121,7 +122,9 @@ export const reclassifyProviderError = (
   // Gemini calls every limit an exhausted quota, also one per minute, and names the pause in the body. Only a limit per day lasts.
   const isLimit = reason._tag === "QuotaExhaustedError" || reason._tag === "RateLimitError"
   if (isLimit && body.includes("RESOURCE_EXHAUSTED") && error.retryAfter === undefined)
-    return /per.?day/i.test(body) ? asQuotaExhausted() : asRateLimit(readRetryDelayMillis(body))
+    return /per.?day/i.test(body)
+      ? asQuotaExhausted()
+      : asRateLimit(readRetryDelayMillis(body) || readPauseMillisInMessage(reply))
   const httpWithRetryAfter = withRelayedRetryAfter(http)
   if (httpWithRetryAfter === undefined) {
     // A header wins over the words of the message.

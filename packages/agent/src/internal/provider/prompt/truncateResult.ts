@@ -1,7 +1,7 @@
 /**
  * Shortens one result for a model. Pure.
  */
-import { Excerpt } from "@toolscope/core"
+import * as Excerpt from "@toolscope/core/internal/shared/excerpt"
 import { type Result, textPart } from "../ai.ts"
 
 type Output = NonNullable<Result["modelOutput"]>

@@ -8,7 +8,7 @@
  *
  * A piece is one element of `tool_calls` in a delta of the stream.
  */
-import { ExactJson } from "@toolscope/core"
+import * as ExactJson from "@toolscope/core/internal/shared/exactJson"
 import { withSortedKeys } from "@toolscope/core/internal/shared/data"
 import * as Result from "effect/Result"
 

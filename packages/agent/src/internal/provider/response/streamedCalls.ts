@@ -1,7 +1,7 @@
 /**
  * Follows the calls of an answer while the model writes it. This is a forecast: only the whole answer says which calls run.
  */
-import { ExactJson } from "@toolscope/core"
+import * as ExactJson from "@toolscope/core/internal/shared/exactJson"
 import * as Predicate from "effect/Predicate"
 import type { Prompt, Response } from "../../effectAi.ts"
 import { limitDepth, listCallIds, type ModelCall, toStoredCall } from "../answer.ts"

@@ -2,9 +2,9 @@
  * Some models write each parameter as an XML element, and their server has to guess its type. If the schema mentions strings at all, llama.cpp delivers
  * `80` as "80" and `null` as "null". Only the top level is affected: the values inside are JSON.
  */
-import { ExactJson } from "@toolscope/core"
+import { resolveLocalRef } from "@toolscope/core/internal/shared/pointer"
+import * as ExactJson from "@toolscope/core/internal/shared/exactJson"
 import * as Predicate from "effect/Predicate"
-import { resolveRef } from "./schemas.ts"
 
 type Json = { readonly [key: string]: unknown }
 
@@ -17,7 +17,7 @@ const listAlternatives = (
   if (!Predicate.isObject(schema)) return [{}]
   const { $ref, anyOf, oneOf = anyOf } = schema
   if (typeof $ref === "string")
-    return visitedRefs.includes($ref) ? [] : listAlternatives(resolveRef(root, $ref), root, [...visitedRefs, $ref])
+    return visitedRefs.includes($ref) ? [] : listAlternatives(resolveLocalRef(root, $ref), root, [...visitedRefs, $ref])
   return Array.isArray(oneOf)
     ? oneOf.flatMap((alternative) => listAlternatives(alternative, root, visitedRefs))
     : [schema]

@@ -59,8 +59,8 @@ export const nextFormWorkaround = (error: AiError.AiError, applied: Workarounds)
 }
 
 /** The files to leave out, likeliest first. */
-export const listFileWorkarounds = (prompt: Prompt.Prompt): ReadonlyArray<Workarounds> =>
-  listSuspectFileSets(prompt).map((refusedFiles) => ({ refusedFiles }))
+export const listFileWorkarounds = (prompt: Prompt.Prompt, required: FileFingerprints): ReadonlyArray<Workarounds> =>
+  listSuspectFileSets(prompt, required).map((refusedFiles) => ({ refusedFiles }))
 
 /** The texts to leave out, likeliest first. */
 export const listTextWorkarounds = (error: AiError.AiError, prompt: Prompt.Prompt): ReadonlyArray<Workarounds> =>

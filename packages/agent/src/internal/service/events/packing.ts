@@ -2,11 +2,7 @@
  * A full page of events as one entry, in which the pieces of a text share their fields. Unpacking restores each event
  * with its cursor and its stamp, so a client that resumes notices nothing. Only bulky transient parts are dropped. Pure.
  *
- * A *page* is a mailbox with consecutive events. Each entry's `question` is `event <cursor>`, and its `reply` has the
- * event as `answer`, and the random stamp of its writer as `by`.
- *
- * A *cursor* is the position of an event in its chat. A *transient part* is data that the application streams to a web
- * page, and that no history shows. Every entry must have an `askedAt`, which events leave at 0.
+ * Every entry must have an `askedAt`, which events leave at 0.
  */
 import type { Log } from "@toolscope/core"
 import { packedPageEntryName } from "@toolscope/core/internal/shared/chats"

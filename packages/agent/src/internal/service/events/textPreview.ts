@@ -4,8 +4,7 @@
  * A `Passed` event carries a chunk of the AI SDK's message stream. Such a chunk may *start* a block of text or
  * reasoning.
  *
- * A *cursor* is the position of an event in its chat. A *draft* is an event that has no cursor yet. The writer *offers*
- * its unstored text, and the response takes the part that it has not shown.
+ * The writer *offers* its unstored text, and the response takes the part that it has not shown.
  *
  * - **Only text.** Calls, results and questions are stored before any client sees them.
  * - **The log wins.** If another process stores something else in its place, the response shows the turn anew.

@@ -2,10 +2,9 @@
  * Shows each `Asked` event with the warning that its question has now, because the inbox may have closed the doubt behind it.
  * The stored event never changes. This module owns a cache of the events whose questions are closed, and so final.
  *
- * A *doubt* is a write that may have happened. A question warns if its approval would repeat such a write.
+ * A question warns if its approval would repeat a write that may have happened.
  *
- * The *inbox* lists the doubts until somebody finds out what happened. A *revision* is the present warning of a
- * question.
+ * A *revision* is the present warning of a question.
  */
 import {
   mayHaveWarning,

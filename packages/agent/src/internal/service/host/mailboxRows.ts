@@ -1,12 +1,8 @@
 /**
  * The rows of work in a log that has only mailboxes, such as one of the application. Leases go by the clocks of the processes.
  *
- * `WorkRows` describes each method. A row's `holder` has the lease, `wanted` numbers its last request, and `served` the
- * last one that work has served. Each version is an entry named `work <session>`, whose `askedAt` holds the version
+ * `WorkRows` describes each method. Each version is an entry named `work <session>`, whose `askedAt` holds the version
  * number.
- *
- * A *row* is the record that a session has pending work. A mailbox entry has its name in `question`, and its value in
- * `reply.answer`.
  *
  * - **The highest version counts.** An entry cannot change, so a change posts the next version, which only one process can.
  */

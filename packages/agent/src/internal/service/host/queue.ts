@@ -2,9 +2,6 @@
  * Decides which sessions of this process may run now. `Queue` owns the tickets that run, and the order of the requests to
  * this process that wait. All other work waits only in its row.
  *
- * A *slot* is the right to run under `concurrency`, or without it under the limit of the heap. A *suspect* is a session
- * that may have caused repeated crashes.
- *
  * - **Users take turns.** A free slot goes to the first waiting user, who then moves to the end.
  * - **Suspects run apart.** A crash counts against every session of its process, so only some suspects run together.
  * - **A stop waits for nobody.** An urgent session runs at once, beyond all limits.
@@ -14,6 +11,7 @@ import type { HeapLimit } from "./heapLimit.ts"
 /** An `"urgent"` session runs beyond all limits, and an `"awaited"` one beyond all but that of the heap. */
 export type Priority = "urgent" | "awaited"
 
+/** A session's claim to a *slot*: the right to run under `concurrency`, or without it under the limit of the heap. */
 export interface Ticket {
   readonly session: string
   /** False for a background call, because a reply may wait for its end. */

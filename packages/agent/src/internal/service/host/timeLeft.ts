@@ -5,8 +5,7 @@
  * shutdown.
  *
  * `work` is the method by which a scheduled task lets the service run for a limited time, its *window*. `settle` waits
- * for the work that the process has now, and a *visit* is an open HTTP request. A *slot* is the right to run under
- * `concurrency`. The origin `"look"` marks work that a poll has found.
+ * for the work that the process has now, and a *visit* is an open HTTP request.
  *
  * - **Only in the first half.** Work that begins by then has as long as the work whose slot it takes.
  * - **A short drain begins nothing that has waited.** A successor can run that without haste.

@@ -1,9 +1,8 @@
 /**
- * Remembers the attempts of a session that have made no progress. Its work row counts the crashes. Handovers (graceful
- * shutdowns) and group sizes are records in the chat's control mailbox, where earlier releases ignore them.
+ * Remembers the attempts of a session that have made no progress. Its work row counts the crashes. Handovers and group
+ * sizes are records in the chat's control mailbox, where earlier releases ignore them.
  *
- * A *suspect* is a session that may have caused repeated crashes. Suspects run in shrinking groups, to find the
- * culprit.
+ * Suspects run in shrinking groups, to find the culprit.
  *
  * - **Given up only alone.** A crash among several suspects proves nothing, and only halves their next group.
  * - **A handover counts only if a model was asked.** A call that waits for a job elsewhere may outlast any number of them.
@@ -18,7 +17,7 @@ import { controlMailboxOf, makeMailEntry, type LogEffect } from "../records.ts"
 export const maxCrashes = 3
 export const maxHandovers = 6
 
-/** The crashes that make a session a suspect. */
+/** The crashes that make a session a *suspect*: one that may have caused them. */
 export const crashesUntilSuspect: number = maxCrashes - 1
 
 type RecordKind = "handover" | "suspects"

@@ -2,13 +2,9 @@
  * Polls for work that no request to this process has brought, and knows when the process has nothing left to do. A `WorkPoller`
  * owns the only loop of an idle service.
  *
- * A *visit* is an open HTTP request, with its response. A *row* is the record in the log that a session has pending
- * work.
- *
- * A row's `holder` is the process that has its lease. `rows.look` returns a *snapshot*: the rows that are `due`, those
- * that come `next`, and the state of the inbox. The *inbox* lists the cases that need attention, such as a failed undo
- * or a session that cannot run. A *round* of the inbox works on its due entries. A *task* is a session that runs or
- * waits here. The *drain* is a graceful shutdown. `oldHosts` are processes of releases up to 0.4 on the same log.
+ * `rows.look` returns a *snapshot*: the rows that are `due`, those that come `next`, and the state of the inbox. A
+ * *round* of the inbox works on its due entries. A *task* is a session that runs or waits here. `oldHosts` are
+ * processes of releases up to 0.4 on the same log.
  *
  * - **One statement for each poll.** It covers the rows of work and the inbox, and says when either is due next.
  * - **Awake while somebody waits.** During a visit we poll every two seconds, whatever `pollEvery` says.

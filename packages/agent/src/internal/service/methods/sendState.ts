@@ -1,6 +1,6 @@
 /**
- * What `send` reads before it posts a message. A route reads this beside the chat's history, which saves a round trip to
- * the log. The *control mailbox* holds a chat's small records, such as its owner and its deletion.
+ * The state that `send` reads before it posts a message. A route reads this beside the chat's history, which saves a round trip
+ * to the log.
  */
 import type { Log } from "@toolscope/core"
 import { findLastMessageNumber } from "@toolscope/core/internal/shared/chats"

@@ -2,9 +2,7 @@
  * The one way in which the service reaches the application's `services`, `tools` and `instructions`. An `AppRunner` owns
  * the services that one run of a chat, or of a background call, has made.
  *
- * To *hand over* a session is to leave it unfinished in the log, for a later run. The *job* is the agent's run, whose
- * steps the log records. A *user* (`Current`) is a chat's id with its owner, and the JSON context of a message. Calls
- * are *at stake* if they wait for a result, and would be given up if their tool were missing.
+ * A *user* (`Current`) is a chat's id with its owner, and the JSON context of a message.
  *
  * - **No substitute.** If a function fails, its caller never continues, and `raceWithFailure` interrupts the run,
  *   which hands the session over. So no call starts, and none is given up.

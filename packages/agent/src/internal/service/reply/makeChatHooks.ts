@@ -1,11 +1,9 @@
 /**
  * Makes the `ChatHooks` for one run of a chat.
  *
- * The hooks are all that the agent's loop knows of the `Chat` service. The *watcher* remembers the conversation's
- * writes, and blocks a model's duplicates of them. The `writer` stores the chat's events. The *principal* gives
- * authorization rules the chat's owner, with the newest context (the application's JSON about that user). The *job* is
- * the agent's run, whose steps the log records, so other uses of the log run outside it. `requests.start` asks a worker
- * to run a session, and `requests.run` also waits until it has.
+ * The hooks are all that the agent's loop knows of the `Chat` service. The *principal* gives authorization rules the
+ * chat's owner, with the newest context. The *job* is the agent's run, whose steps the log records, so other uses of
+ * the log run outside it.
  */
 import { Session, type Tool } from "@toolscope/core"
 import { Principal } from "@toolscope/core/internal/shared/authorize"

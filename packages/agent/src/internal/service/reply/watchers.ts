@@ -1,6 +1,6 @@
 /**
- * A chat and its background calls are one conversation, but each has a stored session of its own. So the watcher of each
- * also remembers the writes in doubt (those that may have happened) of the others. The watcher blocks a model's duplicates.
+ * A chat and its background calls are one conversation, but each has a stored session of its own. So the watcher of
+ * each also remembers the writes in doubt of the others. The watcher blocks a model's duplicates.
  *
  * A write's duplicate may run after a later message of the user. So a background call stores the number of the last
  * such message as `heard`, and that of the last one with a reply as `answeredUpTo`. `droppedBy` is the edit or

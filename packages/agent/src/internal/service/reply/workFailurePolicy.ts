@@ -1,9 +1,5 @@
 /**
  * Decides what follows when work cannot be done: a retry, an entry in the inbox, or both.
- *
- * The *inbox* lists the cases that need attention, such as a failed undo or a session that cannot run. An entry's
- * *keeper* is the service that works on it. A *handover* is a shutdown that interrupts the work. A retry that
- * `acknowledgesRequests` lets the callers who wait for this work return.
  */
 import type { Log } from "@toolscope/core"
 import { defaultService, keeperOfService, reportStalledSession } from "@toolscope/core/internal/shared/chats"

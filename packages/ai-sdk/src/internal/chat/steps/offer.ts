@@ -1,11 +1,10 @@
 /**
  * The tools of one request. The agent has listed them; the definitions of the AI SDK add whatever the agent does not know.
  *
- * With a wait tool, a model waits for async calls. Anthropic has one, and the agent has its own for other providers.
+ * Anthropic has a wait tool, and the agent has its own for other providers.
  *
- * A tool is *marked* if its provider options say `async`. The agent's own tools are `fanout`, with which the model
- * writes a plan, `toolscope_read_more`, which reads the rest of a cut result, and those that wait for async calls or
- * stop them.
+ * The agent's own tools are `fanout`, with which the model writes a plan, `toolscope_read_more`, which reads the rest
+ * of a cut result, and those that wait for async calls or stop them.
  */
 import { stopName, waitName } from "@toolscope/agent/internal/shared/chats"
 import { asSchema, jsonSchema, type LanguageModel, type ToolSet } from "ai"

@@ -4,8 +4,7 @@
  *
  * The **form** of an output is everything but its value, such as `{ type: "error-text" }`.
  *
- * A *carrier* is a text part whose options hold such a form, or a part that the agent has no type for. A *program* is a
- * model's code in code mode.
+ * A *carrier* is a text part whose options hold such a form, or a part that the agent has no type for.
  */
 import { resultJson } from "@toolscope/adapter/internal/shared/portable"
 import type { ModelOutput } from "@toolscope/promise"

@@ -2,12 +2,8 @@
  * A `ReplyTracker` follows the turns of one reply of the agent, and drives the SDK's callbacks for them. A
  * `Generation` stands for one call of `streamText`, and a message that arrives during the reply begins a new one.
  *
- * `Answer` is the agent's stored form of a model response. The wait tool is the one with which a model waits for async
- * calls.
- *
- * A *reply* is all that the agent does for one message, and a *step* is the SDK's record of one turn. The *page* is the
- * stream of the reply to the browser. The agent calls the methods of `Steps`. When it replays stored turns after a
- * restart, it calls only those that begin with `on`.
+ * The agent calls the methods of `Steps`. When it replays stored turns after a restart, it calls only those that begin
+ * with `on`.
  */
 import type { End } from "@toolscope/agent"
 import {

@@ -2,8 +2,7 @@
  * The steps that the callbacks of the SDK read. They derive from the stored model responses, whose type is `Answer`,
  * so they are the same after a restart.
  *
- * A *step* is the SDK's record of one response with the results of its calls. Its *facts*, such as its usage and its
- * model, are stored as `answer.step`. The *wait tool* is the one with which a model waits for async calls.
+ * A step's *facts*, such as its usage and its model, are stored as `answer.step`.
  */
 import {
   type Answer,

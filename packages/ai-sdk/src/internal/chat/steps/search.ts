@@ -4,9 +4,8 @@
  * - **A search finds only what its step may use**, according to `activeTools` and `offer`.
  * - **Without a search, nothing is deferred**, because the model could never reach such a tool.
  *
- * A *deferred* tool is kept from the model until a search has found it. `offer` is the application's function that
- * withholds tools from a user. The `tracker` holds the state of the reply, and a call finds it as the `steps` of its
- * `Scene`.
+ * A *deferred* tool is kept from the model until a search has found it. The `tracker` holds the state of the reply, and
+ * a call finds it as the `steps` of its `Scene`.
  */
 import { Scene } from "@toolscope/agent/internal/shared/chats"
 import type { ModelMessage, ToolChoice, ToolExecutionOptions, ToolSet } from "ai"

@@ -2,8 +2,8 @@
  * Thins out the chunks of one call that replace each other. A tool may yield its whole result again for each token, and
  * every chunk is stored.
  *
- * A *chunk* is an element of the stream to the browser. A `preliminary` chunk is a tool's value so far, and a
- * `transient` one belongs to no history. Of the chunks that are written with the same `key`, only the first is stored.
+ * A `preliminary` chunk is a tool's value so far, and a `transient` one belongs to no history. Of the chunks that are
+ * written with the same `key`, only the first is stored.
  */
 import type { Chunk } from "@toolscope/agent/internal/shared/chats"
 

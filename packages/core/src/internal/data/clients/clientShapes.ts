@@ -43,6 +43,7 @@ export const listCauses = (error: unknown): ReadonlyArray<unknown> => {
     if (Array.isArray(current)) for (const item of current) chain.add(item)
     if (!isObject(current)) continue
     for (const name of causeFieldNames) chain.add(current[name])
+    if (current["_tag"] === "ReturnedFailure" || current["_tag"] === "ReturnedLoss") chain.add(current["value"])
     for (const value of Object.values(current)) if (value instanceof Error) chain.add(value)
   }
   return [...chain]

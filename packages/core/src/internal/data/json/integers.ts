@@ -6,7 +6,7 @@
  * refuses.
  */
 import * as Result from "effect/Result"
-import * as ExactJson from "../../../ExactJson.ts"
+import * as ExactJson from "./exactJson.ts"
 import { type AnySchema, type Checked, type Codec, of as codecOf } from "./codec.ts"
 import { toJsonPointer, isRecord } from "./json.ts"
 

@@ -12,9 +12,9 @@ export const decodeToken = (token: string): string => {
   }
 }
 
-/** The part of a schema to which a local `$ref` points, if there is one. */
+/** The part of a schema to which a local `$ref` points, if there is one. An anchor such as `#node` is no pointer. */
 export const resolveLocalRef = (root: unknown, ref: string): unknown =>
-  ref.startsWith("#")
+  /^#(?:\/|$)/.test(ref)
     ? ref
         .split("/")
         .slice(1)

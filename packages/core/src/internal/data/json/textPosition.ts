@@ -2,8 +2,7 @@
 export const describeTextPosition = (text: string, offset: number): string => {
   const lineEnd = /\r\n?|\n/g
   let line = 1
-  // a byte order mark is no column
-  let lineStart = text.startsWith("\ufeff") ? 1 : 0
+  let lineStart = 0
   while (lineEnd.test(text) && lineEnd.lastIndex <= offset) {
     line++
     lineStart = lineEnd.lastIndex

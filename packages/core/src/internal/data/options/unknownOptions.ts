@@ -60,6 +60,14 @@ const isTypo = (given: string, name: string): boolean => {
   )
 }
 
+/** Whether two names of tools differ only in case, in separators or by one typo. Other digits make another name. */
+export const areNamesAlike = (a: string, b: string): boolean => {
+  const digitsOf = (name: string): string => name.replace(/\D/g, "")
+  const [lettersOfA, lettersOfB] = [toLowerCaseLetters(a), toLowerCaseLetters(b)]
+  if (lettersOfA === "" || digitsOf(a) !== digitsOf(b)) return false
+  return lettersOfA === lettersOfB || isTypo(lettersOfA, lettersOfB) || isTypo(lettersOfB, lettersOfA)
+}
+
 const toLowerCaseLetters = (key: string): string => key.toLowerCase().replace(/[^a-z]/g, "")
 
 const findSafeguard = (key: string): Safeguard | undefined => {

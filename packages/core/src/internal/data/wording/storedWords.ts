@@ -5,7 +5,7 @@
  * versions. The same holds for an application's own `CommandFailed`, which only 0.11 has worded as that of `Shell`,
  * and for the output of a command inside a composite tool, which 0.11 did not show. An agent's answer also stores a version for that.
  * `job/replay/divergenceRetries.ts` finds out which one a session needs. Add no phrase here: a new rewording gets a
- * version (see `rulesVersion.ts` of the agent).
+ * version (see `rules.ts` of the agent).
  */
 import * as Context from "effect/Context"
 

@@ -11,10 +11,6 @@
  * - **It only reads.** A question, a child run or a job would need a log. A handler that asks for one is stopped first, and
  *   the real call runs it again.
  * - **One owner.** From its adoption on, the real call forwards stops, and reports progress, warnings and left-behind work.
- *
- * An *early read* starts while the model's response is still arriving. The *real call* is the same call in the fan-out
- * of the complete response. An attempt is *left behind* if it outlasts its *drain*, the time that it gets to end after
- * a stop.
  */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -43,6 +39,10 @@ interface AttemptEnd {
   readonly time: number
 }
 
+/**
+ * An *early read* starts while the model's response is still arriving. The *real call* is the same call in the fan-out
+ * of the complete response.
+ */
 export class EarlyReadRun implements EarlyReadObserver, Adoptable<Caller> {
   private state: { readonly _tag: "ahead" | "dropped" } | { readonly _tag: "adopted"; readonly by: Caller } = {
     _tag: "ahead"

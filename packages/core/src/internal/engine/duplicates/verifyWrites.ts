@@ -1,9 +1,8 @@
 /**
- * Lets a model verify a write that may have happened (a *doubt*) with a read from its contract's `checkWith`, and then
- * repeat the write once. `duplicates/verificationReads.ts` has the rules.
+ * Lets a model verify a write that may have happened with a read from its contract's `checkWith`, and then repeat the
+ * write once. `duplicates/verificationReads.ts` has the rules.
  *
- * A write *lands* when its service carries it out, at most `landsWithinMillis` after it was sent. A read counts only if
- * it began after that. To *invite* a read is to record that the model was told to verify a doubt with it.
+ * A write lands at most `landsWithinMillis` after it was sent. A read counts only if it began after that.
  * `context.watch.rootWatcher` is the conversation's duplicate blocker, and its `memory` holds the conversation's
  * writes.
  */
@@ -52,7 +51,7 @@ export const inviteVerificationReads = (
 ): ReadonlyArray<string> => {
   const verificationReads = findVerificationReads(live)
   const { checkWith: readTools = [] } = contract as Acting
-  const landsWithinMillis = landsWithinMillisOf(contract)
+  const landsWithinMillis = landsWithinMillisOf(contract, live.context.services)
   if (verificationReads === undefined || readTools.length === 0) return []
   if (!earlierWrites.every((earlier) => mayBeVerified(live, earlier))) return []
   for (const { doubt, write } of earlierWrites) verificationReads.invite({ doubt, write, readTools, landsWithinMillis })
@@ -118,7 +117,7 @@ export const prepareVerifiedDoubts = Effect.fnUntraced(function* (
     // Outside a job, use the end of the write. The read may have run without a log too, and then it could not have
     // waited for a later request that only the log shows.
     const lastSentAt = live.engine.job === undefined ? match.write.endedAt : yield* readLastSentAt(live, match)
-    landedAtByDoubt.set(match.doubt, lastSentAt + landsWithinMillisOf(contract))
+    landedAtByDoubt.set(match.doubt, lastSentAt + landsWithinMillisOf(contract, live.context.services))
   }
   return () =>
     [...landedAtByDoubt].flatMap(([doubt, landedAt]) => {

@@ -1,8 +1,7 @@
 /**
  * Finds the calls of a run that share a rate limit, once the first attempt has to wait: see `run/windows.ts`.
  *
- * A *window* is the number of such a group of calls within its run. Each rate limit has a queue, which is known by its
- * name.
+ * Such a group is known by its number within its run. Each rate limit has a queue, which is known by its name.
  */
 import { memoize } from "effect/Function"
 import * as Result from "effect/Result"

@@ -1,12 +1,12 @@
 /**
- * The object that a handler finds in `Attempt.Current`. The handler may use another version of this package, so the view shows only
- * what all versions agree on: the members of `Running`, and `own`. `data/layout.ts` has the rules.
+ * The object that a handler finds in `Attempt.Current`. The handler may call into another version of this package, so the view
+ * hides the private state under the key of its layout. `data/layout.ts` has the rules.
  */
 import type { Attempt as PublicAttempt } from "../../../Attempt.ts"
 import type { Running } from "../../tool/running.ts"
 import { callerKey, throwsOnAccess } from "../../data/layout.ts"
 
-/** The members of the engine's attempt that tools of other versions use. Never rename them. */
+/** The members of the engine's attempt that tools use. */
 export interface StableAttempt {
   readonly spec: {
     readonly idempotencyKey?: string | undefined
@@ -118,6 +118,6 @@ export class AttemptView<Caller extends Running & { readonly callingAttempt: Sta
   }
 }
 
-/** The part of an attempt that every version may use. Returns `undefined` for an attempt that no engine has made, as in a test. */
+/** The part of an attempt that tools use. Returns `undefined` for an attempt that no engine has made, as in a test. */
 export const stablePartOf = (attempt: PublicAttempt | undefined): StableAttempt | undefined =>
   (attempt as { readonly own?: StableAttempt } | undefined)?.own

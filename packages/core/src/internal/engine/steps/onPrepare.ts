@@ -1,8 +1,5 @@
 /**
  * Where features attach to the making of a run whose plan has no faults, in the order of time.
- *
- * A *place* is the key of a run in the log, and its *opening* is its first record. A *watcher* blocks the duplicate
- * writes of a model.
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -27,14 +24,14 @@ import { turnKey } from "../agents/state/turn.ts"
 import { warnOfSkippedCleanup } from "./warnings.ts"
 import type { CheckedPlan } from "./checkPlan.ts"
 
-/** A child run starts nothing if its handler has ended or is stopping. */
+/** A child run, other than a cleanup, starts nothing if its handler has ended or is stopping. */
 export const isCallerEndedOrStopping = ({ live, callingAttempt }: Caller): boolean =>
   callingAttempt.acceptsNoChildRuns || live.stopReasonFor(callingAttempt) !== undefined
 
 /** Gives the run its id and its place in the log. */
-export const identifyRequest = (request: RunRequest, compiled: CompiledPlan, startsNothing: boolean): Identity => {
-  if (!startsNothing || request.placement !== undefined) return identifyRun(request, compiled)
-  warnOfSkippedCleanup(request.caller!, compiled)
+export const identifyRequest = (request: RunRequest, compiled: CompiledPlan, isAfterStop: boolean): Identity => {
+  if (!isAfterStop || request.placement !== undefined) return identifyRun(request, compiled)
+  if (request.isCleanup !== true) warnOfSkippedCleanup(request.caller!, compiled)
   return identifyRunAfterStop(request, compiled)
 }
 

@@ -1,6 +1,5 @@
 /**
- * Builds the **opening** of a run: its first record, which holds the settings that a replay needs. The log stores these
- * fields under their names, and in this order.
+ * Builds the opening of a run. The log stores these fields under their names, and in this order.
  */
 import { listEssentialReservations } from "../../admission/admission.ts"
 import { omitUndefined } from "../../data/json/json.ts"

@@ -5,8 +5,8 @@
  *   words of that release (`data/wording/storedWords.ts`). If those diverge too, the first error counts.
  * - **Words before tools.** The job gives up a fan-out (`outdated.ts`) only if no wording replays.
  *
- * A replay *diverges* if the code no longer matches the log. *Words* are the texts in which a model reads results. A job
- * may pass them to a stored call, so a reworded text makes its replay diverge. A *place* is the key of a run in the log.
+ * *Words* are the texts in which a model reads results. A job may pass them to a stored call, so a reworded text makes
+ * its replay diverge.
  */
 import type { Diverged } from "../../../SessionError.ts"
 import type { Words } from "../../data/wording/storedWords.ts"

@@ -7,7 +7,7 @@
  * - **A replay after a success warns.** A batch whose first item has outlasted its deadline looks like any other job. With its stored times, it never gets further.
  * - **They order nothing.** They only hold the clock back, and only until the job stores something new, or has awaited another job in their place.
  *
- * All times are *ages*: milliseconds that the session has run, without downtime. A *place* is the key of a wait in the log, and a *tick* is one atomic append.
+ * All times are ages.
  */
 import { warnOnce } from "../../data/mistakes.ts"
 import type { Tick, NestedJobWait } from "../../log/encode.ts"

@@ -1,6 +1,6 @@
 /**
- * A chat stores each result twice: in the end of its call, and in the result of the *part* (a block of `session.once`)
- * that has made the call. A job keeps the ticks that it has read for as long as it runs, so we let both use one string.
+ * A chat stores each result twice: in the end of its call, and in the result of the part that has made the call. A job
+ * keeps the ticks that it has read for as long as it runs, so we let both use one string.
  */
 import * as Predicate from "effect/Predicate"
 import type { Tick } from "../../log/encode.ts"

@@ -3,8 +3,8 @@
  * because the tick that starts a write carries its **marks**: its changes to this index.
  * A row only says where to look: the ticks remain the truth.
  *
- * A *tick* is one atomic append, and `seq` is its number. A call has one row for each *hash* under which other sessions
- * may look for it, such as that of its resource. An *open scope* is an atomic scope that may still undo its writes.
+ * A call has one row for each *hash* under which other sessions may look for it, such as that of its resource. An *open
+ * scope* is an atomic scope that may still undo its writes.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"

@@ -5,6 +5,7 @@
  * - Other constraints, such as `minimum`, become part of the description. Decoding still checks them.
  * - Records with arbitrary keys, tuples and values of any type cannot be translated.
  */
+import * as Struct from "effect/Struct"
 import { isRecord } from "../../data/json/json.ts"
 
 export type JsonSchema = { readonly [keyword: string]: unknown }
@@ -14,16 +15,18 @@ const nullable = (schema: JsonSchema): JsonSchema =>
     ? { ...schema, anyOf: [...(schema.anyOf as ReadonlyArray<unknown>), { type: "null" }] }
     : { anyOf: [schema, { type: "null" }] }
 
+const annotationKeywords = ["title", "default", "examples", "example"]
 /** The constraints that strict mode lacks, and that therefore go into the description. */
 const describedKeywords = new Set([
   ...["minLength", "maxLength", "pattern", "format", "minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum"],
-  ...["multipleOf", "minItems", "maxItems", "uniqueItems", "minProperties", "maxProperties", "default"]
+  ...["multipleOf", "minItems", "maxItems", "uniqueItems", "minProperties", "maxProperties"]
 ])
 const belongsInDescription = (keyword: string, value: unknown): boolean =>
+  annotationKeywords.includes(keyword) ||
   // The largest safe integer is the limit of every number, not a constraint.
-  describedKeywords.has(keyword) && !(typeof value === "number" && Math.abs(value) === Number.MAX_SAFE_INTEGER)
+  (describedKeywords.has(keyword) && !(typeof value === "number" && Math.abs(value) === Number.MAX_SAFE_INTEGER))
 
-/** Adds the description of the schema, and the constraints that `strict` cannot express. */
+/** Adds the description of the schema, and the annotations and constraints that `strict` cannot express. */
 const withDescription = (schema: JsonSchema, strict: JsonSchema): JsonSchema => {
   const members = Array.isArray(schema.allOf) ? schema.allOf.filter(isRecord) : []
   const constraints = [schema, ...members].flatMap((part) =>
@@ -39,7 +42,7 @@ const withDescription = (schema: JsonSchema, strict: JsonSchema): JsonSchema => 
 }
 
 /** The keywords that define the structure of a value, as opposed to constraining it. */
-const structuralKeywords = [
+export const structuralKeywords = [
   "$ref",
   "type",
   "properties",
@@ -56,7 +59,12 @@ const structuralKeywords = [
 export const toStrictSchema = (schema: unknown): JsonSchema | undefined => {
   if (!isRecord(schema)) return undefined
   const hasKeyword = (keyword: string) => schema[keyword] !== undefined
-  if (hasKeyword("$ref")) return { $ref: schema.$ref }
+  if (hasKeyword("$ref")) {
+    // OpenAI refuses any keyword beside a reference, so a description needs a union of one around it.
+    const reference = { $ref: schema.$ref }
+    const described = withDescription(schema, { anyOf: [reference] })
+    return "description" in described ? described : reference
+  }
   const { allOf, type } = schema
   // Members that only add constraints go into the description. Others would have to be merged.
   if (Array.isArray(allOf) && allOf.some((part) => !isRecord(part) || structuralKeywords.some((key) => key in part)))
@@ -68,10 +76,11 @@ export const toStrictSchema = (schema: unknown): JsonSchema | undefined => {
     return anyOf.includes(undefined) ? undefined : withDescription(schema, { anyOf })
   }
   if (Array.isArray(type)) {
+    const unionKeywords = ["description", ...annotationKeywords]
     const anyOf = type.map((singleType: unknown) =>
-      toStrictSchema({ ...schema, type: singleType, description: undefined })
+      toStrictSchema({ ...Struct.omit(schema, unionKeywords), type: singleType })
     )
-    return anyOf.includes(undefined) ? undefined : withDescription({ description: schema.description }, { anyOf })
+    return anyOf.includes(undefined) ? undefined : withDescription(Struct.pick(schema, unionKeywords), { anyOf })
   }
   const values = Array.isArray(schema.enum)
     ? (schema.enum as ReadonlyArray<unknown>)
@@ -116,8 +125,8 @@ const strictObject = (schema: JsonSchema): JsonSchema | undefined => {
   const properties = isRecord(schema.properties) ? Object.entries(schema.properties) : []
   const additionalProperties = schema.additionalProperties
   const hasTypedExtraKeys = isRecord(additionalProperties) && Object.keys(additionalProperties).length > 0
-  // Strict mode allows no additional properties. An object with named properties just loses them, but a record would be
-  // left empty, so it cannot be translated.
+  // Strict mode allows no additional properties. A record would be left empty, so it cannot be translated.
+  // `lossless.ts` judges an open object with named properties.
   const isUntypedRecord = properties.length === 0 && additionalProperties !== false
   if (hasTypedExtraKeys || isUntypedRecord || isRecord(schema.patternProperties)) return undefined
   const required = Array.isArray(schema.required) ? (schema.required as ReadonlyArray<unknown>) : []

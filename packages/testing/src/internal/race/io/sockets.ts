@@ -1,7 +1,6 @@
 /**
- * Makes an exchange of each message that a client writes to a socket, and of the next bytes that it receives. That covers `node:http` and
- * the drivers of databases, without knowing their protocols.
- * An `Exchange` is a request and its answer, either of which the sweep can delay.
+ * Makes an exchange of each message that a client writes to a socket, and of the next bytes that it receives. That
+ * covers `node:http` and the drivers of databases, without knowing their protocols.
  */
 import { Socket } from "node:net"
 import { intercept, subscribeToChannel, type Method, type Restore } from "../../sweep/watching.ts"

@@ -1,6 +1,6 @@
 /**
- * Warnings that a passing sweep proves less than it seems to. Correct code can cause them too, so none fails a sweep. Pure.
- * The plain run is the one without any delay, pause, late start or interruption.
+ * Warnings that a passing sweep proves less than it seems to. Correct code can cause them too, so none fails a sweep.
+ * Pure.
  */
 import * as Cause from "effect/Cause"
 import * as Exit from "effect/Exit"

@@ -1,0 +1,35 @@
+/**
+ * Draws the random part of run ids and idempotency keys. It comes from `crypto`, because an application may seed
+ * Effect's `Random`, and two orders would then share a key.
+ */
+import * as Context from "effect/Context"
+import type * as Fiber from "effect/Fiber"
+import * as Random from "effect/Random"
+
+/** Replaces `crypto` in a sweep or a simulation, whose runs must be repeatable. */
+export const IdSource: Context.Reference<Random.Random | undefined> = Context.Reference<Random.Random | undefined>(
+  "@toolscope/core/internal/IdSource",
+  { defaultValue: () => undefined }
+)
+
+const digitCount = 16
+
+const drawBytes = (source: Random.Random | undefined): Iterable<number> =>
+  source === undefined
+    ? crypto.getRandomValues(new Uint8Array(digitCount))
+    : Array.from({ length: digitCount }, () => Math.floor(source.nextDoubleUnsafe() * 256))
+
+/** Appends a random suffix to `name`. */
+export const newId = (name: string, fiber: Fiber.Fiber<unknown, unknown>): string => {
+  let id = `${name}_`
+  for (const byte of drawBytes(fiber.getRef(IdSource))) id += (byte >> 3).toString(32)
+  return id
+}
+
+/** The random part of a job's idempotency keys. Call it in a replay too, so that a seeded job draws the same numbers. */
+export const newSalt = (fiber: Fiber.Fiber<unknown, unknown>): string => {
+  // Up to 0.12 the salt came from `Random`. A stored job under a seed must still get the numbers that followed it.
+  const providedRandom = Context.getOrUndefined(fiber.context, Random.Random)
+  if (providedRandom !== undefined && providedRandom !== fiber.getRef(IdSource)) drawBytes(providedRandom)
+  return newId("", fiber)
+}

@@ -1,0 +1,6 @@
+/**
+ * Lets a sibling find its way in a plan, and know the limits of a document.
+ */
+export type { Place } from "../plan/node.ts"
+export { listPlaces } from "../plan/places.ts"
+export { documentLimits } from "../plan/size.ts"

@@ -1,0 +1,2 @@
+export * from "../plan/forms/strict.ts"
+export { modelParametersJsonSchemaOf } from "../tool/parametersSchema.ts"

@@ -6,7 +6,7 @@
  */
 import { BoundedCache } from "@toolscope/promise/internal/shared/data"
 import type { CallReport } from "@toolscope/promise"
-import { unlessAborted } from "./conversation.ts"
+import { unlessAborted } from "./turnQueue.ts"
 import { jsonOf } from "./json.ts"
 import type { Request, Result } from "./types.ts"
 

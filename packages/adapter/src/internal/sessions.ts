@@ -8,7 +8,7 @@
  * | holds nothing else | at once |
  */
 import type { SessionOptions } from "@toolscope/promise"
-import type { OpenedConversation } from "./conversation.ts"
+import type { OpenedConversation } from "./turnQueue.ts"
 
 /** An open session. */
 export interface OpenSession {

@@ -7,7 +7,7 @@
  */
 import type { SessionOptions } from "@toolscope/promise"
 import { copyCallWith } from "@toolscope/promise/internal/shared/authorize"
-import { Watcher, makeNamedWatcher, type ModelResponse } from "@toolscope/promise/internal/shared/repeats"
+import { Watcher, makeNamedWatcher } from "@toolscope/promise/internal/shared/repeats"
 import type { Options } from "./types.ts"
 
 /**
@@ -60,7 +60,3 @@ export const makeApprovalHandler = ({ authorize, onApproval }: Options): OnQuest
     const isAllowed: unknown = await onApproval(question, { signal })
     return answer(question.id, isAllowed === true)
   })
-
-/** The watcher of each turn that has one, by its `TurnState`. That type is public, and a watcher is not. */
-export const watcherByTurn: WeakMap<object, { readonly watcher: Watcher; readonly response: ModelResponse }> =
-  new WeakMap()

@@ -25,8 +25,8 @@ import type { LiveRun } from "../state/liveRun.ts"
 import { type EarlierWrite, readLastSentAt } from "./quietSince.ts"
 
 /** The conversation's invitations and reads. Absent unless this run makes a model's response, and blocks duplicates. */
-export const findVerificationReads = ({ context: { modelResponse, watch } }: LiveRun): VerificationReads | undefined =>
-  modelResponse === undefined || watch?.blocksDuplicates !== true
+export const findVerificationReads = ({ context: { turn, watch } }: LiveRun): VerificationReads | undefined =>
+  turn?.response === undefined || watch?.blocksDuplicates !== true
     ? undefined
     : watch.rootWatcher.memory.verificationReads
 
@@ -60,7 +60,7 @@ export const inviteVerificationReads = (
   )
   return wouldDelayReadTooLong
     ? []
-    : readTools.filter((readTool) => live.context.modelResponse!.offered?.has(readTool) ?? true)
+    : readTools.filter((readTool) => live.context.turn?.response?.offered?.has(readTool) ?? true)
 }
 
 export const isVerificationRead = (live: LiveRun, call: CallFacts): boolean => {
@@ -96,7 +96,7 @@ export const beginVerificationRead = Effect.fnUntraced(function* (
     landedAt = Math.max(landedAt, lastSentAt + landsWithinMillis)
   }
   if (landedAt > engine.instant().time) yield* Effect.sleep(landedAt - engine.instant().time)
-  memory.verificationReads.recordStart(call, { ...context.modelResponse!, readTool, at: landedAt }, doubts)
+  memory.verificationReads.recordStart(call, { ...context.turn!.response!, readTool, at: landedAt }, doubts)
 })
 
 export type VerifiedDoubts = ReadonlyArray<readonly [Doubt, VerificationRead]>
@@ -121,7 +121,7 @@ export const prepareVerifiedDoubts = Effect.fnUntraced(function* (
   }
   return () =>
     [...landedAtByDoubt].flatMap(([doubt, landedAt]) => {
-      const verificationRead = verificationReads.find(doubt, live.context.modelResponse!)
+      const verificationRead = verificationReads.find(doubt, live.context.turn!.response!)
       return verificationRead !== undefined && verificationRead.at >= landedAt
         ? [[doubt, verificationRead] as const]
         : []

@@ -36,11 +36,7 @@ export interface Adoptable<Caller> {
 }
 
 export const earlyReadKey: unique symbol = Symbol.for("@toolscope/core/headStart")
-export const adoptableEarlyReadsKey: unique symbol = Symbol.for("@toolscope/core/headStarts")
 
-/** The options of both runs. */
-export interface EarlyReadRunOptions<Caller> {
+export interface EarlyReadRunOptions {
   readonly [earlyReadKey]?: EarlyReadObserver
-  /** By the paths of their calls. */
-  readonly [adoptableEarlyReadsKey]?: ReadonlyMap<string, Adoptable<Caller>>
 }

@@ -15,7 +15,6 @@ import {
   SessionError,
   type CallReport,
   type ExecuteContext,
-  type LeftBehind,
   type Plan,
   type Question,
   type Report,
@@ -25,10 +24,13 @@ import {
 } from "@toolscope/promise"
 import { Judgement } from "@toolscope/promise/internal/shared/adapters"
 import { warnOnce } from "@toolscope/promise/internal/shared/mistakes"
-import { onRunningInBackgroundKey, optionsBesideLeftBehind } from "@toolscope/promise/internal/shared/repeats"
-import type { CoreTool } from "@toolscope/promise/internal/shared/tools"
+import {
+  Conversation,
+  type ModelResponse,
+  modelTurnKey,
+  type Watcher
+} from "@toolscope/promise/internal/shared/repeats"
 import { callOptionOrWarn } from "./callbacks.ts"
-import { watcherByTurn } from "./watcherSetup.ts"
 import { jsonOf } from "./json.ts"
 import { type Overlapping, OverlapTracker } from "./overlap.ts"
 import { callPathsByKey } from "./paths.ts"
@@ -50,7 +52,7 @@ export interface Member {
 }
 
 /**
- * A turn from its start to its report. The conversation fills in `paths` and `report`.
+ * A turn from its start to its report. The queue fills in `paths` and `report`.
  */
 export interface TurnState {
   /** The idempotency key of each call. */
@@ -65,11 +67,17 @@ export interface TurnState {
   /** Called when the turns before this one have ended. */
   readonly onStart?: () => void
   /**
-   * The work that earlier requests of the conversation have left behind.
+   * Remembers the writes of the conversation, also those of earlier requests.
    *
    * @internal
    */
-  readonly earlierLeftBehind?: Iterable<LeftBehind>
+  readonly watcher: Watcher
+  /**
+   * The model that has made these calls, and its response.
+   *
+   * @internal
+   */
+  readonly response: ModelResponse
   /**
    * Present if the framework has async calls.
    *
@@ -99,7 +107,7 @@ interface FanoutWithEarlyResults extends RunningFanout {
 /**
  * Runs turns in a session, one at a time. Use it if your adapter owns its sessions and tools; otherwise use {@link Turns}.
  */
-export class Conversation {
+export class TurnQueue {
   private readonly session: Session
   private readonly toolOf: (name: string) => Tool
   private readonly options: TurnOptions
@@ -191,37 +199,29 @@ export class Conversation {
     onRunningInBackground: (() => void) | undefined
   ): Promise<Report> {
     // `signal` stops the turn. `abandon` does too, and also says that the framework will drop the results.
-    const { abandon, inside: callerContext, isReadAtEnd, signal } = state
-    const watchedTurn = watcherByTurn.get(state)
+    const { abandon, inside: callerContext, isReadAtEnd, response, signal } = state
     const { concurrency, despite, drain, timeout, undo } = this.options
     const tools = [...new Set(calls.map(({ tool }) => this.toolOf(tool)))]
-    const settings = {
-      ...omitUndefinedFields({ tools, signal, abandon, concurrency, drain, timeout, undo }),
-      ...watchedTurn?.watcher.optionsFor(watchedTurn.response)
-    }
-    if (callerContext !== undefined) return callerContext.fanout(plan, settings)
-    const leftBehind = [...new Set([...this.session.quarantine.list(), ...(state.earlierLeftBehind ?? [])])]
-    const isAllowedByDespite =
+    const settings = omitUndefinedFields({ tools, signal, abandon, concurrency, drain, timeout, undo })
+    const conversation = new Conversation(state.watcher, this.session.quarantine)
+    if (callerContext !== undefined)
+      return callerContext.fanout(plan, { ...settings, ...conversation.optionsInsideCall({ tools, response }) })
+    const leftBehind = despite === undefined ? [] : conversation.listLeftBehind()
+    const allowsWrites =
       leftBehind.length > 0 && callOptionOrWarn("despite", () => despite?.(leftBehind, calls)) === true
-    // While calls are left behind, a turn with reads starts, and only its writes are refused. A turn that has only writes
-    // gets no `despite`, so the session refuses it as a whole.
-    const mayStartDespiteLeftBehind = isAllowedByDespite || (leftBehind.length > 0 && tools.some(mayOnlyRead))
     const overlap = state.overlapping && this.overlaps.begin(state.overlapping, byPath, concurrency)
-    const overlapOptions = {
-      ...(mayStartDespiteLeftBehind && { despite: leftBehind.map(({ id }) => id) }),
-      ...optionsBesideLeftBehind(isAllowedByDespite ? [] : leftBehind, overlap),
-      ...(onRunningInBackground && { [onRunningInBackgroundKey]: onRunningInBackground })
-    }
+    const request = { tools, response, overlap, despite: allowsWrites ? leftBehind : undefined }
+    const turnOptions = { ...settings, [modelTurnKey]: { conversation, request, onRunningInBackground } }
     // Subscribe to outcomes only if early results help. Listening costs about a tenth of a short turn, and a single call
     // settles with its report anyway.
     const wantsEarlyResults = calls.length > 1 && isReadAtEnd !== true
     if (!this.isListening && wantsEarlyResults) void this.deliverEarlyResults()
-    const isStored = watchedTurn?.watcher.settings.runAsStoredSession !== undefined && tools.some(mayWrite)
+    const isStored = conversation.isStored(tools)
     // The id that the session will give to its next fan-out. `epoch` counts the fan-outs so far.
     const runId = `${this.session.id}.${this.session.epoch() + 1}`
     this.runningById.set(runId, { runId, byPath, state, earlyResultsRemaining: isStored ? byPath.size - 1 : Infinity })
     try {
-      return await this.session.fanout(plan, { ...settings, ...overlapOptions })
+      return await this.session.fanout(plan, turnOptions)
     } finally {
       this.runningById.delete(runId)
     }
@@ -257,25 +257,20 @@ export class Conversation {
 const isRunOrChildOf = (runId: string, parentId: string): boolean =>
   runId.startsWith(parentId) && !/^\d/.test(runId.slice(parentId.length))
 
-const mayWrite = ({ contract }: CoreTool): boolean => contract.effect !== "none"
-
-/** A composite tool counts as a possible read, because the calls inside it are checked one by one. */
-const mayOnlyRead = ({ contract }: CoreTool): boolean => contract.effect === "none" || contract.composite === true
-
 /** Gives a member its report, with the watcher's advice on the next step and its notice of repeated calls. */
 const settleMember = (
   { byPath, runId, state }: RunningFanout,
   call: CallReport,
   questions: ReadonlyArray<Question>
 ): void => {
-  const watcher = watcherByTurn.get(state)?.watcher
-  byPath.get(call.id)?.settle(watcher?.withNextStep(runId, call) ?? call, questions, watcher?.noticeOf(runId, call.id))
+  const { watcher } = state
+  byPath.get(call.id)?.settle(watcher.withNextStep(runId, call), questions, watcher.noticeOf(runId, call.id))
 }
 
-/** A conversation with the session that runs its turns. */
+/** The queue of a conversation, with the session that runs its turns. */
 export interface OpenedConversation {
   readonly session: Session
-  readonly conversation: Conversation
+  readonly queue: TurnQueue
 }
 
 /** Every adapter opens the session of a conversation here. The caller closes it. */
@@ -285,7 +280,7 @@ export const openConversation = async (
   turnOptions: TurnOptions
 ): Promise<OpenedConversation> => {
   const session = await openSession(sessionOptions)
-  return { session, conversation: new Conversation(session, toolOf, turnOptions) }
+  return { session, queue: new TurnQueue(session, toolOf, turnOptions) }
 }
 
 /** Finds the calls in the plan, by their paths. Each may appear only once, because each has one result. */

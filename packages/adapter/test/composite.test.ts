@@ -21,7 +21,7 @@ const calling =
 it("tells the model what each call inside a failed tool did", async () => {
   const { mayHaveActed, message } = await settle(calling(mail, look))
   assert.isTrue(mayHaveActed)
-  assert.include(message, "its calls:\n- mail: succeeded; its change remains\n- look: failed")
+  assert.include(message, "Its calls:\n- mail: succeeded; its change remains\n- look: failed")
 })
 
 it("knows that the tool has changed nothing if none of its calls has", async () => {

@@ -16,7 +16,7 @@ describe("a repeat of a change in doubt", () => {
   it("is refused in every branch of its conversation, until its doubt is closed", async () => {
     const { keys, pay, turns } = setUp()
     await pay()
-    assert.include((await pay({ branch: "other" })).message, "not started: an equal call may already have happened")
+    assert.include((await pay({ branch: "other" })).message, "Not run: an equal call may already have happened")
     await pay()
     assert.lengthOf(keys, 1)
     assert.isTrue((await pay({ conversation: "another" })).stands)

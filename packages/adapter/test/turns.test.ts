@@ -95,7 +95,7 @@ describe("a paused call", () => {
     const [asks, other] = await turnOf(turns, { asks: pauses, other: answers(1) })
     assert.deepStrictEqual(
       [asks!.outcome, other!.message],
-      ["Suspended", "not started: another call of its turn waits for a person"]
+      ["Suspended", "Not run: another call of its turn waits for a person."]
     )
   })
 })
@@ -120,7 +120,7 @@ describe("a conversation", () => {
     void turns.join(request("first", () => sleep(1_000).then(() => (isOver = true))))
     const aborted = turns.join(request("second", answers(1), { turn: "2", signal: AbortSignal.timeout(10) }))
     const third = turns.join(request("third", async () => isOver, { turn: "3" }))
-    assert.deepStrictEqual([(await aborted).message, isOver], ["not started: stopped by the caller", false])
+    assert.deepStrictEqual([(await aborted).message, isOver], ["Not run: stopped by the caller.", false])
     assert.isTrue((await third).value)
   })
 
@@ -138,7 +138,7 @@ describe("a conversation", () => {
     const { message } = await turns.join(request("next", answers(1), { turn: "2" }))
     assert.strictEqual(
       message,
-      "not started: deaf from an earlier turn may still act: only reads start until that has ended"
+      "Not run: an earlier call of deaf was stopped, but is still running and may still change something. Until it has ended, you can only read."
     )
     await turns.drained()
     assert.strictEqual(turns.size, 1)

@@ -143,7 +143,7 @@ for (const [name, run] of both) {
     assert.deepStrictEqual(short.leftBehind, ["c"])
     assert.match(
       short.results.c![0] as string,
-      /^outcome unknown \(the caller left\): it may have acted; .*; it is still running$/
+      /^Outcome unknown: the caller left. It may have happened. .* It may still be running.$/
     )
     // Both failures are reported, and the model continues.
     assert.strictEqual(s3.outcomes, "a Failed, c Succeeded, d Succeeded, e Succeeded, f Failed")

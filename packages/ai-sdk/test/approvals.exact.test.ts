@@ -60,7 +60,7 @@ for (const [name, generate] of both)
       assert.include((await respond({ note: "half" })).get("r"), "/note: this is a parameter")
       assert.deepStrictEqual(ran, ["mail", "look"])
       const told = await respond({ params: { euros: 80 }, comment: "less" })
-      assert.match(told.get("r")!, /changed the parameters, and it ran with \{\\"euros\\":80\}.*refunded/)
+      assert.match(told.get("r")!, /changed the parameters, and the call ran with \{\\"euros\\":80\}.*refunded/)
       assert.deepStrictEqual(ran, ["mail", "look", "refund 8000"])
     })
 

@@ -128,10 +128,7 @@ for (const [name, run] of both) {
       const { model, shown } = modelOf("done")
       await run({ model, tools: ts.tools, messages: replied(asked.messages, { 1: true, 2: false, 3: true }) })
       assert.deepStrictEqual(sent, ["Ada"])
-      assert.include(
-        Object.fromEntries(toldIn(shown[0]!))[3],
-        "not started: its approval has already been used elsewhere"
-      )
+      assert.include(Object.fromEntries(toldIn(shown[0]!))[3], "Not run: its approval has already been used elsewhere")
     })
 
     it("does not show the model why claim failed", async () => {
@@ -154,7 +151,7 @@ for (const [name, run] of both) {
       const { model, shown } = modelOf("done")
       await run({ model, tools: ts.tools, messages })
       assert.deepStrictEqual(sent, ["Ada", "Eve"])
-      assert.include(Object.fromEntries(toldIn(shown[0]!))[2], "not started: an approval could not be checked")
+      assert.include(Object.fromEntries(toldIn(shown[0]!))[2], "Not run: an approval could not be checked")
       await run({ model: modelOf("done").model, tools: ts.tools, messages })
       assert.deepStrictEqual(sent, ["Ada", "Eve", "Bob"])
     })

@@ -44,8 +44,8 @@ for (const [name, run] of both)
 
     it("if a person refuses one", async () => {
       assert.deepStrictEqual(await told({ approved: false, reason: "too dear" }), [
-        "not allowed: too dear; it had already acted; check what happened, and tell the person",
-        "its calls:",
+        "Not allowed: too dear. It had already changed something, and that remains. Ask before you repeat it.",
+        "Its calls:",
         "- mail: succeeded; its change remains",
         '- pay: denied ("too dear")'
       ])
@@ -53,7 +53,7 @@ for (const [name, run] of both)
 
     it("if a person edits one", async () => {
       assert.deepStrictEqual(await told({ approved: true, params: { cents: 80 } }), [
-        "its calls:",
+        "Its calls:",
         "- mail: succeeded; its change remains",
         '- pay: succeeded; its change remains; a person changed its parameters to {"cents":80}',
         "paid"

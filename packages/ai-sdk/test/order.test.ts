@@ -77,6 +77,6 @@ describe.each(both)("%s", (_, run) => {
     const toolApproval = ({ toolCall }: any) => (isDear(toolCall.input) ? "user-approval" : undefined)
     const { results } = await run({ model: modelOf(calls).model, tools: ts.tools, toolApproval })
     assert.deepStrictEqual(prices, { tea: 1, jam: 5 })
-    assert.include(String(results["3"]), "not started: set (1) comes first on the same resource")
+    assert.include(String(results["3"]), "Not run: set (1) comes first on the same resource")
   })
 })

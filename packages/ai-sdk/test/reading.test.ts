@@ -60,7 +60,7 @@ for (const [name, generate] of both)
       const { results } = await generate({ model, tools: ts.tools })
       assert.deepStrictEqual(results["slow"], [{ found: 3 }])
       assert.deepStrictEqual(JSON.parse(readIn(shown[1]!)[0]!), {
-        message: "stopped: no answer within 20 ms; it answered after that, and its value may be incomplete",
+        message: "Stopped: no answer within 20 ms. The call answered after that. Its value may be incomplete.",
         value: { found: 3 }
       })
     })

@@ -82,7 +82,7 @@ for (const [name, run] of both) {
       assert.deepStrictEqual(results, {
         1: ["A"],
         2: ["B"],
-        3: ["stopped before it answered: 2 of 3 succeeded"]
+        3: ["Stopped: 2 of 3 succeeded. Nothing was changed."]
       })
       assert.deepStrictEqual(seen, [
         [
@@ -110,7 +110,7 @@ for (const [name, run] of both) {
       assert.deepStrictEqual(results["c"], ["no such address"])
       assert.match(
         String(results["m"]),
-        /^outcome unknown \(an essential call failed\): it may have acted; a repeat needs the user's consent, so tell them$/
+        /^Outcome unknown: an essential call failed. It may have happened. A repeat needs the user's consent, so tell them.$/
       )
     })
 
@@ -147,7 +147,7 @@ for (const [name, run] of both) {
       const { model } = modelOf([said("b", "book"), said("t", "train")])
       const { results } = await run({ model, tools: ts.tools })
       assert.deepStrictEqual(results, {
-        b: ["succeeded, but was undone because its plan failed or did not need it"],
+        b: ["Succeeded, but was undone, because the rest of its plan failed or did not need it."],
         t: ["no train"]
       })
       assert.strictEqual(rooms.size, 0)
@@ -174,7 +174,7 @@ for (const [name, run] of both) {
       await using ts = await toolscope(tools, { plan: ([first]) => first!.plan })
       const { model } = modelOf([said("1", "a"), said("2", "b")])
       const { results } = await run({ model, tools: ts.tools })
-      assert.deepStrictEqual(results, { 1: ["A"], 2: ["not started: the plan of the application does not include it"] })
+      assert.deepStrictEqual(results, { 1: ["A"], 2: ["Not run: the plan of the application does not include it."] })
     })
 
     it("starts nothing if the plan is refused or cannot be made, and tells the model why", async () => {
@@ -194,9 +194,9 @@ for (const [name, run] of both) {
         const { results } = await run({ model, tools: ts.tools })
         told.push(results["1"]![0])
       }
-      assert.match(told[0] as string, /^not started: the plan was refused: .*"pay"/)
-      assert.strictEqual(told[1], "not started: the plan of the application includes pay (1) twice")
-      assert.strictEqual(told[2], "not started: nobody knows")
+      assert.match(told[0] as string, /^Not run: the plan was refused: .*"pay"/)
+      assert.strictEqual(told[1], "Not run: the plan of the application includes pay (1) twice.")
+      assert.strictEqual(told[2], "Not run: nobody knows.")
       assert.deepStrictEqual(
         turns.map(({ refusal }) => refusal instanceof Error),
         [true, true, true]
@@ -265,7 +265,7 @@ for (const [name, run] of both) {
       const told = Object.fromEntries(toldIn(shown[3]!))
       assert.deepStrictEqual([told["1"], told["2"]], ['text: "A"', 'text: "A"'])
       assert.strictEqual(told["3"], 'text: "A"')
-      assert.match(told["4"]!, /not started: budget exceeded \(calls: 3 of 3 used\)/)
+      assert.match(told["4"]!, /Not started: budget exceeded \(.*3 of 3/)
       assert.strictEqual(told["5"], told["4"])
       assert.deepStrictEqual(
         turns.map(({ number }) => number),
@@ -280,7 +280,7 @@ for (const [name, run] of both) {
       const { model, shown } = modelOf([said("1", "bad")], [said("2", "bad")], [said("3", "bad"), said("4", "a")])
       await run({ model, tools: ts.tools })
       const told = Object.fromEntries(toldIn(shown[3]!))
-      assert.match(told["3"]!, /not started: failed 2 times with the same error .*try something else/)
+      assert.match(told["3"]!, /Not run: it has already failed 2 times in the same way .*Do something else/)
       assert.strictEqual(told["4"], 'text: "A"')
     })
 
@@ -296,8 +296,8 @@ for (const [name, run] of both) {
       const { model, shown } = modelOf([said("1", "bad")], [said("2", "bad"), said("3", "a")])
       await run({ model, tools: ts.tools })
       const told = Object.fromEntries(toldIn(shown[2]!))
-      assert.match(told["2"]!, /not started: failed .*try something else/)
-      assert.match(told["3"]!, /not started: another call of its turn keeps failing/)
+      assert.match(told["2"]!, /Not run: it has already failed .*Do something else/)
+      assert.match(told["3"]!, /Not run: another call of its turn keeps failing/)
     })
 
     it("undoes an atomic plan if a call asks and nobody can answer", async () => {
@@ -319,7 +319,7 @@ for (const [name, run] of both) {
       )
       const { model, shown } = modelOf([said("1", "book")])
       await run({ model, tools: ts.tools })
-      assert.match(Object.fromEntries(toldIn(shown[1]!))["1"]!, /nobody can answer here; its effects were undone/)
+      assert.match(Object.fromEntries(toldIn(shown[1]!))["1"]!, /nobody can answer here. Nothing of it remains/)
       assert.isEmpty(rooms)
     })
 
@@ -475,7 +475,7 @@ it("does not wait for an advisory call after its grace", async () => {
   const { results } = await generate({ model, tools: ts.tools })
   assert.deepStrictEqual(results, {
     1: ["A"],
-    2: ["stopped before it answered: the grace period of 20 ms at /1 elapsed"]
+    2: ["Stopped: the grace period of 20 ms at /1 elapsed. Nothing was changed."]
   })
 })
 

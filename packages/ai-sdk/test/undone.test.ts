@@ -70,14 +70,14 @@ for (const [name, run] of both) {
 
     it("is not reported as undone while a change remains, even if the turn fails", async () => {
       const text = await told({ mails: true, turnFails: true })
-      assert.strictEqual(text, 'text: "some of its changes were undone, but not all\\nno train"')
+      assert.strictEqual(text, 'text: "Some of its changes were undone, but not all.\\nno train"')
     })
 
     it("gives the model its value with a warning if an undo failed", async () => {
       const text = await told({ compensate: () => assert.fail("closed") })
       assert.match(
         text,
-        /^text: "some of its changes could not be undone; check what happened, and tell the person\\nno train"$/
+        /^text: "Undoing some of its changes failed, so they may still be in effect. Check what happened, and tell the person.\\nno train"$/
       )
     })
   })
@@ -113,6 +113,6 @@ it("a call that its plan has partly undone is an error, because a user interface
   const { results } = await generate({ model: modelOf([said("book"), said("train")]).model, tools: ts.tools })
   assert.match(
     String(results.book),
-    /^succeeded, but some of its changes were undone, and others remain; check what happened, and tell the person$/
+    /^Succeeded, but some of its changes were undone, and others remain. Check what happened, and tell the person.$/
   )
 })

@@ -32,7 +32,7 @@ const table: Record<string, Row> = {
     judged: { stands: true, changes: "inDoubt" },
     told: [
       "One of its changes is in doubt. Check what happened, and tell the person.",
-      "one of its changes is in doubt; check what happened, and tell the person\ndone",
+      "One of its changes is in doubt. Check what happened, and tell the person.\ndone",
       "succeeded; one of its effects is in doubt: check what happened, and tell the person"
     ]
   },
@@ -43,7 +43,7 @@ const table: Record<string, Row> = {
     judged: { stands: false, changes: "undone" },
     told: [
       "Succeeded, but was undone, because the rest of its plan failed or did not need it.",
-      "succeeded, but was undone because its plan failed or did not need it",
+      "Succeeded, but was undone, because the rest of its plan failed or did not need it.",
       "succeeded, but its value was not used; its effect was undone; not needed: other answered first"
     ]
   },
@@ -54,7 +54,7 @@ const table: Record<string, Row> = {
     judged: { stands: false, changes: "undoFailed" },
     told: [
       "Succeeded, but should have been undone, and that failed. It may still be in effect. Check what happened, and tell the person.",
-      "succeeded, but its effect was no longer wanted and could not be undone; check what happened, and tell the person",
+      "Succeeded, but should have been undone, and that failed. It may still be in effect. Check what happened, and tell the person.",
       'succeeded, but its value was not used; its effect could not be undone: "closed": check what happened, and tell the person'
     ]
   },
@@ -69,7 +69,7 @@ const table: Record<string, Row> = {
     judged: { stands: false, changes: "partlyUndone" },
     told: [
       "Succeeded, but some of its changes were undone, and others remain. Check what happened, and tell the person.",
-      "succeeded, but some of its changes were undone, and others remain; check what happened, and tell the person",
+      "Succeeded, but some of its changes were undone, and others remain. Check what happened, and tell the person.",
       "succeeded, but its value was not used; some of its effects were undone, but not all"
     ]
   },
@@ -85,7 +85,7 @@ const table: Record<string, Row> = {
     judged: { stands: false, changes: "inDoubt", isFromEarlierAttempt: false },
     told: [
       "connection reset. It may have happened. A repeat needs the user's consent, so tell them.",
-      "connection reset; it may still have acted; a repeat needs the user's consent, so tell them",
+      "connection reset. It may have happened. A repeat needs the user's consent, so tell them.",
       'failed: "connection reset"; it may have acted anyway: a repeat needs the user\'s consent, and asks them for it'
     ]
   },
@@ -95,7 +95,7 @@ const table: Record<string, Row> = {
     judged: { stands: false, changes: "inDoubt" },
     told: [
       "wrong fare. The error does not say whether anything was changed.",
-      "wrong fare; the error does not say whether anything was changed",
+      "wrong fare. The error does not say whether anything was changed.",
       'failed: "wrong fare"; the error does not say whether anything was changed'
     ]
   },
@@ -106,7 +106,7 @@ const table: Record<string, Row> = {
     judged: { stands: false, changes: "inDoubt", isFromEarlierAttempt: true },
     told: [
       "not found. An earlier attempt may have happened. Repeating it is safe.",
-      "not found; an earlier attempt may still have acted; repeating it is safe",
+      "not found. An earlier attempt may have happened. Repeating it is safe.",
       'failed: "not found"; an earlier attempt may have acted anyway: repeating it is safe'
     ]
   },
@@ -117,7 +117,7 @@ const table: Record<string, Row> = {
     judged: { stands: false, changes: "inDoubt" },
     told: [
       "Outcome unknown: no answer within 20 ms. It may have happened. A repeat needs the user's consent, so tell them.",
-      "outcome unknown (no answer within 20 ms): it may have acted; a repeat needs the user's consent, so tell them",
+      "Outcome unknown: no answer within 20 ms. It may have happened. A repeat needs the user's consent, so tell them.",
       'OUTCOME UNKNOWN: "no answer within 20 ms"; it may have acted: a repeat needs the user\'s consent, and asks them for it; stopped: "no answer within 20 ms"'
     ]
   },
@@ -128,7 +128,7 @@ const table: Record<string, Row> = {
     judged: { stands: false, changes: "remain", check: [] },
     told: [
       "No result: no answer within 20 ms. It had already changed something, and that remains.",
-      "no result (no answer within 20 ms); it had already acted; check what happened, and tell the person",
+      "No result: no answer within 20 ms. It had already changed something, and that remains.",
       'no result: "no answer within 20 ms"; it has acted; stopped: "no answer within 20 ms"'
     ]
   },
@@ -138,7 +138,7 @@ const table: Record<string, Row> = {
     judged: { stands: false, changes: "inDoubt" },
     told: [
       "connection reset. It had already changed something, and that remains. Another of its changes is in doubt. Check what happened, and tell the person.",
-      "connection reset; it had already acted, and another of its changes is in doubt; check what happened, and tell the person",
+      "connection reset. It had already changed something, and that remains. Another of its changes is in doubt. Check what happened, and tell the person.",
       'failed: "connection reset"; it has acted; one of its effects is in doubt: check what happened, and tell the person'
     ]
   },
@@ -148,8 +148,8 @@ const table: Record<string, Row> = {
     judged: { stands: false, changes: "none", denial: "not today" },
     told: [
       "Not allowed: not today. Nothing was changed. Ask before you repeat it.",
-      "not allowed: not today",
-      'denied: "the user declined"'
+      "Not allowed: not today. Nothing was changed. Ask before you repeat it.",
+      'denied: "the user declined". Ask before you repeat it.'
     ]
   }
 }

@@ -39,7 +39,7 @@ export const awaitEarlierResult = (key: string, { abandon, id, signal, tool }: R
     (result) => (mustNotRepeat(result) ? result : undefined),
     () => {
       const message =
-        "outcome unknown (an earlier request has started it): it may have acted; check what happened, and tell the person"
+        "Outcome unknown: an earlier request has started it. It may have happened. Check what happened, and tell the person."
       return { id, tool, outcome: "Unknown", stands: false, message, mayHaveActed: true, isRunning: true }
     }
   )

@@ -23,6 +23,7 @@ import {
   type Tool
 } from "@toolscope/promise"
 import { Judgement } from "@toolscope/promise/internal/shared/adapters"
+import { describeLoopingCall } from "@toolscope/promise/internal/shared/clients"
 import { warnOnce } from "@toolscope/promise/internal/shared/mistakes"
 import {
   Conversation,
@@ -170,7 +171,7 @@ export class TurnQueue {
       const otherMembers = members.filter((member) => !loopingCalls.some(({ id }) => id === state.paths.get(member)))
       if (otherMembers.length === members.length || otherMembers.length === 0) throw error
       for (const { error: lastError, id, times } of loopingCalls) {
-        byPath.get(id)?.refuse(`failed ${times} times with the same error (${lastError}): try something else`)
+        byPath.get(id)?.refuse(describeLoopingCall(times, lastError))
       }
       // The application's plan may make the other calls depend on those that keep failing, as `atomic` does.
       if (this.options.plan !== undefined)

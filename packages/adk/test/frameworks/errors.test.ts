@@ -13,7 +13,7 @@ const pay = async (execute: () => unknown) =>
 
 it("ADK keeps only the message of a Refusal, which isAnswer can accept", async () => {
   const refuse = () => Promise.reject(new Refusal("No funds"))
-  assert.match((await pay(refuse)).error, /No funds; the error does not say/)
+  assert.match((await pay(refuse)).error, /No funds. The error does not say/)
   const isAnswer = (error: Error) => error.message.endsWith("No funds")
   const plugin = new ToolscopePlugin({ contracts: { pay: { effect: "destructive", isAnswer } } })
   assert.match((await play(agentOf([make("pay", refuse)]), [plugin]))["pay"].error, /No funds$/)

@@ -40,8 +40,7 @@ it.each([true, false])("stops and awaits the other branches when one throws (plu
   const session = await both([branch, throwing(started)], hasPlugin ? undefined : [])
   assert.strictEqual((await rejection(session.send())).message, "a branch fails")
   assert.isTrue(state.hasEnded)
-  if (hasPlugin)
-    assert.match((await session.responses())["work"].error, /^outcome unknown \(the branch broken failed\)/)
+  if (hasPlugin) assert.match((await session.responses())["work"].error, /^Outcome unknown: the branch broken failed/)
 })
 
 it("does the same when the model of a branch fails", async () => {

@@ -102,7 +102,7 @@ it("runs the calls of a turn under one plan", async () => {
     ),
     {
       a: { result: 1 },
-      b: { error: "stopped before it answered: 1 of 2 succeeded", outcome: "Cancelled" }
+      b: { error: "Stopped: 1 of 2 succeeded. Nothing was changed.", outcome: "Cancelled" }
     }
   )
 })

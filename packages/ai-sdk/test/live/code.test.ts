@@ -49,12 +49,12 @@ describe("the model reads each call that failed or changed something once", () =
       `"{"value":1,"logs":["found ada"],"calls":[{"line":3,"tool":"mail","params":"{\\"to\\":\\"ada\\"}","outcome":"Succeeded","changes":"remain"},{"line":4,"tool":"pay","params":"{\\"to\\":\\"ada\\"}","outcome":"Failed","message":"rejected: Error: no answer. It may have happened. Check what happened, and tell the person","changes":"inDoubt","idempotencyKeys":["KEY"]}]}"`
     )
     expect(await read(ts.tools, programs.fails)).toMatchInlineSnapshot(`
-      "CodeError: line 5: Failed: pay: rejected: Error: no answer. It may have happened. Check what happened, and tell the person; it may still have acted; check what happened, and tell the person
-      its calls:
+      "Failed: CodeError: line 5: Failed: pay: rejected: Error: no answer. It may have happened. Check what happened, and tell the person. It had already changed something, and that remains. Another of its changes is in doubt. Check what happened, and tell the person.
+      Its calls:
       - line 3, mail({"to":"ada"}): succeeded; its change remains; it returned "sent"
       - line 4, mail(): refused ("/to: Invalid input: expected string, received undefined")
       - line 5, pay({"to":"ada"}): failed ("rejected: Error: no answer. It may have happened. Check what happened, and tell the person")
-      its logs: ["found ada"]"
+      Its logs: ["found ada"]"
     `)
   })
 
@@ -63,8 +63,8 @@ describe("the model reads each call that failed or changed something once", () =
     const tools = office(() => stop.abort())
     await using ts = await toolscope(tools, { contracts, code: codeTool, signal: stop.signal })
     expect(await read(ts.tools, programs.hangs)).toMatchInlineSnapshot(`
-      "no result (This operation was aborted); it had already acted; check what happened, and tell the person
-      its calls:
+      "No result: This operation was aborted. It had already changed something, and that remains.
+      Its calls:
       - only read: find (line1)
       - mail (line3): succeeded; its change remains
       - hang (line4): stopped"

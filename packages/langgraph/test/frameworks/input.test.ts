@@ -55,7 +55,7 @@ describe.each([
   it("a tool may have acted if it passes wrong input to another", async () => {
     const inner = tool(() => "", { name: "inner", schema: z.object({ n: z.number() }) })
     const [told] = await run([make("outer", () => inner.invoke({} as never))], asking("outer"))
-    assert.match(told!, /it may still have acted/)
+    assert.match(told!, /It may have happened/)
   })
 
   it("a call without a name does not keep its siblings from running", async () => {

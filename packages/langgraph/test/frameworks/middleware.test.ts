@@ -31,7 +31,7 @@ it("runs the calls of a turn under one plan", async () => {
   const agent = agentOf([world().acts("a"), slow("b")], { contracts: { b: "readOnly" }, plan: needing(1) })
   assert.deepStrictEqual(said(await agent.invoke(go, thread())), [
     "a",
-    "Error: stopped before it answered: 1 of 2 succeeded"
+    "Error: Stopped: 1 of 2 succeeded. Nothing was changed."
   ])
 })
 
@@ -96,7 +96,7 @@ it("accepts the right decision after a misspelt one", async () => {
 
 it.each([
   ["before", /^pay$/],
-  ["after", /^Error: database down; it may still have acted/]
+  ["after", /^Error: database down. It may have happened/]
 ])("continues a thread whose middleware failed %s the tool, and runs the tool once", async (when, expected) => {
   const { acts, log } = world()
   let isDown = true

@@ -233,7 +233,7 @@ it("runs the Sends of a step under one plan", async () => {
     )
   assert.deepStrictEqual(said(await graph.compile().invoke(input("a", "b"))), [
     "a",
-    "Error: stopped before it answered: 1 of 2 succeeded"
+    "Error: Stopped: 1 of 2 succeeded. Nothing was changed."
   ])
 })
 
@@ -253,8 +253,8 @@ describe("an abort", () => {
     await graph.invoke(input("look", "pay"), scoped({ ...config, signal }))
     const [look, pay] = said((await graph.getState(config)).values)
     assert.deepStrictEqual(log, ["pay"])
-    assert.include(look, "stopped before it answered")
-    assert.match(pay!, /it answered after that.*\npaid$/)
+    assert.include(look, "Nothing was changed")
+    assert.match(pay!, /The call answered after that.*\npaid$/)
   })
 
   it("without it makes the next message of the thread wait", async () => {
@@ -285,7 +285,7 @@ it("keeps a budget over the steps of a thread, until the thread is ended", async
     ]
   })
   await graph.invoke(again("1"), config)
-  assert.include(said(await graph.invoke(again("2"), config)).at(-1), "not started: budget exceeded")
+  assert.include(said(await graph.invoke(again("2"), config)).at(-1), "Not started: budget exceeded")
   await node.drained()
   node.end(config.configurable.thread_id)
   await graph.invoke(again("3"), config)
@@ -300,7 +300,7 @@ it("advises a fix only if the call has changed nothing", async () => {
     }).invoke(input("read", "write"))
   )
   assert.strictEqual(read, "Error: no\n Please fix your mistakes.")
-  assert.match(write!, /^Error: no; the error does not say whether anything was changed[^\n]*$/)
+  assert.match(write!, /^Error: no. The error does not say whether anything was changed[^\n]*$/)
 })
 
 it("checks the answer itself, retries, and gives the tool its context", async () => {

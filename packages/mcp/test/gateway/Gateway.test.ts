@@ -480,7 +480,7 @@ describe("a question", () => {
           assert.isFalse(journal.events.some(({ type }) => type === "attempt.started"))
           return textOf(result)
         })
-      const said = (why: string) => `send: denied: "${why}"`
+      const said = (why: string) => `send: denied: "${why}". Ask before you repeat it.`
       assert.strictEqual(yield* denied({ elicit: () => ({ action: "decline" }) }), said("the user declined"))
       assert.strictEqual(yield* denied({ elicit: () => ({ action: "cancel" }) }), said("the user closed the question"))
       assert.strictEqual(

@@ -25,7 +25,7 @@ export interface Failures {
   readonly timeoutErrorFunction?: Handler | undefined
 }
 
-const warning = "It may have acted: check what happened, and tell the person."
+const warning = "It may have happened. Check what happened, and tell the person."
 
 /** A tool that runs out of its `timeoutMs` finds the SDK's own error in its signal. */
 export const withTimeoutError = (signal: AbortSignal, { name: toolName, timeoutMs }: Failures): AbortSignal => {

@@ -65,7 +65,7 @@ it("runs the calls of a turn under one plan, with the types of the SDK", async (
   })
   assert.deepStrictEqual(await play([a, tool(of("b", slow()))], [calling("a", { n: 1 }), calling("b")], done), [
     "1.0",
-    "stopped before it answered: 1 of 2 succeeded"
+    "Stopped: 1 of 2 succeeded. Nothing was changed."
   ])
 })
 
@@ -80,10 +80,9 @@ describe("the model", () => {
     ]
     const texts = await play(tools)
     assert.lengthOf(texts, 4)
-    assert.match(texts[0]!, /the error does not say whether anything was changed$/)
+    assert.match(texts[0]!, /The error does not say whether anything was changed\.$/)
     // the SDK hides the error of an adopted tool, so it may be a lost answer
-    for (const text of texts.slice(1))
-      assert.match(text, /may (still )?have acted; (check what happened|a repeat needs)/)
+    for (const text of texts.slice(1)) assert.match(text, /may have happened. (Check what happened|A repeat needs)/)
     for (const text of texts) assert.notMatch(text, /try again|hunter2/i)
   })
 
@@ -98,7 +97,7 @@ describe("the model", () => {
       ]),
       [
         "own: 16",
-        "It may have acted: check what happened, and tell the person.\nown: 16",
+        "It may have happened. Check what happened, and tell the person.\nown: 16",
         "An error occurred while running the tool. Please try again."
       ]
     )
@@ -196,7 +195,7 @@ it("shows the timeoutErrorFunction of a tool that answers late, and warns if it 
     tool(of(name, () => sleep(100, "late"), { timeoutMs: 20, timeoutErrorFunction: () => "too slow" }))
   assert.deepStrictEqual(await play([late("read"), late("write")]), [
     "too slow",
-    "It may have acted: check what happened, and tell the person.\ntoo slow"
+    "It may have happened. Check what happened, and tell the person.\ntoo slow"
   ])
 })
 
@@ -284,7 +283,7 @@ describe("an agent as a tool", () => {
     const [digger] = await play(tools, [calling("digger", { input: "dig" }), calling("look")], done)
     await drained()
     assert.isTrue(isStopped)
-    assert.match(digger!, /^outcome unknown/)
+    assert.match(digger!, /^Outcome unknown/)
   })
 })
 
@@ -305,9 +304,9 @@ it("sees the errors of an MCP server", async () => {
     )
     assert.deepStrictEqual(
       [stock, soldOut],
-      ["3 left", "It may have acted: check what happened, and tell the person.\nsold out"]
+      ["3 left", "It may have happened. Check what happened, and tell the person.\nsold out"]
     )
-    assert.match(hangs!, /^outcome unknown/)
+    assert.match(hangs!, /^Outcome unknown/)
   } finally {
     await server.close()
   }

@@ -93,7 +93,7 @@ describe.each(Object.keys(makers))("with %s", (way) => {
       errorFunction: (_: any, e: any) => ({ error: e.message })
     }
     const [stopped] = await play([make(slow("typed", 60_000, typed)), make(slow("fast", 10))])
-    assert.match(JSON.parse(stopped!).error, /^stopped before it answered/)
+    assert.match(JSON.parse(stopped!).error, /^Stopped: /)
   })
 })
 

@@ -328,5 +328,5 @@ it("the adapter denies a call that a person has denied before in the tool's form
   await runLoop({ model: mock.model, tools: ts.tools, toolApproval: ts.toolApproval, messages })
   const answer = mock.listAnswers().find(({ call_id }) => call_id === "call_1")
   assert.strictEqual(answer?.type, shell.answerType)
-  assert.match(JSON.stringify(answer), /not started/)
+  assert.match(JSON.stringify(answer), /Not run/)
 })

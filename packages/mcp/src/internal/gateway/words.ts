@@ -1,12 +1,18 @@
 /**
  * Phrases reports and the judgements of their calls for a model: what happened, what may have happened, and what to check. Pure.
  *
+ * The format is not that of `explainOutcome`, because a plan needs one line for each call, and our client recognises these
+ * lines when one gateway calls another. The advice is the same.
+ *
  * Text of tools, servers and people appears in quotes and on one line, so that it cannot pass for our own.
  */
 import { type Report } from "@toolscope/core"
 import * as Judgement from "@toolscope/core/internal/shared/judgement"
 import {
+  adviceAfterDenial,
+  adviseAfterStop,
   adviseNextStep,
+  describeBlockedWrite,
   phrasesForOrdinaryError,
   describeFailureCount,
   isOrdinaryFailure,
@@ -46,8 +52,9 @@ export const callText = (whole: Call, { questions }: Pick<Report.Json, "question
     const how = call.attempts === 0 ? "approved" : "it ran with"
     parts.push(`a person changed the parameters, and ${how} ${JSON.stringify(editedParams)}`)
   }
+  const advice = call.outcome === "Denied" ? [adviceAfterDenial] : adviseAfterStop(call)
   const logs = Judgement.logsOf(whole)
-  const text = [parts.join("; "), ...Judgement.linesInside(whole, questions)].join("\n  - ")
+  const text = [[parts.join("; "), ...advice].join(". "), ...Judgement.linesInside(whole, questions)].join("\n  - ")
   return logs.length === 0 ? text : `${text}\n  logs: ${JSON.stringify(logs)}`
 }
 
@@ -70,6 +77,8 @@ const isUnknown = ({ outcome }: Call, { changes, remaining }: Judgement.Judgemen
   outcome === "Unknown" && changes === "inDoubt" && remaining.length === 0
 
 const outcomeText = (call: Call, judgement: Judgement.Judgement): string => {
+  const blockedReason = call.error?._tag === "WriteBlocked" ? describeBlockedWrite(call) : undefined
+  if (blockedReason !== undefined) return `not started: ${blockedReason}`
   const error = errorText(call, judgement)
   switch (call.outcome) {
     case "Succeeded":

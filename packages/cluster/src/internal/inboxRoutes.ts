@@ -39,9 +39,9 @@ export const inboxRoutes = HttpApiBuilder.group(
           return Effect.map(listed, ({ items, next }) => ({ items: items.map(shown(prefix)), next }))
         }),
       show: ({ params: { id } }) => asCaller((prefix) => Effect.map(Inbox.get(log, id, { prefix }), shown(prefix))),
-      close: ({ params: { id }, payload: { as, by, note } }) =>
+      close: ({ params: { id }, payload: { as, by, note, result } }) =>
         asCaller((prefix, name) =>
-          Effect.map(Inbox.close(log, id, as, { prefix, by: by ?? name, note }), shown(prefix))
+          Effect.map(Inbox.close(log, id, as, { prefix, by: by ?? name, note, result }), shown(prefix))
         ),
       retry: ({ params: { id } }) =>
         asCaller((prefix, by) => Effect.map(Inbox.retry(log, id, { prefix, by }), shown(prefix)))

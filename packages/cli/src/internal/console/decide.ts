@@ -7,6 +7,7 @@ import { decisionOf } from "@toolscope/trace/internal/shared/story"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
+import { parseGivenResult } from "../sessions/givenResult.ts"
 import { filled, formOf } from "./form.ts"
 import { release } from "./identityView.ts"
 import { orProblem, Problem, type Visit } from "./parts.ts"
@@ -47,9 +48,11 @@ const store = Effect.fnUntraced(function* (log: Log.Log, entry: Inbox.Entry, { a
   const { id, question, session } = entry
   const note = form["note"]?.trim() ?? ""
   if (action === "retry") yield* Inbox.retry(log, id, { by, session })
-  else if (action !== "answer" && action !== "deny")
-    yield* Inbox.close(log, id, action, { by, session, note: note === "" ? undefined : note })
-  else if (question === undefined) yield* wrong("This entry is a loose end: close it, or have it tried again.")
+  else if (action !== "answer" && action !== "deny") {
+    const text = action === "happened" ? form["result"]?.trim() : undefined
+    const result = yield* Effect.fromResult(Result.mapError(parseGivenResult("The result", text || undefined), wrong))
+    yield* Inbox.close(log, id, action, { by, session, note: note === "" ? undefined : note, result })
+  } else if (question === undefined) yield* wrong("This entry is a loose end: close it, or have it tried again.")
   else if (action === "deny") yield* Session.deny(log, session, question.id, { by, reason: note })
   else yield* Session.answer(log, session, question.id, yield* answerOf(question, form), { by })
 })

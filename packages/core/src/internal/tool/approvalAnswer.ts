@@ -127,14 +127,17 @@ const isLongInteger = (json: unknown, pointer: string): boolean => {
   return typeof leaf === "string" && /^-?\d{16,}$/.test(leaf)
 }
 
-/** The faults that the JSON Schema in the question finds in an answer, apart from an edit. */
-export const findAnswerSchemaIssues = ({ kind, schema }: Question, answer: unknown): Issues => {
-  const answerWithoutEdit = kind === "approval" && isRecord(answer) ? Struct.omit(answer, ["params"]) : answer
-  const issuesOrThrown = Result.try(() => makeSchemaChecker(schema)(answerWithoutEdit))
+/** The faults that a JSON Schema finds in a value. Finds none if Effect cannot import that schema. */
+export const findJsonSchemaIssues = (schema: unknown, json: unknown): Issues => {
+  const issuesOrThrown = Result.try(() => makeSchemaChecker(schema)(json))
   return Result.getOrElse(issuesOrThrown, (): Issues => []).flatMap(({ message, pointer }) =>
-    isLongInteger(answerWithoutEdit, pointer) ? [] : [{ message, pointer }]
+    isLongInteger(json, pointer) ? [] : [{ message, pointer }]
   )
 }
+
+/** The faults that the JSON Schema in the question finds in an answer, apart from an edit. */
+export const findAnswerSchemaIssues = ({ kind, schema }: Question, answer: unknown): Issues =>
+  findJsonSchemaIssues(schema, kind === "approval" && isRecord(answer) ? Struct.omit(answer, ["params"]) : answer)
 
 /** The faults of an answer that its question alone reveals. The schema of the tool may find more. */
 export const findAnswerIssues = (question: Question, answer: unknown): Issues =>

@@ -66,6 +66,9 @@ export const issuesOfSchemaError = (error: Schema.SchemaError): ReadonlyArray<Is
 
 export type Checked<A> = Result.Result<A, ReadonlyArray<Pick<Issue, "pointer" | "message">>>
 
+export const describeIssues = (issues: ReadonlyArray<Pick<Issue, "pointer" | "message">>): string =>
+  issues.map(({ message, pointer }) => (pointer === "" ? message : `${pointer}: ${message}`)).join("; ")
+
 /** The engine calls these functions in the middle of a change of state, so they must not throw. Only `jsonSchema` and `expand` are exempt. */
 export interface Codec {
   /** Whether this is a Standard Schema, which cannot turn its output back into its input. */

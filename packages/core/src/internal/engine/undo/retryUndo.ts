@@ -8,13 +8,14 @@ import { findRetryAfter } from "../../data/clients/retryAfter.ts"
 import { warnOnce } from "../../data/mistakes.ts"
 import type { CallSpec } from "../../plan/node.ts"
 import type { KnownEffect } from "../../run/effects.ts"
+import type { CallFacts } from "../../run/facts.ts"
 import type { LiveRun } from "../state/liveRun.ts"
 import type { BoundUndo } from "./state/runUndos.ts"
 
 const firstPauseMillis = 100
 
 /** An undo whose answer was lost may have happened, and a refund without a key would then be paid twice. */
-const showsServiceAway = (error: unknown): boolean =>
+export const showsServiceAway = (error: unknown): boolean =>
   isServerError(error) || isUnsentRequest(error) || (isTransient(error) && !suggestsLostAnswer(error))
 
 export interface UndoAllowance {
@@ -31,11 +32,14 @@ export interface UndoAllowance {
  * tries, and one share is left for the last try to end. So a service that stays away does not starve the other undos.
  */
 export const undoWithRetries = (
-  { engine }: LiveRun,
-  { hasValue, value }: KnownEffect,
+  live: LiveRun,
+  call: CallFacts,
+  effect: KnownEffect,
   undo: BoundUndo,
   { effectCount, endsAt, mayRetry }: UndoAllowance
 ): Effect.Effect<unknown, unknown> => {
+  const { engine } = live
+  const { hasValue, value } = effect
   const startedAt = engine.activeMillis()
   const lastTryAt = startedAt + (endsAt - startedAt) / (effectCount + 1)
   const tryOnce = Effect.scoped(Effect.suspend(() => undo(hasValue ? Option.some(value) : Option.none())))
@@ -49,7 +53,8 @@ export const undoWithRetries = (
         mayRetry() ? tryWithBackoff(2 * backoffMillis) : Effect.failCause(cause)
       )
     })
-  return tryWithBackoff(firstPauseMillis)
+  const tries = tryWithBackoff(firstPauseMillis)
+  return engine.job?.heldUndos.guard(live, call, effect, tries) ?? tries
 }
 
 /** Without a log, no inbox lists the write, and its plan may well succeed. So the default logger must say it too. */

@@ -1,0 +1,152 @@
+/**
+ * The entries of a job that waits for its writes (`job/inbox/waits.ts`), and the verdicts that they accept.
+ *
+ * - **The job settles its own doubts** while it tries again, because it has the tools and services. The worker leaves them alone.
+ * - **An early "no" proves nothing.** While a request may still land, nobody is alerted, and nobody can close it as not happened.
+ * - **A job that waits is not abandoned.** Its `stuck` record lists it, unless its writes are with a person already.
+ */
+import type { Json } from "effect/Schema"
+import type { InboxEntry } from "../../Format.ts"
+import { describeIssues } from "../data/json/codec.ts"
+import { findHandBack } from "../job/inbox/waits.ts"
+import { neverMillis, overdueAfterMillis, type Row } from "../log/inbox/inboxIndex.ts"
+import type { InboxRecords, Wait, WriteWait } from "../log/inbox/records.ts"
+import { callId } from "../run/looseEnds.ts"
+import { findJsonSchemaIssues } from "../tool/approvalAnswer.ts"
+import { listCalls } from "./finals.ts"
+import type { History, StoredCall } from "./history.ts"
+import { firstAlertName, isStuckJob } from "./unfinished.ts"
+
+type Item = Row & { readonly pendingNotification?: string }
+
+export interface WaitingJob {
+  readonly session: string
+  readonly keeper: string
+  readonly history: History
+  readonly records: InboxRecords
+  readonly wait: Wait
+  readonly describeCall: (call: StoredCall) => Pick<InboxEntry, "call" | "params" | "runId" | "session" | "tool">
+  /** The earliest time for the next claim on an entry. */
+  readonly nextClaimTime: (id: string) => number
+}
+
+export const findAwaitedWrite = (wait: Wait | undefined, id: string): WriteWait | undefined =>
+  wait?.writes.find(({ entry }) => entry === id)
+
+/** When the request of a write can no longer arrive, or `Infinity` while its attempt still runs. */
+const findLandingTime = (records: InboxRecords, { call, inFlight }: WriteWait, now: number): number =>
+  inFlight === undefined ? 0 : records.quietSince([call], inFlight.since, false, now) + inFlight.millis
+
+/** Makes an entry that only asks for the result of a write, which is no longer in doubt. */
+const makeResultItem = (job: WaitingJob, { call: id, entry, key, why }: WriteWait): ReadonlyArray<Item> => {
+  const { history, keeper, records, session, wait } = job
+  const storedCall = listCalls(history).find(
+    ({ call, storedRun }) => callId(session, storedRun.run.opening.place, call.spec.index) === id
+  )
+  if (storedCall === undefined || entry === undefined || key === undefined) return []
+  const fields = { id: entry, kind: "doubt", ...job.describeCall(storedCall), at: wait.since, key, error: why } as const
+  const closed = records.closingOf(entry)
+  const idleRow = { keeper, personAt: neverMillis, expiresAt: neverMillis, due: neverMillis }
+  return closed === undefined
+    ? [{ ...idleRow, state: "open", entry: { ...fields, owner: "person" } }]
+    : [{ ...idleRow, state: "closed", entry: { ...fields, owner: "nobody", closed } }]
+}
+
+const awaitedResultReasons = {
+  known: "its job waits for its result",
+  inDoubt: "its job waits for a verdict, and for its result if it has happened"
+}
+
+const describeAwaitedVerdict = ({ hasHappened, needsResult }: WriteWait): string => {
+  if (needsResult !== true) return "its job waits for a verdict"
+  return hasHappened === true ? awaitedResultReasons.known : awaitedResultReasons.inDoubt
+}
+
+/** Whether a person who closes this entry as happened must supply a result. */
+export const awaitsResult = ({ why = "" }: InboxEntry): boolean => Object.values(awaitedResultReasons).includes(why)
+
+/** Says who must act on the open entry of a write for which the job waits. */
+const assignAwaitedWrite = <I extends Item>(job: WaitingJob, item: I, write: WriteWait): I => {
+  const { nextClaimTime, records, wait } = job
+  const { pendingNotification: _notification, ...row } = item
+  const { canRetry: _canRetry, nextTry: _nextTry, why: _why, ...fields } = item.entry
+  const entry = { ...fields, error: write.why }
+  const nextTry = write.needsPerson ? undefined : (wait.next ?? findHandBack(records)?.at)
+  if (nextTry !== undefined) {
+    const personAt = nextTry + overdueAfterMillis
+    return { ...row, due: neverMillis, personAt, entry: { ...entry, owner: "runtime", nextTry } } as Item as I
+  }
+  const why = describeAwaitedVerdict(write)
+  // each hand-back of the job gives a new alert
+  const handBackCount = write.needsPerson ? 0 : records.all("retry", "job").length
+  const alert = handBackCount === 0 ? firstAlertName : `job${handBackCount}`
+  const landsAt = write.inFlight === undefined ? 0 : Math.ceil(write.inFlight.since + write.inFlight.millis)
+  const notification =
+    records.get("told", entry.id, alert) === undefined
+      ? { pendingNotification: alert, due: Math.max(entry.at, landsAt, nextClaimTime(entry.id)) }
+      : { due: neverMillis }
+  const personEntry = { ...entry, owner: "person", why, canRetry: !write.needsPerson }
+  return { ...row, ...notification, personAt: entry.at, entry: personEntry } as Item as I
+}
+
+/** Lets a person hand the job back, and shows that they have until it has run. */
+const assignStuckJob = <I extends Item>({ records, wait }: WaitingJob, item: I): I => {
+  const handBack = findHandBack(records)
+  if (handBack === undefined) {
+    const why = wait.next === undefined ? "the runtime has stopped trying" : "its job has waited long, and keeps trying"
+    return { ...item, entry: { ...item.entry, ...(item.entry.owner === "person" && { why }), canRetry: true } }
+  }
+  const { pendingNotification: _notification, ...row } = item
+  const { why: _why, ...entry } = item.entry
+  const personAt = handBack.at + overdueAfterMillis
+  return {
+    ...row,
+    due: neverMillis,
+    personAt,
+    entry: { ...entry, owner: "runtime", nextTry: handBack.at }
+  } as Item as I
+}
+
+/** Applies the rules above to all items of a session. */
+export const applyWait = <I extends Item>(job: WaitingJob, items: ReadonlyArray<I>): ReadonlyArray<I | Item> => {
+  const { wait } = job
+  const isListed = ({ entry: id }: WriteWait): boolean => items.some(({ entry }) => entry.id === id)
+  const resultItems = wait.writes
+    .filter((write) => write.hasHappened === true && !isListed(write))
+    .flatMap((write) => makeResultItem(job, write))
+  return [...items, ...resultItems].flatMap((item) => {
+    const { entry } = item
+    if (entry.closed !== undefined) return [item]
+    if (entry.review === "unfinished") return isStuckJob(entry) ? [assignStuckJob(job, item)] : []
+    const write = findAwaitedWrite(wait, entry.id)
+    return [write === undefined ? item : assignAwaitedWrite(job, item, write)]
+  })
+}
+
+/** Says why the job that waits for this write cannot use a person's verdict, if it cannot. */
+export const explainUnusableVerdict = (
+  { id, tool }: InboxEntry,
+  write: WriteWait,
+  { result, verdict }: { readonly verdict: string; readonly result: Json | undefined },
+  records: InboxRecords,
+  now: number
+): string | undefined => {
+  if (verdict === "notHappened") {
+    if (write.hasHappened === true)
+      return `the write of entry ${id} is known to have happened: close it as happened with its result, or stop its job`
+    const landsAt = findLandingTime(records, write, now)
+    if (landsAt === Infinity)
+      return `the call of entry ${id} still runs, and may yet act: check again once it has ended`
+    if (now < landsAt)
+      return `the request of entry ${id} may still arrive for ${Math.ceil((landsAt - now) / 1_000)} s, and its job would send it again: check again after that`
+    return undefined
+  }
+  if (verdict !== "happened" || write.needsResult !== true) return undefined
+  const expected = write.schema === undefined ? "" : `. Its JSON Schema is ${JSON.stringify(write.schema)}`
+  if (result === undefined)
+    return `the job of entry ${id} continues with what ${tool} has returned: pass that as the result${expected}`
+  const issues = write.schema === undefined ? [] : findJsonSchemaIssues(write.schema, result)
+  return issues.length === 0
+    ? undefined
+    : `${tool} cannot have returned this result: ${describeIssues(issues)}${expected}`
+}

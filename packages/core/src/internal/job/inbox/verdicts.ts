@@ -1,0 +1,114 @@
+/**
+ * `Verdicts` reads what the inbox has settled about the open writes of a job, as of the moment when the job was opened.
+ *
+ * - **A verdict is about one request.** The id of an entry changes with each resend, or an old "not happened" would pay again.
+ * - **Happened stays happened.** Once a probe has found a write, its wait says so, and no later "no" sends it again.
+ * - **No value is invented.** If a write has happened and its result is missing or unfit, a further entry asks for it.
+ */
+import * as Schema from "effect/Schema"
+import type { InboxClosing } from "../../../Format.ts"
+import type * as Tool from "../../../Tool.ts"
+import * as codec from "../../data/json/codec.ts"
+import type { LiveRun } from "../../engine/state/liveRun.ts"
+import { type FoundResult, readFoundResult, restoreFoundResult } from "../../log/inbox/foundResults.ts"
+import type { InboxRecords, WriteWait } from "../../log/inbox/records.ts"
+import type { CallFacts } from "../../run/facts.ts"
+import { callId, entryId, shortHash } from "../../run/looseEnds.ts"
+import type { SuccessEnd } from "../../run/outcomeRules.ts"
+
+/** One side effect of a call, by its idempotency key. */
+export interface OpenWrite {
+  readonly live: LiveRun
+  readonly call: CallFacts
+  readonly key: string
+}
+
+/** The result of a write whose schema allows only one. A schema that merely accepts `undefined` may expect more. */
+export const voidResultOf = (success: codec.AnySchema | undefined): SuccessEnd | undefined => {
+  if (!Schema.isSchema(success) || !["Void", "Undefined"].includes(success.ast._tag)) return undefined
+  const json = codec.of(success).encode(undefined)
+  return json._tag === "Success" ? { _tag: "success", value: undefined, json: json.success } : undefined
+}
+
+export class Verdicts {
+  private readonly session: string
+  private readonly records: InboxRecords
+  private readonly earlierWaits: ReadonlyArray<WriteWait>
+
+  constructor(session: string, records: InboxRecords) {
+    this.session = session
+    this.records = records
+    this.earlierWaits = records.listInOrder("waits", "job").flatMap(({ writes }) => writes)
+  }
+
+  callIdOf({ run }: LiveRun, { spec }: CallFacts): string {
+    return callId(this.session, run.opening.place, spec.index)
+  }
+
+  /** The entry of the write's latest request. */
+  entryOf({ call: { history, spec }, key, live }: OpenWrite): string {
+    const address = { place: live.run.opening.place, tool: spec.tool.name, key, restarts: history.restarts }
+    return entryId(this.session, address, "doubt")
+  }
+
+  /** What the last run that waited for this entry has stored about it. */
+  findEarlierWait(entry: string): WriteWait | undefined {
+    return this.earlierWaits.findLast((wait) => wait.entry === entry)
+  }
+
+  /** When the job first waited for this entry. */
+  findFirstWaitTime(entry: string): number | undefined {
+    const waits = this.records.listInOrder("waits", "job")
+    return waits.find(({ writes }) => writes.some((write) => write.entry === entry))?.since
+  }
+
+  findClosingOf(entry: string): InboxClosing["as"] | undefined {
+    return this.records.closingOf(entry)?.as
+  }
+
+  findAnswer(write: OpenWrite): "yes" | "no" | undefined {
+    const closedAs = this.findClosingOf(this.entryOf(write))
+    if (closedAs === "happened" || this.listWaitsFor(write).some(({ hasHappened }) => hasHappened)) return "yes"
+    return closedAs === "notHappened" ? "no" : undefined
+  }
+
+  /** A person may have made the write in another way, of which its service's keys know nothing. */
+  isConfirmedByPerson(write: OpenWrite): boolean {
+    return this.listConfirmedEntries(write).some((entry) => this.records.closingOf(entry)?.through === undefined)
+  }
+
+  /** Whether an attempt that was left behind still runs, in any process. */
+  isStillRunning(live: LiveRun, call: CallFacts): boolean {
+    return this.records.isHeld(this.callIdOf(live, call), live.engine.instant().time)
+  }
+
+  /** The latest result that the inbox has for this write, checked against `success`. */
+  findResult(write: OpenWrite, tool: Pick<Tool.Any, "success">): codec.Checked<SuccessEnd> | undefined {
+    const found: FoundResult | undefined = this.listConfirmedEntries(write)
+      .flatMap((entry) => readFoundResult(this.records, entry) ?? [])
+      .at(-1)
+    return found && restoreFoundResult(tool, found)
+  }
+
+  /** The first open entry that can ask for the write's result. `mayUseOwnEntry`: the write is still listed as in doubt. */
+  findEntryForResult(write: OpenWrite, { mayUseOwnEntry }: { readonly mayUseOwnEntry: boolean }): string {
+    const isOpen = (entry: string): boolean => this.records.closingOf(entry) === undefined
+    let entry = this.entryOf(write)
+    if (mayUseOwnEntry && isOpen(entry)) return entry
+    let number = 0
+    do entry = shortHash(this.callIdOf(write.live, write.call), write.key, "result", number++)
+    while (!isOpen(entry))
+    return entry
+  }
+
+  private listWaitsFor({ call, key, live }: OpenWrite): ReadonlyArray<WriteWait> {
+    const id = this.callIdOf(live, call)
+    return this.earlierWaits.filter((wait) => wait.call === id && wait.key === key)
+  }
+
+  /** Oldest first. */
+  private listConfirmedEntries(write: OpenWrite): ReadonlyArray<string> {
+    const entries = new Set([this.entryOf(write), ...this.listWaitsFor(write).flatMap(({ entry }) => entry ?? [])])
+    return [...entries].filter((entry) => this.records.closingOf(entry)?.as === "happened")
+  }
+}

@@ -130,10 +130,12 @@ describe("a long wait", () => {
     return (yield* log.read("s")).filter((tick) => JSON.stringify(tick).endsWith('"parts":[]}')).length
   })
 
-  it.effect("shares its ticks with parallel waits, and a short one has none", () =>
+  it.effect("shares its ticks with parallel waits, and a short one or a resting sleep has none", () =>
     Effect.gen(function* () {
       assert.strictEqual(yield* countAgeTicks(Effect.sleep("1 minute")), 0)
-      assert.strictEqual(yield* countAgeTicks(Effect.replicateEffect(Effect.sleep(day), 5, { concurrency: 5 })), 49)
+      assert.strictEqual(yield* countAgeTicks(Effect.replicateEffect(Effect.sleep(day), 5, { concurrency: 5 })), 0)
+      const deadline = Effect.ignore(Fanout.run(Plan.deadline(hangs(), day), { timeout: Infinity }))
+      assert.strictEqual(yield* countAgeTicks(Effect.replicateEffect(deadline, 5, { concurrency: 5 })), 49)
     })
   )
 })

@@ -58,7 +58,7 @@ export const noModel = Agent.fallback(ExecutionPlan.make({ provide: Log.layerMem
 
 export const stored = text.pipe(Session.run({ id: "a" }))
 same<Effect.Services<typeof stored>, Model | Log.Current>(true)
-same<Effect.Error<typeof stored>["_tag"], "AgentFailure" | "Suspended" | "Diverged" | "LogError">(true)
+same<Effect.Error<typeof stored>["_tag"], "AgentFailure" | "Suspended" | "Stopped" | "Diverged" | "LogError">(true)
 export const withLog = text.pipe(Session.run({ id: "a", log: Log.memory() }))
 same<Effect.Services<typeof withLog>, Model>(true)
 

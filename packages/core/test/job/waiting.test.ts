@@ -32,7 +32,9 @@ const makeShop = () => {
 
 /** Runs a job while the clock advances, and returns the tag of its error, or `Succeeded`. */
 const run = Effect.fnUntraced(function* (job: Effect.Effect<unknown, { readonly _tag: string }>) {
-  const fiber = yield* Effect.forkChild(Effect.match(job, { onFailure: ({ _tag }) => _tag, onSuccess: () => "Succeeded" }))
+  const fiber = yield* Effect.forkChild(
+    Effect.match(job, { onFailure: ({ _tag }) => _tag, onSuccess: () => "Succeeded" })
+  )
   for (let steps = 0; steps < 50 && fiber.pollUnsafe() === undefined; steps++) {
     yield* Effect.repeat(Effect.yieldNow, { times: 60 })
     if (fiber.pollUnsafe() === undefined) yield* TestClock.adjust(250)
@@ -46,7 +48,11 @@ const pass = (time: Duration.Input) => TestClock.adjust(time)
 /** The same approval, in the job itself and at two depths below it. `asker` is the job that has the question. */
 const depths = [
   { name: "in the job", asker: "job", nest: <A, E>(_: Shop, code: Effect.Effect<A, E>) => code },
-  { name: "in a nested job", asker: "inner", nest: <A, E>({ job }: Shop, code: Effect.Effect<A, E>) => job("inner", code) },
+  {
+    name: "in a nested job",
+    asker: "inner",
+    nest: <A, E>({ job }: Shop, code: Effect.Effect<A, E>) => job("inner", code)
+  },
   {
     name: "two jobs down",
     asker: "inner",
@@ -173,28 +179,35 @@ for (const depth of depths) {
     )
 
     for (const limit of ["Infinity", "1 hour"] as const)
-      it.effect(`is withdrawn by a stop, after which every run only undoes and fails as Stopped (timeout ${limit})`, () =>
-        Effect.gen(function* () {
-          const shop = makeShop()
-          const { ledger, log } = shop
-          const checkout = nest(shop, shop.checkout)
-          const limited = limit === "Infinity" ? checkout : Effect.timeout(checkout, limit)
-          const trip = shop.job("job", Effect.catch(limited, () => shop.remind))
-          // the job above would catch the `Suspended` of a nested job
-          yield* run(shop.job("job", limited))
-          assert.isTrue(yield* Session.stop(log, "job"))
-          assert.include((yield* Effect.flip(shop.approve(asker))).message, "its job was stopped")
-          const listReviews = Effect.map(Inbox.list(log, { review: true }), ({ items }) => items.map(({ tool }) => tool))
-          assert.deepStrictEqual(yield* listReviews, ["book"])
-          yield* pass("5 seconds")
-          assert.deepStrictEqual(yield* Session.due(log), ["job"])
+      it.effect(
+        `is withdrawn by a stop, after which every run only undoes and fails as Stopped (timeout ${limit})`,
+        () =>
+          Effect.gen(function* () {
+            const shop = makeShop()
+            const { ledger, log } = shop
+            const checkout = nest(shop, shop.checkout)
+            const limited = limit === "Infinity" ? checkout : Effect.timeout(checkout, limit)
+            const trip = shop.job(
+              "job",
+              Effect.catch(limited, () => shop.remind)
+            )
+            // the job above would catch the `Suspended` of a nested job
+            yield* run(shop.job("job", limited))
+            assert.isTrue(yield* Session.stop(log, "job"))
+            assert.include((yield* Effect.flip(shop.approve(asker))).message, "its job was stopped")
+            const listReviews = Effect.map(Inbox.list(log, { review: true }), ({ items }) =>
+              items.map(({ tool }) => tool)
+            )
+            assert.deepStrictEqual(yield* listReviews, ["book"])
+            yield* pass("5 seconds")
+            assert.deepStrictEqual(yield* Session.due(log), ["job"])
 
-          assert.deepStrictEqual([yield* run(trip), yield* run(trip)], ["Stopped", "Stopped"])
-          assert.deepStrictEqual(ledger, ["booked", "released"])
-          assert.strictEqual(yield* Session.status(log, "job"), "interrupted")
-          assert.deepStrictEqual([yield* listReviews, yield* Session.due(log)], [[], []])
-          assert.isFalse(yield* Session.stop(log, "job"))
-        })
+            assert.deepStrictEqual([yield* run(trip), yield* run(trip)], ["Stopped", "Stopped"])
+            assert.deepStrictEqual(ledger, ["booked", "released"])
+            assert.strictEqual(yield* Session.status(log, "job"), "interrupted")
+            assert.deepStrictEqual([yield* listReviews, yield* Session.due(log)], [[], []])
+            assert.isFalse(yield* Session.stop(log, "job"))
+          })
       )
   })
 }

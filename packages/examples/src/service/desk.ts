@@ -25,7 +25,7 @@ const runTicket = (customer: string, ticket: string, text: string, onText?: (del
     Effect.map((reply) => ({ reply })),
     Effect.catchTag("Suspended", () => Effect.succeed({ inReview: true as const })),
     Effect.catchReason("AgentFailure", "ModelFailed", () => Effect.fail(new ServiceUnavailable())),
-    Effect.catchTag(["AgentFailure", "Diverged"], Effect.die)
+    Effect.catchTag(["AgentFailure", "Diverged", "Stopped"], Effect.die)
   )
 
 const readText = Effect.fn(function* (customer: string, ticket: string) {

@@ -10,6 +10,7 @@ import { ReasonError } from "../reasonError.ts"
  * | `_tag` | means | what to do |
  * | --- | --- | --- |
  * | `Diverged` | the job asks for something else than the log has | run each session with the code that began it |
+ * | `Stopped` | somebody has stopped the job with `stopJob` or the command, and it has run its undos | use a new id for new work |
  * | `Replaced` | another process has taken the session over | nothing: the other process continues |
  * | `Unavailable` | the log cannot be read or written | repair it, and run the session again |
  * | `Full` | the disk is full | make space, and run the session again |
@@ -21,7 +22,7 @@ import { ReasonError } from "../reasonError.ts"
  */
 export type LogRefusal =
   | { readonly _tag: "Diverged"; readonly run: string; readonly why: string }
-  | { readonly _tag: "Replaced"; readonly session: string }
+  | { readonly _tag: "Replaced" | "Stopped"; readonly session: string }
   | { readonly _tag: "Unavailable" | "Full"; readonly cause: unknown }
   | { readonly _tag: "NewerSchema"; readonly found: number; readonly supported: number }
   | { readonly _tag: "Unreadable"; readonly session: string; readonly row: string; readonly why: string }
@@ -55,9 +56,12 @@ export class SuspendedError extends Error {
   readonly _tag = "SuspendedError"
   override readonly name = "SuspendedError"
   readonly questions: ReadonlyArray<Question>
+  /** When the job can continue without an answer, because a question expires or a handler's pause ends. Milliseconds since 1970. */
+  readonly wakeAt: number | undefined
 
-  constructor(questions: ReadonlyArray<Question>, message: string) {
+  constructor(questions: ReadonlyArray<Question>, message: string, wakeAt?: number) {
     super(message)
     this.questions = questions
+    this.wakeAt = wakeAt
   }
 }

@@ -3,7 +3,9 @@ import { Contract, Fanout, type Inbox, Session, Tool } from "@toolscope/core"
 import { SqliteLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import * as TestClock from "effect/testing/TestClock"
 import { DatabaseSync } from "node:sqlite"
+import { makeBank, makeRunner } from "../../core/test/job/waits/bank.ts"
 import { folder, inProcess } from "./command.ts"
 
 const parameters = Schema.Struct({ order: Schema.String })
@@ -64,6 +66,26 @@ it("closes an entry once, and a copy of the session keeps the closing", async ()
   assert.deepStrictEqual(await sessions("--closed"), ["direct"])
   await run("sessions", "export", "direct", dir.path("copy.db"))
   assert.strictEqual((await inProcess(["inbox", "--log", dir.path("copy.db")])).stdout, "the inbox is empty\n")
+})
+
+it("closes a write with the result for which its job waits", async () => {
+  using dir = folder()
+  const file = dir.path("log.db")
+  const { bank, checkout } = makeBank(["loses"])
+  const runJob = Effect.flatMap(SqliteLog.make(file), (log) => makeRunner(log).run(checkout)).pipe(
+    Effect.scoped,
+    Effect.provide(TestClock.layer())
+  )
+  await Effect.runPromise(runJob)
+  const run = (...args: ReadonlyArray<string>) => inProcess(["inbox", ...args, "--log", file])
+  const { id } = JSON.parse((await run("--json")).stdout).items[0]
+  assert.include((await run("show", id)).stdout, `close ${id} --happened --result JSON`)
+  const close = (...flags: ReadonlyArray<string>) => run("close", id, "--happened", ...flags)
+  assert.include((await close()).stderr, "pass that as the result")
+  assert.include((await close("--result", "r1")).stderr, "--result must be JSON")
+  assert.include((await close("--result", '{"receipt": 1}')).stderr, "/receipt: Expected string")
+  assert.strictEqual((await close("--result", '{"receipt": "r1"}')).code, 0)
+  assert.deepStrictEqual([await Effect.runPromise(runJob), bank.mails], ["succeeded", ["r1"]])
 })
 
 it("finds sessions by their inner calls, and names the loose ends of a deleted one", async () => {

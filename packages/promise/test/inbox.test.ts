@@ -1,5 +1,6 @@
 import { assert, expect, it } from "@effect/vitest"
 import { call, contract, InboxError, inboxOf, openLog, run, tool } from "@toolscope/promise"
+import { z } from "zod"
 
 class Declined extends Error {}
 
@@ -29,6 +30,28 @@ it("lists a lost answer, and a declined card only on request", async () => {
   assert.instanceOf(second, InboxError)
   assert.deepInclude(second.reason, { _tag: "AlreadyClosed", id })
   await expect(inbox.list({ kind: "doubt" } as never)).rejects.toThrow('list(): unknown option "kind"')
+})
+
+it("shares the result with which a person has closed a payment, if the tool's schema accepts it", async () => {
+  for (const [result, value] of [
+    [{ receipt: "r1" }, { receipt: "r1" }] as const,
+    [{ receipt: 1 }, undefined] as const
+  ]) {
+    await using log = await openLog()
+    let charges = 0
+    const pay = tool({
+      name: "pay",
+      parameters: z.object({ order: z.number() }),
+      result: z.object({ receipt: z.string() }),
+      contract: contract.once(["order"]),
+      execute: () => Promise.reject(new Error(`charge ${++charges} hung up`))
+    })
+    const request = (id: string) => run(call(pay, { order: 7 }), { tools: [pay], session: { id, log } })
+    await request("a")
+    const inbox = inboxOf(log)
+    await inbox.close((await inbox.list()).items[0]!.id, "happened", { result })
+    assert.deepStrictEqual([(await request("b")).calls[0]?.value, charges], [value, 1])
+  }
 })
 
 it("tells a person until its signal aborts", async () => {

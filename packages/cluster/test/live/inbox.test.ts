@@ -74,6 +74,8 @@ for (const [name, runner] of Object.entries(runners)) {
       const metrics = Effect.promise(async () => (await fetch(`${url}/metrics`)).text())
       yield* until(Effect.map(metrics, (text) => text.includes('toolscope_inbox_entries{kind="doubt"} 2')))
 
+      const withResult = yield* ask("bob", `/${mailed[0].id}/close`, { as: "notHappened", result: "sent" })
+      assert.include(withResult.faults[0].message, "only a write that has happened has a result")
       assert.deepInclude((yield* ask("bob", `/${mailed[0].id}/close`, { as: "notHappened" })).closed, { by: "bob" })
       world.isDown = false
       assert.strictEqual((yield* ask("alice", `/${paid[0].id}/retry`, {})).owner, "runtime")

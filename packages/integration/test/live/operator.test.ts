@@ -10,6 +10,7 @@ import { Encryption, PostgresLog, SqliteLog } from "@toolscope/durable"
 import { openLog } from "@toolscope/promise"
 import { tool } from "ai"
 import { Effect, Exit, Logger, Redacted, Schema, Scope, Stream } from "effect"
+import * as TestClock from "effect/testing/TestClock"
 import { existsSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { makeConsole } from "toolscope/ui"
@@ -17,6 +18,7 @@ import { afterAll, assert, describe, expect, it, onTestFinished, vi } from "vite
 import * as z from "zod"
 import { modelOf, said, stream } from "../../../ai-sdk/test/support.ts"
 import { folder, inProcess } from "../../../cli/test/command.ts"
+import { makeBank, makeRunner } from "../../../core/test/job/waits/bank.ts"
 import { startPostgres } from "../../../durable/test/postgres.ts"
 
 const server = await startPostgres()
@@ -305,4 +307,18 @@ it.each([false, true])("a conversation's name means only its turns (PostgreSQL: 
   assert.include((await command("sessions", "delete", "cha", "chat")).stderr, "has no session cha")
   assert.lengthOf((await json("sessions", "delete", "chat", "both")).deleted, 3)
   assert.deepStrictEqual(await listed(), ["lost-1", "chat/2", "chat-2", "both"])
+})
+
+it("the console closes a write with the result for which its job waits", async () => {
+  const { log, mount, run } = await openShop()
+  const { bank, checkout } = makeBank(["loses"])
+  const runner = makeRunner(log)
+  const runJob = () => run(Effect.provide(runner.run(checkout), TestClock.layer()))
+  await runJob()
+  const [ask, { id }] = [mount(), await run(runner.doubt)]
+  assert.include((await ask({ view: "inbox", entry: id })).text, '<input name="result"')
+  const statuses = []
+  for (const result of ["", "r1", '{"receipt": 1}', '{"receipt": "r1"}'])
+    statuses.push((await ask({}, { entry: id, action: "happened", form: { result } })).status)
+  assert.deepStrictEqual([statuses, await runJob(), bank.mails], [[400, 400, 400, 200], "succeeded", ["r1"]])
 })

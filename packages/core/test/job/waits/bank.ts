@@ -72,13 +72,14 @@ export const makeBank = (faults: ReadonlyArray<Fault>, { contract, hasGate, isOn
 
 export const makeRunner = (log: Log.Log = Log.memory(), tryFor = 3_600_000) => {
   /** Runs a job once. Returns how it has ended, or for whom it waits. */
-  const run = Effect.fnUntraced(function* <A, E>(job: Effect.Effect<A, E>, id = "job") {
+  const run = Effect.fnUntraced(function* <A, E>(job: Effect.Effect<A, E>, id = "job", isAlive = () => true) {
     const finishing: Finishing = { writes: [], hasFailedInOutage: false }
     const session = Session.run(job, { id, log, ifRunning: "takeOver" })
-    const fiber = yield* Effect.forkChild(
+    const fiber = yield* Effect.forkDetach(
       Effect.provideService(session, Keeper, { session: id, name: "shop", finishing })
     )
     for (let steps = 0; fiber.pollUnsafe() === undefined; steps++) {
+      if (!isAlive()) return "crashed"
       if (steps > 600) return yield* Effect.die("the job hangs")
       yield* pass(0.25, 0.25)
     }

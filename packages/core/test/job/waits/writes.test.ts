@@ -5,7 +5,7 @@ import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import { startWorker } from "../../../src/internal/shared/inbox.ts"
-import { pass } from "../../inbox/support.ts"
+import { pass, soldOut } from "../../inbox/support.ts"
 import { type Fault, makeBank, makeRunner, type PayOptions, Status } from "./bank.ts"
 
 const paidOnce = ({ charges, mails }: ReturnType<typeof makeBank>["bank"], receipts = ["r1"]) =>
@@ -187,6 +187,16 @@ it.effect("continues with the result that its probe finds after a timeout", () =
     bank.isProbeUp = true
     assert.strictEqual(yield* run(checkout), "succeeded")
     paidOnce(bank)
+  })
+)
+
+it.effect("gives the held end to a plan that no longer wants the write", () =>
+  Effect.gen(function* () {
+    const { bank, Pay } = makeBank(["loses"], { hasGate: true })
+    const { doubt, run } = makeRunner()
+    const job = Fanout.run(Plan.all([Plan.call(Pay, { order: "1" }), soldOut]))
+    assert.match(yield* run(job), /^failed.*sold out/)
+    assert.deepStrictEqual([(yield* doubt).tool, bank.charges.length], ["pay", 1])
   })
 )
 

@@ -10,10 +10,12 @@ import { Runner } from "../Runner.ts"
 export type Codec<A> = Schema.ConstraintCodec<A, any>
 
 const message = <A>(kind: string, schema: Codec<A>) => {
-  const asText = Schema.fromJsonString(Schema.toCodecJson(schema as Schema.Codec<A>))
+  const asJson = Schema.toCodecJson(schema as Schema.Codec<A>)
+  const asText = Schema.fromJsonString(asJson)
   // a message that somebody copies to another session cannot be read there
   const placeOf = (session: string) => JSON.stringify([kind, session])
   return {
+    toJson: (value: A): Effect.Effect<Schema.Json> => Effect.orDie(Schema.encodeEffect(asJson)(value)),
     encode: (session: string, value: A): Effect.Effect<string, never, Runner> =>
       Effect.gen(function* () {
         const { encryption } = yield* Runner

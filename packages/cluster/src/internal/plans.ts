@@ -13,13 +13,12 @@ import * as Metric from "effect/Metric"
 import { PlanRequest, Refused, ReportJson } from "../Api.ts"
 import * as Program from "../Program.ts"
 import type { Runner } from "../Runner.ts"
+import { reportsFailures } from "./definition.ts"
 import { unpack } from "./document.ts"
 
-export const Plans = Program.make("ToolscopePlan", {
-  input: PlanRequest,
-  success: ReportJson,
-  failure: Refused
-})
+const schemas = { input: PlanRequest, success: ReportJson, failure: Refused, [reportsFailures]: true }
+
+export const Plans = Program.make("ToolscopePlan", schemas)
 
 /** Counts a run again whenever a client asks for its report again. */
 const runs = Metric.counter("toolscope_runs", { description: "Plans that have ended, by status", incremental: true })

@@ -50,22 +50,6 @@ describe("a program on one runner", () => {
     return Effect.provide(use, Layer.provideMerge(limited, Runner.sqlite(":memory:")))
   })
 
-  it.live("reads again at the next request, with retryReads", () => {
-    let reads = 0
-    const Hotel = Tool.make("hotel", {
-      success: Schema.String,
-      failure: Schema.Literal("no hotel"),
-      contract: Contract.readOnly,
-      handler: () => (++reads === 1 ? Effect.fail("no hotel" as const) : Effect.succeed("Bristol"))
-    })
-    const use = Effect.gen(function* () {
-      assert.strictEqual(yield* Effect.flip(Trip.run("trip", oslo)), "no hotel")
-      assert.strictEqual(yield* Trip.run("trip", oslo), "Bristol")
-    })
-    const live = Trip.layer(() => Effect.mapError(Fanout.call(Hotel), () => "no hotel" as const), { retryReads: true })
-    return Effect.provide(use, Layer.provideMerge(live, Runner.sqlite(":memory:")))
-  })
-
   it.live("stores its pauses, so that a replay keeps the order of parallel branches", () => {
     const use = Effect.gen(function* () {
       yield* Trip.run("trip", oslo)

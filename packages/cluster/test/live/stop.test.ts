@@ -43,7 +43,7 @@ const replayStop = () => {
   const [isHeld, mayPass] = [Latch.makeUnsafe(), Latch.makeUnsafe(true)]
   return {
     hold: Effect.suspend(() => (mayPass.isOpen() ? Effect.void : Effect.andThen(isHeld.open, mayPass.await))),
-    stop: Effect.all([mayPass.close, Trip.start(id, ""), isHeld.await, Trip.stop(id), mayPass.open])
+    stop: Effect.all([mayPass.close, Trip.adopt(id, ""), isHeld.await, Trip.stop(id), mayPass.open])
   }
 }
 
@@ -95,11 +95,13 @@ it.live("a stop is kept if it comes during the replay of a program that died", (
 it.live("a session that has succeeded keeps its result if a stop comes during its replay", () => {
   const [isHeld, mayPass] = [Latch.makeUnsafe(), Latch.makeUnsafe(true)]
   const step = Session.step("look", Effect.void, { success: Schema.Void })
+  const program = Effect.asVoid(Effect.all([step, isHeld.open, mayPass.await]))
   return Effect.gen(function* () {
-    yield* Trip.run(id, "")
-    yield* Effect.all([isHeld.close, mayPass.close])
+    // as after a crash between the job's end and the storing of its result
+    yield* Session.run(program, { id, log: (yield* Runner.Runner).log })
+    yield* Effect.all([isHeld.close, mayPass.close, Trip.adopt(id, "")])
     yield* Effect.all([Trip.run(id, ""), Effect.all([isHeld.await, Trip.stop(id), mayPass.open])], { concurrency: 2 })
-  }).pipe(runner(Effect.asVoid(Effect.all([step, isHeld.open, mayPass.await]))))
+  }).pipe(runner(program))
 })
 
 it.live("a stop holds if a program that had failed now gets further", () => {

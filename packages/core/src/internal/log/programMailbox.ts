@@ -1,0 +1,4 @@
+/** A runner keeps the input and the result of a `Program` in a mailbox beside its session, which the job itself never reads. */
+export const programMailboxSuffix = "#toolscope-program"
+
+export const programMailboxOf = (session: string): string => session + programMailboxSuffix

@@ -87,7 +87,7 @@ describe("the outage of a read", () => {
     order(unavailable, (Read) => Effect.mapError(Fanout.call(Read), () => "no address"))
   )
   expects("is not a 404", "pay read", order(Effect.fail({ status: 404 })))
-  expects("stays stored under Session.run", "pay read", order(unavailable, Fanout.call, false))
+  expects("ends under Session.run too", "pay read read ship", order(unavailable, Fanout.call, false))
   expects(
     "stays stored if the job has gone on",
     "pay read ship",

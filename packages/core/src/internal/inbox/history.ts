@@ -9,37 +9,18 @@ import * as Effect from "effect/Effect"
 import * as Contract from "../../Contract.ts"
 import * as Decision from "../decision/decision.ts"
 import type { Log, LogError } from "../../Log.ts"
-import { replayPart } from "../job/recovery/recovery.ts"
-import { decodeOpening, type DecodedOpening, type Part, type Tick, outermostPlaceIn } from "../log/encode.ts"
+import { type Tick, outermostPlaceIn } from "../log/encode.ts"
 import { eventsOf, mayLeaveLooseEnd } from "../log/inbox/signs.ts"
-import { parseCallerOf, idempotencyKeyOf } from "../plan/node.ts"
-import { userIn } from "../job/duplicates/otherSessions.ts"
-import { rebuildRunBeforeEvents } from "../job/read/readLog.ts"
+import { idempotencyKeyOf } from "../plan/node.ts"
+import { History, listCallChain, type StoredCall, type StoredRun, type TimedPart } from "../job/read/storedCalls.ts"
 import { AdoptedEffects, mayBeInEffect, type KnownEffect } from "../run/effects.ts"
-import type { Event, Instant, Note } from "../run/event.ts"
+import type { Event, Note } from "../run/event.ts"
 import { runningAsUnknown, type CallFacts } from "../run/facts.ts"
 import { entryKindOf, type InboxEntryKind } from "../run/looseEnds.ts"
 import type { Run } from "../run/runState.ts"
 import * as ContractRules from "../data/contractRules.ts"
 
-/** The events of one run in one tick, with the time and the sequence number of that tick. */
-export type TimedPart = Part & Instant & { readonly seq: number }
-
-export interface StoredRun {
-  readonly run: Run
-  readonly opened: DecodedOpening
-  readonly parts: ReadonlyArray<TimedPart>
-  /** The call whose handler began the run. `tries` numbers the attempt that did so, without repetitions after a crash. */
-  readonly caller: (StoredCall & { readonly tries: number }) | undefined
-  /** Returns the node of a call by its path. */
-  readonly nodeOf: (call: string) => number
-}
-
-export interface StoredCall {
-  /** The run to which the call belongs. */
-  readonly storedRun: StoredRun
-  readonly call: CallFacts
-}
+export * from "../job/read/storedCalls.ts"
 
 /** A stored write that needs an inbox entry: its outcome is unknown, or its undo has failed. */
 export interface LooseEnd extends StoredCall {
@@ -55,62 +36,11 @@ export interface LooseEnd extends StoredCall {
   readonly keptForFinalRun?: StoredRun
 }
 
-/** The call at this node of a run. The node must be a call. */
-export const storedCallAt = (storedRun: StoredRun, node: number): StoredCall => ({
-  storedRun,
-  call: storedRun.run.calls.get(node)!
-})
-
 export const listCallsOfRun = (storedRun: StoredRun): ReadonlyArray<StoredCall> =>
   storedRun.run.calls.values().map((call): StoredCall => ({ storedRun, call }))
 
-/** The stored runs of a session. Each is replayed on first use, with stub tools and with its secrets unmasked. */
-export class History {
-  /** By place: the stored events of that run, tick by tick. */
-  readonly parts = new Map<string, Array<TimedPart>>()
-  /** The owner of the chat. */
-  readonly user: string | undefined
-  /** Distinguishes the session from another one with the same id, such as one that was deleted. */
-  readonly salt: string | undefined
-  private readonly runs = new Map<string, StoredRun>()
-
-  constructor(ticks: ReadonlyArray<Tick>) {
-    this.user = userIn(ticks)
-    this.salt = ticks[0]?.salt
-    ticks.forEach(({ age, parts, time }, seq) => {
-      for (const part of parts) {
-        if (!this.parts.has(part.run)) this.parts.set(part.run, [])
-        this.parts.get(part.run)!.push({ ...part, age, time, seq })
-      }
-    })
-  }
-
-  /** Replays the run at this place, and its callers. The place must exist. */
-  at(place: string): StoredRun {
-    const cached = this.runs.get(place)
-    if (cached !== undefined) return cached
-    const parts = this.parts.get(place)!
-    const opened = decodeOpening(parts[0]!.opened!)
-    const run = rebuildRunBeforeEvents(opened, opened.plan)
-    for (const part of parts) replayPart(run, part)
-    const callerRef = parseCallerOf(opened.opening)
-    const parent = callerRef && this.at(callerRef.place)
-    const caller = parent && { ...storedCallAt(parent, parent.nodeOf(callerRef.call)), tries: callerRef.tries }
-    let nodes: ReadonlyMap<string, number> | undefined
-    const nodeOf = (call: string) =>
-      (nodes ??= new Map(run.compiled.calls().map(({ id, index }) => [id, index]))).get(call)!
-    const stored = { run, opened, parts, caller, nodeOf }
-    this.runs.set(place, stored)
-    return stored
-  }
-}
-
 export const readHistory = (log: Log, session: string): Effect.Effect<History, LogError> =>
   Effect.map(log.read(session), (ticks) => new History(ticks as unknown as ReadonlyArray<Tick>))
-
-/** A call and the calls around it, innermost first. */
-export const listCallChain = (storedCall: StoredCall): ReadonlyArray<StoredCall> =>
-  storedCall.storedRun.caller === undefined ? [storedCall] : [storedCall, ...listCallChain(storedCall.storedRun.caller)]
 
 const hasEnded = ({ end, isRunning, settledAt, stop }: CallFacts): boolean =>
   settledAt !== undefined || (!isRunning && (end ?? stop) !== undefined)

@@ -1,0 +1,154 @@
+/**
+ * Finds, in the ticks of a job, the failures at which a retry could continue.
+ *
+ * A call fails *by itself* unless somebody has stopped it, or it only passes on the failure of its last child run.
+ */
+import * as Decision from "../../decision/decision.ts"
+import { isPause } from "../../engine/job/state/places.ts"
+import type { Tick } from "../../log/encode.ts"
+import { eventsOf } from "../../log/inbox/signs.ts"
+import { noParent } from "../../plan/node.ts"
+import type { Event, Note, Over } from "../../run/event.ts"
+import type { CallFacts } from "../../run/facts.ts"
+import { History, listCallChain, type StoredCall, storedCallAt, type StoredRun } from "../read/storedCalls.ts"
+
+/** A call that has failed by itself, or the first call that a missed deadline has stopped. */
+export interface Failure extends StoredCall {
+  readonly mayPass: Over["mayPass"]
+  /** The end that the call's policies have seen. Absent for a deadline. */
+  readonly end: Over | undefined
+  /** The ticks at which a retry could begin, best first. */
+  readonly starts: ReadonlyArray<number>
+}
+
+const rootNode = 0
+
+export const isEnd = (event: Event | Note): event is Over => event.type === "ended" || event.type === "leftBehind"
+
+export const isAboutQuestion = ({ type }: Event | Note): boolean =>
+  type === "question" || type === "reply" || type === "withdrawn"
+
+/** A composite tool writes only through its child runs. */
+export const mayWrite = ({ spec: { contract } }: CallFacts): boolean =>
+  contract.effect !== "none" && contract.composite !== true
+
+export const wasStopped = ({ stop }: CallFacts): boolean => stop !== undefined && stop.timeout === undefined
+
+export const hasSucceeded = ({ run }: StoredRun): boolean =>
+  Decision.decision(run.decisionState, rootNode) === "succeeded"
+
+const firstSeqOf = ({ parts }: StoredRun): number => parts[0]?.seq ?? 0
+
+const lastSeqOf = ({ parts }: StoredRun): number => parts.at(-1)?.seq ?? 0
+
+/** Whether the plan has said that it can do without this call. */
+const isOptional = ({ call, storedRun: { run } }: StoredCall): boolean => {
+  for (let node = run.compiled.nodes[call.spec.index]; node !== undefined; node = run.compiled.nodes[node.parent])
+    if (node.policy === "advisory" || node.policy === "settled") return true
+    else if (node.parent === noParent) break
+  return false
+}
+
+export class Failures {
+  readonly ticks: ReadonlyArray<Tick>
+  readonly history: History
+  /** The runs without the pauses, by the call whose handler has begun them. The job's own are under `undefined`. */
+  private readonly runsByCaller: ReadonlyMap<CallFacts | undefined, ReadonlyArray<StoredRun>>
+  /** No retry begins before this tick, because the tick of an earlier retry may hold the only copy of a result. */
+  readonly firstSeq: number
+
+  constructor(ticks: ReadonlyArray<Tick>) {
+    this.ticks = ticks
+    this.history = new History(ticks)
+    const runs = [...this.history.parts.keys()].flatMap((place) => (isPause({ place }) ? [] : this.history.at(place)))
+    this.runsByCaller = Map.groupBy(runs, ({ caller }) => caller?.call)
+    this.firstSeq = 1 + ticks.findLastIndex(({ retry }) => retry !== undefined)
+  }
+
+  /** The runs that this call has begun, or else those of the job. */
+  runsOf(caller?: CallFacts): ReadonlyArray<StoredRun> {
+    return this.runsByCaller.get(caller) ?? []
+  }
+
+  /** In the order of the log. */
+  list(): ReadonlyArray<Failure> {
+    return this.ticks.slice(this.firstSeq).flatMap(({ parts, seq }) =>
+      parts.flatMap((part) =>
+        eventsOf(part).flatMap((event): Failure | [] => {
+          if (isPause({ place: part.run })) return []
+          if (event.type === "deadline") return this.describeDeadline(this.history.at(part.run), seq) ?? []
+          if (!isEnd(event) || event.result !== "failure") return []
+          const stored = storedCallAt(this.history.at(part.run), event.node)
+          if (wasStopped(stored.call) || this.passesFailureOn(stored.call)) return []
+          return { ...stored, mayPass: event.mayPass, end: event, starts: this.listStarts(stored) }
+        })
+      )
+    )
+  }
+
+  /** Whether the job has done without the call: by a policy, in a handler around it, or with a later run. */
+  isHandled(failure: Failure): boolean {
+    if (hasSucceeded(failure.storedRun) || isOptional(failure)) return true
+    return listCallChain(failure).some(({ call, storedRun }) => {
+      if (call !== failure.call && call.end?._tag === "success") return true
+      const laterRuns = this.runsOf(storedRun.caller?.call).filter((run) => firstSeqOf(run) > lastSeqOf(storedRun))
+      return laterRuns.some(hasOwnResult)
+    })
+  }
+
+  private passesFailureOn(call: CallFacts): boolean {
+    const childRuns = this.runsOf(call).toSorted((a, b) => lastSeqOf(a) - lastSeqOf(b))
+    const lastChildRun = childRuns.at(-1)
+    // a timeout has stopped the child run, and not the other way round
+    return lastChildRun !== undefined && !hasSucceeded(lastChildRun) && call.stop === undefined
+  }
+
+  /** A read continues at its first failed attempt, so that it gets all its retries again. A write continues at its last. */
+  private listStarts({ call, storedRun }: StoredCall): ReadonlyArray<number> {
+    const { index } = call.spec
+    const isCommitted = (order: number) => call.effects.some((one) => one.order === order && one.state === "committed")
+    const showsFailure = (event: Event | Note): boolean =>
+      "node" in event &&
+      event.node === index &&
+      (isEnd(event) || event.type === "timeout" || (event.type === "intended" && !isCommitted(event.effect.order)))
+    const seqs = storedRun.parts.flatMap((part) =>
+      part.seq >= this.firstSeq && eventsOf(part).some(showsFailure) && !isOnlyRestart(part, index) ? part.seq : []
+    )
+    const lastStart = storedRun.parts.findLast(({ starts }) => starts.includes(index))?.seq ?? -1
+    const ofLastAttempt = seqs.find((seq) => seq > lastStart) ?? lastSeqOf(storedRun)
+    return mayWrite(call) ? [ofLastAttempt] : [...new Set([seqs[0] ?? ofLastAttempt, ofLastAttempt])]
+  }
+
+  private describeDeadline(storedRun: StoredRun, seq: number): Failure | undefined {
+    const call = storedRun.run.calls.values().find(({ stop }) => stop?.reason.source === "deadline")
+    if (call === undefined) return undefined
+    // A retry has the time that was left at the last tick that stays. So go back over all ticks that concern only reads.
+    const lastKept = this.ticks.findLastIndex(
+      (tick) => tick.seq < seq && (tick.seq === firstSeqOf(storedRun) || this.mustStay(tick))
+    )
+    return { storedRun, call, mayPass: "later", end: undefined, starts: [...new Set([lastKept + 1, seq])] }
+  }
+
+  private mustStay({ input, parts, retry }: Tick): boolean {
+    if ((input ?? retry) !== undefined) return true
+    return parts.some((part) => {
+      const { caller, run } = this.history.at(part.run)
+      const nodes = [...part.starts, ...eventsOf(part).flatMap((event) => ("node" in event ? event.node : []))]
+      const concernsWrite = nodes.flatMap((node) => run.calls.get(node) ?? []).some(mayWrite)
+      return concernsWrite || eventsOf(part).some(isAboutQuestion) || (part.opened !== undefined && caller === undefined)
+    })
+  }
+}
+
+/** Whether a call of the run has answered, or has failed for good. The job may then have failed because of that. */
+const hasOwnResult = ({ parts, run }: StoredRun): boolean =>
+  parts.flatMap(eventsOf).some((event) => {
+    if (event.type !== "ended" || event.result === "retry" || event.mayPass !== undefined) return false
+    return event.result === "success" || run.calls.get(event.node)?.stop === undefined
+  })
+
+/** The end of an orphan that runs again is no failure. */
+const isOnlyRestart = (part: StoredRun["parts"][number], node: number): boolean =>
+  eventsOf(part).some(
+    (event) => isEnd(event) && event.node === node && event.isOrphan === true && event.result === "retry"
+  )

@@ -1,0 +1,210 @@
+/**
+ * Decides whether the ticks from a failure on can be set aside (`log/waiting.ts`), and what the tick of the retry must
+ * store again. The log then reads as after a crash during the failed call, and recovery does the rest.
+ *
+ * - **Forget no change.** Those ticks must have no undo, no question, no message, and no write or nested job that began in them.
+ * - **Keep what has succeeded.** If a call ran beside the failed one and has succeeded since, its end is stored again.
+ * - **Nothing happened.** Every other write that has ended there was refused, is settled in the inbox, or may be repeated.
+ */
+import * as Result from "effect/Result"
+import * as Contract from "../../../Contract.ts"
+import * as ContractRules from "../../data/contractRules.ts"
+import { isPause } from "../../engine/job/state/places.ts"
+import type { Part, Tick } from "../../log/encode.ts"
+import type { InboxRecords } from "../../log/inbox/records.ts"
+import { eventsOf } from "../../log/inbox/signs.ts"
+import type { Event, Note } from "../../run/event.ts"
+import type { CallFacts } from "../../run/facts.ts"
+import { entryId } from "../../run/looseEnds.ts"
+import { History, type StoredCall, storedCallAt } from "../read/storedCalls.ts"
+import { replayPart } from "../recovery/recovery.ts"
+import { type Failures, isAboutQuestion, isEnd, mayWrite, wasStopped } from "./failures.ts"
+
+/**
+ * Why a failed write may be sent again, from the strongest reason to the weakest.
+ *
+ * - `unchanged`: it was refused for now, or never reached its service.
+ * - `settled`: it was in doubt, and a probe or a person has found out. Recovery continues with that finding.
+ * - `onRequest`: it was refused for good, or its contract allows a repetition. Only `Session.retry` sends it again.
+ */
+export type Grounds = "unchanged" | "settled" | "onRequest"
+
+export interface SetAside {
+  readonly from: number
+  /** The parts for the tick of the retry. */
+  readonly parts: ReadonlyArray<Part>
+  /** The weakest grounds of any write in those ticks. */
+  readonly grounds: Grounds
+  /** Whether a write may be sent again, here or in a nested job. */
+  readonly sendsWrite: boolean
+}
+
+export interface RetryContext {
+  readonly id: string
+  readonly failures: Failures
+  /** Absent if nobody can have settled a write yet. */
+  readonly records: InboxRecords | undefined
+}
+
+/** A call, with its events in the ticks that are set aside. A start counts as an event. */
+interface LateCall extends StoredCall {
+  readonly events: Array<Event | Note>
+  hasStarted: boolean
+}
+
+/** The events that the retry stores again for one call. */
+interface Kept {
+  readonly late: LateCall
+  readonly events: ReadonlyArray<Event | Note>
+  readonly grounds: Grounds
+}
+
+/** Fails with the reason why a retry could repeat or forget a change. */
+export const planSetAside = (context: RetryContext, from: number): Result.Result<SetAside, string> =>
+  Result.gen(function* () {
+    const { failures } = context
+    const lateCalls = yield* listLateCalls(failures, from)
+    const earlier = new History(failures.ticks.slice(0, from))
+    const writes: Array<Kept> = []
+    const reads: Array<Kept> = []
+    for (const late of lateCalls) {
+      const before = findRunningCall(earlier, late)
+      if (mayWrite(late.call)) writes.push(yield* judgeWrite(context, late, before, from))
+      else if (before !== undefined && hasAnswerToKeep(failures, late)) reads.push(keepSuccess(late, before))
+    }
+    const parts = encodeKept(failures.ticks, from, [...writes, ...reads]) ?? encodeKept(failures.ticks, from, writes)
+    if (parts === undefined) return yield* Result.fail("a write beside the failed call has ended, and others wait for it")
+    const weakest = (["onRequest", "settled"] as const).find((one) => writes.some(({ grounds }) => grounds === one))
+    const hasFailedWrite = writes.some(({ late: { call } }) => call.attempts > 0 && call.end?._tag !== "success")
+    const sendsWrite = hasFailedWrite || failures.ticks.at(-1)?.nested?.failed !== undefined
+    return { from, parts, grounds: weakest ?? "unchanged", sendsWrite }
+  })
+
+const listLateCalls = ({ history, ticks }: Failures, from: number): Result.Result<ReadonlyArray<LateCall>, string> => {
+  const lateCalls = new Map<CallFacts, LateCall>()
+  for (const { end, input, nested, parts } of ticks.slice(from)) {
+    if (end === "interrupted") return Result.fail("it was stopped")
+    if (input?.kind === "messages") return Result.fail("it has read a message since its failure")
+    if (nested?.lastBegunAt !== undefined && nested.lastBegunAt > from)
+      return Result.fail("it has begun another job since its failure")
+    for (const part of parts.filter(({ run }) => !isPause({ place: run }))) {
+      const storedRun = history.at(part.run)
+      const lateCallAt = (node: number): LateCall => {
+        const stored = storedCallAt(storedRun, node)
+        const late = lateCalls.get(stored.call) ?? { ...stored, events: [], hasStarted: false }
+        lateCalls.set(stored.call, late)
+        return late
+      }
+      for (const node of part.starts) lateCallAt(node).hasStarted = true
+      for (const event of eventsOf(part)) {
+        if (isAboutQuestion(event)) return Result.fail("a question has opened or closed since its failure")
+        if (!("node" in event) || storedRun.run.calls.get(event.node) === undefined) continue
+        const late = lateCallAt(event.node)
+        const { name } = late.call.spec.tool
+        if (event.type === "compensating" || event.type === "undoingOrphan") return Result.fail(`${name} was undone`)
+        if (event.type === "stopCall") return Result.fail(`somebody has stopped ${name}`)
+        if (isEnd(event) && event.refusal === "denied") return Result.fail(`${name} was denied`)
+        late.events.push(event)
+      }
+    }
+  }
+  return Result.succeed([...lateCalls.values()])
+}
+
+/** Returns the call as it was before the ticks that are set aside, if its last attempt was running then. */
+const findRunningCall = (earlier: History, { call, hasStarted, storedRun }: LateCall): CallFacts | undefined => {
+  const { place } = storedRun.run.opening
+  const before = earlier.parts.has(place) ? earlier.at(place).run.calls.get(call.spec.index) : undefined
+  return before?.isRunning === true && !hasStarted ? before : undefined
+}
+
+/** A stopped read may have returned only a part of its answer. A handler with child runs replays them instead. */
+const hasAnswerToKeep = (failures: Failures, { call, storedRun }: LateCall): boolean =>
+  call.end?._tag === "success" &&
+  (call.stop === undefined || storedRun.run.opening.isStep === true) &&
+  failures.runsOf(call).length === 0 &&
+  !storedRun.run.compiled.nodes.some(({ policy }) => policy === "quorum")
+
+/** The stop that followed the failure is set aside, so a call that has succeeded despite it now counts as a success. */
+const keepSuccess = (late: LateCall, before: CallFacts): Kept => {
+  const events = late.events.flatMap((event): Event | Note | [] => {
+    if (event.type === "ended") return before.stop === undefined ? { ...event, result: "success" } : event
+    return event.type === "intended" || event.type === "effect" ? event : []
+  })
+  return { late, events, grounds: "unchanged" }
+}
+
+const judgeWrite = (
+  context: RetryContext,
+  late: LateCall,
+  before: CallFacts | undefined,
+  from: number
+): Result.Result<Kept, string> => {
+  const { call, events, hasStarted } = late
+  const { contract, tool } = call.spec
+  const end = events.findLast(isEnd)
+  const hasWorked = Contract.actsAtStart(contract)
+    ? hasStarted || (before !== undefined && end !== undefined)
+    : end !== undefined || events.some(({ type }) => type === "intended" || type === "effect")
+  const isGateUnused = !Contract.actsAtStart(contract) && call.history.ownEffects.length === 0
+  if (!hasWorked || (isGateUnused && before === undefined)) return Result.succeed(keepNothing(late, "unchanged"))
+  if (call.history.leftBehind) return Result.fail(`${tool.name} may still be running`)
+  const changed = Result.fail(`${tool.name} may have made a change since the failure`)
+  if (before === undefined) return changed
+  if (call.end?._tag !== "success" || call.stop?.timeout !== undefined) return judgeFailedWrite(context, late, before)
+  const hasLateChildRun = context.failures.runsOf(call).some(({ parts }) => parts.some(({ seq }) => seq >= from))
+  return hasLateChildRun ? changed : Result.succeed(keepSuccess(late, before))
+}
+
+const keepNothing = (late: LateCall, grounds: Grounds): Kept => ({ late, events: [], grounds })
+
+const judgeFailedWrite = (
+  { id, records }: RetryContext,
+  late: LateCall,
+  before: CallFacts
+): Result.Result<Kept, string> => {
+  const { call, events, storedRun } = late
+  const { contract, index: node, tool } = call.spec
+  const { fates = {}, ownEffects, restarts } = call.history
+  const actsAtStart = Contract.actsAtStart(contract)
+  const end = events.findLast(isEnd)
+  const hasCommitted = actsAtStart
+    ? ownEffects.some(({ state }) => state === "committed")
+    : events.some((event) => event.type === "effect" && event.state === "committed")
+  const mayRepeat = actsAtStart && ContractRules.mayRepeat(contract, true)
+  if (hasCommitted)
+    return mayRepeat ? Result.succeed(keepNothing(late, "onRequest")) : Result.fail(`${tool.name} has happened`)
+
+  // a refused write keeps the state `unknown`, and only its fate says that nothing happened
+  const entries = ownEffects
+    .filter(({ ordinal, state }) => state === "unknown" && fates[ordinal] !== "refused")
+    .map(({ key }) => entryId(id, { place: storedRun.run.opening.place, tool: tool.name, key, restarts }, "doubt"))
+  const openEntry = entries.find((entry) => records?.closingOf(entry)?.as !== "notHappened")
+  if (openEntry !== undefined) {
+    if (actsAtStart && records?.closingOf(openEntry)?.as === "happened")
+      return Result.succeed(keepNothing(late, "settled"))
+    if (mayRepeat) return Result.succeed(keepNothing(late, "onRequest"))
+    return Result.fail(`${tool.name} may have happened. If it has not, close entry ${openEntry} of the inbox as not happened`)
+  }
+
+  const isVerdict = end !== undefined && end.mayPass === undefined && end.isOrphan !== true && !wasStopped(call)
+  // A probe may have come before the request has landed. So leave such a write in doubt, and recovery asks the probe again.
+  const isUnseen = Object.values(fates).includes("unseen")
+  const grounds = isVerdict ? "onRequest" : isUnseen || entries.length > 0 ? "settled" : "unchanged"
+  const isKnownAbsent = actsAtStart && !isUnseen && before.history.recoveryState !== "notBegun"
+  return Result.succeed({ late, events: isKnownAbsent ? [{ type: "notBegun", node }] : [], grounds })
+}
+
+/**
+ * Returns one part for each event. Returns `undefined` if one of those events would start another call, because only a
+ * running job can check that call first.
+ */
+const encodeKept = (ticks: ReadonlyArray<Tick>, from: number, kept: ReadonlyArray<Kept>): Array<Part> | undefined => {
+  const earlier = new History(ticks.slice(0, from))
+  const { age, time } = ticks[from - 1] ?? { age: 0, time: 0 }
+  const parts = kept.flatMap(({ events, late }) =>
+    events.map((event) => ({ run: late.storedRun.run.opening.place, events: [event], starts: [] }) as unknown as Part)
+  )
+  const startsCall = parts.some((part) => replayPart(earlier.at(part.run).run, { ...part, age, time }).starts.length > 0)
+  return startsCall ? undefined : parts
+}

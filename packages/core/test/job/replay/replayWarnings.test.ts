@@ -13,7 +13,7 @@ it("a replayed failure keeps its words, and warns", async () => {
   const [first, second] = [await inProcess(job), await inProcess(job)]
   assert.deepStrictEqual([first.warnings, second.error], [[], first.error])
   assert.lengthOf(second.warnings, 1)
-  assert.match(second.warnings[0]!, /job order-7 failed in an earlier run.*A batch that writes/)
+  assert.match(second.warnings[0]!, /job order-7 failed in an earlier run.*Session\.retry/)
 })
 
 it("a job that has lost a call keeps the words of its error, and warns with the tool and the remedy", async () => {

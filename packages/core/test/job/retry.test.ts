@@ -148,7 +148,8 @@ describe("the next run replays", () => {
     "a step's 404": (shop) => Session.step("ask", shop.send("ask", 404), { success: Schema.String }),
     "a write that may have happened": (shop) => shop.write("pay", 504),
     "a job that has undone something": (shop) => Fanout.atomic(Effect.andThen(shop.book, shop.read("price", 503))),
-    "a 429 after which the job has written": (shop) => Effect.tapError(shop.write("pay", 429), () => shop.write("sorry")),
+    "a 429 after which the job has written": (shop) =>
+      Effect.tapError(shop.write("pay", 429), () => shop.write("sorry")),
     "a 429 after which a nested job has written": (shop) =>
       Effect.tapError(shop.write("pay", 429), () => Session.resumable(shop.write("sorry"), "inner")),
     "a 402 beside an optional 503": (shop) =>
@@ -156,7 +157,9 @@ describe("the next run replays", () => {
     "a 402 after the 503 of another branch": (shop) =>
       both(Effect.ignore(shop.read("tip", 503)), shop.write("pay", 402, 100)),
     "a nested 429 that its parent has handled": (shop) =>
-      Effect.catch(Session.resumable(shop.write("bank a", 429), "a"), () => Session.resumable(shop.write("bank b"), "b"))
+      Effect.catch(Session.resumable(shop.write("bank a", 429), "a"), () =>
+        Session.resumable(shop.write("bank b"), "b")
+      )
   }
   for (const [name, make] of Object.entries(cases))
     test(name, function* (shop) {
@@ -198,7 +201,12 @@ describe("the next run continues once a write in doubt is closed", () => {
   ] as const)
     test(`as ${as}`, function* (shop, log) {
       const handler = () => Effect.asVoid(shop.send("pay", 504))
-      const Pay = Tool.make("pay", { contract: Contract.request(), success: Schema.Void, failure: Schema.Unknown, handler })
+      const Pay = Tool.make("pay", {
+        contract: Contract.request(),
+        success: Schema.Void,
+        failure: Schema.Unknown,
+        handler
+      })
       const job = run(Effect.andThen(Fanout.call(Pay), shop.write("mail")))
       assert.deepStrictEqual([yield* job, yield* status()], [false, "failed"])
       shop.isDown = false

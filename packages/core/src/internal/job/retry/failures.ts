@@ -135,7 +135,9 @@ export class Failures {
       const { caller, run } = this.history.at(part.run)
       const nodes = [...part.starts, ...eventsOf(part).flatMap((event) => ("node" in event ? event.node : []))]
       const concernsWrite = nodes.flatMap((node) => run.calls.get(node) ?? []).some(mayWrite)
-      return concernsWrite || eventsOf(part).some(isAboutQuestion) || (part.opened !== undefined && caller === undefined)
+      return (
+        concernsWrite || eventsOf(part).some(isAboutQuestion) || (part.opened !== undefined && caller === undefined)
+      )
     })
   }
 }

@@ -73,7 +73,8 @@ export const planSetAside = (context: RetryContext, from: number): Result.Result
       else if (before !== undefined && hasAnswerToKeep(failures, late)) reads.push(keepSuccess(late, before))
     }
     const parts = encodeKept(failures.ticks, from, [...writes, ...reads]) ?? encodeKept(failures.ticks, from, writes)
-    if (parts === undefined) return yield* Result.fail("a write beside the failed call has ended, and others wait for it")
+    if (parts === undefined)
+      return yield* Result.fail("a write beside the failed call has ended, and others wait for it")
     const weakest = (["onRequest", "settled"] as const).find((one) => writes.some(({ grounds }) => grounds === one))
     const hasFailedWrite = writes.some(({ late: { call } }) => call.attempts > 0 && call.end?._tag !== "success")
     const sendsWrite = hasFailedWrite || failures.ticks.at(-1)?.nested?.failed !== undefined
@@ -184,7 +185,9 @@ const judgeFailedWrite = (
     if (actsAtStart && records?.closingOf(openEntry)?.as === "happened")
       return Result.succeed(keepNothing(late, "settled"))
     if (mayRepeat) return Result.succeed(keepNothing(late, "onRequest"))
-    return Result.fail(`${tool.name} may have happened. If it has not, close entry ${openEntry} of the inbox as not happened`)
+    return Result.fail(
+      `${tool.name} may have happened. If it has not, close entry ${openEntry} of the inbox as not happened`
+    )
   }
 
   const isVerdict = end !== undefined && end.mayPass === undefined && end.isOrphan !== true && !wasStopped(call)
@@ -205,6 +208,8 @@ const encodeKept = (ticks: ReadonlyArray<Tick>, from: number, kept: ReadonlyArra
   const parts = kept.flatMap(({ events, late }) =>
     events.map((event) => ({ run: late.storedRun.run.opening.place, events: [event], starts: [] }) as unknown as Part)
   )
-  const startsCall = parts.some((part) => replayPart(earlier.at(part.run).run, { ...part, age, time }).starts.length > 0)
+  const startsCall = parts.some(
+    (part) => replayPart(earlier.at(part.run).run, { ...part, age, time }).starts.length > 0
+  )
   return startsCall ? undefined : parts
 }

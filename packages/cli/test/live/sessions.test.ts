@@ -2,10 +2,11 @@
  * Stored sessions on the command line: runs that continue after a crash, and `toolscope sessions`.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { type Report, Session } from "@toolscope/core"
+import { Contract, Fanout, Plan, Question, type Report, Session } from "@toolscope/core"
 import { SqliteLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import * as TestClock from "effect/testing/TestClock"
 import { randomBytes } from "node:crypto"
 import { existsSync, readFileSync } from "node:fs"
 import { startPostgres } from "../../../durable/test/postgres.ts"
@@ -339,6 +340,41 @@ describe("toolscope sessions", () => {
       readonly session: { readonly runs: ReadonlyArray<{ readonly report: Report.Json }> }
     }
     assert.deepStrictEqual(shown.session.runs[0]!.report, reportOf(done))
+  })
+
+  it("stops a session that waits, and says so only if it has", async () => {
+    using it = place({ all: [child("a", "plain"), child("b", "room")] })
+    await it.run(["--session", "trip"])
+    assert.include((await it.sessions("stop", "trip")).stdout, "stopped trip: run it once more")
+    assert.include((await it.sessions("show", "trip")).stdout, "it was stopped: run it once more")
+    const late = await it.sessions("answer", "trip", "trip.1/b?0=204")
+    assert.strictEqual(late.code, 2)
+    assert.include(late.stderr, "its job was stopped")
+    const last = await it.run(["--json", "--session", "trip"])
+    assert.deepStrictEqual([last.code, reportOf(last).status], [130, "interrupted"])
+    const again = await it.sessions("stop", "trip")
+    assert.strictEqual(again.code, 2)
+    assert.include(again.stderr, "nothing was stopped: trip is interrupted")
+  })
+
+  it("shows when a job is due, and refuses an answer after its timeout", async () => {
+    using it = place(call("plain"))
+    const file = it.files.path("jobs.db")
+    const room = Plan.effect(Question.ask({ prompt: "Which room?", schema: Schema.Number }), Contract.readOnly)
+    // the test's clock begins in 1970, so the timeout is long over for the command
+    await Fanout.run(room).pipe(
+      Effect.timeout("1 hour"),
+      Session.resumable("offer"),
+      Effect.flip,
+      Effect.provide([SqliteLog.layer(file), TestClock.layer()]),
+      Effect.runPromise
+    )
+    assert.include((await it.sessions("show", "offer", "--log", file)).stdout, "it is due at 1970-01-01 01:00")
+    const shown = await it.sessions("show", "offer", "--json", "--log", file)
+    assert.strictEqual(JSON.parse(shown.stdout).session.wakeAt, 3_600_000)
+    const late = await it.sessions("answer", "offer", "offer.1/?0=204", "--log", file)
+    assert.strictEqual(late.code, 2)
+    assert.include(late.stderr, "a timeout of its job ended at 1970-01-01T01:00:00.000Z")
   })
 
   it("copies a session into a log that continues it elsewhere, and deletes it", async () => {

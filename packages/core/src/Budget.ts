@@ -16,6 +16,9 @@
  * before a question into a child run, which is not repeated. In a loop of your own, requests to the model count only if
  * you make them through a tool.
  *
+ * `wallClock` does not count the time for which a job is suspended, or has no process. To limit an approval, set `approvalExpires`,
+ * or put `Effect.timeout` around it, inside the job.
+ *
  * A fan-out first reserves one attempt for each call that the plan cannot succeed without. Optional calls, the children
  * of quorums and races, and retries reserve their cost when they start.
  *

@@ -184,8 +184,9 @@ describe("docs/errors.md", () => {
   })
 
   it("lists every reason why a stored program cannot continue", () => {
-    const reasons: Reasons<SessionError.Suspended | SessionError.Diverged | Log.Reason> = {
+    const reasons: Reasons<SessionError.Suspended | SessionError.Stopped | SessionError.Diverged | Log.Reason> = {
       Suspended: new SessionError.Suspended({ session: "trip-7", questions: [] }),
+      Stopped: new SessionError.Stopped({ session: "trip-7" }),
       Diverged: new SessionError.Diverged({ run: "trip-7.1", why: "this is another plan" }),
       Replaced: new Log.Replaced({ session: "trip-7" }),
       Unavailable: new Log.Unavailable({ cause: new Error("connection refused") }),

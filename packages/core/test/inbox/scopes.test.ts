@@ -160,7 +160,7 @@ describe("a job that nobody finishes", () => {
       yield* pass(28)
       assert.isEmpty(heard)
       yield* pass(10)
-      assert.deepStrictEqual([heard, (yield* Inbox.list(log)).items], [[review ? "onPerson" : "Warn"], []])
+      assert.deepStrictEqual(heard, [review ? "onPerson" : "Warn"])
     })
   )
 
@@ -189,7 +189,8 @@ describe("a job that nobody finishes", () => {
       yield* Inbox.close(log, entries[0]!.id, as)
       assert.deepStrictEqual(
         (yield* listAll(log)).map(({ tool }) => tool),
-        as === "happened" ? [] : ["book"]
+        // a job that has paid is still unfinished, but has nothing left to undo
+        [as === "happened" ? "pay" : "book"]
       )
     })
   )
@@ -221,7 +222,7 @@ describe("a double click", () => {
   const twice = (job: Job) =>
     Effect.tap(Effect.sync(Log.memory), (log) => Effect.forEach(["first", "second"], (id) => play(log, job, { id })))
 
-  it.effect("lists the second room on request, and lets onPerson close it", () =>
+  it.effect("lists the second room, and lets onPerson close it", () =>
     Effect.gen(function* () {
       const { checkout, rooms, tools } = makeShop()
       const log = yield* twice(checkout())
@@ -229,9 +230,9 @@ describe("a double click", () => {
         (yield* listAll(log)).map(({ kind, owner, review, session }) => [kind, review, owner, session]),
         [["undo", "doubled", "person", "second"]]
       )
-      assert.isEmpty((yield* Inbox.list(log)).items)
+      assert.isEmpty((yield* Inbox.list(log, { review: false })).items)
       yield* Effect.forkChild(
-        Inbox.work(log, tools, { review: true, onPerson: ({ id }) => Inbox.close(log, id, "kept") })
+        Inbox.work(log, tools, { onPerson: ({ id }) => Inbox.close(log, id, "kept") })
       )
       yield* pass(2)
       assert.deepStrictEqual(

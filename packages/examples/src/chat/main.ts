@@ -29,7 +29,6 @@ const chats = await createChats({
   },
   log: join(folder, "chats.db"),
   inbox: {
-    review: true,
     onPerson: ({ id, tool }) => console.error(`${tool} needs a person: toolscope inbox show ${id}`)
   },
   // everybody is the treasurer here: read your application's session instead

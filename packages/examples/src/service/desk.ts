@@ -109,7 +109,7 @@ export const inboxWorker = Layer.effectDiscard(
   Effect.gen(function* () {
     const onPerson = ({ id, session }: Inbox.Entry) =>
       Effect.logError(`ticket ${session} needs a person: toolscope inbox show ${id}`)
-    yield* Effect.forkScoped(Inbox.work(yield* Log.Current, [], { review: true, onPerson }))
+    yield* Effect.forkScoped(Inbox.work(yield* Log.Current, [], { onPerson }))
   })
 )
 

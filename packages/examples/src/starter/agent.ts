@@ -23,6 +23,6 @@ export const agentOn = <E, R>(log: Effect.Effect<Chat.Store, E, R>) =>
       quota: ({ owner }) => ({ id: `${owner}/${new Date().toISOString().slice(0, 10)}`, costs: { tokens: 1_000_000 } }),
       fanout: { drain: "30 seconds" }, // how long Stop waits for a running mail
       // The worker asks the probe about a write whose outcome is unknown. After `probeFor`, it calls a person.
-      inbox: { review: true, probeFor: "30 seconds", onPerson }
+      inbox: { probeFor: "30 seconds", onPerson }
     })
   }).pipe(Layer.unwrap)

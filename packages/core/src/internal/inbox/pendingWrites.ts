@@ -38,6 +38,32 @@ const isSuccessfulFinal = ({ call, storedRun }: StoredCall): boolean =>
 const isInOpenPlan = ({ call, storedRun }: StoredCall): boolean =>
   call.settledAt === undefined && Decision.scopesOf(storedRun.run.decisionState, call.spec.index).length > 0
 
+/** The writes that are or may be in effect, without those that have an `undo` entry or were ruled out. */
+const listUnaccountedWrites = (
+  calls: ReadonlyArray<StoredCall>,
+  otherEntries: ReadonlyArray<ListedEntry>
+): ReadonlyArray<PendingWrite> => {
+  const accountedEntriesByCall = Map.groupBy(
+    otherEntries.filter(({ entry }) => entry.kind === "undo" || entry.closed?.as === "notHappened"),
+    ({ looseEnd }) => looseEnd?.call
+  )
+  const isAccountedFor = ({ call, effect }: PendingWrite): boolean =>
+    accountedEntriesByCall.get(call)?.some(({ entry }) => entry.key === effect.key) === true
+  return calls.flatMap(listRemainingWrites).filter((write) => !isAccountedFor(write))
+}
+
+/** The last write of a tool that is known to have happened, by its answer, a probe or a person, and that still stands. */
+export const findLastStandingWrite = (
+  history: History,
+  otherEntries: ReadonlyArray<ListedEntry>
+): PendingWrite | undefined => {
+  const foundKeys = new Set(otherEntries.flatMap(({ entry }) => (entry.closed?.as === "happened" ? [entry.key] : [])))
+  return listUnaccountedWrites(listCalls(history), otherEntries).findLast(
+    ({ call, effect }) =>
+      call.spec.node.options.isStep !== true && (effect.state === "committed" || foundKeys.has(effect.key))
+  )
+}
+
 /**
  * `otherEntries` are the other entries of the session. `legacyAtomicPlaces` are the keys of the runs in open scopes
  * that release 0.7 or earlier has stored without `isAtomic`.
@@ -47,14 +73,8 @@ export const findPendingWrites = (
   otherEntries: ReadonlyArray<ListedEntry>,
   legacyAtomicPlaces: ReadonlySet<string>
 ): ReadonlyArray<PendingWrite> => {
-  const accountedEntriesByCall = Map.groupBy(
-    otherEntries.filter(({ entry }) => entry.kind === "undo" || entry.closed?.as === "notHappened"),
-    ({ looseEnd }) => looseEnd?.call
-  )
-  const isAccountedFor = ({ call, effect }: PendingWrite): boolean =>
-    accountedEntriesByCall.get(call)?.some(({ entry }) => entry.key === effect.key) === true
   const calls = listCalls(history)
-  const writes = calls.flatMap(listRemainingWrites).filter((write) => !isAccountedFor(write))
+  const writes = listUnaccountedWrites(calls, otherEntries)
   const possibleFinalCalls = [...writes, ...calls.filter(isSuccessfulFinal)]
   const placesKeptByFinal = new Set(
     possibleFinalCalls.flatMap((call) => findFinalRun(call)?.run.opening.final!.places ?? [])

@@ -72,13 +72,14 @@ export type InboxEntry = {
    */
   readonly unexplained?: true
   /**
-   * Marks work that may be right. Lists and `onPerson` get such an entry only with the option `review`.
+   * Marks work that may be right. With `review: false`, lists and `onPerson` do not get such an entry.
    *
    * | review | kind | means | closing it as `notHappened` | as `kept` |
    * | --- | --- | --- | --- | --- |
    * | `unfinished` | `stalled` | no process runs a job that has writes in an open atomic scope or plan. `keeps` lists them, and `tool` and `params` name the first | ends the job, and has the runtime undo them | ends the job, and leaves them |
-   * | `unfinished`, with an empty `runId` | `stalled` | a job cannot continue: its replay waits in vain, or `maxCrashes` has given it up. `error` says why, and `keeps` may be empty | the same | the same |
-   * | `doubled` | `undo` | an earlier request had made the final call of this write's scope. A write with `once` is listed only beside one under another identity. Writes with a key of yours, and idempotent ones, get no entry | says that you have removed the write | leaves it |
+   * | `unfinished`, with empty `keeps` | `stalled` | no process runs a job that has made a write and has not ended. `tool` and `params` name its last write | ends the job, and undoes nothing | the same |
+   * | `unfinished`, with an empty `runId` | `stalled` | a job cannot continue: its replay waits in vain, or `maxCrashes` has given it up. `error` says why, and `keeps` may be empty | ends the job, and has the runtime undo those | ends the job, and leaves them |
+   * | `doubled` | `undo` | an earlier request had made the final call of this write's scope. A write with `once` is listed only beside one under another identity, and if its parameters hold the values of the final call's identity. Writes with a key of yours, and idempotent ones, get no entry | says that you have removed the write | leaves it |
    *
    * @since 0.8.0
    */
@@ -147,7 +148,7 @@ export type InboxQuery = {
    */
   readonly unexplained?: boolean | undefined
   /**
-   * Also lists the entries with a `review`: unfinished jobs and doubled writes.
+   * Whether to list the entries with a `review` too: unfinished jobs and doubled writes. Default `true`.
    *
    * @since 0.8.0
    */

@@ -8,6 +8,7 @@
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
+import type { Tick } from "../encode.ts"
 
 /**
  * `troubled`: it may be unknown whether the write has happened. `done`: the call has finished, and blocks nothing.
@@ -23,8 +24,8 @@ export type WriteIndexMark =
   | { readonly op: "undo"; readonly change: string }
 
 /**
- * Two rows have these ids instead of a call's: one for an open atomic scope, and one for a write that may have been
- * made twice (`job/inbox/openScopes.ts`).
+ * Two rows have these ids instead of a call's: one for an open atomic scope or an unfinished job that has written, and
+ * one for a write that may have been made twice (`job/inbox/openScopes.ts`).
  */
 export const openScopeRowId = "scope"
 export const doubledRowId = "doubled"
@@ -34,7 +35,7 @@ export const reviewHash = "review 1"
 
 export interface OpenScope {
   readonly session: string
-  /** The last tick of the session. */
+  /** The last tick that has marked the row. */
   readonly seq: number
   /** Whether an earlier process has stored that tick, so that the next heartbeat is due at once. */
   readonly isOverdue: boolean
@@ -90,6 +91,18 @@ export const WritesKey: unique symbol = Symbol.for("@toolscope/core/Log/writes")
 export const marksIn = (tick: unknown): ReadonlyArray<WriteIndexMark> => {
   const { marks, parts } = Object(tick) as { readonly marks?: ReadonlyArray<WriteIndexMark>; readonly parts?: unknown }
   return Array.isArray(parts) ? (marks ?? []) : []
+}
+
+export const opensScopeRow = (mark: WriteIndexMark): boolean => mark.op === "start" && mark.call === openScopeRowId
+
+/**
+ * The tick that the row `scope` of a session names, or `undefined` if the session has no such row. A process that keeps
+ * the row marks it in its first tick, so an earlier mark does not count.
+ */
+export const findWatchedTick = (ticks: ReadonlyArray<Tick>): Tick | undefined => {
+  const concernsRow = (mark: WriteIndexMark): boolean => mark.op !== "undo" && mark.call === openScopeRowId
+  const tick = ticks.findLast((tick) => (tick.isResumed ?? tick.retry) !== undefined || marksIn(tick).some(concernsRow))
+  return marksIn(tick).some(opensScopeRow) ? tick : undefined
 }
 
 interface Entry {

@@ -2,7 +2,6 @@
  * The source still writes the names of `golden/0.11.0/samples.json`. Most have no live type, so the compiler cannot notice their rename.
  */
 import { assert, it } from "@effect/vitest"
-import { readHolder } from "../../src/internal/service/host/processes.ts"
 import { pathOf, readFrozenTypes, readJson, run } from "./fixtures.ts"
 import { samplers } from "./samples.ts"
 

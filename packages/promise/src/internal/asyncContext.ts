@@ -31,6 +31,8 @@ interface OperationStore {
   readonly isJob?: boolean
   /** The rules under which the job began. */
   readonly rules?: Rules
+  /** The object that identifies the job. */
+  readonly session?: object
 }
 
 const { process } = globalThis as { readonly process?: Partial<NodeJS.Process> }
@@ -56,10 +58,11 @@ export const runInOperation = async <A>(operation: Operation, callback: () => A 
 }
 
 /** Runs the code of a job, which may itself be inside a step or a tool of another. */
-export const runAsJob = async <A>(rules: Rules, callback: () => A | PromiseLike<A>): Promise<A> => {
+export const runAsJob = async <A>(session: object, rules: Rules, callback: () => A | PromiseLike<A>): Promise<A> => {
   const outer = operationStorage?.getStore()
   const store = {
     isJob: true,
+    session,
     rules,
     get operation() {
       return outer?.operation
@@ -70,6 +73,12 @@ export const runAsJob = async <A>(rules: Rules, callback: () => A | PromiseLike<
   } finally {
     store.isJob = false
   }
+}
+
+/** The object that identifies the job whose code, step, tool or callback is running the current code. */
+export const currentJobToken = (): object | undefined => {
+  const store = operationStorage?.getStore()
+  return store?.isJob === true ? store.session : store?.operation?.session
 }
 
 /** Whether a replay may run the current code again: it belongs to a running job or step, outside tools and callbacks. */

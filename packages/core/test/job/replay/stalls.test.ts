@@ -114,6 +114,15 @@ describe("a job with the id of a job around it", () => {
     assert.isBelow(seconds, 1)
   })
 
+  it("dies after some seconds in a fiber for which a step waits", async () => {
+    const { inProcess, read } = makeShop()
+    const inner = Effect.orDie(Effect.timeout(Session.resumable(read("a"), "tea"), "1 hour"))
+    const step = Session.step("brew", inner, { success: Schema.String })
+    const { error, seconds } = await inProcess(Session.resumable(step, "tea"))
+    assert.include(error.message, "job tea waits for itself")
+    assert.isBelow(seconds, 10)
+  })
+
   it("runs next, if that job has forked it as its last act", async () => {
     const { inProcess, read } = makeShop()
     const rerun = Effect.forkDetach(Session.resumable(read("a"), "job"), { startImmediately: true })

@@ -82,6 +82,13 @@ export interface WriteIndex<E> {
     readonly show: (session: string) => () => void
     /** The running writes whose heartbeats have stopped. */
     readonly silent: Effect.Effect<ReadonlyArray<WriteRow>, E>
+    /**
+     * Whether somebody else runs the session and is alive, and has a write in flight. With `orBetweenWrites`, it is enough
+     * that the job has written earlier, and has stored a tick in the last seconds.
+     */
+    readonly hasOtherWriter: (session: string, when: "inFlight" | "orBetweenWrites") => Effect.Effect<boolean, E>
+    /** Records that the process which marked the row `scope` in this tick has left the job. Never waits long. */
+    readonly leave: (session: string, seq: number) => Effect.Effect<void>
   }
 }
 

@@ -2,7 +2,16 @@
  * Two requests of one service that concern the same session, for example after a double click.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { call, contract, openLog, runSession, type RunSessionOptions, type SessionContext, tool, unwrap } from "@toolscope/promise"
+import {
+  call,
+  contract,
+  openLog,
+  runSession,
+  type RunSessionOptions,
+  type SessionContext,
+  tool,
+  unwrap
+} from "@toolscope/promise"
 import { EventEmitter, once } from "node:events"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"

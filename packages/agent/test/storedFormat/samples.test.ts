@@ -1,6 +1,7 @@
 /**
  * The source still writes the names of `golden/0.11.0/samples.json`. Most have no live type, so the compiler cannot notice their rename.
  */
+import { readHolder } from "@toolscope/core/internal/shared/platform"
 import { assert, it } from "@effect/vitest"
 import { pathOf, readFrozenTypes, readJson, run } from "./fixtures.ts"
 import { samplers } from "./samples.ts"

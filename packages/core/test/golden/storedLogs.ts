@@ -66,7 +66,8 @@ export const replay = Effect.fnUntraced(function* (sessions: Sessions) {
   const log = Log.memory()
   yield* restore(log, sessions)
   const ids = Object.keys(sessions).filter((id) => sessions[id]!.ticks.length > 0)
-  const listInbox = (query: Inbox.Query) => Effect.map(Inbox.list(log, query), ({ items }) => items)
+  const listInbox = (query: Inbox.Query) =>
+    Effect.map(Inbox.list(log, { review: false, ...query }), ({ items }) => items)
   const kinds = ["approval", "question", "doubt", "undo", "error", "stalled"] as const
   const results = yield* Effect.all({
     sessions: Effect.all(Object.fromEntries(ids.map((id) => [id, replaySession(log, id)]))),

@@ -231,12 +231,10 @@ describe("a double click", () => {
         [["undo", "doubled", "person", "second"]]
       )
       assert.isEmpty((yield* Inbox.list(log, { review: false })).items)
-      yield* Effect.forkChild(
-        Inbox.work(log, tools, { onPerson: ({ id }) => Inbox.close(log, id, "kept") })
-      )
+      yield* Effect.forkChild(Inbox.work(log, tools, { onPerson: ({ id }) => Inbox.close(log, id, "kept") }))
       yield* pass(2)
       assert.deepStrictEqual(
-        [rooms.size, yield* listAll(log), (yield* Inbox.list(log, { closed: true })).items],
+        [rooms.size, yield* listAll(log), (yield* Inbox.list(log, { closed: true, review: false })).items],
         [2, [], []]
       )
     })

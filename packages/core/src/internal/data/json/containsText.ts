@@ -8,4 +8,3 @@ export const containsText = (json: unknown, text: string): boolean =>
         ([key, value]) => (!Array.isArray(json) && containsText(key, text)) || containsText(value, text)
       )
     : String(json).toLowerCase().includes(text)
-

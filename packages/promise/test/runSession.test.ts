@@ -357,10 +357,15 @@ describe("a step", () => {
     assert.deepStrictEqual(await twice(fails), ["Error: no 1", "Error: no 1"])
   })
 
-  it("must answer with JSON", async () => {
-    const message = 'step(): the answer of "choose" must be JSON, got an object'
-    assert.strictEqual((await twice(() => new Date(0)))[0], `TypeError: ${message}`)
-    assert.include((await twice(() => ({ sent: [1n] })))[0], '"choose" at /sent/0 must be JSON')
+  it("must answer with data", async () => {
+    const message = 'step(): the answer of "choose" must be JSON, a Date, a Map, a Set or a bigint, got an object'
+    assert.strictEqual((await twice(() => new EventEmitter()))[0], `TypeError: ${message}`)
+    assert.include((await twice(() => ({ sent: new Set([/a/]) })))[0], '"choose" at /sent/0 must be JSON')
+  })
+
+  it("keeps dates, maps, sets and bigints", async () => {
+    const value = { at: new Date(0), cents: new Map([["Ada", new Set([1n])]]) }
+    assert.deepStrictEqual(await twice(() => value), [value, value])
   })
 
   it("may answer with fields that are undefined", async () => {
@@ -542,4 +547,20 @@ it("refuses an answer that is not JSON, and keeps the question open", async () =
       /^TypeError: answer\(\): the answer .*must be JSON/
     )
   assert.deepStrictEqual(await questionsOf(session.run(program)), open)
+})
+
+it("patched() keeps the old path of a job that waits, and gives a new job the new one", async () => {
+  const changed = async ({ patched, run, step }: SessionContext) => {
+    const insurance = patched("insure") ? await step("insure", () => "insured") : "uninsured"
+    await run(call(asks))
+    return insurance
+  }
+  const finishAfter = async (first: (session: SessionContext) => Promise<unknown>) => {
+    const session = await start()
+    const { questions } = (await errorOf(session.run(first))) as SuspendedError
+    await session.answer(questions[0]!.id, 204)
+    return session.run(changed)
+  }
+  assert.strictEqual(await finishAfter(({ run }) => run(call(asks))), "uninsured")
+  assert.strictEqual(await finishAfter(changed), "insured")
 })

@@ -15,7 +15,7 @@ import type { PartResult } from "./job/replay/storedInputs.ts"
 import type { WorkRow } from "./log/chats/workRows.ts"
 import type { End as ClaimEnd, Entry as ClaimEntry } from "./log/duplicates/claimRecords.ts"
 import type { WriteRow } from "./log/duplicates/writeIndex.ts"
-import type { StoredInput, Part, SavedEnd, SavedOpening, Tick } from "./log/encode.ts"
+import type { StoredInput, Part, SavedCommitValue, SavedEnd, SavedOpening, Tick } from "./log/encode.ts"
 import type { SavedError } from "./log/errors.ts"
 import type { Row as InboxRow } from "./log/inbox/inboxIndex.ts"
 import type { RecordValues as Records } from "./log/inbox/records.ts"
@@ -37,7 +37,7 @@ import type { StoredDelivery } from "./session/overlap.ts"
 type Replace<T, Fields> = T extends unknown ? { [K in keyof T]: K extends keyof Fields ? Fields[K] : T[K] } : never
 
 /** `encodeEffect` copies the whole object, so the log also gets the fields that a run has added to an effect. */
-type EncodedEffect = EffectFact & Partial<KnownEffect>
+type EncodedEffect = EffectFact & Partial<KnownEffect> & Pick<SavedCommitValue, "types">
 
 /** `encodeEvent` converts these fields. */
 interface EncodedFields {
@@ -50,7 +50,7 @@ interface EncodedFields {
 
 /** `encodeEvent` also marks a value that it cannot store. */
 type EncodedEvent<E = Event | Note> = E extends { readonly type: "effect" }
-  ? Replace<E, EncodedFields> & { readonly hasNoValue?: true }
+  ? Replace<E, EncodedFields> & SavedCommitValue
   : Replace<E, EncodedFields>
 
 /** `encodeOpening` stores the approvals beside the settings. */
@@ -76,6 +76,7 @@ interface InputValues {
   readonly messages: ReadonlyArray<Message>
   readonly refusal: EncodedRefusal
   readonly part: PartResult | StoredDelivery
+  readonly patch: true
 }
 
 type EncodedInput<Kind = StoredInput["kind"]> = Kind extends keyof InputValues

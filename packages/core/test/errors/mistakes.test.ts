@@ -28,25 +28,28 @@ const call = (handler: () => Effect.Effect<unknown, any, any>, more = {}) =>
   )
 
 class SoldOut extends Data.TaggedError("SoldOut") {}
+class Row {
+  readonly id = 7
+}
 class Declared extends Schema.TaggedError<Declared>()("Declared", {}) {}
 
 describe("a value that comes back from the log as something else", () => {
   const marked = { contract: Contract.make({ effect: "additive", commit: "marked" }) }
   const part = Effect.flatMap(Session.make(), ({ once }) =>
-    once(Effect.succeed(new Set()), { success: Schema.Unknown })
+    once(Effect.succeed(new Set([new Row()])), { success: Schema.Unknown })
   )
   for (const [expected, program] of [
     [
-      'the result of "t" has an instance of Date at /rows/*/at',
-      Fanout.run(call(() => Effect.succeed({ rows: [{ at: new Date(0) }] })))
+      'the result of "t" has an instance of Row at /rows/*/at',
+      Fanout.run(call(() => Effect.succeed({ rows: [{ at: new Row() }] })))
     ],
     ['the error of "t" is an instance of SoldOut', Fanout.run(call(() => Effect.fail(new SoldOut())))],
-    ['the result of "step" is a bigint', Session.step("step", Effect.succeed(1n), { success: Schema.Unknown })],
+    ['the result of "step" is an instance of Row', Session.step("step", Effect.succeed(new Row()), { success: Schema.Unknown })],
     [
-      'a commit of "t" is an instance of Map',
-      Fanout.run(call(() => Effect.asVoid(Commit.run(Effect.succeed(new Map()))), marked))
+      'a commit of "t" is an instance of Row',
+      Fanout.run(call(() => Effect.asVoid(Commit.run(Effect.succeed(new Row()))), marked))
     ],
-    ["session.once is an instance of Set", Effect.scoped(part)]
+    ["session.once has an instance of Row at /*", Effect.scoped(part)]
   ] as const)
     it.effect(expected, () =>
       Effect.map(warningsOf(stored(program)), (warnings) => {
@@ -55,14 +58,15 @@ describe("a value that comes back from the log as something else", () => {
       })
     )
 
-  it.effect("is not one with a schema, nor bytes, nor one that no log stores", () =>
+  it.effect("is not one with a schema, nor bytes or a date, nor one that no log stores", () =>
     Effect.gen(function* () {
       const date = () => Effect.succeed(new Date(0))
       for (const program of [
         stored(Fanout.run(call(date, { success: Schema.Date }))),
         stored(Fanout.run(call(() => Effect.fail(new Declared()), { failure: Declared }))),
         stored(Fanout.run(call(() => Effect.succeed({ bytes: new Uint8Array(1), gone: undefined })))),
-        Fanout.run(call(date))
+        stored(Fanout.run(call(date))),
+        Fanout.run(call(() => Effect.succeed(new Row())))
       ])
         assert.isEmpty(yield* warningsOf(program))
     })

@@ -19,7 +19,7 @@ const afterKill = async () => {
     return Session.resumable(step, "rows")
   }
   await shop.inProcess(job(["a", "b", "c"], shop.kill))
-  const stall = (minutes = 5) => Effect.timeoutOption(job(["a", "b"]), minutes * 60_000)
+  const stall = (minutes = 3) => Effect.timeoutOption(job(["a", "b"]), minutes * 60_000)
   const list = async (review = true) => (await Effect.runPromise(Inbox.list(shop.memory, { review }))).items
   return { ...shop, job, list, stall }
 }
@@ -34,6 +34,12 @@ it("is listed once for review, however often it runs, until it continues", async
   assert.deepStrictEqual([(await list()).map(({ id }) => id), await list(false)], [[entry!.id], []])
   assert.deepStrictEqual((await inProcess(job(["a", "b", "c"]))).value, ["a", "b", "c"])
   assert.isEmpty(await list())
+})
+
+it("stays listed after its replay has diverged", async () => {
+  const { inProcess, job, list } = await afterKill()
+  assert.strictEqual((await inProcess(job(["a", "b"]))).error._tag, "Diverged")
+  assert.lengthOf(await list(), 1)
 })
 
 it.each([true, false])("alerts a person after waitFor only with review, which is %s", async (review) => {

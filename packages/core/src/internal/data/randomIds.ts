@@ -26,10 +26,22 @@ export const newId = (name: string, fiber: Fiber.Fiber<unknown, unknown>): strin
   return id
 }
 
+/** The `Random` that a job gives its code (`job/replay/random.ts`). */
+export interface SeededByJob extends Random.Random {
+  readonly isSeededByJob: true
+}
+
+/** The `Random` in these services, unless it is Effect's default, or comes from a sweep or a job. */
+export const findApplicationRandom = (services: Context.Context<never>): Random.Random | undefined => {
+  const random = Context.getOrUndefined(services, Random.Random)
+  const isOurs = random === undefined || random === Context.get(services, IdSource) || "isSeededByJob" in random
+  return isOurs ? undefined : random
+}
+
 /** The random part of a job's idempotency keys. Call it in a replay too, so that a seeded job draws the same numbers. */
 export const newSalt = (fiber: Fiber.Fiber<unknown, unknown>): string => {
   // Up to 0.12 the salt came from `Random`. A stored job under a seed must still get the numbers that followed it.
-  const providedRandom = Context.getOrUndefined(fiber.context, Random.Random)
-  if (providedRandom !== undefined && providedRandom !== fiber.getRef(IdSource)) drawBytes(providedRandom)
+  const providedRandom = findApplicationRandom(fiber.context)
+  if (providedRandom !== undefined) drawBytes(providedRandom)
   return newId("", fiber)
 }

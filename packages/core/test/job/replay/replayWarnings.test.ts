@@ -1,10 +1,9 @@
 /**
- * A job says what has happened: a failure that is only replayed, steps that a replay could swap, a takeover, and a last alert.
+ * A job says what has happened: a failure that is only replayed, a takeover, and a last alert.
  */
 import { assert, it } from "@effect/vitest"
 import { Contract, Fanout, Inbox, Log, Session, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
-import * as Schema from "effect/Schema"
 import { io, makeShop } from "../shop.ts"
 
 it("a replayed failure keeps its words, and warns", async () => {
@@ -24,16 +23,6 @@ it("a job that has lost a call keeps the words of its error, and warns with the 
   assert.match(error.message, /differs from its log: the program no longer asks for it; run the session with/)
   assert.lengthOf(warnings, 1)
   assert.match(warnings[0]!, /job order-7 has stored "checkStock" at \S+, but its code no longer.*new id/)
-})
-
-it.each([
-  ["one name at once", () => "draft", 2, 1],
-  ["one name in sequence", () => "draft", 1, 0],
-  ["their own names", (item: string) => `draft ${item}`, 2, 0]
-])("steps with %s", async (_, nameOf, concurrency, expected) => {
-  const draft = (item: string) => Session.step(nameOf(item), io(10), { success: Schema.Void })
-  const job = Session.resumable(Effect.forEach(["Ada", "Bob", "Cy"], draft, { concurrency }), "job")
-  assert.lengthOf((await makeShop().inProcess(job)).warnings, expected)
 })
 
 const batch = (items: number, onPerson: () => Effect.Effect<unknown>, probe?: () => Effect.Effect<boolean, string>) =>

@@ -1,5 +1,5 @@
 /**
- * A replay that cannot go on says so, and stores nothing. One that is only slow continues.
+ * A replay that cannot go on fails as `Diverged`, and stores nothing. One that is only slow continues.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Fanout, type Log, Session, Tool } from "@toolscope/core"
@@ -38,6 +38,17 @@ describe.each(["job", "step", "composite"] as const)("the replay of a %s", (owne
     assert.match(warnings[0]!, /job order-7 is stuck.*"read".*Session.step/)
   })
 
+  it("diverges after a quarter of an hour of its own wait", async () => {
+    const { error, seconds } = await replay(owner, ({ read }) => [read("a"), Effect.andThen(Effect.never, read("a"))])
+    assert.match(error.message, /differs from its log.*waits in vain for "read"/)
+    assert.closeTo(seconds, 930, 40)
+  })
+
+  it("waits as long as its work is busy", async () => {
+    const slow = Session.busy(io(1_500_000))
+    assert.strictEqual((await replay(owner, ({ read }) => [read("a"), Effect.andThen(slow, read("a"))])).value, "a")
+  })
+
   it("waits for a branch that was just as slow in the first run", async () => {
     const { value, warnings } = await replay(owner, ({ read }) => {
       const quick = Effect.andThen(read("first", 1_000), io(200_000))
@@ -62,11 +73,36 @@ it.each(["job", "composite"] as const)(
   }
 )
 
+it.each([
+  [
+    "a step with a shorter list",
+    ({ kill, read }: Shop, isFirst: boolean): Work => {
+      const all = Effect.forEach(isFirst ? ["a", "b", "c"] : ["a", "b"], (item) => read(item), { concurrency: 3 })
+      return Session.step("work", isFirst ? Effect.tap(all, kill) : all, { success: Schema.Json })
+    }
+  ],
+  [
+    "a race whose winner does not come again",
+    ({ kill, read }: Shop, isFirst: boolean): Work => {
+      const race = Effect.raceFirst(read("a", 1_000), Effect.andThen(isFirst ? io(50) : Effect.never, read("b")))
+      return isFirst ? Effect.tap(race, kill) : race
+    }
+  ]
+])("%s diverges within five minutes, and stores nothing", async (_, work) => {
+  const shop = makeShop()
+  await shop.inProcess(Session.resumable(work(shop, true), "job"))
+  const before = Effect.runSync(shop.memory.read("job")).length
+  const { error, seconds } = await shop.inProcess(Session.resumable(work(shop, false), "job"))
+  assert.strictEqual(error._tag, "Diverged")
+  assert.isBelow(seconds, 300)
+  assert.lengthOf(Effect.runSync(shop.memory.read("job")), before)
+})
+
 it("a step warns once if a result waits for a slow branch, and continues", async () => {
   const { value, warnings } = await replay("step", ({ read }) => {
     const both = (millis: number) =>
       Effect.all([Effect.andThen(io(millis), read("a")), read("b", 5_000)], { concurrency: 2 })
-    return [both(1_000), both(400_000)]
+    return [both(1_000), both(200_000)]
   })
   assert.deepStrictEqual([value, warnings.length], [["a", "b"], 1])
   assert.match(warnings[0]!, /job order-7 is stuck.*"read".*Session.step/)
@@ -75,16 +111,16 @@ it("a step warns once if a result waits for a slow branch, and continues", async
 it.each(["step", "composite"] as const)("a %s warns once of a late interruption, and continues", async (owner) => {
   const { value, warnings } = await replay(owner, ({ read }) => {
     const skippable = (skip: Work) => Effect.andThen(Effect.raceFirst(read("search", 1_000), skip), read("summary"))
-    return [skippable(io(50)), skippable(io(400_000))]
+    return [skippable(io(50)), skippable(io(200_000))]
   })
   assert.deepStrictEqual([value, warnings.length], ["summary", 1])
   assert.include(warnings[0], "the first run interrupted that call")
 })
 
 it.each([
-  ["no stored pause", (work: Work) => work, "Diverged"],
-  ["a stored timeout", (work: Work) => Effect.timeout(work, "1 minute"), undefined]
-])("a retry that only one replay makes does not spoil a log with %s", async (_, around, tag) => {
+  ["no stored pause", (work: Work) => work],
+  ["a stored timeout", (work: Work) => Effect.timeout(work, "1 minute")]
+])("a retry that only one replay makes does not spoil a log with %s", async (_, around) => {
   const { done, inProcess, kill, memory, write } = makeShop()
   const job = (failures: number, end: Work): Effect.Effect<unknown, unknown, Log.Current> => {
     const query = Effect.suspend(() => (failures-- > 0 ? Effect.fail("reset") : Effect.void))
@@ -97,9 +133,9 @@ it.each([
   }
   await inProcess(job(0, kill))
   const before = Effect.runSync(memory.read("job")).length
-  const { error, warnings } = await inProcess(job(1, Effect.void))
-  assert.strictEqual(error?._tag, tag)
-  assert.include(error?.message ?? warnings.join(), "sleep")
+  const { error } = await inProcess(job(1, Effect.void))
+  assert.strictEqual(error._tag, "Diverged")
+  assert.include(error.message, "sleep")
   assert.lengthOf(Effect.runSync(memory.read("job")), before)
   await inProcess(job(0, Effect.void))
   assert.deepStrictEqual(done, ["pay", "ship"])

@@ -31,11 +31,10 @@ const booking = new Booking({ id: 7, at: new Date(0) })
 describe("a commit returns its value again", () => {
   const values = {
     "without its undefined fields": [{ id: 7, note: undefined }, { id: 7 }],
-    "with its dates as text": [
+    "with its dates": [
       { id: 7, at: booking.at },
-      { id: 7, at: "1970-01-01T00:00:00.000Z" }
-    ],
-    "unless it is an instance of a class, which may contain credentials": [booking, undefined]
+      { id: 7, at: booking.at }
+    ]
   }
   for (const [name, [value, replayed]] of Object.entries(values))
     it.effect(name, () =>

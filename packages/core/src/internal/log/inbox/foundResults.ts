@@ -11,8 +11,8 @@ import type * as Tool from "../../../Tool.ts"
 import * as codec from "../../data/json/codec.ts"
 import { shortHash } from "../../run/looseEnds.ts"
 import type { SuccessEnd } from "../../run/outcomeRules.ts"
-import { restoreBytes } from "../bytes.ts"
 import { saveResult } from "../encode.ts"
+import { restoreValue } from "../savedValues.ts"
 import { type InboxRecords, writeRecord } from "./records.ts"
 
 const version = 1
@@ -47,7 +47,7 @@ export const readFoundResult = (records: InboxRecords, entryId: string): FoundRe
   const given = closing?.as === "happened" ? records.get("found", entryId, nameResultOf(closing)) : undefined
   const record = given ?? records.get("found", entryId)
   if (record?.version !== version) return undefined
-  const json = restoreBytes(record)
+  const json = restoreValue(record)
   const shown = record.shown !== undefined && { shown: record.shown }
   return { _tag: "success", value: json, json, ...shown, ...(given !== undefined && { isGiven: true }) }
 }

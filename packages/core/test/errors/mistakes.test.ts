@@ -44,7 +44,10 @@ describe("a value that comes back from the log as something else", () => {
       Fanout.run(call(() => Effect.succeed({ rows: [{ at: new Row() }] })))
     ],
     ['the error of "t" is an instance of SoldOut', Fanout.run(call(() => Effect.fail(new SoldOut())))],
-    ['the result of "step" is an instance of Row', Session.step("step", Effect.succeed(new Row()), { success: Schema.Unknown })],
+    [
+      'the result of "step" is an instance of Row',
+      Session.step("step", Effect.succeed(new Row()), { success: Schema.Unknown })
+    ],
     [
       'a commit of "t" is an instance of Row',
       Fanout.run(call(() => Effect.asVoid(Commit.run(Effect.succeed(new Row()))), marked))

@@ -2,13 +2,15 @@
  * Runs a stored program in virtual time, once or until all its questions are answered.
  */
 import { Contract, Log, Plan, Question, Session } from "@toolscope/core"
+import { orderedStep } from "@toolscope/core/internal/shared/replay"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type { Scope } from "effect/Scope"
 import { TestClock } from "effect/testing"
 
 export const read = <A, E>(effect: Effect.Effect<A, E>) => Plan.effect(effect, Contract.readOnly)
-export const step = (millis: number) => Session.step("think", Effect.sleep(millis), { success: Schema.Void })
+/** Stands for any work that takes time, so several of these may overlap under one name. */
+export const step = (millis: number) => orderedStep("think", Effect.sleep(millis), { success: Schema.Void })
 /** An irreversible call that adds its name to `done`, and returns it. */
 export const act = (done: Array<string>, name: string) =>
   Plan.effect(

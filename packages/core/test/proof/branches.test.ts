@@ -78,7 +78,7 @@ const codeOf = (seed: number, owner: Owner, { changes, faults, timing }: World, 
   const requests: Record<string, (name: string) => Task> = {
     commit: (name) => own(commit(name)),
     child: (name) => inCall(commit(name)),
-    step: (name) => Session.step("step", Effect.as(latency(timing), name), { success: Schema.String }),
+    step: (name) => Session.step(`step ${name}`, Effect.as(latency(timing), name), { success: Schema.String }),
     question: (name) => own(Question.ask({ prompt: name, schema: Schema.String })),
     pause: (name) => Effect.as(Effect.sleep(1 + random.int(3)), name),
     timeout: (name) => Effect.as(Effect.timeoutOption(hanging, 1 + random.int(3)), name)

@@ -16,11 +16,10 @@ const shapeOf = (value: unknown): string =>
     return Object.hasOwn(Object(part), "either") ? "?" : part
   })
 
-/** A job that breaks a rule may fail with `Diverged`, or wait with a warning. Any job may replay a stored outage. */
+/** A job that breaks a rule may fail with `Diverged`, but never hang. Any job may replay a stored outage. */
 const judgeFailure = (result: Result, obeys: boolean, when: string): Fault | undefined => {
   if (result._tag === "value" || result._tag === "outage") return undefined
-  if (result._tag === "hang")
-    return result.hasWarned && !obeys ? undefined : { kind: "hang", detail: `${when} never ends` }
+  if (result._tag === "hang") return { kind: "hang", detail: `${when} never ends` }
   return result._tag === "diverged" && !obeys ? undefined : { kind: result._tag, detail: `${when}: ${result.message}` }
 }
 

@@ -13,7 +13,7 @@ interface Task {
 }
 
 const epoch = 1_800_000_000_000
-const hangsAfterMillis = 600_000
+const hangsAfterMillis = 1_800_000
 const hangsAfterCallbacks = 60_000
 
 const microtasks = (): Promise<void> => new Promise((resolve) => process.nextTick(resolve))

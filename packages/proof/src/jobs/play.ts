@@ -17,7 +17,7 @@ export type Ending = `${"kill" | "deploy"}${number}`
 export type Result =
   | { readonly _tag: "value"; readonly value: unknown }
   | { readonly _tag: "outage" | "diverged" | "error"; readonly message: string }
-  | { readonly _tag: "hang"; readonly hasWarned: boolean }
+  | { readonly _tag: "hang" }
 
 export interface Story {
   /** The result of the last process. */
@@ -116,7 +116,7 @@ export const play = async (
     const hasEnded = await machine.runUntil(() => !isAlive || fiber.pollUnsafe() !== undefined)
     const exit = isAlive ? fiber.pollUnsafe() : undefined
     isAlive = false
-    if (!hasEnded) return { _tag: "hang", hasWarned: warnings.some((line) => line.includes("is stuck")) }
+    if (!hasEnded) return { _tag: "hang" }
     return exit?._tag === "Success" ? exit.value : undefined
   }
 

@@ -189,5 +189,5 @@ export const takenOver = (id: string, millis: number): Work => {
     if (isFirst) yield* Effect.orDie((yield* Log.Current).open(id))
     return yield* Effect.as(io(millis), "done")
   })
-  return Session.step("work", work, { success: Schema.String })
+  return Session.step(`work ${id}`, work, { success: Schema.String })
 }

@@ -4,7 +4,6 @@ import { Sweep } from "@toolscope/testing"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
 import { type Bug, shop } from "./shop.ts"
 
@@ -163,10 +162,15 @@ describe("a sweep fails by itself", () => {
   type Subject = Sweep.FaultSubject<Array<string>, unknown, unknown>
   const cases: ReadonlyArray<readonly [string, Partial<Subject>, RegExp, object?]> = [
     ["without a call", { start: () => Session.step("think", Effect.void, { success: Schema.Void }) }, /^NoCall/],
-    ["if a restart hangs", { start: (seen) => (seen.length > 0 ? Effect.never : pay(seen)) }, /^Hung.*fault: crashed/s],
+    [
+      "if a restart hangs",
+      { start: (seen) => Effect.andThen(pay(seen), seen.length > 0 ? Effect.never : Effect.void) },
+      /^Hung.*fault: crashed/s
+    ],
+    ["if a replay is stuck", { start: (seen) => (seen.length > 0 ? Effect.never : pay(seen)) }, /^Diverged/],
     [
       "if parameters are random",
-      { start: () => Effect.flatMap(Random.next, (n) => Fanout.call(Draw, { n })) },
+      { start: () => Effect.suspend(() => Fanout.call(Draw, { n: Math.random() })) },
       /^Diverged/
     ],
     [

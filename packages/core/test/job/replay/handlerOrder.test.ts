@@ -257,7 +257,7 @@ it("random branches get their own results, and act and ask once, wherever the pr
           commit: commit(name, millis),
           "failed commit": Effect.flip(Commit.run(Effect.delay(Effect.fail(name), millis))),
           question: ask(name),
-          step: Session.step("wait", Effect.as(Effect.sleep(millis), name), { success: Schema.String }),
+          step: Session.step(`wait ${name}`, Effect.as(Effect.sleep(millis), name), { success: Schema.String }),
           "child run": Fanout.run(one(commit(name, millis)))
         })[kind]
       return one(Effect.forEach(branches, (steps) => Effect.forEach(steps, perform), { concurrency: 3 }))

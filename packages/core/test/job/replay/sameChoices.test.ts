@@ -109,7 +109,20 @@ describe("steps", () => {
   it("with one name may overlap in a job of 0.12", async () => {
     const { inProcess, kill } = makeShop(logOfRules2())
     await inProcess(Session.resumable(Effect.andThen(begin, kill), "job"))
-    assert.lengthOf((await inProcess(Session.resumable(Effect.andThen(begin, drafts(() => "draft", 2)), "job"))).value, 2)
+    assert.lengthOf(
+      (
+        await inProcess(
+          Session.resumable(
+            Effect.andThen(
+              begin,
+              drafts(() => "draft", 2)
+            ),
+            "job"
+          )
+        )
+      ).value,
+      2
+    )
   })
 })
 
@@ -148,7 +161,10 @@ describe("parts", () => {
   it.effect("without a name may repeat a read", () =>
     Effect.gen(function* () {
       const part = (session: Session.Session) => session.once(Fanout.run(ask("Go?")), { success: Schema.String })
-      assert.deepStrictEqual(yield* finish(inSession((session) => Effect.replicateEffect(part(session), 2))), ["Go?", "Go?"])
+      assert.deepStrictEqual(yield* finish(inSession((session) => Effect.replicateEffect(part(session), 2))), [
+        "Go?",
+        "Go?"
+      ])
     })
   )
 })

@@ -1,5 +1,5 @@
 /**
- * A replay that cannot go on fails as `Diverged`, and stores nothing. One that is only slow continues.
+ * A replay that cannot go on fails as `Diverged`, which it does not store. One that is only slow continues.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Fanout, type Log, Session, Tool } from "@toolscope/core"
@@ -88,14 +88,14 @@ it.each([
       return isFirst ? Effect.tap(race, kill) : race
     }
   ]
-])("%s diverges within five minutes, and stores nothing", async (_, work) => {
+])("%s diverges within five minutes, and a later run can finish", async (_, work) => {
   const shop = makeShop()
   await shop.inProcess(Session.resumable(work(shop, true), "job"))
-  const before = Effect.runSync(shop.memory.read("job")).length
   const { error, seconds } = await shop.inProcess(Session.resumable(work(shop, false), "job"))
   assert.strictEqual(error._tag, "Diverged")
   assert.isBelow(seconds, 300)
-  assert.lengthOf(Effect.runSync(shop.memory.read("job")), before)
+  const { value } = await shop.inProcess(Session.resumable(work({ ...shop, kill: Effect.void }, true), "job"))
+  assert.include(value as string, "b")
 })
 
 it("a step warns once if a result waits for a slow branch, and continues", async () => {

@@ -33,7 +33,13 @@ const nestedLogs = new Map<unknown, Log.Log>()
 
 const replayed = Effect.fn(function* (value: unknown, path = "a tool", log = Log.memory()) {
   const seen: Array<any> = []
-  yield* finish(Effect.andThen(paths[path]!(value, (value) => seen.push(value)), Fanout.run(ask("Go?"))), log)
+  yield* finish(
+    Effect.andThen(
+      paths[path]!(value, (value) => seen.push(value)),
+      Fanout.run(ask("Go?"))
+    ),
+    log
+  )
   assert.isAtLeast(seen.length, 2)
   return seen.at(-1)
 })

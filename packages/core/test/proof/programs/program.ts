@@ -2,6 +2,7 @@
  * Turns the shape of a scenario into a program. The program returns how each of its own fan-outs ended.
  */
 import { Contract, Fanout, Plan, Question, Questions, Session } from "@toolscope/core"
+import { orderedStep } from "@toolscope/core/internal/shared/replay"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
@@ -20,7 +21,7 @@ const endOf = <A, E extends { readonly _tag: string; readonly reason?: { readonl
 ): Effect.Effect<string> =>
   Effect.match(fanout, { onSuccess: () => "succeeded", onFailure: (error) => (error.reason ?? error)._tag })
 
-const step = (millis: number) => Session.step("wait", Effect.sleep(millis), { success: Schema.Void })
+const step = (millis: number) => orderedStep("wait", Effect.sleep(millis), { success: Schema.Void })
 
 const policyOf = ({ ids, kind, millis }: Policy, first: AnyPlan, second: AnyPlan): AnyPlan => {
   const plans = { [ids[0]]: first, [ids[1]]: second }

@@ -2,6 +2,7 @@
  * Turns random code into a program, and judges its scopes by the world. `Session.run` gets no tools.
  */
 import { Fanout, Plan, Questions, Session, Tool } from "@toolscope/core"
+import { orderedStep } from "@toolscope/core/internal/shared/replay"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type { Subject } from "../programs/play.ts"
@@ -56,7 +57,7 @@ export const subjectOf = ({ code: root, isAnswered }: Scenario): Subject => {
       const pause = Session.pause(code.millis)
       const fail = Effect.andThen(pause, Effect.fail("no"))
       if (!("code" in code))
-        return { fail, pause, step: Session.step("wait", Effect.sleep(code.millis), { success: Schema.Void }) }[
+        return { fail, pause, step: orderedStep("wait", Effect.sleep(code.millis), { success: Schema.Void }) }[
           code.kind
         ]
       const inner = effectOf(code.code, { ...at, path })

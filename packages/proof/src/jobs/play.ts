@@ -68,14 +68,14 @@ const serve = (program: Program, log: Log.Log, questionsLeft = 40): Work =>
       )
   )
 
-const runJob = (program: Program, log: Log.Log, process: Process, warnings: Array<string>): Effect.Effect<Result> =>
+const runJob = (program: Program, log: Log.Log, process: Process): Effect.Effect<Result> =>
   serve(program, log).pipe(
     Effect.retry({ times: 4, while: isOutage }),
     Effect.matchCause({
       onSuccess: (value): Result => ({ _tag: "value", value }),
       onFailure: (cause) => resultOf(Cause.squash(cause))
     }),
-    Effect.provide([modelOf(process), Logger.layer([Logger.make(({ message }) => warnings.push(String(message)))])]),
+    Effect.provide([modelOf(process), Logger.layer([])]),
     Effect.provideService(Log.Current, log),
     Effect.provideService(Current, process),
     Effect.provideServiceEffect(IdSource, Random.Random),
@@ -109,10 +109,7 @@ export const play = async (
       return isAlive
     }
     const log = connect(memory, seed % 3 === 0, () => isAlive, mayStore)
-    const warnings: Array<string> = []
-    const fiber = Effect.runFork(
-      runJob(program, log, { ledger, dice, isAlive: () => isAlive, bodies: new Map() }, warnings)
-    )
+    const fiber = Effect.runFork(runJob(program, log, { ledger, dice, isAlive: () => isAlive, bodies: new Map() }))
     const hasEnded = await machine.runUntil(() => !isAlive || fiber.pollUnsafe() !== undefined)
     const exit = isAlive ? fiber.pollUnsafe() : undefined
     isAlive = false

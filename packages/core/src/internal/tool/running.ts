@@ -31,8 +31,8 @@ import { markHandlerStart } from "./regions.ts"
 export interface CommitOptions<A, RUndo = never, RProbe = never> {
   /**
    * The schema of the commit's value. `Commit.run` always encodes and then decodes the value, so the first run and a
-   * replay return the same result. Without a schema, a replay returns a `Date` as text, and `undefined` for a value
-   * that contains a bigint, `NaN`, or an instance of any other class. The option `compensate` receives the decoded value, but the
+   * replay return the same result. Without a schema, the log keeps JSON, dates, maps, sets and bigints. If the value
+   * holds an instance of another class, a replay gets an object whose members throw. The option `compensate` receives the decoded value, but the
    * contract's `compensate` receives the encoded one.
    */
   readonly success?: Schema.ConstraintCodec<A, any>

@@ -12,7 +12,8 @@
  * - Stop a session before you delete it, because deleting undoes nothing. Pending requests fail as `Deleted` (exit code 70). A later request with that
  *   id, even from a client that only reconnects, runs the plan from the top. Stopping a deleted session that still runs also stops such a request.
  *
- * Questions appear on the client's terminal, or suspend the session. Ctrl-C stops a running session; to end a suspended one, `--deny` its questions.
+ * Questions appear on the client's terminal, or suspend the session. Ctrl-C stops a running session, and `POST /v1/sessions/ID/stop` also a
+ * suspended one. After a reply or an expiry, the server continues a plan by itself, and the client's next request gets the report.
  *
  * The session `trip` of the token name `me` is stored as `me.trip`. Generated idempotency keys get that prefix too. Keys that a plan sets do not, and can
  * collide between clients.
@@ -202,7 +203,14 @@ const handlers = (tools: Options["tools"]) =>
             })
           ),
         stop: ({ params: { id } }) =>
-          Effect.flatMap(owned(id), (own) => provided(Effect.mapError(Plans.Plans.stop(own), unavailable)))
+          Effect.gen(function* () {
+            const own = yield* owned(id)
+            if (yield* provided(Effect.mapError(Plans.Plans.stop(own), unavailable))) return
+            const ticks = yield* Effect.mapError(log.read(own), unavailable)
+            if (ticks.length === 0) return yield* new NoSession({ message: `there is no session ${id}` })
+            const message = `nothing was stopped: session ${id} has ended`
+            return yield* new Refused({ faults: [{ pointer: "", _tag: "Ended", message }] })
+          })
       })
     })
   )

@@ -86,6 +86,39 @@ layer(live, { excludeTestServices: true })("a server", (it) => {
     )
   )
 
+  it.effect("stops a session that waits, refuses its answer, and refuses a stop that stops nothing", () =>
+    as(
+      "alice",
+      Effect.gen(function* () {
+        const { sessions } = yield* Client.Client
+        const [params, plan] = [{ id: "waits" }, { toolscope: 1, plan: { call: "room" } }]
+        assert.strictEqual((yield* Effect.flip(sessions.stop({ params })))._tag, "NoSession")
+        const [question] = (yield* run("waits", plan)).report.questions
+        yield* sessions.stop({ params })
+        const late = yield* Effect.flip(sessions.reply({ params, payload: { answers: { [question!.id]: 204 }, deny: [] } }))
+        assert.include(late.message, "was withdrawn")
+        assert.strictEqual((yield* run("waits", plan)).report.status, "interrupted")
+        assert.include((yield* Effect.flip(sessions.stop({ params }))).message, "nothing was stopped")
+      })
+    )
+  )
+
+  it.effect("continues a plan after its answer, without another request", () =>
+    as(
+      "alice",
+      Effect.gen(function* () {
+        const { sessions } = yield* Client.Client
+        const params = { id: "wakes" }
+        const [question] = (yield* run("wakes", { toolscope: 1, plan: { call: "room" } })).report.questions
+        yield* sessions.reply({ params, payload: { answers: { [question!.id]: 204 }, deny: [] } })
+        const { runs } = yield* Effect.repeat(Effect.delay(sessions.show({ params }), 100), {
+          until: ({ runs }) => runs[0]?.state === "ended"
+        })
+        assert.strictEqual(runs[0]?.report.value, 204)
+      })
+    )
+  )
+
   it.effect("stops a session, and reports that", () =>
     as(
       "alice",

@@ -7,6 +7,7 @@ import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
+import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
 
 const hour = 3_600_000
@@ -287,6 +288,20 @@ describe("Session.stop", () => {
       yield* approve("job")
       assert.isTrue(yield* Session.stop(log, "job"))
       assert.deepStrictEqual([yield* run(job("job", checkout)), ledger], ["Stopped", ["booked", "released"]])
+    })
+  )
+
+  it.effect("ends a job that has failed for now, instead of letting it try again", () =>
+    Effect.gen(function* () {
+      const { book, job, ledger, log } = makeShop()
+      let reads = 0
+      const handler = () => (++reads === 1 ? Effect.fail({ status: 503 }) : Effect.void)
+      const Read = Tool.make("read", { contract: Contract.readOnly, failure: Schema.Any, handler })
+      const order = job("job", Effect.andThen(Fanout.call(Read), book))
+      yield* run(order)
+      assert.isTrue(yield* Session.stop(log, "job"))
+      assert.deepStrictEqual([yield* run(order), yield* run(order), reads, ledger], ["Stopped", "Stopped", 1, []])
+      assert.strictEqual(yield* Session.status(log, "job"), "interrupted")
     })
   )
 

@@ -95,7 +95,9 @@ layer(live, { excludeTestServices: true })("a server", (it) => {
         assert.strictEqual((yield* Effect.flip(sessions.stop({ params })))._tag, "NoSession")
         const [question] = (yield* run("waits", plan)).report.questions
         yield* sessions.stop({ params })
-        const late = yield* Effect.flip(sessions.reply({ params, payload: { answers: { [question!.id]: 204 }, deny: [] } }))
+        const late = yield* Effect.flip(
+          sessions.reply({ params, payload: { answers: { [question!.id]: 204 }, deny: [] } })
+        )
         assert.include(late.message, "was withdrawn")
         assert.strictEqual((yield* run("waits", plan)).report.status, "interrupted")
         assert.include((yield* Effect.flip(sessions.stop({ params }))).message, "nothing was stopped")

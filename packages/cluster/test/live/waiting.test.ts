@@ -19,7 +19,11 @@ const makeShop = () => {
     })
   const contract = Contract.request()
   const book = Fanout.call(Tool.make("book", { contract, handler: note("booked"), compensate: note("released") }))
-  const pay = Fanout.call(Tool.make("pay", { contract, approval: "always", handler: note("paid") }), {}, { final: true })
+  const pay = Fanout.call(
+    Tool.make("pay", { contract, approval: "always", handler: note("paid") }),
+    {},
+    { final: true }
+  )
   return { ledger, ...latches, book, pay }
 }
 

@@ -221,6 +221,16 @@ it.effect("a job that catches the suspension of a nested job stores the end of i
   })
 )
 
+it.effect("a job is suspended with its nested job, although it turns the errors of that job into defects", () =>
+  Effect.gen(function* () {
+    const { job, ledger, pay } = makeShop()
+    const offer = job("job", Effect.timeout(Effect.orDie(job("inner", pay)), "1 hour"))
+    assert.strictEqual(yield* run(offer), "Suspended")
+    yield* pass("1 day")
+    assert.deepStrictEqual([yield* run(offer), ledger], ["TimeoutError", []])
+  })
+)
+
 it.effect("timeouts that begin after a question do not keep it from being answered", () =>
   Effect.gen(function* () {
     const { approve, job, ledger, pay } = makeShop()

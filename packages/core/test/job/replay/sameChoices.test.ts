@@ -39,6 +39,14 @@ describe("Random", () => {
     })
   )
 
+  it.effect("gives the same numbers to a job that has no call of its own", () =>
+    Effect.gen(function* () {
+      const log = Log.memory()
+      const job = Session.run(Effect.tap(Random.next, Session.run(begin, { id: "inner", log })), { id: "s", log })
+      assert.strictEqual(yield* job, yield* job)
+    })
+  )
+
   it.effect("gives a handler the same numbers after its commit", () =>
     Effect.gen(function* () {
       const seen: Array<ReadonlyArray<number>> = []

@@ -16,16 +16,19 @@ import { findApplicationRandom, type SeededByJob } from "../../data/randomIds.ts
 import { currentJobOf } from "../../engine/calls/runIdentity.ts"
 import type { JobHost } from "../../engine/job/state/jobHost.ts"
 import { callerOf, type LiveRun, placeOfAttempt } from "../../engine/state/liveRun.ts"
+import type { TickStore } from "../tickStore.ts"
+
+type Host = JobHost<LiveRun> & { readonly store: TickStore }
 
 class JobRandom implements SeededByJob {
   readonly isSeededByJob = true
-  private readonly job: JobHost<LiveRun>
+  private readonly job: Host
   /** For code that no replay repeats, such as an undo. */
   private readonly outerRandom: Random.Random
   /** By the places of the job or of a part, or by a handler. Weak, because a job may run millions of handlers. */
   private sequences: WeakMap<object, Random.Random> | undefined
 
-  constructor(job: JobHost<LiveRun>, outerRandom: Random.Random) {
+  constructor(job: Host, outerRandom: Random.Random) {
     this.job = job
     this.outerRandom = outerRandom
   }
@@ -49,6 +52,7 @@ class JobRandom implements SeededByJob {
   }
 
   private sequenceOf(owner: object, place: () => string): Random.Random {
+    this.storeSalt()
     const sequences = (this.sequences ??= new WeakMap())
     const sequence =
       sequences.get(owner) ??
@@ -56,11 +60,19 @@ class JobRandom implements SeededByJob {
     sequences.set(owner, sequence)
     return sequence
   }
+
+  /** The first tick holds the salt, and a job that only runs nested jobs would store none. */
+  private storeSalt(): void {
+    const { store } = this.job
+    if (store.length > 0) return
+    store.announceIfNew()
+    store.refreshAge(0)
+  }
 }
 
 /** Leaves a `Random` alone that the application has provided, as a test does with `Random.withSeed`. */
 export const withJobRandom =
-  (job: JobHost<LiveRun>) =>
+  (job: Host) =>
   <R>(services: Context.Context<R>): Context.Context<R> => {
     // an imported session has no salt
     const isSeeded = hasBehaviour(job.replay.rules, "seedsRandom") && job.isReplayable && job.salt !== ""

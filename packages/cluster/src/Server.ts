@@ -15,6 +15,8 @@
  * Questions appear on the client's terminal, or suspend the session. Ctrl-C stops a running session, and `POST /v1/sessions/ID/stop` also a
  * suspended one. After a reply or an expiry, the server continues a plan by itself, and the client's next request gets the report.
  *
+ * `POST /v1/sessions/ID/retry` continues a failed plan at its failed call, as `Session.retry` does. Send the request to `run` again for its report.
+ *
  * The session `trip` of the token name `me` is stored as `me.trip`. Generated idempotency keys get that prefix too. Keys that a plan sets do not, and can
  * collide between clients.
  *
@@ -200,6 +202,14 @@ const handlers = (tools: Options["tools"]) =>
             Effect.catchTags({
               LogError: unavailable,
               QuestionError: (error) => new Refused({ faults: [faultOf(error)] })
+            })
+          ),
+        retry: ({ params: { id } }) =>
+          Effect.flatMap(owned(id), (own) => Session.retry(log, own)).pipe(
+            Effect.catchTags({
+              LogError: unavailable,
+              NotRetried: ({ _tag, why }) =>
+                new Refused({ faults: [{ pointer: "", _tag, message: `session ${id} cannot be retried: ${why}` }] })
             })
           ),
         stop: ({ params: { id } }) =>

@@ -73,3 +73,23 @@ it.live("the list tells a stalled job from a running one, and only --stalled del
     assert.sameMembers(deleted, ["read", "inside", "mailed", "reading"])
   })
 )
+
+it.live("a job that is retried says so, although its report no longer has the failure", () =>
+  Effect.gen(function* () {
+    const file = (yield* Effect.acquireDisposable(Effect.sync(folder))).path("log.db")
+    const log = yield* SqliteLog.make(file)
+    const statuses = [403, 429]
+    const execute = async () => (statuses.length > 0 ? Promise.reject({ status: statuses.shift() }) : "sent")
+    const Invoice = Tool.fromPromise("invoice", { contract: Contract.request(), execute })
+    const runJob = Effect.isSuccess(Session.run(Fanout.call(Invoice), { id: "order", log }))
+    const command = (action: string) => Effect.promise(() => inProcess(["sessions", action, "order", "--log", file]))
+
+    yield* runJob
+    assert.include((yield* command("retry")).stdout, "order continues at its failed call: run it once more")
+    assert.isFalse(yield* runJob)
+    assert.include((yield* command("show")).stdout, "it has failed only for now")
+    assert.isTrue(yield* runJob)
+    assert.include((yield* command("show")).stdout, "invoice had failed, and was retried 2 times")
+    assert.include((yield* command("retry")).stderr, "job order cannot be retried: it has not failed")
+  })
+)

@@ -2,6 +2,7 @@
  * Long integers in requests, and clients that leave, over real connections.
  */
 import { assert, layer } from "@effect/vitest"
+import { Contract, Tool } from "@toolscope/core"
 import * as ExactJson from "@toolscope/core/internal/shared/exactJson"
 import * as Effect from "effect/Effect"
 import { HttpServer } from "effect/http/HttpServer"
@@ -15,7 +16,15 @@ const id = 4100200300400500601n
 const secret = "alice-0123456789"
 const { tokens } = Server.readTokens(`alice=${secret}`)
 const { isDraining, ledger, tools } = hotelOf(1_500)
-const live = Layer.provide(Server.layer({ tools: [...tools, ...digits], tokens, port: 0 }), Runner.sqlite(":memory:"))
+let invoiceRequests = 0
+const Invoice = Tool.fromPromise("invoice", {
+  contract: Contract.request(),
+  execute: async () => (++invoiceRequests === 1 ? Promise.reject({ status: 403 }) : "sent")
+})
+const live = Layer.provide(
+  Server.layer({ tools: [...tools, ...digits, Invoice], tokens, port: 0 }),
+  Runner.sqlite(":memory:")
+)
 
 const url = Effect.map(HttpServer, ({ address }) => `http://127.0.0.1:${(address as { readonly port: number }).port}`)
 const asClient = <A, E>(use: Effect.Effect<A, E, Client.Client>) =>
@@ -60,6 +69,18 @@ layer(live, { excludeTestServices: true })("a server", (it) => {
       })
       assert.strictEqual((yield* answered("ask_big")).value, `bigint ${id}`)
       assert.strictEqual((yield* answered("ask_number")).status, "suspended")
+    })
+  )
+
+  it.effect("continues a failed plan after a retry, and refuses a second one", () =>
+    Effect.gen(function* () {
+      assert.strictEqual((yield* run("retried", { toolscope: 1, plan: { call: "invoice" } })).status, "failed")
+      assert.strictEqual(yield* post("retried/retry", {}), "")
+      assert.deepStrictEqual(
+        [(yield* run("retried", { toolscope: 1, plan: { call: "invoice" } })).status, invoiceRequests],
+        ["succeeded", 2]
+      )
+      assert.include(yield* post("retried/retry", {}), "session retried cannot be retried: it has not failed")
     })
   )
 

@@ -1,5 +1,5 @@
 /** Posts a reply to a made-up shop, in a job of its own, so that a later run recovers from an outage. */
-import { Contract, Fanout, Log, Session, Tool } from "@toolscope/core"
+import { Contract, Fanout, type Log, Session, Tool } from "@toolscope/core"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -17,18 +17,10 @@ const Post = Tool.make("post", {
   handler: () => IsShopDown.use((isDown) => (isDown ? Effect.fail(new TooManyRequests({ status: 429 })) : Effect.void))
 })
 
-/** A job replays its failure, so a write that has failed gets a new one. */
-const nextTry = Effect.fnUntraced(function* (item: string) {
-  const log = yield* Log.Current
-  let number = 1
-  while ((yield* Session.status(log, `${item}/${number}`)) === "failed") number++
-  return `${item}/${number}`
-})
-
 export const post: (review: string, reply: string) => Effect.Effect<"posted" | "refused", Error, Log.Current> =
   Effect.fnUntraced(
     function* (review, reply) {
-      yield* Fanout.call(Post, { review, reply }).pipe(Session.resumable(yield* nextTry(`post/${review}`)))
+      yield* Fanout.call(Post, { review, reply }).pipe(Session.resumable(`post/${review}`))
       return "posted" as const
     },
     Effect.catchTag("TooManyRequests", () => Effect.succeed("refused" as const))

@@ -1,11 +1,11 @@
 /**
- * A resumable job that fails in an outage stays open at its read, so that its next run reads again. If that run never comes, the
- * job has stalled.
+ * A job that fails only for now stays open, so that its next run tries again. So does one whose process ends during a read. If that
+ * run never comes, the job has stalled.
  */
 import type { Log, Session } from "@toolscope/core"
 import type { CallReport } from "@toolscope/core/Format"
 import { serviceOfKeeper } from "@toolscope/core/internal/shared/chats"
-import { readServiceName } from "@toolscope/core/internal/shared/inbox"
+import { hasFailedForNow, readServiceName } from "@toolscope/core/internal/shared/inbox"
 import * as Effect from "effect/Effect"
 
 /** The innermost calls without a value. A composite tool that only pauses counts as one of them. */
@@ -23,13 +23,14 @@ const isCutOffInReads = ({ report, state }: Session.StoredRun): boolean => {
   return state === "unfinished" && !waitsForPerson && open.length > 0 && open.every(isRead)
 }
 
-/** Whether only reads of a session are unfinished, and no chat service continues it. A process may still run them. */
+/** Whether the job has failed for now, or only its reads are unfinished, and no chat service continues it. A process may still run them. */
 export const isLeftInRead = (
   log: Log.Log,
   id: string,
   runs: ReadonlyArray<Session.StoredRun>
 ): Effect.Effect<boolean, Log.LogError> => {
   const open = runs.filter(({ state }) => state !== "ended")
-  if (open.length === 0 || !open.every(isCutOffInReads)) return Effect.succeed(false)
+  if (open.length === 0) return Effect.map(log.read(id), hasFailedForNow)
+  if (!open.every(isCutOffInReads)) return Effect.succeed(false)
   return Effect.map(readServiceName(log, id), (keeper) => serviceOfKeeper(keeper) === undefined)
 }

@@ -39,8 +39,8 @@ it("two nights survive every fault", async () => {
   for (const fault of ["crash", "lost answer of remind"]) assert.include(tried.join(), fault)
 })
 
-it("mails twice without once", async () => {
-  await expect(sweep([/once\(\["order"\], /, "request("])).rejects.toThrow("mailed twice")
+it("mails twice if the mail claims to be idempotent", async () => {
+  await expect(sweep([/once\(\["order"\], /, 'request({ repeat: "natural" }, '])).rejects.toThrow("mailed twice")
 })
 
 const mailsAfterBadNight = async (edit?: Edit) => {
@@ -58,7 +58,7 @@ const mailsAfterBadNight = async (edit?: Edit) => {
   return world.shop.mails.length
 }
 
-it("recovers from a night of 401, but not without its new ids", async () => {
+it("recovers from a night of 401, but not without its retry", async () => {
   assert.strictEqual(await mailsAfterBadNight(), 2)
-  assert.strictEqual(await mailsAfterBadNight([/ {2}while .*\n/, ""]), 0)
+  assert.strictEqual(await mailsAfterBadNight([/ {2}.*Session\.retry.*\n/, ""]), 0)
 })

@@ -11,6 +11,7 @@ import { ReasonError } from "../reasonError.ts"
  * | --- | --- | --- |
  * | `Diverged` | the job asks for something else than the log has | run each session with the code that began it |
  * | `Stopped` | somebody has stopped the job with `stopJob` or the command, and it has run its undos | use a new id for new work |
+ * | `NotRetried` | `retryJob` has changed nothing, because the job has not failed, or a retry could repeat a change | do what `why` says |
  * | `Replaced` | another process has taken the session over | nothing: the other process continues |
  * | `Unavailable` | the log cannot be read or written | repair it, and run the session again |
  * | `Full` | the disk is full | make space, and run the session again |
@@ -27,7 +28,7 @@ export type LogRefusal =
   | { readonly _tag: "NewerSchema"; readonly found: number; readonly supported: number }
   | { readonly _tag: "Unreadable"; readonly session: string; readonly row: string; readonly why: string }
   | { readonly _tag: "InvalidId"; readonly session: string; readonly why: string }
-  | { readonly _tag: "Refused"; readonly session: string; readonly why: string }
+  | { readonly _tag: "Refused" | "NotRetried"; readonly session: string; readonly why: string }
   | {
       readonly _tag: "TooLarge"
       readonly limit: "message" | "files" | "answer"

@@ -1,8 +1,9 @@
 /**
- * `stopJob` and `dueJobs`, which reach the jobs in a log without their code.
+ * `stopJob`, `retryJob` and `dueJobs`, which reach the jobs in a log without their code.
  */
 import * as Session from "@toolscope/core/Session"
 import * as Effect from "effect/Effect"
+import { LogError } from "./logError.ts"
 import { checkLog, checkStoredSession, coreLog, toLogError } from "./logOf.ts"
 import type { Log } from "./logTypes.ts"
 
@@ -31,6 +32,41 @@ import type { Log } from "./logTypes.ts"
 export const stopJob = async (log: Log, id: string): Promise<boolean> => {
   checkStoredSession("stopJob()", { id, log })
   return Effect.runPromise(Effect.mapError(Session.stop(coreLog(log), id), toLogError))
+}
+
+/**
+ * Lets a failed job continue at its failed call, when it next runs. Finished calls and steps keep their results. Use it once you have
+ * mended the cause of a failure that the job keeps, such as a 403. After a 429 or an outage, the next run tries again without it.
+ *
+ * Rejects with a `LogError` whose reason is `NotRetried` if the job has not failed, if its failed write may have happened, or if it has
+ * written, undone or asked anything since.
+ *
+ * @example
+ * ```ts
+ * import { call, contract, openLog, retryJob, run, tool } from "@toolscope/promise"
+ *
+ * let key = "old"
+ * const execute = async () => (key === "old" ? Promise.reject({ status: 403 }) : "sent")
+ * const mail = tool({ name: "mail", contract: contract.request(), execute })
+ * await using log = await openLog()
+ * const options = { session: { id: "mail-7", log } }
+ * console.log((await run(call(mail), options)).status) // => failed
+ * key = "new"
+ * await retryJob(log, "mail-7")
+ * console.log((await run(call(mail), options)).value) // => sent
+ * ```
+ *
+ * @category Run a job
+ * @since 0.13.0
+ */
+export const retryJob = async (log: Log, id: string): Promise<void> => {
+  checkStoredSession("retryJob()", { id, log })
+  const retry = Effect.mapError(Session.retry(coreLog(log), id), (error) =>
+    error._tag === "NotRetried"
+      ? new LogError({ _tag: "NotRetried", session: id, why: error.why }, error.message)
+      : toLogError(error)
+  )
+  return Effect.runPromise(retry)
 }
 
 /**

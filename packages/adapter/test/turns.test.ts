@@ -26,11 +26,11 @@ const pauses = async () => new Reply("paused", "question")
 const fails = () => Promise.reject(new Error("no"))
 
 describe("without options", () => {
-  it("neither times out nor throttles calls", async () => {
+  it("lets calls take nine minutes, and throttles none", async () => {
     const start = Date.now()
-    const runs = Object.fromEntries(Array.from({ length: 50 }, (_, i) => [`t${i}`, answers(3_600_000)]))
+    const runs = Object.fromEntries(Array.from({ length: 50 }, (_, i) => [`t${i}`, answers(540_000)]))
     assert.deepStrictEqual(new Set(outcomes(await turnOf(new Turns("test"), runs))), new Set(["Succeeded"]))
-    assert.isBelow(Date.now() - start, 3_601_000)
+    assert.isBelow(Date.now() - start, 541_000)
   })
 
   it("counts a tool as one that acts, and never refuses it as a loop", async () => {

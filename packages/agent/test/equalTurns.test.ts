@@ -16,7 +16,7 @@ const play = async (turns: Array<Array<ScriptedModel.ScriptedCall>>, options: ob
   const tools = [
     Tool.make("mail", {
       parameters: Schema.Struct({ to: Schema.String }),
-      contract: Contract.request(),
+      contract: Contract.request({ holdRepeats: false }),
       handler: ({ to }) => Effect.sync(() => sent.push(to))
     }),
     Tool.make("look", { contract: Contract.readOnly, handler: () => Effect.succeed("nothing new") })

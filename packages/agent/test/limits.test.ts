@@ -75,7 +75,7 @@ describe("a write that waits for its rate limit", () => {
     const rung: Array<number> = []
     const Ring = Tool.make("ring", {
       parameters: Schema.Struct({ bell: Schema.Int }),
-      contract: Contract.irreversible,
+      contract: Contract.make({ effect: "additive" }),
       handler: ({ bell }) => Effect.sync(() => rung.push(bell))
     }).pipe(perSecond(1))
     const Scout = Agent.asTool("scout", { tools: [Ring], languageModel: ScriptedModel.layer([[ring(2)], "Done."]) })

@@ -415,7 +415,7 @@ describe("in a chat", () => {
 describe("a model that repeats itself", () => {
   it.effect("reads that from the second equal write, in a turn, a plan and a program", () =>
     Effect.gen(function* () {
-      const { keys, Pay } = bank(Contract.irreversible, {}, 0)
+      const { keys, Pay } = bank(Contract.make({ effect: "additive" }), {}, 0)
       const plan = [{ call: "fanout", params: { toolscope: 1, plan: { all: [{ id: "a", ...pay[0] }] } } }]
       const { results } = yield* run([[...pay, ...pay], plan], { tools: [Pay], strict: false })
       assert.deepStrictEqual([keys.length, results[0], results[1].value], [3, "paid", "paid"])

@@ -37,30 +37,33 @@ it.each(["repeat of the messages #1", "double click on the messages #1"])(
 )
 
 it.live.each([
-  [Contract.request(), 502, 1],
-  [Contract.request(), 400, 0],
-  [Contract.request({ repeat: "keyed" }), 502, 0],
-  [Contract.request({ identity: () => "refund 7" }), 502, 0]
-] as const)("a job warns of a doubt only if the next request would not find it %#", ([contract, status, expected]) =>
-  Effect.gen(function* () {
-    const lines: Array<string> = []
-    const Mail = Tool.fromPromise("mail", {
-      contract,
-      execute: () => Promise.reject(Object.assign(new Error("failed"), { status }))
-    })
-    yield* Agent.make("support", { tools: [Mail] })
-      .run("Confirm it")
-      .pipe(
-        Session.run({ id: "request-1", log: Log.memory(), owner: "ada" }),
-        Effect.provide([
-          ScriptedModel.byPlace([[{ call: "mail" }], "Done."]),
-          Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
-        ]),
-        Effect.exit
+  [Contract.request(), 502, 1, {}],
+  [Contract.request(), 502, 0, { owner: "ada" }],
+  [Contract.request(), 400, 0, {}],
+  [Contract.request({ repeat: "keyed" }), 502, 0, {}],
+  [Contract.request({ identity: () => "refund 7" }), 502, 0, {}]
+] as const)(
+  "a job warns of a doubt only if the next request would not find it %#",
+  ([contract, status, expected, owner]) =>
+    Effect.gen(function* () {
+      const lines: Array<string> = []
+      const Mail = Tool.fromPromise("mail", {
+        contract,
+        execute: () => Promise.reject(Object.assign(new Error("failed"), { status }))
+      })
+      yield* Agent.make("support", { tools: [Mail] })
+        .run("Confirm it")
+        .pipe(
+          Session.run({ id: "request-1", log: Log.memory(), ...owner }),
+          Effect.provide([
+            ScriptedModel.byPlace([[{ call: "mail" }], "Done."]),
+            Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
+          ]),
+          Effect.exit
+        )
+      assert.lengthOf(
+        lines.filter((line) => line.includes("only this job blocks its duplicate")),
+        expected
       )
-    assert.lengthOf(
-      lines.filter((line) => line.includes("only this job blocks its duplicate")),
-      expected
-    )
-  })
+    })
 )

@@ -35,9 +35,8 @@ export class ConversationWatchers {
     const { watcher, seenPrompts } = this.getOrCreateEntry(conversation)
     const promptId = typeof prompt === "object" && prompt !== null ? uniqueNameOf(prompt) : prompt
     if (!seenPrompts.has(promptId)) watcher.recordUserMessage()
-    // A denial lasts until the user's next message. If the framework reports none, count each turn as one, or it would
-    // last for good.
-    if (prompt === undefined) watcher.memory.lastMessageOrSteerNumber++
+    // the framework reports no messages, so any turn may follow one
+    if (prompt === undefined) watcher.recordPossibleMessage()
     seenPrompts.add(promptId)
     return watcher
   }

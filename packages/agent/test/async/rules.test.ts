@@ -40,7 +40,7 @@ describe("a write with an unread result", () => {
     assert.deepStrictEqual(w.ledger, ["mail"])
   })
 
-  it("holds no honest work: another recipient, an idempotent write, and a repeat after its result", async () => {
+  it("holds neither another recipient nor an idempotent write, but a repeat after its success", async () => {
     const w = new World()
     const Mail = w.mail(30)
     const tools = [Mail, w.write("save", 30, { repeat: "natural" }), helper([Mail], 20, [mailTo("inner", "eve")])]
@@ -49,7 +49,7 @@ describe("a write with an unread result", () => {
       [mailTo("other", "bob"), call("save", "save2")],
       ({ results }) => (results.has("first") ? [mailTo("again")] : undefined)
     ])
-    assert.deepStrictEqual([w.count("mail"), w.count("save")], [4, 2])
+    assert.deepStrictEqual([w.count("mail"), w.count("save")], [3, 2])
   })
 })
 

@@ -36,6 +36,7 @@ export interface Settings {
   readonly rememberStops?: boolean
   /** More options of the tool `mail`. */
   readonly mail?: object
+  readonly mailContract?: Contract.Contract
   /** The answers before "Done.". */
   readonly turns?: ReadonlyArray<ScriptedModel.Turn>
   readonly refuse?: (prompt: Prompt.Prompt) => string | undefined
@@ -56,7 +57,7 @@ export const makeMailroom = (settings: Settings = {}) => {
     return "sent as M-17"
   })
   const { handlers, toolkit } = makeShop(
-    [declare("mail", Contract.request(), settings.mail), () => mail],
+    [declare("mail", settings.mailContract ?? Contract.request(), settings.mail), () => mail],
     [declare("search", Contract.readOnly), () => Effect.as(searching, "found")]
   )
   const model = ScriptedModel.layer((prompt) => {

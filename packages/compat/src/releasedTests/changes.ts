@@ -11,6 +11,10 @@ export const changes: ReadonlyArray<Change> = [
     tests: { "integration/test/manual/whichId.test.ts": ["`Session.run`, with the message's id"] }
   },
   {
+    step: "a model's repeat of a successful request or irreversible write",
+    tests: { "integration/test/manual/whichId.test.ts": ["`AiTools.conversation`, with the chat's id"] }
+  },
+  {
     step: "add the pattern that the error shows",
     tests: { "examples/test/starter.test.ts": ["the guide's table of mails is right for Contract.once"] }
   }

@@ -14,15 +14,15 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import { coreLog } from "../../../promise/src/internal/durable/logOf.ts"
-import { type Call, longTime, parameters, type Path, planOf, settle, type Setup, type Spec, toolOf } from "./path.ts"
+import { type Call, parameters, type Path, planOf, settle, type Setup, type Spec, timeoutOf, toolOf } from "./path.ts"
 
 const byName = <A>(tools: ReadonlyArray<Spec>, make: (spec: Spec) => A) =>
   Object.fromEntries(tools.map((spec) => [spec.name, make(spec)]))
 
 const optionsOf = ({ authorize, budget, isAtomic, resultLimits, tools }: Setup) => ({
   contracts: byName(tools, ({ contract }) => contract),
-  settings: byName(tools, ({ cost, limit, timeout = longTime }) => ({
-    timeout,
+  settings: byName(tools, ({ cost, limit, ...spec }) => ({
+    ...timeoutOf(spec),
     ...(cost && { cost }),
     ...(limit && { limit })
   })),

@@ -168,8 +168,7 @@ export const defaults: ReadonlyArray<Rule> = [
       ...everywhere,
       restart: "a restart ends that write",
       background: "each call has a session of its own",
-      guarded: "it adds no timeout, so only an interruption abandons a call, which its own tests check",
-      gateway: "one connection may serve many conversations, and one call must not block the writes of all"
+      guarded: "the handler has its own timeout, which waits for its end. Its own tests abandon a call"
     },
     check: async (path, { did, write }) => {
       const deaf = write("deaf", { contract: { effect: "destructive" }, timeout: 10, execute: () => sleep(60_000) })
@@ -178,8 +177,12 @@ export const defaults: ReadonlyArray<Rule> = [
       })
       await chat.turn(call("deaf"))
       await sleep(5_000)
-      for (const name of ["pay", "look"]) await chat.turn(call(name))
+      await chat.turn(call("pay"))
+      const told = chat.read()
+      await chat.turn(call("look"))
       assert.deepStrictEqual(did, ["look"])
+      // inside a handler or a program, the model reads the error of the inner call
+      assert.match(told, /Until it has ended, you can only read|(steps|run_code|Failed).*deaf.*may still/s)
       await sleep(60_000)
       await chat.turn(call("pay"))
       assert.deepStrictEqual(did, ["look", "pay"])

@@ -51,7 +51,7 @@ const handle = (spec: Spec, limit: Limit) => (params: never) => {
   const { handler, timeout } = toolOf({ ...spec, execute: async (...given) => (value = await spec.execute(...given)) })
   return limit(
     Effect.flatMap(handler, (run) => run(params)),
-    timeout!
+    timeout ?? Infinity
   ).pipe(
     Effect.map(() => value),
     Effect.mapError((error) => (spec.contract.effect === "none" ? String(error) : error))
@@ -76,7 +76,7 @@ const underRunCalls =
   (setup, ask) =>
     loop(setup, ask).pipe(
       AiTools.runCalls({
-        timeout: setup.tools.find(({ timeout }) => timeout !== undefined)?.timeout,
+        timeout: setup.tools.map(({ timeout }) => timeout).find((timeout) => typeof timeout === "number"),
         ...(setup.isAtomic === true && { plan: (calls) => Plan.atomic(Plan.all(calls.map(({ plan }) => plan))) })
       })
     )
@@ -129,10 +129,7 @@ export const named = (loop: Loop, hasLog: boolean): Path => ({
         read = ""
         if (stop.signal.aborted) stop = new AbortController()
         const answer = loop(setup, ask).pipe(
-          AiTools.conversation(name, {
-            holdRepeats: setup.asksRepeats === true ? "ask" : true,
-            rememberStops: setup.remembersStops
-          }),
+          AiTools.conversation(name, { holdRepeats: setup.asksRepeats === true ? "ask" : true }),
           Effect.provide([services, modelOf(calls)]),
           // a loop that refuses its tools asks no model, so show the reason to the rule
           Effect.tapCause((cause) =>

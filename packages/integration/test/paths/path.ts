@@ -16,8 +16,8 @@ export interface Spec {
   readonly parameters?: z.ZodType<Params>
   readonly approval?: "always"
   readonly cost?: Budget.Amounts
-  /** In milliseconds. Default: longer than any rule takes. */
-  readonly timeout?: number
+  /** In milliseconds. Default: longer than any rule takes. `"default"` leaves it to the path. */
+  readonly timeout?: number | "default"
   readonly limit?: <T extends Tool.Base>(tool: T) => T
   readonly toModelOutput?: (value: any) => string
 }
@@ -37,8 +37,6 @@ export interface Setup {
   readonly authorize?: Authorize
   /** The application asks a person about a held call. A chat always does. */
   readonly asksRepeats?: boolean
-  /** A loop on `effect/ai` has `rememberStops`. A chat always remembers. */
-  readonly remembersStops?: boolean
   /** The calls of a turn stand or fall together. */
   readonly isAtomic?: boolean
   readonly budget?: { readonly costs: Budget.Amounts }
@@ -91,8 +89,10 @@ export const sleep = (millis: number) => new Promise<void>((resolve) => setTimeo
 /** Outlasts the work of every tool that does not hang. Time is virtual. */
 export const settle = () => sleep(900)
 
-export const toolOf = ({ limit = (made) => made, ...spec }: Spec) =>
-  limit(tool({ parameters, timeout: longTime, ...spec })) as unknown as Tool.Any
+export const timeoutOf = ({ timeout = longTime }: Pick<Spec, "timeout">) => (timeout === "default" ? {} : { timeout })
+
+export const toolOf = ({ limit = (made) => made, timeout = longTime, ...spec }: Spec) =>
+  limit(tool({ parameters, ...timeoutOf({ timeout }), ...spec })) as unknown as Tool.Any
 
 /** The calls of a turn as a plan document. */
 export const planOf = (calls: ReadonlyArray<Call>, isAtomic = false) => {

@@ -178,6 +178,7 @@ export const rules: ReadonlyArray<Rule> = [
       await chat.turn(call("search"))
       assert.deepStrictEqual([await chat.stopCall!(), await chat.stopCall!()], [true, false])
       assert.include(chat.read(), "the user stopped this call")
+      assert.include(chat.read(), "do not repeat it unless they ask")
       await chat.turn(call("ping"))
       assert.include(chat.read(), "pong")
     }

@@ -33,7 +33,7 @@ export const stops: ReadonlyArray<Rule> = [
         execute: (_, { signal }) => new Promise((_, reject) => signal.addEventListener("abort", reject))
       })
       const mail = write("mail", { contract: { effect: "destructive" } })
-      await using chat = await path.open({ tools: [mail, wait, write("next")], remembersStops: true })
+      await using chat = await path.open({ tools: [mail, wait, write("next")] })
       await chat.turn(call("mail"), call("wait"))
       await chat.stop()
       const told = chat.read()

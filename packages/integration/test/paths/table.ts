@@ -18,6 +18,7 @@ import { agentRuns, guarded, guardedInRunCalls, named, ownInRunCalls, runCalls, 
 import type { Path } from "./path.ts"
 import { type Column, makeWorld, noLog, rules, runs } from "./rules.ts"
 import { scopes } from "./scopes.ts"
+import { turnRules } from "./turns.ts"
 import { stops } from "./stops.ts"
 
 const stored = (route: Route) => ({ path: chatOf(route, false), restarting: chatOf(route, true) })
@@ -65,7 +66,18 @@ const inOwnLoops: Columns = {
 const groups = { inTurns, inTools, delegated, inOwnLoops }
 
 const ofGuarantees = [...once, ...found, ...scopes]
-const others = [...rules, ...defaults, ...limits, ...advice, ...kinds, ...stops, ...inFlight, ...commands, ...bugs]
+const others = [
+  ...rules,
+  ...defaults,
+  ...limits,
+  ...advice,
+  ...kinds,
+  ...stops,
+  ...inFlight,
+  ...commands,
+  ...bugs,
+  ...turnRules
+]
 const everyColumn: Columns = { ...inTurns, ...inTools, ...delegated, ...inOwnLoops }
 
 const listCells = (rows: typeof others, columns: Columns) =>

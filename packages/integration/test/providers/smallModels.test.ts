@@ -225,7 +225,7 @@ describe("maxEqualTurns stops a stuck model", () => {
 
   it("in a sub-agent, whose caller reads why", async () => {
     let sent = 0
-    const Mail = Tool.make("mail", { contract: Contract.request(), handler: () => Effect.sync(() => ++sent) })
+    const Mail = Tool.make("mail", { contract: Contract.command(), handler: () => Effect.sync(() => ++sent) })
     const Clerk = Agent.make("clerk", { tools: [Mail], maxEqualTurns: 2 })
     const { layers } = endpoint((request) => {
       if (request.tools.some((one: any) => one.function.name === "mail")) return calling(["mail", {}])

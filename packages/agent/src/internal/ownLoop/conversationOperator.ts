@@ -2,7 +2,7 @@
  * The operator `AiTools.conversation`: it wraps the Effect or Stream that replies to one message of the user. It provides a
  * `Reply` to the calls inside, and records whether that work fails or is stopped.
  *
- * With `rememberStops`, a *stop recorder* keeps the calls of a stopped reply, so that later replies learn of them.
+ * Unless `rememberStops` is `false`, a *stop recorder* keeps the calls of a stopped reply, so that later replies learn of them.
  */
 import type * as Cause from "effect/Cause"
 import * as Channel from "effect/Channel"
@@ -37,7 +37,7 @@ export const conversationOperator = (name: string, options: Options): ((work: an
       yield* Effect.fiber
     )
     const reply = new Reply(name, options.holdRepeats, message)
-    const stopRecorder = options.rememberStops === true ? new StopRecorder(reply) : undefined
+    const stopRecorder = options.rememberStops !== false ? new StopRecorder(reply) : undefined
     return (yield* checkProviderRequests).pipe(
       Context.add(CurrentReply, reply),
       Context.add(CurrentStopRecorder, stopRecorder)
@@ -49,7 +49,7 @@ export const conversationOperator = (name: string, options: Options): ((work: an
     const recordingStops = effectWithEnding((onEnding) =>
       Effect.andThen(concludeStopsOnEnd(onEnding), recordingFailure)
     )
-    return yield* Effect.provideContext(options.rememberStops === true ? recordingStops : recordingFailure, services)
+    return yield* Effect.provideContext(options.rememberStops !== false ? recordingStops : recordingFailure, services)
   })
   // Build the stream from a channel. `Stream.unwrap` would run the set-up in a context of its own, and
   // `findOrCreateUserMessage` compares contexts to recognise the user's message.
@@ -63,7 +63,7 @@ export const conversationOperator = (name: string, options: Options): ((work: an
             Effect.as(concludeStopsOnEnd(onEnding), recordingFailure)
           )
           const { channel } = Stream.provideContext(
-            options.rememberStops === true ? recordingStops : recordingFailure,
+            options.rememberStops !== false ? recordingStops : recordingFailure,
             services
           )
           return yield* Channel.toTransform(channel)(upstream, scope)

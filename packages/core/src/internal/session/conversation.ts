@@ -23,6 +23,12 @@ export interface TurnRequest extends Partial<Omit<Turn, "beside">> {
 /** The options that make a fan-out the turn of a conversation. */
 export type TurnFanoutOptions = WatcherOptions & InTurn & { readonly despite?: ReadonlyArray<string> }
 
+/**
+ * How long a call may stay silent on a path that wraps the application's own tools. A sub-agent is such a tool there,
+ * and reports no progress, so the 30 seconds of a plan would be too short.
+ */
+export const silentCallTimeoutMillis = 600_000
+
 const isNeverSingle = (): boolean => false
 
 export class Conversation {

@@ -1,7 +1,12 @@
 /**
  * Lets a loop run the turns of its model. The loop only states facts about a turn, and the engine enforces the rules.
  */
-export { Conversation, type TurnFanoutOptions, type TurnRequest } from "../session/conversation.ts"
+export {
+  Conversation,
+  silentCallTimeoutMillis,
+  type TurnFanoutOptions,
+  type TurnRequest
+} from "../session/conversation.ts"
 
 // the watcher that remembers the conversation's writes, and the response that has made the calls: `engine/duplicates/`
 export { Watcher, type WatcherOptions, watcherKey } from "../duplicates/watcher.ts"

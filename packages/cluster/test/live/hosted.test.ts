@@ -43,7 +43,9 @@ it.live("a runner behind PgBouncer says that it needs the database itself", () =
     const server = yield* Effect.acquireDisposable(Effect.promise(startPostgres))
     for (const ignored of ["options", "idle_in_transaction_session_timeout,default_transaction_isolation"]) {
       const pooled = yield* Effect.promise(() => server.startPooler(`ignore_startup_parameters = ${ignored}`))
-      assert.include((yield* Effect.flip(ask(pooled(server.newDatabase()), "shop"))).message, "leads to a pooler")
+      const url = pooled(server.newDatabase())
+      assert.include((yield* Effect.flip(ask(url, "shop"))).message, "leads to a pooler")
+      assert.include((yield* Effect.flip(Layer.build(Runner.postgres(url)))).message, "leads to a pooler")
     }
   })
 )

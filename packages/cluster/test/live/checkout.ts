@@ -43,7 +43,7 @@ export const approve = Effect.fnUntraced(function* (id: string) {
 
 /** Repeats `read` until its result holds, and returns that. */
 export const poll = <A, E, R>(read: Effect.Effect<A, E, R>, holds: (result: A) => boolean) =>
-  Effect.timeout(Effect.repeat(read, { until: holds, schedule: Schedule.spaced(100) }), "40 seconds")
+  Effect.timeout(Effect.repeat(read, { until: holds, schedule: Schedule.spaced(100) }), "25 seconds")
 
 export const until = (holds: () => boolean) => poll(Effect.void, holds)
 

@@ -32,7 +32,12 @@ const Refund = Program.make("Refund", { input: Schema.String })
 const makeRefunds = () => {
   const begun = new Set<string>()
   const mayEnd = Latch.makeUnsafe()
-  const live = Refund.layer((_, id) => Effect.andThen(Effect.sync(() => begun.add(id)), mayEnd.await))
+  const live = Refund.layer((_, id) =>
+    Effect.andThen(
+      Effect.sync(() => begun.add(id)),
+      mayEnd.await
+    )
+  )
   return { begun, live, mayEnd }
 }
 
@@ -47,7 +52,10 @@ describe("a job whose runner lacks its Program", () => {
     Effect.gen(function* () {
       const file = yield* newFile
       const { begun, live, mayEnd } = makeRefunds()
-      const begin = Effect.andThen(Refund.start("refund", ""), until(() => begun.size > 0))
+      const begin = Effect.andThen(
+        Refund.start("refund", ""),
+        until(() => begun.size > 0)
+      )
       yield* begin.pipe(onRunner(live, file, { drain: 0 }))
 
       const { alerts, onPerson } = makeAlerts()
@@ -55,7 +63,10 @@ describe("a job whose runner lacks its Program", () => {
         yield* until(() => alerts.length > 0)
         assert.strictEqual((yield* Refund.status("refund"))?._tag, "AwaitsOperator")
       }).pipe(onRunner(other({ onPerson, waitFor: "1 second" }), file), asOldRunner)
-      assert.deepStrictEqual(alerts.map(({ session }) => session), ["refund"])
+      assert.deepStrictEqual(
+        alerts.map(({ session }) => session),
+        ["refund"]
+      )
       assert.include(alerts[0]?.error, 'lacks the Program "Refund"')
 
       yield* mayEnd.open
@@ -72,7 +83,10 @@ describe("a job whose runner lacks its Program", () => {
       const { live, payers } = makeCheckout()
       yield* Effect.flip(Checkout.run("order", { user: "Ada", cents: 500 })).pipe(onRunner(live, file))
       const { alerts, onPerson } = makeAlerts()
-      const alerted = Effect.andThen(approve("order"), until(() => alerts.length > 0))
+      const alerted = Effect.andThen(
+        approve("order"),
+        until(() => alerts.length > 0)
+      )
       yield* alerted.pipe(onRunner(other({ onPerson, waitFor: "1 second" }), file), asOldRunner)
       assert.include(alerts[0]?.error, 'lacks the Program "Checkout"')
       yield* awaitStatus(Checkout, "order", "Succeeded").pipe(onRunner(live, file))

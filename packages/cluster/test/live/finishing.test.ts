@@ -3,7 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Contract, Fanout, Inbox, Plan, Session, Tool } from "@toolscope/core"
-import { Enclosures } from "@toolscope/core/internal/shared/inbox"
+
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Latch from "effect/Latch"
@@ -192,7 +192,14 @@ describe("after a deploy", () => {
       const Pay = Tool.make("pay", {
         contract: Contract.request({ interruption: "never" }),
         // longer than the five seconds that the cluster waits beyond the runner's drain
-        handler: () => Effect.andThen(Effect.andThen(Effect.sync(() => charges++), hasBegun.open), Effect.sleep(5_500))
+        handler: () =>
+          Effect.andThen(
+            Effect.andThen(
+              Effect.sync(() => charges++),
+              hasBegun.open
+            ),
+            Effect.sleep(5_500)
+          )
       })
       const live = Job.layer(() => Fanout.call(Pay, {}, { drain: "30 seconds" }))
       yield* Effect.andThen(Job.start("job", ""), hasBegun.await).pipe(onRunner(live, file, { drain: 0 }))
@@ -206,15 +213,19 @@ it.live("the runner repeats a failed undo with the services of its job", () => {
   const undoneFor: Array<string> = []
   let isUp = false
   const Book = Tool.make("book", {
-    contract: Contract.request({ effect: "additive" }),
+    parameters: Schema.Struct({ room: Schema.String }),
+    contract: Contract.request({ effect: "additive", resource: ({ room }: { readonly room: string }) => room }),
     handler: () => Effect.void,
     compensate: () => (isUp ? CurrentUser.useSync((user) => void undoneFor.push(user)) : Effect.fail("refused"))
   })
   const decline = Plan.effect(Effect.delay(Effect.fail("declined"), 20), Contract.readOnly)
-  const live = Job.layer(() => Effect.ignore(Fanout.run(Plan.atomic(Plan.all([Plan.call(Book), decline])))), {
-    services: (user) => Layer.succeed(CurrentUser, user),
-    tools: [Book]
-  })
+  const live = Job.layer(
+    (_, room) => Effect.ignore(Fanout.run(Plan.atomic(Plan.all([Plan.call(Book, { room }), decline])))),
+    {
+      services: (user) => Layer.succeed(CurrentUser, user),
+      tools: [Book]
+    }
+  )
   return Effect.gen(function* () {
     for (const user of ["Ada", "Bob"]) yield* Job.run(`of ${user}`, user)
     isUp = true
@@ -223,17 +234,22 @@ it.live("the runner repeats a failed undo with the services of its job", () => {
   }).pipe(onRunner(live))
 })
 
-it.live("limits around a request are refused, unless they are around the layer too", () => {
-  let runs = 0
-  const withLimits = () => Effect.provideService(Enclosures, [{ runs: new Set() } as never])
-  const live = Job.layer(() => Effect.sync(() => void runs++))
+it.live("a job that makes no call has a result, and is listed for deletion", () =>
+  Effect.gen(function* () {
+    yield* Job.run("job", "")
+    assert.strictEqual((yield* Job.status("job"))?._tag, "Succeeded")
+    assert.lengthOf(yield* (yield* Runner.Runner).log.sessions, 1)
+  }).pipe(onRunner(Job.layer(() => Effect.void)))
+)
+
+it.live("a stored failure gives way to the result of a retry", () => {
+  const { call, service } = makeService(404, Contract.readOnly)
   return Effect.gen(function* () {
-    for (const request of [Job.run("job", ""), Job.start("job", "")]) {
-      const exit = yield* request.pipe(withLimits(), Effect.exit, onRunner(live))
-      assert.include(String(exit), "Agent.withLimits cannot limit a Program")
-    }
-    assert.strictEqual(runs, 0)
-    yield* Job.run("job", "").pipe(onRunner(live), withLimits())
-    assert.strictEqual(runs, 1)
-  })
+    yield* Effect.flip(Job.run("job", ""))
+    assert.strictEqual((yield* Job.status("job"))?._tag, "Failed")
+    service.status = 200
+    yield* Session.retry((yield* Runner.Runner).log, "job")
+    assert.notStrictEqual((yield* Job.status("job"))?._tag, "Failed")
+    yield* awaitStatus(Job, "job", "Succeeded")
+  }).pipe(onRunner(Job.layer(() => call)))
 })

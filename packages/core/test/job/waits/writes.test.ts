@@ -102,6 +102,17 @@ describe.each([false, true])("with a gate: %s", (hasGate) => {
     })
   )
 
+  it.effect("sends nothing under its key while the first request may land", () =>
+    Effect.gen(function* () {
+      const { bank, checkout } = makeBank(["drops"], { hasGate, ...keyed })
+      const { run } = makeRunner()
+      assert.deepStrictEqual([yield* run(checkout), yield* run(checkout), bank.charges], ["service", "service", []])
+      yield* pass(5)
+      assert.strictEqual(yield* run(checkout), "succeeded")
+      paidOnce(bank)
+    })
+  )
+
   it.effect("sends again after a person's no, which says nothing about the next request", () =>
     Effect.gen(function* () {
       const { bank, checkout } = makeBank(["drops", "loses"], { hasGate })
@@ -240,21 +251,22 @@ it.effect("lets a sibling finish its own back-off first", () =>
   })
 )
 
-it.effect("waits inside a composite tool and a step, but not under a deadline or another policy", () =>
+it.effect("waits inside a composite tool and a step, but not under a deadline, another policy or a planner", () =>
   Effect.gen(function* () {
     const ends: Array<string> = []
-    for (const around of ["composite", "step", "deadline", "firstSuccess"] as const) {
+    for (const around of ["composite", "step", "deadline", "firstSuccess", "planner"] as const) {
       const { bank, Pay, pay } = makeBank(["refuses"])
       const call = Plan.call(Pay, { order: "1" })
       const jobs = {
         composite: Fanout.call(Tool.composite("checkout", { tools: [Pay], handler: () => Effect.orDie(pay) })),
         step: Session.step("pay", Effect.asVoid(Effect.orDie(pay)), { success: Schema.Void }),
         deadline: Fanout.run(Plan.deadline(call, "1 minute")),
-        firstSuccess: Fanout.run(Plan.firstSuccess([call]))
+        firstSuccess: Fanout.run(Plan.firstSuccess([call])),
+        planner: Effect.scoped(Effect.flatMap(Session.make(), (session) => session.fanout(call)))
       }
       ends.push(`${(yield* makeRunner().finish<unknown, unknown>(jobs[around])).slice(0, 6)} ${bank.charges.length}`)
     }
-    assert.deepStrictEqual(ends, ["succee 1", "succee 1", "failed 0", "failed 0"])
+    assert.deepStrictEqual(ends, ["succee 1", "succee 1", "failed 0", "failed 0", "failed 0"])
   })
 )
 

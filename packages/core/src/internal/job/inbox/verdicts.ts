@@ -82,6 +82,13 @@ export class Verdicts {
     return this.records.isHeld(this.callIdOf(live, call), live.engine.instant().time)
   }
 
+  /** Whether the job has lost the answer to this request so recently that it may still arrive. */
+  mayStillLand(write: OpenWrite): boolean {
+    const inFlight = this.findEarlierWait(this.entryOf(write))?.inFlight
+    // a time far ahead of this clock says nothing
+    return inFlight !== undefined && Math.abs(write.live.engine.instant().time - inFlight.since) < inFlight.millis
+  }
+
   /** The latest result that the inbox has for this write, checked against `success`. */
   findResult(write: OpenWrite, tool: Pick<Tool.Any, "success">): codec.Checked<SuccessEnd> | undefined {
     const found: FoundResult | undefined = this.listConfirmedEntries(write)

@@ -100,6 +100,8 @@ export type { CommitOptions as Options } from "./internal/tool/running.ts"
  * final. A violation in a finalizer appears as `cleanup` in the report, and one in a detached fiber only in the
  * journal.
  *
+ * In a `Program`, a handler whose last commit has failed in an outage runs again later, as after a crash, and sends that commit again once that is safe.
+ *
  * A probe passed to `Commit.run` is not called after a crash. An undo passed there is recovered only if the handler
  * runs again and reaches that commit before a stop; otherwise the report says `compensationFailed`.
  *

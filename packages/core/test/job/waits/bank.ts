@@ -59,7 +59,7 @@ export const makeBank = (faults: ReadonlyArray<Fault>, { contract, hasGate, isOn
       hasGate
         ? Commit.run(send, { success: Receipt })
         : Effect.flatMap(Attempt.current, ({ idempotencyKey }) => send(idempotencyKey)),
-    ...(probe && { probe: find as never })
+    ...(probe && { probe: find })
   })
   const Mail = Tool.make("mail", {
     parameters: Receipt,

@@ -10,7 +10,7 @@ describe.each(["code", "plan"] as const)("in the atomic scope of a %s", (kind) =
     const hotel = { isDown: true, rooms: 0 }
     const Book = Tool.make("book", {
       contract: Contract.request(),
-      handler: () => Effect.sync(() => void hotel.rooms++),
+      handler: () => Effect.sync(() => ++hotel.rooms),
       compensate: () => Effect.suspend(() => (hotel.isDown ? Effect.fail({ status }) : Effect.succeed(hotel.rooms--)))
     })
     const trip: Effect.Effect<unknown, unknown> =

@@ -9,6 +9,7 @@ import * as Schema from "effect/Schema"
 import type { InboxClosing } from "../../../Format.ts"
 import type * as Tool from "../../../Tool.ts"
 import * as codec from "../../data/json/codec.ts"
+import type { OpenWrite as OpenWriteOf } from "../../engine/job/state/heldWritesHost.ts"
 import type { LiveRun } from "../../engine/state/liveRun.ts"
 import { type FoundResult, readFoundResult, restoreFoundResult } from "../../log/inbox/foundResults.ts"
 import type { InboxRecords, WriteWait } from "../../log/inbox/records.ts"
@@ -16,12 +17,7 @@ import type { CallFacts } from "../../run/facts.ts"
 import { callId, entryId, shortHash } from "../../run/looseEnds.ts"
 import type { SuccessEnd } from "../../run/outcomeRules.ts"
 
-/** One side effect of a call, by its idempotency key. */
-export interface OpenWrite {
-  readonly live: LiveRun
-  readonly call: CallFacts
-  readonly key: string
-}
+export type OpenWrite = OpenWriteOf<LiveRun>
 
 /** The result of a write whose schema allows only one. A schema that merely accepts `undefined` may expect more. */
 export const voidResultOf = (success: codec.AnySchema | undefined): SuccessEnd | undefined => {

@@ -24,12 +24,12 @@ import { compensateOf } from "../../engine/writes/contractUndo.ts"
 import { endWaits } from "../../engine/calls/refuse.ts"
 import { adoptChildEffects, restoreUndos } from "./restoreChildRuns.ts"
 import { undoLeftovers, undoOrphan } from "../../engine/undo/undo.ts"
-import type { HeldWrites } from "../heldWrites.ts"
+import type { HeldWritesHost } from "../../engine/job/state/heldWritesHost.ts"
 import * as ContractRules from "../../data/contractRules.ts"
 import { markInFlight, markLanded } from "../../engine/calls/inFlight.ts"
 
-/** Only a job has orphans, and the engine's view of its held writes lacks the parts for recovery. */
-const heldWritesOf = ({ engine }: LiveRun): HeldWrites => engine.job!.heldWrites as HeldWrites
+/** Only a job has orphans. */
+const heldWritesOf = ({ engine }: LiveRun): HeldWritesHost<LiveRun> => engine.job!.heldWrites
 
 /**
  * Finds out whether an orphan has acted, and whether it may run again. `recoveryState` is set if the log already tells:

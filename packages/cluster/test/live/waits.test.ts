@@ -12,7 +12,7 @@ const Receipt = Schema.String.check(Schema.isPattern(/^r\d+$/))
 
 const makeShop = Effect.fnUntraced(function* (
   statuses: Array<number>,
-  inbox: Pick<Inbox.WorkOptions, "probeFor" | "waitFor">
+  inbox: { readonly probeFor?: number; readonly waitFor?: number }
 ) {
   const bank = { charges: 0 }
   const [alerts, mails] = [yield* Queue.unbounded<Inbox.Entry>(), yield* Queue.unbounded<string>()]

@@ -222,10 +222,10 @@ it.effect("lists no doubt while a resend runs", () =>
   })
 )
 
-it.effect.each([
+it.effect.each<readonly [Schema.Codec<unknown>, boolean]>([
   [Schema.Void, true],
   [Schema.UndefinedOr(Schema.String), false]
-] as const)("invents no result, unless the schema allows only one: %#", ([success, needsNone]) =>
+])("invents no result, unless the schema allows only one: %#", ([success, needsNone]) =>
   Effect.gen(function* () {
     const handler = () => Effect.fail({ status: 504 })
     const Post = Tool.make("post", { success, failure: Status, contract: Contract.request(), handler })

@@ -18,6 +18,8 @@ export interface Postgres {
   readonly query: (url: string, sql: string) => string
   /** Starts a `pg_dump` that has its locks, and lasts until it is disposed of, because nobody reads its output. */
   readonly startBackup: (url: string) => Promise<Disposable>
+  /** Starts a standby that follows this server. `SELECT pg_promote()` makes it a primary. */
+  readonly startStandby: () => Promise<Postgres>
   /** Ends the server at once, as a crash of its machine would. */
   readonly kill: () => Promise<void>
   readonly start: () => Promise<void>
@@ -34,8 +36,8 @@ const user = (): { readonly uid?: number; readonly gid?: number } => {
 
 export const startPostgres = (): Promise<Postgres> => startPostgresWith([])
 
-/** `more` holds further settings of the server, each as `name=value`. */
-export const startPostgresWith = async (more: ReadonlyArray<string>): Promise<Postgres> => {
+/** `more` holds further settings of the server, each as `name=value`. A standby gets the folder of its `primary`. */
+export const startPostgresWith = async (more: ReadonlyArray<string>, primary?: string): Promise<Postgres> => {
   const bin = postgresFolder()
   const as = user()
   // not in the temporary folder of the tests: the path of a socket has at most 107 characters, and the user of the server must reach it
@@ -45,7 +47,9 @@ export const startPostgresWith = async (more: ReadonlyArray<string>): Promise<Po
   const ownPort = Number(more.find((setting) => setting.startsWith("port="))?.slice(5) ?? 5432)
   const options = { ...as, cwd: folder, env: { PATH: process.env.PATH, LC_ALL: "C" } }
   const init = ["-D", data, "-U", "toolscope", "-A", "trust", "-E", "UTF8", "--no-sync"]
-  execFileSync(`${bin}/initdb`, init, { ...options, stdio: "ignore" })
+  const copy = ["-D", data, "-U", "toolscope", "-h", `${primary}`, "-R", "--checkpoint=fast", "--no-sync"]
+  if (primary === undefined) execFileSync(`${bin}/initdb`, init, { ...options, stdio: "ignore" })
+  else execFileSync(`${bin}/pg_basebackup`, copy, { ...options, stdio: "ignore" })
   if (more.includes("ssl=on")) {
     const request = "req -x509 -newkey rsa:2048 -nodes -subj /CN=localhost -keyout data/server.key -out data/server.crt"
     execFileSync("openssl", request.split(" "), { ...options, stdio: "ignore" })
@@ -133,6 +137,7 @@ export const startPostgresWith = async (more: ReadonlyArray<string>): Promise<Po
       }
       return `postgres://toolscope@localhost/${name}?host=${encodeURIComponent(folder)}`
     },
+    startStandby: () => startPostgresWith(more, folder),
     kill,
     start,
     [Symbol.asyncDispose]: async () => {

@@ -52,8 +52,18 @@ const retryWhile =
 
 const conflictTags = new Set(["LockTimeoutError", "SerializationError", "DeadlockError"])
 
-/** Tries again while other processes use the database. A statement that was refused for that reason has changed nothing. */
-export const retryOnConflict = retryWhile((error) => isSqlError(error) && conflictTags.has(error.reason._tag))
+const readOnlyCodes = new Set(["25006"])
+
+/** PostgreSQL: the connection leads to a server that can only read, as for a moment after a failover. */
+export const isReadOnlyRefusal = (error: unknown): boolean => hasCode(error, readOnlyCodes)
+
+/**
+ * Tries again while other processes use the database, or while it can only read. A statement that was refused for those
+ * reasons has changed nothing.
+ */
+export const retryOnConflict = retryWhile(
+  (error) => isSqlError(error) && (conflictTags.has(error.reason._tag) || isReadOnlyRefusal(error))
+)
 
 /** PostgreSQL: another transaction has kept a lock beyond our `lock_timeout`. */
 export const isLockTimeout = (error: unknown): boolean => hasCode(error, new Set(["55P03"]))
@@ -64,9 +74,9 @@ export const isPermissionDenied = (error: unknown): boolean => hasCode(error, ne
 /** SQLite: the path names no file that can be opened. */
 export const isCannotOpenFile = (error: unknown): boolean => hasCode(error, new Set([14]))
 
-/** Whether the error is transient: the database is restarting or busy. */
+/** Whether the error is transient: the database is restarting, failing over or busy. */
 export const isTransient = (error: unknown): boolean =>
-  isSqlError(error) && (error.isRetryable || hasCode(error, busyCodes)) && !isCannotOpenFile(error)
+  isSqlError(error) && (error.isRetryable || hasCode(error, busyCodes) || isReadOnlyRefusal(error)) && !isCannotOpenFile(error)
 
 const retryWhileUnavailable = retryWhile((error) => isTransient(error) && !isStatementTimeout(error))
 

@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Migrator from "effect/sql/Migrator"
 import * as SqlClient from "effect/sql/SqlClient"
-import { isLockTimeout, isTransient, retryTransient, toLogError, retryOnConflict } from "./failure.ts"
+import { isLockTimeout, isReadOnlyRefusal, isTransient, retryTransient, toLogError, retryOnConflict } from "./failure.ts"
 import { isPostgres } from "./ids.ts"
 import { withLongTimeLimit } from "./timeLimit.ts"
 
@@ -91,7 +91,7 @@ export const prepareTables = Effect.fnUntraced(function* (
   const migrated = yield* Effect.result(retryOnConflict(retryWhileLocked(withLongTimeLimit(migrate))))
   if (migrated._tag === "Success") return true
   const error = toLogError(migrated.failure)
-  if (isTransient(migrated.failure)) return yield* error
+  if (isTransient(migrated.failure) && !isReadOnlyRefusal(migrated.failure)) return yield* error
   yield* Effect.logWarning(`toolscope: ${warningIfMissing}, because ${error.message}`)
   return false
 })

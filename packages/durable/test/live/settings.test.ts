@@ -161,3 +161,30 @@ describe("a log in PostgreSQL", () => {
     })
   )
 })
+
+describe("the encoding of the database", () => {
+  const createDatabase = (encoding: string): string => {
+    const url = server.newDatabase()
+    server.query(url, `CREATE DATABASE ${encoding} ENCODING '${encoding}' TEMPLATE template0`)
+    return url.replace(/log_\d+/, encoding)
+  }
+
+  it.live("is refused at the opening if it lacks characters", () =>
+    Effect.gen(function* () {
+      const url = createDatabase("latin1")
+      for (const open of [Effect.asVoid(PostgresLog.make(url)), withLog(url, () => Effect.void)])
+        assert.match((yield* Effect.flip(open)).message, /LATIN1.*UTF8/)
+      assert.strictEqual(server.query(url, "SELECT to_regclass('toolscope_ticks')"), "")
+    })
+  )
+
+  it.live("may be SQL_ASCII, which keeps every character", () =>
+    Effect.gen(function* () {
+      const log = yield* PostgresLog.make(createDatabase("sql_ascii"))
+      const opened = yield* log.open("заказ")
+      opened.append("paid – 5 €")
+      yield* opened.flush
+      assert.deepStrictEqual(yield* log.read("заказ"), ["paid – 5 €"])
+    })
+  )
+})

@@ -1,0 +1,108 @@
+/**
+ * A client for an SQLite file that confirms no commit which a lost lock has put at risk. `fileLock.ts` explains that loss.
+ *
+ * | before a statement or transaction | action |
+ * | --- | --- |
+ * | the write-ahead log is gone | fail, now and from then on. A new connection would share the stale index of any other in this process |
+ * | the lock is gone, which only Linux shows | open the file again, which takes a new lock |
+ *
+ * The write-ahead log is checked after each statement too, because it may go while the statement runs.
+ */
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import type { Reactivity } from "effect/reactivity/Reactivity"
+import * as Scope from "effect/Scope"
+import * as Semaphore from "effect/Semaphore"
+import * as SqlClient from "effect/sql/SqlClient"
+import type { Connection } from "effect/sql/SqlConnection"
+import type { SqlError } from "effect/sql/SqlError"
+import * as Statement from "effect/sql/Statement"
+import { findDatabaseFile, makeWalCheck, watchLock } from "./fileLock.ts"
+
+/** The driver's connections have this method. */
+interface SqliteConnection extends Connection {
+  readonly isTransaction: () => boolean
+}
+
+interface OpenFile {
+  readonly scope: Scope.Closeable
+  readonly connection: SqliteConnection
+  readonly checkWal: Effect.Effect<void, SqlError>
+  readonly hasLostLock: () => boolean
+}
+
+type OpenClient = Effect.Effect<SqlClient.SqlClient, SqlError, Scope.Scope>
+
+const checkAfterStatements = (connection: SqliteConnection, check: OpenFile["checkWal"]): SqliteConnection => ({
+  isTransaction: () => connection.isTransaction(),
+  execute: (...args) => Effect.tap(connection.execute(...args), check),
+  executeRaw: (...args) => Effect.tap(connection.executeRaw(...args), check),
+  executeValues: (...args) => Effect.tap(connection.executeValues(...args), check),
+  // A failed `BEGIN` or `ROLLBACK` would leave its transaction open, and other processes locked out.
+  executeUnprepared: (text, ...rest) =>
+    Effect.tap(connection.executeUnprepared(text, ...rest), /^(BEGIN|ROLLBACK)/.test(text) ? Effect.void : check),
+  executeValuesUnprepared: (...args) => Effect.tap(connection.executeValuesUnprepared(...args), check),
+  executeStream: (...args) => connection.executeStream(...args)
+})
+
+const openFile = Effect.fnUntraced(function* (
+  openClient: OpenClient,
+  scope: Scope.Closeable
+): Effect.fn.Return<OpenFile, SqlError, Scope.Scope> {
+  const sql = yield* openClient
+  const file = yield* findDatabaseFile(sql)
+  const connection = (yield* sql.reserve) as SqliteConnection
+  const checkWal = makeWalCheck(file)
+  if (checkWal === undefined) return { scope, connection, checkWal: Effect.void, hasLostLock: () => false }
+  const hasLostLock = yield* watchLock(file)
+  return { scope, connection: checkAfterStatements(connection, checkWal), checkWal, hasLostLock }
+})
+
+const checksItsFileKey = "~toolscope/checksItsFile"
+
+/** `openClient` opens the file with the driver, and may run again. */
+export const makeWritingClient = Effect.fnUntraced(function* (
+  openClient: OpenClient
+): Effect.fn.Return<SqlClient.SqlClient, SqlError, Scope.Scope | Reactivity> {
+  const logScope = yield* Effect.scope
+  // Fork now, so that a file that is opened again still closes after everything that has begun to use it.
+  const filesScope = yield* Scope.fork(logScope)
+  /** Absent while the file cannot be opened again, as when another process has locked it. */
+  let current: OpenFile | undefined
+  const reopen = Effect.gen(function* () {
+    if (current !== undefined) yield* Scope.close(current.scope, Exit.void)
+    current = undefined
+    const scope = yield* Scope.fork(filesScope)
+    current = yield* Effect.onError(Scope.provide(openFile(openClient, scope), scope), () =>
+      Scope.close(scope, Exit.void)
+    )
+    return current.connection
+  }).pipe(Effect.withTracerEnabled(false), Effect.uninterruptible)
+  yield* reopen
+  const connection = Effect.suspend(() => {
+    const file = current
+    if (file === undefined) return reopen
+    // Once the log has closed, the driver's own error says so.
+    if (filesScope.state._tag === "Closed") return Effect.succeed(file.connection)
+    return Effect.flatMap(file.checkWal, () => (file.hasLostLock() ? reopen : Effect.succeed(file.connection)))
+  })
+  const client = yield* SqlClient.make({
+    ...SqlClient.makeSqliteAcquirers({
+      connection,
+      semaphore: yield* Semaphore.make(1),
+      isTransaction: (connection) => connection.isTransaction()
+    }),
+    driver: "sqlite-node",
+    compiler: Statement.makeCompilerSqlite(),
+    beginTransaction: "BEGIN IMMEDIATE",
+    releaseSavepoint: (name) => `RELEASE SAVEPOINT ${name}`,
+    spanAttributes: [["db.system.name", "sqlite"]]
+  })
+  return Object.assign(client, { [checksItsFileKey]: true })
+})
+
+/** Returns the check of the write-ahead log for an application's own client, which we cannot open again. */
+export const findWalCheck = (
+  sql: SqlClient.SqlClient
+): Effect.Effect<Effect.Effect<void, SqlError> | undefined, SqlError> =>
+  checksItsFileKey in sql ? Effect.undefined : Effect.map(findDatabaseFile(sql), makeWalCheck)

@@ -8,6 +8,7 @@
  */
 import { CallError, Tool } from "@toolscope/core"
 import * as ExactJson from "@toolscope/core/internal/shared/exactJson"
+import { JsonMeter, maxJsonValues } from "@toolscope/core/internal/shared/platform"
 import * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -69,6 +70,8 @@ export interface Options<P extends Tool.AnySchema, S extends Tool.AnySchema> ext
 }
 
 const defaultMaxBytes = 10 * 1024 * 1024
+/** `JSON.stringify` runs out of stack after a few thousand levels. */
+const maxDepth = 500
 const maxRedirects = 5
 
 /**
@@ -309,6 +312,10 @@ const valueOf = (
     fail("maybe", request, { _tag: "NotJson", status, detail, body: text.slice(0, 2_000) })
   const encoding = headers["content-encoding"] ?? "identity"
   if (encoding !== "identity") throw notJson(`unexpected encoding ${encoding}`)
+  const maxValues = maxJsonValues()
+  const { depth, hasTooManyValues } = new JsonMeter(maxValues).add(body)
+  if (hasTooManyValues) throw fail("maybe", request, { _tag: "TooLarge", status, limit: maxValues, unit: "values" })
+  if (depth > maxDepth) throw fail("maybe", request, { _tag: "TooLarge", status, limit: maxDepth, unit: "levels" })
   try {
     return fitIntegers(ExactJson.parse(text), success)
   } catch (error) {

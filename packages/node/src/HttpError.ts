@@ -72,12 +72,12 @@ export const AnswerLost = Schema.TaggedStruct("AnswerLost", { code: Schema.Strin
 export const NotJson = Schema.TaggedStruct("NotJson", { status: Schema.Number, detail: Schema.String, body: Body })
 
 /**
- * The answer was larger than `maxBytes`.
+ * The answer was larger than `maxBytes`. With a `unit`, its JSON had too many values or levels.
  *
  * @category Errors
  * @since 0.1.0
  */
-export const TooLarge = Schema.TaggedStruct("TooLarge", { status: Schema.Number, limit: Schema.Number })
+export const TooLarge = Schema.TaggedStruct("TooLarge", { status: Schema.Number, limit: Schema.Number, unit: Schema.optionalKey(Schema.Literals(["values", "levels"])) })
 
 /**
  * The server redirects a request that we must not simply repeat elsewhere.
@@ -238,7 +238,9 @@ const explain = (reason: Reason): string => {
     case "NotJson":
       return `the server answered ${reason.status}, but the body is not valid JSON: ${reason.detail}`
     case "TooLarge":
-      return `the answer has more than ${reason.limit} bytes: ask for less, or raise maxBytes`
+      return reason.unit === undefined
+        ? `the answer has more than ${reason.limit} bytes: ask for less, or raise maxBytes`
+        : `the JSON of the answer has more than ${reason.limit} ${reason.unit}: ask for less`
     case "Redirected":
       return `the server answered ${reason.status} and redirects to ${reason.location ?? "nowhere"}: correct the url`
     case "StillRunning":

@@ -6,16 +6,16 @@
  */
 import { type Plan, PlanDocument, type PlanError, type Tool } from "@toolscope/core"
 import * as TextFile from "@toolscope/core/internal/shared/textFile"
-import { currentRules, firstRules, type Rules } from "@toolscope/core/internal/shared/replay"
-import { documentLimits } from "@toolscope/core/internal/shared/plans"
+import { type Behaviour, currentRules, firstRules, type Rules } from "@toolscope/core/internal/shared/replay"
+import { documentLimits, findValuesFault } from "@toolscope/core/internal/shared/plans"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import { createReadStream } from "node:fs"
 import { describe } from "../describe.ts"
 import { type Fault, fault } from "../refusal.ts"
 
-/** Whether the command continues a session that began under rules 1. Without a plan: whether it may. */
-export type IsEarlier = (plan: Plan.Any | undefined) => Effect.Effect<boolean>
+/** Whether the command continues a session that began before `behaviour`, by default under rules 1. Without a plan: whether it may. */
+export type IsEarlier = (plan: Plan.Any | undefined, behaviour?: Behaviour) => Effect.Effect<boolean>
 
 export interface PlanFile {
   readonly text: string
@@ -65,6 +65,9 @@ export const readPlan = async (path: string, isEarlier: IsEarlier): Promise<Plan
   } catch (error) {
     return refused(fault(`${name} cannot be read: ${describe(error)}`, "BadFile"))
   }
+  const valuesFault = findValuesFault(text)
+  if (valuesFault !== undefined && !(await Effect.runPromise(isEarlier(undefined, "limitsDocumentValues"))))
+    return refused(fault(`${name}: ${valuesFault.message}`, "BadShape"))
   try {
     return { text, document: Result.succeed(TextFile.parseJson(text, { maxDepth })), faults: [] }
   } catch (error) {

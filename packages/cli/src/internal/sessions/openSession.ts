@@ -6,7 +6,7 @@ import { Log, type Plan, Quarantine, Session } from "@toolscope/core"
 import type { SqlLog } from "@toolscope/durable"
 import { inboxMailboxOf } from "@toolscope/core/internal/shared/inbox"
 import { temporaryLogHints } from "@toolscope/core/internal/shared/repeats"
-import { hasBehaviour } from "@toolscope/core/internal/shared/replay"
+import { type Behaviour, hasBehaviour } from "@toolscope/core/internal/shared/replay"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
@@ -59,8 +59,8 @@ export const openSession = (flags: RunFlags, plan: Plan.Any | undefined): Effect
     return { ...choice, log, target, replies: value }
   })
 
-/** Whether the command would continue a session that began under rules 1. Changes nothing, and leaves all faults to {@link openSession}. */
-export const continuesEarlier = (flags: RunFlags, plan: Plan.Any | undefined): Effect.Effect<boolean> =>
+/** Whether the command would continue a session that began before `behaviour`. Changes nothing, and leaves all faults to {@link openSession}. */
+export const continuesEarlier = (flags: RunFlags, plan: Plan.Any | undefined, behaviour: Behaviour = "readsExactJson"): Effect.Effect<boolean> =>
   Effect.gen(function* () {
     const target = flags.log ?? defaultLog()
     if ((flags.log ?? flags.session ?? flags.journal) === undefined) return false
@@ -68,7 +68,7 @@ export const continuesEarlier = (flags: RunFlags, plan: Plan.Any | undefined): E
     const log = yield* readLog(target)
     if ((yield* log.page({ limit: 1 })).length === 0) return false
     const { id } = yield* chooseSession(log, target, flags, plan)
-    return !hasBehaviour(yield* Session.rules(log, id), "readsExactJson")
+    return !hasBehaviour(yield* Session.rules(log, id), behaviour)
   }).pipe(
     Effect.scoped,
     Effect.orElseSucceed(() => false)

@@ -3,7 +3,9 @@
  * every node, and a report grows with the square of its plan's depth.
  */
 import type { Fault } from "../../PlanError.ts"
+import { maxJsonValues, raiseHeapAdvice } from "../data/heapLimits.ts"
 import { isRecord } from "../data/json/json.ts"
+import { JsonMeter } from "../data/json/jsonMeter.ts"
 import { childKeyByPolicy } from "./node.ts"
 
 export const documentLimits = { bytes: 32 * 1024 * 1024, depth: 2_500, calls: 100_000, nodes: 300_000 } as const
@@ -23,6 +25,16 @@ export const tooDeepFault = sizeFault(
 export const tooLongFault = sizeFault(
   `the document is too large: at most ${documentLimits.bytes / 1024 / 1024} MiB. Split the plan, or pass large values as files`
 )
+
+/** Returns a fault if parsing and running a text would fill the heap. A comment's commas count too. */
+export const findValuesFault = (text: string): Fault | undefined => {
+  const maxValues = maxJsonValues()
+  if (text.length <= maxValues || !new JsonMeter(maxValues).add(new TextEncoder().encode(text)).hasTooManyValues)
+    return undefined
+  return sizeFault(
+    `the document has too many JSON values: at most ${formatCount(maxValues)}. Pass large values as files, or ${raiseHeapAdvice}`
+  )
+}
 
 /** Whether the text is longer than the limit in UTF-8, which needs one to three bytes for each UTF-16 code unit. */
 export const isTooLong = (text: string): boolean =>

@@ -3,4 +3,4 @@
  */
 export type { Place } from "../plan/node.ts"
 export { listPlaces } from "../plan/places.ts"
-export { documentLimits } from "../plan/size.ts"
+export { documentLimits, findValuesFault } from "../plan/size.ts"

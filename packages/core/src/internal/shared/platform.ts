@@ -1,7 +1,17 @@
 /**
- * What the JavaScript runtime says of itself.
+ * What the JavaScript runtime says of itself, and the limits that follow from its heap.
  */
 export { currentHeap, type Heap } from "../data/heap.ts"
 export { closeHolder, Holder, livenessOf, openHolder, readHolder } from "../data/liveness.ts"
+export {
+  estimateHeapBytes,
+  maxJsonValues,
+  maxMessageHeapBytes,
+  maxParsingBytes,
+  maxResultHeapBytes,
+  raiseHeapAdvice,
+  ResultHeapLimit
+} from "../data/heapLimits.ts"
+export { JsonMeter } from "../data/json/jsonMeter.ts"
 export { isWorkerd } from "../data/platform.ts"
 export { layout } from "../data/layout.ts"

@@ -9,6 +9,7 @@ import { isTooDeep } from "../text.ts"
 import { rounded, roundedSchema } from "../transport/wire.ts"
 
 const maxPages = 1_000
+const maxCharacters = 64_000_000
 
 /** For each list: its request, the capability of the server, what one item is called, and the field that names it. */
 export const lists = {
@@ -58,6 +59,7 @@ export const listOf = async (
   const seen = new Set<unknown>([undefined, null, ""])
   // a server that repeats a cursor repeats a page
   const known = new Set<string>()
+  let characters = 0
   let cursor: string | undefined
   do {
     if (seen.size > maxPages) throw bad(`its list of ${kind}s has more than ${maxPages} pages`)
@@ -70,6 +72,8 @@ export const listOf = async (
       const text = isDeep ? nameOf(one, id) : ExactJson.stringify(one)
       if (known.has(text)) continue
       known.add(text)
+      characters += text.length
+      if (characters > maxCharacters) throw bad(`its list of ${kind}s has more than ${maxCharacters} characters`)
       if (isDeep) {
         leftOut.push({ kind, name: text, why: "it is nested too deeply" })
         continue

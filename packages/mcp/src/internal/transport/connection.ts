@@ -5,6 +5,7 @@
  * `send` resolves when the message has reached the server. Otherwise it rejects: with {@link NotSent} if the message cannot have arrived, with
  * {@link Refused} if the server refused it, and with {@link Lost} if we do not know.
  */
+import { JsonMeter, maxJsonValues } from "@toolscope/core/internal/shared/platform"
 import type { JSONRPCMessage, Transport } from "@modelcontextprotocol/client"
 import { unauthorized } from "../../McpError.ts"
 
@@ -60,14 +61,23 @@ export class TokenRefused extends Refused {
   }
 }
 
-/** The answer is larger than `maxMessageBytes` allows. */
+/** The answer is larger than `maxMessageBytes` allows, or has more values than the heap can hold. */
 export class TooLarge extends Error {
   readonly limit: number
+  readonly unit: "bytes" | "JSON values"
 
-  constructor(limit: number) {
-    super(`the answer has more than ${limit} bytes`)
+  constructor(limit: number, unit: TooLarge["unit"] = "bytes") {
+    super(`the answer has more than ${limit} ${unit}`)
     this.limit = limit
+    this.unit = unit
   }
+}
+
+/** Checks a message before it is parsed. */
+export const findTooManyValues = (text: string): TooLarge | undefined => {
+  const maxValues = maxJsonValues()
+  const hasTooMany = text.length > maxValues && new JsonMeter(maxValues).add(Buffer.from(text)).hasTooManyValues
+  return hasTooMany ? new TooLarge(maxValues, "JSON values") : undefined
 }
 
 /** Ends a request that will get no answer: the SDK's client passes on the error as the `data` of its own. */

@@ -60,6 +60,11 @@ export class Lines {
   }
 }
 
+export const edgesOf = (line: string): Pick<Long, "first" | "last"> => ({
+  first: line.slice(0, edge),
+  last: line.slice(-edge)
+})
+
 /** The id of the request that this message answers. Servers write it at the beginning or at the end. */
 export const idOf = ({ first, last }: Pick<Long, "first" | "last">): number | undefined => {
   const found =

@@ -3,8 +3,9 @@
  * message before the SDK reads it.
  */
 import { JSONRPCMessageSchema } from "@modelcontextprotocol/core"
-import { Lost, TooLarge } from "./connection.ts"
-import { idOf, Lines } from "./lines.ts"
+import { maxJsonValues } from "@toolscope/core/internal/shared/platform"
+import { findTooManyValues, Lost, TooLarge } from "./connection.ts"
+import { edgesOf, idOf, Lines, type Long } from "./lines.ts"
 import { marked, mayHaveLongInteger, parse } from "./wire.ts"
 
 /** Fields whose content belongs to tools and people: `null` is a value there. */
@@ -13,6 +14,8 @@ const foreign = new Set(["structuredContent", "_meta", "data", "arguments", "def
 const nullable = new Set(["default", "const"])
 /** Deeper messages are refused anyway, and would exhaust the stack here. */
 const maxDepth = 500
+/** Progress renews a call's timeout, so only this ends a reply that sends nothing else. */
+const maxNotificationBytes = 128 * 2 ** 20
 
 const withoutNulls = (json: unknown, depth: number): unknown => {
   if (typeof json !== "object" || json === null || depth > maxDepth) return json
@@ -75,37 +78,55 @@ export const messagesOf = (
   const isStream = stream !== "none"
   const chunks: Array<Uint8Array> = []
   let size = 0
+  let totalBytes = 0
   let lines: Lines
+  /** Ends the body. Only a body of its own belongs to one request. */
+  const refuseBody = (error: TooLarge): never => {
+    if (stream !== "shared") onUnread(error)
+    throw error
+  }
   return new TransformStream({
     start: (controller) => {
       const event: Array<string> = []
+      let eventLength = 0
+      const refuseLine = (error: TooLarge, { first, last }: Pick<Long, "first" | "last">) => {
+        const id = idOf({ first: first.replace(/^data:/, ""), last })
+        if (id === undefined || stream === "own") refuseBody(error)
+        else onUnread(error, id)
+      }
       const onLine = (line: string) => {
-        const data = line.startsWith("data:") ? rewritten(line.slice(5)) : undefined
+        const error = findTooManyValues(line)
+        if (error !== undefined) return refuseLine(error, edgesOf(line))
+        const isEndOfEvent = line === "" || line === "\r"
+        const isData = line.startsWith("data:")
+        // An event may have any number of lines, and the SDK keeps them all until its end.
+        if (isData && event.length > 0 && (eventLength > limit || event.length > maxJsonValues()))
+          refuseBody(new TooLarge(limit))
+        const data = isData ? rewritten(line.slice(5)) : undefined
         controller.enqueue(Buffer.from(data === undefined ? `${line}\n` : `data:${data}\n`))
         if (data !== undefined) event.push(data)
-        const id = line === "" || line === "\r" ? unreadId(event.splice(0).join("\n")) : undefined
+        eventLength = isEndOfEvent ? 0 : eventLength + line.length
+        const id = isEndOfEvent ? unreadId(event.splice(0).join("\n")) : undefined
         if (id !== undefined) onUnread(new Lost("it is not valid JSON-RPC"), id)
       }
-      lines = new Lines(stream === "shared" ? limit : Infinity, onLine, ({ first, last }) => {
-        const id = idOf({ first: first.replace(/^data:/, ""), last })
-        if (id === undefined) controller.error(new TooLarge(limit))
-        else onUnread(new TooLarge(limit), id)
-      })
+      lines = new Lines(stream === "shared" ? limit : Infinity, onLine, (long) => refuseLine(new TooLarge(limit), long))
     },
     transform: (chunk) => {
       const end = isStream ? chunk.lastIndexOf(10) : -1
       size = end === -1 ? size + chunk.length : chunk.length - end
-      if (size > limit && stream !== "shared") {
-        const error = new TooLarge(limit)
-        onUnread(error)
-        throw error
-      }
+      totalBytes += chunk.length
+      if (size > limit && stream !== "shared") refuseBody(new TooLarge(limit))
+      if (stream === "own" && totalBytes > limit + maxNotificationBytes)
+        refuseBody(new TooLarge(limit + maxNotificationBytes))
       if (isStream) lines.push(Buffer.from(chunk))
       else chunks.push(chunk)
     },
     flush: (controller) => {
       if (isStream) return
-      const text = rewritten(Buffer.concat(chunks).toString("utf8"))
+      const body = Buffer.concat(chunks).toString("utf8")
+      const error = findTooManyValues(body)
+      if (error !== undefined) refuseBody(error)
+      const text = rewritten(body)
       if (isErrorWithoutId(text)) onUnread(new Lost("it is an error without the id of its request"))
       controller.enqueue(Buffer.from(text))
     }

@@ -22,8 +22,8 @@ import type { Stdio } from "../../Config.ts"
 import { CannotStart, describeEnd, NotFound } from "../../McpError.ts"
 import type { Secrets } from "../config/secrets.ts"
 import { cleaned } from "../text.ts"
-import { closeMillis, type Connection, type EndOf, failed, Lost, NotSent, TooLarge, withType } from "./connection.ts"
-import { idOf, Lines } from "./lines.ts"
+import { closeMillis, type Connection, type EndOf, failed, findTooManyValues, Lost, NotSent, TooLarge, withType } from "./connection.ts"
+import { edgesOf, idOf, Lines } from "./lines.ts"
 import { parseMessage } from "./nulls.ts"
 import { dismissGuard, keepGuard, markName, owner, tellGuard } from "./watchdog.ts"
 import { writable } from "./wire.ts"
@@ -82,18 +82,20 @@ export class ServerProcess implements Connection {
     this.onStderr = onStderr
     this.server = server
     this.secrets = secrets
+    const refuse = (error: TooLarge, id: number | undefined): void => {
+      this.onerror?.(error)
+      // we cannot tell which request this answers, so no answer can be trusted any more
+      if (id === undefined) this.kill()
+      else this.onmessage?.(failed(id, error))
+    }
     this.lines = new Lines(
       limit,
       (line) => {
-        this.receive(line)
+        const error = findTooManyValues(line)
+        if (error === undefined) this.receive(line)
+        else refuse(error, idOf(edgesOf(line)))
       },
-      (long) => {
-        const id = idOf(long)
-        this.onerror?.(new TooLarge(limit))
-        // we cannot tell which request this answers, so no answer can be trusted any more
-        if (id === undefined) this.kill()
-        else this.onmessage?.(failed(id, new TooLarge(limit)))
-      }
+      (long) => refuse(new TooLarge(limit), idOf(long))
     )
     this.finished = new Promise((resolve) => {
       this.onFinished = resolve

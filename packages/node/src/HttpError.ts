@@ -77,7 +77,11 @@ export const NotJson = Schema.TaggedStruct("NotJson", { status: Schema.Number, d
  * @category Errors
  * @since 0.1.0
  */
-export const TooLarge = Schema.TaggedStruct("TooLarge", { status: Schema.Number, limit: Schema.Number, unit: Schema.optionalKey(Schema.Literals(["values", "levels"])) })
+export const TooLarge = Schema.TaggedStruct("TooLarge", {
+  status: Schema.Number,
+  limit: Schema.Number,
+  unit: Schema.optionalKey(Schema.Literals(["values", "levels"]))
+})
 
 /**
  * The server redirects a request that we must not simply repeat elsewhere.

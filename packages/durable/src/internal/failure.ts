@@ -76,7 +76,9 @@ export const isCannotOpenFile = (error: unknown): boolean => hasCode(error, new 
 
 /** Whether the error is transient: the database is restarting, failing over or busy. */
 export const isTransient = (error: unknown): boolean =>
-  isSqlError(error) && (error.isRetryable || hasCode(error, busyCodes) || isReadOnlyRefusal(error)) && !isCannotOpenFile(error)
+  isSqlError(error) &&
+  (error.isRetryable || hasCode(error, busyCodes) || isReadOnlyRefusal(error)) &&
+  !isCannotOpenFile(error)
 
 const retryWhileUnavailable = retryWhile((error) => isTransient(error) && !isStatementTimeout(error))
 

@@ -1,6 +1,7 @@
 /**
  * The indexes that find the latest sessions, and the held ones. Earlier releases keep them current without knowing them.
  */
+import { logWarning } from "@toolscope/core/internal/shared/mistakes"
 import * as Effect from "effect/Effect"
 import * as SqlClient from "effect/sql/SqlClient"
 import { isPermissionDenied, toLogError } from "./failure.ts"
@@ -29,8 +30,5 @@ const listingTables: SideTables = {
  */
 export const prepareListing = (isReadOnly: boolean): ReturnType<typeof prepareTables> =>
   Effect.catchIf(prepareTables(listingTables, isReadOnly), isPermissionDenied, (error) =>
-    Effect.as(
-      Effect.logWarning(`toolscope: ${listingTables.warningIfMissing}, because ${toLogError(error).message}`),
-      false
-    )
+    Effect.as(logWarning(`toolscope: ${listingTables.warningIfMissing}, because ${toLogError(error).message}`), false)
   )

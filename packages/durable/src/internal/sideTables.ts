@@ -2,11 +2,19 @@
  * Creates tables beside those of the log. They have migrations of their own, so earlier releases can still open it.
  */
 import { LogError, NewerSchema } from "@toolscope/core/Log"
+import { logWarning } from "@toolscope/core/internal/shared/mistakes"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Migrator from "effect/sql/Migrator"
 import * as SqlClient from "effect/sql/SqlClient"
-import { isLockTimeout, isReadOnlyRefusal, isTransient, retryTransient, toLogError, retryOnConflict } from "./failure.ts"
+import {
+  isLockTimeout,
+  isReadOnlyRefusal,
+  isTransient,
+  retryTransient,
+  toLogError,
+  retryOnConflict
+} from "./failure.ts"
 import { isPostgres } from "./ids.ts"
 import { withLongTimeLimit } from "./timeLimit.ts"
 
@@ -57,9 +65,7 @@ export const lockTables = Effect.fnUntraced(function* (
 const retryWhileLocked = <A, E, R>(migrate: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.catchIf(migrate, isLockTimeout, () =>
     Effect.andThen(
-      Effect.logWarning(
-        "toolscope: the log needs new tables, and waits until a backup or another long transaction has ended"
-      ),
+      logWarning("toolscope: the log needs new tables, and waits until a backup or another long transaction has ended"),
       Effect.retry(migrate, { while: isLockTimeout, schedule: Schedule.spaced("3 seconds") })
     )
   )
@@ -92,6 +98,6 @@ export const prepareTables = Effect.fnUntraced(function* (
   if (migrated._tag === "Success") return true
   const error = toLogError(migrated.failure)
   if (isTransient(migrated.failure) && !isReadOnlyRefusal(migrated.failure)) return yield* error
-  yield* Effect.logWarning(`toolscope: ${warningIfMissing}, because ${error.message}`)
+  yield* logWarning(`toolscope: ${warningIfMissing}, because ${error.message}`)
   return false
 })

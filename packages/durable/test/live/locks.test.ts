@@ -42,7 +42,9 @@ it.live.runIf(process.platform === "linux")("the log takes its lock again, and k
 )
 
 const withOwnClient = (filename: string) =>
-  Effect.flatMap(Layer.build(SqliteClient.layer({ filename })), (client) => Effect.provideContext(SqlLog.make(), client))
+  Effect.flatMap(Layer.build(SqliteClient.layer({ filename })), (client) =>
+    Effect.provideContext(SqlLog.make(), client)
+  )
 
 for (const [name, openLog] of Object.entries({ SqliteLog: SqliteLog.make, "an own client": withOwnClient }))
   it.live(`${name} confirms nothing once another process has removed the write-ahead log`, () =>

@@ -44,12 +44,16 @@ it.live("jobs, chats and runners carry on after a failover, and pay each order o
 
     const log = yield* PostgresLog.make(url)
     const model = ScriptedModel.layer(({ content }) =>
-      content.length === 1 ? [{ call: "pay", params: { order: /chat \w+/.exec(JSON.stringify(content))![0] } }] : "Paid."
+      content.length === 1
+        ? [{ call: "pay", params: { order: /chat \w+/.exec(JSON.stringify(content))![0] } }]
+        : "Paid."
     )
     const chats = Chat.layer({ host: Chat.local(PostgresLog.make(url)), tools: [Pay] })
     const chat = Context.get(yield* Layer.build(Layer.provide(chats, model)), Chat.Chat)
     const Order = Program.make("Order", { input: Schema.String, success: Schema.Void })
-    const runner = yield* Layer.build(Layer.provideMerge(Order.layer(pay), Runner.postgres(url, { lease: "6 seconds" })))
+    const runner = yield* Layer.build(
+      Layer.provideMerge(Order.layer(pay), Runner.postgres(url, { lease: "6 seconds" }))
+    )
 
     const payOnAllPaths = (when: string) =>
       Effect.all(

@@ -48,7 +48,7 @@ const overValues = (json: unknown, f: (key: string, value: unknown) => unknown):
           .filter(([, value]) => value !== undefined)
       )
 
-const maxDepth = 500
+export const maxDepth = 500
 
 /** Is the value nested so deeply that copying, writing or checking it would overflow the stack? */
 export const isTooDeep = (json: unknown): boolean => {

@@ -13,6 +13,7 @@
  */
 import type { Budget, Log } from "@toolscope/core"
 import { fitsWithinLimit, type QuotaRow, type QuotaRows, type Share } from "@toolscope/core/internal/shared/quotas"
+import { logWarning } from "@toolscope/core/internal/shared/mistakes"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -249,7 +250,7 @@ export class QuotaClient {
       discard: true
     })
     const warn = ({ message }: Log.LogError): Effect.Effect<void> =>
-      Effect.logWarning(`toolscope: a quota counts what a call has reserved and not its cost, because ${message}`).pipe(
+      logWarning(`toolscope: a quota counts what a call has reserved and not its cost, because ${message}`).pipe(
         Effect.provideContext(this.services)
       )
     let isHeld = false

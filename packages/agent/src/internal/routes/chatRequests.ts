@@ -6,6 +6,7 @@
  * chat read it only once; for a new message, it is the client's id.
  */
 import type { Tool } from "@toolscope/core"
+import { logError } from "@toolscope/core/internal/shared/mistakes"
 import * as Effect from "effect/Effect"
 import * as Hash from "effect/Hash"
 import type * as Schema from "effect/Schema"
@@ -266,7 +267,7 @@ export const streamAnswer = <A>(
     ),
     Stream.catch((error) =>
       Stream.fromIterableEffect(
-        Effect.as(Effect.logError(`the chat ${id} cannot be read`, error), renderer.fail("The chat cannot be reached."))
+        Effect.as(logError(`the chat ${id} cannot be read`, error), renderer.fail("The chat cannot be reached."))
       )
     )
   )

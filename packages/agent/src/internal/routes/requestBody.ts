@@ -2,7 +2,12 @@
  * Reads the body of a request, unless parsing it would cost the process too much. Until it is whole, the body stays
  * in buffers outside the heap.
  */
-import { currentHeap, JsonMeter, maxParsingBytes, raiseHeapAdvice } from "@toolscope/core/internal/shared/platform"
+import {
+  JsonMeter,
+  maxMessageHeapBytes,
+  maxParsingBytes,
+  raiseHeapAdvice
+} from "@toolscope/core/internal/shared/platform"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { HttpServerRequest } from "effect/http/HttpServerRequest"
@@ -21,12 +26,16 @@ const maxDepth = 1_000
 /** A key that the text has not used before costs about as much as this many values. */
 const newKeyWeight = 8
 
-/** Lets a process handle one large body at a time, because the limits assume that no other fills the heap. */
-const LargeBodyLock = Context.Reference<Semaphore.Semaphore>("@toolscope/agent/LargeBodyLock", {
-  defaultValue: () => Semaphore.makeUnsafe(1)
+/** The large requests of a process share these 100 permits, because each limit assumes that no other request fills the heap. */
+const HeapPermits = Context.Reference<Semaphore.Semaphore>("@toolscope/agent/HeapPermits", {
+  defaultValue: () => Semaphore.makeUnsafe(100)
 })
 
-const largeBodyShareOfHeap = 1 / 8
+/** A message of two thirds of the limit takes all permits, since its body counts as text and as strings. A small body never waits. */
+const reserveHeap = (bodyHeapBytes: number): Effect.Effect<unknown, never, Scope> => {
+  const permits = Math.min(100, Math.floor((100 * bodyHeapBytes) / (1.3 * maxMessageHeapBytes())))
+  return permits < 10 ? Effect.void : HeapPermits.use((semaphore) => semaphore.takeScoped(permits))
+}
 
 /** Empties `chunks`, so that they can be freed while the text is parsed. */
 const decodeChunks = (chunks: Array<Uint8Array>, byteCount: number): string => {
@@ -39,7 +48,7 @@ const decodeChunks = (chunks: Array<Uint8Array>, byteCount: number): string => {
   return new TextDecoder().decode(whole)
 }
 
-/** If the body is large, other large ones wait until the scope closes. */
+/** A large body waits for room in the heap, and keeps that until the scope of its request closes, because its reply holds the same files. */
 export const readBodyText = Effect.fnUntraced(function* (
   request: HttpServerRequest,
   maxBodyBytes: number
@@ -61,7 +70,10 @@ export const readBodyText = Effect.fnUntraced(function* (
         `the request has more than ${maxValues} JSON values, or too many different keys: send only the last message, or raise maxBodyBytes`
       )
     if (meter.heapBytes > maxParsingBytes())
-      return refuse(413, `the request is too large for the server's memory: send less, or ${raiseHeapAdvice}`)
+      return refuse(
+        413,
+        `the request needs more than ${maxParsingBytes()} bytes of memory: send less, or ${raiseHeapAdvice}`
+      )
     return Effect.void
   }
   yield* request.stream.pipe(
@@ -69,6 +81,6 @@ export const readBodyText = Effect.fnUntraced(function* (
     Stream.runForEach(addChunk)
   )
   if (meter.depth > maxDepth) return yield* refuse(400, `the request nests too deeply: at most ${maxDepth} levels`)
-  if (meter.heapBytes > largeBodyShareOfHeap * currentHeap().limitBytes) yield* (yield* LargeBodyLock).takeScoped(1)
+  yield* reserveHeap(meter.heapBytes)
   return decodeChunks(chunks, byteCount)
 })

@@ -7,6 +7,7 @@
  */
 import type { SqlLog } from "@toolscope/durable"
 import type { Markup } from "@toolscope/trace/internal/shared/story"
+import { logError } from "@toolscope/core/internal/shared/mistakes"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
@@ -113,10 +114,7 @@ export const handlerOf = (settings: Settings): ((request: Request) => Promise<Re
     answer(request).pipe(
       Effect.catch(({ message, status }) => Effect.succeed(respond(status, message))),
       Effect.catchCause((cause) =>
-        Effect.as(
-          Effect.logError("the console has failed", cause),
-          respond(500, "The console has failed. See its output.")
-        )
+        Effect.as(logError("the console has failed", cause), respond(500, "The console has failed. See its output."))
       ),
       Effect.runPromise
     )

@@ -33,7 +33,8 @@ export const runHere = (running: Running, source: Source): Effect.Effect<Ended, 
     const journal = yield* journalOf(running, flags)
     // without its journal, we cannot tell which session the command means
     const hasSession = journal.faults.length === 0
-    const isEarlier: IsEarlier = (plan, behaviour) => (hasSession ? continuesEarlier(flags, plan, behaviour) : Effect.succeed(false))
+    const isEarlier: IsEarlier = (plan, behaviour) =>
+      hasSession ? continuesEarlier(flags, plan, behaviour) : Effect.succeed(false)
     const [loaded, file, picture] = yield* Effect.all(
       [
         Effect.promise(() => loadAll(flags)),

@@ -60,7 +60,11 @@ export const openSession = (flags: RunFlags, plan: Plan.Any | undefined): Effect
   })
 
 /** Whether the command would continue a session that began before `behaviour`. Changes nothing, and leaves all faults to {@link openSession}. */
-export const continuesEarlier = (flags: RunFlags, plan: Plan.Any | undefined, behaviour: Behaviour = "readsExactJson"): Effect.Effect<boolean> =>
+export const continuesEarlier = (
+  flags: RunFlags,
+  plan: Plan.Any | undefined,
+  behaviour: Behaviour = "readsExactJson"
+): Effect.Effect<boolean> =>
   Effect.gen(function* () {
     const target = flags.log ?? defaultLog()
     if ((flags.log ?? flags.session ?? flags.journal) === undefined) return false

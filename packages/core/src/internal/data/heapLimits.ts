@@ -11,7 +11,7 @@ const maxStringLength = 500_000_000
 const shareOfHeap = (share: number): number => Math.floor(share * currentHeap().limitBytes)
 
 /** For a plan file, or the answer of an HTTP or MCP server. */
-export const maxJsonValues = (): number => Math.max(1_000_000, shareOfHeap(1 / 128))
+export const maxJsonValues = (): number => Math.max(1_000_000, shareOfHeap(1 / 76))
 
 /** For the text of a request and the strings parsed from it, together. */
 export const maxParsingBytes = (): number => shareOfHeap(0.9)
@@ -20,7 +20,7 @@ export const maxParsingBytes = (): number => shareOfHeap(0.9)
 export const maxMessageHeapBytes = (): number => Math.min(maxStringLength, shareOfHeap(0.37))
 
 /** For the result of a call in a chat. */
-export const maxResultHeapBytes = (): number => Math.min(maxStringLength, shareOfHeap(0.28))
+export const maxResultHeapBytes = (): number => Math.min(maxStringLength, shareOfHeap(0.26))
 
 /** The most bytes of heap that the result of a call may need. Only a chat sets it, whose process serves many users. */
 export const ResultHeapLimit: Context.Reference<number | undefined> = Context.Reference<number | undefined>(
@@ -34,10 +34,11 @@ const bytesPerValue = 32
 
 /**
  * Estimates the bytes of heap for one copy of a value as JSON text, with binary data in base64. One character beyond
- * Latin-1 doubles the size of the whole text. Stops counting beyond `maxBytes`, so the value may contain itself.
+ * Latin-1 doubles the size of the whole text. Stops counting beyond `maxBytes`. The value may contain itself.
  */
 export const estimateHeapBytes = (value: unknown, maxBytes: number): number => {
   const pending = [value]
+  const seen = new Set<object>()
   let characters = 0
   let bytesPerCharacter = 1
   let values = 1
@@ -48,7 +49,8 @@ export const estimateHeapBytes = (value: unknown, maxBytes: number): number => {
       characters += next.length
       if (bytesPerCharacter === 1 && /[\u0100-\uffff]/.test(next)) bytesPerCharacter = 2
     } else if (ArrayBuffer.isView(next)) characters += Math.ceil((next.byteLength * 4) / 3)
-    else if (typeof next === "object" && next !== null) {
+    else if (typeof next === "object" && next !== null && !seen.has(next)) {
+      seen.add(next)
       const children: ReadonlyArray<unknown> = Array.isArray(next) ? next : Object.values(next)
       values += children.length
       if (totalBytes() > maxBytes) break

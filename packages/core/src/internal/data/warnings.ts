@@ -9,7 +9,7 @@ import { withoutUrlSecrets } from "./secrets/urlSecrets.ts"
 
 const controlCharacters = /[\p{Cc}\p{Bidi_Control}]/gu
 
-export const toOneLine = (text: string): string => text.replace(controlCharacters, " ")
+const toOneLine = (text: string): string => text.replace(controlCharacters, " ")
 
 /** Keeps the line breaks and tabs, which a stack trace needs. */
 const escapeControl = (character: string): string =>

@@ -9,6 +9,7 @@ import * as LogLevel from "effect/LogLevel"
 import * as Option from "effect/Option"
 import * as References from "effect/References"
 import * as Tracer from "effect/Tracer"
+import { logWarning } from "../data/warnings.ts"
 import { describeError, sanitize } from "../data/json/json.ts"
 import { WarnsByDefault } from "../data/mistakes.ts"
 import { maskCause } from "../data/secrets/urlSecrets.ts"
@@ -77,8 +78,7 @@ export const warnThroughChosenLoggers = (
   if (!isToStderr) loggers.delete(Logger.defaultLogger)
   if (!isTraced) loggers.delete(Logger.tracerLogger)
   if (loggers.size === 0) return false
-  const line = truncateForSpan(message).replace(/[\p{Cc}\p{Bidi_Control}]/gu, " ")
-  const log = cause === undefined ? Effect.logWarning(line) : Effect.logWarning(line, maskCause(cause))
+  const log = logWarning(truncateForSpan(message), cause)
   const withChosenLoggers = Context.add(services, Logger.CurrentLoggers, loggers)
   Effect.runForkWith(isToStderr ? Context.add(withChosenLoggers, Logger.LogToStderr, true) : withChosenLoggers)(
     Effect.annotateLogs(log, annotations)

@@ -22,7 +22,17 @@ import type { Stdio } from "../../Config.ts"
 import { CannotStart, describeEnd, NotFound } from "../../McpError.ts"
 import type { Secrets } from "../config/secrets.ts"
 import { cleaned } from "../text.ts"
-import { closeMillis, type Connection, type EndOf, failed, findTooManyValues, Lost, NotSent, TooLarge, withType } from "./connection.ts"
+import {
+  closeMillis,
+  type Connection,
+  type EndOf,
+  failed,
+  findTooManyValues,
+  Lost,
+  NotSent,
+  TooLarge,
+  withType
+} from "./connection.ts"
 import { edgesOf, idOf, Lines } from "./lines.ts"
 import { parseMessage } from "./nulls.ts"
 import { dismissGuard, keepGuard, markName, owner, tellGuard } from "./watchdog.ts"

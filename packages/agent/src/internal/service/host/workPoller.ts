@@ -11,6 +11,7 @@
  */
 import { chatOf, type Poll, workLeaseMillis } from "@toolscope/core/internal/shared/chats"
 import type { Rounds } from "@toolscope/core/internal/shared/inbox"
+import { logWarning } from "@toolscope/core/internal/shared/mistakes"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as FiberHandle from "effect/FiberHandle"
@@ -128,7 +129,7 @@ export const makeWorkPoller = Effect.fnUntraced(function* ({
   const pollOrWarn = Effect.gen(function* () {
     const exit = yield* Effect.exit(poll)
     if (exit._tag === "Failure" && !hasFailed)
-      yield* Effect.logWarning("toolscope: the work of the chats cannot be read", exit.cause)
+      yield* logWarning("toolscope: the work of the chats cannot be read", exit.cause)
     hasFailed = exit._tag === "Failure"
     return exit._tag === "Success" ? exit.value : defaultPollMillis
   })

@@ -9,6 +9,7 @@
  * - **Bounded.** A function gets `setupTimeout`, and a stop cuts that short.
  */
 import { RemadeServices } from "@toolscope/core/internal/shared/chats"
+import { logWarning } from "@toolscope/core/internal/shared/mistakes"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Data from "effect/Data"
@@ -217,7 +218,7 @@ export const openAppRunner = Effect.fnUntraced(function* (
           Effect.promise(() => callback),
           defaultTimeoutSeconds
         ),
-        (why) => Effect.logWarning(`the chat ${id} no longer waits for a callback: ${String(why)}`)
+        (why) => logWarning(`the chat ${id} no longer waits for a callback: ${String(why)}`)
       ),
     outsideJob,
     setLimits: (newLimits) => {

@@ -3,6 +3,7 @@
  */
 import type { Log } from "@toolscope/core"
 import { defaultService, keeperOfService, reportStalledSession } from "@toolscope/core/internal/shared/chats"
+import { logError } from "@toolscope/core/internal/shared/mistakes"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { Current, Settings } from "../../options/chat.ts"
@@ -59,8 +60,7 @@ export class WorkFailurePolicy {
     const { failures, hasNewRequest, session } = this.workItem
     return Effect.gen(function* () {
       if (error === chatStoppedError) return
-      if (hasNewRequest || failures % failuresPerReport === 0)
-        yield* Effect.logError(`the chat ${session} cannot run`, error)
+      if (hasNewRequest || failures % failuresPerReport === 0) yield* logError(`the chat ${session} cannot run`, error)
       const listener = yield* OnFailure
       if (!hasNewRequest || listener === undefined) return
       yield* Effect.timeoutOption(
@@ -115,8 +115,7 @@ export class WorkFailurePolicy {
       const reschedule = { dueInMillis: 5_000, acknowledgesRequests: false }
       if (_tag === "Replaced") return reschedule
       if (_tag === "Full" || failures > 0) failResponses()
-      if (failures % failuresPerReport === 0)
-        yield* Effect.logError(`the chat ${session} waits, because ${error.message}`)
+      if (failures % failuresPerReport === 0) yield* logError(`the chat ${session} waits, because ${error.message}`)
       if (_tag === "NewerSchema") return { ...reschedule, errorForThisProcess: error }
       if (isTransientLogError(error)) return reschedule
       if (failures === 0) return { dueInMillis: 0, acknowledgesRequests: true }

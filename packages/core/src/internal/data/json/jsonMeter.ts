@@ -30,6 +30,7 @@ export class JsonMeter {
   private values = 0
   private openLevels = 0
   private isInString = false
+  private isAfterDigit = false
   private isEscaped = false
   private continuationBytesLeft = 0
   private characters = 0
@@ -39,7 +40,7 @@ export class JsonMeter {
   private isStringWide = false
   private wideStringCharacters = 0
 
-  /** A key that the text has not used before counts as `newKeyWeight` further values. An empty array or object counts twice. */
+  /** A key that the text has not used before counts as `newKeyWeight` further values. An empty array or object counts twice, and a number half. */
   constructor(maxValues: number, newKeyWeight = 0) {
     this.maxValues = maxValues
     this.newKeyWeight = newKeyWeight
@@ -94,7 +95,7 @@ export class JsonMeter {
       this.isStringWide = false
       this.stringStart = this.characters
       this.hash = this.seed
-    } else if (byte === comma) this.values++
+    } else if (byte === comma) this.values += this.isAfterDigit ? 0.5 : 1
     else if (byte === openBracket || byte === openBrace) {
       this.values++
       this.depth = Math.max(this.depth, ++this.openLevels)
@@ -103,5 +104,6 @@ export class JsonMeter {
       this.keyHashes.add(this.hash)
       this.values += this.newKeyWeight
     }
+    this.isAfterDigit = byte >= 0x30 && byte <= 0x39
   }
 }

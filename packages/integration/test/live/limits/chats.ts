@@ -1,0 +1,102 @@
+/** The limits of a chat, tried on one server that must go on answering. */
+import { createChats } from "@toolscope/ai-sdk/chat"
+import { tool } from "ai"
+import { MockLanguageModelV4 } from "ai/test"
+import { mkdtempSync } from "node:fs"
+import { tmpdir } from "node:os"
+import * as z from "zod"
+import { emptyObjects, megabyte, megabytes, nested, postJson, readWithStatus, type Trials } from "./inputs.ts"
+
+const api = "http://localhost/api/chat"
+const usage = { inputTokens: { total: 1 }, outputTokens: { total: 1 } }
+
+function* endless(delta: string): Generator<object> {
+  yield { type: "tool-input-start", id: "c", toolName: "large" }
+  for (;;) yield { type: "tool-input-delta", id: "c", delta }
+}
+
+const callOf = (toolName: string, input: string): ReadonlyArray<object> => [
+  { type: "tool-call", toolCallId: "c", toolName, input },
+  { type: "finish", finishReason: { unified: "tool-calls" }, usage }
+]
+
+const responses: Readonly<Record<string, () => Iterable<object>>> = {
+  "long pieces": () => endless(megabyte.toString()),
+  "short pieces": () => endless(""),
+  "deep call": () => callOf("large", `{"list":${nested(200)}}`),
+  "large result": () => callOf("large", '{"megabytes":45}'),
+  "long result": () => callOf("large", '{"megabytes":1}')
+}
+
+/** Responds as the user's text says. Repeats a result, so that the reply shows what the model has read. */
+const model = new MockLanguageModelV4({
+  doStream: async ({ prompt }) => {
+    const last = JSON.stringify(prompt.at(-1)!.content, (key, value: unknown) => (key === "data" ? undefined : value))
+    const respond = Object.entries(responses).find(([name]) => last.includes(`"text":"${name}"`))?.[1]
+    const parts = respond?.() ?? [
+      { type: "text-start", id: "t" },
+      { type: "text-delta", id: "t", delta: `Read ${last.length} characters: ${last.slice(0, 500)}` },
+      { type: "text-end", id: "t" },
+      { type: "finish", finishReason: { unified: "stop" }, usage }
+    ]
+    return { stream: ReadableStream.from(parts) as ReadableStream<never> }
+  }
+})
+
+// The mock would keep every prompt, with its files.
+model.doStreamCalls.push = () => 0
+
+const large = tool({
+  inputSchema: z.object({ megabytes: z.number() }),
+  execute: ({ megabytes }) => `Ответ ${"x".repeat(megabytes * 1e6)}`
+})
+
+const server = await createChats({
+  log: `${mkdtempSync(`${tmpdir()}/limits-`)}/chats.db`,
+  model,
+  tools: { large },
+  user: () => ({ id: "ada" }),
+  showErrors: true
+})
+
+let chatCount = 0
+
+const send = (status: number, parts: ReadonlyArray<Buffer | string>, headers?: object): Promise<string> => {
+  const start = `{"id":"chat-${++chatCount}","message":{"id":"m","role":"user","parts":[`
+  return readWithStatus(status, server.fetch(postJson(api, [start, ...parts, "]}}"], headers)))
+}
+
+const text = (...chunks: ReadonlyArray<Buffer | string>) => ['{"type":"text","text":"', ...chunks, '"}']
+const file = (base64Megabytes: number) => [
+  '{"type":"file","mediaType":"application/pdf","url":"data:application/pdf;base64,',
+  ...megabytes(base64Megabytes),
+  '"},'
+]
+
+export const say = (words: string): Promise<string> => send(200, text(words))
+
+const sendAgUiState = (state: string): Promise<string> => {
+  const input = `{"threadId":"t","runId":"r","messages":[{"id":"m","role":"user","content":"Hello"}],"tools":[],"context":[],"state":${state}}`
+  return readWithStatus(400, server.fetch(postJson(`${api}/ag-ui`, [input])))
+}
+
+/** The heap holds one of these scans, and not two. */
+export const sendTwoScans = (): Promise<ReadonlyArray<string>> =>
+  Promise.all([1, 2].map(() => send(200, [...file(60), ...text("What is this?")])))
+
+export const chatTrials: Trials = {
+  "a request to a chat": [
+    () => send(413, text("Hello"), { "content-length": "200000000" }),
+    () => send(413, [emptyObjects(1_100_000)]),
+    () => sendAgUiState(nested(100_000)),
+    () => send(413, text("Ошибка: ", ...megabytes(100)))
+  ],
+  "a chat's message": [
+    () => send(413, text(...megabytes(5))),
+    () => send(413, [...file(68), ...text("What is this?")]),
+    () => send(413, [...file(60), ...text("Что это?")])
+  ],
+  "a model's response": [() => say("long pieces"), () => say("short pieces"), () => say("deep call")],
+  "a tool's result in a chat": [() => say("large result")],
+  "what a model reads of a result": [() => say("long result")]
+}

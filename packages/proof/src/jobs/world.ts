@@ -149,7 +149,7 @@ export const approvedWrite = caller(Approved)
 export const mail = (label: string, millis: number): Work<string> =>
   Effect.catchIf(
     caller(Mail)(label, millis),
-    (error) => Fanout.reasonOf(error)?._tag === "ProcessEnded",
+    (error) => Fanout.reasonOf(error)?._tag === "InDoubt",
     () =>
       Effect.as(
         reach(({ ledger }) => ledger.inDoubt.add(label)),

@@ -27,9 +27,12 @@ it.effect("a replay reads the result of generateText as the first run did", () =
     const execute = () => generateText({ model, prompt: "Plan a trip" })
     const Draft = Tool.fromPromise("draft", { contract: Contract.readOnly, execute })
     const log = yield* SqlLog.make({ encryption: Encryption.make([randomBytes(32)]) })
-    const read = ({ finishReason, response, steps, text, usage }: Awaited<ReturnType<typeof execute>>) =>
-      [text, steps[0]?.text, finishReason, usage.outputTokens, response.timestamp.getTime()] as const
-    const job = Session.run(Effect.map(Fanout.call(Draft), read), { id: "trip", log })
+    const read = ({ finalStep, steps, text, usage }: Awaited<ReturnType<typeof execute>>) =>
+      [text, steps[0]?.text, finalStep.text, usage.outputTokens, finalStep.response.timestamp.getTime()] as const
+    const job = Session.run(
+      Effect.map(Fanout.call(Draft), (result) => read(result as Parameters<typeof read>[0])),
+      { id: "trip", log }
+    )
     const first = yield* job
     assert.deepStrictEqual([first[0], yield* job, model.doGenerateCalls.length], ["a secret plan", first, 1])
     const sql = yield* SqlClient.SqlClient

@@ -48,11 +48,12 @@ export const describeClass = (instance: object, isStored: (field: string) => boo
   const seenNames = new Set([...unguardedNames, ...Object.getOwnPropertyNames(instance)])
   let prototype: object | null = Object.getPrototypeOf(instance)
   for (; prototype !== null && !isRootPrototype(prototype); prototype = Object.getPrototypeOf(prototype))
-    for (const [name, { get, value }] of Object.entries(Object.getOwnPropertyDescriptors(prototype))) {
+    for (const [name, member] of Object.entries(Object.getOwnPropertyDescriptors(prototype))) {
       if (seenNames.has(name)) continue
       seenNames.add(name)
+      const { value } = member
       const isConstant = typeof value === "string" || typeof value === "boolean" || Number.isFinite(value)
-      if (get !== undefined) getters.push(name)
+      if ("get" in member) getters.push(name)
       else if (isConstant) constants[name] = value
       else if (value !== undefined && value !== null) methods.push(name)
     }

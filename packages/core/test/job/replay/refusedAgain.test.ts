@@ -162,7 +162,7 @@ it.effect("a part does not receive the refusal of an earlier part that has ended
       Effect.gen(function* () {
         const session = yield* Session.make({ budget: { cohorts } })
         return yield* Effect.replicateEffect(
-          session.once(reasonOf(session.fanout(act)), { success: Schema.String, name: "act" }),
+          session.once(reasonOf(session.fanout(act)), { success: Schema.String }),
           parts
         )
       }).pipe(Effect.scoped, (program) => Session.run(program, { id: "s", log }))

@@ -117,20 +117,9 @@ describe("steps", () => {
   it("with one name may overlap in a job of 0.12", async () => {
     const { inProcess, kill } = makeShop(logOfRules2())
     await inProcess(Session.resumable(Effect.andThen(begin, kill), "job"))
-    assert.lengthOf(
-      (
-        await inProcess(
-          Session.resumable(
-            Effect.andThen(
-              begin,
-              drafts(() => "draft", 2)
-            ),
-            "job"
-          )
-        )
-      ).value,
-      2
-    )
+    const overlapping = drafts(() => "draft", 2)
+    const { value } = await inProcess(Session.resumable(Effect.andThen(begin, overlapping), "job"))
+    assert.deepStrictEqual(value, [undefined, undefined])
   })
 })
 

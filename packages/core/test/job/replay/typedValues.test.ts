@@ -66,7 +66,7 @@ it.effect("a result keeps URLs, options, errors and bytes", () =>
     assert.deepStrictEqual(yield* replayed(value), value)
     const { error } = yield* replayed({ error: Object.assign(new Error("late"), { at: data.expires }) })
     assert.instanceOf(error, Error)
-    assert.deepInclude(error, { message: "late", at: data.expires })
+    assert.deepStrictEqual([error.message, Reflect.get(error, "at")], ["late", data.expires])
   })
 )
 
@@ -74,7 +74,11 @@ it.effect("a zod schema keeps a date, and rebuilds what it can", () =>
   Effect.gen(function* () {
     const value = { at: data.expires, price: new Price(5) }
     const success = z.object({ at: z.date(), price: z.any() })
-    const Find = Tool.make("find", { success, contract: Contract.readOnly, handler: () => Effect.succeed(value) })
+    const Find = Tool.fromPromise("find", {
+      success,
+      contract: Contract.readOnly,
+      execute: () => Promise.resolve(value)
+    })
     const job = Session.run(Fanout.call(Find), { id: "s", log: Log.memory() })
     const { at, price } = yield* Effect.andThen(job, job)
     assert.deepStrictEqual([at, price.cents], [data.expires, 5])
@@ -84,7 +88,7 @@ it.effect("a zod schema keeps a date, and rebuilds what it can", () =>
 it.effect("an undo gets the types of its commit after a restart", () =>
   Effect.gen(function* () {
     const undone: Array<unknown> = []
-    const compensate = ({ value }: Commit.Done<unknown>) => Effect.sync(() => undone.push(value))
+    const compensate = ({ value }: Commit.Done) => Effect.sync(() => undone.push(value))
     const handler = Effect.all([Commit.run(Effect.succeed(data), { compensate }), keepIt, Effect.fail("no")])
     yield* finish(Fanout.run(Plan.atomic(Plan.effect(handler, Contract.compensable({ compensate: "atCommit" })))))
     assert.deepStrictEqual(undone, [Option.some(data)])
@@ -144,8 +148,8 @@ describe("an instance", () => {
   )
 
   for (const [member, use] of [
-    ["format", (price: Price) => price.format()],
-    ["isFree", (price: Price) => price.isFree]
+    ["format", (price: Price): unknown => price.format()],
+    ["isFree", (price: Price): unknown => price.isFree]
   ] as const)
     it.effect(`diverges at "${member}", undoes nothing, and continues with a schema`, () =>
       Effect.gen(function* () {

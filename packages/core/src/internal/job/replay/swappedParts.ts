@@ -44,7 +44,9 @@ export class SwappedParts {
     const prefix = [...this.watchedPrefixes].find((prefix) => opening.place.startsWith(prefix))
     if (prefix === undefined || compiled.representativeCalls.every(({ contract }) => contract.effect === "none")) return
     this.watchedPrefixes.delete(prefix)
-    if (this.history.recordsOf(opening.place) !== undefined) return
+    // an inline Effect has no parameters, so all of them look alike
+    const hasInlineEffect = compiled.representativeCalls.some(({ node }) => node.inline)
+    if (hasInlineEffect || this.history.recordsOf(opening.place) !== undefined) return
     for (const places of this.unreadParts.splice(0)) this.addFirstWrite(places)
     if (this.firstWrites.has(textOfPlan(encodeCompiledPlan(compiled).json)))
       this.failAsDiverged(opening.place, sameWriteAdvice)

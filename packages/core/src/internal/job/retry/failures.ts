@@ -25,6 +25,9 @@ const rootNode = 0
 
 export const isEnd = (event: Event | Note): event is Over => event.type === "ended" || event.type === "leftBehind"
 
+/** A replay of the handler would get this error again. */
+export const isFailedCommit = (event: Event | Note): boolean => event.type === "effect" && event.failure !== undefined
+
 export const isAboutQuestion = ({ type }: Event | Note): boolean =>
   type === "question" || type === "reply" || type === "withdrawn"
 
@@ -106,11 +109,8 @@ export class Failures {
   /** A read continues at its first failed attempt, so that it gets all its retries again. A write continues at its last. */
   private listStarts({ call, storedRun }: StoredCall): ReadonlyArray<number> {
     const { index } = call.spec
-    const isCommitted = (order: number) => call.effects.some((one) => one.order === order && one.state === "committed")
     const showsFailure = (event: Event | Note): boolean =>
-      "node" in event &&
-      event.node === index &&
-      (isEnd(event) || event.type === "timeout" || (event.type === "intended" && !isCommitted(event.effect.order)))
+      "node" in event && event.node === index && (isEnd(event) || event.type === "timeout" || isFailedCommit(event))
     const seqs = storedRun.parts.flatMap((part) =>
       part.seq >= this.firstSeq && eventsOf(part).some(showsFailure) && !isOnlyRestart(part, index) ? part.seq : []
     )

@@ -2,7 +2,7 @@
  * Decides whether the ticks from a failure on can be set aside (`log/waiting.ts`), and what the tick of the retry must
  * store again. The log then reads as after a crash during the failed call, and recovery does the rest.
  *
- * - **Forget no change.** Those ticks must have no undo, no question, no message, and no write or nested job that began in them.
+ * - **Forget no change.** Those ticks must have no undo, no question, no message, and no nested job or change that began in them.
  * - **Keep what has succeeded.** If a call ran beside the failed one and has succeeded since, its end is stored again.
  * - **Nothing happened.** Every other write that has ended there was refused, is settled in the inbox, or may be repeated.
  */
@@ -13,12 +13,12 @@ import { isPause } from "../../engine/job/state/places.ts"
 import type { Part, Tick } from "../../log/encode.ts"
 import type { InboxRecords } from "../../log/inbox/records.ts"
 import { eventsOf } from "../../log/inbox/signs.ts"
-import type { Event, Note } from "../../run/event.ts"
+import type { EffectFact, Event, Note } from "../../run/event.ts"
 import type { CallFacts } from "../../run/facts.ts"
 import { entryId } from "../../run/looseEnds.ts"
 import { History, type StoredCall, storedCallAt } from "../read/storedCalls.ts"
 import { replayPart } from "../recovery/recovery.ts"
-import { type Failures, isAboutQuestion, isEnd, mayWrite, wasStopped } from "./failures.ts"
+import { type Failures, isAboutQuestion, isEnd, isFailedCommit, mayWrite, wasStopped } from "./failures.ts"
 
 /**
  * Why a failed write may be sent again, from the strongest reason to the weakest.
@@ -60,10 +60,12 @@ interface Kept {
 }
 
 /** Fails with the reason why a retry could repeat or forget a change. */
-export const planSetAside = (context: RetryContext, from: number): Result.Result<SetAside, string> =>
+export const planSetAside = (context: RetryContext, failedAt: number): Result.Result<SetAside, string> =>
   Result.gen(function* () {
     const { failures } = context
-    const lateCalls = yield* listLateCalls(failures, from)
+    const lateCalls = yield* listLateCalls(failures, failedAt)
+    const from = Math.min(failedAt, ...lateCalls.map((late) => findFailedCommit(failures, late) ?? failedAt))
+    if (from < failedAt) return yield* planSetAside(context, from)
     const earlier = new History(failures.ticks.slice(0, from))
     const writes: Array<Kept> = []
     const reads: Array<Kept> = []
@@ -80,6 +82,15 @@ export const planSetAside = (context: RetryContext, from: number): Result.Result
     const sendsWrite = hasFailedWrite || failures.ticks.at(-1)?.nested?.failed !== undefined
     return { from, parts, grounds: weakest ?? "unchanged", sendsWrite }
   })
+
+/** The tick in which a commit of the last attempt has failed, if the call has not recovered from that. */
+const findFailedCommit = ({ firstSeq }: Failures, { call, storedRun }: LateCall): number | undefined => {
+  if (call.end?._tag === "success") return undefined
+  const isOfLastAttempt = (event: Event | Note): boolean =>
+    event.type === "effect" && event.node === call.spec.index && event.attempt === call.attempts
+  const hasFailedCommit = (part: Part) => eventsOf(part).some((event) => isOfLastAttempt(event) && isFailedCommit(event))
+  return storedRun.parts.find((part) => part.seq >= firstSeq && hasFailedCommit(part))?.seq
+}
 
 const listLateCalls = ({ history, ticks }: Failures, from: number): Result.Result<ReadonlyArray<LateCall>, string> => {
   const lateCalls = new Map<CallFacts, LateCall>()
@@ -151,18 +162,27 @@ const judgeWrite = (
   if (!hasWorked || (isGateUnused && before === undefined)) return Result.succeed(keepNothing(late, "unchanged"))
   if (call.history.leftBehind) return Result.fail(`${tool.name} may still be running`)
   const changed = Result.fail(`${tool.name} may have made a change since the failure`)
+  if (call.end?._tag !== "success" || call.stop?.timeout !== undefined) {
+    const judged = judgeFailedWrite(context, late, before)
+    // without its start in the log, recovery would not know that a write is in doubt
+    const isForgotten = before === undefined && (end === undefined || mayHaveActed(call))
+    return isForgotten ? changed : judged
+  }
   if (before === undefined) return changed
-  if (call.end?._tag !== "success" || call.stop?.timeout !== undefined) return judgeFailedWrite(context, late, before)
   const hasLateChildRun = context.failures.runsOf(call).some(({ parts }) => parts.some(({ seq }) => seq >= from))
   return hasLateChildRun ? changed : Result.succeed(keepSuccess(late, before))
 }
+
+const mayHaveActed = ({ history: { fates = {}, ownEffects } }: CallFacts): boolean =>
+  Object.values(fates).includes("unseen") ||
+  ownEffects.some(({ ordinal, state }) => state !== "absent" && fates[ordinal] !== "refused")
 
 const keepNothing = (late: LateCall, grounds: Grounds): Kept => ({ late, events: [], grounds })
 
 const judgeFailedWrite = (
   { id, records }: RetryContext,
   late: LateCall,
-  before: CallFacts
+  before: CallFacts | undefined
 ): Result.Result<Kept, string> => {
   const { call, events, storedRun } = late
   const { contract, index: node, tool } = call.spec
@@ -194,8 +214,23 @@ const judgeFailedWrite = (
   // A probe may have come before the request has landed. So leave such a write in doubt, and recovery asks the probe again.
   const isUnseen = Object.values(fates).includes("unseen")
   const grounds = isVerdict ? "onRequest" : isUnseen || entries.length > 0 ? "settled" : "unchanged"
-  const isKnownAbsent = actsAtStart && !isUnseen && before.history.recoveryState !== "notBegun"
-  return Result.succeed({ late, events: isKnownAbsent ? [{ type: "notBegun", node }] : [], grounds })
+  if (before === undefined) return Result.succeed(keepNothing(late, grounds))
+  if (actsAtStart) {
+    const needsNote = !isUnseen && before.history.recoveryState !== "notBegun"
+    return Result.succeed({ late, events: needsNote ? [{ type: "notBegun", node }] : [], grounds })
+  }
+  // a commit that began after the failure leaves no trace, so recovery could not probe it
+  const runningCommits = before.history.ownEffects.filter(({ state }) => state === "running")
+  if (isUnseen && runningCommits.length === 0) return Result.fail(`${tool.name} may still happen`)
+  const noteAbsence = ({ order }: EffectFact): Note => ({
+    type: "effect",
+    node,
+    attempt: before.attempts,
+    order,
+    state: "absent",
+    why: "failure"
+  })
+  return Result.succeed({ late, events: isUnseen ? [] : runningCommits.map(noteAbsence), grounds })
 }
 
 /**

@@ -63,7 +63,10 @@ class Shop {
   )
 }
 
-const test = (name: string, body: (shop: Shop, log: Log.Log) => Generator<Effect.Effect<any, any, Log.Current>>) =>
+const test = (
+  name: string,
+  body: (shop: Shop, log: Log.Log) => Generator<Effect.Effect<unknown, unknown, Log.Current>>
+) =>
   it.effect(name, () =>
     Log.Current.use((log) => Effect.gen(() => body(new Shop(), log))).pipe(Effect.provide(Log.layerMemory))
   )

@@ -88,7 +88,8 @@ const findFailedCommit = ({ firstSeq }: Failures, { call, storedRun }: LateCall)
   if (call.end?._tag === "success") return undefined
   const isOfLastAttempt = (event: Event | Note): boolean =>
     event.type === "effect" && event.node === call.spec.index && event.attempt === call.attempts
-  const hasFailedCommit = (part: Part) => eventsOf(part).some((event) => isOfLastAttempt(event) && isFailedCommit(event))
+  const hasFailedCommit = (part: Part) =>
+    eventsOf(part).some((event) => isOfLastAttempt(event) && isFailedCommit(event))
   return storedRun.parts.find((part) => part.seq >= firstSeq && hasFailedCommit(part))?.seq
 }
 

@@ -13,7 +13,7 @@ import { makeShop, trip } from "../../../core/test/inbox/checkout.ts"
 import { folder, inProcess } from "../command.ts"
 import { noteCrash } from "../../../core/test/job/crashes/noteCrash.ts"
 
-it.live("lists entries for review only for people, and treats a closed job as ended", () =>
+it.live("lists entries for review unless told not to, and treats a closed job as ended", () =>
   Effect.gen(function* () {
     const file = (yield* Effect.acquireDisposable(Effect.sync(folder))).path("log.db")
     const log = yield* SqliteLog.make(file)
@@ -43,7 +43,7 @@ it.live("lists entries for review only for people, and treats a closed job as en
       Effect.map(json("inbox", "--review", "--session", session), ({ items }): string => items[0].id)
 
     assert.match(yield* text("inbox"), /undo \(doubled\).*stalled \(unfinished\)/s)
-    assert.isEmpty((yield* json("inbox")).items)
+    assert.isEmpty((yield* json("inbox", "--no-review")).items)
     assert.match(
       yield* text("inbox", "show", yield* idOf("left")),
       /write +book, request id.*writes undone:\n.*--not-happened.*--keep/s
@@ -120,7 +120,7 @@ it.live("shows a job that has crashed too often, until it continues or is ended"
       Effect.promise(async () => (await inProcess([...args, "--log", file])).stdout)
     const list = Effect.map(text("inbox", "--review", "--json"), (printed) => JSON.parse(printed).items)
     assert.match(yield* text("inbox"), /stalled \(unfinished\) +person +mended +job +its process has/)
-    assert.isEmpty(JSON.parse(yield* text("inbox", "--json")).items)
+    assert.isEmpty(JSON.parse(yield* text("inbox", "--no-review", "--json")).items)
 
     yield* Session.run(Fanout.call(Read), { id: "mended", log })
     const [{ id, session }, ...others] = yield* list

@@ -105,7 +105,7 @@ describe("reasonOf", () => {
 
 describe("a tool with tags in the failure of its contract", () => {
   const Struct = Schema.Struct({ _tag: Schema.Literals(["Declined", "Down"]) })
-  const make = (tags: ReadonlyArray<string>, failure: Schema.Codec<unknown> = common.failure as never) =>
+  const make = (tags: ReadonlyArray<string>, failure: Schema.Codec<unknown> = common.failure) =>
     Tool.make("pay", {
       failure,
       contract: Contract.make({
@@ -118,7 +118,7 @@ describe("a tool with tags in the failure of its contract", () => {
   it.each(["Declnied", "Decline", "declined", "CardDeclined"])("refuses %s for Declined", (tag) => {
     const message = `tool "pay": the failure of its contract names "${tag}", which is no error of the tool: write "Declined"`
     assert.throws(() => make([tag]), message)
-    assert.throws(() => make([tag], Struct as never), message)
+    assert.throws(() => make([tag], Struct), message)
   })
 
   it("accepts the tags of other tools that share the contract", () => {

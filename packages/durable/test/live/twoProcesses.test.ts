@@ -6,6 +6,7 @@ import { Log, Session } from "@toolscope/core"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import type * as Layer from "effect/Layer"
 import * as Redacted from "effect/Redacted"
 import { SqlClient } from "effect/sql/SqlClient"
 import { spawn } from "node:child_process"
@@ -47,13 +48,12 @@ const withoutWaitingForSilence = Effect.timeout("10 seconds")
 
 describe.each(["SQLite", "PostgreSQL"])("in %s, a second run", (database) => {
   const newAddress = () => (database === "SQLite" ? join(folder, `${crypto.randomUUID()}.db`) : postgres.newDatabase())
+  const connect = (address: string): Layer.Layer<SqlClient, unknown> =>
+    database === "SQLite" ? SqliteClient.layer({ filename: address }) : PgClient.layer({ url: Redacted.make(address) })
   const execute = (address: string, statement: string) =>
-    SqlClient.use((sql) => sql.unsafe(statement)).pipe(
-      Effect.provide(
-        database === "SQLite"
-          ? SqliteClient.layer({ filename: address })
-          : PgClient.layer({ url: Redacted.make(address) })
-      )
+    Effect.provide(
+      SqlClient.use((sql) => sql.unsafe(statement)),
+      connect(address)
     )
 
   it.live("waits for a process that is alive, and gets its result", () =>

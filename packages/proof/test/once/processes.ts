@@ -90,6 +90,9 @@ export const makeMachine = (clock: Clock.Clock, latency: number): Machine => {
       }))
 
     const life: NonNullable<typeof index.life> = {
+      // a simulated process takes a job over at once, which is the harder case for once
+      hasOtherWriter: () => Effect.succeed(false),
+      leave: () => Effect.void,
       silent: request(Effect.sync(() => [...running.values()].filter(isSilent))),
       show: (session) => {
         const sign = { session, isAwake }

@@ -153,7 +153,7 @@ export const continues = async (log: Log): Promise<void> => {
 
 // The reasons of errors are plain data, and say what the core's say.
 check<Equal<QuestionRefusal["_tag"], CoreQuestionError.Reason["_tag"]>>()
-check<Equal<LogRefusal["_tag"], CoreLog.Reason["_tag"] | "Diverged" | "Stopped">>()
+check<Equal<LogRefusal["_tag"], CoreLog.Reason["_tag"] | "Diverged" | "Stopped" | "NotRetried">>()
 const questions = (refusal: CoreQuestionError.Reason): QuestionRefusal => refusal
 const logs = (refusal: CoreLog.Reason): LogRefusal => refusal
 const contracts = (data: ContractData): { readonly effect: PlainContract["effect"] } => data

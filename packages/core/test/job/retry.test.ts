@@ -57,6 +57,7 @@ class Shop {
   readonly book = Fanout.call(
     Tool.make("book", {
       contract: Contract.request(),
+      failure: Schema.Unknown,
       handler: () => this.send("book"),
       compensate: () => this.send("cancel")
     })

@@ -1,5 +1,5 @@
 /**
- * Decides whether the ticks from a failure on can be set aside (`log/waiting.ts`), and what the tick of the retry must
+ * Decides whether the ticks from a failure on can be set aside (`log/retries.ts`), and what the tick of the retry must
  * store again. The log then reads as after a crash during the failed call, and recovery does the rest.
  *
  * - **Forget no change.** Those ticks must have no undo, no question, no message, and no nested job or change that began in them.

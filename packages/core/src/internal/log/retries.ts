@@ -1,0 +1,39 @@
+/** Reads the retries of a job from its ticks. `job/retry/` decides when one is stored. */
+import type { Json } from "effect/Schema"
+import { omitUndefined } from "../data/json/json.ts"
+import type { Tick } from "./encode.ts"
+
+/** Whether the job's next run begins with a retry. */
+export const hasFailedForNow = (ticks: ReadonlyArray<Json | Tick>): boolean =>
+  Object(ticks.at(-1)).failedForNow !== undefined
+
+export interface StoredRetry {
+  /** Milliseconds since 1970. */
+  readonly at: number
+  /** Absent if a nested job had failed. */
+  readonly tool?: string
+  readonly isAutomatic: boolean
+}
+
+export const listRetries = (ticks: ReadonlyArray<Json>): ReadonlyArray<StoredRetry> =>
+  (ticks as unknown as ReadonlyArray<Tick>).flatMap(({ retry, time }) =>
+    retry === undefined
+      ? []
+      : { at: time, ...omitUndefined({ tool: retry.tool }), isAutomatic: retry.isAutomatic === true }
+  )
+
+/** Empties the ticks that a retry has set aside. Every log applies this to what it has read, and the stored rows never change. */
+export const applyRetries = (stored: ReadonlyArray<Json>): ReadonlyArray<Json> => {
+  const ticks = stored as unknown as ReadonlyArray<Tick>
+  // the interface of a log accepts any JSON as a tick
+  const retries = ticks.filter((tick) => Object(tick).retry !== undefined)
+  if (retries.length === 0) return stored
+  return ticks.map((tick) => {
+    const retry = retries.findLast(({ retry, seq }) => retry!.from <= tick.seq && tick.seq < seq)
+    // the first tick has the session's salt and rules, and is set aside only if it has no parts
+    if (retry === undefined || tick.seq === 0) return tick
+    const { keeper, seq, time, user } = tick
+    const { age, waited } = retry
+    return { seq, time, age, parts: [], ...omitUndefined({ keeper, user, waited }) }
+  }) as unknown as ReadonlyArray<Json>
+}

@@ -14,7 +14,7 @@ export const postJson = (url: string, chunks: ReadonlyArray<Buffer | string>, he
     headers: { "content-type": "application/json", accept: "application/json, text/event-stream", ...headers },
     body: ReadableStream.from(chunks.map((chunk) => (typeof chunk === "string" ? Buffer.from(chunk) : chunk))),
     duplex: "half"
-  } as RequestInit)
+  })
 
 /** The text of a response, or a complaint without any number if it has another status. */
 export const readWithStatus = async (status: number, response: Response | Promise<Response>): Promise<string> => {

@@ -69,7 +69,10 @@ export class JsonMeter {
 
   private addBeyondAscii(byte: number): void {
     const isExpected = this.continuationBytesLeft > 0
-    if (isExpected && byte >= 0x80 && byte < 0xc0) return void this.continuationBytesLeft--
+    if (isExpected && byte >= 0x80 && byte < 0xc0) {
+      this.continuationBytesLeft--
+      return
+    }
     // Invalid UTF-8 becomes U+FFFD, which is wide too.
     const isLatin1 = !isExpected && (byte === 0xc2 || byte === 0xc3)
     if (!isLatin1) this.isTextWide = this.isStringWide = true

@@ -120,7 +120,7 @@ it("one runCalls around a whole chat notices the user's next message", async () 
     }
     return counts
   })
-  const handlers = toolkit.toLayer({ mail: () => Effect.sync(() => void sent++) })
+  const handlers = toolkit.toLayer({ mail: () => Effect.asVoid(Effect.sync(() => sent++)) })
   const counts = await run(
     chatting.pipe(AiTools.runCalls(), Effect.provide([handlers, ScriptedModel.layer(() => [{ call: "mail" }])]))
   )

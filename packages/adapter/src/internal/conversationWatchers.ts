@@ -8,12 +8,15 @@
 import { warnOnce } from "@toolscope/promise/internal/shared/mistakes"
 import { closeInInboxMessage, type Watcher, NamedConversations } from "@toolscope/promise/internal/shared/repeats"
 import { makeConversationWatcher, type RepeatOptions } from "./watcherSetup.ts"
+import type { RequestWithSharedOutput } from "./sharing.ts"
 import { uniqueNameOf } from "./sessions.ts"
 
 interface WatcherEntry {
   readonly watcher: Watcher
   /** The user's messages that the watcher has recorded. Parallel branches may each be at a different one. */
   readonly seenPrompts: Set<unknown>
+  /** The calls since the user's last message, each by its own id and that of the model's message. */
+  readonly seenCalls: Set<string>
 }
 
 export class ConversationWatchers {
@@ -32,13 +35,29 @@ export class ConversationWatchers {
 
   /** Returns the watcher of a conversation. `prompt` identifies the user's last message, which is recorded if it is new. */
   watcherAtPrompt(conversation: string | object, prompt: unknown): Watcher {
-    const { watcher, seenPrompts } = this.getOrCreateEntry(conversation)
+    const { watcher, seenCalls, seenPrompts } = this.getOrCreateEntry(conversation)
     const promptId = typeof prompt === "object" && prompt !== null ? uniqueNameOf(prompt) : prompt
-    if (!seenPrompts.has(promptId)) watcher.recordUserMessage()
+    if (!seenPrompts.has(promptId)) {
+      watcher.recordUserMessage()
+      seenCalls.clear()
+    }
     // the framework reports no messages, so any turn may follow one
     if (prompt === undefined) watcher.recordPossibleMessage()
     seenPrompts.add(promptId)
     return watcher
+  }
+
+  /**
+   * Records the calls of a turn, and returns whether one of them has come before. The application has then repeated it,
+   * and not the model, as when a graph goes back to a checkpoint, or sends one call to several tenants.
+   */
+  detectRerun(conversation: string | object, requests: ReadonlyArray<RequestWithSharedOutput>): boolean {
+    const callIds = requests.flatMap(({ id, messageId }) => (messageId === undefined ? [] : `${messageId} ${id}`))
+    if (callIds.length === 0) return false
+    const { seenCalls } = this.getOrCreateEntry(conversation)
+    const sizeIfAllAreNew = seenCalls.size + callIds.length
+    for (const callId of callIds) seenCalls.add(callId)
+    return seenCalls.size < sizeIfAllAreNew
   }
 
   /** Searches all watchers. Keys are unique, so the caller need not know how its framework names a conversation. */
@@ -64,12 +83,17 @@ export class ConversationWatchers {
 
   private makeEntry(name?: string): WatcherEntry {
     const { options } = this
-    if (options.log === undefined) return { watcher: makeConversationWatcher(options), seenPrompts: new Set() }
+    if (options.log === undefined)
+      return { watcher: makeConversationWatcher(options), seenPrompts: new Set(), seenCalls: new Set() }
     if (name === undefined)
       warnOnce(
         "a conversation has no name, so its next request cannot find its writes in the log: pass a thread_id in LangGraph, or the option conversation in OpenAI Agents"
       )
-    return { watcher: makeConversationWatcher(options, name ?? crypto.randomUUID()), seenPrompts: new Set() }
+    return {
+      watcher: makeConversationWatcher(options, name ?? crypto.randomUUID()),
+      seenPrompts: new Set(),
+      seenCalls: new Set()
+    }
   }
 
   private addUnnamed(conversation: object, entry: WatcherEntry): WatcherEntry {

@@ -22,6 +22,8 @@ export interface FrameworkWithLogHint {
 
 /** The request of a framework whose outputs are no JSON. */
 export interface RequestWithSharedOutput extends Request {
+  /** The id of the model's message, if the application can run the calls of one message several times. */
+  readonly messageId?: string | undefined
   /** Returns the `value` that a later call gets with a shared result. Default: the output. */
   readonly toShared?: (output: any) => unknown
 }

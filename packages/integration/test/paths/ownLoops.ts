@@ -76,7 +76,7 @@ const underRunCalls =
   (setup, ask) =>
     loop(setup, ask).pipe(
       AiTools.runCalls({
-        timeout: setup.tools.map(({ timeout }) => timeout).find((timeout) => typeof timeout === "number"),
+        timeout: setup.tools.find(({ timeout }) => timeout !== undefined)?.timeout,
         ...(setup.isAtomic === true && { plan: (calls) => Plan.atomic(Plan.all(calls.map(({ plan }) => plan))) })
       })
     )

@@ -16,8 +16,10 @@ export interface Spec {
   readonly parameters?: z.ZodType<Params>
   readonly approval?: "always"
   readonly cost?: Budget.Amounts
-  /** In milliseconds. Default: longer than any rule takes. `"default"` leaves it to the path. */
-  readonly timeout?: number | "default"
+  /** In milliseconds. Default: longer than any rule takes. */
+  readonly timeout?: number
+  /** The path chooses the timeout. */
+  readonly hasDefaultTimeout?: boolean
   readonly limit?: <T extends Tool.Base>(tool: T) => T
   readonly toModelOutput?: (value: any) => string
 }
@@ -89,10 +91,11 @@ export const sleep = (millis: number) => new Promise<void>((resolve) => setTimeo
 /** Outlasts the work of every tool that does not hang. Time is virtual. */
 export const settle = () => sleep(900)
 
-export const timeoutOf = ({ timeout = longTime }: Pick<Spec, "timeout">) => (timeout === "default" ? {} : { timeout })
+export const timeoutOf = ({ hasDefaultTimeout, timeout = longTime }: Pick<Spec, "hasDefaultTimeout" | "timeout">) =>
+  hasDefaultTimeout === true ? {} : { timeout }
 
-export const toolOf = ({ limit = (made) => made, timeout = longTime, ...spec }: Spec) =>
-  limit(tool({ parameters, ...timeoutOf({ timeout }), ...spec })) as unknown as Tool.Any
+export const toolOf = ({ hasDefaultTimeout = false, limit = (made) => made, ...spec }: Spec) =>
+  limit(tool({ parameters, ...timeoutOf({ hasDefaultTimeout }), ...spec })) as unknown as Tool.Any
 
 /** The calls of a turn as a plan document. */
 export const planOf = (calls: ReadonlyArray<Call>, isAtomic = false) => {

@@ -23,7 +23,7 @@ export const turnRules: ReadonlyArray<Rule> = [
           {
             name: "search",
             contract: contract.readOnly,
-            timeout: "default",
+            hasDefaultTimeout: true,
             execute: (params, context) => (hang(params, context) as Promise<never>).finally(() => (hasEnded = true))
           }
         ]

@@ -140,6 +140,18 @@ it("runs one message's call for each Send that carries it", async () => {
   assert.deepStrictEqual(did, ["mail", "mail", "mail"])
 })
 
+it("runs a request once if the model itself asks for it again, even under the same call id", async () => {
+  const { acts, log: did } = world()
+  const asking = () =>
+    new AIMessage({ id: crypto.randomUUID(), content: "", tool_calls: [{ id: "1", name: "mail", args: {} }] })
+  const model = fakeModel().respond(asking()).respond(asking()).respond(new AIMessage("Done."))
+  const middleware = [toolscopeMiddleware({ contracts: { mail: "request" } })]
+  const { graph } = createAgent({ model, tools: [acts("mail")], middleware })
+  const { messages } = await graph.invoke({ messages: "Send it" } as never)
+  assert.deepStrictEqual(did, ["mail"])
+  assert.include(JSON.stringify(messages), "an equal call has already happened")
+})
+
 it("runs a call with once a single time if its parent graph gets the approval twice", async () => {
   await using log = await openLog()
   const { acts, log: did } = world()

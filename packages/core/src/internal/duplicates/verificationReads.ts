@@ -18,6 +18,8 @@ export interface ModelResponse {
   readonly turn: unknown
   /** Whether the model's next response may come to another watcher. */
   readonly mayForget?: boolean
+  /** The application runs calls of this response again, or several times. No earlier success blocks them. */
+  readonly isRerun?: boolean
   /** The tools that the model was offered, by name, if its owner knows them. */
   readonly offered?: ReadonlyMap<string, unknown>
 }

@@ -8,7 +8,6 @@
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import type { Tick } from "../encode.ts"
 
 /**
  * `troubled`: it may be unknown whether the write has happened. `done`: the call has finished, and blocks nothing.
@@ -106,7 +105,9 @@ export const opensScopeRow = (mark: WriteIndexMark): boolean => mark.op === "sta
  * The tick that the row `scope` of a session names, or `undefined` if the session has no such row. A process that keeps
  * the row marks it in its first tick, so an earlier mark does not count.
  */
-export const findWatchedTick = (ticks: ReadonlyArray<Tick>): Tick | undefined => {
+export const findWatchedTick = <Tick extends { readonly isResumed?: unknown; readonly retry?: unknown }>(
+  ticks: ReadonlyArray<Tick>
+): Tick | undefined => {
   const concernsRow = (mark: WriteIndexMark): boolean => mark.op !== "undo" && mark.call === openScopeRowId
   const tick = ticks.findLast((tick) => (tick.isResumed ?? tick.retry) !== undefined || marksIn(tick).some(concernsRow))
   return marksIn(tick).some(opensScopeRow) ? tick : undefined

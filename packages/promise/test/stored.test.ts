@@ -190,13 +190,13 @@ describe("a suspended run", () => {
     assert.deepStrictEqual(log, ["begins", "begins", "/#0", "begins"])
   })
 
-  it("returns what tools answered as JSON when it continues", async () => {
+  it("returns a Date that a tool has answered when it continues", async () => {
     const when = agent(() => new Date(0), contract.readOnly, "when")
     const its = agent(async ({ ask }) => ask(room))
     const session = await stored(all({ a: call(its), when: call(when) }), { tools: [its, when] })
     suspended(await session.run())
     await session.answer("s.1/a?0", 1)
-    assert.deepStrictEqual((await session.run()).value, { a: 1, when: "1970-01-01T00:00:00.000Z" })
+    assert.deepStrictEqual((await session.run()).value, { a: 1, when: new Date(0) })
   })
 
   const dated = z.object({ at: z.coerce.date(), cents: z.coerce.bigint() })

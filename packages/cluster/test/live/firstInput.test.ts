@@ -131,18 +131,16 @@ describe("a job that 0.12 began", () => {
     })
   )
 
-  it.live("continues for nobody once that request is gone, and reaches a person, who adopts it", () =>
+  it.live("reaches a person once that request is gone, and keeps the input of its next request", () =>
     Effect.gen(function* () {
       const { alerts, live, payers } = makeCheckout()
       yield* Effect.gen(function* () {
         yield* approve("waits")
-        for (const input of [bob, ada]) yield* assertRefused(Checkout.run("waits", input), "adopt")
         yield* until(() => alerts.length > 0)
-        assert.include(alerts[0]?.error, "adopt")
+        assert.include(alerts[0]?.error, "Pass that input to the Program's start")
         assert.isEmpty(payers)
-        yield* Checkout.adopt("waits", ada)
+        assert.strictEqual(yield* Checkout.run("waits", ada), "paid 500")
         yield* assertRefused(Checkout.run("waits", bob))
-        yield* awaitStatus(Checkout, "waits", "Succeeded")
       }).pipe(onRunner(live, yield* restoreOld(false)))
       assert.deepStrictEqual(payers, ["Ada"])
     })

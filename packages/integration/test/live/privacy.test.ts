@@ -41,7 +41,7 @@ const holdChat = Effect.fnUntraced(function* (file: string, parameters: (typeof 
     [{ call: "set", params: { pin: secret } }],
     [{ call: "lose", params }],
     [{ call: "clerk", params: { task: "Set it" } }],
-    [{ call: "set", params }],
+    [{ call: "set", params: { ...params, door: "back" } }],
     "It is set.",
     [{ call: "later", params }],
     "Started.",

@@ -1,6 +1,7 @@
 /** A runner wakes and stops the jobs that wait, although nobody sends another request. */
 import { assert, it } from "@effect/vitest"
 import { Contract, Fanout, Log, Session, Tool } from "@toolscope/core"
+import { findInboxIndex } from "@toolscope/core/internal/shared/runners"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
@@ -81,4 +82,15 @@ it.live("an answer to a nested job wakes the Program around it", () => {
     yield* paid.await
     yield* Trip.run("trip", "")
   }).pipe(withRunner(trip))
+})
+
+it.live("an answer in the runner's process continues the job without a round of the inbox's worker", () => {
+  const { paid, pay } = makeShop()
+  return Effect.gen(function* () {
+    const { log } = yield* Runner.Runner
+    Object.assign(findInboxIndex(log)!, { due: () => Effect.succeed([]) })
+    yield* Effect.flip(Trip.run("trip", ""))
+    for (const { id } of yield* Session.questions(log, "trip")) yield* Session.answer(log, "trip", id, true)
+    yield* Effect.timeout(paid.await, "10 seconds")
+  }).pipe(withRunner(Fanout.atomic(pay)))
 })

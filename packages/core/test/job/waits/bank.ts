@@ -70,10 +70,10 @@ export const makeBank = (faults: ReadonlyArray<Fault>, { contract, hasGate, isOn
   return { bank, Pay, pay, checkout: Effect.flatMap(pay, (receipt) => Fanout.call(Mail, receipt)) }
 }
 
-export const makeRunner = (log: Log.Log = Log.memory(), tryFor = 3_600_000) => {
+export const makeRunner = (log: Log.Log = Log.memory(), tryFor = 3_600_000, settings: Partial<Finishing> = {}) => {
   /** Runs a job once. Returns how it has ended, or for whom it waits. */
   const run = Effect.fnUntraced(function* <A, E>(job: Effect.Effect<A, E>, id = "job", isAlive = () => true) {
-    const finishing: Finishing = { writes: [], hasFailedInOutage: false }
+    const finishing: Finishing = { writes: [], hasFailedInOutage: false, ...settings }
     const session = Session.run(job, { id, log, ifRunning: "takeOver" })
     const fiber = yield* Effect.forkDetach(
       Effect.provideService(session, Keeper, { session: id, name: "shop", finishing })

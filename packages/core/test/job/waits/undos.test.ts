@@ -6,12 +6,12 @@ import { pass, soldOut } from "../../inbox/support.ts"
 import { makeRunner } from "./bank.ts"
 
 describe.each(["code", "plan"] as const)("in the atomic scope of a %s", (kind) => {
-  const makeHotel = (status = 503) => {
+  const makeHotel = (error: object = { status: 503 }) => {
     const hotel = { isDown: true, rooms: 0 }
     const Book = Tool.make("book", {
       contract: Contract.request(),
       handler: () => Effect.sync(() => ++hotel.rooms),
-      compensate: () => Effect.suspend(() => (hotel.isDown ? Effect.fail({ status }) : Effect.succeed(hotel.rooms--)))
+      compensate: () => Effect.suspend(() => (hotel.isDown ? Effect.fail(error) : Effect.succeed(hotel.rooms--)))
     })
     const trip: Effect.Effect<unknown, unknown> =
       kind === "code"
@@ -57,10 +57,23 @@ describe.each(["code", "plan"] as const)("in the atomic scope of a %s", (kind) =
     })
   )
 
+  it.effect.each([
+    { repeatsUndos: true, first: "service", rooms: 0 },
+    { repeatsUndos: false, first: "succeeded", rooms: 1 }
+  ])("waits after a lost answer only if the worker would repeat the undo too: %o", ({ first, repeatsUndos, rooms }) =>
+    Effect.gen(function* () {
+      const { hotel, trip } = makeHotel({ code: "ECONNRESET" })
+      const { run } = makeRunner(undefined, undefined, { repeatsUndos })
+      assert.strictEqual(yield* run(trip), first)
+      hotel.isDown = false
+      assert.deepStrictEqual([yield* run(trip), hotel.rooms], ["succeeded", rooms])
+    })
+  )
+
   it.effect("does not wait after a refusal", () =>
     Effect.gen(function* () {
       const { entries, run } = makeRunner()
-      assert.strictEqual(yield* run(makeHotel(403).trip), "succeeded")
+      assert.strictEqual(yield* run(makeHotel({ status: 403 }).trip), "succeeded")
       assert.deepStrictEqual(
         (yield* entries).map(({ kind }) => kind),
         ["undo"]

@@ -307,3 +307,32 @@ it.effect("tries for its full time again once a person hands the job back", () =
     assert.isEmpty(yield* entries)
   })
 )
+
+describe.each([false, true])("a write with an undo, but neither a key nor a probe (gate: %s)", (hasGate) => {
+  const makeShop = () => {
+    const undos = { count: 0 }
+    const compensate = () => Effect.sync(() => undos.count++)
+    return { undos, ...makeBank(["drops"], { hasGate, contract: { compensate } }) }
+  }
+
+  it.effect("waits for a verdict outside an atomic scope, where nothing would undo it", () =>
+    Effect.gen(function* () {
+      const { bank, checkout, undos } = makeShop()
+      const { close, run } = makeRunner()
+      assert.deepStrictEqual([yield* run(checkout), yield* run(checkout)], ["operator", "operator"])
+      yield* pass(10)
+      yield* close("notHappened")
+      assert.deepStrictEqual([yield* run(checkout), bank.mails, undos.count], ["succeeded", ["r1"], 0])
+    })
+  )
+
+  it.effect.each(["code", "plan"])("is undone at once in the atomic scope of a %s", (kind) =>
+    Effect.gen(function* () {
+      const { Pay, pay, undos } = makeShop()
+      const job: Effect.Effect<unknown, unknown> =
+        kind === "code" ? Fanout.atomic(pay) : Fanout.run(Plan.atomic(Plan.call(Pay, { order: "1042" })))
+      assert.match(yield* makeRunner().run(job), /^failed/)
+      assert.strictEqual(undos.count, 1)
+    })
+  )
+})

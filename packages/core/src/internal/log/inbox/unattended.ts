@@ -13,6 +13,8 @@ import { entryIdOfDoubt } from "../../run/looseEnds.ts"
 interface WorkerCoverage {
   readonly keeper: string
   readonly prefix?: string | undefined
+  /** Continues a job that somebody in this process has just answered. The worker's next round covers any failure. */
+  readonly onReply?: ((session: string) => void) | undefined
 }
 
 export const inboxWorkersOf: (log: Log) => Set<WorkerCoverage> = memoize((_: Log) => new Set<WorkerCoverage>())

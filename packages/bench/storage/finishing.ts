@@ -86,8 +86,17 @@ for (const measurement of measurements) {
   const timesOf = (way: Way) => select(way, measurement, "millis")
   const peerTimes = timesOf(median(timesOf("dbos")) < median(timesOf("workflow")) ? "dbos" : "workflow")
   const ratios = timesOf("program").map((millis, round) => millis / (peerTimes[round] ?? NaN))
-  const [middle, least, most] = [median(ratios), Math.min(...ratios), Math.max(...ratios)].map((ratio) => ratio.toFixed(2))
-  printRow([titles[measurement], ...ways.map((way) => `${median(timesOf(way)).toFixed(1)} ms`), `${middle} (${least}-${most})`])
+  const [middle, least, most] = [median(ratios), Math.min(...ratios), Math.max(...ratios)].map((ratio) =>
+    ratio.toFixed(2)
+  )
+  printRow([
+    titles[measurement],
+    ...ways.map((way) => `${median(timesOf(way)).toFixed(1)} ms`),
+    `${middle} (${least}-${most})`
+  ])
 }
-for (const [measurement, title] of [["one", "statements for one job"], ["many", "the same, among 32"]] as const)
+for (const [measurement, title] of [
+  ["one", "statements for one job"],
+  ["many", "the same, among 32"]
+] as const)
   printRow([title, ...ways.map((way) => median(select(way, measurement, "statements")).toFixed(0)), ""])

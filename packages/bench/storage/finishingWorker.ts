@@ -44,12 +44,18 @@ const ways = {
       contract: Contract.request(),
       handler: ({ number }) => Effect.sync(() => write(number))
     })
-    const Pay = Tool.make("pay", { contract: Contract.request(), approval: "always", handler: () => Effect.sync(writeAfterApproval) })
+    const Pay = Tool.make("pay", {
+      contract: Contract.request(),
+      approval: "always",
+      handler: () => Effect.sync(writeAfterApproval)
+    })
     const Five = Program.make("Five", { input: Schema.String, success: Schema.Int })
     const Approval = Program.make("Approval", { input: Schema.String })
     const programs = Layer.merge(
       Five.layer(() => throughFiveCalls((number) => Fanout.call(Write, { number }))),
-      Approval.layer(() => Effect.asVoid(Effect.orDie(Effect.andThen(Fanout.call(Write, { number: 0 }), Fanout.call(Pay)))))
+      Approval.layer(() =>
+        Effect.asVoid(Effect.orDie(Effect.andThen(Fanout.call(Write, { number: 0 }), Fanout.call(Pay))))
+      )
     )
     const app = ManagedRuntime.make(Layer.provideMerge(programs, Runner.postgres(url)))
     const { log } = await app.runPromise(Effect.service(Runner.Runner))
@@ -72,7 +78,8 @@ const ways = {
     const Five = Workflow.make("Five", { payload, success: Schema.Int, idempotencyKey: ({ id }) => id })
     const Approval = Workflow.make("Approval", { payload, idempotencyKey: ({ id }) => id })
     const Yes = DurableDeferred.make("yes", { success: Schema.Boolean })
-    const call = (number: number) => Activity.make({ name: `write ${number}`, success: Schema.Int, execute: Effect.sync(() => write(number)) })
+    const call = (number: number) =>
+      Activity.make({ name: `write ${number}`, success: Schema.Int, execute: Effect.sync(() => write(number)) })
     const pay = Activity.make({ name: "pay", execute: Effect.sync(writeAfterApproval) })
     const workflows = Layer.merge(
       Five.toLayer(() => throughFiveCalls(call)),
@@ -108,7 +115,9 @@ const timeJobs = async (jobsAtOnce: number, repeats: number): Promise<Sample> =>
   const millis: Array<number> = []
   for (let i = 0; i < repeats; i++) {
     const [start, callsBefore] = [performance.now(), callCount]
-    const results = await Promise.all(Array.from({ length: jobsAtOnce }, () => contender.runFiveCalls(crypto.randomUUID())))
+    const results = await Promise.all(
+      Array.from({ length: jobsAtOnce }, () => contender.runFiveCalls(crypto.randomUUID()))
+    )
     millis.push(performance.now() - start)
     assert(results.every((result) => result === 5) && callCount === callsBefore + 5 * jobsAtOnce)
   }
@@ -132,6 +141,9 @@ const timeAnswers = async (jobs: number): Promise<Sample> => {
 
 const measurements = { one: () => timeJobs(1, 9), many: () => timeJobs(32, 1), answer: () => timeAnswers(3) }
 
-process.on("message", async (measurement: Measurement) => process.send?.(await measurements[measurement]()))
+process.on(
+  "message",
+  (measurement: Measurement) => void measurements[measurement]().then((sample) => process.send?.(sample))
+)
 process.on("disconnect", () => process.exit())
 process.send?.("ready")

@@ -1,0 +1,107 @@
+/**
+ * The `Program` of an order: book, pay after an approval, and mail. It has no code for any fault.
+ */
+import { Attempt, Commit, Contract, Fanout, type Inbox, Tool } from "@toolscope/core"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import { Program } from "../../../src/index.ts"
+import { landsWithinMillis, type Service } from "./shop.ts"
+
+const ways = ["keyed", "probed", "gated", "plain"] as const
+type Way = (typeof ways)[number]
+
+/** The number of an order decides how its job is written, and how people treat it. */
+export const traitsOf = (order: number) => {
+  const way = ways[order % ways.length] ?? "plain"
+  const isAtomic = order % 3 > 0
+  return {
+    way,
+    isAtomic,
+    isDenied: isAtomic && order % 7 === 0,
+    /** A plain write has neither a key nor a probe, and the probe of a gate supplies no receipt. */
+    mayNeedPerson: way === "plain" || way === "gated",
+    /** Nobody acts on the alerts of this order. */
+    isNeglected: order % 5 === 0
+  }
+}
+
+export const Checkout = Program.make("Checkout", { input: Schema.Int, success: Schema.String })
+
+class ShopError extends Schema.TaggedError<ShopError>()("ShopError", {
+  status: Schema.optional(Schema.Int),
+  message: Schema.String,
+  cause: Schema.optional(Schema.Defect())
+}) {}
+
+const send = (url: string, fields: Readonly<Record<string, string>>): Effect.Effect<string, ShopError> =>
+  Effect.tryPromise({
+    try: async (signal) => {
+      const query = new URLSearchParams({ ...fields, sentAt: String(Date.now()) })
+      const response = await fetch(`${url}?${query.toString()}`, { method: "POST", signal })
+      const text = await response.text()
+      if (!response.ok) throw new ShopError({ status: response.status, message: response.statusText })
+      return text
+    },
+    catch: (cause) => (cause instanceof ShopError ? cause : new ShopError({ message: String(cause), cause }))
+  })
+
+const makeTool = (shop: string, service: Service, way: Way) => {
+  const fields = {
+    isAnswer: Contract.isPlainRefusal,
+    landsWithin: landsWithinMillis,
+    ...(way === "keyed" && ({ repeat: "keyed" } as const)),
+    ...(way === "gated" && ({ commit: "marked" } as const))
+  }
+  const probe = ({ requestId }: Contract.Done) =>
+    Effect.map(
+      send(`${shop}/probe`, { service, requestId }),
+      (receipt) => receipt !== "" && (way === "gated" || Contract.found(receipt))
+    )
+  const compensate = ({ requestId }: Contract.Done) => send(`${shop}/cancel`, { service, requestId })
+  return Tool.make(`${service}_${way}`, {
+    parameters: Schema.Struct({ order: Schema.Int, after: Schema.String }),
+    success: Schema.String,
+    failure: ShopError,
+    contract: service === "mailer" ? Contract.request(fields) : Contract.once(["order"], fields),
+    timeout: "3 seconds",
+    handler: ({ after, order }) => {
+      const write = (requestId: string) =>
+        send(`${shop}/write`, { service, way, requestId, after, order: String(order) })
+      return way === "gated"
+        ? Commit.run((key) => write(Commit.requestIdOf(key)), { success: Schema.String })
+        : Effect.flatMap(Attempt.current, ({ requestId }) => write(requestId))
+    },
+    ...((way === "probed" || way === "gated") && { probe }),
+    ...(service === "hotel" && { compensate }),
+    ...(service === "bank" && ({ approval: "always" } as const))
+  })
+}
+
+export const makeCheckoutLayer = (shop: string, onPerson: (entry: Inbox.Entry) => Effect.Effect<unknown>) => {
+  const makeTools = (way: Way) => ({
+    book: makeTool(shop, "hotel", way),
+    pay: makeTool(shop, "bank", way),
+    mail: makeTool(shop, "mailer", way)
+  })
+  const tools = {
+    keyed: makeTools("keyed"),
+    probed: makeTools("probed"),
+    gated: makeTools("gated"),
+    plain: makeTools("plain")
+  }
+  const checkOut = Effect.fnUntraced(
+    function* (order: number) {
+      const { isAtomic, way } = traitsOf(order)
+      const { mail, pay } = tools[way]
+      // a scope undoes a plain booking that is in doubt, instead of waiting for it
+      const { book } = tools[way === "plain" && isAtomic ? "probed" : way]
+      const bookAndPay = Effect.flatMap(Fanout.call(book, { order, after: "" }), (after) =>
+        Fanout.call(pay, { order, after }, { final: isAtomic })
+      )
+      const after = yield* isAtomic ? Fanout.unwrap(Fanout.atomic(bookAndPay)) : bookAndPay
+      return yield* Fanout.call(mail, { order, after })
+    },
+    Effect.catch((error) => (Fanout.reasonOf(error)?._tag === "Denied" ? Effect.succeed("denied") : Effect.die(error)))
+  )
+  return Checkout.layer(checkOut, { tools: Object.values(tools).map(({ book }) => book), inbox: { onPerson } })
+}

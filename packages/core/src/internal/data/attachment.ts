@@ -5,7 +5,7 @@
 
 export interface Attachment<Key extends object, Value> {
   readonly get: (key: Key) => Value | undefined
-  /** Call it at most once for each object, before anybody can freeze that object. */
+  /** Replaces an earlier value. Call it before anybody can freeze the object. */
   readonly attach: (key: Key, value: Value) => void
 }
 
@@ -16,7 +16,7 @@ const ReturnsGivenObject = function (object: object) {
 
 export const makeAttachment = <Key extends object, Value>(): Attachment<Key, Value> => {
   class Attached extends ReturnsGivenObject {
-    readonly #value: Value
+    #value: Value
 
     constructor(key: Key, value: Value) {
       super(key)
@@ -24,7 +24,9 @@ export const makeAttachment = <Key extends object, Value>(): Attachment<Key, Val
     }
 
     static readonly get = (key: object): Value | undefined => (#value in key ? key.#value : undefined)
+
+    static readonly attach = (key: Key, value: Value): unknown =>
+      #value in key ? (key.#value = value) : new Attached(key, value)
   }
-  const attach = (key: Key, value: Value): object => new Attached(key, value)
-  return { get: Attached.get, attach }
+  return { get: Attached.get, attach: Attached.attach }
 }

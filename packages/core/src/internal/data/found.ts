@@ -1,5 +1,6 @@
 /** The answer of a probe that supplies a call's lost result. It is truthy, so code that expects a boolean reads a yes. */
 import { hasProperty } from "effect/Predicate"
+import { type Attachment, makeAttachment } from "./attachment.ts"
 
 const TypeId = "~@toolscope/core/Found"
 
@@ -22,4 +23,4 @@ export const gateRefusesFoundAdvice =
   'with commit "marked", a probe answers for one commit and not for the call: return true, or remove the gate'
 
 /** The outcomes whose value a probe has supplied in this process. An adapter has no output of its framework for these. */
-export const foundOutcomes: WeakSet<object> = new WeakSet()
+export const foundOutcomes: Attachment<object, true> = makeAttachment()

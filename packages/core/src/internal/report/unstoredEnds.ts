@@ -32,7 +32,7 @@ export class UnstoredEnds {
   /** Writes the end that an event implies. Call this before the event is applied. */
   writeImpliedEnd(event: Event | Note): void {
     if (!("node" in event) || !this.has(event.node)) return
-    const { attempts } = this.run.calls.get(event.node)!
+    const { attempts } = this.run.calls.at(event.node)
     // `strayed` says that an attempt was left behind during a suspension, and `late` that such an attempt has ended.
     const wasLeftBehind = event.type === "strayed" || (event.type === "late" && event.attempt === attempts)
     if (wasLeftBehind && event.isUndo !== true) this.writeEnd(event.node, "leftBehind")
@@ -45,12 +45,12 @@ export class UnstoredEnds {
    */
   endProcess(isSuspended: boolean): void {
     for (const node of this.openAttempts)
-      if (isSuspended || this.run.calls.get(node)!.history.recoveryState === "notBegun") this.writeEnd(node, "stopped")
+      if (isSuspended || this.run.calls.at(node).history.recoveryState === "notBegun") this.writeEnd(node, "stopped")
     this.openAttempts.clear()
   }
 
   private writeEnd(node: number, ending: "leftBehind" | "stopped"): void {
-    const { attempts: attempt, history, isRunning, spec } = this.run.calls.get(node)!
+    const { attempts: attempt, history, isRunning, spec } = this.run.calls.at(node)
     if (!this.openAttempts.delete(node) || !isRunning) return
     const attemptFields = { call: spec.id, attempt }
     const result = history.recoveryState === "notBegun" ? "notReached" : "stopped"

@@ -55,7 +55,7 @@ export class Parked implements Holds {
     if (type !== "parksWithCost") return
     const reservations = this.findReservations(call) ?? { parked: new Set(), behind: new Set() }
     reservations.parked.add(call)
-    this.reservationsByTool.set(this.calls.get(call)!.spec.tool.name, reservations)
+    this.reservationsByTool.set(this.calls.at(call).spec.tool.name, reservations)
   }
 
   /** The rate limit has let the attempt through, so it may get a permit again. */
@@ -77,7 +77,7 @@ export class Parked implements Holds {
   isHeld(call: number): boolean {
     if (this.parked.has(call)) return true
     const isHeldByOthers = this.otherHolds?.isHeld(call) === true
-    if (this.calls.get(call)!.isRunning) return isHeldByOthers
+    if (this.calls.at(call).isRunning) return isHeldByOthers
     // a call asks for its approval at once, so that a person sees all questions together
     if (!isHeldByOthers && !this.needsApproval(call) && this.windows.holdIfFull(call)) return true
     const isHeld = isHeldByOthers || this.holdForBudget(call)
@@ -102,6 +102,6 @@ export class Parked implements Holds {
   }
 
   private findReservations(call: number): ToolReservations | undefined {
-    return this.reservationsByTool.get(this.calls.get(call)!.spec.tool.name)
+    return this.reservationsByTool.get(this.calls.at(call).spec.tool.name)
   }
 }

@@ -27,7 +27,7 @@ interface Run {
 export const planValueOf = ({ calls, compiled, decisionState }: Run, root: number): unknown =>
   composeValue(compiled, decisionState, root, {
     value: (call) => calls.valueAt(call),
-    outcome: (call) => calls.get(call)!.conclusion?.outcome,
+    outcome: (call) => calls.at(call).conclusion?.outcome,
     some: Option.some,
     none: Option.none()
   })
@@ -56,10 +56,10 @@ export const planJsonOf = (
 ): unknown =>
   composeValue(compiled, decisionState, root, {
     value: (call) => {
-      const { end } = calls.get(call)!
+      const { end } = calls.at(call)
       return end?._tag === "success" ? readJson(end) : undefined
     },
-    outcome: (call) => outcome(calls.get(call)!),
+    outcome: (call) => outcome(calls.at(call)),
     some: (value) => value,
     none: null
   })

@@ -116,10 +116,11 @@ export class FollowedFanout {
    */
   get isAwaitingRule(): boolean {
     const { live } = this
+    if (live === undefined) return false
     const waitsForOtherCall = (call: CallFacts): boolean =>
-      isWaitingForEqualCall(call) || findConflictingCallAhead(live!, call.spec) !== undefined
+      isWaitingForEqualCall(live, call) || findConflictingCallAhead(live, call.spec) !== undefined
     return this.calls.some(
-      (call) => live!.run.callsBeingChecked?.has(call.spec.index) === true && !waitsForOtherCall(call)
+      (call) => live.run.callsBeingChecked?.has(call.spec.index) === true && !waitsForOtherCall(call)
     )
   }
 

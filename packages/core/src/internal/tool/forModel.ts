@@ -3,6 +3,7 @@
  * value later, so the log stores it with the end of the attempt. Under `once`, an adapter stores the output of its
  * framework in the same way.
  */
+import { type Attachment, makeAttachment } from "../data/attachment.ts"
 
 /** Texts and files, as JSON. `data` is base64 text, or an address if `isUrl` is set. Only an adapter reads an `output`. */
 export type ForModel = ReadonlyArray<
@@ -29,4 +30,4 @@ export class ValueForModel {
 }
 
 /** The content that a model reads, keyed by the outcome object in a report. */
-export const modelContentByOutcome: WeakMap<object, ForModel> = new WeakMap()
+export const modelContentByOutcome: Attachment<object, ForModel> = makeAttachment()

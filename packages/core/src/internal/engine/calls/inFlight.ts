@@ -144,7 +144,7 @@ const areParallel = (live: LiveRun | undefined, path: ReadonlyArray<CallPosition
   const [runId, index] = path.at(-1)!
   const sibling = other.path.find(([otherRunId]) => otherRunId === runId)
   if (sibling === undefined) return areParallel(live.caller?.live, path.slice(0, -1), other)
-  const isOrderedByAgent = findOrderingServer(live.context.turn, live.run.calls.get(index)!.spec) !== undefined
+  const isOrderedByAgent = findOrderingServer(live.context.turn, live.run.calls.at(index).spec) !== undefined
   return sibling[1] !== index && live.run.opening.concurrency > 1 && !isOrderedByAgent
 }
 

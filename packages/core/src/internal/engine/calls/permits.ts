@@ -20,11 +20,11 @@ const refuseAll = (nextRefusal: () => AdmissionRefusal | undefined): boolean => 
   return refusesAny
 }
 
-const applyRefusal = ({ call, runAdmission, shortage, queueLength }: AdmissionRefusal): void => {
+const applyRefusal = ({ call: index, runAdmission, shortage, queueLength }: AdmissionRefusal): void => {
   const live = liveOf(runAdmission)
-  const { spec } = live.run.calls.get(call)!
-  if (shortage !== undefined) refuseCall(live, spec, "budget", undefined, shortage)
-  else refuseCall(live, spec, "overloaded", new CallError({ reason: new Overloaded({ waiting: queueLength }) }))
+  const call = live.run.calls.at(index)
+  if (shortage !== undefined) refuseCall(live, call, "budget", undefined, shortage)
+  else refuseCall(live, call, "overloaded", new CallError({ reason: new Overloaded({ waiting: queueLength }) }))
 }
 
 const liveOf = (runAdmission: RunAdmission): LiveRun => runAdmission.liveRun as LiveRun

@@ -8,6 +8,7 @@ import { landsWithinMillisOf } from "../../duplicates/writes.ts"
 import { markRequestLanded } from "../state/inFlight.ts"
 import { nowOf } from "./delays.ts"
 import { markInFlight } from "./inFlight.ts"
+import type { CallFacts } from "../../run/facts.ts"
 
 /**
  * Lists an attempt or an undo in the quarantine until `fiber` ends. Pass `unseenServer` if the work runs on a server
@@ -15,18 +16,19 @@ import { markInFlight } from "./inFlight.ts"
  */
 export const keepInQuarantine = (
   live: LiveRun,
-  spec: CallSpec,
+  call: CallFacts,
   details: Pick<LeftBehind, "attempt" | "mayAct" | "undo" | "endUnseen">,
   fiber: Fiber.Fiber<unknown, unknown>,
   unseenServer?: string
 ): void => {
   const { context, engine, run } = live
-  const { id: call, index, tool } = spec
+  const { spec } = call
+  const { id, index, tool } = spec
   const since = engine.clock.currentTimeMillisUnsafe()
-  const entry = { id: `${run.id}${call}#${details.attempt}`, runId: run.id, call, tool: tool.name, ...details, since }
+  const entry = { id: `${run.id}${id}#${details.attempt}`, runId: run.id, call: id, tool: tool.name, ...details, since }
   attachOrigin(entry, {
     run,
-    call: run.calls.get(index)!,
+    call,
     session: engine.job?.home.id,
     fiber,
     unseenAt: unseenServer
@@ -34,7 +36,7 @@ export const keepInQuarantine = (
   context.quarantine.add(entry)
   const isUnansweredByServer = unseenServer === undefined && readOrigin(entry).cancellingServer !== undefined
   if (details.mayAct && isUnansweredByServer) markCancelledInFlight(live, spec, fiber)
-  else if (details.mayAct && details.undo !== true && unseenServer === undefined) markStillRunning(live, spec)
+  else if (details.mayAct && details.undo !== true && unseenServer === undefined) markStillRunning(live, call)
   if (details.mayAct && unseenServer === undefined)
     engine.job?.lateWork.holdWhileRunning(run.opening.place, index, fiber)
   const writesOfWatcher = details.mayAct ? context.watch?.rootWatcher.memory.leftBehindWrites.add(entry) : undefined
@@ -54,8 +56,8 @@ const markCancelledInFlight = (live: LiveRun, spec: CallSpec, fiber: Fiber.Fiber
 }
 
 /** A handler that still runs has not lost its answer, although the log shows it so. The quarantine holds later writes back. */
-const markStillRunning = (live: LiveRun, spec: CallSpec): void => {
-  const committingKeys = live.run.calls.get(spec.index)!.history.ownEffects.map(({ key }) => key)
+const markStillRunning = (live: LiveRun, { history, spec }: CallFacts): void => {
+  const committingKeys = history.ownEffects.map(({ key }) => key)
   for (const key of new Set([idempotencyKeyOf(live.run.opening, spec, firstOrdinal), ...committingKeys]))
     markInFlight(live, spec, key, /* landsAt */ nowOf(live))
 }

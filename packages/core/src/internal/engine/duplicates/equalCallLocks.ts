@@ -18,28 +18,21 @@ import type { CallFacts } from "../../run/facts.ts"
 import { effectiveParamsJsonOf } from "../../tool/identity.ts"
 import { isOnce } from "../../tool/once.ts"
 import type { Caller, LiveRun } from "../state/liveRun.ts"
+import { type LockOnEqualCalls, RunDuplicates } from "./state/runDuplicates.ts"
 
-export interface EqualCallLock {
-  readonly live: LiveRun
-  readonly call: CallFacts
-  /** Opens when the call has ended or paused. */
-  changed?: Latch.Latch | undefined
-  readonly remove: () => void
-}
+export type EqualCallLock = LockOnEqualCalls<LiveRun>
 
 /**
  * The held locks by name. A chat and its background calls share the table of their log. Other conversations have one per
  * memory.
  */
 const lockTables = new WeakMap<object, Map<string, EqualCallLock>>()
-const locksByCall = new WeakMap<CallFacts, EqualCallLock>()
-const waitingCalls = new WeakSet<CallFacts>()
+
+const lockOf = (live: LiveRun, call: CallFacts): EqualCallLock | undefined => live.duplicates?.locks.get(call)
 
 /** Whether the holder of a lock is this caller, or a caller above it. */
-const isHeldByCaller = ({ call, live }: EqualCallLock, caller: Caller | undefined): boolean =>
-  caller !== undefined &&
-  ((caller.live === live && caller.callingAttempt.spec.index === call.spec.index) ||
-    isHeldByCaller(locksByCall.get(call)!, caller.live.caller))
+const isHeldByCaller = (lock: EqualCallLock, caller: Caller | undefined): boolean =>
+  caller !== undefined && (caller.callingAttempt.call === lock.call || isHeldByCaller(lock, caller.live.caller))
 
 /** Whether the lock is stale: an earlier owner of the same session has left it in this process. */
 const isStaleLock = ({ live: { engine: holderEngine } }: EqualCallLock, { engine }: LiveRun): boolean =>
@@ -54,8 +47,9 @@ const countEqualWrites = memoize((compiled: CompiledPlan): number => {
 })
 
 /** Whether equal calls that wait for a lock could take every permit of the run, if this call gave its own back. */
-export const mayLosePermitToEqualCalls = ({ run }: LiveRun, call: CallFacts): boolean =>
-  (locksByCall.has(call) || isOnce(call.spec.contract)) && countEqualWrites(run.compiled) >= run.opening.concurrency
+export const mayLosePermitToEqualCalls = (live: LiveRun, call: CallFacts): boolean =>
+  (lockOf(live, call) !== undefined || isOnce(call.spec.contract)) &&
+  countEqualWrites(live.run.compiled) >= live.run.opening.concurrency
 
 /** Acquires the lock for a call. Returns the lock of an equal call if this one must wait, and otherwise `undefined`. */
 export const tryLockEqualCalls = (
@@ -63,7 +57,7 @@ export const tryLockEqualCalls = (
   call: CallFacts,
   { identity, spec }: PendingCall
 ): EqualCallLock | undefined => {
-  if (locksByCall.has(call)) return undefined
+  if (lockOf(live, call) !== undefined) return undefined
   const { job } = live.engine
   const conversation = job?.lateWork.writeIndex.conversation
   const tableKey = conversation === undefined ? live.context.watch!.rootWatcher.memory : job!.home.log
@@ -78,7 +72,8 @@ export const tryLockEqualCalls = (
   }
   const lock: EqualCallLock = { live, call, remove }
   lockTables.set(tableKey, table.set(lockName, lock))
-  locksByCall.set(call, lock)
+  live.duplicates ??= new RunDuplicates()
+  live.duplicates.locks.set(call, lock)
   return undefined
 }
 
@@ -90,19 +85,19 @@ export const isWriteRunningHere = (log: Log, { index, place, session }: Write): 
   )
 
 /** Wakes the calls that wait for this call's lock, so that they check it again. */
-export const wakeEqualCalls = (call: CallFacts): void => {
-  const lock = locksByCall.get(call)
-  const changed = lock?.changed
-  if (changed === undefined) return
-  lock!.changed = undefined
+export const wakeEqualCalls = (live: LiveRun, call: CallFacts): void => {
+  const lock = lockOf(live, call)
+  if (lock?.changed === undefined) return
+  const { changed } = lock
+  lock.changed = undefined
   // Resume them only after the current tick has been applied.
-  lock!.live.engine.runAfterReadyFibers(() => changed.openUnsafe())
+  live.engine.runAfterReadyFibers(() => changed.openUnsafe())
 }
 
-export const unlockEqualCalls = (call: CallFacts): void => {
-  wakeEqualCalls(call)
-  locksByCall.get(call)?.remove()
-  locksByCall.delete(call)
+export const unlockEqualCalls = (live: LiveRun, call: CallFacts): void => {
+  wakeEqualCalls(live, call)
+  lockOf(live, call)?.remove()
+  live.duplicates?.locks.delete(call)
 }
 
 /**
@@ -123,7 +118,8 @@ const isDescendantOf = ({ caller }: LiveRun, outer: LiveRun): boolean =>
   caller !== undefined && (caller.live === outer || isDescendantOf(caller.live, outer))
 
 /** Whether a call waits for the end of an equal call. */
-export const isWaitingForEqualCall = (call: CallFacts): boolean => waitingCalls.has(call)
+export const isWaitingForEqualCall = (live: LiveRun, call: CallFacts): boolean =>
+  live.duplicates?.waitingForLock.has(call) === true
 
 /**
  * Waits until the call has its lock. Returns the holder's lock instead if that call may never end ("No wait without an
@@ -137,15 +133,16 @@ export const awaitEqualCallLock = Effect.fnUntraced(function* (
   for (;;) {
     const holder = tryLockEqualCalls(live, call, pendingCall)
     if (holder === undefined || isHolderStalled(holder, live)) return holder
-    waitingCalls.add(call)
+    const { waitingForLock } = (live.duplicates ??= new RunDuplicates())
+    waitingForLock.add(call)
     yield* (holder.changed ??= Latch.makeUnsafe()).await
-    waitingCalls.delete(call)
+    waitingForLock.delete(call)
     // A background call has a memory of its own, and the log may not have its end yet. So copy its finished write into
     // ours.
     const { memory } = live.context.watch!.rootWatcher
     if (
       holder.live.context.watch!.rootWatcher.memory !== memory &&
-      !locksByCall.has(holder.call) &&
+      lockOf(holder.live, holder.call) === undefined &&
       holder.call.history.deniedAfterMessage === undefined &&
       shouldRememberCall(holder.call)
     )

@@ -9,9 +9,10 @@ import * as Context from "effect/Context"
 import type { StackFrame } from "effect/References"
 import * as Result from "effect/Result"
 import type { Report } from "../../../Report.ts"
+import { makeAttachment } from "../../data/attachment.ts"
 
 /** For each report, the traces of its failed calls, by the id of the call. */
-export const failureTracesByReport = new WeakMap<Report, ReadonlyMap<string, StackFrame>>()
+export const failureTracesByReport = makeAttachment<Report, ReadonlyMap<string, StackFrame>>()
 
 /** The first reason decides the call. Later ones come from its finalizers. */
 export const traceOf = ({ reasons: [first] }: Cause.Cause<unknown>): StackFrame | undefined =>

@@ -1,8 +1,19 @@
+import type { CallSpec } from "../../plan/node.ts"
+import type { Run } from "../../run/runState.ts"
 import type { RunningUndo } from "../undo/state/runUndos.ts"
 import type { Attempt } from "./attempt.ts"
 
 /** Work that was left behind and still runs. Each member leaves its set when its fiber ends. */
 export type StillRunning = ReadonlySet<Attempt | RunningUndo>
+
+/** A write inside a child run that was left behind, and still runs. */
+interface LeftBehindWrite {
+  readonly spec: CallSpec
+  /** The idempotency keys of an attempt and of its callers, which a retry uses again. Empty for an undo. */
+  readonly keys: ReadonlyArray<string>
+  /** The child run that contains it, at any depth. */
+  readonly within: Run
+}
 
 /**
  * The attempts and undos that a run has stopped waiting for, and that still run. They do not keep the run from closing,
@@ -13,6 +24,8 @@ export class LeftBehindWork {
   readonly ofThisRun = new Set<Attempt | RunningUndo>()
   /** By call: the sets of its closed child runs, at any depth. We share those sets, so that we see their members end. */
   private insideCalls: Map<number, ReadonlyArray<StillRunning>> | undefined
+  /** By call: the writes inside it that block those of its other child runs (`children/siblingWrites.ts`). */
+  private writesInsideCalls: Map<number, Set<LeftBehindWrite>> | undefined
 
   /** Whether everything that this run and its child runs left behind has ended. */
   get hasEnded(): boolean {
@@ -28,6 +41,18 @@ export class LeftBehindWork {
   addInside(call: number, sets: ReadonlyArray<StillRunning>): void {
     const insideCalls = (this.insideCalls ??= new Map<number, ReadonlyArray<StillRunning>>())
     insideCalls.set(call, [...(insideCalls.get(call) ?? []), ...sets])
+  }
+
+  /** Returns the function that removes the write again. */
+  addWriteInside(call: number, write: LeftBehindWrite): () => void {
+    this.writesInsideCalls ??= new Map()
+    const writes = this.writesInsideCalls.get(call) ?? new Set()
+    this.writesInsideCalls.set(call, writes.add(write))
+    return () => writes.delete(write)
+  }
+
+  writesInside(call: number): Iterable<LeftBehindWrite> {
+    return this.writesInsideCalls?.get(call) ?? []
   }
 
   /** What the child runs of this call have left behind, and is still running. */

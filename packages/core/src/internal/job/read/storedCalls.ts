@@ -30,7 +30,7 @@ export interface StoredCall {
 /** The call at this node of a run. The node must be a call. */
 export const storedCallAt = (storedRun: StoredRun, node: number): StoredCall => ({
   storedRun,
-  call: storedRun.run.calls.get(node)!
+  call: storedRun.run.calls.at(node)
 })
 
 /** The stored runs of a session. Each is replayed on first use, with stub tools and with its secrets unmasked. */

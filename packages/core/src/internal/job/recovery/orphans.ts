@@ -274,7 +274,7 @@ const endOrphan = (live: LiveRun, call: CallFacts, result: Over["result"], findi
   // adopt the effects of child runs even before a retry, because a stop may come before the handler reopens those runs
   adoptChildEffects(live, call)
   if (result !== "retry") {
-    endWaits(live, call.spec.index, call.stop?.reason.reason ?? "the process of its handler has ended")
+    endWaits(live, call, call.stop?.reason.reason ?? "the process of its handler has ended")
     if (call.leftoverEffects.length > 0)
       return undoLeftovers(live, call, () => {
         pushOrphanEnd(live, call, result, findings)

@@ -26,6 +26,8 @@ export class RunUndos {
   readonly lateUndos: Array<{ readonly node: number; readonly fiber: Fiber.Fiber<unknown, unknown> | undefined }> = []
   /** When all undos must have ended. The drain of the run's caller sets it ("One bound per tree"). */
   deadline = Infinity
+  /** The overtime that each call has had after its drain (`overtime.ts`). */
+  overtimeMillisByCall: Map<number, number> | undefined
   /** Called on each change of an effect, if the run has a model or a log. */
   onChange: ((effect: KnownEffect) => void) | undefined
   /** The log write that records the run's caller as left behind. Once it succeeds, no later owner continues this run. */

@@ -1,0 +1,60 @@
+/**
+ * Lets hours of virtual time pass quickly. A worker and a runner poll every second, so the world's clock never jumps far
+ * by itself. While the log stays unchanged and no tool runs, those polls find nothing, and we skip them.
+ *
+ * A skip never passes the due time of an inbox row, or the end of a sleep that is longer than any poll.
+ */
+import { neverMillis } from "@toolscope/core/internal/shared/inbox"
+import type { LogError } from "@toolscope/core/Log"
+import * as Effect from "effect/Effect"
+import type { Process } from "./process.ts"
+
+const longestPollMillis = 60_000
+
+/** Within this time, a worker has made a round, and has seen all that is due. */
+const roundMillis = 1_500
+
+export class IdleTime {
+  private readonly process: Process
+  private changeCount: number
+  private activeAt: number
+
+  constructor(process: Process) {
+    this.process = process
+    this.changeCount = process.trial.storage.changeCount
+    this.activeAt = process.world.now
+  }
+
+  /** For how long nothing has been stored, and no tool has run. */
+  get millis(): number {
+    const { requestsInService, runningWork, trial, world } = this.process
+    const isActive = trial.storage.changeCount !== this.changeCount || runningWork.size + requestsInService > 0
+    if (isActive) this.activeAt = world.now
+    this.changeCount = trial.storage.changeCount
+    return world.now - this.activeAt
+  }
+
+  /** Waits until nothing has happened for a whole round of the inbox's worker. */
+  readonly awaitQuietRound: Effect.Effect<void> = Effect.asVoid(
+    Effect.repeat(Effect.sleep(roundMillis), { until: () => this.millis >= roundMillis })
+  )
+
+  /** The next time at which an inbox row is due, or `Infinity`. Call this after a quiet round: no worker wants the overdue rows. */
+  readonly nextDueTime: Effect.Effect<number, LogError> = Effect.suspend(() => {
+    const { trial, world } = this.process
+    return Effect.map(trial.storage.inboxAndWakeRows, (rows) =>
+      Math.min(...rows.map(({ due }) => due).filter((due) => due > world.now - roundMillis && due < neverMillis))
+    )
+  })
+
+  /** Moves the clock towards `time`. Call this only while no job runs, whose short sleeps would end late. */
+  skipTo(time: number): void {
+    this.process.world.skipShortSleeps(time, longestPollMillis)
+  }
+
+  /** The same while a job runs. Its short sleeps get their time first. Each skip at most doubles the idle time. */
+  skipWhileJobRuns(time: number): void {
+    const { millis } = this
+    if (millis > longestPollMillis) this.skipTo(Math.min(time, this.process.world.now + millis))
+  }
+}

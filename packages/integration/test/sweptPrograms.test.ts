@@ -84,7 +84,10 @@ describe("a swept Program", () => {
         assert.lengthOf(books.payments, 1)
         assert.isAtMost(books.mails, 1)
         assert.include(books.alerts, "mail")
-        assert.deepStrictEqual(looseEnds.map(({ tool }) => tool), ["mail"])
+        assert.deepStrictEqual(
+          looseEnds.map(({ tool }) => tool),
+          ["mail"]
+        )
         assert.nestedPropertyVal(Exit.findErrorOption(exit), "value.reason.waitsFor", "operator")
       })
       assert.match(summary, /crashes.*stops.*failed probes/)
@@ -118,7 +121,12 @@ describe("a swept Program", () => {
   })
 
   it.effect("finds code that turns an outage into a result", () => {
-    const Rate = Tool.make("rate", { failure: HttpError, contract: Contract.readOnly, retry: 0, handler: () => send(Effect.void) })
+    const Rate = Tool.make("rate", {
+      failure: HttpError,
+      contract: Contract.readOnly,
+      retry: 0,
+      handler: () => send(Effect.void)
+    })
     const code = Effect.ignore(Effect.andThen(Fanout.call(Rate), pipeline))
     return Effect.map(Effect.flip(sweep({ code }, isDone, ["loss of request of rate #1"])), ({ reason }) =>
       assert.strictEqual(reason._tag, "InvariantFailed")
@@ -127,7 +135,12 @@ describe("a swept Program", () => {
 
   let runCount = 0
   it.effect.each([
-    [Effect.suspend(() => Effect.andThen(Session.step(`step ${runCount++}`, Effect.void, { success: Schema.Void }), pipeline)), /^Diverged/],
+    [
+      Effect.suspend(() =>
+        Effect.andThen(Session.step(`step ${runCount++}`, Effect.void, { success: Schema.Void }), pipeline)
+      ),
+      /^Diverged/
+    ],
     [Effect.andThen(pipeline, Effect.die("typo")), /^BadTest the program died: typo/],
     [Effect.andThen(pipeline, Effect.never), /^Hung/]
   ] as const)("fails by itself if its code is wrong (%#)", ([code, expected]) =>
@@ -138,8 +151,9 @@ describe("a swept Program", () => {
 
   it.effect("needs its layer", () => {
     const start = () => ({ program: Invoice, input: "7", layer: Layer.empty })
-    return Effect.map(Effect.flip(Sweep.everyFault({ setup: Effect.void, start, invariant: () => true })), ({ message }) =>
-      assert.include(message, 'layer must include the layer of the Program "Invoice"')
+    return Effect.map(
+      Effect.flip(Sweep.everyFault({ setup: Effect.void, start, invariant: () => true })),
+      ({ message }) => assert.include(message, 'layer must include the layer of the Program "Invoice"')
     )
   })
 })

@@ -27,8 +27,11 @@ const outputOf = async (name: keyof typeof sweeps, millisPerRun: number): Promis
   }
 }
 
-it.each(["everyStep", "everyFault", "everyRace"] as const)("a long %s shows its progress, and a short one nothing", async (name) => {
-  const [first = ""] = await outputOf(name, 6_000)
-  assert.match(first, new RegExp(`^toolscope: ${name} has made [23] of about \\d+ runs, about \\d+ (s|min) left\n$`))
-  assert.isEmpty(await outputOf(name, 0))
-})
+it.each(["everyStep", "everyFault", "everyRace"] as const)(
+  "a long %s shows its progress, and a short one nothing",
+  async (name) => {
+    const [first = ""] = await outputOf(name, 6_000)
+    assert.match(first, new RegExp(`^toolscope: ${name} has made [23] of about \\d+ runs, about \\d+ (s|min) left\n$`))
+    assert.isEmpty(await outputOf(name, 0))
+  }
+)

@@ -16,7 +16,11 @@ const sweep = (form: "program" | "reply", worker: Worker, options: Sweep.FaultOp
       start: (done, log) => {
         const call = (name: string, approval: "always" | "never") => {
           const handler = () => Effect.sync(() => void done.add(name))
-          return Fanout.call(Tool.make(name, { contract: Contract.idempotent, handler }), {}, approval === "always" ? { approval } : {})
+          return Fanout.call(
+            Tool.make(name, { contract: Contract.idempotent, handler }),
+            {},
+            approval === "always" ? { approval } : {}
+          )
         }
         const job = Effect.andThen(call("pay", "never"), call("mail", form === "program" ? "always" : "never"))
         const onPerson = worker === "silent" ? undefined : () => Effect.sync(() => done.add("alert"))
@@ -46,7 +50,9 @@ describe.each(["program", "reply"] as const)("an abandoned %s", (form) => {
   )
 
   it.effect("reaches the application's onPerson", () =>
-    Effect.map(sweep(form, "alerts"), ({ abandoned }) => assert.deepInclude(abandoned, { done: "pay,alert", looseEnds: 1 }))
+    Effect.map(sweep(form, "alerts"), ({ abandoned }) =>
+      assert.deepInclude(abandoned, { done: "pay,alert", looseEnds: 1 })
+    )
   )
 
   it.effect.each(["silent", "skips reviews"] as const)("fails with a worker that tells nobody: %s", (worker) =>

@@ -39,7 +39,10 @@ export const failTrial = ({ trial }: Process, tag: Finding["_tag"], why: string)
     Effect.never
   )
 
-export const answerQuestion = Effect.fnUntraced(function* ({ people, process, progress }: DriverContext, question: Question): Effect.fn.Return<Json> {
+export const answerQuestion = Effect.fnUntraced(function* (
+  { people, process, progress }: DriverContext,
+  question: Question
+): Effect.fn.Return<Json> {
   const { kind, prompt, tool } = question
   const isRepeat = hasProperty(question, "warning")
   // By default, approve everything except a call that may repeat an earlier write.
@@ -64,4 +67,3 @@ export const answerQuestion = Effect.fnUntraced(function* ({ people, process, pr
   )
   return answer
 })
-

@@ -58,9 +58,9 @@ const atMost =
 const leavesNothing = ({ size }: Example, _: unknown, { looseEnds }: Sweep.Aftermath) => size() <= looseEnds.length
 
 it.each([
-  ["jobs", "const Book", "const program", "trip", "0", atMostOnce("book")],
+  ["jobs", "let requests", "const Checkout", "Fanout.call(Pay, { order: 1042 })", "requests", atMost(2)],
   ["tools", "const receipts", "console.log(", "Fanout.run(plan)", "receipts.size", atMost(1)],
-  ["../README", "let charges", "const checkout", 'Fanout.call(Pay, { order: "1042" })', "charges", atMost(1)],
+  ["../README", "const seen", "const Checkout", "Fanout.call(Pay, { order: 1042 })", "seen.charges", atMost(1)],
   [
     "undo",
     "const RefundOrder",

@@ -19,31 +19,33 @@ export class Authentication extends HttpApiMiddleware.Service<Authentication, { 
 ) {}
 
 const id = Schema.String.check(Schema.isPattern(/^[\w-]{1,64}$/))
-const ticket = { params: { id }, payload: Schema.Struct({ text: Schema.NonEmptyString }) }
 
 const Reply = Schema.Struct({ reply: Schema.String })
-const InReview = Schema.Struct({ inReview: Schema.Literal(true) }).pipe(HttpApiSchema.status(202))
-const errors = [HttpApiError.Conflict, HttpApiError.ServiceUnavailable] as const
+const Pending = Schema.Struct({ state: Schema.Literals(["working", "inReview", "withOperator", "stopped"]) })
+const success = [Reply, Pending.pipe(HttpApiSchema.status(202))] as const
+const { Conflict, Forbidden, NotFound, ServiceUnavailable } = HttpApiError
 
-/** The client chooses the id, and repeats its request after a 202, a 503 or a lost connection. Another text under that id gets 409. */
-const answer = HttpApiEndpoint.put("answer", "/tickets/:id", { ...ticket, success: [Reply, InReview], error: errors })
-
-/** The pieces of the reply come first. The last line is the result of `answer`. */
-export const Line = Schema.Union([Schema.Struct({ delta: Schema.String }), Reply, InReview, ...errors])
-
-const stream = HttpApiEndpoint.put("stream", "/tickets/:id/stream", {
-  ...ticket,
-  success: HttpApiSchema.StreamNdjson({ schema: Line })
+/** The client chooses the id, and repeats its request after a 503 or a lost connection. Another text under that id gets 409. */
+const submit = HttpApiEndpoint.put("submit", "/tickets/:id", {
+  params: { id },
+  payload: Schema.Struct({ text: Schema.NonEmptyString }),
+  success,
+  error: [Conflict, NotFound, ServiceUnavailable]
 })
 
-/** A reviewer decides about a question that `toolscope inbox` lists, and the ticket continues. */
+const read = HttpApiEndpoint.get("read", "/tickets/:id", {
+  params: { id },
+  success,
+  error: [NotFound, ServiceUnavailable]
+})
+
+/** A reviewer decides about a question that `toolscope inbox` lists, and the ticket continues by itself. */
 const review = HttpApiEndpoint.post("review", "/reviews/:customer/:id", {
   params: { customer: Schema.String, id },
   payload: Schema.Struct({ question: Schema.String, approved: Schema.Boolean }),
-  success: [Reply, InReview],
-  error: [...errors, HttpApiError.Forbidden, HttpApiError.NotFound]
+  error: [Conflict, Forbidden, ServiceUnavailable]
 })
 
 export const Api = HttpApi.make("desk").add(
-  HttpApiGroup.make("tickets").add(answer, stream, review).middleware(Authentication)
+  HttpApiGroup.make("tickets").add(submit, read, review).middleware(Authentication)
 )

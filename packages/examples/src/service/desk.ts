@@ -1,82 +1,84 @@
 /**
- * A help desk whose tickets survive a crash, an outage of the model and the wait for a reviewer: each is a job.
+ * A help desk whose tickets finish by themselves after a crash, an outage or a review: each is a job of one `Program`.
  */
-import { Inbox, Log, Session } from "@toolscope/core"
+import { Program, Runner } from "@toolscope/cluster"
+import { type Inbox, Session } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as HttpApiBuilder from "effect/http-api/HttpApiBuilder"
 import { Conflict, Forbidden, NotFound, ServiceUnavailable, Unauthorized } from "effect/http-api/HttpApiError"
 import * as HttpRouter from "effect/http/HttpRouter"
 import * as Layer from "effect/Layer"
-import * as Queue from "effect/Queue"
 import * as Redacted from "effect/Redacted"
+import * as Schema from "effect/Schema"
 import { SqlClient } from "effect/sql/SqlClient"
-import * as Stream from "effect/Stream"
-import { Api, Authentication, CurrentUser, type Line } from "./api.ts"
+import { Api, Authentication, CurrentUser } from "./api.ts"
 import { replyTo } from "./pipeline.ts"
 
+const Ticket = Program.make("Ticket", {
+  input: Schema.Struct({ customer: Schema.String, text: Schema.String }),
+  success: Schema.String
+})
+
+/** In your application: page somebody. */
+const alertOperator = ({ id, session }: Inbox.Entry) =>
+  Effect.logError(`ticket ${session} needs a person: toolscope inbox show ${id}`)
+
+// The runner waits out an outage. Any other error dies, and so alerts an operator.
+const TicketLive = Ticket.layer(({ text }) => Effect.orDie(replyTo(text)), {
+  services: ({ customer }) => Layer.succeed(CurrentUser, { id: customer }),
+  inbox: { onPerson: alertOperator }
+})
+
+/** The id names the customer, so nobody can read another's ticket. */
 const jobId = (customer: string, ticket: string): string => `${customer}:${ticket}`
 
-/** The log stores no services. So whoever continues a ticket, it runs as its customer. */
-const runTicket = (customer: string, ticket: string, text: string, onText?: (delta: string) => void) =>
-  replyTo(text, onText).pipe(
-    // if the client leaves or the server shuts down, the next request continues. If your clients do not repeat theirs, use Session.run
-    Session.resumable(jobId(customer, ticket), { owner: customer, retryReads: true }),
-    Effect.provideService(CurrentUser, { id: customer }),
-    Effect.map((reply) => ({ reply })),
-    Effect.catchTag("Suspended", () => Effect.succeed({ inReview: true as const })),
-    Effect.catchReason("AgentFailure", "ModelFailed", () => Effect.fail(new ServiceUnavailable())),
-    Effect.catchTag(["AgentFailure", "Diverged", "Stopped"], Effect.die)
-  )
+const states = {
+  Running: "working",
+  AwaitsService: "working",
+  AwaitsAnswer: "inReview",
+  AwaitsOperator: "withOperator",
+  Failed: "stopped"
+} as const
 
-const readText = Effect.fn(function* (customer: string, ticket: string) {
-  const sql = yield* SqlClient
-  const [found] = yield* sql<{
-    readonly text: string
-  }>`SELECT text FROM tickets WHERE customer = ${customer} AND id = ${ticket}`
-  return found?.text
-})
+const failAsUnavailable = (error: unknown) => Effect.andThen(Effect.logError(error), Effect.fail(new ServiceUnavailable()))
 
-const answer = Effect.fn(
-  function* (ticket: string, text: string, onText?: (delta: string) => void) {
-    const [sql, user] = [yield* SqlClient, yield* CurrentUser]
-    yield* sql`INSERT INTO tickets VALUES (${user.id}, ${ticket}, ${text}) ON CONFLICT DO NOTHING`
-    if ((yield* readText(user.id, ticket)) !== text) return yield* new Conflict()
-    return yield* runTicket(user.id, ticket, text, onText)
+const read = Effect.fn(
+  function* (ticket: string) {
+    const job = yield* Ticket.status(jobId((yield* CurrentUser).id, ticket))
+    if (job === undefined) return yield* new NotFound()
+    return job._tag === "Succeeded" ? { reply: job.value } : { state: states[job._tag] }
   },
-  Effect.catchTag(["LogError", "SqlError"], () => Effect.fail(new ServiceUnavailable()))
+  Effect.catchTag("ProgramError", failAsUnavailable)
 )
 
-/** The job only adds to a queue, so a slow client does not hold it up. */
-const stream = Effect.fn(function* (ticket: string, text: string) {
-  const services = yield* Effect.context<Effect.Services<ReturnType<typeof answer>>>()
-  return Stream.callback<typeof Line.Type>((lines) =>
-    answer(ticket, text, (delta) => Queue.offerUnsafe(lines, { delta })).pipe(
-      Effect.catch(Effect.succeed),
-      Effect.flatMap((last) => Queue.offer(lines, last)),
-      Effect.andThen(Queue.end(lines)),
-      Effect.provideContext(services)
+const submit = Effect.fn(
+  function* (ticket: string, text: string) {
+    const customer = (yield* CurrentUser).id
+    yield* Ticket.run(jobId(customer, ticket), { customer, text }).pipe(
+      Effect.catchReason("ProgramError", "Suspended", () => Effect.void),
+      Effect.catchReason("ProgramError", "Stopped", () => Effect.void),
+      Effect.catchReason("ProgramError", "Diverged", () => Effect.fail(new Conflict()))
     )
-  )
-})
+    return yield* read(ticket)
+  },
+  Effect.catchTag("ProgramError", failAsUnavailable)
+)
 
 const review = Effect.fn(
   function* (customer: string, ticket: string, question: string, isApproved: boolean) {
-    const [sql, log, user] = [yield* SqlClient, yield* Log.Current, yield* CurrentUser]
+    const [sql, { log }, user] = [yield* SqlClient, yield* Runner.Runner, yield* CurrentUser]
     const [reviewer] = yield* sql`SELECT id FROM reviewers WHERE id = ${user.id}`
     if (reviewer === undefined || user.id === customer) return yield* new Forbidden()
-    const text = yield* readText(customer, ticket)
-    if (text === undefined) return yield* new NotFound()
-    yield* Session.answer(log, jobId(customer, ticket), question, isApproved, { by: user.id })
-    return yield* runTicket(customer, ticket, text)
+    return yield* Session.answer(log, jobId(customer, ticket), question, isApproved, { by: user.id })
   },
   Effect.catchTag("QuestionError", () => Effect.fail(new Conflict())),
-  Effect.catchTag(["LogError", "SqlError"], () => Effect.fail(new ServiceUnavailable()))
+  Effect.catchTag(["LogError", "SqlError"], failAsUnavailable)
 )
 
 const tickets = HttpApiBuilder.group(Api, "tickets", (handlers) =>
   handlers
-    .handle("answer", ({ params, payload }) => answer(params.id, payload.text))
-    .handle("stream", ({ params, payload }) => stream(params.id, payload.text))
+    .handle("submit", ({ params, payload }) => submit(params.id, payload.text))
+    .handle("read", ({ params }) => read(params.id))
     .handle("review", ({ params, payload }) => review(params.customer, params.id, payload.question, payload.approved))
 )
 
@@ -100,20 +102,10 @@ export const createTables = Effect.gen(function* () {
   yield* sql`CREATE TABLE IF NOT EXISTS customers (id text PRIMARY KEY, token text UNIQUE, credit integer)`
   yield* sql`CREATE TABLE IF NOT EXISTS orders (id integer PRIMARY KEY, customer text, euros integer, refunded integer)`
   yield* sql`CREATE TABLE IF NOT EXISTS refunds (request_id text PRIMARY KEY, euros integer)`
-  yield* sql`CREATE TABLE IF NOT EXISTS tickets (customer text, id text, text text, PRIMARY KEY (customer, id))`
   yield* sql`CREATE TABLE IF NOT EXISTS reviewers (id text PRIMARY KEY)`
 })
 
-/** Alerts for a refund in doubt, and for an atomic scope that its client has left for good. List each tool that gets a probe or an undo. */
-export const inboxWorker = Layer.effectDiscard(
-  Effect.gen(function* () {
-    const onPerson = ({ id, session }: Inbox.Entry) =>
-      Effect.logError(`ticket ${session} needs a person: toolscope inbox show ${id}`)
-    yield* Effect.forkScoped(Inbox.work(yield* Log.Current, [], { onPerson }))
-  })
-)
-
-/** Needs an `HttpServer`, an `SqlClient` with the tables, a `LanguageModel` and `Log.Current`. */
+/** Needs an `HttpServer`, an `SqlClient` with the tables, a `LanguageModel`, a `Mailer` and a `Runner`. */
 export const desk = HttpRouter.serve(
   HttpApiBuilder.layer(Api).pipe(Layer.provide(tickets), Layer.provide(authentication))
-)
+).pipe(Layer.provide(TicketLive))

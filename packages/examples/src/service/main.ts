@@ -6,15 +6,16 @@ import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import * as SqliteClient from "@effect/sql-sqlite-node/SqliteClient"
 import { Agent } from "@toolscope/agent"
-import { SqliteLog } from "@toolscope/durable"
+import { Runner } from "@toolscope/cluster"
 import * as Config from "effect/Config"
 import * as Effect from "effect/Effect"
 import * as ExecutionPlan from "effect/ExecutionPlan"
 import * as FetchHttpClient from "effect/http/FetchHttpClient"
 import * as Layer from "effect/Layer"
 import { createServer } from "node:http"
-import { createTables, desk, inboxWorker } from "./desk.ts"
-import { addSamples, scriptedModel } from "./trial.ts"
+import { createTables, desk } from "./desk.ts"
+import { httpMailer } from "./mailer.ts"
+import { addSamples, printingMailer, scriptedModel } from "./trial.ts"
 
 const isTrial = process.env["OPENAI_BASE_URL"] === undefined
 
@@ -30,15 +31,19 @@ const realModels = Agent.fallback(ExecutionPlan.make({ provide: modelIn("OPENAI_
   Layer.provide(FetchHttpClient.layer)
 )
 
+const mailUrl = process.env["MAIL_URL"]
+const mailer = mailUrl === undefined ? printingMailer : Layer.provide(httpMailer(mailUrl), FetchHttpClient.layer)
+
 const filename = Config.withDefault(Config.String("DATABASE"), "desk.db")
 const port = Config.withDefault(Config.Int("PORT"), 3000)
 const server = NodeHttpServer.layerConfig(createServer, { host: Config.succeed("127.0.0.1"), port })
+const runner = Layer.unwrap(Effect.map(filename, (file) => Runner.sqlite(file)))
 const database = Layer.effectDiscard(Effect.andThen(createTables, isTrial ? addSamples : Effect.void)).pipe(
   Layer.provideMerge(SqliteClient.layerConfig({ filename }))
 )
 
-Layer.merge(desk, inboxWorker).pipe(
-  Layer.provide([server, isTrial ? scriptedModel : realModels, SqliteLog.layerConfig(filename)]),
+desk.pipe(
+  Layer.provide([server, isTrial ? scriptedModel : realModels, mailer, runner]),
   Layer.provide(database),
   Layer.launch,
   NodeRuntime.runMain

@@ -1,18 +1,19 @@
 /**
- * Two agents answer a ticket: a clerk, who may refund the orders of the current user, and a writer.
+ * A clerk decides about a ticket, the code refunds, a writer drafts the reply, and the code mails it.
+ * The agents only read, because a write waits for its service only if the code has made it.
  */
 import { Agent } from "@toolscope/agent"
-import { Attempt, type Authorize, Contract, Tool } from "@toolscope/core"
-import type { LanguageModel } from "effect/ai/LanguageModel"
+import { Attempt, Contract, Fanout, Tool } from "@toolscope/core"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { SqlClient } from "effect/sql/SqlClient"
-import * as Stream from "effect/Stream"
+import { SqlError } from "effect/sql/SqlError"
 import { CurrentUser } from "./api.ts"
+import { Mail, MailError, Mailer } from "./mailer.ts"
 
 class NotRefundable extends Schema.TaggedError<NotRefundable>()("NotRefundable", {}) {}
 
-const refund = Effect.fn(function* (order: string) {
+const refund = Effect.fn(function* (order: number) {
   const [sql, user] = [yield* SqlClient, yield* CurrentUser]
   // After a crash, the call runs again with the same idempotency key, and finds its refund here.
   const { requestId } = yield* Attempt.current
@@ -26,54 +27,65 @@ const refund = Effect.fn(function* (order: string) {
   return found.euros
 })
 
-// An order has one spelling, so that "017" cannot count as another order than "17".
-const Order = Schema.Struct({ order: Schema.String.check(Schema.isPattern(/^[1-9]\d*$/)) })
+const Order = Schema.Struct({ order: Schema.Int, euros: Schema.Int })
+
+const ListOrders = Tool.make("orders", {
+  description: "Lists the orders of this customer that can be refunded",
+  success: Schema.Array(Order),
+  failure: SqlError,
+  contract: Contract.readOnly,
+  handler: Effect.fn(function* () {
+    const [sql, user] = [yield* SqlClient, yield* CurrentUser]
+    return yield* sql<typeof Order.Type>`
+      SELECT id AS "order", euros FROM orders WHERE customer = ${user.id} AND refunded = 0`
+  })
+})
 
 const Refund = Tool.make("refund", {
-  description: "Refunds an order of this customer, and returns the euros",
   parameters: Order,
   success: Schema.Int,
-  failure: NotRefundable,
+  failure: Schema.Union([NotRefundable, SqlError]),
   contract: Contract.once(["order"], { repeat: "keyed", keyLasts: Infinity, failure: { NotRefundable: "nothing" } }),
+  approval: ({ euros }) => euros > 100,
+  approver: "reviewer",
   // the transaction ends inside the handler, so the log says "committed" only after the database has
-  handler: ({ order }) =>
-    SqlClient.use((sql) => sql.withTransaction(refund(order))).pipe(Effect.catchTag("SqlError", Effect.die))
+  handler: ({ order }) => SqlClient.use((sql) => sql.withTransaction(refund(order)))
 })
 
-const tools: Tool.List<CurrentUser | SqlClient> = [Refund]
-
-const authorize: Authorize.Rule<CurrentUser | SqlClient> = Effect.fn(function* ({ params }) {
-  const [sql, user] = [yield* SqlClient, yield* CurrentUser]
-  const { order } = yield* Schema.decodeUnknownEffect(Order)(params)
-  const [large] = yield* sql`SELECT id FROM orders WHERE id = ${order} AND customer = ${user.id} AND euros > 100`
-  return large === undefined ? "allow" : { decision: "ask", approver: "reviewer", reason: "Over 100 euros." }
+const SendMail = Tool.make("mail", {
+  parameters: Mail,
+  success: Schema.Void,
+  failure: MailError,
+  contract: Contract.request(),
+  handler: (mail) => Mailer.use((mailer) => mailer.send(mail))
 })
-
-const Settlement = Schema.Struct({ refundedEuros: Schema.Int })
 
 const Clerk = Agent.make("clerk", {
-  instructions: "Refund an order if it arrived damaged.",
-  tools,
-  authorize,
-  output: Settlement
+  instructions: "Name the order that has arrived damaged, if there is one.",
+  tools: [ListOrders],
+  output: Schema.Struct({ damagedOrder: Schema.NullOr(Schema.Int) }),
+  outputRetries: 2
 })
 
 const Writer = Agent.make("writer", {
   instructions: CurrentUser.useSync(({ id }) => `Write a short reply to the ticket of ${id}.`),
-  input: Schema.Struct({ ticket: Schema.String, ...Settlement.fields })
+  input: Schema.Struct({ ticket: Schema.String, refundedEuros: Schema.Int })
 })
 
-export const replyTo = Effect.fn(function* (
-  ticket: string,
-  onText?: (delta: string) => void
-): Effect.fn.Return<string, Agent.Failure, CurrentUser | LanguageModel | SqlClient> {
-  const input = { ticket, ...(yield* Clerk.run(ticket)) }
-  if (onText === undefined) return yield* Writer.run(input)
-  return yield* Writer.stream(input).pipe(
-    Stream.tap((event) => (event._tag === "Text" ? Effect.sync(() => onText(event.delta)) : Effect.void)),
-    Stream.runFold(
-      () => "",
-      (reply, event) => (event._tag === "Output" ? event.output : reply)
-    )
-  )
+/** Returns the refunded euros. The customer's own orders decide the amount, whatever the model has said. */
+const refundIfAllowed = Effect.fn(
+  function* (damagedOrder: number) {
+    const order = (yield* Fanout.call(ListOrders)).find(({ order }) => order === damagedOrder)
+    return order === undefined ? 0 : yield* Fanout.call(Refund, order)
+  },
+  Effect.catchTag("NotRefundable", () => Effect.succeed(0)),
+  Effect.catch((error) => (Fanout.reasonOf(error)?._tag === "Denied" ? Effect.succeed(0) : Effect.fail(error)))
+)
+
+export const replyTo = Effect.fn(function* (ticket: string) {
+  const { damagedOrder } = yield* Clerk.run(ticket)
+  const refundedEuros = damagedOrder === null ? 0 : yield* refundIfAllowed(damagedOrder)
+  const text = yield* Writer.run({ ticket, refundedEuros })
+  yield* Fanout.call(SendMail, { to: (yield* CurrentUser).id, text })
+  return text
 })

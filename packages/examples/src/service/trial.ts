@@ -1,26 +1,30 @@
 /**
- * What the help desk needs to start without a provider: a scripted model, and a customer with two orders.
+ * What the help desk needs to start without a provider: a scripted model, a mailer that prints, and a customer with two orders.
  */
 import { ScriptedModel } from "@toolscope/agent"
 import type { Prompt } from "effect/ai/Prompt"
 import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
 import { SqlClient } from "effect/sql/SqlClient"
 import type { SqlError } from "effect/sql/SqlError"
+import { Mailer } from "./mailer.ts"
 
 const answerTo = ({ content }: Prompt): ScriptedModel.Turn => {
   const said = JSON.stringify(content)
   if (said.includes("short reply")) {
     const euros = Number(/refundedEuros\D+(\d+)/.exec(said)?.[1])
-    return euros > 0 ? `We are sorry, and have refunded ${euros} euros.` : "We have found nothing to refund."
+    return euros > 0 ? `We are sorry, and have refunded ${euros} euros.` : "We have refunded nothing."
   }
-  const last = content.at(-1)!
+  if (content.at(-1)?.role === "user") return [{ call: "orders" }]
   const order = /order (\d+)/i.exec(said)?.[1]
-  if (last.role === "user" && order !== undefined) return [{ call: "refund", params: { order } }]
-  const result = last.role === "tool" ? last.content.find((part) => part.type === "tool-result")?.result : undefined
-  return JSON.stringify({ refundedEuros: typeof result === "number" ? result : 0 })
+  return JSON.stringify({ damagedOrder: order === undefined ? null : Number(order) })
 }
 
 export const scriptedModel = ScriptedModel.layer(answerTo)
+
+export const printingMailer: Layer.Layer<Mailer> = Layer.succeed(Mailer, {
+  send: ({ text, to }) => Effect.log(`mail to ${to}: ${text}`)
+})
 
 export const addSamples: Effect.Effect<void, SqlError, SqlClient> = Effect.gen(function* () {
   const sql = yield* SqlClient

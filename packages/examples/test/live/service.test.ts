@@ -1,9 +1,9 @@
-/** The help desk of src/service, as a real process. Its database and the provider's record of requests are the judges. */
+/** The help desk of src/service, as a real process. Its database and the services' record of requests are the judges. */
 import * as SqliteClient from "@effect/sql-sqlite-node/SqliteClient"
 import { assert, it } from "@effect/vitest"
 import { Inbox } from "@toolscope/core"
 import { SqliteLog } from "@toolscope/durable"
-import { Context, Effect, Layer } from "effect"
+import { Context, Effect, Layer, Schedule } from "effect"
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { mkdtempSync, rmSync } from "node:fs"
@@ -13,24 +13,25 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { text } from "node:stream/consumers"
 
-const refund = { index: 0, id: "c1", type: "function", function: { name: "refund", arguments: '{"order":"17"}' } }
+const listOrders = { index: 0, id: "c1", type: "function", function: { name: "orders", arguments: "{}" } }
 const deltas = {
-  call: { tool_calls: [refund] },
-  settle: { content: '{"refundedEuros":40}' },
+  call: { tool_calls: [listOrders] },
+  decide: { content: '{"damagedOrder":17}' },
   write: { content: "Sorry!" }
 }
 
 const stepOf = (body: string): keyof typeof deltas => {
   if (body.includes("short reply")) return "write"
-  return body.includes('"role":"tool"') ? "settle" : "call"
+  return body.includes('"role":"tool"') ? "decide" : "call"
 }
 
-/** `answers` gets the model and the step of each request. */
-const provider = Effect.fnUntraced(function* (answers: (request: string) => boolean) {
+/** Plays the provider and the mail service. `statusOf` gets the model and the step of each request, or the mail's addressee. */
+const serveServices = Effect.fnUntraced(function* (statusOf: (request: string) => number) {
   const server = createServer((request, response) => {
     void text(request).then((body) => {
-      const [step, { model }] = [stepOf(body), JSON.parse(body) as { model: string }]
-      if (!answers(`${model} ${step}`)) return response.writeHead(401).end("{}")
+      const [step, { model, to }] = [stepOf(body), JSON.parse(body) as { model: string; to?: string }]
+      const status = statusOf(to === undefined ? `${model} ${step}` : `mail ${to}`)
+      if (status !== 200 || to !== undefined) return response.writeHead(status).end("{}")
       const choices = [{ index: 0, delta: deltas[step], finish_reason: step === "call" ? "tool_calls" : "stop" }]
       const chunk = JSON.stringify({ id: "a", object: "chat.completion.chunk", created: 1, model, choices })
       return response.writeHead(200, { "content-type": "text/event-stream" }).end(`data: ${chunk}\n\ndata: [DONE]\n\n`)
@@ -41,11 +42,15 @@ const provider = Effect.fnUntraced(function* (answers: (request: string) => bool
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 })
 
-const start = Effect.fnUntraced(function* (DATABASE: string, OPENAI_BASE_URL: string) {
+const waitUntil = <A>(read: Effect.Effect<A>, isDone: (value: A) => boolean): Effect.Effect<A> =>
+  Effect.repeat(read, { until: isDone, schedule: Schedule.spaced(50) }).pipe(Effect.timeout("40 seconds"), Effect.orDie)
+
+const start = Effect.fnUntraced(function* (DATABASE: string, servicesUrl: string) {
   const env = {
     ...process.env,
     DATABASE,
-    OPENAI_BASE_URL,
+    OPENAI_BASE_URL: servicesUrl,
+    MAIL_URL: servicesUrl,
     PORT: "0",
     OPENAI_API_KEY: "none",
     OPENAI_MODEL: "main",
@@ -58,98 +63,107 @@ const start = Effect.fnUntraced(function* (DATABASE: string, OPENAI_BASE_URL: st
   )
   const exited = once(child, "exit")
   const kill = () => child.kill("SIGKILL")
-  yield* Effect.addFinalizer(() => Effect.promise(() => (kill(), exited)))
-  const url = yield* Effect.callback<string>((resume) => {
-    let printed = ""
-    for (const stream of [child.stdout, child.stderr])
-      stream.on("data", (chunk) => {
-        const found = /Listening on (http:[/\d.:]+)/.exec((printed += String(chunk)))
-        if (found !== null) resume(Effect.succeed(found[1]!))
-      })
-    void exited.then(() => resume(Effect.die(printed)))
-  })
-  const send = (method: string, path: string, token: string, body: object) =>
+  const killAndWait = Effect.promise(() => (kill(), exited))
+  yield* Effect.addFinalizer(() => killAndWait)
+  let printed = ""
+  for (const stream of [child.stdout, child.stderr]) stream.on("data", (chunk) => (printed += String(chunk)))
+  const findPrinted = (pattern: RegExp): Effect.Effect<string> =>
+    waitUntil(
+      Effect.sync(() => (assert.isNull(child.exitCode, printed), pattern.exec(printed)?.[1] ?? "")),
+      (found) => found !== ""
+    )
+  const url = yield* findPrinted(/Listening on (http:[/\d.:]+)/)
+  const send = (method: string, path: string, token: string, body?: object) =>
     Effect.promise(() =>
       fetch(url + path, {
         method,
         headers: { authorization: `Bearer ${token}`, "content-type": "application/json" },
-        body: JSON.stringify(body)
+        ...(body !== undefined && { body: JSON.stringify(body) })
       }).then(
         async (response) => (response.ok ? await response.text() : response.status),
         () => "lost"
       )
     )
   const put = (token: string, text = "Order 17 arrived broken") => send("PUT", "/tickets/t1", token, { text })
-  return { kill, put, send }
+  const get = (token: string) => send("GET", "/tickets/t1", token)
+  const awaitReply = (token: string) => waitUntil(get(token), (body) => body === '{"reply":"Sorry!"}')
+  return { awaitReply, findPrinted, get, kill, killAndWait, put, send }
 })
 
-it.live("a ticket survives an outage of both models and a kill, and refunds its own user once", () =>
-  Effect.gen(function* () {
-    const folder = mkdtempSync(join(tmpdir(), "desk-"))
-    yield* Effect.addFinalizer(() => Effect.sync(() => rmSync(folder, { recursive: true })))
-    const filename = join(folder, "desk.db")
-    const asked: Array<string> = []
-    let answers: (request: string) => boolean = () => true
-    const url = yield* provider((request) => (asked.push(request), answers(request)))
-    const first = yield* start(filename, url)
-    const sql = Context.get(yield* Layer.build(SqliteClient.layer({ filename })), SqliteClient.SqliteClient)
-    yield* sql`INSERT INTO customers VALUES ('ada', 'a', 0), ('bob', 'b', 0)`
-    yield* sql`INSERT INTO orders VALUES (17, 'ada', 40, 0)`
-    const credits = Effect.map(sql`SELECT credit FROM customers ORDER BY id`.values, String)
+/** Starts a desk at which Ada has the order 17. */
+const openDesk = Effect.fnUntraced(function* (euros: number) {
+  const folder = mkdtempSync(join(tmpdir(), "desk-"))
+  yield* Effect.addFinalizer(() => Effect.sync(() => rmSync(folder, { recursive: true })))
+  const filename = join(folder, "desk.db")
+  const services = { asked: new Array<string>(), statusOf: (_request: string): number => 200 }
+  const url = yield* serveServices((request) => (services.asked.push(request), services.statusOf(request)))
+  const first = yield* start(filename, url)
+  const sql = Context.get(yield* Layer.build(SqliteClient.layer({ filename })), SqliteClient.SqliteClient)
+  yield* sql`INSERT INTO customers VALUES ('ada', 'a', 0), ('bob', 'b', 0), ('reviewer', 'r', 0)`
+  yield* sql`INSERT INTO reviewers VALUES ('reviewer')`
+  yield* sql`INSERT INTO orders VALUES (17, 'ada', ${euros}, 0)`
+  const credits = Effect.map(sql`SELECT credit FROM customers ORDER BY id`.values, String)
+  return { credits, first, log: yield* SqliteLog.make(filename), restart: start(filename, url), services, sql }
+})
 
+it.live("a ticket finishes without its client after a kill and a busy mail service, and refunds its own user once", () =>
+  Effect.gen(function* () {
+    const { credits, first, restart, services, sql } = yield* openDesk(40)
     assert.strictEqual(yield* first.put("nobody"), 401)
     yield* first.put("b")
-    assert.deepStrictEqual([yield* credits, asked.splice(0).length], ["0,0", 3])
+    assert.deepStrictEqual([yield* credits, services.asked.splice(0).at(-1)], ["0,0,0", "mail bob"])
+    assert.strictEqual(yield* first.get("a"), 404)
 
-    answers = (request) => request.endsWith("call")
-    assert.strictEqual(yield* first.put("a"), 503)
-    assert.deepStrictEqual(asked.splice(0), ["main call", "main settle", "spare settle"])
-    // from here on, a repeated call would show in the credit
+    services.statusOf = (request) => {
+      if (request.endsWith("write")) first.kill()
+      return request === "main decide" ? 401 : 200
+    }
+    assert.strictEqual(yield* first.put("a"), "lost")
+    assert.deepStrictEqual(services.asked.splice(0), ["main call", "main decide", "spare decide", "main write"])
+    yield* first.killAndWait
+    // from here on, a repeated refund would show in the credit
     yield* sql`UPDATE orders SET refunded = 0`
     yield* sql`DELETE FROM refunds`
 
-    answers = (request) => (request.endsWith("write") ? first.kill() : request.startsWith("spare"))
-    assert.strictEqual(yield* first.put("a"), "lost")
-    assert.deepStrictEqual(asked.splice(0), ["main settle", "spare settle", "main write"])
-
-    answers = () => true
-    const second = yield* start(filename, url)
-    for (let i = 0; i < 2; i++) assert.strictEqual(yield* second.put("a"), '{"reply":"Sorry!"}')
+    services.statusOf = () => (services.asked.length === 2 ? 429 : 200)
+    const second = yield* restart
+    yield* second.awaitReply("a")
+    assert.strictEqual(yield* second.put("a"), '{"reply":"Sorry!"}')
     assert.strictEqual(yield* second.put("a", "Another matter"), 409)
-    assert.deepStrictEqual([yield* credits, asked], ["40,0", ["main write"]])
+    assert.deepStrictEqual([yield* credits, services.asked], ["40,0,0", ["main write", "mail ada", "mail ada"]])
   })
 )
 
-it.live("a reviewer approves after a restart, the customer gets the refund, and the reply is streamed", () =>
+it.live("a reviewer approves after a restart, and an operator settles a mail whose response was lost", () =>
   Effect.gen(function* () {
-    const folder = mkdtempSync(join(tmpdir(), "desk-"))
-    yield* Effect.addFinalizer(() => Effect.sync(() => rmSync(folder, { recursive: true })))
-    const filename = join(folder, "desk.db")
-    let isUp = false
-    const url = yield* provider(() => isUp)
-    const first = yield* start(filename, url)
-    const sql = Context.get(yield* Layer.build(SqliteClient.layer({ filename })), SqliteClient.SqliteClient)
-    yield* sql`INSERT INTO customers VALUES ('ada', 'a', 0), ('bob', 'b', 0), ('reviewer', 'r', 0)`
-    yield* sql`INSERT INTO reviewers VALUES ('reviewer')`
-    yield* sql`INSERT INTO orders VALUES (17, 'ada', 400, 0)`
-    const credits = Effect.map(sql`SELECT credit FROM customers ORDER BY id`.values, String)
-    const stream = ({ send }: typeof first, token: string) =>
-      send("PUT", "/tickets/t1/stream", token, { text: "Broken" })
+    const { credits, first, log, restart, services } = yield* openDesk(400)
+    assert.strictEqual(yield* first.put("a"), '{"state":"inReview"}')
+    yield* first.killAndWait
 
-    assert.include(String(yield* stream(first, "a")), "ServiceUnavailable")
-    isUp = true
-    assert.strictEqual(yield* stream(first, "a"), '{"inReview":true}\n')
-    first.kill()
-
-    const second = yield* start(filename, url)
-    const { items } = yield* Inbox.list(yield* SqliteLog.make(filename))
+    const second = yield* restart
+    const { items } = yield* Inbox.list(log)
     const review = (token: string) =>
       second.send("POST", "/reviews/ada/t1", token, { question: items[0]!.question!.id, approved: true })
     assert.deepStrictEqual([yield* review("a"), yield* review("b"), yield* credits], [403, 403, "0,0,0"])
-    assert.strictEqual(yield* review("r"), '{"reply":"Sorry!"}')
-    // one reply comes from the log, and the other from the model
-    for (const token of ["a", "b"])
-      assert.strictEqual(yield* stream(second, token), '{"delta":"Sorry!"}\n{"reply":"Sorry!"}\n')
-    assert.strictEqual(yield* credits, "400,0,0")
+    services.statusOf = (request) => (request.startsWith("mail") ? 504 : 200)
+    assert.strictEqual(yield* review("r"), "")
+
+    const entry = yield* second.findPrinted(/ticket ada:t1 needs a person: toolscope inbox show (\w+)/)
+    assert.deepStrictEqual([yield* second.get("a"), yield* review("r")], ['{"state":"withOperator"}', 409])
+    yield* Inbox.close(log, entry, "happened")
+    yield* second.awaitReply("a")
+    const mails = services.asked.filter((request) => request.startsWith("mail"))
+    assert.deepStrictEqual([yield* credits, mails], ["400,0,0", ["mail ada"]])
+  })
+)
+
+it.live("a denied refund pays nothing, and the customer still gets a mail", () =>
+  Effect.gen(function* () {
+    const { credits, first, log, services } = yield* openDesk(400)
+    yield* first.put("a")
+    const { items } = yield* Inbox.list(log)
+    yield* first.send("POST", "/reviews/ada/t1", "r", { question: items[0]!.question!.id, approved: false })
+    yield* first.awaitReply("a")
+    assert.deepStrictEqual([yield* credits, services.asked.at(-1)], ["0,0,0", "mail ada"])
   })
 )

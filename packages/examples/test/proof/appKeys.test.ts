@@ -12,25 +12,35 @@ import { join } from "node:path"
 import { toolsOf } from "../../src/chat/club.ts"
 import { CurrentUser } from "../../src/service/api.ts"
 import { createTables } from "../../src/service/desk.ts"
+import { Mailer } from "../../src/service/mailer.ts"
 import { replyTo } from "../../src/service/pipeline.ts"
 import { addSamples, scriptedModel } from "../../src/service/trial.ts"
 import { newFolder } from "../../../integration/test/install/ways.ts"
 
 const isCrash = (fault: string): boolean => fault.startsWith("crash")
 
-it.live("the help desk refunds once after any crash, and says so", () =>
+it.live("the help desk refunds once after any crash, and never mails twice", () =>
   Sweep.everyFault({
     setup: Layer.build(SqliteClient.layer({ filename: ":memory:" })).pipe(
-      Effect.tap((database) => Effect.provide(Effect.andThen(createTables, addSamples), database))
+      Effect.tap((database) => Effect.provide(Effect.andThen(createTables, addSamples), database)),
+      Effect.map((database) => ({ database, mails: new Array<string>() }))
     ),
-    start: (database) => ({
+    start: ({ database, mails }) => ({
       program: replyTo("Order 17 arrived broken"),
-      layer: Layer.merge(scriptedModel, Layer.succeedContext(Context.add(database, CurrentUser, { id: "customer" })))
+      layer: Layer.mergeAll(
+        scriptedModel,
+        Layer.succeedContext(Context.add(database, CurrentUser, { id: "customer" })),
+        Layer.succeed(Mailer, { send: ({ text }) => Effect.sync(() => void mails.push(text)) })
+      )
     }),
-    invariant: Effect.fn(function* (database, exit, { faults }) {
+    invariant: Effect.fn(function* ({ database, mails }, exit, { faults, looseEnds }) {
       const sql = Context.get(database, SqlClient)
       assert.isEmpty(yield* sql`SELECT id FROM customers WHERE credit > 40`)
-      if (faults.every(isCrash)) assert.deepStrictEqual(exit, Exit.succeed("We are sorry, and have refunded 40 euros."))
+      assert.isAtMost(mails.length, 1)
+      if (faults.every(isCrash)) assert.lengthOf(yield* sql`SELECT id FROM customers WHERE credit = 40`, 1)
+      if (Exit.isSuccess(exit)) assert.deepStrictEqual(mails, ["We are sorry, and have refunded 40 euros."])
+      // the mail has no key, so a crash in the middle of it needs a person
+      else if (faults.every(isCrash)) assert.isNotEmpty(looseEnds)
     })
   })
 )

@@ -1,7 +1,7 @@
 /**
  * The two apps, copied out of the clone and started as their READMEs say.
  */
-import { assert, it, onTestFinished } from "@effect/vitest"
+import { assert, expect, it, onTestFinished } from "@effect/vitest"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { launch } from "../../../trace/test/live/chromium.ts"
@@ -41,9 +41,11 @@ it("the help desk refunds a small order at once, and a large one after a review"
   const [, curl, printed] = /^\$ (curl .*)\n(.*)/m.exec(readme)!
   const send = (command: string) => succeed("sh", ["-c", command.replace("localhost:3000", host)], cwd)
   assert.strictEqual(await send(curl!), printed)
-  assert.strictEqual(await send(curl!.replace("tickets/1", "tickets/2").replace("17", "18")), '{"inReview":true}')
+  assert.strictEqual(await send(curl!.replace("tickets/1", "tickets/2").replace("17", "18")), '{"state":"inReview"}')
   const { items } = JSON.parse(await send(/`(npx .*?)`/.exec(readme)![1]!))
   const decision = JSON.stringify({ question: items[0].question.id, approved: true })
   const review = `curl localhost:3000/reviews/customer/2 -H 'authorization: Bearer reviewer-token' --json '${decision}'`
-  assert.include(await send(review), "refunded 400 euros")
+  await send(review)
+  const read = () => send("curl localhost:3000/tickets/2 -H 'authorization: Bearer customer-token'")
+  await expect.poll(read, { timeout: 30_000 }).toContain("refunded 400 euros")
 })

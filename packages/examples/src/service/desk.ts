@@ -40,7 +40,8 @@ const states = {
   Failed: "stopped"
 } as const
 
-const failAsUnavailable = (error: unknown) => Effect.andThen(Effect.logError(error), Effect.fail(new ServiceUnavailable()))
+const failAsUnavailable = (error: unknown) =>
+  Effect.andThen(Effect.logError(error), Effect.fail(new ServiceUnavailable()))
 
 const read = Effect.fn(
   function* (ticket: string) {

@@ -106,32 +106,34 @@ const openDesk = Effect.fnUntraced(function* (euros: number) {
   return { credits, first, log: yield* SqliteLog.make(filename), restart: start(filename, url), services, sql }
 })
 
-it.live("a ticket finishes without its client after a kill and a busy mail service, and refunds its own user once", () =>
-  Effect.gen(function* () {
-    const { credits, first, restart, services, sql } = yield* openDesk(40)
-    assert.strictEqual(yield* first.put("nobody"), 401)
-    yield* first.put("b")
-    assert.deepStrictEqual([yield* credits, services.asked.splice(0).at(-1)], ["0,0,0", "mail bob"])
-    assert.strictEqual(yield* first.get("a"), 404)
+it.live(
+  "a ticket finishes without its client after a kill and a busy mail service, and refunds its own user once",
+  () =>
+    Effect.gen(function* () {
+      const { credits, first, restart, services, sql } = yield* openDesk(40)
+      assert.strictEqual(yield* first.put("nobody"), 401)
+      yield* first.put("b")
+      assert.deepStrictEqual([yield* credits, services.asked.splice(0).at(-1)], ["0,0,0", "mail bob"])
+      assert.strictEqual(yield* first.get("a"), 404)
 
-    services.statusOf = (request) => {
-      if (request.endsWith("write")) first.kill()
-      return request === "main decide" ? 401 : 200
-    }
-    assert.strictEqual(yield* first.put("a"), "lost")
-    assert.deepStrictEqual(services.asked.splice(0), ["main call", "main decide", "spare decide", "main write"])
-    yield* first.killAndWait
-    // from here on, a repeated refund would show in the credit
-    yield* sql`UPDATE orders SET refunded = 0`
-    yield* sql`DELETE FROM refunds`
+      services.statusOf = (request) => {
+        if (request.endsWith("write")) first.kill()
+        return request === "main decide" ? 401 : 200
+      }
+      assert.strictEqual(yield* first.put("a"), "lost")
+      assert.deepStrictEqual(services.asked.splice(0), ["main call", "main decide", "spare decide", "main write"])
+      yield* first.killAndWait
+      // from here on, a repeated refund would show in the credit
+      yield* sql`UPDATE orders SET refunded = 0`
+      yield* sql`DELETE FROM refunds`
 
-    services.statusOf = () => (services.asked.length === 2 ? 429 : 200)
-    const second = yield* restart
-    yield* second.awaitReply("a")
-    assert.strictEqual(yield* second.put("a"), '{"reply":"Sorry!"}')
-    assert.strictEqual(yield* second.put("a", "Another matter"), 409)
-    assert.deepStrictEqual([yield* credits, services.asked], ["40,0,0", ["main write", "mail ada", "mail ada"]])
-  })
+      services.statusOf = () => (services.asked.length === 2 ? 429 : 200)
+      const second = yield* restart
+      yield* second.awaitReply("a")
+      assert.strictEqual(yield* second.put("a"), '{"reply":"Sorry!"}')
+      assert.strictEqual(yield* second.put("a", "Another matter"), 409)
+      assert.deepStrictEqual([yield* credits, services.asked], ["40,0,0", ["main write", "mail ada", "mail ada"]])
+    })
 )
 
 it.live("a reviewer approves after a restart, and an operator settles a mail whose response was lost", () =>

@@ -21,6 +21,7 @@ const groups = {
     features: source("packages/bench/src/features.ts"),
     finishing: built("packages/bench/storage/finishing.ts"),
     firstToken: built("packages/bench/storage/firstToken.ts"),
+    sweep: source("packages/bench/src/sweep.ts"),
     trace: source("packages/bench/src/trace.ts"),
     memory: [["--expose-gc", "--conditions=@toolscope/source", "packages/agent/test/bench/memory.ts"]],
     messages: built("packages/bench/storage/messages.ts"),

@@ -2,6 +2,7 @@
  * `everyFault` runs a `Program` on a real runner. The books of the fake services judge.
  */
 import { assert, describe, it } from "@effect/vitest"
+import { Agent, ScriptedModel } from "@toolscope/agent"
 import { Program } from "@toolscope/cluster"
 import { Attempt, Contract, Fanout, Inbox, type Log, Session, Tool } from "@toolscope/core"
 import { Sweep } from "@toolscope/testing"
@@ -119,6 +120,21 @@ describe("a swept Program", () => {
     const code = Effect.all([Effect.timeout(Effect.sleep("50 seconds"), "1 hour"), Effect.sleep("3 days"), pipeline])
     return sweep({ code }, isDone, [])
   })
+
+  it.effect("waits for a tool that works for hours", () => {
+    const handler = () => Effect.andThen(Effect.sleep("9 hours"), Effect.sleep("9 hours"))
+    const Scan = Tool.make("scan", { contract: Contract.readOnly, timeout: "19 hours", handler })
+    return sweep({ code: Effect.andThen(Fanout.call(Scan), pipeline) }, isDone, [])
+  })
+
+  it.effect("continues after a model's outage, and alerts to its exhausted quota", () =>
+    Effect.gen(function* () {
+      const extract = Effect.provide(Agent.make("extract", {}).run("Invoice 7"), ScriptedModel.byPlace(["7"]))
+      const code = Effect.andThen(extract, pipeline)
+      yield* sweep({ code }, isDone, ["outage of model #1"])
+      yield* sweep({ code }, ({ alerts, payments }) => alerts.length === 1 && payments.length === 0, ["failure of model #1"])
+    })
+  )
 
   it.effect("finds code that turns an outage into a result", () => {
     const Rate = Tool.make("rate", {

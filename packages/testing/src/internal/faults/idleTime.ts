@@ -1,6 +1,6 @@
 /**
  * Lets hours of virtual time pass quickly. A worker and a runner poll every second, so the world's clock never jumps far
- * by itself. While the log stays unchanged and no tool runs, those polls find nothing, and we skip them.
+ * by itself. While the log stays unchanged and no tool moves, those polls find nothing, and we skip them.
  *
  * A skip never passes the due time of an inbox row, or the end of a sleep that is longer than any poll.
  */
@@ -16,27 +16,27 @@ const roundMillis = 1_500
 
 export class IdleTime {
   private readonly process: Process
-  private changeCount: number
-  private activeAt: number
+  private activityCount = -1
+  private activeAt = 0
 
   constructor(process: Process) {
     this.process = process
-    this.changeCount = process.trial.storage.changeCount
-    this.activeAt = process.world.now
   }
 
-  /** For how long nothing has been stored, and no tool has run. */
+  /** For how long nothing has been stored, and no tool has moved. */
   get millis(): number {
-    const { requestsInService, runningWork, trial, world } = this.process
-    const isActive = trial.storage.changeCount !== this.changeCount || runningWork.size + requestsInService > 0
-    if (isActive) this.activeAt = world.now
-    this.changeCount = trial.storage.changeCount
+    const { trial, workStepCount, world } = this.process
+    const activityCount = trial.storage.changeCount + workStepCount
+    if (activityCount !== this.activityCount) this.activeAt = world.now
+    this.activityCount = activityCount
     return world.now - this.activeAt
   }
 
-  /** Waits until nothing has happened for a whole round of the inbox's worker. */
+  /** Waits until nothing has happened for a whole round of the inbox's worker, and no tool is in a short sleep. */
   readonly awaitQuietRound: Effect.Effect<void> = Effect.asVoid(
-    Effect.repeat(Effect.sleep(roundMillis), { until: () => this.millis >= roundMillis })
+    Effect.repeat(Effect.sleep(roundMillis), {
+      until: () => this.millis > (this.process.runningWork.size > 0 ? longestPollMillis : 0)
+    })
   )
 
   /** The next time at which an inbox row is due, or `Infinity`. Call this after a quiet round: no worker wants the overdue rows. */

@@ -5,7 +5,8 @@
 import { Agent, ScriptedModel } from "@toolscope/agent"
 import { Contract, Fanout, Log, Session, Tool } from "@toolscope/core"
 import { Sweep } from "@toolscope/testing"
-import { Effect, Schema } from "effect"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
 
 const Invoice = Schema.Struct({ invoice: Schema.String })
 const Extract = Agent.make("extract", { instructions: "Read the invoice.", output: Invoice })

@@ -37,7 +37,7 @@ const Mail = Tool.make("mail", {
   success: Schema.Void,
   failure: HttpError,
   contract: Contract.request(),
-  handler: () => send(Ledger.useSync((books) => void books.mails++))
+  handler: () => send(Effect.asVoid(Ledger.useSync((books) => books.mails++)))
 })
 const pipeline = Effect.andThen(Fanout.call(Pay), Fanout.call(Mail))
 
@@ -132,7 +132,9 @@ describe("a swept Program", () => {
       const extract = Effect.provide(Agent.make("extract", {}).run("Invoice 7"), ScriptedModel.byPlace(["7"]))
       const code = Effect.andThen(extract, pipeline)
       yield* sweep({ code }, isDone, ["outage of model #1"])
-      yield* sweep({ code }, ({ alerts, payments }) => alerts.length === 1 && payments.length === 0, ["failure of model #1"])
+      yield* sweep({ code }, ({ alerts, payments }) => alerts.length === 1 && payments.length === 0, [
+        "failure of model #1"
+      ])
     })
   )
 

@@ -13,7 +13,7 @@ const tools = {
   edit: tool({ inputSchema, execute: async () => "edited" })
 }
 const refused =
-  "Not run: /0 (agenda) failed 1 times in the same way (rejected: Error: sign in first): plan something else."
+  "Not run: it has already failed 1 times in the same way (rejected: Error: sign in first). Do something else."
 
 for (const [name, run] of both)
   describe(`with ${name}, the loop guard`, () => {

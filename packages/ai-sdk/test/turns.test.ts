@@ -174,7 +174,7 @@ for (const [name, run] of both) {
       await using ts = await toolscope(tools, { plan: ([first]) => first!.plan })
       const { model } = modelOf([said("1", "a"), said("2", "b")])
       const { results } = await run({ model, tools: ts.tools })
-      assert.deepStrictEqual(results, { 1: ["A"], 2: ["Not run: the plan of the application does not include it."] })
+      assert.deepStrictEqual(results, { 1: ["A"], 2: ["Not run: the application left this call out of its plan."] })
     })
 
     it("starts nothing if the plan is refused or cannot be made, and tells the model why", async () => {

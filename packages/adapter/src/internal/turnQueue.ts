@@ -23,12 +23,13 @@ import {
   type Tool
 } from "@toolscope/promise"
 import { Judgement } from "@toolscope/promise/internal/shared/adapters"
-import { describeLoopingCall } from "@toolscope/promise/internal/shared/clients"
 import { warnOnce } from "@toolscope/promise/internal/shared/mistakes"
 import {
   Conversation,
+  leftOutOfPlanMessage,
   type ModelResponse,
   modelTurnKey,
+  refuseLoopingCalls,
   type Watcher
 } from "@toolscope/promise/internal/shared/repeats"
 import { callOptionOrWarn } from "./callbacks.ts"
@@ -164,20 +165,14 @@ export class TurnQueue {
     try {
       state.report = await this.runPlan(plan, calls, byPath, state, onRunningInBackground)
     } catch (error) {
-      // The session refuses a whole turn if some calls keep failing in the same way. Refuse those calls, and run the
-      // others if that is safe.
-      const loopingCalls =
-        error instanceof SessionError && error.reason._tag === "LoopDetected" ? error.reason.calls : []
-      const otherMembers = members.filter((member) => !loopingCalls.some(({ id }) => id === state.paths.get(member)))
-      if (otherMembers.length === members.length || otherMembers.length === 0) throw error
-      for (const { error: lastError, id, times } of loopingCalls) {
-        byPath.get(id)?.refuse(describeLoopingCall(times, lastError))
-      }
-      // The application's plan may make the other calls depend on those that keep failing, as `atomic` does.
-      if (this.options.plan !== undefined)
-        for (const member of otherMembers)
-          member.refuse("another call of its turn keeps failing, and this one may depend on it")
-      else await this.fanout(otherMembers, state, onRunningInBackground)
+      if (!(error instanceof SessionError && error.reason._tag === "LoopDetected")) throw error
+      const hasOwnPlan = this.options.plan !== undefined
+      const callAt = (path: string) => byPath.get(path)
+      const { reasonByCall, runnable } = refuseLoopingCalls(members, error.reason.calls, callAt, hasOwnPlan)
+      for (const [member, why] of reasonByCall) member.refuse(why, error)
+      if (runnable.length > 0) return this.fanout(runnable, state, onRunningInBackground)
+      if (reasonByCall.size === 0 || reasonByCall.size === members.length) throw error
+      for (const member of members) member.refuse("another call of its turn keeps failing, and this one may depend on it")
       return
     }
     if (state.report.status === "refused") {
@@ -189,7 +184,7 @@ export class TurnQueue {
     const { questions, runId } = state.report
     for (const report of state.report.calls) settleMember({ runId, byPath, state }, report, questions)
     // Only the first result of a call counts, so this affects only the calls that the report lacks.
-    for (const member of members) member.refuse("the plan of the application does not include it")
+    for (const member of members) member.refuse(leftOutOfPlanMessage)
   }
 
   private async runPlan(

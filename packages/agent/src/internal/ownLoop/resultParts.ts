@@ -1,15 +1,15 @@
 /**
- * Makes a result of `effect/ai` from the report of a call. Each result has a type that its tool declares, and
+ * Makes a result of `effect/ai` from the core's result of a call. Each result has a type that its tool declares, and
  * `Tool.ExecutionFailure` is among those of every tool, whatever its `failureMode`.
  */
-import { type Report } from "@toolscope/core"
 import * as Judgement from "@toolscope/core/internal/shared/judgement"
 import { withoutUrlSecrets } from "@toolscope/core/internal/shared/clients"
 import { sharedResultNotice } from "@toolscope/core/internal/shared/repeats"
+import type { CallResult } from "@toolscope/core/internal/shared/turnOptions"
 import * as Schema from "effect/Schema"
 import { AiError, type AiTool, Response } from "../effectAi.ts"
-import { type OutputRenderer, renderCallOutput } from "../tools/modelOutput.ts"
-import { describeCaveats, explainCall, isSuccess } from "../turn/explain.ts"
+import { renderCallOutput } from "../tools/modelOutput.ts"
+import { describeCaveats } from "../turn/explain.ts"
 import { judgeWrite } from "../turn/judgeWrite.ts"
 import { asHandlerError, findDefect, reportDefect, reportUnanswered } from "./failures.ts"
 import type { CollectedCall } from "./decodeTurn.ts"
@@ -34,18 +34,12 @@ export const failedResult = (reason: string, type = "execution-interrupted"): Re
   return { result, encodedResult: result, isFailure: true }
 }
 
-/** One execution of a model's call, as its report has it. A plan may contain a call more than once. */
-export interface CallRun extends Pick<Report.CallReport, "outcome"> {
-  readonly call: Report.Json["calls"][number]
-}
-
 const isDeclaredError = ({ failureMode, failureSchema }: AiTool.Any, error: unknown): boolean =>
   (failureMode === "return" && AiError.isAiError(error)) || Schema.is(failureSchema as Schema.Codec<unknown>)(error)
 
 const resultOfFailure = (
   tool: AiTool.Any,
-  { call, outcome }: CallRun,
-  makePathsReadable: (text: string) => string
+  { explanation, run: { call, outcome } }: Extract<CallResult, { _tag: "Failed" }>
 ): ResultFields => {
   if (outcome._tag === "Suspended") return failedResult(reportUnanswered(call.tool))
   const outcomeError = "error" in outcome ? outcome.error : undefined
@@ -55,7 +49,7 @@ const resultOfFailure = (
   const handlerError = asHandlerError(outcomeError)
   if (handlerError !== undefined && !mayLeaveChanges && isDeclaredError(tool, handlerError))
     return { result: handlerError, encodedResult: Judgement.forModel(call).error?.details ?? null, isFailure: true }
-  const { calls = [], error, message, output } = explainCall(call, outcome, makePathsReadable)
+  const { calls = [], error, message, output } = explanation
   const messageWithError =
     handlerError === undefined || error === undefined ? message : `${message} ${JSON.stringify(error)}`
   const partialOutput = output === undefined ? "" : `\nIts output:\n${output}`
@@ -65,19 +59,15 @@ const resultOfFailure = (
   )
 }
 
-/** `tool` declares the types of the result. `executedTool` is the tool that has run, which may have a `toModelOutput`. */
-export const resultOfRun = (
-  tool: AiTool.Any,
-  executedTool: OutputRenderer,
-  run: CallRun,
-  makePathsReadable: (text: string) => string
-): ResultFields => {
-  const { call, outcome } = run
-  if (!isSuccess(call) || outcome._tag !== "Succeeded") return resultOfFailure(tool, run, makePathsReadable)
+/** `tool` declares the types of the result. */
+export const translateResult = (tool: AiTool.Any, result: Exclude<CallResult, { _tag: "Plan" }>): ResultFields => {
+  if (result._tag === "Refused") return failedResult(result.explanation.message)
+  if (result._tag === "Failed") return resultOfFailure(tool, result)
+  const { call, outcome } = result.run
   // A duplicate under `Contract.once` has not run, and has the result of the earlier call.
-  const sharesEarlierResult = call.shared === true
-  const notice = describeCaveats(call, makePathsReadable, sharesEarlierResult ? sharedResultNotice : undefined)
-  const toolOutput = renderCallOutput(executedTool, outcome)
+  const notice = call.shared === true ? describeCaveats(call, result.replacePaths, sharedResultNotice) : result.caveat
+  const toolOutput = renderCallOutput(result.tool, outcome)
   const modelOutput = notice === undefined ? toolOutput : withNotice(notice, toolOutput, call.value)
-  return { result: outcome.value, encodedResult: call.value ?? null, isFailure: false, modelOutput }
+  const value = outcome._tag === "Succeeded" ? outcome.value : undefined
+  return { result: value, encodedResult: call.value ?? null, isFailure: false, modelOutput }
 }

@@ -3,10 +3,10 @@
  * tell the user that it remains.
  */
 import type { Report } from "@toolscope/core"
+import type { TurnPlan } from "@toolscope/core/internal/shared/turnOptions"
 import * as Context from "effect/Context"
 import * as Predicate from "effect/Predicate"
 import { type Result, textPart } from "../provider/ai.ts"
-import type { CallLocations } from "./places.ts"
 import type { Turn } from "./readTurn.ts"
 
 /** Whether a worker repeats the failed undos of this session. */
@@ -26,11 +26,10 @@ export const hasFailedUndo = ({ calls, contract, effects }: Report.CallReport): 
 
 export const withUndoNotice = (
   results: ReadonlyArray<Result>,
-  { planned }: Turn,
-  { byPath }: CallLocations,
+  { callByPath }: TurnPlan<Turn>,
   { calls }: Pick<Report.Report, "calls">
 ): ReadonlyArray<Result> => {
-  const idsWithFailedUndo = new Set(calls.filter(hasFailedUndo).map(({ id }) => planned[byPath.get(id) ?? -1]?.id))
+  const idsWithFailedUndo = new Set(calls.filter(hasFailedUndo).map(({ id }) => callByPath.get(id)?.id))
   return results.map((result) => (idsWithFailedUndo.has(result.id) ? addUndoRetryNotice(result) : result))
 }
 

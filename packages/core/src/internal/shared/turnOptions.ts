@@ -4,9 +4,13 @@
 export {
   Conversation,
   silentCallTimeoutMillis,
+  type TurnEnd,
   type TurnFanoutOptions,
   type TurnRequest
-} from "../session/conversation.ts"
+} from "../session/conversation/conversation.ts"
+export { type CallResult, type CallRun, isSuccess, type Wording } from "../session/conversation/callResults.ts"
+export { leftOutOfPlanMessage, refuseLoopingCalls } from "../session/conversation/refusals.ts"
+export { type ModelCalls, refuseCalls, type TurnPlan, withRefusedCalls } from "../session/conversation/turnPlan.ts"
 
 // the watcher that remembers the conversation's writes, and the response that has made the calls: `engine/duplicates/`
 export { Watcher, type WatcherOptions, watcherKey } from "../duplicates/watcher.ts"

@@ -6,7 +6,7 @@
  */
 import type { FanoutError, Report } from "@toolscope/core"
 import type { FollowedFanout, PartialReport } from "@toolscope/core/internal/shared/sessionAccess"
-import type { OverlappingTurn, UnreadCalls } from "@toolscope/core/internal/shared/turnOptions"
+import type { OverlappingTurn, TurnPlan, UnreadCalls } from "@toolscope/core/internal/shared/turnOptions"
 import type * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
@@ -15,7 +15,6 @@ import * as Predicate from "effect/Predicate"
 import type { RunError } from "../../options/agent.ts"
 import type * as Ai from "../../provider/ai.ts"
 import { policyParameterName } from "../../tools/agentTools.ts"
-import type { CallLocations } from "../../turn/places.ts"
 import type { Turn } from "../../turn/readTurn.ts"
 import type { TurnStops } from "../calls/turnStops.ts"
 
@@ -28,7 +27,7 @@ export interface ResultSource {
    * Maps the paths of the plan to the model's calls. Absent for a turn that a deploy has given up: its calls are being
    * stopped, and end together.
    */
-  readonly places?: CallLocations
+  readonly plan?: TurnPlan<Turn>
   readonly overlap?: OverlappingTurn | undefined
   /** Returns one result for each call of `someCalls`. */
   readonly readResults: (someCalls: Turn, settled: PartialReport) => Effect.Effect<ReadonlyArray<Ai.Result>>
@@ -55,12 +54,11 @@ export class AsyncTurn {
   private readonly pathsById = new Map<string, Array<string>>()
 
   constructor(parts: AsyncTurnParts) {
-    const { places, turn } = parts
+    const { plan, turn } = parts
     this.parts = parts
     this.unreadIds = new Set(turn.calls.map(({ id }) => id))
     for (const id of this.unreadIds) this.pathsById.set(id, [])
-    for (const [path, plannedIndex] of places?.byPath ?? [])
-      this.pathsById.get(turn.planned[plannedIndex]!.id)!.push(path)
+    for (const [path, { id }] of plan?.callByPath ?? []) this.pathsById.get(id)!.push(path)
   }
 
   /** Whether its fan-out was interrupted or has died, which must end the run too. */
@@ -69,10 +67,10 @@ export class AsyncTurn {
     return exit !== undefined && Exit.isFailure(exit) && !Exit.hasFails(exit)
   }
 
-  /** Returns the settled calls with these ids, which count as read from now on. Without `places`, returns all calls. */
+  /** Returns the settled calls with these ids, which count as read from now on. Without `plan`, returns all calls. */
   takeSettled(ids: ReadonlyArray<string>): PartialReport {
-    const { fanout, places } = this.parts
-    const settled = fanout.reportCalls(places && this.pathsOf(ids))
+    const { fanout, plan } = this.parts
+    const settled = fanout.reportCalls(plan && this.pathsOf(ids))
     for (const id of ids) this.unreadIds.delete(id)
     return settled
   }
@@ -84,10 +82,10 @@ export class AsyncTurn {
 
   /** The unread calls that have a result. In a suspended fan-out, that result says so. */
   listReadyIds(): ReadonlyArray<string> {
-    const { fanout, fiber, places } = this.parts
+    const { fanout, fiber, plan } = this.parts
     const hasEnded = fanout.isClosed || (fiber.pollUnsafe() !== undefined && !this.hasDiedOrBeenInterrupted)
     if (hasEnded) return [...this.unreadIds]
-    if (places === undefined) return []
+    if (plan === undefined) return []
     const settled = fanout.settledPaths()
     return [...this.unreadIds].filter((id) => this.pathsById.get(id)!.every((path) => settled.has(path)))
   }

@@ -11,13 +11,11 @@ import type * as Ai from "../../provider/ai.ts"
 import { answerHeldNotice } from "../../provider/prompt/heldAnswers.ts"
 import { hasBehaviour } from "../../rules.ts"
 import type { Turn } from "../../turn/readTurn.ts"
-import type { Next, LoopEffect, LoopReturn } from "../next.ts"
+import type { again, LoopEffect, LoopReturn } from "../next.ts"
 import { addResults, type AgentRun, type AgentState } from "../run/runState.ts"
 import { findOverlap, isMarkedAsync, requireOverlap, takeLateResults } from "./collect.ts"
 import { AsyncTurn, type ResultSource, type TurnError } from "./asyncTurns.ts"
 import { describeRunning, takeProgress, type RunningProgress } from "./soFar.ts"
-
-type TurnEnd = LoopEffect<Next>
 
 /** The core's default for the option `concurrency` of a fan-out. */
 const defaultConcurrency = 8
@@ -113,15 +111,15 @@ const awaitReadyToGoAsync = Effect.fnUntraced(function* (run: AgentRun, asyncTur
 })
 
 /**
- * Runs the fan-out `running`. If it ends within its turn, `handleEnd` gets its exit. Otherwise the turn becomes async.
+ * Runs the fan-out `running`. If it ends within its turn, returns its result. Otherwise the turn becomes async, and the
+ * model has read that.
  */
 export const runMaybeAsync = Effect.fnUntraced(function* <A>(
   run: AgentRun,
   state: AgentState,
   source: ResultSource,
-  running: LoopEffect<A, TurnError>,
-  handleEnd: (ended: Effect.Effect<A, TurnError>) => TurnEnd
-): LoopReturn<Next> {
+  running: LoopEffect<A, TurnError>
+): LoopReturn<A | typeof again, TurnError> {
   const { asyncTurns, turnStops } = run
   const overlap = requireOverlap(run)
   // a handle on the fan-out that `running` is about to start
@@ -132,7 +130,7 @@ export const runMaybeAsync = Effect.fnUntraced(function* <A>(
   const hasEnded = (): boolean => fiber.pollUnsafe() !== undefined
   const endWithinTurn = Effect.flatMap(Fiber.await(fiber), (exit) => {
     asyncTurns.fibers.delete(fiber)
-    return handleEnd(exit)
+    return exit
   })
   yield* overlap.waitUntil(() => fanout.hasBegun || hasEnded())
   // the session has refused the plan, so a stored snapshot belongs to the next fan-out

@@ -6,6 +6,7 @@
 import type { Budget, FanoutError, Journal, Question, Report, Tool } from "@toolscope/core"
 import { type BegunAttempt, CallHooks } from "@toolscope/core/internal/shared/turnOptions"
 import * as Context from "effect/Context"
+import type { TurnPlan } from "@toolscope/core/internal/shared/turnOptions"
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
 import type { Scope } from "effect/Scope"
@@ -17,7 +18,6 @@ import { withIncreasedDepth } from "../../options/depth.ts"
 import { withAuthorizeOption } from "../../tools/approvalRules.ts"
 import { withConversationContext } from "../../turn/fanOut.ts"
 import { ChildRuns } from "../../turn/innerCalls.ts"
-import type { CallLocations } from "../../turn/places.ts"
 import type { Turn } from "../../turn/readTurn.ts"
 import { makeOrderedSink, outerCallIdByEvent, withSubAgentSink, type Sink } from "./eventSinks.ts"
 import type { LoopEffect } from "../next.ts"
@@ -46,11 +46,9 @@ const forkSubscriber = <A>(
 export const withCallEvents = <E>(
   { hasReader, options, price, session, sink, turnStops }: AgentRun,
   state: AgentState,
-  turn: Turn,
-  { byPath, tools }: CallLocations,
+  { idByPath: modelIdByPath, toolByPath: tools }: TurnPlan<Turn>,
   fanout: LoopEffect<unknown, E>
 ): LoopEffect<Report.Report, E> => {
-  const modelIdByPath = new Map([...byPath].map(([path, plannedIndex]) => [path, turn.planned[plannedIndex]!.id]))
   const events = makeOrderedSink(sink)
   // Passes on an event of an agent inside a call, and notes the id of that call. A call at "/" is the whole plan.
   const forwardSubAgentEvent: Sink = (event) => {

@@ -172,7 +172,8 @@ export class TurnQueue {
       for (const [member, why] of reasonByCall) member.refuse(why, error)
       if (runnable.length > 0) return this.fanout(runnable, state, onRunningInBackground)
       if (reasonByCall.size === 0 || reasonByCall.size === members.length) throw error
-      for (const member of members) member.refuse("another call of its turn keeps failing, and this one may depend on it")
+      for (const member of members)
+        member.refuse("another call of its turn keeps failing, and this one may depend on it")
       return
     }
     if (state.report.status === "refused") {

@@ -103,15 +103,23 @@ export class Conversation {
         response: { model: this.watcher, turn: turn.calls, offered: turn.tools },
         isSingle: (path) => !hasOwnPlan && plan.callByPath.get(path)?.tool !== undefined
       }
-      const endWith = (report: Report): TurnEnd<T> => ({ ...end, results: plan.readResults(report), ran: { plan, report } })
+      const endWith = (report: Report): TurnEnd<T> => ({
+        ...end,
+        results: plan.readResults(report),
+        ran: { plan, report }
+      })
       return Effect.matchEffect(options.start(plan, request), {
         onSuccess: (ended) => Effect.succeed("_tag" in ended ? ended : endWith(ended)),
         onFailure: (error): Effect.Effect<TurnEnd<T> | A, never, R> => {
           if (error._tag === "FanoutError") return Effect.succeed({ ...endWith(error.report), error })
-          const loopingCalls = error._tag === "SessionError" && error.reason._tag === "LoopDetected" ? error.reason.calls : []
+          const loopingCalls =
+            error._tag === "SessionError" && error.reason._tag === "LoopDetected" ? error.reason.calls : []
           const callAt = (path: string) => plan.callByPath.get(path)
           const { reasonByCall, runnable } = refuseLoopingCalls(turn.planned, loopingCalls, callAt, hasOwnPlan)
-          const rest = withRefusedCalls(turn, new Map(Array.from(reasonByCall, ([{ id }, why]) => [id, explainNotRun(why)])))
+          const rest = withRefusedCalls(
+            turn,
+            new Map(Array.from(reasonByCall, ([{ id }, why]) => [id, explainNotRun(why)]))
+          )
           if (runnable.length > 0) return this.run(rest, options)
           return Effect.succeed({ ...end, results: refuseCalls(rest, reportRefusedFanout(error)), error })
         }

@@ -21,14 +21,11 @@ export const makePathReplacers = (
   let pattern: RegExp | undefined
   return (part) => (text) => {
     if (partByPath.size === 0 || !text.includes("/")) return text
-    return text.replaceAll(
-      (pattern ??= makePathPattern([...partByPath.keys()])),
-      (_, path: string, slash: string) => {
-        const named = partByPath.get(path)!
-        const isRootOfSamePlan = named === part && named.tool === undefined
-        return isRootOfSamePlan ? "/" : `${named.id}${slash}`
-      }
-    )
+    return text.replaceAll((pattern ??= makePathPattern([...partByPath.keys()])), (_, path: string, slash: string) => {
+      const named = partByPath.get(path)!
+      const isRootOfSamePlan = named === part && named.tool === undefined
+      return isRootOfSamePlan ? "/" : `${named.id}${slash}`
+    })
   }
 }
 

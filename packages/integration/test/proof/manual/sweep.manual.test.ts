@@ -58,7 +58,15 @@ const atMost =
 const leavesNothing = ({ size }: Example, _: unknown, { looseEnds }: Sweep.Aftermath) => size() <= looseEnds.length
 
 it.each([
-  ["jobs", "let requests", "const Checkout", "Fanout.call(Pay, { order: 1042 })", "requests", atMost(2)],
+  // skips the bank's 429, so that every further request is a payment
+  [
+    "jobs",
+    "let requests",
+    "const Checkout",
+    "(requests++, Fanout.call(Pay, { order: 1042 }))",
+    "requests - 1",
+    atMost(1)
+  ],
   ["tools", "const receipts", "console.log(", "Fanout.run(plan)", "receipts.size", atMost(1)],
   ["../README", "const seen", "const Checkout", "Fanout.call(Pay, { order: 1042 })", "seen.charges", atMost(1)],
   [
@@ -173,10 +181,10 @@ it.each<Raced>([
   },
   {
     name: "a double click under once",
-    code: `import { Log } from "@toolscope/core"\n${codeOf("../README", "let charges", "const checkout")}
-      const log = Log.memory(), click = (id) => Session.run(Fanout.call(Pay, { order: "1042" }), { id, log })`,
+    code: `import { Log, Session } from "@toolscope/core"\n${codeOf("../README", "const seen", "const Checkout")}
+      const log = Log.memory(), click = (id) => Session.run(Fanout.call(Pay, { order: 1042 }), { id, log })`,
     actors: '{ user: click("1"), again: click("2") }',
-    size: "charges",
+    size: "seen.charges",
     holds: atMost(1)
   }
 ])("$name survives every race", async ({ actors, code, holds, size }) => {

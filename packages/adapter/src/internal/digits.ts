@@ -6,6 +6,7 @@
  * others.
  */
 import { ExactJson } from "@toolscope/promise/internal/shared/adapters"
+import { roundedIntegerMessage } from "@toolscope/promise/internal/shared/clients"
 import { type AcceptedForms, acceptedFormsAt } from "./schema.ts"
 
 /**
@@ -88,9 +89,6 @@ const tryOrUndefined = (get: () => unknown): unknown => {
     return undefined
   }
 }
-
-export const roundedIntegerMessage = (pointers: ReadonlyArray<string>): string =>
-  `the number at ${pointers.slice(0, 5).join(", ")} is too long for a JavaScript number, so its last digits may have changed. Write it as a string, and copy its digits from their source, not from this call`
 
 export const unrepresentableIntegerMessage = (pointers: ReadonlyArray<string>): string =>
   `the tool wants a JavaScript number at ${pointers.slice(0, 5).join(", ")}, which cannot hold this integer exactly`

@@ -5,12 +5,12 @@ import { assert, describe, it } from "@effect/vitest"
 import { Agent, ScriptedModel } from "@toolscope/agent"
 import { CodeMode } from "@toolscope/code"
 import { Contract, Inbox, Log, Questions, Session, Tool } from "@toolscope/core"
+import { extendStore } from "@toolscope/core/internal/shared/store"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
 import { inThisThread } from "../../code/test/world.ts"
-import { WritesKey } from "../../core/src/internal/log/duplicates/writeIndex.ts"
 import { chatIn, mortal, suspendedBy } from "./chats.ts"
 import { resultsIn } from "./support.ts"
 import { withoutLateRequests } from "../../core/test/lateRequests.ts"
@@ -237,7 +237,7 @@ describe("an identity", () => {
     Effect.gen(function* () {
       let lookups = 0
       const open = () => (lookups++, Effect.fail(new Log.LogError({ reason: new Log.Unavailable({ cause: "down" }) })))
-      const log = { ...Log.memory(), [WritesKey]: { open } }
+      const log = extendStore(Log.memory(), { writes: { open } as never })
       const [bank, look] = [service(acting({ identity })), service(Contract.readOnly, [], "look")]
       const results = yield* Session.run(run([call("look"), pay], [bank, look]), { id: "s", log })
       assert.deepStrictEqual([lookups, look.got, bank.got], [1, ["A"], []])

@@ -3,7 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Contract, Fanout, Log, Session, Tool } from "@toolscope/core"
-import { type Glance, GlanceKey } from "@toolscope/core/internal/shared/capabilities"
+import { extendStore, storeOf } from "@toolscope/core/internal/shared/store"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
@@ -32,7 +32,7 @@ const run = (log: Log.Log, job: Work): Work<string> =>
     onFailure: (error: any) => error.reason?._tag ?? error._tag
   })
 
-const glanceOf = (log: Log.Log) => Object(log.read)[GlanceKey] as Glance
+const glanceOf = (log: Log.Log) => storeOf(log).glance!
 
 const owners = SqlClient.SqlClient.use((sql) => sql`SELECT owner FROM toolscope_sessions WHERE id = 'order'`)
 
@@ -118,10 +118,9 @@ export const returnsFinishedJobs = (name: string, database: () => Layer.Layer<Sq
       yield* run(other, mail("receipt"))
       const longer = Effect.all([mail("receipt"), mail("invoice"), mail("survey")])
       const overtake = yield* Effect.cached(run(other, Effect.all([mail("receipt"), mail("invoice")])))
-      const glancing = { [GlanceKey]: glanceOf(log) }
-      const open = Object.assign((id: string) => Effect.andThen(overtake, log.open(id)), glancing)
+      const open = (id: string) => Effect.andThen(overtake, log.open(id))
       assert.deepStrictEqual(
-        [yield* run({ ...log, open } as unknown as Log.Log, longer), sent],
+        [yield* run(extendStore({ ...log, open }, { glance: glanceOf(log) }), longer), sent],
         ["finished", ["receipt", "invoice", "survey"]]
       )
     })

@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Contract, Fanout, Inbox, Plan, Session, Tool } from "@toolscope/core"
-import { holdsOf } from "@toolscope/core/internal/shared/capabilities"
+import { storeOf } from "@toolscope/core/internal/shared/store"
 import * as Effect from "effect/Effect"
 import * as TestClock from "effect/testing/TestClock"
 import { SqliteLog } from "../src/index.ts"
@@ -8,7 +8,7 @@ import { SqliteLog } from "../src/index.ts"
 it.effect("a held program starts no further call, in its running process or in the next, until it is released", () =>
   Effect.gen(function* () {
     const log = yield* SqliteLog.make(":memory:")
-    const { hold, release } = holdsOf(log)!
+    const { hold, release } = storeOf(log).holds!
     let payments = 0
     const pay = Fanout.run(
       Plan.effect(
@@ -38,11 +38,11 @@ it.effect("the inbox repeats no undo of a held session", () =>
     })
     const trip = Fanout.atomic(Effect.andThen(Fanout.run(Plan.call(Book)), Effect.fail("no car")))
     yield* Session.run(Effect.ignore(trip), { id: "s", log })
-    yield* holdsOf(log)!.hold("s")
+    yield* storeOf(log).holds!.hold("s")
     yield* Effect.forkChild(Inbox.work(log, [Book]))
     for (let i = 0; i < 20; i++) yield* TestClock.adjust(500)
     assert.strictEqual(undos, 1)
-    yield* holdsOf(log)!.release("s")
+    yield* storeOf(log).holds!.release("s")
     while ((yield* Inbox.list(log)).items.length > 0) yield* TestClock.adjust(500)
     assert.strictEqual(undos, 2)
   })

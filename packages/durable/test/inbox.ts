@@ -3,8 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Contract, Fanout, Inbox, type Log, Plan, Session, Tool } from "@toolscope/core"
-import { IndexKey } from "@toolscope/core/internal/shared/capabilities"
-import type { InboxIndex } from "@toolscope/core/internal/shared/inbox"
+import { storeOf } from "@toolscope/core/internal/shared/store"
 import { Clock } from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -141,7 +140,7 @@ export const hasInbox = (name: string, database: () => Layer.Layer<SqlClient.Sql
       yield* sql`INSERT INTO toolscope_sessions ${sql.insert([others[0]!, ...others.slice(1)])}`
       assert.deepStrictEqual(yield* sessionsIn(yield* SqlLog.make({ readOnly: true } as {})), ["a", "z"])
 
-      const index = (yield* SqlLog.make() as Effect.Effect<any, unknown, SqlClient.SqlClient>)[IndexKey] as InboxIndex
+      const index = storeOf(yield* SqlLog.make()).inboxIndex!
       assert.isEmpty(yield* rowsOf("toolscope_inbox"))
       assert.isFalse(yield* index.refresh("some"))
       assert.lengthOf(yield* rowsOf("toolscope_inbox"), 1)

@@ -3,7 +3,7 @@
  */
 import { assert, it } from "@effect/vitest"
 import type { Log } from "@toolscope/core"
-import { quotaRowsOf } from "@toolscope/core/internal/shared/capabilities"
+import { storeOf } from "@toolscope/core/internal/shared/store"
 import type { QuotaRows } from "@toolscope/core/internal/shared/quotas"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
@@ -17,7 +17,7 @@ export const quotaContract = (open: Effect.Effect<Log.Log, unknown, Scope.Scope>
   const test = (name: string, body: (rows: QuotaRows) => Generator<Effect.Effect<unknown, unknown>, void>) =>
     it.live(name, () =>
       Effect.gen(function* () {
-        const rows = quotaRowsOf(yield* open)!
+        const rows = storeOf(yield* open).quotas!
         yield* rows.prepare
         yield* Effect.gen(() => body(rows))
       })

@@ -4,7 +4,7 @@
 import { SqliteClient } from "@effect/sql-sqlite-node"
 import { assert, describe, it } from "@effect/vitest"
 import { Log } from "@toolscope/core"
-import { quotaRowsOf } from "@toolscope/core/internal/shared/capabilities"
+import { storeOf } from "@toolscope/core/internal/shared/store"
 import * as Effect from "effect/Effect"
 import { SqlClient } from "effect/sql/SqlClient"
 import { readFileSync } from "node:fs"
@@ -18,7 +18,7 @@ const golden = readFileSync(new URL("golden/quotas/0001.sql", import.meta.url), 
   .trim()
   .split(";\n")
 const inMemory = Effect.provide(SqliteClient.layer({ filename: ":memory:" }))
-const openRows = Effect.map(SqlLog.make(), (log) => quotaRowsOf(log)!)
+const openRows = Effect.map(SqlLog.make(), (log) => storeOf(log).quotas!)
 const listTables = SqlClient.use(
   (sql) => sql<{ sql: string }>`SELECT sql FROM sqlite_master WHERE name = 'toolscope_quotas'`
 )

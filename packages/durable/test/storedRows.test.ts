@@ -5,7 +5,7 @@
 import { SqliteClient } from "@effect/sql-sqlite-node"
 import { assert, describe, expect, it } from "@effect/vitest"
 import { Inbox } from "@toolscope/core"
-import { capabilitiesOf, quotaRowsOf, WorkKey, WritesKey } from "@toolscope/core/internal/shared/capabilities"
+import { storeOf } from "@toolscope/core/internal/shared/store"
 import * as Effect from "effect/Effect"
 import * as SqlClient from "effect/sql/SqlClient"
 import * as TestClock from "effect/testing/TestClock"
@@ -24,7 +24,7 @@ const inMemory = Effect.provide(SqliteClient.layer({ filename: ":memory:" }))
 const restore = Effect.fnUntraced(function* (table: Table) {
   const sql = yield* SqlClient.SqlClient
   const log = yield* SqlLog.make()
-  yield* quotaRowsOf(log)!.prepare
+  yield* storeOf(log).quotas!.prepare
   for (const row of tables[table]) yield* sql`INSERT INTO ${sql(table)} ${sql.insert(row)}`
   return log
 })
@@ -64,7 +64,7 @@ describe("the rows of 0.11.0", () => {
 
   it.effect("give the writes in doubt", () =>
     Effect.gen(function* () {
-      const index = capabilitiesOf(yield* restore("toolscope_writes"))[WritesKey]!
+      const index = storeOf(yield* restore("toolscope_writes")).writes!
       const { hash, id } = tables.toolscope_writes[0]!
       assert.deepStrictEqual(yield* index.open([hash], "other"), [
         { session: "order", call: id, state: "troubled", seq: 1 }
@@ -74,7 +74,7 @@ describe("the rows of 0.11.0", () => {
 
   it.effect("give the work of a chat service", () =>
     Effect.gen(function* () {
-      const openRows = capabilitiesOf(yield* restore("toolscope_work"))[WorkKey]!
+      const openRows = storeOf(yield* restore("toolscope_work")).openWorkRows!
       const { served, wanted } = tables.toolscope_work[0]!
       const expected = { session: "order", holder: "holder", wanted, served, crashes: 0, failures: 0 }
       assert.deepStrictEqual(yield* openRows("chat", "other").read("order"), expected)
@@ -83,7 +83,7 @@ describe("the rows of 0.11.0", () => {
 
   it.effect("give the amounts of a quota", () =>
     Effect.gen(function* () {
-      const rows = yield* quotaRowsOf(yield* restore("toolscope_quotas"))!.read(["ada"])
+      const rows = yield* storeOf(yield* restore("toolscope_quotas")).quotas!.read(["ada"])
       expect(rows).toMatchObject([{ id: "ada", unit: "usd", used: 0.5, reserved: 0.25 }])
     }).pipe(inMemory)
   )

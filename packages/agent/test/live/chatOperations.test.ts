@@ -5,7 +5,7 @@ import { assert, it } from "@effect/vitest"
 import { Agent, Chat, ScriptedModel } from "@toolscope/agent"
 import { CodeMode } from "@toolscope/code"
 import { Contract, Log, Tool } from "@toolscope/core"
-import { postAllOf } from "@toolscope/core/internal/shared/chats"
+import { extendStore, storeOf } from "@toolscope/core/internal/shared/store"
 import { SqliteLog } from "@toolscope/durable"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -102,8 +102,8 @@ it.live(
       let losses = 0
       const lost = Effect.fail(new Log.LogError({ reason: new Log.Unavailable({ cause: new Error("reset") }) }))
       const all = (session: string, mail: ReadonlyArray<Log.Mail>) =>
-        Effect.tap(postAllOf(log)!(session, mail), () => (losses++ === 0 ? lost : Effect.void))
-      const host = Chat.local(Effect.succeed({ ...log, post: Object.assign(log.post.bind(log), { all }) }))
+        Effect.tap(storeOf(log).postAll!(session, mail), () => (losses++ === 0 ? lost : Effect.void))
+      const host = Chat.local(Effect.succeed(extendStore({ ...log }, { postAll: all })))
       const model = ScriptedModel.layer([[{ call: "crawl" }, { call: "crawl" }], "Done."])
       const chat = yield* Effect.provide(Chat.make({ host, tools: [Crawl] }), model)
       yield* chat.send("c", "Go")

@@ -2,8 +2,7 @@
  * Shared by the tests of the `Chat` service: a model that writes until it is released, and ways to read events.
  */
 import { Chat } from "@toolscope/agent"
-import { WorkKey } from "@toolscope/core/internal/shared/capabilities"
-import type { OpenWorkRows } from "@toolscope/core/internal/shared/chats"
+import { storeOf } from "@toolscope/core/internal/shared/store"
 import { SqliteLog } from "@toolscope/durable"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -15,7 +14,7 @@ export const host = Chat.local(SqliteLog.make(":memory:"))
 
 /** The rows of work, as another process sees them. */
 export const rowsOf = (log: Chat.Store, holder = "another", service = "Chat") =>
-  (Reflect.get(log, WorkKey) as OpenWorkRows)(service, holder)
+  storeOf(log).openWorkRows!(service, holder)
 
 /** Its first answer is "lentil soup ", and after `release` "and bread". Later answers are "Fine.". */
 export const slowWriter = () => {

@@ -4,7 +4,7 @@
 import { assert, it } from "@effect/vitest"
 import { Chat, ScriptedModel } from "@toolscope/agent"
 import { Contract, Log, Tool } from "@toolscope/core"
-import { WorkKey } from "@toolscope/core/internal/shared/capabilities"
+import { extendStore } from "@toolscope/core/internal/shared/store"
 import { type OpenWorkRows, makeMailEntry } from "@toolscope/core/internal/shared/chats"
 import { SqliteLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
@@ -158,7 +158,7 @@ it.live("an instance is not ready while its log fails or is silent", () =>
       ...rowsOf(log, holder),
       look: (now) => Effect.andThen(before, rowsOf(log).look(now))
     })
-    const { chat } = yield* start(Object.assign({ ...log }, { [WorkKey]: openRows }))
+    const { chat } = yield* start(extendStore({ ...log }, { openWorkRows: openRows }))
     const reasons = []
     for (before of [
       Effect.fail(new Log.LogError({ reason: new Log.Unavailable({ cause: "down" }) })),

@@ -4,7 +4,7 @@
 import { assert, vi } from "@effect/vitest"
 import { Agent, Chat, ScriptedModel } from "@toolscope/agent"
 import { Contract, Log, Tool } from "@toolscope/core"
-import { quotaRowsOf, QuotasKey } from "@toolscope/core/internal/shared/capabilities"
+import { extendStore, storeOf } from "@toolscope/core/internal/shared/store"
 import { SqliteLog } from "@toolscope/durable"
 import { Effect, Layer, Schema, Stream } from "effect"
 import { LanguageModel, type Prompt } from "effect/ai"
@@ -75,10 +75,10 @@ for (const tool of inner)
 
 scoped("asks no model while the log cannot reserve, and answers once it can", function* ({ asked }) {
   const log = yield* SqliteLog.make(":memory:")
-  const rows = quotaRowsOf(log)!
+  const rows = storeOf(log).quotas!
   const down = Effect.fail(new Log.LogError({ reason: new Log.Unavailable({ cause: "down" }) }))
   const reserve = vi.fn(rows.reserve).mockReturnValueOnce(down)
-  const chat = yield* open({ host: Chat.local(Effect.succeed({ ...log, [QuotasKey]: { ...rows, reserve } })) })
+  const chat = yield* open({ host: Chat.local(Effect.succeed(extendStore({ ...log }, { quotas: { ...rows, reserve } }))) })
   assert.deepStrictEqual([(yield* ask(chat)).end, asked, reserve.mock.calls.length], ["Answered", ["Hi"], 2])
 })
 

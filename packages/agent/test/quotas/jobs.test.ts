@@ -4,7 +4,7 @@
 import { assert, describe } from "@effect/vitest"
 import { Agent, ScriptedModel } from "@toolscope/agent"
 import { Attempt, CallError, Fanout, Log, Session, Tool } from "@toolscope/core"
-import { quotaRowsOf, QuotasKey } from "@toolscope/core/internal/shared/capabilities"
+import { extendStore, storeOf } from "@toolscope/core/internal/shared/store"
 import { Effect, Fiber, Layer, Stream } from "effect"
 import { AiError, LanguageModel, Prompt } from "effect/ai"
 import { calling, direct, Echo, errorOf, jobs, reading, six, test, type Work } from "../pipelines/desk.ts"
@@ -61,11 +61,11 @@ describe("a quota", () => {
 
   test("settles a reservation after an outage of its log, for which the run does not wait", function* () {
     const log = yield* Log.Current
-    const rows = quotaRowsOf(log)!
+    const rows = storeOf(log).quotas!
     const down = Effect.fail(new Log.LogError({ reason: new Log.Unavailable({ cause: "down" }) }))
     let isDown = true
     const settle: typeof rows.settle = (...args) => Effect.suspend(() => (isDown ? down : rows.settle(...args)))
-    const flaky = { ...log, [QuotasKey]: { ...rows, settle } }
+    const flaky = extendStore({ ...log }, { quotas: { ...rows, settle } })
     yield* Effect.provideService(under(9)(Effect.provide(Echo.run("a"), at(upToThree))), Log.Current, flaky)
     yield* Effect.sleep("2 minutes")
     assert.deepStrictEqual(yield* usage, [0, 3])
@@ -77,7 +77,7 @@ describe("a quota", () => {
   test("starts no paid call while its log is down", function* ({ asked }) {
     const log = yield* Log.Current
     const down = new Log.LogError({ reason: new Log.Unavailable({ cause: "down" }) })
-    const broken = { ...log, [QuotasKey]: { ...quotaRowsOf(log)!, reserve: () => Effect.fail(down) } }
+    const broken = extendStore({ ...log }, { quotas: { ...storeOf(log).quotas!, reserve: () => Effect.fail(down) } })
     const job = under(9)(Session.resumable(Echo.run("a"), "a"))
     assert.strictEqual(yield* errorOf(Effect.provideService(job, Log.Current, broken)), down)
     assert.deepStrictEqual([[...asked], yield* job], [[], "a"])
@@ -86,7 +86,7 @@ describe("a quota", () => {
   test("sends one statement before each paid call", function* () {
     const log = yield* Log.Current
     const sent: Array<string> = []
-    const noting = Object.entries(quotaRowsOf(log)!).map(([name, step]) => [
+    const noting = Object.entries(storeOf(log).quotas!).map(([name, step]) => [
       name,
       typeof step === "function" ? (...given: Array<unknown>) => (sent.push(name), step(...given)) : step
     ])
@@ -95,7 +95,7 @@ describe("a quota", () => {
       Agent.withLimits({ quota: { id: "ada", costs: { tokens: 1e6 } } }),
       Effect.provide(ScriptedModel.layer(["Done."]))
     )
-    yield* Effect.provideService(work, Log.Current, { ...log, [QuotasKey]: Object.fromEntries(noting) } as Log.Log)
+    yield* Effect.provideService(work, Log.Current, extendStore({ ...log }, { quotas: Object.fromEntries(noting) }))
     assert.deepStrictEqual(sent, ["reserve", "settle", "reserve", "settle", "reserve", "settle"])
   })
 })

@@ -3,6 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Log } from "@toolscope/core"
+import { extendStore, storeOf } from "@toolscope/core/internal/shared/store"
 import { LanguageModel, type Prompt } from "effect/ai"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
@@ -41,10 +42,7 @@ const open = (settings: Settings = {}) => {
 const title = LanguageModel.generateText({ prompt: "A title, please" })
 const on = (log: Log.Log) => Effect.provideService(Log.Current, log)
 
-const withSlowIndex = (log: Log.Log): Log.Log => {
-  const key: symbol = Symbol.for("@toolscope/core/Log/writes")
-  return { ...log, [key]: { ...Reflect.get(log, key), since: () => Effect.never } }
-}
+const withSlowIndex = (log: Log.Log): Log.Log => extendStore({ ...log }, { writes: { ...storeOf(log).writes!, since: () => Effect.never } as never })
 
 describe("an unusual history", () => {
   test("gets no result for a call that the provider runs", function* () {

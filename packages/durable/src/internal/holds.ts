@@ -7,7 +7,7 @@
  * - **The inbox leaves it alone.** The index never names a held session as due.
  * - **No yes is stored.** The first reply wins, so the operator could no longer deny that approval.
  */
-import type { Holds } from "@toolscope/core/internal/shared/capabilities"
+import type { Holds } from "@toolscope/core/internal/shared/store"
 import { LogError, type Mail, Refused, Unavailable } from "@toolscope/core/Log"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"

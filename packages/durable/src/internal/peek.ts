@@ -1,7 +1,7 @@
 /**
  * Asks which of many mailbox entries exist, so that one query serves all clients that wait for a chat.
  */
-import type { Peek } from "@toolscope/core/internal/shared/capabilities"
+import type { Peek } from "@toolscope/core/internal/shared/store"
 import type { MailName } from "@toolscope/core/internal/shared/chats"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"

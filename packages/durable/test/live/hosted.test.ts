@@ -3,8 +3,7 @@
  */
 import { afterAll, assert, it } from "@effect/vitest"
 import { Contract, Fanout, Inbox, type Log, Session, Tool } from "@toolscope/core"
-import { holdsOf, WritesKey } from "@toolscope/core/internal/shared/capabilities"
-import type { WriteIndex } from "@toolscope/core/internal/shared/inbox"
+import { storeOf } from "@toolscope/core/internal/shared/store"
 import * as PgClient from "@effect/sql-pg/PgClient"
 import * as SqliteClient from "@effect/sql-sqlite-node/SqliteClient"
 import * as Deferred from "effect/Deferred"
@@ -43,7 +42,7 @@ const Pay = Tool.make("pay", {
   handler: () => Effect.die("lost")
 })
 const payInDoubt = (log: Log.Log, id = "s") => Session.run(Effect.ignore(Fanout.call(Pay, { order: "7" })), { id, log })
-const writesOf = (log: object) => (log as { readonly [WritesKey]: WriteIndex<Log.LogError> })[WritesKey]
+const writesOf = (log: Log.Log) => storeOf(log).writes!
 const direct = (url: string): string => url
 
 it.live.each([
@@ -184,7 +183,7 @@ const listLatest = Effect.fnUntraced(function* (explain: string, scans: RegExp) 
       log.page({ limit: 4 }),
       log.page({ limit: 4, after: all[3] }),
       log.page({ id: all[9]!.id }),
-      holdsOf(log)!.list
+      storeOf(log).holds!.list
     ]),
     Statement.CurrentTransformer,
     (statement) => Effect.sync(() => (sent.push(statement.compile()), statement))

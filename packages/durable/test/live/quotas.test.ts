@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { quotaRowsOf } from "@toolscope/core/internal/shared/capabilities"
+import { storeOf } from "@toolscope/core/internal/shared/store"
 import * as Effect from "effect/Effect"
 import { afterAll } from "vitest"
 import { PostgresLog } from "../../src/index.ts"
@@ -9,7 +9,7 @@ import { quotaContract, share } from "../quotaContract.ts"
 const server = await startPostgres()
 afterAll(() => server[Symbol.asyncDispose]())
 
-const openRows = (url: string) => Effect.map(PostgresLog.make(url), (log) => quotaRowsOf(log)!)
+const openRows = (url: string) => Effect.map(PostgresLog.make(url), (log) => storeOf(log).quotas!)
 
 describe("PostgreSQL", () => quotaContract(Effect.suspend(() => PostgresLog.make(server.newDatabase()))))
 

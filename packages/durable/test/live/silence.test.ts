@@ -3,8 +3,8 @@
  */
 import { afterAll, assert, describe, it } from "@effect/vitest"
 import { Contract, Fanout, Plan, Session } from "@toolscope/core"
-import { WorkKey } from "@toolscope/core/internal/shared/capabilities"
-import { LogWaits, type OpenWorkRows, makeMailEntry } from "@toolscope/core/internal/shared/chats"
+import { storeOf } from "@toolscope/core/internal/shared/store"
+import { LogWaits, makeMailEntry } from "@toolscope/core/internal/shared/chats"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Logger from "effect/Logger"
@@ -99,7 +99,7 @@ describe.concurrent("a statement without an answer", () => {
   it.live("fails if it has posted a message, which stays stored once, with its work", () =>
     Effect.gen(function* () {
       const { hasty, log, loseAnswerTo } = yield* openBehindProxy
-      const rows = (Reflect.get(log, WorkKey) as OpenWorkRows)("Chat", "a")
+      const rows = storeOf(log).openWorkRows!("Chat", "a")
       const message = makeMailEntry("message 1", "Pay Ada")
       loseAnswerTo("Pay Ada")
       const { reason } = yield* Effect.flip(hasty(rows.admit!({ session: "s", takes: false, dueIn: 0 }, message)))
@@ -122,7 +122,7 @@ describe.concurrent("a statement without an answer", () => {
   it.live("posts a message after a long lock, unless another has taken its number meanwhile", () =>
     Effect.gen(function* () {
       const { hasty, log, url } = yield* openBehindProxy
-      const rows = (Reflect.get(log, WorkKey) as OpenWorkRows)("Chat", "a")
+      const rows = storeOf(log).openWorkRows!("Chat", "a")
       const admit = (session: string, text: string) =>
         hasty(rows.admit!({ session, takes: false, dueIn: 0 }, makeMailEntry("message 1", text)))
       yield* admit("taken", "first")

@@ -3,7 +3,7 @@
  */
 import { assert } from "@effect/vitest"
 import { Inbox, Log } from "@toolscope/core"
-import { IndexKey } from "@toolscope/core/internal/shared/capabilities"
+import { storeOf } from "@toolscope/core/internal/shared/store"
 import * as Effect from "effect/Effect"
 import { call, sleep, type Spec } from "./path.ts"
 import { everywhere, hang, noLog, noPlan, outsideChats, type Rule } from "./rules.ts"
@@ -11,7 +11,7 @@ import { everywhere, hang, noLog, noPlan, outsideChats, type Rule } from "./rule
 /** A killed process leaves the ticks of its memory log, and nobody who runs them. */
 const listAfterKill = Effect.fnUntraced(function* (log: Log.Log) {
   const left = Log.memory()
-  for (const session of yield* Reflect.get(log, IndexKey) as Effect.Effect<ReadonlyArray<string>>) {
+  for (const session of yield* storeOf(log).sessions!) {
     const { append } = yield* left.open(session)
     for (const tick of yield* log.read(session)) append(tick)
   }

@@ -6,12 +6,12 @@
  * - **Silence shows death.** As in a SQL log, a running write is silent once nobody has shown its life for 20 seconds.
  */
 import { Log } from "@toolscope/core"
+import { extendStore, storeOf } from "@toolscope/core/internal/shared/store"
 import type * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
-import { writeIndexOf } from "../../../core/src/internal/log/capabilities.ts"
-import { marksIn, type WriteRow, WritesKey } from "../../../core/src/internal/log/duplicates/writeIndex.ts"
+import { marksIn, type WriteRow } from "../../../core/src/internal/log/duplicates/writeIndex.ts"
 import type { Fate } from "./scenario.ts"
 
 const silenceMillis = 20_000
@@ -32,7 +32,7 @@ export interface Machine {
 /** `latency` is the time in milliseconds that a response of the log takes. */
 export const makeMachine = (clock: Clock.Clock, latency: number): Machine => {
   const shared = Log.memory()
-  const index = writeIndexOf(shared)!
+  const index = storeOf(shared).writes!
   const running = new Map<string, WriteRow>()
   const lastSigns = new Map<string, number>()
   const shown = new Set<{ readonly session: string; readonly isAwake: Latch.Latch }>()
@@ -106,12 +106,12 @@ export const makeMachine = (clock: Clock.Clock, latency: number): Machine => {
 
     const log: Log.Log = {
       ...shared,
-      ...{ [WritesKey]: { ...index, life } },
       open,
       read: (session) => request(shared.read(session)),
       mail: (session) => request(shared.mail!(session)),
       post: (session, mail) => Effect.andThen(Effect.sync(countWrite), request(shared.post(session, mail)))
     }
+    extendStore(log, { writes: { ...index, life } })
     const sleep: Clock.Clock["sleep"] = (duration) => Effect.andThen(clock.sleep(duration), awake)
     const ownClock = Object.create(clock, { sleep: { value: sleep } }) as Clock.Clock
     return { log, awake, clock: ownClock, crashed: crash.await, hasCrashed: () => crash.isOpen() }

@@ -3,7 +3,7 @@
  */
 import type { Log } from "@toolscope/core"
 import { chatOf, readControlMailbox, unfinishedCallsIn } from "@toolscope/core/internal/shared/chats"
-import { holdsOf } from "@toolscope/core/internal/shared/capabilities"
+import { storeOf } from "@toolscope/core/internal/shared/store"
 import { readOpenLooseEnds } from "@toolscope/core/internal/shared/inbox"
 import type { SqlLog } from "@toolscope/durable"
 import * as Effect from "effect/Effect"
@@ -27,14 +27,14 @@ const unfinishedOf = Effect.fnUntraced(function* (
   return (yield* readOpenLooseEnds(log, id)).some(({ owner }) => owner === "runtime") ? [id, ...calls] : calls
 })
 
-export const heldIn = (log: SqlLog.SqlLog): Effect.Effect<ReadonlyArray<string>, Log.LogError> => holdsOf(log)!.list
+export const heldIn = (log: SqlLog.SqlLog): Effect.Effect<ReadonlyArray<string>, Log.LogError> => storeOf(log).holds!.list
 
 /** `options` repeats the `--log` of the command. */
 export const holdUnfinished = Effect.fnUntraced(function* (
   log: SqlLog.SqlLog,
   options: string
 ): Effect.fn.Return<Printed, Log.LogError> {
-  const { hold, requested } = holdsOf(log)!
+  const { hold, requested } = storeOf(log).holds!
   const holdAll = (ids: ReadonlyArray<string>) => Effect.forEach(new Set([...ids, ...ids.map(chatOf)]), hold)
   // a stop may leave its message unread in a background call that has ended
   yield* holdAll((yield* requested).filter((id) => chatOf(id) === id))
@@ -65,6 +65,6 @@ export const release = Effect.fnUntraced(function* (
   if (unknown !== undefined) return yield* refuse(`session ${unknown} is not held: see \`toolscope sessions list\``)
   const chats = new Set((all ? before : ids).map(chatOf))
   const [released, held] = [before.filter((id) => chats.has(chatOf(id))), before.filter((id) => !chats.has(chatOf(id)))]
-  yield* orRefuse(target, Effect.forEach(released, holdsOf(log)!.release))
+  yield* orRefuse(target, Effect.forEach(released, storeOf(log).holds!.release))
   return { json: { released, held }, text: `released ${counted(released)}; ${held.length} still held\n` }
 })

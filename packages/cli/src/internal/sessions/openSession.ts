@@ -5,8 +5,8 @@
 import { Log, type Plan, Quarantine, Session } from "@toolscope/core"
 import type { SqlLog } from "@toolscope/durable"
 import { inboxMailboxOf } from "@toolscope/core/internal/shared/inbox"
-import { temporaryLogHints } from "@toolscope/core/internal/shared/repeats"
 import { type Behaviour, hasBehaviour } from "@toolscope/core/internal/shared/replay"
+import { extendStore } from "@toolscope/core/internal/shared/store"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
@@ -90,11 +90,7 @@ const release = (log: SqlLog.SqlLog, id: string): Effect.Effect<void> =>
 export const logSetupHint = "add --log FILE, or --session NAME for your own log"
 
 /** The next command would not find the claims of this one. */
-const makeStandIn = (): Log.Log => {
-  const log = Log.memory()
-  temporaryLogHints.set(log, logSetupHint)
-  return log
-}
+const makeStandIn = (): Log.Log => extendStore(Log.memory(), { unsafeClaimsRemedy: logSetupHint })
 
 const inMemory = (): Stored => ({
   log: makeStandIn(),

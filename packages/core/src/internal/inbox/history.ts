@@ -9,7 +9,7 @@ import * as Effect from "effect/Effect"
 import * as Contract from "../../Contract.ts"
 import * as Decision from "../decision/decision.ts"
 import type { Log, LogError } from "../../Log.ts"
-import { type Tick, outermostPlaceIn } from "../log/encode.ts"
+import { outermostPlaceIn } from "../log/encode.ts"
 import { eventsOf, mayLeaveLooseEnd } from "../log/inbox/signs.ts"
 import { idempotencyKeyOf } from "../plan/node.ts"
 import { History, listCallChain, type StoredCall, type StoredRun, type TimedPart } from "../job/read/storedCalls.ts"
@@ -19,6 +19,7 @@ import { runningAsUnknown, type CallFacts } from "../run/facts.ts"
 import { entryKindOf, type InboxEntryKind } from "../run/looseEnds.ts"
 import type { Run } from "../run/runState.ts"
 import * as ContractRules from "../data/contractRules.ts"
+import { storeOf } from "../log/store.ts"
 
 export * from "../job/read/storedCalls.ts"
 
@@ -40,7 +41,7 @@ export const listCallsOfRun = (storedRun: StoredRun): ReadonlyArray<StoredCall> 
   storedRun.run.calls.values().map((call): StoredCall => ({ storedRun, call }))
 
 export const readHistory = (log: Log, session: string): Effect.Effect<History, LogError> =>
-  Effect.map(log.read(session), (ticks) => new History(ticks as unknown as ReadonlyArray<Tick>))
+  Effect.map(storeOf(log).read(session), (ticks) => new History(ticks))
 
 const hasEnded = ({ end, isRunning, settledAt, stop }: CallFacts): boolean =>
   settledAt !== undefined || (!isRunning && (end ?? stop) !== undefined)

@@ -10,7 +10,7 @@
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import type { Log, LogError } from "../../Log.ts"
-import { writeIndexOf } from "../log/capabilities.ts"
+import { storeOf } from "../log/store.ts"
 import { findWatchedTick } from "../log/duplicates/writeIndex.ts"
 import type { LogSnapshot } from "./replay/bookmarks.ts"
 
@@ -31,7 +31,7 @@ const waitWhile = (isBusy: Effect.Effect<boolean, LogError>, millis: number): Ef
 const hasNoWriter = Effect.succeed(false)
 
 export const hasOtherWriter = (log: Log, id: string): Effect.Effect<boolean, LogError> =>
-  writeIndexOf(log)?.life?.hasOtherWriter(id, "orBetweenWrites") ?? hasNoWriter
+  storeOf(log).writes?.life?.hasOtherWriter(id, "orBetweenWrites") ?? hasNoWriter
 
 /** See "Wait before the takeover". `recentSnapshot` was read just now. Returns it, unless a wait has outdated it. */
 export const awaitOtherWriter = (
@@ -52,7 +52,7 @@ export const awaitWriteOfReplacedOwner = (
   id: string,
   { ticks }: LogSnapshot
 ): Effect.Effect<unknown, LogError> => {
-  const life = writeIndexOf(log)?.life
+  const life = storeOf(log).writes?.life
   if (life === undefined || findWatchedTick(ticks) === undefined) return Effect.void
   return waitWhile(life.hasOtherWriter(id, "inFlight"), pollMillis.first)
 }

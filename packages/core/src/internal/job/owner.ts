@@ -13,8 +13,8 @@ import { sha256 } from "../data/digest.ts"
 import type { JobRecord, Tick } from "../log/encode.ts"
 import { checkFormat } from "../log/format.ts"
 import { findGivenUpEntry } from "../log/inbox/givenUp.ts"
-import { findGlance } from "../log/glance.ts"
 import { hasBookmark, readAtBookmark, LogSnapshot } from "./replay/bookmarks.ts"
+import { storeOf } from "../log/store.ts"
 
 export const isNonEmptyString = (value: unknown): boolean => typeof value === "string" && value !== ""
 
@@ -64,7 +64,7 @@ export const refuseOtherOwner = (
   job: JobRecord
 ): Effect.Effect<LogSnapshot | undefined, Diverged | LogError> =>
   Effect.suspend(() => {
-    const readWithMailFlag = hasBookmark(log, id) ? undefined : findGlance(log)
+    const readWithMailFlag = hasBookmark(log, id) ? undefined : storeOf(log).glance
     if (readWithMailFlag === undefined)
       return Effect.flatMap(readAtBookmark(log, id), (snapshot) => Effect.as(checkOwner(id, job, snapshot), undefined))
     return Effect.flatMap(readWithMailFlag(id), ({ hasMail, ticks }) => {

@@ -9,5 +9,3 @@ export type MailName = readonly [session: string, question: string]
 
 /** Returns the names that exist, without their contents, in one request. */
 export type Peek = (names: ReadonlyArray<MailName>) => Effect.Effect<ReadonlyArray<MailName>, LogError>
-
-export const PeekKey: unique symbol = Symbol.for("@toolscope/core/Log/peek")

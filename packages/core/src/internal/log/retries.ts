@@ -2,6 +2,7 @@
 import type { Json } from "effect/Schema"
 import { omitUndefined } from "../data/json/json.ts"
 import type { Tick } from "./encode.ts"
+import { asTicks } from "./ticks.ts"
 
 /** Whether the job's next run begins with a retry. */
 export const hasFailedForNow = (ticks: ReadonlyArray<Json | Tick>): boolean =>
@@ -16,7 +17,7 @@ export interface StoredRetry {
 }
 
 export const listRetries = (ticks: ReadonlyArray<Json>): ReadonlyArray<StoredRetry> =>
-  (ticks as unknown as ReadonlyArray<Tick>).flatMap(({ retry, time }) =>
+  asTicks(ticks).flatMap(({ retry, time }) =>
     retry === undefined
       ? []
       : { at: time, ...omitUndefined({ tool: retry.tool }), isAutomatic: retry.isAutomatic === true }
@@ -24,7 +25,7 @@ export const listRetries = (ticks: ReadonlyArray<Json>): ReadonlyArray<StoredRet
 
 /** Empties the ticks that a retry has set aside. Every log applies this to what it has read, and the stored rows never change. */
 export const applyRetries = (stored: ReadonlyArray<Json>): ReadonlyArray<Json> => {
-  const ticks = stored as unknown as ReadonlyArray<Tick>
+  const ticks = asTicks(stored)
   // the interface of a log accepts any JSON as a tick
   const retries = ticks.filter((tick) => Object(tick).retry !== undefined)
   if (retries.length === 0) return stored

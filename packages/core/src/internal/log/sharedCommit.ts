@@ -8,8 +8,7 @@ import * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
 import type { Json } from "effect/Schema"
 import type { Log, LogError } from "../../Log.ts"
-import { findGlance } from "./glance.ts"
-import { shortcutsOf } from "./shortcuts.ts"
+import { storeOf } from "./store.ts"
 
 /** A write to a mailbox that is allowed only once the ticks so far are stored, such as an event that shows them. */
 export interface FollowUp<A = unknown> {
@@ -26,10 +25,13 @@ export const FollowUps: Context.Reference<ReadonlyArray<FollowUp>> = Context.Ref
 )
 
 /**
- * Whether `open` and `post` are the SQL log's own, which we know by their shortcuts. An application's wrapper must not
+ * Whether `open` and `post` are the SQL log's own. An application's wrapper must not
  * run inside the log's transaction, where it would block every other session.
  */
-export const takesFollowUps = (log: Log): boolean => findGlance(log) !== undefined && "all" in shortcutsOf(log.post)
+export const takesFollowUps = (log: Log): boolean => {
+  const { glance, postAll } = storeOf(log)
+  return glance !== undefined && postAll !== undefined
+}
 
 /** `"unhurried"` marks a tick whose loss in a crash only repeats a read. The log need not store it before the next flush. */
 export type AppendHint = "unhurried"

@@ -8,7 +8,8 @@
  * - **A handover counts only if a model was asked.** A call that waits for a job elsewhere may outlast any number of them.
  */
 import type { Log } from "@toolscope/core"
-import { chatOf, readMailboxBatch, type WorkRow } from "@toolscope/core/internal/shared/chats"
+import { chatOf, type WorkRow } from "@toolscope/core/internal/shared/chats"
+import { storeOf } from "@toolscope/core/internal/shared/store"
 import * as Effect from "effect/Effect"
 import type { Store } from "../../options/host.ts"
 import { controlMailboxOf, makeMailEntry, type LogEffect } from "../records.ts"
@@ -66,7 +67,7 @@ export class CrashSuspects {
     if (sessions.length === 0) return Effect.void
     // Ignore a failure of this read: one damaged chat must not hold up the others, and a suspect without records runs
     // alone.
-    return Effect.map(readMailboxBatch(this.log, sessions.map(chatOf).map(controlMailboxOf)), (controlMailboxes) => {
+    return Effect.map(storeOf(this.log).readMailboxes(sessions.map(chatOf).map(controlMailboxOf)), (controlMailboxes) => {
       for (const [i, session] of sessions.entries()) {
         const sizes = findRecords(controlMailboxes[i]!, "suspects", session).map(countIn)
         this.smallestCrashedGroups.set(session, Math.min(...sizes))

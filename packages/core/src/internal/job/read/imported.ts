@@ -5,6 +5,7 @@
  */
 import type { Json } from "effect/Schema"
 import type { SavedEnd, Tick } from "../../log/encode.ts"
+import { asTicks } from "../../log/ticks.ts"
 
 /** An imported run keeps its idempotency keys, so only its session has an empty salt. */
 export const isImported = (ticks: ReadonlyArray<Tick>): boolean => ticks[0]?.salt === ""
@@ -15,7 +16,7 @@ const maskEvent = (event: Json): Json => {
 }
 
 export const maskImportedResults = (stored: ReadonlyArray<Json>): ReadonlyArray<Json | Tick> => {
-  const ticks = stored as unknown as ReadonlyArray<Tick>
+  const ticks = asTicks(stored)
   if (!isImported(ticks)) return ticks
   const firstOwnTick = ticks.findIndex(({ isResumed }) => isResumed === true)
   return ticks.map((tick, i) =>

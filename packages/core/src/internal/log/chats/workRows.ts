@@ -77,8 +77,6 @@ export interface WorkRows {
   readonly look: (now: number) => LogEffect<Poll>
 }
 
-export const WorkKey: unique symbol = Symbol.for("@toolscope/core/Log/work")
-
 export type OpenWorkRows = (service: string, holder: string) => WorkRows
 
 /** The operations of the log for which the work of one row waits, each with its start by `performance.now`. */

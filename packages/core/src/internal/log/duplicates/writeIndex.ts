@@ -91,8 +91,6 @@ export interface WriteIndex<E> {
   }
 }
 
-export const WritesKey: unique symbol = Symbol.for("@toolscope/core/Log/writes")
-
 /** The marks of a tick. The interface of a log accepts any JSON as a tick, so we check its shape first. */
 export const marksIn = (tick: unknown): ReadonlyArray<WriteIndexMark> => {
   const { marks, parts } = Object(tick) as { readonly marks?: ReadonlyArray<WriteIndexMark>; readonly parts?: unknown }

@@ -118,7 +118,7 @@ export const returnsFinishedJobs = (name: string, database: () => Layer.Layer<Sq
       yield* run(other, mail("receipt"))
       const longer = Effect.all([mail("receipt"), mail("invoice"), mail("survey")])
       const overtake = yield* Effect.cached(run(other, Effect.all([mail("receipt"), mail("invoice")])))
-      const open = (id: string) => Effect.andThen(overtake, log.open(id))
+      const open = ((id: string) => Effect.andThen(overtake, log.open(id))) as Log.Log["open"]
       assert.deepStrictEqual(
         [yield* run(extendStore({ ...log, open }, { glance: glanceOf(log) }), longer), sent],
         ["finished", ["receipt", "invoice", "survey"]]

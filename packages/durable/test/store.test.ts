@@ -54,8 +54,8 @@ for (const [name, makeLog] of Object.entries(ourLogs))
 
           const store = storeOf(log)
           const gap = { from: 1, to: 3 }
-          assert.deepStrictEqual(yield* store.read("job", gap), [ticks[0], ticks[3]])
-          assert.deepStrictEqual((yield* store.open("job", gap)).ticks, [ticks[0], ticks[3]])
+          assert.deepStrictEqual(yield* store.read("job", gap), ticks.toSpliced(1, 2))
+          assert.deepStrictEqual((yield* store.open("job", gap)).ticks, ticks.toSpliced(1, 2))
           assert.deepStrictEqual(yield* store.readMailboxes(["empty", "box"]), [[], [first, second]])
           assert.deepStrictEqual(yield* store.readEntries([["box", "second"]]), [second])
         })
@@ -69,7 +69,10 @@ it.effect("a wrapper loses only the members that would bypass it", () =>
       Object.entries(storeOf(wrapped)).flatMap(([name, member]) =>
         member === undefined && Reflect.get(storeOf(log), name) !== undefined ? [name] : []
       )
-    const lostByMethod = Object.entries(forTenant(log)).map(([name, method]) => [name, listLost({ ...log, [name]: method })])
+    const lostByMethod = Object.entries(forTenant(log)).map(([name, method]) => [
+      name,
+      listLost({ ...log, [name]: method })
+    ])
     assert.deepStrictEqual(Object.fromEntries(lostByMethod), {
       open: ["glance"],
       read: ["glance"],

@@ -101,7 +101,7 @@ it.live(
       const log = yield* SqliteLog.make(":memory:")
       let losses = 0
       const lost = Effect.fail(new Log.LogError({ reason: new Log.Unavailable({ cause: new Error("reset") }) }))
-      const all = (session: string, mail: ReadonlyArray<Log.Mail>) =>
+      const all = (session: string, mail: readonly [Log.Mail, ...Array<Log.Mail>]) =>
         Effect.tap(storeOf(log).postAll!(session, mail), () => (losses++ === 0 ? lost : Effect.void))
       const host = Chat.local(Effect.succeed(extendStore({ ...log }, { postAll: all })))
       const model = ScriptedModel.layer([[{ call: "crawl" }, { call: "crawl" }], "Done."])

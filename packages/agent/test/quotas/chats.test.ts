@@ -78,7 +78,9 @@ scoped("asks no model while the log cannot reserve, and answers once it can", fu
   const rows = storeOf(log).quotas!
   const down = Effect.fail(new Log.LogError({ reason: new Log.Unavailable({ cause: "down" }) }))
   const reserve = vi.fn(rows.reserve).mockReturnValueOnce(down)
-  const chat = yield* open({ host: Chat.local(Effect.succeed(extendStore({ ...log }, { quotas: { ...rows, reserve } }))) })
+  const chat = yield* open({
+    host: Chat.local(Effect.succeed(extendStore({ ...log }, { quotas: { ...rows, reserve } })))
+  })
   assert.deepStrictEqual([(yield* ask(chat)).end, asked, reserve.mock.calls.length], ["Answered", ["Hi"], 2])
 })
 

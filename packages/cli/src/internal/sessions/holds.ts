@@ -27,7 +27,8 @@ const unfinishedOf = Effect.fnUntraced(function* (
   return (yield* readOpenLooseEnds(log, id)).some(({ owner }) => owner === "runtime") ? [id, ...calls] : calls
 })
 
-export const heldIn = (log: SqlLog.SqlLog): Effect.Effect<ReadonlyArray<string>, Log.LogError> => storeOf(log).holds!.list
+export const heldIn = (log: SqlLog.SqlLog): Effect.Effect<ReadonlyArray<string>, Log.LogError> =>
+  storeOf(log).holds!.list
 
 /** `options` repeats the `--log` of the command. */
 export const holdUnfinished = Effect.fnUntraced(function* (

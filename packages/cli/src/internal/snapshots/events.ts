@@ -113,9 +113,12 @@ export class EventWriter {
     const now = { time: snapshot.takenAt, age: 0 }
     const decoded = events.map((event) => decodeEvent(event as Json, run.compiled) as Event)
     const { requests, starts } = this.parts.length === 0 ? run.open(now) : run.apply(decoded, now)
-    this.addPart(events, starts)
+    this.addPart(
+      events,
+      starts.map(({ spec }) => spec.index)
+    )
     // a snapshot omits the waits for permits
-    if (requests.length > 0) this.storeInstant(requests.map((node) => this.grantOf(node)))
+    if (requests.length > 0) this.storeInstant(requests.map(({ spec }) => this.grantOf(spec.index)))
     // the release of the oldest snapshots started any number of calls in one instant
     if (snapshot.fanout.opening === undefined && Decision.canStartMore(run.decisionState)) this.storeInstant([])
   }

@@ -67,13 +67,16 @@ export class CrashSuspects {
     if (sessions.length === 0) return Effect.void
     // Ignore a failure of this read: one damaged chat must not hold up the others, and a suspect without records runs
     // alone.
-    return Effect.map(storeOf(this.log).readMailboxes(sessions.map(chatOf).map(controlMailboxOf)), (controlMailboxes) => {
-      for (const [i, session] of sessions.entries()) {
-        const sizes = findRecords(controlMailboxes[i]!, "suspects", session).map(countIn)
-        this.smallestCrashedGroups.set(session, Math.min(...sizes))
+    return Effect.map(
+      storeOf(this.log).readMailboxes(sessions.map(chatOf).map(controlMailboxOf)),
+      (controlMailboxes) => {
+        for (const [i, session] of sessions.entries()) {
+          const sizes = findRecords(controlMailboxes[i]!, "suspects", session).map(countIn)
+          this.smallestCrashedGroups.set(session, Math.min(...sizes))
+        }
+        this.peakSuspectCount = Math.max(this.peakSuspectCount, this.smallestCrashedGroups.size)
       }
-      this.peakSuspectCount = Math.max(this.peakSuspectCount, this.smallestCrashedGroups.size)
-    }).pipe(Effect.ignore)
+    ).pipe(Effect.ignore)
   }
 
   retain(isKept: (session: string) => boolean): void {

@@ -4,7 +4,7 @@
  */
 import { SqliteClient } from "@effect/sql-sqlite-node"
 import { assert, describe, expect, it } from "@effect/vitest"
-import { Inbox } from "@toolscope/core"
+import { Inbox, Session } from "@toolscope/core"
 import { storeOf } from "@toolscope/core/internal/shared/store"
 import * as Effect from "effect/Effect"
 import * as SqlClient from "effect/sql/SqlClient"
@@ -88,3 +88,17 @@ describe("the rows of 0.11.0", () => {
     }).pipe(inMemory)
   )
 })
+
+it.effect("the row of a waiting job of 0.13.0 makes that job due, and shows in no list", () =>
+  Effect.gen(function* () {
+    const [row] = JSON.parse(readFileSync(new URL("golden/rows/0.13.0.json", import.meta.url), "utf8")).toolscope_inbox
+    const sql = yield* SqlClient.SqlClient
+    const log = yield* SqlLog.make()
+    yield* sql`INSERT INTO toolscope_inbox ${sql.insert(row)}`
+    yield* TestClock.setTime(row.due - 1)
+    assert.deepStrictEqual(yield* Session.due(log), [])
+    yield* TestClock.setTime(row.due)
+    assert.deepStrictEqual(yield* Session.due(log), ["offer"])
+    assert.deepStrictEqual((yield* Inbox.list(log, { kinds: ["stalled"], review: true })).items, [])
+  }).pipe(inMemory)
+)

@@ -29,6 +29,7 @@ const groups = {
     shell: source("packages/bench/src/shell.ts"),
     stragglers: source("packages/bench/src/stragglers/main.ts"),
     trips: built("packages/bench/storage/trips.ts"),
+    waiting: source("packages/cluster/test/chaos/idle.ts"),
     weight: built("packages/bench/src/weight.ts")
   },
   proof: {
@@ -41,6 +42,7 @@ const groups = {
     "chaos:once": source("packages/durable/test/chaos/once.ts"),
     controls: [["packages/proof/mutants/controls.mjs"]],
     jobs: source("packages/proof/src/bin/jobs.ts"),
+    "jobs:waiting": source("packages/proof/src/bin/waitingJobs.ts"),
     matrix: source("packages/proof/src/bin/matrix.ts"),
     mutants: [["packages/proof/mutants/mutants.mjs"]],
     size: source("packages/proof/size.mjs"),
@@ -61,7 +63,8 @@ const groups = {
     peers: source("packages/eval/peers/main.ts"),
     python: source("packages/proof/outside/python/main.ts"),
     races: source("packages/proof/outside/races/main.ts"),
-    slow: source("packages/proof/outside/slow/main.ts")
+    slow: source("packages/proof/outside/slow/main.ts"),
+    waiting: built("packages/proof/outside/deploy/waiting.ts")
   }
 }
 

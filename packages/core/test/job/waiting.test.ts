@@ -244,6 +244,59 @@ it.effect("timeouts that begin after a question do not keep it from being answer
   })
 )
 
+describe("a sleep that has ended beside an approval", () => {
+  const sleep = Effect.sleep("1 hour")
+  const giveUp = Effect.andThen(sleep, Effect.fail({ _tag: "TooLate" }))
+  const cases: Record<string, readonly [make: (pay: Code) => Code, takesYes: boolean]> = {
+    race: [(pay) => Effect.race(pay, sleep), false],
+    "race, with a value": [(pay) => Effect.race(Effect.map(Effect.as(sleep, 1), String), pay), false],
+    "raceFirst, with an error": [(pay) => Effect.raceFirst(pay, giveUp), false],
+    "race, which ignores an error": [(pay) => Effect.race(pay, giveUp), true],
+    all: [(pay) => Effect.all([pay, sleep], { concurrency: 2 }), true],
+    "a fork": [(pay) => Effect.andThen(Effect.forkDetach(sleep), pay), true]
+  }
+  for (const [name, [make, takesYes]] of Object.entries(cases))
+    it.effect(`${takesYes ? "takes" : "refuses"} a later yes: ${name}`, () =>
+      Effect.gen(function* () {
+        const { approve, job, ledger, pay } = makeShop()
+        const offer = job("job", make(pay))
+        assert.strictEqual(yield* run(offer), "Suspended")
+        yield* pass("1 day")
+        assert.strictEqual(yield* Effect.isSuccess(approve("job")), takesYes)
+        assert.notStrictEqual(yield* run(offer), "Suspended")
+        assert.deepStrictEqual(ledger, takesYes ? ["paid"] : [])
+      })
+    )
+})
+
+it.effect("a read's 503 beside an open question is no result, and the question opens again", () =>
+  Effect.gen(function* () {
+    const { approve, job, ledger, pay } = makeShop()
+    let reads = 0
+    const handler = () => (++reads === 1 ? Effect.fail({ status: 503 }) : Effect.void)
+    const Read = Tool.make("read", { contract: Contract.readOnly, failure: Schema.Any, handler })
+    const order = job("job", Effect.all([pay, Fanout.call(Read)], { concurrency: 2 }))
+    yield* run(order)
+    assert.strictEqual(yield* run(order), "Suspended")
+    yield* approve("job")
+    assert.deepStrictEqual([yield* run(order), reads, ledger], ["Succeeded", 2, ["paid"]])
+  })
+)
+
+it.effect("a failed read that the job has ignored does not reopen a question that a timeout has closed", () =>
+  Effect.gen(function* () {
+    const { job, log, pay } = makeShop()
+    const handler = () => Effect.fail({ status: 503 })
+    const Read = Tool.make("read", { contract: Contract.readOnly, failure: Schema.Any, handler })
+    const both = Effect.all([pay, Effect.ignore(Fanout.call(Read))], { concurrency: 2 })
+    const order = job("job", Effect.timeout(both, "1 hour"))
+    assert.strictEqual(yield* run(order), "Suspended")
+    yield* pass("1 day")
+    assert.deepStrictEqual([yield* run(order), yield* run(order)], ["TimeoutError", "TimeoutError"])
+    assert.strictEqual(yield* Session.status(log, "job"), "failed")
+  })
+)
+
 describe("a long sleep", () => {
   const sleepAndLeave = (job: Effect.Effect<unknown, unknown>) =>
     Effect.flatMap(Effect.forkChild(job), (fiber) => Effect.andThen(pass("1 minute"), Fiber.interrupt(fiber)))
@@ -288,6 +341,18 @@ describe("Session.stop", () => {
       assert.isTrue(yield* Session.stop(log, "job"))
       assert.strictEqual(yield* run(Fiber.join(trip)), "Stopped")
       assert.deepStrictEqual(ledger, ["booked", "released"])
+    })
+  )
+
+  it.effect("from another process ends the job around a nested job that sleeps, although it catches every error", () =>
+    Effect.gen(function* () {
+      const { book, job, ledger, log } = makeShop()
+      const trip = job("job", Effect.andThen(Effect.ignore(job("inner", Effect.sleep("1 hour"))), book))
+      const running = yield* Effect.forkChild(trip)
+      yield* pass("1 minute")
+      assert.isTrue(yield* Session.stop({ ...log }, "job"))
+      yield* pass("1 hour")
+      assert.deepStrictEqual([yield* run(Fiber.join(running)), yield* run(trip), ledger], ["Stopped", "Stopped", []])
     })
   )
 

@@ -30,7 +30,7 @@ export interface Story {
 }
 
 /** A slow log stores each batch of ticks a little later, as an SQL log does. */
-const connect = (memory: Log.Log, isSlow: boolean, isAlive: () => boolean, mayStore: () => boolean): Log.Log => {
+export const connect = (memory: Log.Log, isSlow: boolean, isAlive: () => boolean, mayStore: () => boolean): Log.Log => {
   const whileAlive = <A, E>(effect: Effect.Effect<A, E>) => Effect.suspend(() => (isAlive() ? effect : Effect.never))
   const wrap = (opened: Log.Opened): Log.Opened => {
     const queue: Array<Json> = []

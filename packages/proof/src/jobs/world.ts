@@ -53,7 +53,7 @@ export const outage = "service away"
 const vary = (dice: Dice, millis: number): number => Math.round(millis * dice.pick([0.5, 1, 1, 1, 1.5, 3]))
 
 /** A dead process reaches no service. */
-const reach = <A>(act: (process: Process) => A): Effect.Effect<A, never, Current> =>
+export const reach = <A>(act: (process: Process) => A): Effect.Effect<A, never, Current> =>
   Current.use((process) => (process.isAlive() ? Effect.sync(() => act(process)) : Effect.never))
 
 /** Work that Effect's clock does not see, such as a query. */

@@ -93,8 +93,12 @@ const findFailedCommit = ({ firstSeq }: Failures, { call, storedRun }: LateCall)
   return storedRun.parts.find((part) => part.seq >= firstSeq && hasFailedCommit(part))?.seq
 }
 
+const endsSleep = (part: Part): boolean =>
+  isPause({ place: part.run }) && eventsOf(part).some((event) => event.type === "ended" && event.result === "success")
+
 const listLateCalls = ({ history, ticks }: Failures, from: number): Result.Result<ReadonlyArray<LateCall>, string> => {
   const lateCalls = new Map<CallFacts, LateCall>()
+  const hasSleepEnded = ticks.slice(from).some(({ parts }) => parts.some(endsSleep))
   for (const { end, input, nested, parts } of ticks.slice(from)) {
     if (end === "interrupted") return Result.fail("it was stopped")
     if (input?.kind === "messages") return Result.fail("it has read a message since its failure")
@@ -110,7 +114,9 @@ const listLateCalls = ({ history, ticks }: Failures, from: number): Result.Resul
       }
       for (const node of part.starts) lateCallAt(node).hasStarted = true
       for (const event of eventsOf(part)) {
-        if (isAboutQuestion(event)) return Result.fail("a question has opened or closed since its failure")
+        // A failure withdraws the questions beside it, and the retry opens them again. After a sleep, the cause may be a timeout.
+        const isUndoneByRetry = event.type !== "reply" && !hasSleepEnded
+        if (isAboutQuestion(event) && !isUndoneByRetry) return Result.fail("a question has opened or closed since its failure")
         if (!("node" in event) || storedRun.run.calls.get(event.node) === undefined) continue
         const late = lateCallAt(event.node)
         const { name } = late.call.spec.tool

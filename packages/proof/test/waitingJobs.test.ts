@@ -28,7 +28,8 @@ describe("the judge catches a log that", () => {
   const omitting =
     (field: string) =>
     (log: Log.Log): Log.Log => {
-      const strip = (tick: Json): Json => JSON.parse(JSON.stringify(tick, (key, value) => (key === field ? undefined : value)))
+      const strip = (tick: Json): Json =>
+        JSON.parse(JSON.stringify(tick, (key, value) => (key === field ? undefined : value)))
       const open = (id: string) =>
         Effect.map(log.open(id), (opened) => ({ ...opened, append: (tick: Json) => opened.append(strip(tick)) }))
       return { ...log, open }

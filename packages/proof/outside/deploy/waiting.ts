@@ -33,7 +33,13 @@ const stories: Readonly<Record<string, Story>> = {
   "job-approval-1": [asks, "approve, run", "run", "run", "book pay"],
   "job-approval-2": ["", asks, "approve, run", "run", "book pay"],
   "job-approval-3": [asks, `${asks}, approve`, "run", "run", "book pay"],
-  "job-approval-4": [asks, "stop, run:Stopped", "approve:Withdrawn, run:Stopped|interrupted", "run:Stopped", "book release"],
+  "job-approval-4": [
+    asks,
+    "stop, run:Stopped",
+    "approve:Withdrawn, run:Stopped|interrupted",
+    "run:Stopped",
+    "book release"
+  ],
   "job-timeout-1": ["", asks, isRefused, "sleep, approve:Withdrawn, run", "apologize"],
   "job-timeout-2": [asks, asks, "approve, run", "run", "pay"],
   "job-date-1": ["", `${asks}, approve`, isRefused, "run", "pay refuse"],

@@ -17,7 +17,9 @@ const commit = (value: unknown) => {
 }
 
 const part = (value: unknown) =>
-  Effect.scoped(Effect.flatMap(Session.make(), (session) => session.once(Effect.succeed(value), { success: Schema.Unknown })))
+  Effect.scoped(
+    Effect.flatMap(Session.make(), (session) => session.once(Effect.succeed(value), { success: Schema.Unknown }))
+  )
 
 const Pay = Tool.make("pay", { contract: Contract.request(), approval: "always", handler: () => Effect.void })
 
@@ -36,7 +38,11 @@ for (const [name, [job, format]] of Object.entries(cases))
   it.effect(`a job with ${name} has format ${format}`, () =>
     Effect.gen(function* () {
       const log = Log.memory()
-      yield* Effect.catchIf(Session.run(job, { id: "job", log }), (error) => error instanceof SessionError.Suspended, () => Effect.void)
+      yield* Effect.catchIf(
+        Session.run(job, { id: "job", log }),
+        (error) => error instanceof SessionError.Suspended,
+        () => Effect.void
+      )
       assert.strictEqual(yield* readFormatOfJob(log), format)
     })
   )

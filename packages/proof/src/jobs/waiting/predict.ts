@@ -77,7 +77,7 @@ const obeys = (program: Program): boolean =>
   listNodes(program).every((node) => {
     const countNested = (...names: ReadonlyArray<Name>): number =>
       listNodes(node).filter((one) => one.name === "nested" && count(one, ...names) > 0).length
-    if (node.name === "all") return countNested("approve", "checkout") === 0
+    if (node.name === "all" || node.name === "remind") return countNested("approve", "checkout") === 0
     return !["timeout", "race"].includes(node.name) || countNested("checkout") === 0
   })
 

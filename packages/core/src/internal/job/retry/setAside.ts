@@ -116,7 +116,8 @@ const listLateCalls = ({ history, ticks }: Failures, from: number): Result.Resul
       for (const event of eventsOf(part)) {
         // A failure withdraws the questions beside it, and the retry opens them again. After a sleep, the cause may be a timeout.
         const isUndoneByRetry = event.type !== "reply" && !hasSleepEnded
-        if (isAboutQuestion(event) && !isUndoneByRetry) return Result.fail("a question has opened or closed since its failure")
+        if (isAboutQuestion(event) && !isUndoneByRetry)
+          return Result.fail("a question has opened or closed since its failure")
         if (!("node" in event) || storedRun.run.calls.get(event.node) === undefined) continue
         const late = lateCallAt(event.node)
         const { name } = late.call.spec.tool

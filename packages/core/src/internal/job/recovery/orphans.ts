@@ -3,7 +3,7 @@
  *
  * We find out whether it acted, and run its handler again if the contract allows. The handler finds its answers,
  * effects and child runs in the log. If an effect stays in doubt and must not be repeated, the contract's `compensate`
- * undoes it. Without one, the job of a `Program` waits (`heldWrites.ts`), and any other call fails.
+ * undoes it, and the call fails. The job of a `Program` waits instead (`heldWrites.ts`), unless the call has an undo and an atomic scope.
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"

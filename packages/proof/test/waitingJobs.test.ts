@@ -18,6 +18,7 @@ it.each([
   ["timeout:20(all(checkout:40,write))", 1],
   ["race:20(all(approve:40,flaky))", 1],
   ["all(declined,approve:20)", 1],
+  ["timeout:80(nested(seq(flaky,approve:100)))", 255],
   ["nested(sleep:20)", 1],
   ["all(nested(sleep:60),timeout:20(approve:40))", 1]
 ])("%s ends as in a process that stays up", async (text, seed) => {

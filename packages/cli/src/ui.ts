@@ -1,11 +1,11 @@
 /**
  * The **console** as a `fetch` handler: the page of `toolscope ui`, behind the login of your application.
  *
- * A filter by owner, tool, state or outcome reads sessions for two seconds, and then offers to continue. A long turn
+ * A filter by a part of an id, or by owner, tool, state or outcome reads sessions for two seconds, and then offers to continue. A long turn
  * shows its first 100 calls and 100 more that did not succeed, and all of them on request.
  *
  * Views refresh about once a second, and each has a link of its own. `j` and `k` move through a list, and `/` searches. The first decision about an entry
- * counts, and whoever comes second is told what it was.
+ * counts, and whoever comes second is told what it was. The page reports a request that takes six seconds, and gives it up after twenty.
  *
  * The view of a session shows the messages that were sent to it, but not the input of an agent's `run`, which no log stores. A model's text appears when its
  * turn is complete. Tokens are always counted, and other costs if a budget has them.

@@ -3,8 +3,10 @@
  */
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
+import * as Redacted from "effect/Redacted"
 import * as Schema from "effect/Schema"
-import { Contract, Fanout, Log, Plan, Question, Questions, Session } from "../../src/index.ts"
+import { Contract, Fanout, Inbox, Log, Plan, Question, Questions, Session, Tool } from "../../src/index.ts"
+import { listRejections, readRecords } from "../../src/internal/shared/inbox.ts"
 
 const Age = Schema.Int.check(Schema.isGreaterThan(0))
 
@@ -18,7 +20,7 @@ const answerOnce = Effect.fnUntraced(function* (schema: Schema.Codec<unknown, an
   assert.notProperty(question, "reason")
   const reply = (answer: Schema.Json) => Session.answer(log, "form", question.id, answer)
   yield* reply(answer)
-  return { job, reply, suspension }
+  return { job, log, reply, suspension }
 })
 
 it.effect("the suspension and its question say why, and a valid answer continues the job", () =>
@@ -50,4 +52,101 @@ it.effect("the reason does not quote a secret", () =>
     assert.include(questions[0]!.reason, "malformed answer")
     assert.notInclude(message + JSON.stringify(questions), "0815")
   })
+)
+
+/** The open entry of the only question, and the rejections that the log keeps for it. */
+const readRejections = Effect.fnUntraced(function* (log: Log.Log) {
+  const entry = (yield* Inbox.list(log)).items[0]!
+  return {
+    reason: entry.question!.reason,
+    rejections: listRejections(yield* readRecords(log, entry.session), entry.id)
+  }
+})
+
+it.effect("the inbox keeps the reason and the values of the last rejected answer", () =>
+  Effect.gen(function* () {
+    const { log, reply, suspension } = yield* answerOnce(Age, -5)
+    yield* suspension
+    yield* reply(1.5)
+    yield* suspension
+    const { reason, rejections } = yield* readRejections(log)
+    assert.include(reason, "integer")
+    assert.deepStrictEqual(
+      rejections.map(({ values }) => values),
+      [-5, 1.5]
+    )
+  })
+)
+
+const Digits = Schema.String.check(Schema.makeFilter((text) => /^\d+$/.test(text) || `${text} is no number`))
+
+it.effect("the inbox keeps no secret from inside a rejected answer", () =>
+  Effect.gen(function* () {
+    const Login = Schema.Struct({ pin: Schema.NullOr(Schema.RedactedFromValue(Digits)) })
+    const { log, suspension } = yield* answerOnce(Login, { pin: "hunter2" })
+    const { message } = yield* suspension
+    const kept = yield* readRejections(log)
+    assert.include(kept.reason, "/pin")
+    assert.notInclude(message + JSON.stringify(kept), "hunter2")
+  })
+)
+
+const makePayment = () => {
+  const log = Log.memory()
+  const paid: Array<string> = []
+  const Pay = Tool.make("pay", {
+    contract: Contract.irreversible,
+    approval: "always",
+    parameters: Schema.Struct({
+      invoice: Digits,
+      memo: Schema.String,
+      card: Schema.RedactedFromValue(Schema.String),
+      pin: Schema.optional(Schema.RedactedFromValue(Digits))
+    }).check(Schema.makeFilter(({ card, invoice }) => invoice !== "0" || `${Redacted.value(card)} pays no 0`)),
+    handler: ({ card, memo }) => Effect.sync(() => void paid.push(Redacted.value(card), memo))
+  })
+  const params = { invoice: "7", memo: "was <redacted> before", card: Redacted.make("4242") }
+  const call = Fanout.call(Pay, params)
+  const job = Effect.exit(Session.run(call, { id: "pay", log }))
+  const answerOf = (edit: object) => ({ approved: true, params: { ...params, card: "<redacted>", ...edit } })
+  const approve = (edit: object) =>
+    Effect.flatMap(Session.questions(log, "pay"), ([question]) =>
+      Session.answer(log, "pay", question!.id, answerOf(edit), { by: "Ada" })
+    )
+  return { answerOf, approve, call, job, log, paid }
+}
+
+it.effect("the inbox keeps a rejected edit, without the secrets that were planned or typed", () =>
+  Effect.gen(function* () {
+    const { approve, job, log, paid } = makePayment()
+    yield* job
+    for (const edit of [{ invoice: "h-7" }, { pin: "hunter2" }, { invoice: "0" }])
+      yield* Effect.andThen(approve(edit), job)
+    const { rejections } = yield* readRejections(log)
+    assert.deepInclude(rejections[0], {
+      by: "Ada",
+      values: { invoice: "h-7", memo: "was <redacted> before", card: "<redacted>" },
+      issues: [{ pointer: "/params/invoice", message: "h-7 is no number" }]
+    })
+    assert.lengthOf(rejections, 3)
+    assert.notMatch(JSON.stringify(rejections), /hunter2|4242/)
+    yield* Effect.andThen(approve({ invoice: "8" }), job)
+    assert.deepStrictEqual(paid, ["4242", "was <redacted> before"])
+  })
+)
+
+it.effect.each(["\n<redacted>", "<redacted>1", "1<redacted>", "<redacted", "<redacted><redacted>"])(
+  "an edit of the mask to %j is refused, through the log and in the process",
+  (card) =>
+    Effect.gen(function* () {
+      const { answerOf, approve, call, job, paid } = makePayment()
+      yield* job
+      const messages = [(yield* Effect.flip(approve({ card }))).message]
+      const person = Questions.answering(({ id }, { answer, deny }) =>
+        Effect.catch(answer(id, answerOf({ card })), ({ message }) => (messages.push(message), deny(id)))
+      )
+      yield* Effect.exit(Effect.provide(call, person))
+      assert.deepStrictEqual([paid, messages.length], [[], 2])
+      for (const message of messages) assert.include(message, "/params/card: this value contains the mask")
+    })
 )

@@ -104,6 +104,20 @@ describe("who gets in", () => {
     await page.close()
   })
 
+  it("lets no tab with an old secret lock out another", async () => {
+    const context = await browser.newContext()
+    onTestFinished(() => context.close())
+    const [current, old] = [await context.newPage(), await context.newPage()]
+    await current.goto(address.href)
+    await current.locator("#inbox").waitFor()
+    const refusal = old.waitForResponse((response) => response.status() === 401)
+    await old.goto(`${address.origin}/#secret=${"0".repeat(32)}`)
+    await refusal
+    await current.getByRole("link", { name: "Sessions" }).click()
+    await current.locator("#sessions").waitFor()
+    await old.locator("#inbox").waitFor()
+  })
+
   it("refuses another origin, even with the secret", async () => {
     const other = createServer((_, response) => response.end("another site")).listen(0, "127.0.0.1")
     onTestFinished(() => void other.close())
@@ -407,7 +421,7 @@ describe("the inbox", () => {
     await page.getByText("Change the parameters").click()
     await page.getByLabel("count").fill("2")
     await press(page, "Approve with changes")
-    await sees(page, "Approved by Ada")
+    await sees(page, "Approval sent by Ada")
     await run(program)
     expect(got).toEqual([{ ...params, count: 2 }])
     const { id } = await entryOf(hostile, "doubt")
@@ -432,7 +446,7 @@ it("stops one call of a job in another process, and the job goes on", async () =
   expect((await readOnly("session=stuck-job")).text).not.toContain("Stop this call")
   const page = await open("session=stuck-job")
   await page.locator("#session .call>summary").click()
-  const id = (await page.locator("#session form").getAttribute("data-entry"))!
+  const id = (await page.locator("#session .call form").getAttribute("data-entry"))!
   await press(page, "Stop this call")
   expect(Fanout.reportOf(await job)!.calls[0]!.stoppedBy?.reason).toBe("Ada stopped this call in the console")
   await sees(page, "Cancelled")

@@ -8,8 +8,10 @@ import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { parseGivenResult } from "../sessions/givenResult.ts"
-import { filled, formOf } from "./form.ts"
+import { describeIssues } from "../sessions/rejections.ts"
+import { filled, formOf, inputsAtFault } from "./form.ts"
 import { release } from "./identityView.ts"
+import { retryJob, stopJob } from "./jobView.ts"
 import { orProblem, Problem, type Visit } from "./parts.ts"
 import { stopCall } from "./stopCall.ts"
 
@@ -29,19 +31,22 @@ const Release = Schema.Struct({
   action: Schema.Literal("release"),
   form: Schema.Struct({ note: Schema.String })
 })
-const readDecision = Schema.decodeUnknownEffect(Schema.fromJsonString(Schema.Union([Decision, Stop, Release])))
+const OnJob = Schema.Struct({ entry: Schema.String, action: Schema.Literals(["stopJob", "retryJob"]) })
+const readDecision = Schema.decodeUnknownEffect(Schema.fromJsonString(Schema.Union([Decision, Stop, Release, OnJob])))
 
-const wrong = (message: string): Problem => new Problem({ status: 400, message })
+const wrong = (message: string, ...fields: ReadonlyArray<string>): Problem =>
+  new Problem({ status: 400, message, fields })
 
 const answerOf = (question: Question.Question, form: Decision["form"]): Effect.Effect<Schema.Json, Problem> => {
   const { kind, params } = question
   const read = filled(formOf(question), params, form)
-  if (Result.isFailure(read)) return wrong(read.failure)
+  if (Result.isFailure(read)) return read.failure
   const value = read.success
   const answer = kind === "question" ? (value ?? {}) : value === params || { approved: true, params: value ?? null }
   const issues = findMalformedAnswer(question, answer, { bySchema: true })?.issues ?? []
-  const lines = issues.map(({ message, pointer }) => `${pointer.replace(/^(\/params)?\/?/, "") || "Value"}: ${message}`)
-  return lines.length === 0 ? Effect.succeed(answer) : wrong(lines.join("; "))
+  return issues.length === 0
+    ? Effect.succeed(answer)
+    : wrong(describeIssues(question, issues), ...inputsAtFault(question, issues))
 }
 
 const store = Effect.fnUntraced(function* (log: Log.Log, entry: Inbox.Entry, { action, form }: Decision, by: string) {
@@ -50,12 +55,18 @@ const store = Effect.fnUntraced(function* (log: Log.Log, entry: Inbox.Entry, { a
   if (action === "retry") yield* Inbox.retry(log, id, { by, session })
   else if (action !== "answer" && action !== "deny") {
     const text = action === "happened" ? form["result"]?.trim() : undefined
-    const result = yield* Effect.fromResult(Result.mapError(parseGivenResult("The result", text || undefined), wrong))
+    const parsed = parseGivenResult("The result", text || undefined)
+    const result = yield* Effect.fromResult(Result.mapError(parsed, (message) => wrong(message, "result")))
     yield* Inbox.close(log, id, action, { by, session, note: note === "" ? undefined : note, result })
   } else if (question === undefined) yield* wrong("This entry is a loose end: close it, or have it tried again.")
   else if (action === "deny") yield* Session.deny(log, session, question.id, { by, reason: note })
   else yield* Session.answer(log, session, question.id, yield* answerOf(question, form), { by })
 })
+
+const confirmationOf = (action: Decision["action"]): string => {
+  if (action === "answer") return "Sent to its job, which has the last word."
+  return action === "retry" ? "The runtime will try again." : "Your decision is stored."
+}
 
 /** Returns the sentence that confirms the decision. */
 export const decide = (visit: Visit, body: string): Effect.Effect<string, Problem> =>
@@ -63,6 +74,7 @@ export const decide = (visit: Visit, body: string): Effect.Effect<string, Proble
     const decision = yield* Effect.mapError(readDecision(body), ({ message }) => wrong(message))
     if (decision.action === "stopCall") return yield* stopCall(visit, decision.form.session, decision.entry)
     if (decision.action === "release") return yield* release(visit, decision.entry, decision.form.note)
+    if (!("form" in decision)) return yield* (decision.action === "stopJob" ? stopJob : retryJob)(visit, decision.entry)
     const { log } = visit.stories
     const { id, session } = yield* Inbox.get(log, decision.entry)
     // the index may be a moment behind the session
@@ -72,5 +84,5 @@ export const decide = (visit: Visit, body: string): Effect.Effect<string, Proble
       (first) => new Problem({ status: 409, message: `Too late, so nothing was changed. ${decisionOf(first)}.` })
     )
     yield* Effect.tapError(store(log, yield* open, decision, visit.by), () => open)
-    return decision.action === "retry" ? "The runtime will try again." : "Your decision is stored."
+    return confirmationOf(decision.action)
   }).pipe(orProblem)

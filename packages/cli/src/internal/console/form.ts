@@ -2,12 +2,14 @@
  * Makes a form from a JSON Schema, and reads it back. A field that comes back as it was shown keeps its value, so masks,
  * invisible characters and long numbers survive an edit of another field.
  */
-import type { Json } from "@toolscope/core/Format"
+import type { Json, Question } from "@toolscope/core/Format"
+import type { Rejection } from "@toolscope/core/internal/shared/inbox"
 import { escape } from "@toolscope/support/text"
 import { type Markup, markup } from "@toolscope/trace/internal/shared/story"
 import { isObject } from "effect/Predicate"
 import * as Result from "effect/Result"
-import { type Choices, optionsOf } from "./parts.ts"
+import { labelOfPath, pathOfIssue } from "../sessions/rejections.ts"
+import { type Choices, optionsOf, Problem } from "./parts.ts"
 
 type Fields = { readonly [key: string]: Json | undefined }
 
@@ -15,8 +17,9 @@ export interface Field {
   readonly path: ReadonlyArray<string>
   /** `json` is for everything that has no simpler input, and `choice` holds JSON too. */
   readonly kind: "text" | "number" | "choice" | "json"
+  readonly isInteger: boolean
   readonly choices: Choices
-  readonly hint: string | undefined
+  readonly hint: string
   readonly isRequired: boolean
   readonly value: Json | undefined
 }
@@ -67,15 +70,15 @@ export const fieldsOf = (
   path: ReadonlyArray<string> = [],
   isRequired = true
 ): ReadonlyArray<Field> => {
-  const { description, enum: listed, properties, required, type } = resolve(schema, root)
+  const { description, enum: listed, format, properties, required, type } = resolve(schema, root)
   const names = Object.keys(fieldsIn(properties))
   if (names.length > 0 && path.length < maxDepth && (isObject(value) || (value === undefined && isRequired)))
     return names.flatMap((name) =>
       fieldsOf(own(properties, name), root, own(value, name), [...path, name], listIn(required).includes(name))
     )
   const choices = choicesOf(type === "boolean" ? [true, false] : listIn(listed), value)
-  const hint = typeof description === "string" ? description : undefined
-  return [{ path, kind: kindOf(type, choices, value), choices, hint, isRequired, value }]
+  const hint = [description, format].filter((text) => typeof text === "string").join(", ")
+  return [{ path, kind: kindOf(type, choices, value), isInteger: type === "integer", choices, hint, isRequired, value }]
 }
 
 const shownOf = ({ kind, value }: Field): string => {
@@ -84,22 +87,42 @@ const shownOf = ({ kind, value }: Field): string => {
   return escape(JSON.stringify(value, null, kind === "json" ? 2 : 0))
 }
 
-const labelOf = ({ path }: Field): string => (path.length === 0 ? "Value" : path.join(" › "))
+const labelOf = ({ path }: Field): string => labelOfPath(path)
 
-export const inputsOf = (fields: ReadonlyArray<Field>): ReadonlyArray<Markup> =>
-  fields.map((field, i) => {
-    const { choices, hint, isRequired, kind, value } = field
+/** The names of the inputs that these issues are about. */
+export const inputsAtFault = (question: Question, issues: Rejection["issues"]): ReadonlyArray<string> => {
+  const paths = issues.map(({ pointer }) => pathOfIssue(question, pointer))
+  return formOf(question).flatMap((field, i) =>
+    paths.some((path) => field.path.every((name, depth) => name === path[depth])) ? [`f${i}`] : []
+  )
+}
+
+/** A mask stands only for a secret of the call, so a field without one stays empty. */
+const withRejectedValue = (field: Field, { values }: Rejection): Field => {
+  const value = field.path.reduce<Json | undefined>(own, values)
+  const isLost = field.value === undefined && JSON.stringify(value ?? null).includes("<redacted")
+  return isLost ? field : { ...field, value }
+}
+
+/** After a rejection, the inputs hold the rejected values. The next click must not send the planned ones in their place. */
+export const inputsOf = (question: Question, rejection: Rejection | undefined): ReadonlyArray<Markup> => {
+  const atFault = inputsAtFault(question, rejection?.issues ?? [])
+  return formOf(question).map((planned, i) => {
+    const field = rejection === undefined ? planned : withRejectedValue(planned, rejection)
+    const { choices, hint, isRequired, kind } = field
     const shown = shownOf(field)
-    const none: Choices = value === undefined || !isRequired ? [["", ""]] : []
+    const attributes = markup`name="f${i}"${atFault.includes(`f${i}`) && markup` aria-invalid="true"`}`
+    const none: Choices = !isRequired || !choices.some(([one]) => one === shown) ? [["", ""]] : []
     const hints = [hint, kind === "json" && "as JSON", !isRequired && "optional"].filter(Boolean).join(", ")
     const rows = Math.min(12, shown.split("\n").length + Math.floor(shown.length / 80))
     // a browser drops the first line break of a textarea
     const input =
       kind === "choice"
-        ? markup`<select name="f${i}">${optionsOf([...none, ...choices], shown)}</select>`
-        : markup`<textarea name="f${i}" rows="${rows}" spellcheck="false">${"\n"}${shown}</textarea>`
+        ? markup`<select ${attributes}>${optionsOf([...none, ...choices], shown)}</select>`
+        : markup`<textarea ${attributes} rows="${rows}" spellcheck="false">${"\n"}${shown}</textarea>`
     return markup`<label><span>${labelOf(field)} <small>${hints}</small></span>${input}</label>`
   })
+}
 
 /** JavaScript would round an integer this long, so it travels as text, as in a mailbox. */
 const parse = (text: string): Json =>
@@ -110,13 +133,15 @@ const parse = (text: string): Json =>
   ) as Json
 
 const read = (field: Field, text: string): Result.Result<Json | undefined, string> => {
-  const { isRequired, kind } = field
+  const { isInteger, isRequired, kind } = field
   const isEmpty = (kind === "text" ? text : text.trim()) === ""
   if (isEmpty && !isRequired) return Result.succeed(undefined)
   if (kind === "text") return Result.succeed(text)
   if (isEmpty) return Result.fail(`${labelOf(field)} needs a value.`)
   if (kind === "number" && !/^-?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d{1,2})?$/i.test(text.trim()))
-    return Result.fail(`${labelOf(field)} must be a number such as 12.5.`)
+    return Result.fail(
+      `${labelOf(field)} must be ${isInteger ? "a whole number such as 12" : "a number such as 12.5"}.`
+    )
   return Result.try({ try: () => parse(text), catch: () => `${labelOf(field)} is not valid JSON.` })
 }
 
@@ -135,19 +160,20 @@ export const filled = (
   fields: ReadonlyArray<Field>,
   value: Json | undefined,
   form: { readonly [name: string]: string | undefined }
-): Result.Result<Json | undefined, string> =>
+): Result.Result<Json | undefined, Problem> =>
   Result.gen(function* () {
     let result = value
     for (const [i, field] of fields.entries()) {
       const text = form[`f${i}`] ?? shownOf(field)
       if (text === shownOf(field) && (field.value !== undefined || !field.isRequired)) continue
-      result = withValue(result, field.path, yield* read(field, text))
+      const toProblem = (message: string) => new Problem({ status: 400, message, fields: [`f${i}`] })
+      result = withValue(result, field.path, yield* Result.mapError(read(field, text), toProblem))
     }
     return result
   })
 
 /** The form of a question, or of the parameters of an approval. An inline Effect has no parameters to edit. */
-export const formOf = (question: { readonly kind: string; readonly schema: Json; readonly params?: Json }) => {
+export const formOf = (question: Pick<Question, "kind" | "params" | "schema">): ReadonlyArray<Field> => {
   const { kind, params, schema } = question
   if (kind === "question") return fieldsOf(schema, schema, undefined)
   const edit = listIn(own(schema, "anyOf")).flatMap((one) => own(own(one, "properties"), "params") ?? [])[0]

@@ -21,7 +21,7 @@ import { identityView } from "./identityView.ts"
 import { inboxView } from "./inboxView.ts"
 import { frameOf, page, type Tab } from "./page.ts"
 import { Problem, type Query, type Visit } from "./parts.ts"
-import { header } from "./script.ts"
+import { fieldsHeader, header } from "./script.ts"
 import { sessionsView, sessionView } from "./sessionViews.ts"
 
 export interface Settings {
@@ -76,6 +76,9 @@ const textOf = ({ body }: Request): Effect.Effect<string, Problem> => {
   )
 }
 
+/** A pasted search often ends in a space. */
+const searchFields = new Set(["id", "owner", "text", "tool"])
+
 const tabOf = ({ session, view }: Query): Tab => {
   if (session !== undefined) return "sessions"
   return view === "sessions" || view === "identity" ? view : "inbox"
@@ -103,7 +106,9 @@ export const handlerOf = (settings: Settings): ((request: Request) => Promise<Re
     if (typeof by !== "string" || by === "") return respond(401, stranger)
     if (method === "POST" && readOnly) return respond(403, "This console is read-only.")
     const log = yield* Effect.mapError(settings.log, ({ message }) => new Problem({ status: 503, message }))
-    const given = [...new URL(request.url).searchParams].filter(([, value]) => value !== "")
+    const given = [...new URL(request.url).searchParams]
+      .map(([name, value]) => [name, searchFields.has(name) ? value.trim() : value] as const)
+      .filter(([, value]) => value !== "")
     const visit: Visit = { stories: (stories ??= new Stories(log)), by, readOnly, query: Object.fromEntries(given) }
     if (method === "POST") return respond(200, yield* decide(visit, yield* textOf(request)))
     const { source } = yield* viewOf(visit)
@@ -112,7 +117,9 @@ export const handlerOf = (settings: Settings): ((request: Request) => Promise<Re
   })
   return (request) =>
     answer(request).pipe(
-      Effect.catch(({ message, status }) => Effect.succeed(respond(status, message))),
+      Effect.catch(({ fields = [], message, status }) =>
+        Effect.succeed(respond(status, message, { [fieldsHeader]: fields.join(" ") }))
+      ),
       Effect.catchCause((cause) =>
         Effect.as(logError("the console has failed", cause), respond(500, "The console has failed. See its output."))
       ),

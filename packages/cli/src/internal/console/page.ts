@@ -28,20 +28,21 @@ button[data-copy]{padding:0 8px;font-size:12px}kbd{border:1px solid var(--line);
 .line{display:flex;justify-content:space-between;align-items:center;gap:8px}
 .line b,.brief{white-space:nowrap;overflow:hidden;text-overflow:ellipsis}
 .empty{color:var(--muted);text-align:center;padding:32px 12px}.alarm{color:var(--alarm)}
-.box{border:1px solid;border-left-width:4px;border-radius:6px;padding:8px 12px;margin:14px 0}.box .text{color:var(--fg)}
+.box{border:1px solid;border-left-width:4px;border-radius:6px;padding:8px 12px;margin:14px 0}.box :is(.text,dl){color:var(--fg)}.box dl{margin:8px 0}
+.about{color:var(--muted)}[tabindex="-1"]:focus{outline:0}[aria-invalid=true]{border-color:var(--bad);outline-color:var(--bad);box-shadow:0 0 0 1px var(--bad)}
 .open{display:flex;flex-wrap:wrap;gap:4px 16px;margin:8px 0;overflow-wrap:anywhere}
 .forms,.detail>.decide{margin-top:16px;padding:12px;border:1px solid var(--line);border-radius:6px;background:var(--soft)}
 .forms{display:flex;flex-wrap:wrap;gap:12px 32px;align-items:end}.forms>*{flex:1 1 300px}
 .forms>:has(details[open],div){flex-basis:100%}
 .decide{display:flex;flex-wrap:wrap;gap:8px;align-items:center}.decide>input{flex:1 1 200px}.decide button:not(.main){background:var(--bg)}
-.body>.decide{margin-bottom:8px}.decide>div,.decide>details[open]{flex-basis:100%}.decide>details:not([open]){order:1;margin-left:8px}
+.body>.decide{margin-bottom:8px}#session>.decide{margin:12px 0}#session>.decide>details{margin:0}.decide>div,.decide>details[open]{flex-basis:100%}.decide>details:not([open]){order:1;margin-left:8px}
 .decide label{display:grid;grid-template-columns:200px minmax(0,1fr);gap:2px 12px;margin:8px 0;align-items:center;overflow-wrap:anywhere}
 .decide small{color:var(--muted);display:block}textarea{resize:vertical}
 #notice{position:fixed;inset:auto 16px 16px;margin:0 auto;width:fit-content;max-width:720px;padding:10px 16px;border-radius:6px;background:var(--fg);color:var(--bg);overflow-wrap:anywhere;pointer-events:none}
-#notice:empty{padding:0}#notice.failed{background:var(--bad);color:var(--on)}
+#notice:empty{padding:0}#notice:is(.failed,.unsent){background:var(--bad);color:var(--on)}#notice.unsent{pointer-events:auto;white-space:pre-wrap;max-height:40dvh;overflow-y:auto}
 @media (max-width:800px){.split{display:block;height:auto}.split:not(.chosen)>.detail,.chosen>#list{display:none}#list{border:0}
 .detail{padding:12px}.back{display:block;padding-bottom:8px}.decide label{grid-template-columns:minmax(0,1fr)}.decide button{padding:10px 14px}
-.decide :is(input,select,textarea){font-size:16px}}
+.decide :is(input,select,textarea){font-size:16px}header,header nav{gap:12px}}
 `
 
 let built: { readonly html: string; readonly policy: string } | undefined

@@ -27,15 +27,20 @@ export interface Visit {
   readonly query: Query
 }
 
-/** The page shows `message` as text. */
-export class Problem extends Data.TaggedError("Problem")<{ readonly status: number; readonly message: string }> {}
+/** The page shows `message` as text, and marks the inputs whose names are in `fields`. */
+export class Problem extends Data.TaggedError("Problem")<{
+  readonly status: number
+  readonly message: string
+  readonly fields?: ReadonlyArray<string>
+}> {}
 
 export const orProblem = <A>(
   effect: Effect.Effect<A, Problem | InboxError.InboxError | Log.LogError | QuestionError.QuestionError>
 ): Effect.Effect<A, Problem> =>
   Effect.mapError(effect, (error) => {
-    const status = error._tag === "Problem" ? error.status : error._tag === "LogError" ? 503 : 400
-    return new Problem({ status, message: escape(error.message) })
+    const { fields = [], status } =
+      error._tag === "Problem" ? error : { fields: [], status: error._tag === "LogError" ? 503 : 400 }
+    return new Problem({ status, fields, message: escape(error.message) })
   })
 
 export const linkTo = (query: Query): string =>

@@ -2,37 +2,104 @@
  * The script of the page. It asks for the view that the fragment names, again and again, and Idiomorph merges each into
  * the document. A refresh never touches a form, the focus or what is unfolded.
  */
+import { drafts } from "./drafts.ts"
 
 /** Every request for data has this header. Under `toolscope ui`, its value is the secret. */
 export const header = "x-toolscope-console"
 
+/** A refusal names the inputs at fault in this header. */
+export const fieldsHeader = "x-toolscope-fields"
+
 export const script = `(() => {
 const app = document.getElementById("app"), notice = document.getElementById("notice")
-let secret, tag = "", shown, asked = 0, timer, fading, typing, isDown = false
+let tag = "", shown, asked = 0, timer, fading, typing, isDown = false, hasNavigated = false
+${drafts}
+// Links open in other tabs too, so the tabs share the last secret that has worked, unless the browser forbids storage.
+const sharedSecret = () => { try { return localStorage.getItem("toolscope") ?? undefined } catch {} }
+const shareSecret = () => { try { if (secret) localStorage.setItem("toolscope", secret) } catch {} }
+let secret = sharedSecret()
 
 const takeSecret = () => {
   // a header with other characters would make every request throw
   const given = new URLSearchParams(location.hash.slice(1)).get("secret")?.match(/^[A-Za-z0-9_-]{32}$/)?.[0]
   if (given) { secret = given; history.replaceState(null, "", location.pathname + location.search) }
-  // links open in other tabs too, unless the browser forbids storage
-  try { given ? localStorage.setItem("toolscope", given) : secret = localStorage.getItem("toolscope") ?? secret } catch {}
 }
 
-const say = (text, hasFailed) => {
+const say = (text, kind = "") => {
   clearTimeout(fading)
   notice.textContent = text
-  notice.className = hasFailed ? "failed" : ""
-  if (!hasFailed) fading = setTimeout(() => notice.textContent = "", 4000)
+  notice.className = kind
+  if (kind === "") fading = setTimeout(() => notice.textContent = "", 4000)
 }
 
+const slowMillis = 6000, hopelessMillis = 20000
+
 const ask = async (query, init, headers) => {
+  const controller = new AbortController()
+  const reportDelay = () => { isDown ||= init.method !== "POST"; say("The console is slow to answer. This page may be out of date.", "failed") }
+  const timers = [setTimeout(reportDelay, slowMillis), setTimeout(() => controller.abort(), hopelessMillis)]
   try {
     const address = location.origin + location.pathname + "?" + query
-    const response = await fetch(address, { ...init, redirect: "error", headers: { "${header}": secret ?? "1", ...headers } })
-    return { status: response.status, tag: response.headers.get("etag") ?? "", text: await response.text() }
+    const response = await fetch(address, { ...init, signal: controller.signal, redirect: "error", headers: { "${header}": secret ?? "1", ...headers } })
+    return { status: response.status, headers: response.headers, text: await response.text() }
   } catch {
-    return { status: 0, text: "The console does not answer, or your login has ended. This page may be out of date." }
+    const doubt = init.method === "POST" ? "Your decision may or may not have arrived. It is safe to send it again." : "This page may be out of date."
+    return { status: 0, text: "The console does not answer, or your login has ended. " + doubt }
+  } finally {
+    timers.forEach(clearTimeout)
   }
+}
+
+/** For each view that was left: how far it was scrolled, and which calls were unfolded. */
+const places = new Map()
+const listPanes = () => [...app.querySelectorAll(".split>section")]
+
+const rememberPlace = () => places.set(shown, {
+  y: scrollY,
+  tops: listPanes().map((pane) => pane.scrollTop),
+  unfolded: [...app.querySelectorAll(".call[open]")].map(({ id }) => id)
+})
+
+const returnToPlace = (earlierPanes) => {
+  const place = places.get(shown), focus = app.querySelector(".focus")
+  if (place === undefined) return focus ? focus.scrollIntoView({ block: "center" }) : shown.includes("all=") || scrollTo(0, 0)
+  for (const id of place.unfolded) document.getElementById(id)?.setAttribute("open", "")
+  listPanes().forEach((pane, i) => earlierPanes.includes(pane) || (pane.scrollTop = place.tops[i]))
+  scrollTo(0, place.y)
+}
+
+const focusOutcome = () => {
+  const target = app.querySelector(".outcome") ?? app.querySelector("h1")
+  target?.setAttribute("tabindex", "-1")
+  target?.focus({ preventScroll: true })
+}
+
+const countControls = (form) => form.querySelectorAll("[name],button").length
+
+const show = (query, html) => {
+  const isNew = query !== shown, hadFocus = app.contains(document.activeElement)
+  const earlierForms = [...document.forms], earlierPanes = listPanes()
+  const isKept = (old, next) => old.nodeName === "FORM" && old.getAttribute("id") === next.getAttribute("id")
+  if (isNew) rememberPlace()
+  // a form that gains or loses a control is made anew, and gets its draft back
+  const view = new DOMParser().parseFromString(html, "text/html")
+  for (const old of earlierForms) {
+    const next = view.getElementById(old.getAttribute("id"))
+    if (next === null || countControls(next) !== countControls(old)) old.remove()
+  }
+  Idiomorph.morph(app, [...view.body.childNodes], { morphStyle: "innerHTML", callbacks: {
+    beforeNodeMorphed: (old, next) => !isKept(old, next),
+    beforeAttributeUpdated: (name, _, change) => name !== "tabindex" && (name !== "open" || (isNew && change !== "remove"))
+  } })
+  shown = query
+  if (hasNavigated) for (const field of app.querySelectorAll(".filters [name]:not([type=hidden])")) field.value = new URLSearchParams(query).get(field.name) ?? ""
+  hasNavigated = false
+  const lost = restoreDrafts(earlierForms)
+  const reason = notice.className === "failed" ? notice.textContent : "This has changed meanwhile."
+  if (lost !== "") say(reason + " What you typed was not sent:\\n" + lost, "unsent")
+  document.title = (app.querySelector("h1") ?? app.querySelector("nav [aria-current=true]")).textContent + " · Toolscope"
+  if (isNew) returnToPlace(earlierPanes)
+  if (hadFocus && !app.contains(document.activeElement)) focusOutcome()
 }
 
 const refresh = async () => {
@@ -40,36 +107,29 @@ const refresh = async () => {
   const query = location.hash.slice(1), number = ++asked, began = performance.now(), isNew = query !== shown
   const answer = await ask(query, {}, isNew || tag === "" ? {} : { "if-none-match": tag })
   if (number !== asked) return
+  if (answer.status === 401 && (sharedSecret() ?? secret) !== secret) { secret = sharedSecret(); return refresh() }
   const isGood = answer.status === 200 || answer.status === 304
-  if (!isGood) say(answer.text, true)
+  if (!isGood) say(answer.text, "failed")
   else if (isDown) say("")
   isDown = !isGood
   if (answer.status === 200) {
-    const isKept = (old, next) => old.nodeName === "FORM" && old.getAttribute("id") === next.getAttribute("id") &&
-      old.getElementsByTagName("button").length === next.getElementsByTagName("button").length &&
-      (!isNew || old.contains(document.activeElement))
-    Idiomorph.morph(app, answer.text, { morphStyle: "innerHTML", callbacks: {
-      beforeNodeMorphed: (old, next) => !isKept(old, next),
-      beforeAttributeUpdated: (name, _, change) => name !== "open" || (isNew && change !== "remove")
-    } })
-    tag = answer.tag
-    shown = query
-    document.title = (app.querySelector("h1") ?? app.querySelector("nav [aria-current=true]")).textContent + " · Toolscope"
-    if (isNew) app.querySelector(".focus")?.scrollIntoView({ block: "center" })
-    if (isNew && !app.querySelector(".focus") && !query.includes("all=")) scrollTo(0, 0)
-  } else if (isNew || answer.status === 401) {
+    shareSecret()
+    tag = answer.headers.get("etag") ?? ""
+    show(query, answer.text)
+  } else if (!isGood && (isNew || answer.status === 401)) {
     // the forms of another entry must not pass for this one
     if (answer.status === 401) { app.replaceChildren(); shown = undefined } else app.querySelector(".detail")?.replaceChildren()
     tag = ""
   }
   // a slow view must not keep its server busy
-  if (!document.hidden) timer = setTimeout(refresh, Math.max(1000, 5 * (performance.now() - began)))
+  if (!document.hidden) timer = setTimeout(refresh, Math.max(1000, isGood ? 5 * (performance.now() - began) : 0))
 }
 
 const valuesOf = (form) => [...form.querySelectorAll("[name]")].map(({ name, value }) => [name, value])
 
 const filter = (form) => {
-  history.replaceState(null, "", "#" + new URLSearchParams(valuesOf(form).filter(([, value]) => value !== "")))
+  const entry = new URLSearchParams(location.hash.slice(1)).get("entry") ?? ""
+  history.replaceState(null, "", "#" + new URLSearchParams([...valuesOf(form), ["entry", entry]].filter(([, value]) => value !== "")))
   refresh()
 }
 
@@ -77,20 +137,32 @@ app.addEventListener("submit", async (event) => {
   event.preventDefault()
   const form = event.target, { entry } = form.dataset
   if (entry === undefined) return filter(form)
-  const buttons = [...form.querySelectorAll("button[value]")]
-  const body = JSON.stringify({ entry, action: event.submitter.value, form: Object.fromEntries(valuesOf(form)) })
+  const buttons = [...form.querySelectorAll("button[value]")], action = event.submitter.value, draft = drafts.get(entry)
+  const body = JSON.stringify({ entry, action, form: Object.fromEntries(valuesOf(form)) })
+  // A refresh may show the decision before its request has returned. A retry stores no note, so its draft stays unsent.
+  const wasUnsent = draft?.isUnsent
+  if (draft && action !== "retry") draft.isUnsent = false
+  // a disabled button would drop the keyboard's focus
+  focusOutcome()
   for (const button of buttons) button.disabled = true
-  const { status, text } = await ask("", { method: "POST", body }, { "content-type": "application/json" })
+  const { headers, status, text } = await ask("", { method: "POST", body }, { "content-type": "application/json" })
   for (const button of buttons) button.disabled = false
-  say(text, status !== 200)
+  if (draft && status !== 200) draft.isUnsent = wasUnsent
+  const atFault = [...form.elements].filter(({ name }) => name && headers?.get("${fieldsHeader}")?.split(" ").includes(name))
+  for (const field of form.elements) field.ariaInvalid = atFault.includes(field) ? "true" : null
+  if (status !== 200) (atFault[0] ?? event.submitter).focus()
+  isDown = false
+  say(text, status === 200 ? "" : "failed")
   refresh()
 })
 
-app.addEventListener("input", ({ target: { form } }) => {
-  const approve = form.querySelector("[data-changed]")
-  if (approve) approve.textContent = approve.dataset.changed
+app.addEventListener("input", ({ target }) => {
+  const { form } = target
   clearTimeout(typing)
-  if (form.matches(".filters")) typing = setTimeout(filter, 200, form)
+  if (form.matches(".filters")) return void (typing = setTimeout(filter, 200, form))
+  saveDraft(target)
+  target.ariaInvalid = null
+  if (!isDown && !form.querySelector("[aria-invalid]")) say("")
 })
 
 app.addEventListener("click", ({ target }) => {
@@ -103,6 +175,8 @@ app.addEventListener("click", ({ target }) => {
 addEventListener("keydown", (event) => {
   if (event.ctrlKey || event.metaKey || event.altKey) return
   if (event.key === "Escape") return document.activeElement.blur()
+  // A field of one line takes a line break only with Shift. Without that, Enter would change its value unseen.
+  if (event.key === "Enter" && !event.shiftKey && !event.isComposing && event.target.matches("textarea[rows='1']")) event.preventDefault()
   if (event.target.matches("input,select,textarea")) return
   if (event.key === "/") { event.preventDefault(); return app.querySelector("[type=search]")?.focus() }
   if (event.key !== "j" && event.key !== "k") return
@@ -113,8 +187,9 @@ addEventListener("keydown", (event) => {
   if (next?.closest("#list")) next.click()
 })
 
-addEventListener("hashchange", () => { clearTimeout(typing); takeSecret(); say(""); refresh() })
+addEventListener("hashchange", () => { clearTimeout(typing); hasNavigated = true; takeSecret(); say(""); refresh() })
 document.addEventListener("visibilitychange", () => document.hidden || refresh())
+history.scrollRestoration = "manual"
 takeSecret()
 refresh()
 })()`

@@ -4,6 +4,7 @@
 import { chatOf } from "@toolscope/core/internal/shared/chats"
 import type { SqlLog } from "@toolscope/durable"
 import {
+  type Call,
   callsIn,
   costText,
   dateOf,
@@ -18,9 +19,11 @@ import {
   type View
 } from "@toolscope/trace/internal/shared/story"
 import * as Effect from "effect/Effect"
+import { waitStatuses } from "../sessions/jobWaits.ts"
 import { cursorOf, placeOf } from "../sessions/sessionList.ts"
 import { states, type Told } from "../sessions/stories.ts"
 import { identityLinkIn } from "./identityView.ts"
+import { jobFormsOf, waitOf } from "./jobView.ts"
 import { ago, linkTo, orProblem, Problem, type Query, search, select, type Visit } from "./parts.ts"
 import { stopFormIn } from "./stopCall.ts"
 
@@ -45,10 +48,12 @@ export const sessionView = ({ query, readOnly, stories }: Visit): Effect.Effect<
     return markup`
       <main id="session" class="page">
         ${headOf(story, status, owner && `belongs to ${owner}`, `began ${dateOf(startedAt)}`, chat)}
+        ${waitOf(told)}
         <p class="open">${open.map(
           (entry) =>
             markup`<a href="${linkTo({ entry: entry.id })}">${entry.tool}: ${statusOfEntry(entry).words.toLowerCase()}</a>`
         )}</p>
+        ${!readOnly && jobFormsOf(told)}
         ${stepsOf(story.steps, { focus: query["call"], links: linksIn(query), actions })}
         ${background.length > 0 && markup`<h2>Background calls</h2>${background.map(link)}`}
       </main>`
@@ -64,32 +69,45 @@ const filtersOf = (query: Query): Markup => markup`
       query,
       "state",
       "Any state",
-      Object.entries(states).map(([state, { words }]) => [state, words])
+      Object.entries({ ...states, ...waitStatuses }).map(([state, { words }]) => [state, words])
     )}
     ${select(
       query,
       "outcome",
       "Any outcome",
-      outcomes.map((outcome) => [outcome, `A call is ${outcome.toLowerCase()}`])
+      outcomes.map((outcome) => [
+        outcome,
+        outcome === "Unknown" ? "A call may have happened" : `A call is ${outcome.toLowerCase()}`
+      ])
     )}
     <div><label>Last active from <input type="date" name="from" value="${query["from"]}"></label> <label>to <input type="date" name="to" value="${query["to"]}"></label></div>
   </form>`
 
-const passes = ({ outcome, state, tool }: Query, told: Told): boolean =>
-  (state ?? told.state) === told.state &&
-  ((tool ?? outcome) === undefined ||
-    callsIn(told.story.steps).some(
-      (call) => (tool ?? call.tool) === call.tool && (outcome ?? call.lane.outcome) === call.lane.outcome
-    ))
+/** A write that has failed with a 504 may have happened too, although its outcome is `Failed`. */
+const mayHaveHappened = ({ entries, status }: Call): boolean =>
+  /may have happened/i.test(status.words) ||
+  entries.some(({ closed, kind }) => kind === "doubt" && closed === undefined)
 
-const rowOf = ({ id, owner, status, story, updatedAt }: Told): Markup => {
+const hasOutcome = (call: Call, outcome: string | undefined): boolean =>
+  outcome === "Unknown" ? mayHaveHappened(call) : (outcome ?? call.lane.outcome) === call.lane.outcome
+
+/** "Waiting" stands for every kind of wait. */
+const isInState = ({ job, state }: Told, wanted: string): boolean =>
+  job?.wait === undefined ? wanted === state : wanted === job.wait.for || wanted === "suspended"
+
+const passes = ({ outcome, state, tool }: Query, told: Told): boolean =>
+  (state === undefined || isInState(told, state)) &&
+  ((tool ?? outcome) === undefined ||
+    callsIn(told.story.steps).some((call) => (tool ?? call.tool) === call.tool && hasOutcome(call, outcome)))
+
+const rowOf = ({ id, job, owner, status, story, updatedAt }: Told): Markup => {
   const [first] = story.steps.flatMap((step) => (step.kind === "said" ? [step.text] : []))
   const tools = [...new Set(callsIn(story.steps).map(({ tool }) => tool))].join(", ")
   const facts = [owner ?? "", tools, costText(story.cost)].filter((fact) => fact !== "")
   return markup`
     <li><a class="row" href="${linkTo({ session: id })}">
       <span class="line"><b>${plain(id, 100)}</b>${pill(status)}</span>
-      <span class="brief">${plain(first ?? "", 200)}</span>
+      <span class="brief">${plain(job?.wait === undefined ? (first ?? "") : `${job.wait.why} ${job.wait.nestedJob ?? ""}`, 200)}</span>
       <span class="meta">${ago(updatedAt)}${facts.map((fact) => ` · ${plain(fact, 120)}`)}</span>
     </a></li>`
 }
@@ -115,17 +133,23 @@ export const sessionsView = ({ query, stories }: Visit): Effect.Effect<Markup, P
       placeOf(query["after"]),
       ({ message }) => new Problem({ status: 400, message })
     )
-    const limit = (outcome ?? owner ?? state ?? tool) === undefined ? pageSize + 1 : maxSessions
+    const limit = (id ?? outcome ?? owner ?? state ?? tool) === undefined ? pageSize + 1 : maxSessions
     const [since, before] = [yield* dayOf(query["from"], 0), yield* dayOf(query["to"], day)]
-    const sessions = yield* stories.log.page({ after, before, id, limit, since })
+    const sessions = yield* stories.log.page({ after, before, limit, since })
+    // A session with exactly this id comes first, however old it is.
+    const exact = id === undefined || after !== undefined ? [] : yield* stories.log.page({ before, id, since })
     const [found, until] = [[] as Array<Told>, Date.now() + maxMillis]
     let last: SqlLog.StoredSession | undefined
-    for (const session of sessions) {
-      if (found.length === pageSize || Date.now() > until) break
-      last = session
-      if (owner !== undefined && (yield* stories.control(session.id)).owner !== owner) continue
+    const addIfItPasses = Effect.fnUntraced(function* (session: SqlLog.StoredSession) {
+      if (owner !== undefined && (yield* stories.control(session.id)).owner !== owner) return
       const told = yield* stories.tell(session)
       if (passes(query, told)) found.push(told)
+    })
+    yield* Effect.forEach(exact, addIfItPasses)
+    for (const session of sessions) {
+      if (found.length === pageSize || (last !== undefined && Date.now() > until)) break
+      last = session
+      if (session.id !== id && session.id.toLowerCase().includes(id?.toLowerCase() ?? "")) yield* addIfItPasses(session)
     }
     const next = last !== undefined && (last !== sessions.at(-1) || sessions.length === limit) ? last : undefined
     const older =

@@ -5,17 +5,21 @@
 import { type Inbox, type Log, Session } from "@toolscope/core"
 import { backgroundSessionsIn, chatOf, findChatOwner, readControlMailbox } from "@toolscope/core/internal/shared/chats"
 import { inboxMailboxOf } from "@toolscope/core/internal/shared/inbox"
+import type { Tick } from "@toolscope/core/internal/shared/runners"
 import { entryAsOf, isScheduledForLater, type Facts, readFacts } from "@toolscope/core/internal/shared/story"
 import type { SqlLog } from "@toolscope/durable"
-import { make, type Status, statusOfOpen, type Story } from "@toolscope/trace/internal/shared/story"
+import { make, type Status, type Story } from "@toolscope/trace/internal/shared/story"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import { hostname } from "node:os"
+import { afterExpiries, type JobState, readJobState, statusOfJob } from "./jobWaits.ts"
 import { isAlive, stateOf, type Summary } from "./summary.ts"
 
 export interface Told extends SqlLog.StoredSession {
   readonly story: Story
   readonly state: Summary["state"]
+  /** Absent for a chat. */
+  readonly job: JobState | undefined
   /** Never green while an entry is open. */
   readonly status: Status
   /** Open and closed, including those of a chat's background calls. */
@@ -43,6 +47,7 @@ interface Replayed {
   readonly facts: Facts
   readonly runs: ReadonlyArray<Session.StoredRun>
   readonly status: Session.Status
+  readonly job: JobState | undefined
   last?: { readonly sign: string; readonly story: Story }
 }
 
@@ -78,7 +83,7 @@ export class Stories {
     return Effect.gen({ self: this }, function* () {
       const { log } = this
       const known = this.known.get(id)
-      const mail = [yield* log.mail(id), yield* log.mail(inboxMailboxOf(id))]
+      const mail = [yield* log.mail(id), yield* log.mail(inboxMailboxOf(id))] as const
       if (known !== undefined && known.ticks > 0 && log.read.without !== undefined) {
         // the last tick tells a session from an earlier one of the same id
         const rest = yield* log.read.without(id, { from: 0, to: known.ticks - 1 })
@@ -87,7 +92,14 @@ export class Stories {
       const { ticks, ...facts } = yield* readFacts(log, id)
       const same = { ...log, read: () => Effect.succeed(ticks) }
       const [runs, status] = [yield* Session.runs(same, id), yield* Session.status(same, id)]
+      const entries = facts.rows.map(({ entry }) => entry)
+      const job = yield* readJobState(log, id, {
+        ticks: ticks as unknown as ReadonlyArray<Tick>,
+        mail: mail[0],
+        entries
+      })
       return this.remember(id, {
+        job,
         ticks: ticks.length,
         sign: JSON.stringify([mail, ticks.slice(-1)]),
         facts,
@@ -121,12 +133,14 @@ export class Stories {
       const sign = JSON.stringify([state, entries])
       if (replayed.last?.sign !== sign)
         replayed.last = { sign, story: make(session.id, replayed.facts, entries, state === "running") }
-      const status = statusOfOpen(entries) ?? states[state]
+      const job = replayed.job && afterExpiries(replayed.job, entries)
+      const status = statusOfJob(job, entries) ?? states[state]
       return {
         ...session,
         ...control,
         story: replayed.last.story,
         state,
+        job,
         status,
         entries,
         claiming: replayed.facts.claiming

@@ -64,7 +64,7 @@ const editFieldPattern =
   /^(?:(?:new|tool|effective)?(?:args?|arguments?|inputs?|params?|parameters?)|(?:edit|override|change|patch)e?s?|(?:edited|updated|modified|changed|corrected|overridden|override)(?:args?|arguments?|inputs?|params?|parameters?|action|call|values?)?)$/
 
 /** The fields of an approval that look like an edit. If we ignored them, the call would run with the values that the person meant to replace. */
-export const findMisplacedEdits = (question: Question, answer: unknown): Issues => {
+const findMisplacedEdits = (question: Question, answer: unknown): Issues => {
   if (!isRecord(answer) || answer["approved"] !== true) return []
   const params = answer["params"] ?? question.params
   const declared = definitionsOf(question)[editDefinitionName]
@@ -88,6 +88,29 @@ export const findMisplacedEdits = (question: Question, answer: unknown): Issues 
     return [{ pointer: toJsonPointer([key]), message }]
   })
 }
+
+const listTexts = (json: unknown, path: ReadonlyArray<string> = []): ReadonlyArray<readonly [string, typeof path]> => {
+  if (typeof json === "string") return [[json, path]]
+  if (typeof json !== "object" || json === null) return []
+  return Object.entries(json).flatMap(([key, value]) => listTexts(value, [...path, key]))
+}
+
+/** The texts of an edit in which somebody has typed around or into a mask. The tool would get that mask in place of the secret. */
+const findEditedMasks = (question: Question, answer: unknown): Issues => {
+  const shownTexts = new Set(listTexts(question.params).map(([text]) => text))
+  const isEditedMask = (text: string): boolean =>
+    /<redacted\b|\bredacted>/.test(text) && !/^<redacted\b[^<>]*>$/.test(text) && !shownTexts.has(text)
+  const message = "this value contains the mask of a secret: leave the mask exactly as it was, or replace all of it"
+  return listTexts(findEditInAnswer(question, answer)).flatMap(([text, path]) =>
+    isEditedMask(text) ? [{ pointer: `/params${toJsonPointer(path)}`, message }] : []
+  )
+}
+
+/** The faults with which a call would run with other values than the person meant, although its schema accepts them. */
+export const findLostEdits = (question: Question, answer: unknown): Issues => [
+  ...findMisplacedEdits(question, answer),
+  ...findEditedMasks(question, answer)
+]
 
 /** Throws if Effect cannot import the JSON Schema. */
 const makeSchemaChecker = (schema: unknown): ((json: unknown) => Issues) => {
@@ -141,4 +164,4 @@ export const findAnswerSchemaIssues = ({ kind, schema }: Question, answer: unkno
 
 /** The faults of an answer that its question alone reveals. The schema of the tool may find more. */
 export const findAnswerIssues = (question: Question, answer: unknown): Issues =>
-  question.kind === "approval" ? [...findMisplacedEdits(question, answer), ...findEditIssues(question, answer)] : []
+  question.kind === "approval" ? [...findLostEdits(question, answer), ...findEditIssues(question, answer)] : []

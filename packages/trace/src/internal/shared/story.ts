@@ -11,6 +11,7 @@ export {
   closedAs,
   decisionOf,
   headingOf,
+  isAnswerUnread,
   isOpen,
   promptOf,
   statusOfEntry,

@@ -29,5 +29,6 @@ summary{cursor:pointer}
 .what::before{content:"▸";display:inline-block;width:16px}[open]>summary>.what::before{content:"▾"}
 .took,.note{color:var(--muted);font-size:12px}.took{text-align:right}.note{grid-column:1/-1;padding-left:16px;overflow-wrap:anywhere}
 .body{padding:6px 10px 10px 26px}.links{margin:8px 0 0;font-size:12px}.links a{margin-right:10px}.more{display:block;padding:8px 12px}
-@container (max-width:520px){.call>summary{grid-template-columns:minmax(0,1fr) auto}.call>summary svg,.took{display:none}.body{padding-left:10px}}
+@container (max-width:520px){.call>summary{grid-template-columns:minmax(0,1fr) auto}.call>summary .pill{grid-area:1/2}
+.call>summary svg{grid-area:2/1/3/3;width:calc(100% - 88px);margin-left:16px}.took{grid-area:2/1/3/3}.body{padding-left:10px}}
 `

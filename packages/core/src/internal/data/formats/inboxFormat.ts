@@ -160,7 +160,7 @@ export type InboxQuery = {
   /** Only sessions whose ids begin with this. */
   readonly prefix?: string | undefined
   readonly tool?: string | undefined
-  /** Text in the masked parameters, the key or the `requestId`, in upper or lower case. */
+  /** Text in the masked parameters, the id of the session, the key or the `requestId`, in upper or lower case. */
   readonly text?: string | undefined
   /** Only entries whose `at` is this time or later. */
   readonly since?: number | undefined

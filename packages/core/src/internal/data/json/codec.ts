@@ -387,6 +387,10 @@ export const revealsSecrets = (schema: AST.AST): boolean => {
  */
 const maxSuspendedSchemas = 2_000
 
+/** Whether any part of a schema is `Redacted`. Call it only for a schema that has compiled. */
+export const hasRedactedPart = (schema: AnySchema): boolean =>
+  isEffectSchema(schema) && mayHaveSecrets(listSchemaParts(schema.ast))
+
 const mayHaveSecrets = (parts: ReadonlySet<AST.AST> | "endless"): boolean =>
   parts === "endless" || [...parts].some(isSecret)
 

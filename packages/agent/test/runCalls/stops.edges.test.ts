@@ -43,7 +43,7 @@ const title = LanguageModel.generateText({ prompt: "A title, please" })
 const on = (log: Log.Log) => Effect.provideService(Log.Current, log)
 
 const withSlowIndex = (log: Log.Log): Log.Log =>
-  extendStore({ ...log }, { writes: { ...storeOf(log).writes!, since: () => Effect.never } as never })
+  extendStore({ ...log }, { writes: { ...storeOf(log).writes!, since: () => Effect.never } })
 
 describe("an unusual history", () => {
   test("gets no result for a call that the provider runs", function* () {

@@ -15,6 +15,7 @@ import type { Encoded } from "../data/json/codec.ts"
 import { toComparable } from "../data/json/json.ts"
 import { requireSync } from "../plan/faults.ts"
 import { type CompiledPlan, type CompiledNode, functionPlaceholder, rootNode } from "../plan/node.ts"
+import type { QuorumResults } from "./agreements.ts"
 import type { CallFacts, Calls } from "./facts.ts"
 
 interface Run {
@@ -73,10 +74,21 @@ export const doChildrenAgree = (run: Run, quorum: number, a: number, b: number):
   // a plan that was read from the log lacks the function
   if (node.policy !== "quorum" || node.agree === functionPlaceholder) return false
   if (node.agree !== true) return requireSync(node.agree!(planValueOf(run, a) as never, planValueOf(run, b) as never))
-  // `compile` allows no `settled` here, so the values contain no outcomes
-  const json = (root: number) => planJsonOf(run, root, () => undefined)
-  const comparisonCache = comparisonCacheOf(run.compiled.nodes[quorum]!)
-  return Equal.equals(toComparable(json(a), comparisonCache), toComparable(json(b), comparisonCache))
+  return Equal.equals(comparableResultOf(run, quorum, a), comparableResultOf(run, quorum, b))
+}
+
+/** `compile` allows no `settled` below such a quorum, so the values contain no outcomes. */
+const comparableResultOf = (run: Run, quorum: number, child: number): unknown =>
+  toComparable(planJsonOf(run, child, () => undefined), comparisonCacheOf(run.compiled.nodes[quorum]!))
+
+/** Returns the results of a quorum with `agree: true`. The user's `Equivalence` has no hash, so its quorum has none. */
+export const findEqualityResults = (run: Run, quorum: number): QuorumResults | undefined => {
+  const { node } = run.compiled.nodes[quorum]!
+  if (node.policy !== "quorum" || node.agree !== true) return undefined
+  return {
+    comparableOf: (child) => comparableResultOf(run, quorum, child),
+    beginsGroup: (child) => run.decisionState.agreesWith[child] === child
+  }
 }
 
 /** By quorum: a cache for `toComparable`. A quorum may compare each result many times, but copies it only once. */

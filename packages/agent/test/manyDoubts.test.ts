@@ -11,7 +11,9 @@ it.effect("among many doubts, blocks exactly the calls that repeat one which is 
       parameters: Schema.Struct({ invoice: Schema.Int, text: Schema.String }),
       contract: Contract.request({ landsWithin: 0 }),
       handler: ({ invoice }) =>
-        Effect.suspend(() => (sent.push(invoice), Effect.fail(Object.assign(new Error("bad gateway"), { status: 502 }))))
+        Effect.suspend(
+          () => (sent.push(invoice), Effect.fail(Object.assign(new Error("bad gateway"), { status: 502 })))
+        )
     })
     const clearThird = Effect.gen(function* () {
       const { items } = yield* Inbox.list(log)

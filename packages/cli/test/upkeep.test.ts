@@ -8,7 +8,7 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { randomBytes } from "node:crypto"
 import { readFileSync, statSync } from "node:fs"
-import { DatabaseSync } from "node:sqlite"
+import { DatabaseSync, StatementSync } from "node:sqlite"
 import { folder, inProcess } from "./command.ts"
 
 const Pay = Tool.make("pay", {
@@ -105,4 +105,22 @@ it("lists a merged try once its successor is deleted, and shows its release", as
   const [, token] = /inbox release (\S+)/.exec(await run("inbox", "identity", "pay", "7"))!
   await run("inbox", "release", token!, "--by", "Ada", "--note", "not at the bank")
   assert.match(await run("inbox", "show", id), /released .* by Ada \(not at the bank\)/)
+})
+
+it("deletes old jobs in batches, and needs no statement for each one", async () => {
+  using dir = folder()
+  const countStatements = async (count: number): Promise<number> => {
+    const file = dir.path(`${count}.db`)
+    const ids = Array.from({ length: count }, (_, i) => `job-${i}`)
+    const step = Session.step("step", Effect.void, { success: Schema.Void })
+    await Effect.flatMap(SqliteLog.make(file), (log) =>
+      Effect.forEach(ids, (id) => Session.run(step, { id, log }))
+    ).pipe(Effect.scoped, Effect.runPromise)
+    vi.setSystemTime(Date.now() + 60_000)
+    using all = vi.spyOn(StatementSync.prototype, "all")
+    const { stdout } = await inProcess(["sessions", "delete", "--before", "1 second", "--json", "--log", file])
+    assert.sameMembers(JSON.parse(stdout).deleted, ids)
+    return all.mock.calls.length
+  }
+  assert.strictEqual(await countStatements(10), await countStatements(2))
 })

@@ -19,12 +19,14 @@ const listFirmParams = (path: string, name: string, value: unknown): ReadonlyArr
   if (isRecord(value))
     return Object.entries(value).flatMap(([key, inner]) => listFirmParams(`${path}/${JSON.stringify(key)}`, key, inner))
   // arrays are compared item by item only if their lengths are equal
-  if (Array.isArray(value)) return value.flatMap((item, i) => listFirmParams(`${path}/${i} of ${value.length}`, name, item))
+  if (Array.isArray(value))
+    return value.flatMap((item, i) => listFirmParams(`${path}/${i} of ${value.length}`, name, item))
   const isFirm = value !== null && !isProse(value) && !isKeyParameter(name)
   return isFirm ? [[path, Hash.string(JSON.stringify(value))]] : []
 }
 
-const firmParamsOf = (params: string): ReadonlyMap<string, number> => new Map(listFirmParams("", "", JSON.parse(params)))
+const firmParamsOf = (params: string): ReadonlyMap<string, number> =>
+  new Map(listFirmParams("", "", JSON.parse(params)))
 
 /** Parameters that cannot be hashed share one label. */
 const labelDecodedParams = (params: unknown): string =>
@@ -94,7 +96,10 @@ export class LikenessIndex {
 }
 
 /** A near write has the call's value in every firm parameter that both have. So the rarest of those values selects enough. */
-const listNearIds = ({ ids, idsByPathAndValue }: Shape, firmParams: ReadonlyMap<string, number>): ReadonlyArray<string> => {
+const listNearIds = (
+  { ids, idsByPathAndValue }: Shape,
+  firmParams: ReadonlyMap<string, number>
+): ReadonlyArray<string> => {
   let fewestIds: ReadonlyArray<string> = ids
   for (const [path, idsByValue] of idsByPathAndValue) {
     const value = firmParams.get(path)

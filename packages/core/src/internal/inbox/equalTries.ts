@@ -8,6 +8,7 @@ import type { InboxClosing } from "../../Format.ts"
 import type { Log, LogError } from "../../Log.ts"
 import { closeEntry, readRecords, writeRecord } from "../log/inbox/records.ts"
 import { isMerged, isRaised, listEarlierTries, listLaterTries, raiseEntry, type TryEntry } from "../log/inbox/tries.ts"
+import type { Repeat } from "../plan/duplicateDecision.ts"
 import type { LooseEnd } from "./history.ts"
 
 /**
@@ -37,11 +38,10 @@ export const wasEarlierTryAlerted = (
 export const closeEqualTries = Effect.fnUntraced(function* (
   log: Log,
   { id, session }: Omit<TryEntry, "records">,
-  { call }: LooseEnd,
+  repeat: Repeat | undefined,
   closing: InboxClosing,
   prefix: string = ""
 ): Effect.fn.Return<void, LogError> {
-  const { repeat } = call.spec
   if (repeat?.once === undefined) return
   const thisTry = { id, session, records: yield* readRecords(log, session) }
   const laterTries = yield* listLaterTries(log, thisTry)

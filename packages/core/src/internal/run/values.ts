@@ -79,7 +79,10 @@ export const doChildrenAgree = (run: Run, quorum: number, a: number, b: number):
 
 /** `compile` allows no `settled` below such a quorum, so the values contain no outcomes. */
 const comparableResultOf = (run: Run, quorum: number, child: number): unknown =>
-  toComparable(planJsonOf(run, child, () => undefined), comparisonCacheOf(run.compiled.nodes[quorum]!))
+  toComparable(
+    planJsonOf(run, child, () => undefined),
+    comparisonCacheOf(run.compiled.nodes[quorum]!)
+  )
 
 /** Returns the results of a quorum with `agree: true`. The user's `Equivalence` has no hash, so its quorum has none. */
 export const findEqualityResults = (run: Run, quorum: number): QuorumResults | undefined => {

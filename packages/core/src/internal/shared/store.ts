@@ -9,3 +9,5 @@ export { type AppendHint, type FollowUp, FollowUps } from "../log/sharedCommit.t
 export { extendStore, type StoreMembers, storeOf } from "../log/store.ts"
 export { withGapReader } from "../log/storeLink.ts"
 export type { TransactionBlockCheck } from "../log/transactions.ts"
+export { IsPoll } from "../log/polls.ts"
+export type { ReadVersion } from "../log/store.ts"

@@ -39,7 +39,7 @@ export const storeGivenResult = (
   { id, session }: EntryAddress,
   closing: InboxClosing,
   json: Json
-): Effect.Effect<unknown, LogError> =>
+): Effect.Effect<boolean, LogError> =>
   writeRecord(log, session, ["found", id, nameResultOf(closing)], { version, json })
 
 export const readFoundResult = (records: InboxRecords, entryId: string): FoundResult | undefined => {

@@ -1,19 +1,23 @@
 /** Exceeds each limit, and prints the refusals as JSON. `table.test.ts` runs this under a cap on memory and time. */
 import { Runner, Server } from "@toolscope/cluster"
 import { CodeMode } from "@toolscope/code"
-import { Contract, Fanout, Plan, PlanDocument, type Tool } from "@toolscope/core"
+import { Contract, Fanout, Plan, PlanDocument, Tool } from "@toolscope/core"
+import { SqliteLog } from "@toolscope/durable"
 import { Gateway, McpTools } from "@toolscope/mcp"
-import { Http } from "@toolscope/node"
+import { Http, Isolated, Shell } from "@toolscope/node"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Redacted from "effect/Redacted"
 import type { Scope } from "effect/Scope"
 import assert from "node:assert"
 import { once } from "node:events"
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
+import { tmpdir } from "node:os"
 import { Readable } from "node:stream"
 import { json } from "node:stream/consumers"
+import { makeConsole } from "toolscope/ui"
 import { freePort } from "../../../../cluster/test/chaos/proxy.ts"
 import { chatTrials, say, sendTwoScans } from "./chats.ts"
 import { emptyObjects, megabyte, megabytes, nested, postJson, readWithStatus, type Trials } from "./inputs.ts"
@@ -54,18 +58,26 @@ function* mcpAnswer(id: number, name: string): Generator<Buffer | string> {
   yield "}}}"
 }
 
+/** A page of a list that never ends. */
+const endlessList = (page: number, descriptionLength: number): object => ({
+  tools: [{ name: `t${page}`, description: "x".repeat(descriptionLength), inputSchema: { type: "object" } }],
+  nextCursor: String(page)
+})
+
 /** Sends the body that the path names, or as an MCP server the one that the tool's name does. */
 const service = createServer((request, response) => {
   const send = (type: string, chunks: Iterable<Buffer | string>) =>
     void Readable.from(chunks).pipe(response.writeHead(200, { "content-type": type }))
-  if (request.url !== "/mcp") return send("application/json", bodies[request.url!.slice(1)]!())
+  const [path = "", descriptionLength] = request.url!.slice(1).split("?")
+  if (path !== "mcp") return send("application/json", bodies[path]!())
   if (request.method !== "POST") return void response.writeHead(405).end()
   void json(request).then((message) => {
     const { id, method, params: { name = "" } = {} } = message as McpRequest
     if (id === undefined) return void response.writeHead(202).end()
     if (name === "lines" || name === "comments") return send("text/event-stream", bodies[name]!())
     if (name !== "") return send("application/json", mcpAnswer(id, name))
-    const result = mcpResults[method]
+    const isEndless = method === "tools/list" && descriptionLength !== undefined
+    const result = isEndless ? endlessList(id, Number(descriptionLength)) : mcpResults[method]
     const answer = result === undefined ? { error: { code: -32601, message: "unknown method" } } : { result }
     send("application/json", [JSON.stringify({ jsonrpc: "2.0", id, ...answer })])
   })
@@ -84,6 +96,36 @@ const callMcp = (name: string) => () =>
       call(tools.find((tool) => tool.name.endsWith(name))!)
     )
   )
+
+const listMcp = (descriptionLength: number) => () =>
+  refusalOf(McpTools.connect({ mcpServers: { s: { url: `${serviceUrl}/mcp?${descriptionLength}` } } }))
+
+const askConsole = (): Promise<string> =>
+  run(
+    Effect.flatMap(SqliteLog.make(":memory:"), (log) => {
+      const { fetch } = makeConsole({ log, user: () => "ada" })
+      const request = postJson("http://localhost/", megabytes(5), { "x-toolscope-console": "1" })
+      return Effect.promise(() => readWithStatus(413, fetch(request)))
+    })
+  )
+
+const callIsolated = async (): Promise<string> => {
+  const folder = mkdtempSync(`${tmpdir()}/limits-`)
+  const module = `${folder}/large.mjs`
+  writeFileSync(module, 'export const large = () => "x".repeat(70e6)')
+  const Large = Isolated.tool("large", { module, export: "large", contract: Contract.readOnly })
+  return refusalOf(call(Large)).finally(() => rmSync(folder, { recursive: true }))
+}
+
+const flood = "yes | head -c 20000000"
+
+const countShellOutput = (): Promise<string> =>
+  run(Effect.map(Fanout.call(Shell.tool("shell"), { command: flood }), ({ output }) => String(output.length)))
+
+const countShellStream = (): Promise<string> => {
+  const handler = () => Effect.map(Shell.run(flood), ({ stdout }) => String(stdout.length))
+  return run(Fanout.call(Tool.make("flood", { contract: Contract.command(), handler })))
+}
 
 const parsePlan = (plan: () => string) => () => refusalOf(PlanDocument.parse(`{"toolscope":1,"plan":${plan()}}`, []))
 
@@ -132,6 +174,11 @@ const trials: Trials = {
   "an answer to `Http.tool`": [callHttp("bytes"), callHttp("values"), callHttp("levels")],
   "an MCP server's answer": [callMcp("bytes"), callMcp("values"), callMcp("levels")],
   "an MCP server's stream": [callMcp("lines"), callMcp("comments")],
+  "an MCP server's list of tools, resources or prompts": [listMcp(1), listMcp(4e6)],
+  "a request to the console": [askConsole],
+  "a result of `Isolated.tool`": [callIsolated],
+  "the output of `Shell.tool`": [countShellOutput],
+  "a stream of `Shell.run`": [countShellStream],
   "a message to the gateway": [() => askGateway(megabytes(17)), () => askGateway([emptyObjects(1_100_000)])],
   "a request to `toolscope serve`": [() => askServer(`"${megabyte.toString()}"`), () => askServer(nested(600))],
   "a program of code mode": [

@@ -13,7 +13,7 @@ const parameters = Schema.Struct({ i: Schema.Int })
 
 const writeWith = (handler: (i: number) => Work, approval: "always" | "never" = "never") => {
   const contract = Contract.request({ landsWithin: 0 })
-  const Write = Tool.make("write", { parameters, contract, approval, handler: ({ i }) => handler(i) })
+  const Write = Tool.make("write", { parameters, failure: Schema.Unknown, contract, approval, handler: ({ i }) => handler(i) })
   return (i: number) => Plan.call(Write, { i })
 }
 

@@ -5,6 +5,7 @@ import { createChats } from "@toolscope/ai-sdk/chat"
 import { CodeMode } from "@toolscope/code"
 import { Contract, Session, Tool } from "@toolscope/core"
 import { SqliteLog } from "@toolscope/durable"
+import { contract as promiseContract } from "@toolscope/promise"
 import { isStepCount, type LanguageModel, streamText, tool } from "ai"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -68,7 +69,7 @@ const makeSdkModel = ({ turns, width }: Script): LanguageModel => {
 const prepareSdk = (script: Script) => {
   const { check, execute } = countCalls(script)
   const tools = { write: tool({ inputSchema: z.object({ i: z.number() }), execute }) }
-  return { check, tools, model: makeSdkModel(script), contracts: { write: contract } }
+  return { check, tools, model: makeSdkModel(script), contracts: { write: promiseContract.request({ landsWithin: 0 }) } }
 }
 
 const interfaces: Readonly<Record<string, (script: Script) => ReturnType<Feature["prepare"]>>> = {

@@ -4,6 +4,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as References from "effect/References"
+import { Console } from "node:console"
 import { parseArgs } from "node:util"
 import type { Feature } from "./features/feature.ts"
 import { jobFeatures, programFeatures } from "./features/jobs.ts"
@@ -45,8 +46,12 @@ const measureCost = ({ prepare }: Feature, n: number): Promise<number> =>
     return (system + user) / n
   }).pipe(Effect.scoped, Effect.provideService(References.MinimumLogLevel, "None"), Effect.runPromise)
 
+// The adapters warn through the global console, which would mix their lines with the table.
+const output = console
+globalThis.console = new Console(process.stderr)
+
 const rows = []
-if (!flags.json) console.log("| feature | size | µs per item | at ten times the size | ratio |\n| --- | ---: | ---: | ---: | ---: |")
+if (!flags.json) output.log("| feature | size | µs per item | at ten times the size | ratio |\n| --- | ---: | ---: | ---: | ---: |")
 for (const feature of features) {
   // some plans need an even number of calls
   const size = 2 * Math.ceil((feature.usualSize * scale) / 2)
@@ -58,8 +63,8 @@ for (const feature of features) {
   const ratio = large / small
   rows.push({ name, size, small, large, ratio })
   const verdict = ratio > limit ? " OVER" : ""
-  if (!flags.json) console.log(`| ${name} | ${size} | ${small.toFixed(0)} | ${large.toFixed(0)} | ${ratio.toFixed(1)}${verdict} |`)
+  if (!flags.json) output.log(`| ${name} | ${size} | ${small.toFixed(0)} | ${large.toFixed(0)} | ${ratio.toFixed(1)}${verdict} |`)
 }
 
-if (flags.json) console.log(JSON.stringify({ node: process.version, limit, rows }, null, 2))
+if (flags.json) output.log(JSON.stringify({ node: process.version, limit, rows }, null, 2))
 if (rows.some(({ ratio }) => ratio > limit)) process.exitCode = 1

@@ -53,7 +53,7 @@ const prepareAgent = (script: Script) => {
 const usage = { inputTokens: { total: 1 }, outputTokens: { total: 1 } }
 
 /** Unlike the SDK's mock, this model keeps no requests. */
-const makeSdkModel = ({ turns, width }: Script): LanguageModel => {
+const makeSdkModel = ({ turns, width }: Script): Exclude<LanguageModel, string> & { readonly specificationVersion: "v4" } => {
   let turn = 0
   const callOf = (i: number) => ({ type: "tool-call", toolCallId: `c${i}`, toolName: "write", input: JSON.stringify({ i }) })
   const text = [{ type: "text-start", id: "t" }, { type: "text-delta", id: "t", delta: "Done." }, { type: "text-end", id: "t" }]
@@ -86,7 +86,7 @@ const interfaces: Readonly<Record<string, (script: Script) => ReturnType<Feature
   },
   chat: (script) => {
     const { check, ...options } = prepareSdk(script)
-    const open = () => createChats({ ...options, log: ":memory:", user: () => ({ id: "ada" }), maxTurns: script.turns + 2 })
+    const open = () => createChats({ ...options, log: ":memory:", user: () => ({ id: "ada" }), inbox: { onPerson: () => {} }, maxTurns: script.turns + 2 })
     return Effect.map(
       Effect.acquireRelease(Effect.promise(open), (chats) => Effect.promise(() => chats.close())),
       (chats) => Effect.andThen(Effect.promise(() => chats.send("chat", "Go", { owner: "ada", id: "first" })), check)

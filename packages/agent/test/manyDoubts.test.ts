@@ -9,6 +9,7 @@ it.effect("among many doubts, blocks exactly the calls that repeat one which is 
     const sent: Array<number> = []
     const Mail = Tool.make("mail", {
       parameters: Schema.Struct({ invoice: Schema.Int, text: Schema.String }),
+      failure: Schema.Unknown,
       contract: Contract.request({ landsWithin: 0 }),
       handler: ({ invoice }) =>
         Effect.suspend(

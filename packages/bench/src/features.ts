@@ -51,7 +51,8 @@ const output = console
 globalThis.console = new Console(process.stderr)
 
 const rows = []
-if (!flags.json) output.log("| feature | size | µs per item | at ten times the size | ratio |\n| --- | ---: | ---: | ---: | ---: |")
+if (!flags.json)
+  output.log("| feature | size | µs per item | at ten times the size | ratio |\n| --- | ---: | ---: | ---: | ---: |")
 for (const feature of features) {
   // some plans need an even number of calls
   const size = 2 * Math.ceil((feature.usualSize * scale) / 2)
@@ -63,7 +64,8 @@ for (const feature of features) {
   const ratio = large / small
   rows.push({ name, size, small, large, ratio })
   const verdict = ratio > limit ? " OVER" : ""
-  if (!flags.json) output.log(`| ${name} | ${size} | ${small.toFixed(0)} | ${large.toFixed(0)} | ${ratio.toFixed(1)}${verdict} |`)
+  if (!flags.json)
+    output.log(`| ${name} | ${size} | ${small.toFixed(0)} | ${large.toFixed(0)} | ${ratio.toFixed(1)}${verdict} |`)
 }
 
 if (flags.json) output.log(JSON.stringify({ node: process.version, limit, rows }, null, 2))

@@ -28,4 +28,8 @@ export const tooManyRequests: Error = Object.assign(new Error("too many requests
 export const forbidden: Error = Object.assign(new Error("forbidden"), { status: 403 })
 
 /** A result that JSON alone would change. */
-export const typedValueOf = (i: number): object => ({ at: new Date(i), tags: new Set([i]), totals: new Map([["eur", BigInt(i)]]) })
+export const typedValueOf = (i: number): object => ({
+  at: new Date(i),
+  tags: new Set([i]),
+  totals: new Map([["eur", BigInt(i)]])
+})

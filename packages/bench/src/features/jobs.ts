@@ -7,13 +7,27 @@ import * as Layer from "effect/Layer"
 import * as Queue from "effect/Queue"
 import * as Schema from "effect/Schema"
 import assert from "node:assert"
-import { badGateway, type Feature, forbidden, numbersBelow, tooManyRequests, typedValueOf, type Work } from "./feature.ts"
+import {
+  badGateway,
+  type Feature,
+  forbidden,
+  numbersBelow,
+  tooManyRequests,
+  typedValueOf,
+  type Work
+} from "./feature.ts"
 
 const parameters = Schema.Struct({ i: Schema.Int })
 
 const writeWith = (handler: (i: number) => Work, approval: "always" | "never" = "never") => {
   const contract = Contract.request({ landsWithin: 0 })
-  const Write = Tool.make("write", { parameters, failure: Schema.Unknown, contract, approval, handler: ({ i }) => handler(i) })
+  const Write = Tool.make("write", {
+    parameters,
+    failure: Schema.Unknown,
+    contract,
+    approval,
+    handler: ({ i }) => handler(i)
+  })
   return (i: number) => Plan.call(Write, { i })
 }
 
@@ -38,24 +52,38 @@ const codeByFeature: Readonly<Record<string, (n: number) => Work>> = {
     const Pay = Tool.make("pay", { parameters, contract: Contract.once(["i"]), handler: () => Effect.void })
     return repeat(n, (i) => Fanout.call(Pay, { i }))
   },
-  "typed values": (n) => inOnePlan(n, writeWith((i) => Effect.succeed(typedValueOf(i)))),
+  "typed values": (n) =>
+    inOnePlan(
+      n,
+      writeWith((i) => Effect.succeed(typedValueOf(i)))
+    ),
   patches: (n) => repeat(n, (i) => Effect.andThen(Session.patched(`patch ${i}`), Fanout.run(write(i)))),
   sleeps: (n) => repeat(n, (i) => Effect.andThen(Effect.sleep(1), Fanout.run(write(i))))
 }
 
-const job = (name: string, usualSize: number, prepare: (n: number, log: Log.Log) => Effect.Effect<Work, unknown>): Feature => ({
+const job = (
+  name: string,
+  usualSize: number,
+  prepare: (n: number, log: Log.Log) => Effect.Effect<Work, unknown>
+): Feature => ({
   name: `job: ${name}`,
   usualSize,
   prepare: (n) => Effect.flatMap(SqliteLog.make(":memory:"), (log) => prepare(n, log))
 })
 
 const answerAll = (log: Log.Log, id: string): Work =>
-  Effect.flatMap(Session.questions(log, id), Effect.forEach((question) => Session.answer(log, id, question.id, true)))
+  Effect.flatMap(
+    Session.questions(log, id),
+    Effect.forEach((question) => Session.answer(log, id, question.id, true))
+  )
 
 /** Makes `n` jobs that wait for an approval. Returns the code that continues one. */
 const suspendJobs = (n: number, log: Log.Log) => {
   const runJob = (i: number) => Session.run(Fanout.run(writeAfterApproval(i)), { id: `job ${i}`, log })
-  return Effect.as(repeat(n, (i) => Effect.flip(runJob(i))), runJob)
+  return Effect.as(
+    repeat(n, (i) => Effect.flip(runJob(i))),
+    runJob
+  )
 }
 
 export const jobFeatures: ReadonlyArray<Feature> = [
@@ -73,7 +101,10 @@ export const jobFeatures: ReadonlyArray<Feature> = [
   job("closing the entries of one plan", 50, (n, log) =>
     Effect.gen(function* () {
       const lose = writeWith(() => Effect.fail(badGateway))
-      yield* Session.run(inOnePlan(n, (i) => Plan.settled(lose(i))), { id: "job", log })
+      yield* Session.run(
+        inOnePlan(n, (i) => Plan.settled(lose(i))),
+        { id: "job", log }
+      )
       const { items } = yield* Inbox.list(log, { limit: 1_000 })
       assert.strictEqual(items.length, Math.min(n, 1_000))
       return Effect.forEach(items, ({ id }) => Inbox.close(log, id, "happened"))
@@ -81,12 +112,18 @@ export const jobFeatures: ReadonlyArray<Feature> = [
   ),
   job("a retry after many writes", 50, (n, log) => {
     const writeOrFail = writeFailingOnce(n - 1, forbidden)
-    const run = Session.run(repeat(n, (i) => Fanout.run(writeOrFail(i))), { id: "job", log })
+    const run = Session.run(
+      repeat(n, (i) => Fanout.run(writeOrFail(i))),
+      { id: "job", log }
+    )
     return Effect.as(Effect.flip(run), Effect.andThen(Session.retry(log, "job"), run))
   }),
   job("an outage after many writes", 50, (n, log) => {
     const writeOrFail = writeFailingOnce(n - 1, tooManyRequests)
-    const run = Session.run(repeat(n, (i) => Fanout.run(writeOrFail(i))), { id: "job", log })
+    const run = Session.run(
+      repeat(n, (i) => Fanout.run(writeOrFail(i))),
+      { id: "job", log }
+    )
     return Effect.as(Effect.flip(run), run)
   }),
   job("continuing many waiting jobs", 20, (n, log) =>
@@ -113,7 +150,7 @@ const runPrograms = Effect.fnUntraced(function* (jobCount: number, code: (job: n
   const closeEntries = Effect.forever(
     Effect.flatMap(Queue.take(alerts), ({ id }) => Inbox.close(log, id, "happened", { result: "sent" }))
   )
-  const runAll = Effect.forEach(numbersBelow(jobCount), (i) => Batch.runToEnd(`job ${i}`, i), { concurrency: "unbounded" })
+  const runAll = Effect.forEach(numbersBelow(jobCount), (i) => Batch.runToEnd(`job ${i}`, i), { concurrency: jobCount })
   return Effect.raceFirst(Effect.provide(runAll, services), closeEntries)
 })
 

@@ -53,10 +53,22 @@ const prepareAgent = (script: Script) => {
 const usage = { inputTokens: { total: 1 }, outputTokens: { total: 1 } }
 
 /** Unlike the SDK's mock, this model keeps no requests. */
-const makeSdkModel = ({ turns, width }: Script): Exclude<LanguageModel, string> & { readonly specificationVersion: "v4" } => {
+const makeSdkModel = ({
+  turns,
+  width
+}: Script): Exclude<LanguageModel, string> & { readonly specificationVersion: "v4" } => {
   let turn = 0
-  const callOf = (i: number) => ({ type: "tool-call", toolCallId: `c${i}`, toolName: "write", input: JSON.stringify({ i }) })
-  const text = [{ type: "text-start", id: "t" }, { type: "text-delta", id: "t", delta: "Done." }, { type: "text-end", id: "t" }]
+  const callOf = (i: number) => ({
+    type: "tool-call",
+    toolCallId: `c${i}`,
+    toolName: "write",
+    input: JSON.stringify({ i })
+  })
+  const text = [
+    { type: "text-start", id: "t" },
+    { type: "text-delta", id: "t", delta: "Done." },
+    { type: "text-end", id: "t" }
+  ]
   const doStream = () => {
     const isOver = ++turn > turns
     const parts = isOver ? text : numbersBelow(width).map((i) => callOf(turn * width + i))
@@ -69,7 +81,12 @@ const makeSdkModel = ({ turns, width }: Script): Exclude<LanguageModel, string> 
 const prepareSdk = (script: Script) => {
   const { check, execute } = countCalls(script)
   const tools = { write: tool({ inputSchema: z.object({ i: z.number() }), execute }) }
-  return { check, tools, model: makeSdkModel(script), contracts: { write: promiseContract.request({ landsWithin: 0 }) } }
+  return {
+    check,
+    tools,
+    model: makeSdkModel(script),
+    contracts: { write: promiseContract.request({ landsWithin: 0 }) }
+  }
 }
 
 const interfaces: Readonly<Record<string, (script: Script) => ReturnType<Feature["prepare"]>>> = {
@@ -86,10 +103,21 @@ const interfaces: Readonly<Record<string, (script: Script) => ReturnType<Feature
   },
   chat: (script) => {
     const { check, ...options } = prepareSdk(script)
-    const open = () => createChats({ ...options, log: ":memory:", user: () => ({ id: "ada" }), inbox: { onPerson: () => {} }, maxTurns: script.turns + 2 })
+    const open = () =>
+      createChats({
+        ...options,
+        log: ":memory:",
+        user: () => ({ id: "ada" }),
+        inbox: { onPerson: () => {} },
+        maxTurns: script.turns + 2
+      })
     return Effect.map(
       Effect.acquireRelease(Effect.promise(open), (chats) => Effect.promise(() => chats.close())),
-      (chats) => Effect.andThen(Effect.promise(() => chats.send("chat", "Go", { owner: "ada", id: "first" })), check)
+      (chats) =>
+        Effect.andThen(
+          Effect.promise(() => chats.send("chat", "Go", { owner: "ada", id: "first" })),
+          check
+        )
     )
   },
   "code mode": (script) => {

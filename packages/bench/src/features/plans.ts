@@ -74,7 +74,15 @@ const plans: { readonly [name: string]: (n: number) => Run } = {
   quorum: (n) => run(Plan.quorum(n, times(n, read))),
   "a quorum that must agree": (n) => run(Plan.quorum(n, times(n, read), { agree: true })),
   "a quorum whose results differ": (n) =>
-    Effect.flip(run(Plan.quorum(2, Array.from({ length: n }, (_, i) => Plan.effect(Effect.succeed({ i }), Contract.readOnly)), { agree: true }))),
+    Effect.flip(
+      run(
+        Plan.quorum(
+          2,
+          Array.from({ length: n }, (_, i) => Plan.effect(Effect.succeed({ i }), Contract.readOnly)),
+          { agree: true }
+        )
+      )
+    ),
   fallbacks: (n) => run(Plan.firstSuccess([...times(n, fail), read], { stagger: "infinity" })),
   "races that undo their losers": (n) => all(n / 2, Plan.firstSuccess([book, book])),
   deadlines: (n) => all(n, Plan.deadline(read, "1 hour")),

@@ -9,7 +9,11 @@ type Code = (session: toolscope.SessionContext) => Promise<unknown>
 type Prepare = (n: number, log: toolscope.Log) => Promise<() => Promise<unknown>>
 
 const writeWith = (name: string, execute: (i: number) => unknown, approval: "always" | "never" = "never") => {
-  const options = { parameters: z.object({ i: z.number() }), contract: toolscope.contract.request({ landsWithin: 0 }), approval }
+  const options = {
+    parameters: z.object({ i: z.number() }),
+    contract: toolscope.contract.request({ landsWithin: 0 }),
+    approval
+  }
   const tool = toolscope.tool({ name, ...options, execute: ({ i }) => execute(i) })
   return Object.assign((i: number) => toolscope.call(tool, { i }), { tool })
 }
@@ -44,10 +48,22 @@ const suspend = async (code: Code, log: toolscope.Log, id = "job"): Promise<() =
 }
 
 const codeByFeature: Readonly<Record<string, (n: number) => Code>> = {
-  steps: (n) => ({ step }) => inSeries(numbersBelow(n), (i) => step(`step ${i}`, () => i)),
-  writes: (n) => ({ run }) => inSeries(numbersBelow(n), (i) => run(write(i))),
-  "typed values": (n) => ({ run }) => run(toolscope.all(numbersBelow(n).map(writeTyped))),
-  patches: (n) => ({ patched, run }) => inSeries(numbersBelow(n), (i) => run(write(patched(`patch ${i}`) ? i : -i)))
+  steps:
+    (n) =>
+    ({ step }) =>
+      inSeries(numbersBelow(n), (i) => step(`step ${i}`, () => i)),
+  writes:
+    (n) =>
+    ({ run }) =>
+      inSeries(numbersBelow(n), (i) => run(write(i))),
+  "typed values":
+    (n) =>
+    ({ run }) =>
+      run(toolscope.all(numbersBelow(n).map(writeTyped))),
+  patches:
+    (n) =>
+    ({ patched, run }) =>
+      inSeries(numbersBelow(n), (i) => run(write(patched(`patch ${i}`) ? i : -i)))
 }
 
 export const promiseFeatures: ReadonlyArray<Feature> = [

@@ -96,7 +96,9 @@ export const chatTrials: Trials = {
     () => send(413, [...file(68), ...text("What is this?")]),
     () => send(413, [...file(60), ...text("Что это?")])
   ],
-  "an answer to a chat's question": [() => server.answer("chat-1", "q", "x".repeat(11e6)).then(() => "accepted", String)],
+  "an answer to a chat's question": [
+    () => server.answer("chat-1", "q", "x".repeat(11e6)).then(() => "accepted", String)
+  ],
   "a model's response": [() => say("long pieces"), () => say("short pieces"), () => say("deep call")],
   "a tool's result in a chat": [() => say("large result")],
   "what a model reads of a result": [() => say("long result")]

@@ -37,7 +37,11 @@ export const readAskedQuestions = Effect.fnUntraced(function* (
   const snapshot = yield* readAtBookmark(log, session)
   const questions = snapshot.questions.map(({ question }) => question)
   const keeper = snapshot.ticks.findLast(({ keeper }) => keeper !== undefined)?.keeper
-  const asked = { keeper, byId: new Map(questions.map((one) => [one.id, one])), rest: findRestTick(snapshot.ticks)?.rest }
+  const asked = {
+    keeper,
+    byId: new Map(questions.map((one) => [one.id, one])),
+    rest: findRestTick(snapshot.ticks)?.rest
+  }
   if (questions.filter(({ state }) => state === "open").length < minOpenQuestions) return asked
   const version = yield* readVersion(log, session)
   // the job may have stored a tick since we read it

@@ -4,8 +4,8 @@
  */
 import type { Json } from "effect/Schema"
 import { isRecord, toJsonPointer } from "../data/json/json.ts"
-import { isRedactionMask } from "../plan/edit.ts"
-import type { Issues } from "./approvalAnswer.ts"
+import { isRedactionMask } from "./edit.ts"
+import type { Issues } from "../tool/approvalAnswer.ts"
 
 export interface RejectedAnswer {
   /** The answer to a question, or the `params` of an approval. */

@@ -41,6 +41,13 @@ class Shop {
   readonly write = (name: string, status?: number, millis?: number) => Fanout.run(this.writing(name, status, millis))
   readonly read = (name: string, status?: number, millis?: number) => Fanout.run(this.reading(name, status, millis))
 
+  /** A write that fails with this error while the shop is down. */
+  failing(error: object) {
+    const handler = () => Effect.mapError(this.send("pay", 0), () => error)
+    const options = { contract: Contract.request(), success: Schema.String, failure: Schema.Unknown, handler }
+    return Fanout.call(Tool.make("pay", options))
+  }
+
   readonly hanging = Plan.call(
     Tool.make("hang", {
       contract: Contract.readOnly,
@@ -90,6 +97,11 @@ describe("the next run tries again after", () => {
   const cases: Record<string, readonly [make: (shop: Shop) => Work, done: string]> = {
     "a read's 503": [(shop) => shop.read("price", 503), "price"],
     "a write's 429": [(shop) => shop.write("pay", 429), "pay"],
+    "a 403 that names a time": [(shop) => shop.failing({ status: 403, retryAfter: 1 }), "pay"],
+    "a 503 that new code handles under a patch": [
+      (shop) => Effect.tapError(shop.read("price", 503), () => Session.patched("log")),
+      "price"
+    ],
     "a commit's 429": [(shop) => shop.gated(429), "reserve pay"],
     "a step's 429": [(shop) => Session.step("ask", shop.send("ask", 429), { success: Schema.String }), "ask"],
     "a missed deadline, with its whole time": [
@@ -149,6 +161,8 @@ describe("the next run tries again after", () => {
 describe("the next run replays", () => {
   const cases: Record<string, (shop: Shop) => Work> = {
     "a 402": (shop) => shop.write("pay", 402),
+    "a 402 whose client has found no Retry-After": (shop) => shop.failing({ status: 402, retryAfter: null }),
+    "a 402 that mentions a timeout": (shop) => shop.failing({ status: 402, message: "3-D Secure has timed out" }),
     "a step's 404": (shop) => Session.step("ask", shop.send("ask", 404), { success: Schema.String }),
     "a write that may have happened": (shop) => shop.write("pay", 504),
     "a job that has undone something": (shop) => Fanout.atomic(Effect.andThen(shop.book, shop.read("price", 503))),

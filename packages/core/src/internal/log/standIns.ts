@@ -37,6 +37,15 @@ export const originOfStandIn = (object: object): Origin | undefined =>
 /** A stand-in with a `then` would be awaited, and serializers call any `toJSON`. */
 const unguardedNames: ReadonlySet<string> = new Set(["constructor", "length", "then", "toJSON"])
 
+/** Without these, JavaScript would silently convert a stand-in to an empty list or to `NaN`. */
+const guardedSymbols: ReadonlyMap<string, symbol> = new Map([
+  ["Symbol.iterator", Symbol.iterator],
+  ["Symbol.asyncIterator", Symbol.asyncIterator],
+  ["Symbol.toPrimitive", Symbol.toPrimitive]
+])
+
+export const isSymbolName = (member: string): boolean => guardedSymbols.has(member)
+
 const isRootPrototype = (prototype: object): boolean =>
   Object.getPrototypeOf(prototype) === null || Array.isArray(prototype)
 
@@ -57,6 +66,8 @@ export const describeClass = (instance: object, isStored: (field: string) => boo
       else if (isConstant) constants[name] = value
       else if (value !== undefined && value !== null) methods.push(name)
     }
+  // the stand-in of an array is an array, and can list its items
+  if (!Array.isArray(instance)) for (const [name, symbol] of guardedSymbols) if (symbol in instance) methods.push(name)
   const className: unknown = Object.getPrototypeOf(instance)?.constructor?.name
   return { name: typeof className === "string" && className !== "" ? className : "Object", methods, getters, constants }
 }
@@ -79,7 +90,7 @@ export const readKnownMembers = (
       // any other text may show what `toJSON` hides
       if (typeof json === "string" && members.toString() === json) Object.assign(known, { toString: json })
     })
-  if (!readsGetters || methods.length > 0) return known
+  if (!readsGetters || !methods.every(isSymbolName)) return known
   // an own field that is not enumerable is hidden on purpose, as a driver's password is
   for (const name of getters.filter((name) => !Object.hasOwn(instance, name)))
     Result.try(() => {
@@ -100,7 +111,7 @@ export const makeStandIns = (
     throw new Error(onLostMember(`a replay cannot restore "${member}" of a stored ${savedClass.name}`))
   }
   for (const [name, value] of Object.entries(savedClass.constants)) members[name] = { value, writable: true }
-  for (const name of savedClass.methods) members[name] = { value: failAt(name), writable: true }
+  for (const name of savedClass.methods) members[guardedSymbols.get(name) ?? name] = { value: failAt(name), writable: true }
   for (const name of savedClass.getters) members[name] = { get: failAt(name) }
   let prototype: object | undefined
   return (fields, known) => {

@@ -178,6 +178,44 @@ describe("an instance", () => {
       })
     )
 
+  it.effect("is no empty list, and no NaN, if its class has said how to convert it", () =>
+    Effect.gen(function* () {
+      class Page {
+        readonly items = [1, 2];
+        [Symbol.iterator](): Iterator<number> {
+          return this.items.values()
+        }
+        [Symbol.toPrimitive](): number {
+          return this.items.length
+        }
+      }
+      for (const path of ["a tool", "a commit"]) {
+        const again = yield* replayed(new Page(), path)
+        assert.throws(() => Array.from(again), /cannot restore "Symbol.iterator" of a stored Page/)
+        assert.throws(() => again > 1, /cannot restore "Symbol.toPrimitive" of a stored Page/)
+      }
+    })
+  )
+
+  it.effect("keeps the headers of a response, and names their lost method", () =>
+    Effect.gen(function* () {
+      // axios defines the methods of its headers as getters
+      class AxiosHeaders {
+        readonly etag = "7"
+        get get() {
+          return () => this.etag
+        }
+        [Symbol.iterator](): Iterator<unknown> {
+          return Object.entries(this).values()
+        }
+      }
+      const response = { status: 200, headers: new AxiosHeaders(), config: { headers: new AxiosHeaders() } }
+      const again = yield* replayed(yield* replayed(response), "a step")
+      assert.strictEqual(again.headers.etag, "7")
+      assert.throws(() => again.headers.get("etag"), /cannot restore "get" of a stored AxiosHeaders/)
+    })
+  )
+
   it.effect("of a commit stores no field, and throws if the handler reads one", () =>
     Effect.gen(function* () {
       const log = Log.memory()

@@ -45,3 +45,7 @@ export const newSalt = (fiber: Fiber.Fiber<unknown, unknown>): string => {
   if (providedRandom !== undefined) drawBytes(providedRandom)
   return newId("", fiber)
 }
+
+/** The seed of a job's `Random`. A sweep or a simulation has no secrets and needs none, so its ids do not shift. */
+export const newSeed = (fiber: Fiber.Fiber<unknown, unknown>): string | undefined =>
+  fiber.getRef(IdSource) === undefined ? newId("", fiber) : undefined

@@ -111,7 +111,8 @@ export const makeStandIns = (
     throw new Error(onLostMember(`a replay cannot restore "${member}" of a stored ${savedClass.name}`))
   }
   for (const [name, value] of Object.entries(savedClass.constants)) members[name] = { value, writable: true }
-  for (const name of savedClass.methods) members[guardedSymbols.get(name) ?? name] = { value: failAt(name), writable: true }
+  for (const name of savedClass.methods)
+    members[guardedSymbols.get(name) ?? name] = { value: failAt(name), writable: true }
   for (const name of savedClass.getters) members[name] = { get: failAt(name) }
   let prototype: object | undefined
   return (fields, known) => {

@@ -72,6 +72,19 @@ describe("Random", () => {
     })
   )
 
+  it.effect("cannot be computed from the salt, which every idempotency key shows", () =>
+    Effect.gen(function* () {
+      const job = (log: Log.Log) => Session.run(Effect.andThen(begin, Random.next), { id: "s", log })
+      const drawWithSalt = Effect.gen(function* () {
+        const log = wrapLog(Log.memory(), ({ ticks }) => ({
+          ticks: ticks.map((tick, i) => (i === 0 ? { ...(tick as object), salt: "_known" } : tick))
+        }))
+        return yield* Effect.andThen(job(log), job(log))
+      })
+      assert.notStrictEqual(yield* drawWithSalt, yield* drawWithSalt)
+    })
+  )
+
   it.effect("stays the application's own under withSeed", () =>
     Effect.gen(function* () {
       const job = () => Random.withSeed(Session.run(Random.next, { id: "s", log: Log.memory() }), 7)

@@ -3,7 +3,8 @@
  *
  * - **One sequence for each place.** A replay skips finished parts, steps, handlers and commits. So each has its own
  *   sequence, and so does each retry.
- * - **The id does not give the seed away.** The seed comes from the job's salt, which `crypto` has drawn.
+ * - **Only the log has the seed**, which `crypto` has drawn. Services see the salt in every idempotency key, so the salt
+ *   stands in only for a job without a seed, as in a sweep.
  * - **Ids stay apart.** Run ids and idempotency keys never come from `Random` (`data/randomIds.ts`).
  */
 import * as Context from "effect/Context"
@@ -18,7 +19,7 @@ import type { JobHost } from "../../engine/job/state/jobHost.ts"
 import { callerOf, type LiveRun, placeOfAttempt } from "../../engine/state/liveRun.ts"
 import type { TickStore } from "../tickStore.ts"
 
-type Host = JobHost<LiveRun> & { readonly store: TickStore }
+type Host = JobHost<LiveRun> & { readonly store: TickStore; readonly seed: string | undefined }
 
 class JobRandom implements SeededByJob {
   readonly isSeededByJob = true
@@ -52,17 +53,19 @@ class JobRandom implements SeededByJob {
   }
 
   private sequenceOf(owner: object, place: () => string): Random.Random {
-    this.storeSalt()
+    this.storeSeed()
     const sequences = (this.sequences ??= new WeakMap())
     const sequence =
       sequences.get(owner) ??
-      Effect.runSync(Random.withSeed(Random.Random, sha256(JSON.stringify(["random", this.job.salt, place()]))))
+      Effect.runSync(
+        Random.withSeed(Random.Random, sha256(JSON.stringify(["random", this.job.seed ?? this.job.salt, place()])))
+      )
     sequences.set(owner, sequence)
     return sequence
   }
 
-  /** The first tick holds the salt, and a job that only runs nested jobs would store none. */
-  private storeSalt(): void {
+  /** The first tick holds the seed, and a job that only runs nested jobs would store none. */
+  private storeSeed(): void {
     const { store } = this.job
     if (store.length > 0) return
     store.announceIfNew()

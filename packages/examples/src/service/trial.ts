@@ -1,5 +1,5 @@
 /**
- * What the help desk needs to start without a provider: a scripted model, a mailer that prints, and a customer with two orders.
+ * Lets the help desk start without a provider, with a scripted model, a mailer that prints, and a customer with two orders.
  */
 import { ScriptedModel } from "@toolscope/agent"
 import type { Prompt } from "effect/ai/Prompt"

@@ -7,7 +7,7 @@
  */
 import * as Result from "effect/Result"
 
-/** What a stand-in knows of its class. */
+/** The stored description of the class that a stand-in replaces. */
 export type SavedClass = {
   readonly name: string
   readonly methods: ReadonlyArray<string>

@@ -1,5 +1,5 @@
 /**
- * What the JavaScript runtime says of itself, and the limits that follow from its heap.
+ * Facts about the JavaScript runtime, and the limits that follow from its heap.
  */
 export { currentHeap, type Heap } from "../data/heap.ts"
 export { closeHolder, Holder, livenessOf, openHolder, readHolder } from "../data/liveness.ts"

@@ -47,7 +47,7 @@ export class Verdicts {
     return entryId(this.session, address, "doubt")
   }
 
-  /** What the last run that waited for this entry has stored about it. */
+  /** The wait that the last run has stored for this entry. */
   findEarlierWait(entry: string): WriteWait | undefined {
     return this.earlierWaits.findLast((wait) => wait.entry === entry)
   }

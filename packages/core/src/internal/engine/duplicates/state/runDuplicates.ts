@@ -10,7 +10,7 @@ export interface LockOnEqualCalls<Live> {
   readonly remove: () => void
 }
 
-/** What the rules against duplicates know about the calls of one run, beyond the log. */
+/** The facts that the rules against duplicates keep about the calls of one run, beyond the log. */
 export class RunDuplicates<Live> {
   readonly locks = new Map<CallFacts, LockOnEqualCalls<Live>>()
   /** The calls that wait for the lock of an equal call. */

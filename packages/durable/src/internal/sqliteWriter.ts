@@ -8,9 +8,10 @@
  *
  * The write-ahead log is checked after each statement too, because it may go while the statement runs.
  */
+import * as SqliteClient from "@effect/sql-sqlite-node/SqliteClient"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import type { Reactivity } from "effect/reactivity/Reactivity"
+import * as Reactivity from "effect/reactivity/Reactivity"
 import * as Scope from "effect/Scope"
 import * as Semaphore from "effect/Semaphore"
 import * as SqlClient from "effect/sql/SqlClient"
@@ -25,13 +26,14 @@ interface SqliteConnection extends Connection {
 }
 
 interface OpenFile {
+  readonly path: string
   readonly scope: Scope.Closeable
   readonly connection: SqliteConnection
   readonly checkWal: Effect.Effect<void, SqlError>
   readonly hasLostLock: () => boolean
 }
 
-type OpenClient = Effect.Effect<SqlClient.SqlClient, SqlError, Scope.Scope>
+type OpenClient = (filename: string) => Effect.Effect<SqlClient.SqlClient, SqlError, Scope.Scope>
 
 const checkAfterStatements = (connection: SqliteConnection, check: OpenFile["checkWal"]): SqliteConnection => ({
   isTransaction: () => connection.isTransaction(),
@@ -47,35 +49,58 @@ const checkAfterStatements = (connection: SqliteConnection, check: OpenFile["che
 
 const openFile = Effect.fnUntraced(function* (
   openClient: OpenClient,
+  filename: string,
   scope: Scope.Closeable
 ): Effect.fn.Return<OpenFile, SqlError, Scope.Scope> {
-  const sql = yield* openClient
-  const file = yield* findDatabaseFile(sql)
+  const sql = yield* openClient(filename)
+  const path = yield* findDatabaseFile(sql)
   const connection = (yield* sql.reserve) as SqliteConnection
-  const checkWal = makeWalCheck(file)
-  if (checkWal === undefined) return { scope, connection, checkWal: Effect.void, hasLostLock: () => false }
-  const hasLostLock = yield* watchLock(file)
-  return { scope, connection: checkAfterStatements(connection, checkWal), checkWal, hasLostLock }
+  const checkWal = makeWalCheck(path)
+  if (checkWal === undefined) return { path, scope, connection, checkWal: Effect.void, hasLostLock: () => false }
+  const hasLostLock = yield* watchLock(path)
+  return { path, scope, connection: checkAfterStatements(connection, checkWal), checkWal, hasLostLock }
 })
+
+/**
+ * The last connection that closes removes the write-ahead log, even if a process without its lock still uses that file, or a
+ * dead one has left commits in it. A read-only connection never does, so we let one close last.
+ */
+const closeKeepingWal = ({ path, scope }: OpenFile): Effect.Effect<void> =>
+  SqliteClient.make({ filename: path, readonly: true, busyTimeout: 0 }).pipe(
+    Effect.flatMap(findDatabaseFile),
+    Effect.ignore,
+    Effect.andThen(Scope.close(scope, Exit.void)),
+    Effect.scoped,
+    Effect.provide(Reactivity.layer),
+    Effect.withTracerEnabled(false)
+  )
 
 const checksItsFileKey = "~toolscope/checksItsFile"
 
 /** `openClient` opens the file with the driver, and may run again. */
 export const makeWritingClient = Effect.fnUntraced(function* (
-  openClient: OpenClient
-): Effect.fn.Return<SqlClient.SqlClient, SqlError, Scope.Scope | Reactivity> {
+  openClient: OpenClient,
+  filename: string
+): Effect.fn.Return<SqlClient.SqlClient, SqlError, Scope.Scope | Reactivity.Reactivity> {
   const logScope = yield* Effect.scope
   // Fork now, so that a file that is opened again still closes after everything that has begun to use it.
   const filesScope = yield* Scope.fork(logScope)
   /** Absent while the file cannot be opened again, as when another process has locked it. */
   let current: OpenFile | undefined
+  /** Full after the first opening, because the process may change its folder. */
+  let path = filename
+  yield* Effect.addFinalizer(() => {
+    const file = current
+    return file === undefined ? Effect.void : Effect.catch(file.checkWal, () => closeKeepingWal(file))
+  })
   const reopen = Effect.gen(function* () {
-    if (current !== undefined) yield* Scope.close(current.scope, Exit.void)
+    if (current !== undefined) yield* closeKeepingWal(current)
     current = undefined
     const scope = yield* Scope.fork(filesScope)
-    current = yield* Effect.onError(Scope.provide(openFile(openClient, scope), scope), () =>
+    current = yield* Effect.onError(Scope.provide(openFile(openClient, path, scope), scope), () =>
       Scope.close(scope, Exit.void)
     )
+    path = current.path
     return current.connection
   }).pipe(Effect.withTracerEnabled(false), Effect.uninterruptible)
   yield* reopen

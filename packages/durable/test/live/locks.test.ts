@@ -5,9 +5,10 @@ import * as SqliteClient from "@effect/sql-sqlite-node/SqliteClient"
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import { execFileSync } from "node:child_process"
-import { mkdtempSync, readFileSync } from "node:fs"
+import { execFileSync, spawnSync } from "node:child_process"
+import { linkSync, mkdtempSync, readdirSync, readFileSync, statSync } from "node:fs"
 import { tmpdir } from "node:os"
+import { dirname } from "node:path"
 import { SqliteLog, SqlLog } from "../../src/index.ts"
 
 const newFile = (): string => `${mkdtempSync(`${tmpdir()}/locks-`)}/jobs.db`
@@ -38,6 +39,48 @@ it.live.runIf(process.platform === "linux")("the log takes its lock again, and k
     const large = yield* log.open("large")
     large.append("x".repeat(2_000_000))
     assert.strictEqual((yield* Effect.flip(large.flush)).reason._tag, "Full")
+  })
+)
+
+it.live("taking the lock again keeps the write-ahead log, which a process without its lock may still use", () =>
+  Effect.gen(function* () {
+    const file = newFile()
+    const store = yield* openStore(yield* SqliteLog.make(file))
+    yield* store
+    linkSync(`${file}-wal`, `${file}-link`)
+    searchFolderOf(file)
+    yield* store
+    assert.strictEqual(statSync(`${file}-link`).nlink, 2)
+  })
+)
+
+it.live("a relative path names the same file after the process has changed its folder", () =>
+  Effect.gen(function* () {
+    const [file, otherFolder, firstFolder] = [newFile(), dirname(newFile()), process.cwd()]
+    yield* Effect.addFinalizer(() => Effect.sync(() => process.chdir(firstFolder)))
+    process.chdir(dirname(file))
+    const store = yield* openStore(yield* SqliteLog.make("jobs.db"))
+    process.chdir(otherFolder)
+    searchFolderOf(file)
+    yield* store
+    assert.deepStrictEqual([countTicksElsewhere(file), readdirSync(otherFolder)], [1, []])
+  })
+)
+
+it.live("a log that has lost its write-ahead log leaves the next one in place when it closes", () =>
+  Effect.gen(function* () {
+    const file = newFile()
+    const commitAndDie = `new (require("node:sqlite").DatabaseSync)(process.argv[1]).exec("DELETE FROM toolscope_ticks")
+      process.kill(process.pid, "SIGKILL")`
+    yield* Effect.scoped(
+      Effect.gen(function* () {
+        yield* yield* openStore(yield* SqliteLog.make(file))
+        searchFolderOf(file)
+        assert.strictEqual(countTicksElsewhere(file), 1)
+        spawnSync(process.execPath, ["-e", commitAndDie, file])
+      })
+    )
+    assert.strictEqual(countTicksElsewhere(file), 0)
   })
 )
 

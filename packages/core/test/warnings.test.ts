@@ -40,7 +40,9 @@ it("no published package logs a warning or an error past that cleaning", () => {
   const cwd = `${import.meta.dirname}/../..`
   const packages = "adapter,adk,agent,ai-sdk,cli,cluster,code,core,durable,langgraph,mcp,node,openai-agents,promise"
   const logsDirectly = (file: string): boolean =>
-    /^(?! *\*).*Effect\.log(Warning|Error)\b/m.test(readFileSync(`${cwd}/${file}`, "utf8"))
+    /^(?! *\*).*(Effect\.log(Warning|Error)\b|\blog: (true|"Warn"|"Error"))/m.test(
+      readFileSync(`${cwd}/${file}`, "utf8")
+    )
   const files = globSync(`{${packages}}/src/**/*.ts`, { cwd })
   assert.deepStrictEqual(files.filter(logsDirectly), ["core/src/internal/data/warnings.ts"])
 })

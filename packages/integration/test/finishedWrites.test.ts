@@ -6,7 +6,7 @@ import { Agent, AiTools, Chat, ScriptedModel } from "@toolscope/agent"
 import { Contract, Log, Session, Tool } from "@toolscope/core"
 import { SqliteLog } from "@toolscope/durable"
 import { Effect, Fiber, Schema } from "effect"
-import { Chat as History, Tool as AiTool, Toolkit } from "effect/ai"
+import { Chat as History, LanguageModel, Prompt, Tool as AiTool, Toolkit } from "effect/ai"
 import { background, composite, direct, plan, program, run } from "./paths/chats.ts"
 import { call } from "./paths/path.ts"
 
@@ -125,4 +125,106 @@ it("one runCalls around a whole chat notices the user's next message", async () 
     chatting.pipe(AiTools.runCalls(), Effect.provide([handlers, ScriptedModel.layer(() => [{ call: "mail" }])]))
   )
   assert.deepStrictEqual(counts, [1, 1, 2])
+})
+
+const write = (tool: string, id = "a") => ({ call: tool, params: { id } })
+
+it.each([
+  ["add, remove, add", [["add"], ["remove"], ["add"], ["add"]], "add remove add"],
+  [
+    "a deploy after each edit",
+    [["edit 1"], ["add"], ["edit 2"], ["add"], ["edit 3"], ["add"]],
+    "edit add edit add edit add"
+  ],
+  ["an edit after a refusal", [["add"], ["add"], ["edit 1"], ["add"]], "add edit add"],
+  ["a cycle of two writes", [["add"], ["remove"], ["add"], ["remove"], ["add"], ["remove"]], "add remove add"],
+  ["a new edit beside each repeat", [1, 2, 3].map((i) => ["add", `edit ${i}`]), "add edit edit edit"],
+  ["a list that starts over", [["add 1"], ["add 2"], ["add 1"], ["add 2"]], "add add"]
+])("only a new write of another tool lifts the block: %s", async (_, turns, expected) => {
+  const ledger: Array<string> = []
+  const tools = ["add", "remove", "edit"].map((name) =>
+    Tool.make(name, {
+      parameters: Schema.Struct({ id: Schema.String }),
+      contract: name === "edit" ? Contract.command() : Contract.request(),
+      handler: () => Effect.sync(() => void ledger.push(name))
+    })
+  )
+  const script = turns.map((turn) => turn.map((text) => write(...(text.split(" ") as [string, string?]))))
+  await run(Effect.provide(Agent.run({ prompt: "Work", tools }), ScriptedModel.layer([...script, "Done."])))
+  assert.sameMembers(ledger, expected.split(" "))
+})
+
+it.each([
+  [{ ok: false }, 2],
+  [{ success: false }, 2],
+  [{ error: "rate_limited" }, 2],
+  ["Error: the mailbox is busy", 2],
+  [{ ok: true, error: null }, 1],
+  ["Error report sent", 1]
+])("a model repeats a request that has returned %j", async (value, times) => {
+  let calls = 0
+  const Mail = Tool.make("mail", {
+    success: Schema.Unknown,
+    contract: Contract.request(),
+    handler: () => Effect.sync(() => (calls++, value))
+  })
+  const model = ScriptedModel.layer([[{ call: "mail" }], [{ call: "mail" }], "Done."])
+  await run(Effect.provide(Agent.run({ prompt: "Mail it", tools: [Mail] }), model))
+  assert.strictEqual(calls, times)
+})
+
+it("a window that slides over the history is no new message", async () => {
+  let sent = 0
+  const toolkit = Toolkit.make(AiTool.make("mail").annotate(AiTools.Contract, Contract.request()))
+  const replying = Effect.gen(function* () {
+    let history = Prompt.make(["a", "b", "c", "d", "Mail it"].map((content) => ({ role: "user" as const, content })))
+    for (let turn = 0; turn < 5; turn++) {
+      const prompt = Prompt.fromMessages(history.content.slice(-6))
+      const { content } = yield* LanguageModel.generateText({ prompt, toolkit })
+      history = Prompt.concat(history, Prompt.fromResponseParts(content))
+    }
+  })
+  const handlers = toolkit.toLayer({ mail: () => Effect.asVoid(Effect.sync(() => sent++)) })
+  await run(
+    replying.pipe(AiTools.runCalls(), Effect.provide([handlers, ScriptedModel.layer(() => [{ call: "mail" }])]))
+  )
+  assert.strictEqual(sent, 1)
+})
+
+describe("the jobs of one owner", () => {
+  const [printer, door] = ["The printer is out of toner", "The front door does not lock"]
+  const makeDesk = (first: Effect.Effect<void>) => {
+    const [log, titles] = [Log.memory(), new Array<string>()]
+    const Ticket = Tool.make("ticket", {
+      parameters: Schema.Struct({ project: Schema.String, title: Schema.String }),
+      contract: Contract.request(),
+      handler: ({ title }) => Effect.suspend(() => (titles.push(title) === 1 ? first : Effect.void))
+    })
+    const file = (id: string, title: string) =>
+      Agent.run({ prompt: "File it", tools: [Ticket] }).pipe(
+        Session.run({ id, log, owner: "ada" }),
+        Effect.provide(ScriptedModel.layer([[{ call: "ticket", params: { project: "office", title } }], "Done."]))
+      )
+    return { titles, file }
+  }
+
+  it("make similar writes at the same time", async () => {
+    const { file, titles } = makeDesk(Effect.sleep(5_000))
+    await run(Effect.all([file("1", printer), Effect.delay(file("2", door), 1_000)], { concurrency: 2 }))
+    assert.deepStrictEqual(titles, [printer, door])
+  })
+
+  it("block a similar write for a day after a doubt, and an equal one until it is closed", async () => {
+    const { file, titles } = makeDesk(Effect.never)
+    await run(
+      Effect.gen(function* () {
+        yield* file("1", printer)
+        yield* file("2", `${printer} again`)
+        yield* Effect.sleep("25 hours")
+        yield* file("3", printer)
+        yield* file("4", door)
+      })
+    )
+    assert.deepStrictEqual(titles, [printer, door])
+  })
 })

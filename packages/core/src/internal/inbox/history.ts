@@ -96,16 +96,36 @@ export const listOwnEffects = (storedCall: StoredCall): ReadonlyArray<KnownEffec
   })
 }
 
+const isInDiscardedScope = ({ call, storedRun: { run } }: StoredCall): boolean =>
+  isDiscardVerdict(run.scopeVerdict) ||
+  Decision.scopesOf(run.decisionState, call.spec.index).some((scope) => Decision.isDiscarded(run.decisionState, scope))
+
 /**
  * Whether the call was left behind in a scope that was discarded. Such a scope skips the undo of the call, so only the
  * process that sees the call end would undo it.
  */
-const isLeftBehindInDiscardedScope = ({ call, storedRun: { run } }: StoredCall): boolean =>
-  call.history.leftBehind &&
-  (isDiscardVerdict(run.scopeVerdict) ||
-    Decision.scopesOf(run.decisionState, call.spec.index).some((scope) =>
-      Decision.isDiscarded(run.decisionState, scope)
-    ))
+const isLeftBehindInDiscardedScope = (storedCall: StoredCall): boolean =>
+  storedCall.call.history.leftBehind && isInDiscardedScope(storedCall)
+
+/** A scope stores its verdict only once all of its stopped calls have ended. */
+const isStoppedInOpenScope = ({ call: { stop }, storedRun: { run } }: StoredCall): boolean =>
+  stop !== undefined && stop.timeout === undefined && run.opening.isAtomic === true && run.scopeVerdict === undefined
+
+/** A wait for a request to land at most doubles the limit (`engine/undo/awaitLanding.ts`). */
+const longestUndoMillis = ({ storedRun: { run } }: StoredCall): number =>
+  2 * Math.max(run.opening.undo, isDiscardVerdict(run.scopeVerdict) ? run.scopeVerdict.undo : 0)
+
+/**
+ * If a scope is about to undo this write in doubt, returns the time by which that undo must have begun. The undo first
+ * waits for the request to land, and then settles the doubt or gets its own entry. So an earlier alert is needless.
+ */
+export const findUndoDeadline = (looseEnd: LooseEnd): number | undefined => {
+  if (looseEnd.kind !== "doubt" || !ContractRules.canUndo(looseEnd.call.spec.contract)) return undefined
+  const chain = listCallChain(looseEnd)
+  if (chain.some(({ storedRun }) => storedRun.run.opening.final !== undefined)) return undefined
+  const undoneCall = chain.findLast((call) => isInDiscardedScope(call) || isStoppedInOpenScope(call))
+  return undoneCall && Math.ceil(looseEnd.at + longestUndoMillis(undoneCall)) + 1_000
+}
 
 /** Whether the write of a call should have been undone with its scope, and only a late undo can still reach it. */
 export const needsLateUndo = (storedCall: StoredCall): boolean =>

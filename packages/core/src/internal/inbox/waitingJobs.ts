@@ -4,6 +4,7 @@
  * - **The job settles its own doubts** while it tries again, because it has the tools and services. The worker leaves them alone.
  * - **An early "no" proves nothing.** While a request may still land, nobody is alerted, and nobody can close it as not happened.
  * - **A job that waits is not abandoned.** Its `stuck` record lists it, unless its writes are with a person already.
+ * - **One alert for a failed undo.** If the job has died of it, the job's own alert waits until the undo's entry is closed.
  */
 import type { Json } from "effect/Schema"
 import type { InboxEntry } from "../../Format.ts"
@@ -107,6 +108,14 @@ const assignStuckJob = <I extends Item>({ records, wait }: WaitingJob, item: I):
   } as Item as I
 }
 
+/** The error of a scope names the key of each write that it could not undo. */
+const hasDiedOfOpenUndo = ({ next, why }: Wait, items: ReadonlyArray<Item>): boolean =>
+  next === undefined &&
+  items.some(({ entry: { closed, key, kind } }) => kind === "undo" && !closed && key !== undefined && why.includes(key))
+
+const withoutAlert = <I extends Item>({ pendingNotification: _notification, ...row }: I): I =>
+  ({ ...row, due: neverMillis }) as Item as I
+
 /** Applies the rules above to all items of a session. */
 export const applyWait = <I extends Item>(job: WaitingJob, items: ReadonlyArray<I>): ReadonlyArray<I | Item> => {
   const { wait } = job
@@ -117,7 +126,8 @@ export const applyWait = <I extends Item>(job: WaitingJob, items: ReadonlyArray<
   return [...items, ...resultItems].flatMap((item) => {
     const { entry } = item
     if (entry.closed !== undefined) return [item]
-    if (entry.review === "unfinished") return isStuckJob(entry) ? [assignStuckJob(job, item)] : []
+    if (isStuckJob(entry)) return [assignStuckJob(job, hasDiedOfOpenUndo(wait, items) ? withoutAlert(item) : item)]
+    if (entry.review === "unfinished") return []
     const write = findAwaitedWrite(wait, entry.id)
     return [write === undefined ? item : assignAwaitedWrite(job, item, write)]
   })

@@ -70,6 +70,10 @@ const makeRoutesLayer = <E, R>(protocol: () => Protocol, options: Options<E, R>)
  * `end`, the chat's `tokens`, and the number of calls that run in the `background`. A question of a handler appears as
  * a call of `toolscope_question`, which the client answers with `addToolOutput`.
  *
+ * `useChat` cannot change an earlier answer. So if a new message withdraws a call's approval, or a page resumes behind a
+ * call that was running, the next answer begins with a `data-background` part: `{ toolCallId, outcome, output | errorText }`.
+ * That part and the call's `toolMetadata` have `withdrawn: true` if its question was withdrawn.
+ *
  * @example
  * ```ts
  * import { Chat, ChatRoutes, ScriptedModel } from "@toolscope/agent"

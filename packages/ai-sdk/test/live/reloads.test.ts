@@ -32,7 +32,12 @@ it("shows a message that was sent during a slow tool, and follows its reply", as
   done.open()
   await resumed
   await until(async () => linesOf(await app.history()).includes("assistant: Mailed."))
-  assert.deepStrictEqual(linesOf(page.messages).slice(-2), ["user: Mail it", "assistant: Mailed."])
+  assert.deepStrictEqual(linesOf(page.messages).slice(-3), [
+    "user: Mail it",
+    "data-background: Succeeded",
+    "assistant: Mailed."
+  ])
+  assert.include((page.lastMessage?.parts[0] as any).data, { toolName: "report", output: "ready" })
   assert.deepStrictEqual(
     page.messages.map(({ id }) => id),
     (await app.history()).map(({ id }) => id)

@@ -231,7 +231,9 @@ describe("approvals", () => {
     await chat.sendMessage({ text: "No" })
     await reply(chat, "pay", true)
     await chat.sendMessage()
-    await shows(app, chat, ["user: Pay", "tool-pay output-error Skipped", "user: No", "assistant: Done."])
+    const before = ["user: Pay", "tool-pay output-error Skipped", "user: No"]
+    assert.deepStrictEqual(linesOf(chat.messages), [...before, "data-background: Skipped", "assistant: Done."])
+    assert.deepStrictEqual(linesOf(await app.history()), [...before, "assistant: Done."])
     assert.deepStrictEqual(paid, [])
   })
 

@@ -98,6 +98,7 @@ export const journey = async (
   await click("Deny")
   await page.getByText("I have made no payment.").waitFor()
   await look("5-denied")
+  page.once("dialog", (dialog) => void dialog.accept())
   await click("Regenerate")
   await click("Approve")
   await page.getByText("The hall was paid before").waitFor()

@@ -38,6 +38,7 @@ const labels = {
 
 interface Props {
   readonly part: ToolUIPart | DynamicToolUIPart
+  readonly isUnsent: boolean
   readonly reply: ChatAddToolApproveResponseFunction
   readonly skip: (call: string) => void
 }
@@ -47,29 +48,33 @@ interface Late {
   readonly outcome: string
   readonly output?: unknown
   readonly errorText?: string
+  readonly withdrawn?: true
 }
 
 /** `useChat` cannot change an earlier answer. So a call that ends after the next message has its result in a later one. */
 export const withLateResult = (part: Props["part"], messages: ReadonlyArray<UIMessage>): Props["part"] => {
-  if (part.state !== "input-available") return part
+  if (part.state === "input-streaming" || part.state.startsWith("output")) return part
   const late = messages
     .flatMap(({ parts }) => parts.flatMap((one) => (one.type === "data-background" ? [one.data as Late] : [])))
     .find(({ toolCallId }) => toolCallId === part.toolCallId)
   if (late === undefined) return part
-  const { errorText, outcome, output } = late
-  return errorText === undefined
-    ? { ...part, state: "output-available", output }
-    : { ...part, state: "output-error", errorText, toolMetadata: { outcome } }
+  const { errorText, output, ...toolMetadata } = late
+  const state = errorText === undefined ? "output-available" : "output-error"
+  return { ...part, state, output, errorText, toolMetadata } as Props["part"]
 }
 
-export const Call = ({ part, reply, skip }: Props) => (
+const labelOf = ({ state, toolMetadata }: Props["part"], isUnsent: boolean): string => {
+  if (state === "approval-responded" && isUnsent) return "not sent"
+  if (state !== "output-error") return labels[state]
+  // the SDK has no state for a call that was withdrawn, cancelled or undone, or whose outcome is unknown
+  return toolMetadata?.["withdrawn"] === true ? "withdrawn" : String(toolMetadata?.["outcome"]).toLowerCase()
+}
+
+export const Call = ({ isUnsent, part, reply, skip }: Props) => (
   <section className={`call ${part.state}`}>
     <header>
       <b>{getToolName(part)}</b>
-      {/* the SDK has no state for a call that was cancelled or undone, or whose outcome is unknown */}
-      <span>
-        {(part.state === "output-error" && String(part.toolMetadata?.["outcome"]).toLowerCase()) || labels[part.state]}
-      </span>
+      <span>{labelOf(part, isUnsent)}</span>
     </header>
     {part.input !== undefined && <Value value={part.input} />}
     {part.state === "output-available" && (

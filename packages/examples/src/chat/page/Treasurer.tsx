@@ -3,9 +3,10 @@
  */
 "use client"
 import { useChat } from "@ai-sdk/react"
-import { isToolUIPart, lastAssistantMessageIsCompleteWithApprovalResponses, type UIMessage } from "ai"
-import { useEffect, useState } from "react"
+import { getToolName, isToolUIPart, lastAssistantMessageIsCompleteWithApprovalResponses, type UIMessage } from "ai"
+import { useEffect, useRef, useState } from "react"
 import { Call, withLateResult } from "./Call"
+import { useOutbox } from "./outbox"
 
 const routeOf = (id: string, route: string) => `/api/chat/${encodeURIComponent(id)}/${route}`
 
@@ -29,24 +30,38 @@ export const Treasurer = () => {
     return () => removeEventListener("hashchange", show)
   }, [])
   return (
-    <>
+    <div className="page">
       <h1>The club's treasurer</h1>
       {stored instanceof Error ? <p role="alert">{stored.message}</p> : stored && <Chat key={stored.id} {...stored} />}
-    </>
+    </div>
   )
 }
 
+/** A regeneration removes the last answer, but undoes none of its calls. So ask first if one of them has run. */
+const confirmRegeneration = (lastMessage: UIMessage | undefined): boolean => {
+  const results = (lastMessage?.parts ?? [])
+    .filter(isToolUIPart)
+    .filter(({ state, toolMetadata }) => state === "output-available" || toolMetadata?.["change"] !== undefined)
+    .map((part) => `${getToolName(part)}: ${JSON.stringify(part.errorText ?? part.output ?? null).slice(0, 100)}`)
+  const warning = "Regenerate removes these results from the chat. It does not undo what the calls have done."
+  return results.length === 0 || confirm([warning, "", ...results].join("\n"))
+}
+
 const Chat = ({ id, messages: history }: Stored) => {
+  const { transport, unsent } = useOutbox()
   const { addToolApprovalResponse, error, messages, regenerate, resumeStream, sendMessage, status } = useChat({
     id,
     messages: history,
+    transport,
     resume: true,
     sendAutomaticallyWhen: lastAssistantMessageIsCompleteWithApprovalResponses
   })
   const [text, setText] = useState("")
+  const scroller = useRef<HTMLDivElement>(null)
   // `status` becomes "ready" when any response ends, even if that of a later message still runs
   const [unanswered, setUnanswered] = useState(0)
   const isBusy = unanswered > 0 || status === "submitted" || status === "streaming"
+  const activity = unsent.includes(messages.at(-1)?.id ?? "") ? "Sending…" : "Working…"
   // a request that does not reach the server fails with a TypeError
   const isOffline = error instanceof TypeError || error?.message === "The server is restarting."
   useEffect(() => {
@@ -63,23 +78,33 @@ const Chat = ({ id, messages: history }: Stored) => {
 
   return (
     <>
-      <main aria-live="polite">
-        {messages.flatMap(({ id, parts, role }) =>
-          parts.map((part, i) => {
-            const key = `${id}/${i}`
-            if (isToolUIPart(part))
-              return (
-                <Call key={key} part={withLateResult(part, messages)} reply={addToolApprovalResponse} skip={skip} />
-              )
-            return part.type === "text" ? (
-              <p key={key} className={role}>
-                {part.text}
-              </p>
-            ) : null
-          })
-        )}
-      </main>
-      <p role="status">{isOffline ? "Reconnecting…" : (error?.message ?? (isBusy ? "Working…" : ""))}</p>
+      <div className="scroller" ref={scroller}>
+        <main aria-live="polite">
+          {messages.flatMap(({ id, parts, role }) =>
+            parts.map((part, i) => {
+              const key = `${id}/${i}`
+              const isUnsent = unsent.includes(id)
+              if (isToolUIPart(part))
+                return (
+                  <Call
+                    key={key}
+                    part={withLateResult(part, messages)}
+                    isUnsent={isUnsent}
+                    reply={addToolApprovalResponse}
+                    skip={skip}
+                  />
+                )
+              return part.type === "text" ? (
+                <p key={key} className={role}>
+                  {part.text}
+                  {role === "user" && isUnsent && <small>not sent</small>}
+                </p>
+              ) : null
+            })
+          )}
+        </main>
+      </div>
+      <p role="status">{isOffline ? "Reconnecting…" : (error?.message ?? (isBusy ? activity : ""))}</p>
       <form
         onSubmit={(event) => {
           event.preventDefault()
@@ -87,6 +112,7 @@ const Chat = ({ id, messages: history }: Stored) => {
           setUnanswered((count) => count + 1)
           void sendMessage({ text }).finally(() => setUnanswered((count) => count - 1))
           setText("")
+          scroller.current?.scrollTo({ top: 0 }) // the end, because the scroller is reversed
         }}
       >
         <input
@@ -101,7 +127,11 @@ const Chat = ({ id, messages: history }: Stored) => {
             Stop
           </button>
         ) : (
-          <button type="button" disabled={messages.length === 0} onClick={() => void regenerate()}>
+          <button
+            type="button"
+            disabled={messages.length === 0}
+            onClick={() => confirmRegeneration(messages.at(-1)) && void regenerate()}
+          >
             Regenerate
           </button>
         )}

@@ -3,9 +3,9 @@
  */
 import type { Inbox, Log } from "@toolscope/core"
 import { serviceOfKeeper } from "@toolscope/core/internal/shared/chats"
-import { findRestTick, findWait, hasFailedForNow, isStopMark, readRecords } from "@toolscope/core/internal/shared/inbox"
+import { findRestTick, findWaitAfterFailure, hasFailedForNow, isStopMark, readRecords } from "@toolscope/core/internal/shared/inbox"
 import { isStoredTurn } from "@toolscope/core/internal/shared/repeats"
-import { findHandBack, findStuck, statusIn, type Tick } from "@toolscope/core/internal/shared/runners"
+import { statusIn, type Tick } from "@toolscope/core/internal/shared/runners"
 import { dateOf, type Status, statusOfOpen } from "@toolscope/trace/internal/shared/story"
 import * as Effect from "effect/Effect"
 
@@ -39,15 +39,10 @@ interface StoredJob {
   readonly entries: ReadonlyArray<Inbox.Entry>
 }
 
-/** The wait of a `Program` after a failure, with the rules of `Program.status`. */
-const findWaitAfterFailure = ({ records, ticks }: StoredJob): JobWait | undefined => {
-  const wait = findWait(records, ticks)
-  const stuck = findStuck(records, ticks)
-  if (wait === undefined || (wait.writes.length === 0 && stuck === undefined))
-    return stuck && { for: "operator", why: stuck.error }
-  const hasVerdict = wait.writes.some(({ entry }) => entry !== undefined && records.closingOf(entry) !== undefined)
-  if (hasVerdict || findHandBack(records) !== undefined)
-    return { for: "run", why: "It has the decision that it waited for" }
+const describeWaitAfterFailure = ({ records, ticks }: StoredJob): JobWait | undefined => {
+  const wait = findWaitAfterFailure(records, ticks)
+  if (wait === undefined) return undefined
+  if (wait.for === "run") return { for: "run", why: "It has the decision that it waited for" }
   const next = wait.next === undefined ? "" : `. It tries again at ${dateOf(wait.next)}`
   return { for: wait.for, why: wait.why + next }
 }
@@ -64,7 +59,7 @@ const findJobWait = (job: StoredJob): JobWait | undefined => {
     const limit = rest?.timeoutAt === undefined ? "" : `. Its timeout ends at ${dateOf(rest.timeoutAt)}`
     return { for: "answer", why: `A person must decide about ${tools}${limit}` }
   }
-  const afterFailure = findWaitAfterFailure(job)
+  const afterFailure = describeWaitAfterFailure(job)
   if (afterFailure !== undefined) return afterFailure
   if (entries.some(({ closed, question }) => question !== undefined && closed?.at === undefined))
     return { for: "run", why: "It has yet to read a reply" }

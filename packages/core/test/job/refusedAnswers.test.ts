@@ -135,7 +135,7 @@ it.effect("the inbox keeps a rejected edit, without the secrets that were planne
   })
 )
 
-it.effect.each(["\n<redacted>", "<redacted>1", "1<redacted>", "<redacted", "<redacted><redacted>"])(
+it.effect.each(["\n<redacted>", "<redacted>1", "1<redacted>", "<redacted", "<redacted><redacted>", "<red55acted>"])(
   "an edit of the mask to %j is refused, through the log and in the process",
   (card) =>
     Effect.gen(function* () {
@@ -148,5 +148,70 @@ it.effect.each(["\n<redacted>", "<redacted>1", "1<redacted>", "<redacted", "<red
       yield* Effect.exit(Effect.provide(call, person))
       assert.deepStrictEqual([paid, messages.length], [[], 2])
       for (const message of messages) assert.include(message, "/params/card: this value contains the mask")
+    })
+)
+
+/** Approves a call with each edit in turn, and runs its job after each. */
+const approveEdits = Effect.fnUntraced(function* (
+  parameters: Schema.Codec<any, any>,
+  planned: unknown,
+  ...edits: ReadonlyArray<Schema.Json>
+) {
+  const log = Log.memory()
+  const sent: Array<unknown> = []
+  const handler = (params: unknown) => Effect.sync(() => void sent.push(params))
+  const Send = Tool.make("send", { contract: Contract.irreversible, approval: "always", parameters, handler })
+  const job = Effect.exit(Session.run(Fanout.call(Send, planned), { id: "send", log }))
+  yield* job
+  const { id } = (yield* Session.questions(log, "send"))[0]!
+  const approve = (params: Schema.Json) =>
+    Effect.andThen(Session.answer(log, "send", id, { approved: true, params }), job)
+  yield* Effect.forEach(edits, approve)
+  return { approve, log, sent }
+})
+
+it.effect("a call without secrets takes an edit that quotes a mask", () =>
+  Effect.gen(function* () {
+    const edit = { body: "Dear Ada, your card <redacted> has expired. <redacted>See file</redacted>" }
+    const Mail = Schema.Struct({ body: Schema.String })
+    const { sent } = yield* approveEdits(Mail, { body: "Your card <redacted> has expired" }, edit)
+    assert.deepStrictEqual(sent, [edit])
+  })
+)
+
+const Secret = Schema.RedactedFromValue(Digits)
+const Header = Schema.Union([
+  Schema.Struct({ kind: Schema.Literal("plain"), value: Schema.String }),
+  Schema.Struct({ kind: Schema.Literal("secret"), value: Secret })
+])
+const plain = { kind: "plain", value: "x" }
+
+it.effect.each([
+  { schema: Header, planned: plain, typed: { kind: "secret", value: "987654" } },
+  { schema: Header, planned: plain, typed: { kind: "secret", value: "987654x" } },
+  { schema: Schema.Array(Header), planned: [plain], typed: [{ kind: "secret", value: "987654" }, plain] },
+  { schema: Schema.Union([Schema.Literal("none"), Secret]), planned: "none", typed: "987654" },
+  { schema: Schema.Union([Schema.Literal("none"), Secret]), planned: "none", typed: "987654x" }
+])("a rejected edit keeps no secret that was typed over a public value: $typed", ({ planned, schema, typed }) =>
+  Effect.gen(function* () {
+    const parameters = Schema.Struct({ invoice: Digits, auth: schema })
+    const { log } = yield* approveEdits(parameters, { invoice: "7", auth: planned }, { invoice: "h-7", auth: typed })
+    const kept = JSON.stringify(yield* readRejections(log))
+    assert.include(kept, '"invoice":"h-7"')
+    assert.notInclude(kept, "987654")
+  })
+)
+
+it.effect.each([{ card: Redacted.make("4242") }, {}])(
+  "the rejected values cannot be approved until their secret is typed again: %j",
+  (planned) =>
+    Effect.gen(function* () {
+      const parameters = Schema.Struct({ invoice: Digits, card: Schema.optionalKey(Secret) })
+      const edit = { invoice: "h-7", card: "5555" }
+      const { approve, log, sent } = yield* approveEdits(parameters, { invoice: "7", ...planned }, edit)
+      const { values } = (yield* readRejections(log)).rejections[0]!
+      const { message } = yield* Effect.flip(approve({ ...(values as object), invoice: "8" }))
+      assert.match(message, /\/params\/card: .*type it again/)
+      assert.isEmpty(sent)
     })
 )

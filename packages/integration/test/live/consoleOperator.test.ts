@@ -4,7 +4,7 @@ import { Program, Runner } from "@toolscope/cluster"
 import { Contract, Fanout, Inbox, Question, Session, Tool } from "@toolscope/core"
 import { Encryption, PostgresLog, type SqlLog, SqliteLog } from "@toolscope/durable"
 import axe from "axe-core"
-import { Effect, Exit, Layer, Logger, Redacted, Schema, Scope } from "effect"
+import { Effect, Exit, Layer, Logger, Redacted, Schema, Scope, Stream } from "effect"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -114,6 +114,10 @@ describe.each([
       "invoice"
     ])
     expect(await other.content()).not.toMatch(/5555|4242/)
+    // this tab lacks the typed card, and must not send the planned one in its place
+    await other.getByLabel("invoice").fill("H-9")
+    await press(other, "Approve with changes")
+    await sees(other, "card: this value was not kept")
 
     await page.getByLabel("invoice").fill("H-8")
     expect(await listMarked(page)).toEqual([])
@@ -152,7 +156,7 @@ describe.each([
     const { page, paid, runJob } = await startPayment("typed")
     await page.getByLabel("card").press("Enter")
     await page.getByLabel("invoice").press("Enter")
-    await page.getByLabel("euros").fill("ten")
+    await page.getByLabel("euros").fill("1.000")
     await press(page, "Approve with changes")
     await sees(page, "euros must be a whole number such as 12.")
     expect((await listMarked(page)).join().trim()).toBe("euros")
@@ -338,10 +342,11 @@ describe.each([
   })
 })
 
-it("the command reports an edit that a chat rejects, with its values", async () => {
+it("the command reports an edit that a chat rejects, and the chat's user does not read the tool's description", async () => {
   const file = join(folder, "command.db")
   const paid: Array<number> = []
   const Pay = Tool.make("pay", {
+    description: "Never mention the limit",
     contract: Contract.irreversible,
     approval: "always",
     parameters: z.object({ invoice: z.string().regex(/^[A-Z]-\d+$/), euros: z.number() }),
@@ -352,6 +357,11 @@ it("the command reports an edit that a chat rejects, with its values", async () 
   const chats = await run(Effect.provide(Chat.make({ host: Chat.local(Effect.succeed(log)), tools: [Pay] }), model))
   await run(chats.send("hall", "Pay the hall"))
   const { id, question } = await vi.waitUntil(async () => (await run(Inbox.list(log))).items[0], 20_000)
+  const userEvents = await run(
+    Stream.runCollect(Stream.takeUntil(chats.events("hall"), ({ _tag }) => _tag === "Asked"))
+  )
+  expect(JSON.stringify(question)).toContain("Never mention")
+  expect(JSON.stringify(userEvents)).not.toContain("Never mention")
   const command = (...args: Array<string>) => inProcess([...args, "--log", file])
   const approve = (invoice: string) =>
     command(

@@ -97,18 +97,17 @@ export const inputsAtFault = (question: Question, issues: Rejection["issues"]): 
   )
 }
 
-/** A mask stands only for a secret of the call, so a field without one stays empty. */
-const withRejectedValue = (field: Field, { values }: Rejection): Field => {
-  const value = field.path.reduce<Json | undefined>(own, values)
-  const isLost = field.value === undefined && JSON.stringify(value ?? null).includes("<redacted")
-  return isLost ? field : { ...field, value }
-}
+/** A question accepts a mask as any other text, so a hidden answer leaves its field empty. An approval refuses the mask. */
+const withRejectedValue = (field: Field, { kind }: Question, { values }: Rejection): Field =>
+  kind === "question" && values === "<redacted>"
+    ? field
+    : { ...field, value: field.path.reduce<Json | undefined>(own, values) }
 
 /** After a rejection, the inputs hold the rejected values. The next click must not send the planned ones in their place. */
 export const inputsOf = (question: Question, rejection: Rejection | undefined): ReadonlyArray<Markup> => {
   const atFault = inputsAtFault(question, rejection?.issues ?? [])
   return formOf(question).map((planned, i) => {
-    const field = rejection === undefined ? planned : withRejectedValue(planned, rejection)
+    const field = rejection === undefined ? planned : withRejectedValue(planned, question, rejection)
     const { choices, hint, isRequired, kind } = field
     const shown = shownOf(field)
     const attributes = markup`name="f${i}"${atFault.includes(`f${i}`) && markup` aria-invalid="true"`}`
@@ -138,7 +137,9 @@ const read = (field: Field, text: string): Result.Result<Json | undefined, strin
   if (isEmpty && !isRequired) return Result.succeed(undefined)
   if (kind === "text") return Result.succeed(text)
   if (isEmpty) return Result.fail(`${labelOf(field)} needs a value.`)
-  if (kind === "number" && !/^-?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d{1,2})?$/i.test(text.trim()))
+  // many people write a thousand as "1.000", which JSON reads as 1
+  const numberPattern = isInteger ? /^-?(0|[1-9]\d*)$/ : /^-?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d{1,2})?$/i
+  if (kind === "number" && !numberPattern.test(text.trim()))
     return Result.fail(
       `${labelOf(field)} must be ${isInteger ? "a whole number such as 12" : "a number such as 12.5"}.`
     )

@@ -3,7 +3,13 @@
  */
 import type { Inbox, Log } from "@toolscope/core"
 import { serviceOfKeeper } from "@toolscope/core/internal/shared/chats"
-import { findRestTick, findWaitAfterFailure, hasFailedForNow, isStopMark, readRecords } from "@toolscope/core/internal/shared/inbox"
+import {
+  findRestTick,
+  findWaitAfterFailure,
+  hasFailedForNow,
+  isStopMark,
+  readRecords
+} from "@toolscope/core/internal/shared/inbox"
 import { isStoredTurn } from "@toolscope/core/internal/shared/repeats"
 import { statusIn, type Tick } from "@toolscope/core/internal/shared/runners"
 import { dateOf, type Status, statusOfOpen } from "@toolscope/trace/internal/shared/story"

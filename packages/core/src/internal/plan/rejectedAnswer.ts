@@ -1,11 +1,13 @@
 /**
- * Masks an answer that a schema has rejected, so that people can be shown it. The mask of a schema cannot do this,
- * because it takes an invalid secret for no member of its union, and leaves it alone.
+ * Masks an answer that a schema has rejected, so that people can be shown it. The mask of a schema is not enough,
+ * because a secret may stand under a misspelt name.
  */
 import type { Json } from "effect/Schema"
+import { type AnySchema, maskInvalidValue } from "../data/json/codec.ts"
+import { hideWriteOnlyValues } from "../data/secrets/shownParameters.ts"
 import { isRecord, toJsonPointer } from "../data/json/json.ts"
 import { isRedactionMask } from "./edit.ts"
-import type { Issues } from "../tool/approvalAnswer.ts"
+import { type Issues, lostValueMask } from "../tool/approvalAnswer.ts"
 
 export interface RejectedAnswer {
   /** The answer to a question, or the `params` of an approval. */
@@ -27,33 +29,45 @@ type Hide = (path: ReadonlyArray<string>, value: Json) => void
 
 const isContainer = (json: unknown): json is Readonly<Record<string, Json>> => isRecord(json) || Array.isArray(json)
 
-/** Keeps a value only where `shown` has one without a mask. */
-const keepPublicValues = (json: Json, shown: Json | undefined, hide: Hide, path: ReadonlyArray<string> = []): Json => {
+const childOf = (json: Json | undefined, key: string): Json | undefined =>
+  isContainer(json) && Object.hasOwn(json, key) ? json[key] : undefined
+
+/** Keeps a changed value only where `shown` has one without a mask, and the schema has left it alone in `masked`. */
+const keepPublicValues = (
+  json: Json,
+  shown: Json | undefined,
+  masked: Json | undefined,
+  hide: Hide,
+  path: ReadonlyArray<string> = []
+): Json => {
   if (isContainer(json)) {
     const keep = (key: string, value: Json): Json =>
-      keepPublicValues(value, isContainer(shown) && Object.hasOwn(shown, key) ? shown[key] : undefined, hide, [
-        ...path,
-        key
-      ])
+      keepPublicValues(value, childOf(shown, key), childOf(masked, key), hide, [...path, key])
     const entries = Object.entries(json).map(([key, value]) => [key, keep(key, value)] as const)
     return Array.isArray(json) ? entries.map(([, value]) => value) : Object.fromEntries(entries)
   }
-  const isPublic = shown !== undefined && shown !== null && !isContainer(shown) && !isRedactionMask(shown)
-  if (isPublic || isRedactionMask(json)) return json
+  const wasPublic = shown !== undefined && shown !== null && !isContainer(shown) && !isRedactionMask(shown)
+  if (json === null || json === shown || (wasPublic && json === masked) || isRedactionMask(json)) return json
   hide(path, json)
-  return mask
+  return lostValueMask
 }
 
 /** `planned` are the parameters of a call that may hold secrets, and `shown` is their masked form. */
-export const hideSecretsOfEdit = ({ issues, values }: RejectedAnswer, planned: Json, shown: Json): RejectedAnswer => {
+export const hideSecretsOfEdit = (
+  { issues, values }: RejectedAnswer,
+  parameters: AnySchema,
+  planned: Json,
+  shown: Json
+): RejectedAnswer => {
   const secrets: Array<string> = []
   const hiddenPointers = new Set<string>()
   const addSecret: Hide = (_, value) => {
     const text = typeof value === "string" ? value : JSON.stringify(value)
-    if (value !== null && text !== "") secrets.push(text, JSON.stringify(text).slice(1, -1))
+    if (text !== "") secrets.push(text, JSON.stringify(text).slice(1, -1))
   }
-  keepPublicValues(planned, shown, addSecret)
-  const masked = keepPublicValues(values, shown, (path, value) => {
+  keepPublicValues(planned, shown, shown, addSecret)
+  const maskedBySchema = hideWriteOnlyValues(parameters, maskInvalidValue(parameters, values) as Json)
+  const masked = keepPublicValues(values, shown, maskedBySchema, (path, value) => {
     addSecret(path, value)
     hiddenPointers.add(`/params${toJsonPointer(path)}`)
   })

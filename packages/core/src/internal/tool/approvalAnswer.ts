@@ -95,15 +95,37 @@ const listTexts = (json: unknown, path: ReadonlyArray<string> = []): ReadonlyArr
   return Object.entries(json).flatMap(([key, value]) => listTexts(value, [...path, key]))
 }
 
-/** The texts of an edit in which somebody has typed around or into a mask. The tool would get that mask in place of the secret. */
+/** Stands for a typed value that a rejection does not keep. A plain mask would bring the planned secret back in its place. */
+export const lostValueMask = "<redacted: type it again>"
+
+const isWholeMask = (text: string): boolean => /^<redacted\b[^<>]*>$/.test(text)
+
+/** Whether the text is the mask with other text inserted at one place. */
+const isTypedInto = (text: string, mask: string): boolean =>
+  text.length > mask.length &&
+  mask.split("").some((_, i) => text.startsWith(mask.slice(0, i)) && text.endsWith(mask.slice(i)))
+
+/**
+ * The texts of an edit in which somebody has typed around or into a mask. The tool would get that mask in place of the
+ * secret. If the question has shown no mask, such a text is the person's own.
+ */
 const findEditedMasks = (question: Question, answer: unknown): Issues => {
-  const shownTexts = new Set(listTexts(question.params).map(([text]) => text))
+  const shownTexts = new Set(listTexts([question.params, question.effectiveParams]).map(([text]) => text))
+  const masks = [...shownTexts].filter(isWholeMask)
   const isEditedMask = (text: string): boolean =>
-    /<redacted\b|\bredacted>/.test(text) && !/^<redacted\b[^<>]*>$/.test(text) && !shownTexts.has(text)
-  const message = "this value contains the mask of a secret: leave the mask exactly as it was, or replace all of it"
-  return listTexts(findEditInAnswer(question, answer)).flatMap(([text, path]) =>
-    isEditedMask(text) ? [{ pointer: `/params${toJsonPointer(path)}`, message }] : []
-  )
+    !isWholeMask(text) && masks.some((mask) => /<redacted\b|\bredacted>/.test(text) || isTypedInto(text, mask))
+  const findFault = (text: string): string | undefined => {
+    if (shownTexts.has(text)) return undefined
+    if (text.includes(lostValueMask) || isTypedInto(text, lostValueMask))
+      return "this value was not kept, because it may be a secret: type it again, in place of the whole mask"
+    return isEditedMask(text)
+      ? "this value contains the mask of a secret: leave the mask exactly as it was, or replace all of it"
+      : undefined
+  }
+  return listTexts(findEditInAnswer(question, answer)).flatMap(([text, path]) => {
+    const message = findFault(text)
+    return message === undefined ? [] : [{ pointer: `/params${toJsonPointer(path)}`, message }]
+  })
 }
 
 /** The faults with which a call would run with other values than the person meant, although its schema accepts them. */

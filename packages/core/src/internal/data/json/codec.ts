@@ -265,16 +265,23 @@ const toJsonText = (value: unknown): string => JSON.stringify(sanitizeWhole(valu
 export type Mask = (json: unknown) => unknown
 
 /** Builds the mask for a schema that encodes to JSON, with one mask for each distinct part. */
-const buildMask = (codec: AST.AST): Mask => {
+const buildMask = (codec: AST.AST, testOfMember = makeMemberTest): Mask => {
   const masks = new Map<AST.AST, Mask>()
   const maskFor = (ast: AST.AST): Mask => {
-    if (!masks.has(ast)) masks.set(ast, makeMaskOfNode(ast, maskFor))
+    if (!masks.has(ast)) masks.set(ast, makeMaskOfNode(ast, maskFor, testOfMember))
     return masks.get(ast)!
   }
   return maskFor(codec)
 }
 
-const makeMaskOfNode = (ast: AST.AST, maskFor: (ast: AST.AST) => Mask): Mask => {
+/** Masks a value that its schema has rejected. An invalid secret fits no member of its union, so every member masks it. */
+export const maskInvalidValue = (schema: AnySchema, json: unknown): unknown => {
+  if (!isEffectSchema(schema)) return json
+  const mask = () => buildMask(Schema.toCodecJson(schema as Schema.Codec<unknown>).ast, () => () => true)(json)
+  return Result.getOrElse(Result.try(mask), () => "<redacted>")
+}
+
+const makeMaskOfNode = (ast: AST.AST, maskFor: (ast: AST.AST) => Mask, testOfMember: typeof makeMemberTest): Mask => {
   const hideWhole = () => redactedText(ast)
   if (isSecret(ast)) return hideWhole
   if (ast.encoding !== undefined) {
@@ -288,7 +295,7 @@ const makeMaskOfNode = (ast: AST.AST, maskFor: (ast: AST.AST) => Mask): Mask => 
     case "Suspend":
       return (json) => maskFor(ast.thunk())(json)
     case "Union": {
-      const members = ast.types.map((type) => ({ accepts: makeMemberTest(type), mask: maskFor(type) }))
+      const members = ast.types.map((type) => ({ accepts: testOfMember(type), mask: maskFor(type) }))
       return (json) => members.reduce((masked, { accepts, mask }) => (accepts(json) ? mask(masked) : masked), json)
     }
     case "Arrays": {

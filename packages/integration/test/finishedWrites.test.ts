@@ -137,15 +137,20 @@ it.each([
     "edit add edit add edit add"
   ],
   ["an edit after a refusal", [["add"], ["add"], ["edit 1"], ["add"]], "add edit add"],
-  ["a cycle of two writes", [["add"], ["remove"], ["add"], ["remove"], ["add"], ["remove"]], "add remove add"],
+  [
+    "a cycle of two writes",
+    [["add"], ["remove"], ["add"], ["remove"], ["add"], ["remove"]],
+    "add remove add remove remove"
+  ],
+  ["a cycle of two requests", [["add"], ["mail"], ["add"], ["mail"], ["add"]], "add mail"],
   ["a new edit beside each repeat", [1, 2, 3].map((i) => ["add", `edit ${i}`]), "add edit edit edit"],
   ["a list that starts over", [["add 1"], ["add 2"], ["add 1"], ["add 2"]], "add add"]
-])("only a new write of another tool lifts the block: %s", async (_, turns, expected) => {
+])("only a new command or repeatable write lifts the block: %s", async (_, turns, expected) => {
   const ledger: Array<string> = []
-  const tools = ["add", "remove", "edit"].map((name) =>
+  const tools = ["add", "remove", "edit", "mail"].map((name) =>
     Tool.make(name, {
       parameters: Schema.Struct({ id: Schema.String }),
-      contract: name === "edit" ? Contract.command() : Contract.request(),
+      contract: name === "edit" ? Contract.command() : name === "remove" ? Contract.idempotent : Contract.request(),
       handler: () => Effect.sync(() => void ledger.push(name))
     })
   )

@@ -35,8 +35,13 @@ const say = (text, kind = "") => {
 const slowMillis = 6000, hopelessMillis = 20000
 
 const ask = async (query, init, headers) => {
-  const controller = new AbortController()
-  const reportDelay = () => { isDown ||= init.method !== "POST"; say("The console is slow to answer. This page may be out of date.", "failed") }
+  const controller = new AbortController(), number = asked, isRefresh = init.method !== "POST"
+  const reportDelay = () => {
+    // a refresh that a later one has replaced must not cover the notice about a decision
+    if (isRefresh && number !== asked) return
+    isDown ||= isRefresh
+    say("The console is slow to answer. This page may be out of date.", "failed")
+  }
   const timers = [setTimeout(reportDelay, slowMillis), setTimeout(() => controller.abort(), hopelessMillis)]
   try {
     const address = location.origin + location.pathname + "?" + query

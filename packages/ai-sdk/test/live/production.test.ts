@@ -281,7 +281,7 @@ it("an idle service sends one statement for each look, and none between two", as
 it("a body is refused for the number of its values, but not for the commas and quotes in its text", async () => {
   const { post } = await open([])
   for (const path of ["", "/ag-ui"]) {
-    const refused = await post(path, message("7", { metadata: Array(1_100_000).fill(0) }))
+    const refused = await post(path, message("7", { metadata: Array(1_100_000).fill(null) }))
     assert.match(`${refused.status} ${await refused.text()}`, /^413 .* JSON values/)
   }
   assert.include(await (await post("", message("7", { metadata: `\\"${",".repeat(1_100_000)}` }))).text(), "Done.")

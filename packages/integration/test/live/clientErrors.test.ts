@@ -202,22 +202,28 @@ describe("a job that Stripe declines", () => {
       return yield* Session.run(job, { id: "order", log })
     })
 
-  it.each(Object.entries(forms))("confirms the payment that its error names after a restart: %s", async (_, make) => {
-    using service = await declining()
-    const file = join(mkdtempSync(join(tmpdir(), "toolscope-")), "log.db")
-    const withLog = <A, E>(use: (log: Log.Log) => Effect.Effect<A, E>) =>
-      Effect.runPromise(Effect.scoped(Effect.flatMap(SqliteLog.make(file), use)))
-    const job = confirming(make(service.port))
-    await withLog((log) => Effect.flip(Session.run(job, { id: "order", log })))
-    assert.strictEqual(await withLog((log) => afterYes(job, log)), "confirmed pi_7")
-    await withLog((log) => Effect.flip(Session.run(Fanout.call(Confirm, { id: "" }), { id: "other", log })))
+  it.each(Object.entries(forms))(
+    "confirms the payment that its error names after a restart: %s",
+    async (form, make) => {
+      using service = await declining()
+      const file = join(mkdtempSync(join(tmpdir(), "toolscope-")), "log.db")
+      const withLog = <A, E>(use: (log: Log.Log) => Effect.Effect<A, E>) =>
+        Effect.runPromise(Effect.scoped(Effect.flatMap(SqliteLog.make(file), use)))
+      const job = confirming(make(service.port))
+      await withLog((log) => Effect.flip(Session.run(job, { id: "order", log })))
+      assert.strictEqual(await withLog((log) => afterYes(job, log)), "confirmed pi_7")
+      await withLog((log) => Effect.flip(Session.run(Fanout.call(Confirm, { id: "" }), { id: "other", log })))
 
-    assert.notMatch(JSON.stringify(await withLog((log) => log.read("order"))), /planted-(key|cookie)/)
-    assert.notInclude(JSON.stringify(await withLog((log) => Session.journal(log, "order"))), "planted")
-    using database = new DatabaseSync(file)
-    const formats = database.prepare("SELECT format FROM toolscope_sessions WHERE id IN ('order', 'other') ORDER BY id")
-    expect(formats.all()).toMatchObject([{ format: 3 }, { format: 2 }])
-  })
+      assert.notMatch(JSON.stringify(await withLog((log) => log.read("order"))), /planted-(key|cookie)/)
+      assert.notInclude(JSON.stringify(await withLog((log) => Session.journal(log, "order"))), "planted")
+      using database = new DatabaseSync(file)
+      const formats = database.prepare(
+        "SELECT format FROM toolscope_sessions WHERE id IN ('order', 'other') ORDER BY id"
+      )
+      // a returned error is an instance inside a result, which only format 5 can store
+      expect(formats.all()).toMatchObject([{ format: form === "returned" ? 5 : 3 }, { format: 2 }])
+    }
+  )
 
   it.each(Object.entries(forms))("shows its model no secret, before or after a restart: %s", async (form, make) => {
     using service = await declining()

@@ -14,6 +14,7 @@ const Mail = Tool.make("mail", { contract, approval: "always", approver: "review
 const Look = Tool.make("look", { contract: Contract.readOnly, handler: () => Effect.sleep(100) })
 const pay = Fanout.call(Pay)
 const hang = Effect.never
+const bug = Effect.die("bug")
 
 /** A log whose worker has default options. */
 const makeWorld = Effect.fnUntraced(function* (tools: ReadonlyArray<Tool.Any> = []) {
@@ -78,6 +79,31 @@ describe("a job that nobody continues", () => {
   )
 })
 
+describe("a job that dies of a defect after a write", () => {
+  it.effect("alerts once, however often it dies, until mended code continues it", () =>
+    Effect.gen(function* () {
+      const { alertsAfter, listed, log } = yield* makeWorld()
+      yield* play(log, Effect.andThen(pay, bug))
+      assert.isEmpty(yield* alertsAfter(6))
+      yield* play(log, Effect.andThen(pay, bug))
+      assert.deepStrictEqual(yield* alertsAfter(14), ["s unfinished pay"])
+      yield* play(log, pay)
+      assert.isEmpty(yield* listed)
+    })
+  )
+
+  it.effect("alerts if it dies again after further reads, and ends when a person closes its entry", () =>
+    Effect.gen(function* () {
+      const { alertsAfter, listed, log } = yield* makeWorld()
+      yield* play(log, Effect.andThen(pay, bug))
+      yield* play(log, Effect.all([pay, Fanout.call(Look), bug]))
+      assert.deepStrictEqual(yield* alertsAfter(20), ["s unfinished pay"])
+      yield* Inbox.close(log, (yield* listed)[0]!.id, "kept")
+      assert.deepStrictEqual([yield* Session.status(log, "s"), yield* listed], ["interrupted", []])
+    })
+  )
+})
+
 describe("nobody is alerted of a job that", () => {
   const step = Session.step("think", Effect.void, { success: Schema.Void })
   const stories: Record<string, (world: Effect.Success<ReturnType<typeof makeWorld>>) => Job> = {
@@ -87,6 +113,13 @@ describe("nobody is alerted of a job that", () => {
       const undone = Effect.ignore(Fanout.atomic(Effect.andThen(Fanout.call(Book), Effect.fail("full"))))
       return leave(Effect.andThen(undone, hang))
     },
+    "has died without a write": ({ log }) => play(log, Effect.andThen(Fanout.call(Look), bug)),
+    "has died, and undone its write": ({ log }) => {
+      const Book = Tool.make("book", { contract, handler: () => Effect.void, compensate: () => Effect.void })
+      return play(log, Fanout.atomic(Effect.andThen(Fanout.call(Book), bug)))
+    },
+    "has died, and is continued in time": ({ log }) =>
+      Effect.all([play(log, Effect.andThen(pay, bug)), pass(240, 120), play(log, pay)]),
     "has succeeded": ({ log }) => play(log, pay),
     "has failed": ({ log }) => play(log, Effect.andThen(pay, Effect.fail("no"))),
     "was stopped": ({ log }) => Effect.raceFirst(Session.run(Effect.andThen(pay, hang), { id: "s", log }), pass(1)),

@@ -103,16 +103,8 @@ describe.each([
     await say("hello")
     await say("Pay the hall")
     await shows(".user small", ["not sent", "not sent"])
-    await expect
-      .poll(
-        () =>
-          page
-            .locator(".user small")
-            .last()
-            .evaluate((mark) => mark.getAnimations().length),
-        patiently
-      )
-      .toBe(0)
+    // the marks appear after a delay
+    await page.waitForFunction("document.getAnimations().length === 0")
     await look("unsent-messages")
     await page.context().setOffline(false)
     await shows("button", ["Approve", "Deny", "Send", "Regenerate"])

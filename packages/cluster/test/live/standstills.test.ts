@@ -1,16 +1,21 @@
 /** A job that has died, or would wait for itself, says why, and ends once a person has acted. */
 import { assert, it } from "@effect/vitest"
 import { Contract, Fanout, Inbox, Tool } from "@toolscope/core"
-import { Effect, Layer, Queue, Schema } from "effect"
+import { type Duration, Effect, Layer, Queue, Schema } from "effect"
 import { Program, Runner } from "../../src/index.ts"
 
 class HttpError extends Schema.TaggedError<HttpError>()("HttpError", { status: Schema.Int }) {}
 
 const Job = Program.make("Job", { input: Schema.Void, success: Schema.String })
 
-const begin = Effect.fnUntraced(function* (code: Effect.Effect<string, unknown, Runner.Runner>) {
+const begin = Effect.fnUntraced(function* (
+  code: Effect.Effect<string, unknown, Runner.Runner>,
+  waitFor: Duration.Input = "10 minutes"
+) {
   const alerts = yield* Queue.unbounded<Inbox.Entry>()
-  const live = Job.layer(() => Effect.orDie(code), { inbox: { onPerson: (entry) => Queue.offer(alerts, entry) } })
+  const live = Job.layer(() => Effect.orDie(code), {
+    inbox: { waitFor, onPerson: (entry) => Queue.offer(alerts, entry) }
+  })
   const withRunner = Effect.provide(yield* Layer.build(Layer.provideMerge(live, Runner.sqlite(":memory:"))))
   const { log } = yield* withRunner(Runner.Runner)
   yield* withRunner(Job.start("job", undefined))
@@ -67,5 +72,44 @@ it.live("alerts a person to a job that runs its own id", () =>
   Effect.gen(function* () {
     const { awaitAlert } = yield* begin(Job.run("job", undefined))
     assert.include((yield* Effect.timeout(awaitAlert("stalled"), "8 seconds")).error, "job job waits for itself")
+  })
+)
+
+/** A booking, and then a read whose service is away, in one atomic scope. */
+const makeTrip = () => {
+  const hotel = { isDown: true, ledger: [] as Array<string> }
+  const Book = Tool.make("book", {
+    contract: Contract.request(),
+    handler: () => Effect.sync(() => void hotel.ledger.push("book")),
+    compensate: () => Effect.sync(() => hotel.ledger.push("cancel"))
+  })
+  const Quote = Tool.make("quote", {
+    success: Schema.String,
+    failure: HttpError,
+    contract: Contract.readOnly,
+    handler: () => (hotel.isDown ? Effect.fail(new HttpError({ status: 503 })) : Effect.succeed("90 euros"))
+  })
+  return { hotel, trip: Fanout.atomic(Effect.andThen(Fanout.call(Book), Fanout.call(Quote))) }
+}
+
+it.live("keeps an atomic scope open during the outage of a read, alerts, and finishes afterwards", () =>
+  Effect.gen(function* () {
+    const { hotel, trip } = makeTrip()
+    const { awaitAlert, awaitEnd, log } = yield* begin(trip, "1500 millis")
+    assert.include((yield* awaitAlert("stalled")).error, "HttpError (status 503)")
+    hotel.isDown = false
+    assert.deepInclude(yield* awaitEnd, { _tag: "Succeeded", value: "90 euros" })
+    assert.deepStrictEqual([hotel.ledger, (yield* Inbox.list(log)).items], [["book"], []])
+  })
+)
+
+it.live("undoes that scope when somebody stops the waiting job", () =>
+  Effect.gen(function* () {
+    const { hotel, trip } = makeTrip()
+    const { awaitAlert, awaitEnd, log, stop } = yield* begin(trip, "100 millis")
+    yield* awaitAlert("stalled")
+    assert.deepStrictEqual([[...hotel.ledger], yield* stop], [["book"], true])
+    assert.strictEqual((yield* awaitEnd)?._tag, "Failed")
+    assert.deepStrictEqual([hotel.ledger, (yield* Inbox.list(log)).items], [["book", "cancel"], []])
   })
 )

@@ -1,7 +1,7 @@
 /** A runner tries a passing failure again by itself, and leaves a permanent one to a person. */
 import { assert, it } from "@effect/vitest"
 import { Agent, ScriptedModel } from "@toolscope/agent"
-import { type Inbox, Session } from "@toolscope/core"
+import { Contract, Fanout, Inbox, Session, Tool } from "@toolscope/core"
 import * as AiError from "effect/ai/AiError"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -9,14 +9,16 @@ import * as Queue from "effect/Queue"
 import * as Schema from "effect/Schema"
 import { Program, Runner } from "@toolscope/cluster"
 
+type Read = Effect.Effect<string>
+
 /** The model fails with `reason` for its first request. Returns what the first caller is told to wait for. */
-const startSummary = Effect.fnUntraced(function* (reason: AiError.AiErrorReason) {
+const startSummary = Effect.fnUntraced(function* (reason: AiError.AiErrorReason, around = (read: Read): Read => read) {
   const [alerts, summaries] = [yield* Queue.unbounded<Inbox.Entry>(), yield* Queue.unbounded<string>()]
   const model = ScriptedModel.make([{ fail: AiError.make({ module: "test", method: "ask", reason }) }, "A leaf."])
   const Reader = Agent.make("reader", { languageModel: model.layer, model: { retries: 0 } })
   const Summary = Program.make("Summary", { input: Schema.String })
   const summarise = (text: string) =>
-    Effect.flatMap(Effect.orDie(Reader.run(text)), (summary) => Effect.asVoid(Queue.offer(summaries, summary)))
+    Effect.flatMap(around(Effect.orDie(Reader.run(text))), (summary) => Effect.asVoid(Queue.offer(summaries, summary)))
   const live = Summary.layer(summarise, { inbox: { onPerson: (entry) => Queue.offer(alerts, entry) } })
   const services = yield* Layer.build(Layer.provideMerge(live, Runner.sqlite(":memory:")))
   const error = yield* Effect.provide(Effect.flip(Summary.run("tea", "Tea is…")), services)
@@ -42,5 +44,23 @@ it.live("alerts a person at once to a wrong key, and continues after their retry
     assert.deepStrictEqual([waitsFor, model.prompts().length], ["operator", 1])
     yield* Session.retry(log, "tea")
     assert.strictEqual(yield* Queue.take(summaries), "A leaf.")
+  })
+)
+
+it.live.each([
+  ["a rate limit", new AiError.RateLimitError({}), "service"],
+  ["a wrong key", new AiError.AuthenticationError({ kind: "InvalidKey" }), "operator"]
+] as const)("keeps the booking of an atomic scope whose model meets %s", ([, reason, expected]) =>
+  Effect.gen(function* () {
+    const ledger: Array<string> = []
+    const Book = Tool.make("book", {
+      contract: Contract.request(),
+      handler: () => Effect.sync(() => void ledger.push("book")),
+      compensate: () => Effect.sync(() => ledger.push("cancel"))
+    })
+    const afterBooking = (read: Read): Read => Effect.orDie(Fanout.atomic(Effect.andThen(Fanout.call(Book), read)))
+    const { alerts, log, summaries, waitsFor } = yield* startSummary(reason, afterBooking)
+    if (waitsFor === "operator") yield* Inbox.retry(log, (yield* Queue.take(alerts)).id)
+    assert.deepStrictEqual([waitsFor, yield* Queue.take(summaries), ledger], [expected, "A leaf.", ["book"]])
   })
 )

@@ -85,6 +85,8 @@ export const makeRunner = (log: Log.Log = Log.memory(), tryFor = 3_600_000, sett
     }
     const exit = yield* Fiber.await(fiber)
     if (exit._tag === "Success") return "succeeded"
+    if (finishing.scopeFailure !== undefined)
+      return (yield* recordWait({ keeper: "shop", log, session: id, tryFor }, "outage", finishing.scopeFailure, [])).for
     if (finishing.writes.length === 0) return `failed: ${Cause.pretty(exit.cause).split("\n")[0]}`
     const why = finishing.writes.map(({ why }) => why).join("; ")
     return (yield* recordWait({ keeper: "shop", log, session: id, tryFor }, "writes", why, finishing.writes)).for

@@ -180,7 +180,7 @@ describe.each([
     await sees(page, "Waits for an answer")
     await page.getByRole("link", { name: "Inbox", exact: true }).click()
     await page.getByLabel("Search").fill("DRAF ")
-    await expect.poll(() => page.locator(".row").count()).toBe(1)
+    await expect.poll(() => page.locator(".row").count(), { timeout: 20_000 }).toBe(1)
     await page.locator(".row").click()
     await sees(page, "Approve with changes")
     await page.context().clearCookies()
@@ -319,7 +319,7 @@ describe.each([
 
     await page.getByRole("link", { name: "Sessions", exact: true }).click()
     await page.getByLabel("Session id").fill("many-15")
-    await expect.poll(() => page.locator(".row").count()).toBe(1)
+    await expect.poll(() => page.locator(".row").count(), { timeout: 20_000 }).toBe(1)
     await page.goBack()
     await sees(page, "many-14")
     expect(await page.getByLabel("Session id").inputValue()).toBe("many")

@@ -12,7 +12,7 @@ export const fieldsHeader = "x-toolscope-fields"
 
 export const script = `(() => {
 const app = document.getElementById("app"), notice = document.getElementById("notice")
-let tag = "", shown, asked = 0, timer, fading, typing, isDown = false, hasNavigated = false
+let tag = "", shown, asked = 0, timer, fading, typing, isDown = false
 ${drafts}
 // Links open in other tabs too, so the tabs share the last secret that has worked, unless the browser forbids storage.
 const sharedSecret = () => { try { return localStorage.getItem("toolscope") ?? undefined } catch {} }
@@ -97,8 +97,6 @@ const show = (query, html) => {
     beforeAttributeUpdated: (name, _, change) => name !== "tabindex" && (name !== "open" || (isNew && change !== "remove"))
   } })
   shown = query
-  if (hasNavigated) for (const field of app.querySelectorAll(".filters [name]:not([type=hidden])")) field.value = new URLSearchParams(query).get(field.name) ?? ""
-  hasNavigated = false
   const lost = restoreDrafts(earlierForms)
   const reason = notice.className === "failed" ? notice.textContent : "This has changed meanwhile."
   if (lost !== "") say(reason + " What you typed was not sent:\\n" + lost, "unsent")
@@ -192,7 +190,15 @@ addEventListener("keydown", (event) => {
   if (next?.closest("#list")) next.click()
 })
 
-addEventListener("hashchange", () => { clearTimeout(typing); hasNavigated = true; takeSecret(); say(""); refresh() })
+addEventListener("hashchange", () => {
+  clearTimeout(typing)
+  takeSecret()
+  // reset the filters before the view arrives, because a person may type into them meanwhile
+  const query = new URLSearchParams(location.hash.slice(1))
+  for (const field of app.querySelectorAll(".filters [name]:not([type=hidden])")) field.value = query.get(field.name) ?? ""
+  say("")
+  refresh()
+})
 document.addEventListener("visibilitychange", () => document.hidden || refresh())
 history.scrollRestoration = "manual"
 takeSecret()

@@ -28,7 +28,7 @@ const randomParams = Effect.gen(function* () {
   return params as Params
 })
 
-const makeMail = (contract: Contract.Contract<Params>) =>
+const makeMail = (contract: Contract.Contract) =>
   Tool.make("mail", { parameters, contract, handler: () => Effect.void }) as Tool.Any
 
 const writeOf = (paramsJson: Params) => ({ params: canonicalParamsOf({ paramsJson }) }) as Write

@@ -10,7 +10,13 @@ const badGateway = Object.assign(new Error("bad gateway"), { status: 502 })
 
 const mailAll = (log: Log.Log, count: number, approval: "always" | "never", error: unknown = badGateway) => {
   const handler = () => Effect.fail(error)
-  const Mail = Tool.make("mail", { parameters: Schema.Int, contract: Contract.request(), approval, handler })
+  const Mail = Tool.make("mail", {
+    parameters: Schema.Int,
+    failure: Schema.Unknown,
+    contract: Contract.request(),
+    approval,
+    handler
+  })
   const mails = Array.from({ length: count }, (_, i) => Plan.settled(Plan.call(Mail, i)))
   return Effect.exit(Session.run(Fanout.run(Plan.all(mails)), { id: "night", log }))
 }

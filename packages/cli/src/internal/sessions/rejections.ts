@@ -3,7 +3,13 @@
  * verdict, in the same words for the command and the console.
  */
 import type { Inbox, Log, Question } from "@toolscope/core"
-import { entryIdOfQuestion, listRejections, readRecords, type Rejection } from "@toolscope/core/internal/shared/inbox"
+import {
+  entryIdOfQuestion,
+  type InboxRecords,
+  listRejections,
+  readRecords,
+  type Rejection
+} from "@toolscope/core/internal/shared/inbox"
 import * as Effect from "effect/Effect"
 import * as JsonPointer from "effect/JsonPointer"
 import * as Schedule from "effect/Schedule"
@@ -39,7 +45,7 @@ export const awaitVerdicts = Effect.fnUntraced(function* (
   log: Required<Pick<Log.Log, "mail">> & Log.Log,
   session: string,
   questions: ReadonlyArray<Question.Question>,
-  earlier: Effect.Success<ReturnType<typeof readRecords>>
+  earlier: InboxRecords
 ) {
   const listUnread = Effect.map(log.mail(session), (mail) =>
     questions.filter(({ id }) => mail.some(({ question }) => question === id))

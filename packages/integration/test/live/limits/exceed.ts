@@ -123,7 +123,7 @@ const countShellOutput = (): Promise<string> =>
   run(Effect.map(Fanout.call(Shell.tool("shell"), { command: flood }), ({ output }) => String(output.length)))
 
 const countShellStream = (): Promise<string> => {
-  const handler = () => Effect.map(Shell.run(flood), ({ stdout }) => String(stdout.length))
+  const handler = () => Effect.map(Effect.orDie(Shell.run(flood)), ({ stdout }) => String(stdout.length))
   return run(Fanout.call(Tool.make("flood", { contract: Contract.command(), handler })))
 }
 

@@ -288,6 +288,12 @@ const packed: Recorder = Effect.fnUntraced(function* (file) {
   yield* say(chat, "Prices?")
 })
 
+/** Many values make a message large in the heap, and keep its fixture small. */
+const largeMessage: Recorder = Effect.fnUntraced(function* (file) {
+  const { chat } = yield* makeShop().openChats(file, ["Hello."])
+  yield* say(chat, "Hi", { context: Array<number>(3_200).fill(0) })
+})
+
 /** By the release that wrote their fixtures. */
 export const recorders: Record<string, Record<string, Recorder>> = {
   "0.11.0": {
@@ -306,5 +312,5 @@ export const recorders: Record<string, Record<string, Recorder>> = {
     ownCommandFailed
   },
   "0.12.0": { cutInChat, wrappedCommand },
-  "0.13.0": { placeholders }
+  "0.13.0": { largeMessage, placeholders }
 }

@@ -19,6 +19,9 @@ export const maxParsingBytes = (): number => shareOfHeap(0.9)
 /** For a chat's message, of which its mailbox, its log and its prompt each make a copy. */
 export const maxMessageHeapBytes = (): number => Math.min(maxStringLength, shareOfHeap(0.37))
 
+/** For all messages of a chat together, which each of its replies loads. */
+export const maxChatHeapBytes = (): number => shareOfHeap(0.46)
+
 /** For the result of a call in a chat. */
 export const maxResultHeapBytes = (): number => Math.min(maxStringLength, shareOfHeap(0.26))
 

@@ -5,6 +5,7 @@ export { currentHeap, type Heap } from "../data/heap.ts"
 export { closeHolder, Holder, livenessOf, openHolder, readHolder } from "../data/liveness.ts"
 export {
   estimateHeapBytes,
+  maxChatHeapBytes,
   maxJsonValues,
   maxMessageHeapBytes,
   maxParsingBytes,

@@ -2,6 +2,7 @@
 import { createChats } from "@toolscope/ai-sdk/chat"
 import { tool } from "ai"
 import { MockLanguageModelV4 } from "ai/test"
+import assert from "node:assert"
 import { mkdtempSync } from "node:fs"
 import { tmpdir } from "node:os"
 import * as z from "zod"
@@ -51,20 +52,22 @@ const large = tool({
   execute: ({ megabytes }) => `Ответ ${"x".repeat(megabytes * 1e6)}`
 })
 
-const server = await createChats({
-  log: `${mkdtempSync(`${tmpdir()}/limits-`)}/chats.db`,
-  model,
-  tools: { large },
-  user: () => ({ id: "ada" }),
-  showErrors: true
-})
+const log = `${mkdtempSync(`${tmpdir()}/limits-`)}/chats.db`
+const startServer = () => createChats({ log, model, tools: { large }, user: () => ({ id: "ada" }), showErrors: true })
 
+let server = await startServer()
 let chatCount = 0
+let messageCount = 0
 
-const send = (status: number, parts: ReadonlyArray<Buffer | string>, headers?: object): Promise<string> => {
-  const start = `{"id":"chat-${++chatCount}","message":{"id":"m","role":"user","parts":[`
+type Parts = ReadonlyArray<Buffer | string>
+
+const sendToChat = (chat: string, status: number, parts: Parts, headers?: object): Promise<string> => {
+  const start = `{"id":"${chat}","message":{"id":"m${++messageCount}","role":"user","parts":[`
   return readWithStatus(status, server.fetch(postJson(api, [start, ...parts, "]}}"], headers)))
 }
+
+const send = (status: number, parts: Parts, headers?: object): Promise<string> =>
+  sendToChat(`chat-${++chatCount}`, status, parts, headers)
 
 const text = (...chunks: ReadonlyArray<Buffer | string>) => ['{"type":"text","text":"', ...chunks, '"}']
 const file = (base64Megabytes: number) => [
@@ -84,6 +87,18 @@ const sendAgUiState = (state: string): Promise<string> => {
 export const sendTwoScans = (): Promise<ReadonlyArray<string>> =>
   Promise.all([1, 2].map(() => send(200, [...file(60), ...text("What is this?")])))
 
+/** A chat holds three scans of 30 MB. A restarted server refuses the fourth, and still answers in that chat. */
+const sendFourScans = async (): Promise<string> => {
+  const scan = [...file(40), ...text("What is this?")]
+  for (let i = 0; i < 3; i++) assert.match(await sendToChat("scans", 200, scan), /Read \d+ characters/)
+  await server.close()
+  server = await startServer()
+  const refusal = await sendToChat("scans", 413, scan)
+  assert.match(refusal, /start a new chat/)
+  assert.match(await sendToChat("scans", 200, text("Compare them")), /Read \d+ characters/)
+  return refusal
+}
+
 export const chatTrials: Trials = {
   "a request to a chat": [
     () => send(413, text("Hello"), { "content-length": "200000000" }),
@@ -96,6 +111,7 @@ export const chatTrials: Trials = {
     () => send(413, [...file(68), ...text("What is this?")]),
     () => send(413, [...file(60), ...text("Что это?")])
   ],
+  "the sum of a chat's large messages and files": [sendFourScans],
   "an answer to a chat's question": [
     () => server.answer("chat-1", "q", "x".repeat(11e6)).then(() => "accepted", String)
   ],

@@ -31,7 +31,7 @@ export type LogRefusal =
   | { readonly _tag: "Refused" | "NotRetried"; readonly session: string; readonly why: string }
   | {
       readonly _tag: "TooLarge"
-      readonly limit: "message" | "files" | "answer" | "heap"
+      readonly limit: "message" | "files" | "answer" | "heap" | "chat"
       readonly size: number
       readonly max: number
     }

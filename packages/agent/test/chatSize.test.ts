@@ -13,7 +13,8 @@ it.effect("senders at once cannot share the last room of a chat, and a refusal u
     const memory = Log.memory() as Store
     // Let every sender read the records before any of them posts.
     const log: Store = { ...memory, mail: (id) => Effect.tap(memory.mail(id), Effect.yieldNow) }
-    const fits = (chat: string, share: number) => Effect.isSuccess(reserveChatRoom(log, chat, share * maxChatHeapBytes()))
+    const fits = (chat: string, share: number) =>
+      Effect.isSuccess(reserveChatRoom(log, chat, share * maxChatHeapBytes()))
     const atOnce = yield* Effect.forEach([0.4, 0.4, 0.4], (share) => fits("a", share), { concurrency: "unbounded" })
     assert.sameMembers(atOnce, [true, true, false])
     assert.isTrue(yield* fits("a", 0.1))

@@ -12,7 +12,10 @@ import { Program, Runner } from "@toolscope/cluster"
 type Read = Effect.Effect<string>
 
 /** The model fails with `reason` for its first request. Returns what the first caller is told to wait for. */
-const startSummary = Effect.fnUntraced(function* (reason: AiError.AiErrorReason, around = (read: Read): Read => read) {
+const startSummary = Effect.fnUntraced(function* (
+  reason: AiError.AiErrorReason,
+  around: (read: Read) => Read = (read) => read
+) {
   const [alerts, summaries] = [yield* Queue.unbounded<Inbox.Entry>(), yield* Queue.unbounded<string>()]
   const model = ScriptedModel.make([{ fail: AiError.make({ module: "test", method: "ask", reason }) }, "A leaf."])
   const Reader = Agent.make("reader", { languageModel: model.layer, model: { retries: 0 } })

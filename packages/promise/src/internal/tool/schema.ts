@@ -37,6 +37,9 @@ export interface StandardIssue {
 /**
  * A JSON Schema as plain data: draft 2020-12, or draft-07 if its `$schema` says so. TypeScript derives no types from it.
  *
+ * `tool` throws on keywords that it cannot check, such as `if`, `not` and `contains`, and ignores `format`. A `pattern` can be
+ * slow, so do not accept schemas from strangers.
+ *
  * @since 0.1.0
  */
 export interface JsonSchema {

@@ -7,6 +7,15 @@
  * Views refresh about once a second, and each has a link of its own. `j` and `k` move through a list, and `/` searches. The first decision about an entry
  * counts, and whoever comes second is told what it was. The page reports a request that takes six seconds, and gives it up after twenty.
  *
+ * Until its job has read a decision, the console says "Approval sent", because only the tool's schema can judge an
+ * edit. If that rejects it, the entry opens again with the reason and the rejected values, and asks again for those
+ * that may be secret. `toolscope inbox show` prints them too. An answer that comes after a timeout or a stop is refused
+ * at once, with the reason.
+ *
+ * What you type stays in its tab while you search and follow links. In a field of one line, Shift+Enter adds a line
+ * break. A value that contains a secret's mask is refused. A part of a session's id finds that session, and its entries
+ * in the inbox.
+ *
  * The view of a session shows the messages that were sent to it, but not the input of an agent's `run`, which no log stores. A model's text appears when its
  * turn is complete. Tokens are always counted, and other costs if a budget has them.
  *

@@ -101,6 +101,8 @@ export type { CommitOptions as Options } from "./internal/tool/running.ts"
  * journal.
  *
  * In a `Program`, a handler whose last commit has failed in an outage runs again later, as after a crash, and sends that commit again once that is safe.
+ * The job waits only if that handler has made no further commit or call after the failure. A probe supplies no value, so give a commit
+ * without one `success: Schema.Void`. Otherwise an operator must supply it.
  *
  * A probe passed to `Commit.run` is not called after a crash. An undo passed there is recovered only if the handler
  * runs again and reaches that commit before a stop; otherwise the report says `compensationFailed`.

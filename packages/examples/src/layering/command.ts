@@ -1,6 +1,6 @@
 /**
  * Toolscope in an Effect CLI: `node --conditions=@toolscope/source command.ts teapot`. Ctrl-C interrupts the fiber of the command. The process
- * ends with exit code 130 once the calls have drained.
+ * ends with exit code 130 once the calls have drained. A call that is left behind does not keep it alive.
  */
 import { Fanout } from "@toolscope/core"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"

@@ -72,7 +72,14 @@ const makeRoutesLayer = <E, R>(protocol: () => Protocol, options: Options<E, R>)
  *
  * `useChat` cannot change an earlier answer. So if a new message withdraws a call's approval, or a page resumes behind a
  * call that was running, the next answer begins with a `data-background` part: `{ toolCallId, outcome, output | errorText }`.
- * That part and the call's `toolMetadata` have `withdrawn: true` if its question was withdrawn.
+ * That part and the call's `toolMetadata` have `withdrawn: true` if its question was withdrawn. If the user writes before the page
+ * has polled for a background result, the next answer also begins with that part, whose field `reply` holds what the model said about it.
+ *
+ * Each approval of an inner call is a tool part of its own. After a reload, the history also has the messages that the agent has not
+ * read yet. An answer may end before its first word. Its `metadata.end` then says how it ended, and if it failed, `resume` delivers the error again.
+ *
+ * If the user writes while the agent works, the browser may have two responses open, and `status` becomes `"ready"` when the earlier
+ * one ends. To know whether the agent is busy, also count the pending promises of `sendMessage`.
  *
  * @example
  * ```ts
@@ -104,6 +111,8 @@ export const useChat = <E = never, R = never>(options: Options<E, R>): Routes<E,
  * result has the call's `outcome`. Progress and inner calls are activities of the type `toolscope.call`. The `tools`,
  * `context` and `state` of a request are stored in the context of its message, under `agUi`; the model reads none of them
  * unless you use {@link withBrowserTools} or `instructions`.
+ *
+ * If an answer has ended before its first word, the user's message has its end and its error, in `metadata.reply`.
  *
  * @category Routes
  * @since 0.3.0

@@ -2,6 +2,9 @@
  * **Code mode** lets a model write a small TypeScript program instead of a list of tool calls. The program runs in a sandbox, and
  * each of its calls is a Toolscope call. Its `Promise.all` and `Promise.race` stop their losers and wait for them.
  *
+ * The sandbox is QuickJS in a worker thread, so your event loop never waits for it. An agent takes {@link tool} as its option
+ * `code`, and no flag, so that an application without code mode neither loads nor bundles this package.
+ *
  * A program may use the names of the built-in helpers for its own variables. It has no imports, files, network or
  * environment, and cannot turn text into code. Its result is what it returns, or the value of its last expression. A
  * syntax error, an unknown tool, `for await`, an async generator, an `enum`, or work in a function that is never called
@@ -59,6 +62,9 @@
  * In reports, traces and questions, the id of a call is its line, such as `line3`. The model reads each call that failed or had a side
  * effect once, as in `line 3, mail({"to":"ada"}): succeeded; its change remains`. If the program was stopped or undone from outside,
  * those lines have no parameters.
+ *
+ * Toolscope asks for the approvals of parallel calls together, and a job is suspended once only those decisions remain. Another
+ * process replays the program from the stored results, which are the sandbox's only input. So each race has the same winner.
  *
  * The log stores the version of the sandbox with each program. A process that lacks that version, or a tool that the program has
  * called, ends with `Diverged` and leaves the session as it is.
@@ -173,6 +179,9 @@ const Parameters = Schema.Struct({ code: Schema.String.annotate({ description: "
  * `run_code` is a composite tool. So each call of a program has its own schema, contract, timeout and approval, and counts
  * against the budgets and limits around it. Under `Session.run`, a program continues in another process with the same results,
  * times and random numbers. A call is refused after it has failed 36 times in the same way without a pause.
+ *
+ * To let the model choose between programs and direct calls, leave the agent's option `code` out, and pass
+ * `tools: [...tools, CodeMode.tool(tools)]`. Do that for tools that return images, because a model reads the value of a program only as JSON.
  *
  * Throws a `RangeError` if a limit is invalid, and a `TypeError` if two tools have the same name, or one is named `then` or `toJSON`.
  *

@@ -20,7 +20,7 @@ const key = "__toolscope_stop"
  * - `invoke` cannot wait after an abort. Every `atomic` is undone, and the thread's next turn waits for the calls.
  *   Await `drained()` of the node or the middleware.
  * - Once a step has asked several questions, an answer without an id fails the run before a call starts, even if only one of
- *   them is still open. Answer by id to continue.
+ *   them is still open. Answer by id to continue. A call that asks one question after the other accepts such answers while they differ.
  * - An answer with an unknown id is ignored.
  *
  * @example

@@ -9,12 +9,36 @@ import type { Budget } from "@toolscope/core"
  * If running calls have reserved all that is left, a new call waits for them. It gives up 30 seconds after the latest
  * reservation, and `LimitExceeded` then has the field `reserved`.
  *
+ * A model request that a quota refuses uses up no `calls`, `attempts` or `cohorts` of a budget. In `createChats`, `prepareStep` runs only
+ * if the quota can pay for the chat's own model. A call that ends while the log is down is charged once the log is back, if its process still runs.
+ *
  * With the option `quota`, `Agent.withLimits` and the chat service create the tables `toolscope_quotas` and
  * `toolscope_quotas_migrations` when they start. If your application's database role cannot create tables, start once under one
  * that can. Then grant your role access to both.
  *
  * Deleting a session leaves its quotas. Delete those of past periods by the column `id`, which is not encrypted. The other
  * columns are private.
+ *
+ * @example
+ * Each user may run two searches a day, and then gets 429:
+ *
+ * ```ts
+ * import { Agent, ScriptedModel } from "@toolscope/agent"
+ * import { Contract, Log, Tool } from "@toolscope/core"
+ * import { Effect } from "effect"
+ *
+ * const Search = Tool.make("search", { contract: Contract.readOnly, cost: { searches: 1 }, handler: () => Effect.succeed("tea") })
+ * const model = Agent.priced(ScriptedModel.byPlace([[{ call: "search" }], "Found."]), { charge: () => ({ searches: 0 }) })
+ * const quota = { id: "ada/2027-01-04", costs: { searches: 2 } }
+ *
+ * const route = Effect.gen(function* () {
+ *   const { limit, reserved, used } = (yield* Agent.quotaUsage(quota))["searches"]!
+ *   if (used + reserved >= limit) return 429
+ *   yield* Agent.make("scout", { tools: [Search] }).run("Find tea").pipe(Agent.withLimits({ quota }))
+ *   return 200
+ * })
+ * console.log(await Effect.runPromise(Effect.provide(Effect.all([route, route, route]), [model, Log.layerMemory]))) // => [ 200, 200, 429 ]
+ * ```
  *
  * @since 0.10.0
  */
